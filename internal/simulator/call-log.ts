@@ -18,6 +18,8 @@ export interface AskedReboot {
   readonly machine: string;
   /** Virtual milliseconds. */
   readonly askedAt: number;
+  /** Since when the readings that it was decided on may have been made. */
+  readonly seenAt: number;
   /** When the machine began it, if it did. */
   begunAt: number | undefined;
 }
@@ -44,11 +46,13 @@ export interface CallLog {
   readonly sent: Sent[];
   readonly reboots: AskedReboot[];
   readonly issued: Issued[];
-  /** When the write of each stage was asked for; virtual milliseconds. */
+  /** Addresses of API servers that were asked again before their Retry-After was over. */
+  readonly askedTooSoon: string[];
+  /** Since when the readings may have been made on which each stage was entered; virtual milliseconds. */
   readonly entered: Map<CaStage, number>;
   /** How many calls there had been when the operation was done; undefined before. */
   callsAtDone: number | undefined;
-  askToReboot(machine: string, at: number): AskedReboot;
+  askToReboot(request: Omit<AskedReboot, 'begunAt'>): AskedReboot;
   /** The reads of one machine, to be noted in. */
   readsOf(machine: string): Map<string, Read>;
 }
@@ -63,10 +67,11 @@ export function createCallLog(): CallLog {
     sent: [],
     reboots,
     issued: [],
+    askedTooSoon: [],
     entered: new Map(),
     callsAtDone: undefined,
-    askToReboot(machine, askedAt) {
-      const asked = { machine, askedAt, begunAt: undefined };
+    askToReboot(request) {
+      const asked = { ...request, begunAt: undefined };
       reboots.push(asked);
       return asked;
     },

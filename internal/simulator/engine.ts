@@ -7,6 +7,8 @@ import type { Mint } from './mint.ts';
 import { stockOf } from './stock.ts';
 import { createSimHook } from './storage.ts';
 import type { SimStore } from './store.ts';
+import { withViews } from './views/connections.ts';
+import type { ViewFaults } from './views/view-faults.ts';
 import type { World } from './world.ts';
 
 /** What an engine in a simulated world is made of. */
@@ -15,17 +17,20 @@ export interface SimEngineOptions {
   readonly store: SimStore;
   readonly faults: FaultPlan;
   readonly process: SimProcess;
+  /** None unless given. */
+  readonly views?: ViewFaults;
   readonly settings?: Partial<Settings> | undefined;
 }
 
 /** The engine of the product over a simulated world: only what it reaches, and where its CAs come from, is another. */
-export function createSimEngine({ world, store, faults, process, settings }: SimEngineOptions): Engine {
+export function createSimEngine({ world, store, faults, process, views, settings }: SimEngineOptions): Engine {
   const { clock, mint } = world;
   const stock = stockOf(mint);
+  const connections = createSimConnections(world, process, faults);
   return createEngine({
     ports: {
       clock,
-      connections: createSimConnections(world, process, faults),
+      connections: views === undefined ? connections : withViews({ world, process, faults, views }, connections),
       store: store.open(process, faults),
       evacuation: createSimHook(world, store.storage, { process, faults }),
     },

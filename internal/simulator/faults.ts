@@ -57,6 +57,8 @@ export interface SimProcess {
   isDead: boolean;
   /** Another process holds the lock of the store now; this one lives and does not know. */
   isSuperseded: boolean;
+  /** When it read the operation last, which every look begins with; virtual milliseconds. */
+  lookBeganAt: number;
   /** Resolves when it dies or is superseded: the next one may start. */
   readonly died: Promise<void>;
   die(): void;
@@ -70,6 +72,7 @@ export function createProcess(name: string): SimProcess {
     name,
     isDead: false,
     isSuperseded: false,
+    lookBeganAt: 0,
     died: promise,
     die() {
       process.isDead = true;
@@ -81,6 +84,14 @@ export function createProcess(name: string): SimProcess {
     },
   };
   return process;
+}
+
+/** The T of S9: what was read longer ago is no evidence, however slow the answers of a look are. */
+const EVIDENCE_MS = 60_000;
+
+/** Since when a process may have read what it goes by `now`: that very moment, unless answers were slow. Virtual milliseconds. */
+export function evidenceSince({ lookBeganAt }: SimProcess, now: number): number {
+  return Math.max(lookBeganAt, now - EVIDENCE_MS);
 }
 
 /** Never settles: what a dead process waits for. */

@@ -6,6 +6,7 @@ import { happenToOperation } from './operation-happenings.ts';
 import type { SimStore } from './store.ts';
 import { type Departure, join, leave, replace } from './topology.ts';
 import { beginReboot, powerOff } from './transitions.ts';
+import type { ViewFault } from './views/view-faults.ts';
 import type { World } from './world.ts';
 
 /** Something that somebody else does to the cluster or the operation, `at` virtual milliseconds. */
@@ -19,9 +20,12 @@ export type Happening = { readonly at: number } & (
   | { readonly what: 'edit'; readonly machine: string }
   /** Every connection of etcd breaks once. */
   | { readonly what: 'cut-etcd' }
+  /** Nothing happens to the cluster: the clients of `views/` ask for these. */
+  | ViewFault
   | { readonly what: 'leader' }
   | { readonly what: 'clock'; readonly byMs: number }
-  | { readonly what: 'alarm'; readonly forMs: number }
+  /** etcd raises an alarm: NOSPACE unless said. */
+  | { readonly what: 'alarm'; readonly forMs: number; readonly alarm?: string }
   | { readonly what: 'pause'; readonly forMs: number }
   /** A machine joins with the configuration that another one of its role has now; a worker unless said. */
   | { readonly what: 'join'; readonly name: string; readonly role?: SimMachine['role'] }
@@ -97,7 +101,7 @@ function happen(world: World<Mint>, store: SimStore, operation: string, happenin
       world.clock.jump(happening.byMs);
       return;
     case 'alarm':
-      world.etcd.alarms = ['NOSPACE'];
+      world.etcd.alarms = [happening.alarm ?? 'NOSPACE'];
       world.clock.schedule(happening.forMs, () => {
         world.etcd.alarms = [];
       });

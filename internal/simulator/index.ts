@@ -61,6 +61,7 @@ export {
   servingIssuer,
   storeConfiguration,
 } from './transitions.ts';
+export { isViewFault, KUBE_VIEWS, TALOS_VIEWS, type ViewFault } from './views/view-faults.ts';
 export { createVirtualClock, sleepOn, type VirtualClock } from './virtual-clock.ts';
 export type { SimDeployment } from './workloads.ts';
 export {

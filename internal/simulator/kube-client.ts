@@ -1,3 +1,4 @@
+import { isIP } from 'node:net';
 import {
   type KubeClient,
   type KubeClientOptions,
@@ -22,7 +23,8 @@ export interface SimKubeOptions {
   readonly options: KubeClientOptions;
 }
 
-const DEADLINE_MS = 30_000;
+/** The deadline of a request that names none, as in `pkg/kube`. */
+export const KUBE_DEADLINE_MS = 30_000;
 
 /** A client of the API server on one simulated control plane. */
 export function createSimKube({ world, process, faults, options }: SimKubeOptions): KubeClient {
@@ -32,6 +34,8 @@ export function createSimKube({ world, process, faults, options }: SimKubeOption
   const port = Number(written || 443);
   /** What this client has read; the log keeps each once. */
   const asked = new Set<string>();
+  // Nodes and endpoints of the world have addresses: a name is one that a machine has handed out.
+  if (isIP(address) === 0) faults.log.requests.add(`CONNECT ${address}`);
 
   function fail(request: KubeRequest, kind: KubeErrorKind, found: string): KubeError {
     return withoutStack(() => new KubeError({ kind, server, doing: request.doing, found, outcome: 'not-done' }));
@@ -70,7 +74,7 @@ export function createSimKube({ world, process, faults, options }: SimKubeOption
       new KubeError({ kind: 'timeout', server, doing: request.doing, found: 'no reply', outcome: 'unknown' });
     return faults.make(process, {
       name: `${request.method} ${kindOf(request.path)}`,
-      deadlineMs: request.deadlineMs ?? DEADLINE_MS,
+      deadlineMs: request.deadlineMs ?? KUBE_DEADLINE_MS,
       perform: () => perform(request) as T,
       canLand: () => world.at(address)?.isUp === true,
       refusal: () => fail(request, 'server-error', 'etcdserver: leader changed'),

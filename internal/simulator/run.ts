@@ -9,6 +9,7 @@ import type { Mint } from './mint.ts';
 import { createPerson } from './person.ts';
 import { createSimStore, type SimStore } from './store.ts';
 import type { Timing } from './timing.ts';
+import { createViewFaults, isViewFault, type ViewFault, type ViewFaults } from './views/view-faults.ts';
 import { createWorld, type World } from './world.ts';
 
 /** One run: everything that it depends on. */
@@ -76,6 +77,7 @@ export interface RunResult {
   /** Names of the mutating calls in their order. */
   readonly calls: readonly string[];
   readonly fired: readonly Fault[];
+  readonly firedViews: ReadonlySet<ViewFault>;
   readonly looks: number;
   readonly restarts: number;
   /** What a person had to do about a rotation that was blocked; undefined where it got on by itself. */
@@ -138,7 +140,8 @@ export async function run(scenario: Scenario, options: RunOptions): Promise<RunR
   };
   const limits = { safetyMs: options.safetyMs ?? SAFETY_MS, livenessMs: options.livenessMs ?? LIVENESS_MS };
   world.clock.schedule(limits.safetyMs, () => faults.stop());
-  const following = { world, store, scenario, faults, watch, ...limits };
+  const views = createViewFaults(world, (scenario.happenings ?? []).filter(isViewFault));
+  const following = { world, store, scenario, faults, views, watch, ...limits };
   const story = await follow(following);
   // Somebody starts the program once more on what is done: it has nothing left to do.
   if (story.end === 'done') {
@@ -160,6 +163,7 @@ export async function run(scenario: Scenario, options: RunOptions): Promise<RunR
     violations: [...watch.violations, ...(drift === undefined ? [] : [drift])],
     calls: faults.calls,
     fired: faults.fired,
+    firedViews: views.fired,
     took: endedAt,
     hash: world.hash(),
     world,
@@ -220,6 +224,7 @@ interface Following {
   readonly store: SimStore;
   readonly scenario: Scenario;
   readonly faults: FaultPlan;
+  readonly views: ViewFaults;
   readonly watch: Watch;
   readonly safetyMs: number;
   readonly livenessMs: number;
@@ -273,13 +278,13 @@ function endOf(ended: 'done' | 'gone' | 'stopped', store: SimStore): RunResult['
 }
 
 async function oneProcess(
-  { world, store, scenario, faults, safetyMs, livenessMs }: Following,
+  { world, store, scenario, faults, views, safetyMs, livenessMs }: Following,
   process: SimProcess,
   onLook: (reconciled: Reconciled) => boolean,
 ): Promise<'done' | 'gone' | 'stopped' | 'died'> {
   const { clock } = world;
   const overMs = safetyMs + livenessMs + AFTERMATH_MS - clock.monotonic();
-  const engine = createSimEngine({ world, store, faults, process, settings: scenario.settings });
+  const engine = createSimEngine({ world, store, faults, process, views, settings: scenario.settings });
   const tell = createTeller(world);
   const running = runOperation({
     engine,

@@ -13,7 +13,7 @@ import {
   writeRotationRecord,
 } from '../../pkg/bundle/index.ts';
 import { type AuditEntry, type ClusterState, type EngineStore, StaleOperationError } from '../controller/index.ts';
-import { type FaultPlan, never, type SimProcess } from './faults.ts';
+import { evidenceSince, type FaultPlan, never, type SimProcess } from './faults.ts';
 import type { Mint } from './mint.ts';
 import { type Documents, stockOf } from './stock.ts';
 import type { SimStorage } from './storage.ts';
@@ -150,11 +150,16 @@ function openStore(
       write('previous', () => {
         store.previous = undefined;
       }),
-    readOperation: (name) => read(() => store.operations.get(name)),
+    readOperation: (name) =>
+      read(() => {
+        process.lookBeganAt = world.clock.monotonic();
+        return store.operations.get(name);
+      }),
     listOperations: () => read(() => [...store.operations.values()]),
     updateOperation: (operation, change) => {
       const { stage } = change.status ?? operation.status;
-      if (stage !== operation.status.stage) faults.log.entered.set(stage, world.clock.monotonic());
+      if (stage !== operation.status.stage)
+        faults.log.entered.set(stage, evidenceSince(process, world.clock.monotonic()));
       return write('status', () => {
         const { name, resourceVersion } = operation.metadata;
         const current = store.operations.get(name);

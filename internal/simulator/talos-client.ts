@@ -12,7 +12,7 @@ import {
   type TalosMachine,
 } from '../../pkg/talos/index.ts';
 import type { Read } from './call-log.ts';
-import { type FaultPlan, never, type SimProcess } from './faults.ts';
+import { evidenceSince, type FaultPlan, never, type SimProcess } from './faults.ts';
 import { resourceOf } from './kept-resources.ts';
 import { shared, sharedByAll } from './kube/shared.ts';
 import { issueKubeconfig } from './kubeconfig.ts';
@@ -134,7 +134,9 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
     const { bootId, name: reached, api } = enter(call, options?.fresh);
     if (call === 'ApplyConfiguration')
       faults.log.sent.push({ machine: name, reached, issuer: api.issuer, trust: identity.trust });
-    const asked = call === 'Reboot' ? faults.log.askToReboot(name, world.clock.monotonic()) : undefined;
+    const askedAt = world.clock.monotonic();
+    const seenAt = evidenceSince(process, askedAt);
+    const asked = call === 'Reboot' ? faults.log.askToReboot({ machine: name, askedAt, seenAt }) : undefined;
     const deadlineMs = options?.deadlineMs ?? CHANGE_MS;
     const reach = (): SimMachine => {
       const machine = world.at(address);
@@ -223,9 +225,9 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
     watch: unsupported('Watch'),
     kubeconfig: (call) =>
       read('Kubeconfig', call, (machine) => {
-        const { apiServer } = planeOf(machine, 'kubeconfig');
+        planeOf(machine, 'kubeconfig');
         if (machine.taken.kubernetes === undefined) throw fail('Kubeconfig', 'refused', 'no Kubernetes CA');
-        return issueKubeconfig(world.mint, machine.taken.kubernetes, `https://${address}:${apiServer.port}`);
+        return issueKubeconfig(world.mint, machine.taken.kubernetes, machine.view.endpoint ?? '');
       }),
     issueClient: async () => unsupported('GenerateClientConfiguration')(),
     readFile: (path, call) =>

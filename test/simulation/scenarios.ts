@@ -7,6 +7,7 @@ import {
   type Random,
   type Scenario,
 } from '../../internal/simulator/index.ts';
+import { viewFaultsOf } from './swarm-views.ts';
 
 /** Control planes and workers. */
 export const TOPOLOGIES = ['1+0', '1+1', '3+0', '3+1', '3+2', '5+0'] as const;
@@ -53,7 +54,7 @@ export function swarm(seed: number): Scenario {
     ...(isLegacy && !base.targets.includes('kubernetes-aggregator') ? { shape: 'legacy', talosVersion: '1.13.2' } : {}),
     ...(outcomes.length === 0 ? {} : { faultRate: random.pick([0, 0.01, 0.03, 0.08, 0.2]), outcomes }),
     ...(random.chance(0.2) ? { spec: { restartWorkloads: 'Rolling' } } : {}),
-    happenings: [...happeningsOf(random, base), ...changesOfControlPlanes(seed, base)],
+    happenings: [...happeningsOf(random, base), ...changesOfControlPlanes(seed, base), ...viewFaultsOf(base)],
     ...goingBack(seed, base),
   };
 }

@@ -79,7 +79,7 @@ async function judge(scenario: Scenario): Promise<void> {
   const tookMs = Math.round((process.cpuUsage().user - began) / 1_000);
   if (values.verbose) say(`seed ${scenario.seed}: ${briefly(result)}, ${tookMs} ms`);
   totals.runs += 1;
-  totals.fired += result.fired.length;
+  totals.fired += result.fired.length + result.firedViews.size;
   totals.looks += result.looks;
   totals.helped += result.helped === undefined ? 0 : 1;
   if (values.free)

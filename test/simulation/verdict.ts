@@ -1,13 +1,12 @@
-import type { Fault, RunResult, Scenario } from '../../internal/simulator/index.ts';
+import { type Fault, isViewFault, type RunResult, type Scenario } from '../../internal/simulator/index.ts';
 
 /** Why a run failed; empty where it passed. */
 export function failuresOf(scenario: Scenario, result: RunResult): string[] {
   const failures = result.violations.map(
     ({ property, at, message }) => `${property} at ${(at / 1_000).toFixed(1)} s: ${message}`,
   );
-  const unfired = (scenario.faults ?? []).filter((fault) => !result.fired.some((each) => each.at === fault.at));
-  for (const fault of result.end === 'broken' ? [] : unfired)
-    failures.push(`the planned fault ${textOf(fault)} never happened`);
+  for (const fault of result.end === 'broken' ? [] : unfired(scenario, result))
+    failures.push(`the planned fault ${fault} never happened`);
   if (!isExpectedEnd(scenario, result)) {
     const status = result.operation?.status;
     failures.push(
@@ -15,6 +14,13 @@ export function failuresOf(scenario: Scenario, result: RunResult): string[] {
     );
   }
   return failures;
+}
+
+/** Faults that were planned for certain and met no call, in words. */
+function unfired({ faults = [], happenings = [] }: Scenario, { fired, firedViews }: RunResult): string[] {
+  const calls = faults.filter((fault) => !fired.some((each) => each.at === fault.at));
+  const views = happenings.filter(isViewFault).filter((each) => each.share === undefined && !firedViews.has(each));
+  return [...calls.map(textOf), ...views.map(({ what, is }) => `${what} ${is}`)];
 }
 
 /** A run is done; one that was deleted may be gone, and one that was left with an even number of control planes says so. */

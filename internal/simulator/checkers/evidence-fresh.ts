@@ -5,7 +5,7 @@ import { registered } from './material.ts';
 /** Readings that the proofs of a stage are made of, over the machine's own API. */
 const PROOFS = ['Get BootIDs', 'Get MachineConfigs', 'ServiceList', 'Get KubeletSecrets.secrets.talos.dev'];
 
-/** A look takes no virtual time: whatever it goes by was read at the moment at which the stage is written. */
+/** S9: whatever a stage is left on was read in that very look, and within a minute. A look takes time only where answers are slow. */
 export function evidenceFresh(): Checker {
   let stage: CaStage = 'Pending';
   let uid: string | undefined;

@@ -4,12 +4,14 @@ const MINUTE_MS = 60_000;
 /** A look after each of the effects of a minute, at most two a second between them, and one again for each conflict or crash. */
 const LOOKS_A_MINUTE = 140;
 
-/** L4: however often calls fail or writes conflict, looks and calls stay within a bound. */
+/** L4: however often calls fail or writes conflict, looks and calls stay within a bound, and Retry-After is honoured. */
 export function noStorm(): Checker {
   let from = 0;
   return {
     property: 'L4 no storm',
     check({ world, faults }) {
+      const [pressed] = faults.log.askedTooSoon;
+      if (pressed !== undefined) return `the API server at ${pressed} was asked before its Retry-After was over`;
       const now = world.clock.monotonic();
       const { looks } = faults;
       while (from < looks.length && (looks[from]?.at ?? 0) < now - MINUTE_MS) from += 1;

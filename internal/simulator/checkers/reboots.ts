@@ -24,7 +24,7 @@ export function watchReboots(on: {
       const begun = pending.filter(({ begunAt }) => begunAt !== undefined);
       pending = pending.filter(({ begunAt }) => begunAt === undefined);
       for (const reboot of fresh) {
-        // Looked at a moment later, after something that could not be known when it was asked for.
+        // Looked at a moment later, after something that could not be known when the machines were read.
         if (hasHappenedSince(moment, reboot)) continue;
         const why = on.asked(moment, reboot);
         if (why !== undefined) return why;
@@ -38,7 +38,7 @@ export function watchReboots(on: {
   };
 }
 
-function hasHappenedSince({ scenario, world }: Moment, { askedAt }: AskedReboot): boolean {
+function hasHappenedSince({ scenario, world }: Moment, { seenAt }: AskedReboot): boolean {
   const now = world.clock.monotonic();
-  return (scenario.happenings ?? []).some(({ at }) => at > askedAt && at <= now);
+  return (scenario.happenings ?? []).some(({ at }) => at > seenAt && at <= now);
 }

@@ -1,0 +1,32 @@
+import {
+  createRandom,
+  KUBE_VIEWS,
+  type Scenario,
+  TALOS_VIEWS,
+  type ViewFault,
+} from '../../internal/simulator/index.ts';
+
+/** One kind of reading alone is what shows an unknown that is taken for an answer; the empty name is all of them. */
+const TALOS_CALLS = ['', '', '', 'bootId', 'active', 'persistent', 'services', 'containers', 'get', 'list', 'etcd'];
+const KUBE_CALLS = ['', '', '', '', 'nodes', 'leases', 'pods', 'configmaps', 'readyz', 'apps'];
+
+/** Stale and broken views for half of all seeds, out of a stream of their own: a seed has the happenings that it always had. */
+export function viewFaultsOf({ seed, controlPlanes, workers, targets }: Scenario): ViewFault[] {
+  const random = createRandom(seed, 'swarm/views');
+  // The Talos CA alone is replaced in half a minute.
+  const lastsMs = targets.join() === 'talos' ? 30_000 : 500_000;
+  return Array.from({ length: random.pick([0, 0, 0, 1, 2, 3]) }, (): ViewFault => {
+    const isTalos = random.chance(0.5);
+    const number = random.between(1, controlPlanes + (isTalos ? workers : 0));
+    const of = number <= controlPlanes ? `cp${number}` : `w${number - controlPlanes}`;
+    const when = {
+      at: random.between(0, lastsMs),
+      forMs: random.between(5_000, 240_000),
+      share: random.pick([0.02, 0.1, 0.5, 1, 1]),
+      ...(random.chance(0.5) && { of }),
+    };
+    return isTalos
+      ? { what: 'talos-view', is: random.pick(TALOS_VIEWS), call: random.pick(TALOS_CALLS), ...when }
+      : { what: 'kube-view', is: random.pick(KUBE_VIEWS), call: random.pick(KUBE_CALLS), ...when };
+  });
+}
