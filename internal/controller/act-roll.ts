@@ -6,9 +6,10 @@ import type { ListedMachine } from './machines.ts';
 import { ownersOf } from './material.ts';
 import { drainSince, viaAny } from './observe-kubernetes.ts';
 
-/** Keeps new pods off the machine. */
+/** Keeps new pods off the machine, in the boot that was observed: a program that took our lock may have rebooted it since. */
 export async function cordon(actor: Actor, machine: ListedMachine): Promise<void> {
-  await viaOthers(actor, machine, (client) => cordonNode(client, { node: nodeOf(machine), owner: actor.owner }));
+  const request = { node: nodeOf(machine), owner: actor.owner, bootId: machine.node?.bootId };
+  await viaOthers(actor, machine, (client) => cordonNode(client, request));
 }
 
 /** Asks once for every pod that a drain evicts; what holds the others is kept for the next message. */

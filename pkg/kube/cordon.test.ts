@@ -9,7 +9,8 @@ const REQUEST = { node: 'cp-1', owner: 'rotate-1' };
 /** A server with one node; patches answer with `patched`, one after the other, and then succeed. */
 function withNode(node: object, patched: readonly Answer[] = []) {
   const answers = [...patched];
-  return ({ method }: SeenRequest): Answer => (method === 'GET' ? { json: node } : (answers.shift() ?? { json: node }));
+  return ({ method, body }: SeenRequest): Answer =>
+    method === 'GET' ? { json: node } : (answers.shift() ?? { json: { ...node, ...(body as object) } });
 }
 
 describe('cordon', () => {
@@ -96,6 +97,16 @@ describe('uncordon', () => {
     expect(await uncordonNode(server.client(), REQUEST)).toBe('not-ours');
 
     expect(server.seen.map(({ method }) => method)).toEqual(['GET']);
+  });
+
+  it('puts its note back where admission has kept the node unschedulable', async () => {
+    const node = aNode('cp-1', { metadata: { annotations: OURS }, spec: { unschedulable: true } });
+    const stored = aNode('cp-1', { metadata: { resourceVersion: '44' }, spec: { unschedulable: true } });
+    await using server = await startKubeServer({ answer: withNode(node, [{ json: stored }]) });
+
+    await expect(uncordonNode(server.client(), REQUEST)).rejects.toThrow('accepted, but it is still unschedulable');
+
+    expect(server.seen[2]?.body).toMatchObject({ metadata: { resourceVersion: '44', annotations: OURS } });
   });
 
   it('is content when the node is gone', async () => {

@@ -1,5 +1,5 @@
 import { type CallOptions, type KubeClient, pathOf } from './client.ts';
-import { isKubeError } from './errors.ts';
+import { isKubeError, KubeError, takenBack } from './errors.ts';
 import { CORDONED_BY, readNode } from './nodes.ts';
 import type { NodeObject } from './objects.ts';
 
@@ -28,13 +28,17 @@ const TRIES = 5;
 /** Makes a node unschedulable and notes who did, in one write against the version read. KubeError otherwise. */
 export async function cordonNode(
   client: KubeClient,
-  request: CordonRequest,
+  request: CordonRequest & {
+    /** The boot that it is cordoned for: a Node that reports another one is a `conflict`, and is left alone. */
+    readonly bootId?: string | undefined;
+  },
   options: CallOptions = {},
 ): Promise<CordonResult> {
   return await onLatest(client, request.node, options, async (node) => {
     const owner = node.metadata.annotations?.[CORDONED_BY];
     if (node.spec.unschedulable === true) return owner === request.owner ? 'cordoned' : 'cordoned-by-other';
-    await patchNode(client, node, { doing: 'cordon', annotation: request.owner, unschedulable: true }, options);
+    refuseOtherBoot(client, node, request.bootId);
+    await change(client, node, { doing: 'cordon', annotation: request.owner, unschedulable: true }, options);
     return 'cordoned';
   });
 }
@@ -48,13 +52,26 @@ export async function uncordonNode(
   try {
     return await onLatest(client, request.node, options, async (node) => {
       if (node.metadata.annotations?.[CORDONED_BY] !== request.owner) return 'not-ours';
-      await patchNode(client, node, { doing: 'uncordon', annotation: null, unschedulable: null }, options);
+      await change(client, node, { doing: 'uncordon', annotation: null, unschedulable: null }, options);
       return 'uncordoned';
     });
   } catch (error) {
     if (isKubeError(error, 'not-found')) return 'gone';
     throw error;
   }
+}
+
+function refuseOtherBoot({ server }: KubeClient, node: NodeObject, expected: string | undefined): void {
+  const bootId = node.status?.nodeInfo?.bootID ?? '';
+  if (expected === undefined || bootId === expected) return;
+  const found = `it reports boot ${bootId}; expected ${expected}`;
+  throw new KubeError({
+    kind: 'conflict',
+    server,
+    doing: `cordon the node ${node.metadata.name}`,
+    found,
+    outcome: 'not-done',
+  });
 }
 
 async function onLatest<T>(
@@ -73,14 +90,27 @@ async function onLatest<T>(
   }
 }
 
-async function patchNode(
-  client: KubeClient,
-  node: NodeObject,
-  to: { readonly doing: string; readonly annotation: string | null; readonly unschedulable: true | null },
-  options: CallOptions,
-): Promise<void> {
+interface Change {
+  readonly doing: string;
+  readonly annotation: string | null;
+  readonly unschedulable: true | null;
+}
+
+/** Admission may change a patch, so what was stored is compared with what was sent. */
+async function change(client: KubeClient, node: NodeObject, to: Change, options: CallOptions): Promise<void> {
+  const stored = await patchNode(client, node, to, options);
+  const unschedulable = stored.spec.unschedulable === true ? true : null;
+  if (unschedulable === to.unschedulable) return;
+  // The note must stay true: a cordon without it would be somebody else's for ever.
+  const annotation = node.metadata.annotations?.[CORDONED_BY] ?? null;
+  await patchNode(client, stored, { doing: to.doing, annotation, unschedulable }, options);
+  const found = `it is still ${unschedulable ? 'unschedulable' : 'schedulable'}`;
+  throw takenBack({ server: client.server, doing: `${to.doing} the node ${node.metadata.name}`, found });
+}
+
+async function patchNode(client: KubeClient, node: NodeObject, to: Change, options: CallOptions): Promise<NodeObject> {
   const { name, resourceVersion } = node.metadata;
-  await client.request({
+  return await client.request<NodeObject>({
     method: 'PATCH',
     path: pathOf('api', 'v1', 'nodes', name),
     // A resource version is never given out twice, so it also excludes a new node of the same name.

@@ -5,7 +5,7 @@
  * - `untrusted-server`: a TLS server answered, and its certificate is not by a CA that we trust or not for this
  *   address. Evidence in a CA rotation; never a machine that is booting.
  * - `untrusted-client`: the server refused our certificate in the handshake.
- * - `unauthorized` (401), `forbidden` (403, also a webhook that said no), `not-found` (404, the object),
+ * - `unauthorized` (401), `forbidden` (403, also a webhook that said no or took a change back), `not-found` (404, the object),
  *   `conflict` (409, resource version, UID or state), `already-exists` (409), `invalid` (400, 405, 406, 413, 415, 422),
  *   `expired` (410: resource version or continue token too old), `too-many-requests` (429).
  * - `webhook`: the API server could not call an admission webhook. Nothing was stored.
@@ -76,6 +76,12 @@ const TRANSIENT: ReadonlySet<KubeErrorKind> = new Set([
   'timeout',
   'server-error',
 ]);
+
+/** A write was accepted, and the object that came back does not have it. `found` says what it has instead. */
+export function takenBack(facts: Pick<KubeErrorFacts, 'server' | 'doing' | 'found'>): KubeError {
+  const found = `the write was accepted, but ${facts.found}; look for a mutating admission webhook or policy`;
+  return new KubeError({ ...facts, kind: 'forbidden', found, outcome: 'not-done' });
+}
 
 /** The only error that `pkg/kube` throws for a call to an API server. */
 export class KubeError extends Error {

@@ -92,7 +92,9 @@ describe('restarting a workload', () => {
   ] as const)(
     'patches the template of a %s with the annotation of kubectl and the time that it is given',
     async (kind, plural) => {
-      await using server = await startKubeServer({ answer: () => ({ json: aWorkload('web') }) });
+      await using server = await startKubeServer({
+        answer: ({ body }) => ({ json: { ...aWorkload('web'), ...(body as object) } }),
+      });
 
       await restartWorkload(server.client(), { kind, namespace: 'default', name: 'web' }, Date.UTC(2026, 10, 5, 12));
 

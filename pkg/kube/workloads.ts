@@ -1,4 +1,5 @@
 import { type CallOptions, type KubeClient, pathOf } from './client.ts';
+import { takenBack } from './errors.ts';
 import { listAll } from './lists.ts';
 import type { DisruptionBudgetObject, WorkloadObject } from './objects.ts';
 import { selects } from './selectors.ts';
@@ -47,14 +48,17 @@ export async function restartWorkload(
   at: number,
   options: CallOptions = {},
 ): Promise<WorkloadObject> {
-  return await client.request<WorkloadObject>({
+  const doing = `restart the ${of.kind} ${of.namespace}/${of.name}`;
+  const stored = await client.request<WorkloadObject>({
     method: 'PATCH',
     path: pathFor(of),
     body: { spec: { template: { metadata: { annotations: { [RESTARTED_AT]: toTime(at) } } } } },
     contentType: 'application/merge-patch+json',
-    doing: `restart the ${of.kind} ${of.namespace}/${of.name}`,
+    doing,
     ...options,
   });
+  if (stored.spec.template.metadata?.annotations?.[RESTARTED_AT] === toTime(at)) return stored;
+  throw takenBack({ server: client.server, doing, found: `its template does not have our ${RESTARTED_AT}` });
 }
 
 /**

@@ -16,7 +16,7 @@ const plan = {
 };
 
 /** Two control planes: pods on the first, one of them behind a budget; somebody cordoned the second, and a webhook keeps it. */
-function answer({ method, path, query }: SeenRequest): Answer {
+function answer({ method, path, query, body }: SeenRequest): Answer {
   if (method !== 'GET' && query.get('dryRun') !== 'All') throw new Error(`${method} ${path} is no dry run`);
   if (path.endsWith('/web-1-a/eviction')) {
     const message = 'The disruption budget web-pdb needs 2 healthy pods and has 2 currently';
@@ -27,6 +27,7 @@ function answer({ method, path, query }: SeenRequest): Answer {
     const pods = ['web-1-a', 'web-1-b'].map((name) => aPod(name, { owner: WEB }));
     return { json: { items: query.get('fieldSelector') === 'spec.nodeName=cp1' ? pods : [] } };
   }
+  if (method === 'PATCH') return { json: body };
   if (path === '/api/v1/nodes/cp1') return { json: aNode('cp1') };
   if (path === '/api/v1/nodes/cp2') return { json: aNode('cp2', { spec: { unschedulable: true } }) };
   if (method === 'DELETE') return aStatus(403, 'Forbidden', 'admission webhook "guard" denied the request: not now');
