@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { type KubeClient, KubeError } from '../../pkg/kube/index.ts';
+import { KubeError } from '../../pkg/kube/index.ts';
 import { readApiServerPort } from '../../pkg/machineconfig/index.ts';
 import { Secret } from '../../pkg/pki/index.ts';
 import { createManualClock } from '../../test/builders/manual-clock.ts';
@@ -8,6 +8,8 @@ import { createSession, type MachineRef, type Readers, type Session } from './se
 
 const CP1: MachineRef = { name: 'cp1', address: '10.0.0.1' };
 const CP2: MachineRef = { name: 'cp2', address: '10.0.0.2' };
+
+const ANY = { method: 'GET', path: '/readyz', doing: 'ask' } as const;
 
 /** What an API server answers to a write. */
 const asksForPatience = (retryAfterMs: number | undefined): KubeError =>
@@ -39,7 +41,13 @@ function aSession(answers: Record<string, KubeError | undefined>) {
     }),
     kube({ server }: { server: string }) {
       seen.push(`open ${server}`);
-      return { close: () => void seen.push(`close ${server}`) } as KubeClient;
+      const { name } = server.includes(CP1.address) ? CP1 : CP2;
+      const request = async () => {
+        asked[name] = (asked[name] ?? 0) + 1;
+        if (answers[name] !== undefined) throw answers[name];
+        return 'answered';
+      };
+      return { request, close: () => void seen.push(`close ${server}`) };
     },
   } as unknown as Connections;
   const kubeconfig = (async (_text: string, options: unknown) => options) as unknown as Readers['kubeconfig'];
@@ -47,12 +55,7 @@ function aSession(answers: Record<string, KubeError | undefined>) {
   session.use([{}] as unknown as Parameters<Session['use']>[0]);
   const ask = (machine: MachineRef): Promise<string> =>
     session
-      .kube(machine, async () => {
-        asked[machine.name] = (asked[machine.name] ?? 0) + 1;
-        const answer = answers[machine.name];
-        if (answer !== undefined) throw answer;
-        return 'answered';
-      })
+      .kube(machine, (client) => client.request<string>(ANY))
       .catch((error: KubeError) => `${error.outcome}: ${error.message}`);
   return { clock, asked, ask, session, configs, seen };
 }
@@ -93,6 +96,26 @@ describe('an API server that asks for patience', () => {
     await ask(CP1);
     session.forget(CP1);
 
+    await ask(CP1);
+
+    expect(asked.cp1).toBe(2);
+  });
+
+  it('is heard where another request of the same reading failed first', async () => {
+    const { asked, ask, session } = aSession({ cp1: asksForPatience(5_000) });
+    const both = session.kube(CP1, (client) => Promise.all([Promise.reject(new Error('first')), client.request(ANY)]));
+    await expect(both).rejects.toThrow('first');
+
+    await ask(CP1);
+
+    expect(asked.cp1).toBe(1);
+  });
+
+  it('is asked on where it was a disruption budget that asked for it', async () => {
+    const causes = [{ reason: 'DisruptionBudget', message: 'still being processed', field: '' }];
+    const { asked, ask } = aSession({ cp1: Object.assign(asksForPatience(10_000), { causes }) });
+
+    await ask(CP1);
     await ask(CP1);
 
     expect(asked.cp1).toBe(2);

@@ -1,4 +1,4 @@
-import { fromKubeconfig, isKubeError, type KubeClient, KubeError } from '../../pkg/kube/index.ts';
+import { fromKubeconfig, isKubeError, type KubeClient, KubeError, type KubeRequest } from '../../pkg/kube/index.ts';
 import { readApiServerPort } from '../../pkg/machineconfig/index.ts';
 import { type Identity, isTalosError, type TalosMachine } from '../../pkg/talos/index.ts';
 import type { Ports } from './ports.ts';
@@ -109,7 +109,7 @@ export function createSession(ports: Pick<Ports, 'connections' | 'clock'>, reade
       server: `https://${hostOf(machine.address)}:${port}`,
       where: `the kubeconfig of ${machine.name}`,
     });
-    const client = ports.connections.kube({ ...options, clock: ports.clock });
+    const client = heeding(machine, ports.connections.kube({ ...options, clock: ports.clock }));
     servers.set(machine.address, client);
     return client;
   }
@@ -143,8 +143,19 @@ export function createSession(ports: Pick<Ports, 'connections' | 'clock'>, reade
     });
   }
 
+  /** Hears every answer: of requests that are made together, the caller sees the first failure alone. */
+  function heeding(machine: MachineRef, client: KubeClient): KubeClient {
+    const heed = (error: unknown): never => {
+      remember(machine, error);
+      throw error;
+    };
+    return { ...client, request: <T>(request: KubeRequest) => client.request<T>(request).catch(heed) };
+  }
+
   function remember({ address }: MachineRef, error: unknown): void {
     if (!isKubeError(error) || error.retryAfterMs === undefined) return;
+    // A budget asks for patience with one eviction, not with the server.
+    if (error.causes.some(({ reason }) => reason === 'DisruptionBudget')) return;
     const waitMs = Math.min(error.retryAfterMs, LONGEST_PATIENCE_MS);
     patience.set(address, { until: ports.clock.monotonic() + waitMs, answer: error });
   }
@@ -157,7 +168,6 @@ export function createSession(ports: Pick<Ports, 'connections' | 'clock'>, reade
       try {
         return await work(await openKube(machine));
       } catch (error) {
-        remember(machine, error);
         if (!isKubeError(error, 'untrusted-server', 'untrusted-client', 'unauthorized')) throw error;
         closeKube(machine);
         // A kubeconfig that was issued this moment and is refused is an answer, not a stale one.
