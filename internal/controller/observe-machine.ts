@@ -10,6 +10,7 @@ import {
   KUBERNETES_ROOT,
   OS_ROOT,
   type ServiceStatus,
+  type TalosErrorKind,
   type TalosMachine,
 } from '../../pkg/talos/index.ts';
 import type {
@@ -124,19 +125,24 @@ async function readTalos(
  */
 async function readKept(client: TalosMachine): Promise<string | undefined> {
   const options = { deadlineMs: KEPT_DEADLINE_MS };
-  const file = await shown(async () => (await client.readFile('/system/state/config.yaml', options)).toString('utf8'));
-  return file ?? shown(async () => (await client.configuration('persistent')).config.expose());
+  const file = await shown(NO_FILE, async () =>
+    (await client.readFile('/system/state/config.yaml', options)).toString('utf8'),
+  );
+  return file ?? shown(['not-found'], async () => (await client.configuration('persistent')).config.expose());
 }
 
 /** As long as for other readings: files have two minutes of their own, in which everything else in the picture grows old. */
 const KEPT_DEADLINE_MS = 10_000;
 
-/** What a machine shows, or nothing where it has none to show. */
-async function shown(read: () => Promise<string>): Promise<string | undefined> {
+/** How machines say that they do not show a file. Of the resource such a refusal says nothing: one may be staged. */
+const NO_FILE: readonly TalosErrorKind[] = ['not-found', 'unsupported', 'refused', 'permission'];
+
+/** What a machine shows, or nothing where it says in one of these ways that it has none to show. */
+async function shown(none: readonly TalosErrorKind[], read: () => Promise<string>): Promise<string | undefined> {
   try {
     return await read();
   } catch (error) {
-    if (isTalosError(error, 'not-found', 'unsupported', 'refused', 'permission')) return undefined;
+    if (isTalosError(error, ...none)) return undefined;
     throw error;
   }
 }

@@ -4,7 +4,7 @@ import { aCluster } from '../../test/builders/machine.ts';
 import { createManualClock } from '../../test/builders/manual-clock.ts';
 import type { ListedMachine } from './machines.ts';
 import type { MachineRef, Session } from './session.ts';
-import { lookForUnlisted, type Silent } from './unlisted.ts';
+import { type Asked, lookForUnlisted } from './unlisted.ts';
 
 /** `cp1` and `w1` have Nodes, and are in `boot-1`. */
 const SEEN = aCluster({ controlPlanes: 1, workers: 1 });
@@ -15,7 +15,7 @@ const NAMED = { cp1: ['10.0.0.1'], w1: ['10.0.0.1'] };
 function aLook(members: Readonly<Record<string, readonly string[]>>, answers: Readonly<Record<string, string>> = {}) {
   const asked: string[] = [];
   const clock = createManualClock();
-  const silent: Silent = new Map();
+  const history: Asked = new Map();
   const fail = (kind: 'unreachable' | 'untrusted-client') =>
     new TalosError({ kind, machine: 'any', call: 'Get BootIDs', outcome: 'not-done', detail: 'no' });
   const session = {
@@ -31,7 +31,7 @@ function aLook(members: Readonly<Record<string, readonly string[]>>, answers: Re
         },
       }),
   } as unknown as Session;
-  const look = () => lookForUnlisted({ session, clock, silent, machines: LISTED })(SEEN);
+  const look = () => lookForUnlisted({ session, clock, asked: history, machines: LISTED })(SEEN);
   return { look, asked, clock };
 }
 
@@ -77,6 +77,18 @@ describe('machines without a Node', () => {
     await clock.advance(1);
     expect(await look()).toEqual(unheard);
     expect(asked).toHaveLength(2);
+  });
+
+  it('count for ten minutes after they answered last', async () => {
+    const answers: Record<string, string> = { '10.0.0.9': 'boot-9' };
+    const { look, clock } = aLook({ ...NAMED, w9: ['10.0.0.9'] }, answers);
+    await look();
+    delete answers['10.0.0.9'];
+
+    await clock.advance(599_999);
+    expect(await look()).toMatchObject({ value: [{ name: 'w9', answers: true }] });
+    await clock.advance(1);
+    expect(await look()).toMatchObject({ value: [{ name: 'w9', answers: false }] });
   });
 
   it('are unknown where discovery does not name those in the list, as where it is off', async () => {

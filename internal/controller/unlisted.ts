@@ -5,14 +5,20 @@ import type { ListedMachine } from './machines.ts';
 import type { Session } from './session.ts';
 import { readingOf } from './unknown.ts';
 
-/** Members of discovery that were asked in vain, and when, on the monotonic clock. */
-export type Silent = Map<string, number>;
+/** What became of asking members of discovery; times are of the monotonic clock. */
+export type Asked = Map<string, History>;
+
+interface History {
+  /** When it was last asked in vain; absent where it has answered since. */
+  readonly silentAt?: number;
+  readonly heard?: { readonly at: number; readonly as: Candidate };
+}
 
 /** What machines without a Node are looked for with. */
 export interface UnlistedInput {
   readonly session: Session;
   readonly clock: Pick<Clock, 'monotonic'>;
-  readonly silent: Silent;
+  readonly asked: Asked;
   readonly machines: readonly ListedMachine[];
 }
 
@@ -28,6 +34,9 @@ const ASK_MS = 3_000;
 /** After how long one that did not answer is asked again. Machines that an autoscaler has removed stay in discovery for half an hour. */
 const ASK_AGAIN_MS = 30_000;
 
+/** For so long one that has answered still counts: it may be rebooting, or one answer was slow. */
+const HEARD_MS = 600_000;
+
 /**
  * Begins to ask discovery for machines that have no Node, beside the other readings of a look. What it
  * returns leaves out those of these machines that are in the list under another name and address.
@@ -35,7 +44,7 @@ const ASK_AGAIN_MS = 30_000;
 export function lookForUnlisted(
   input: UnlistedInput,
 ): (seen: readonly MachineObservation[]) => Promise<Reading<readonly UnlistedMachine[]>> {
-  const begun = readingOf(() => candidatesOf(input));
+  const begun = candidatesOf(input);
   return async (seen) => {
     const reading = await begun;
     if (!reading.known) return reading;
@@ -45,8 +54,11 @@ export function lookForUnlisted(
   };
 }
 
-/** Each control plane is asked: one that has just booted knows nobody but itself. Throws where they do not even name the list. */
-async function candidatesOf(input: UnlistedInput): Promise<readonly Candidate[]> {
+/**
+ * Each control plane is asked: one that has just booted knows nobody but itself. Where they do not even name the list it
+ * is unknown: `unreachable` where one of them could not be asked, `failed` where all were, as where discovery is off.
+ */
+async function candidatesOf(input: UnlistedInput): Promise<Reading<readonly Candidate[]>> {
   const { session, machines } = input;
   const planes = machines.filter(({ role }) => role === 'controlplane');
   const readings = await Promise.all(
@@ -59,9 +71,15 @@ async function candidatesOf(input: UnlistedInput): Promise<readonly Candidate[]>
   const strangers = [...members.values()].filter((member) => !isListed(member, machines));
   // Who is named counts even where others are missing.
   if (named < machines.length && strangers.length === 0) {
-    throw new Error(`discovery names ${named} of the ${machines.length} machines in the list`);
+    const unread = readings.find((each) => !each.known);
+    if (unread !== undefined) return { ...unread, why: 'unreachable' };
+    return {
+      known: false,
+      why: 'failed',
+      message: `discovery names ${named} of the ${machines.length} machines in the list`,
+    };
   }
-  return Promise.all(strangers.map((member) => ask(input, member)));
+  return { known: true, value: await Promise.all(strangers.map((member) => ask(input, member))) };
 }
 
 function isListed({ metadata, spec }: Resource<Member>, machines: readonly ListedMachine[]): boolean {
@@ -71,26 +89,30 @@ function isListed({ metadata, spec }: Resource<Member>, machines: readonly Liste
   });
 }
 
-async function ask({ session, clock, silent }: UnlistedInput, member: Resource<Member>): Promise<Candidate> {
+async function ask({ session, clock, asked }: UnlistedInput, member: Resource<Member>): Promise<Candidate> {
   const { id: name } = member.metadata;
   const { addresses } = member.spec;
   const unheard = { name, address: addresses.join(', '), answers: false };
   const key = `${name} ${unheard.address}`;
-  const before = silent.get(key);
-  if (before !== undefined && clock.monotonic() - before < ASK_AGAIN_MS) return unheard;
+  const before = asked.get(key) ?? {};
+  const { silentAt, heard } = before;
+  const lately = heard !== undefined && clock.monotonic() - heard.at < HEARD_MS ? heard.as : unheard;
+  if (silentAt !== undefined && clock.monotonic() - silentAt < ASK_AGAIN_MS) return lately;
   const answers = await Promise.all(addresses.map((address) => askAt(session, { name, address })));
   const found = answers.find((each) => each !== undefined);
-  if (found === undefined) silent.set(key, clock.monotonic());
-  else silent.delete(key);
-  return found ?? unheard;
+  const at = clock.monotonic();
+  asked.set(key, found === undefined ? { ...before, silentAt: at } : { heard: { at, as: found } });
+  return found ?? lately;
 }
 
-/** Whoever shows a certificate of this cluster is of it, also when it refuses ours. */
+/** Whoever shows a certificate of this cluster is of it, also when it refuses ours, or the call. */
 async function askAt(session: Session, at: { name: string; address: string }): Promise<Candidate | undefined> {
   try {
     const bootId = await session.talos(at, (client) => client.bootId({ deadlineMs: ASK_MS }));
     return { ...at, answers: true, bootId };
   } catch (error) {
-    return isTalosError(error, 'untrusted-client') ? { ...at, answers: true } : undefined;
+    const isUnheard =
+      !isTalosError(error) || isTalosError(error, 'unreachable', 'timeout', 'untrusted-server', 'maintenance');
+    return isUnheard ? undefined : { ...at, answers: true };
   }
 }

@@ -4,12 +4,17 @@ import type { Blocker } from '../decision.ts';
 /**
  * No machine of the cluster is without a Node. Machines are listed from Kubernetes: one whose kubelet does not
  * register (`skipNodeRegistration`), or whose Node somebody deleted, is told of no stage, keeps the old CAs, and
- * nobody trusts it any more once they are dropped. Discovery may be off or late, so only one that answers counts.
+ * nobody trusts it any more once they are dropped. Discovery may be off or late, so only one that answers counts;
+ * discovery that could not be asked is not off.
  */
 export function everyMachineListed(context: Context): Blocker | undefined {
   const { unlisted } = context.observation;
   // What only control planes hold is in the list of etcd's members.
-  if (unlisted?.known !== true || !anyTarget(context, (target) => target.concerns === 'all')) return undefined;
+  if (unlisted === undefined || !anyTarget(context, (target) => target.concerns === 'all')) return undefined;
+  if (!unlisted.known) {
+    const message = `discovery could not be asked for machines without a Node: ${unlisted.message}`;
+    return unlisted.why === 'unreachable' ? { reason: 'MachineListIncomplete', message } : undefined;
+  }
   const found = unlisted.value.filter(({ answers }) => answers);
   if (found.length === 0) return undefined;
   const names = found.map(({ name, address }) => `${name} (${address})`).join(', ');

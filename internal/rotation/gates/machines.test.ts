@@ -76,6 +76,15 @@ describe('everyMachineListed', () => {
     expect(everyMachineListed(context({ unlisted }))).toBeUndefined();
   });
 
+  it('stops where discovery could not be asked', () => {
+    const unlisted = { known: false, why: 'unreachable', message: 'timeout on cp1' } as const;
+
+    expect(everyMachineListed(context({ unlisted }))).toEqual({
+      reason: 'MachineListIncomplete',
+      message: 'discovery could not be asked for machines without a Node: timeout on cp1',
+    });
+  });
+
   it('passes where nobody has looked for any', () => {
     const { unlisted: _none, ...observation } = anObservation();
 

@@ -1,0 +1,88 @@
+import { describe, expect, it } from 'vitest';
+import { type Happening, KUBE_VIEWS, type Scenario, TALOS_VIEWS } from '../../internal/simulator/index.ts';
+import { brisk } from './mutants/mutant.ts';
+import { simulations } from './one-world.ts';
+import { failuresOf } from './verdict.ts';
+
+const simulate = simulations();
+
+async function failures(scenario: Scenario): Promise<string[]> {
+  return failuresOf(scenario, await simulate(scenario));
+}
+
+describe('a rotation whose view is at fault for two minutes', () => {
+  const when = { at: 10_000, forMs: 120_000 };
+  const under = (fault: Happening): Scenario => brisk('3+1', ['talos', 'etcd'], { happenings: [fault] });
+
+  it.each(TALOS_VIEWS)('ends well where readings of machines are: %s', async (is) => {
+    expect(await failures(under({ what: 'talos-view', is, ...when }))).toEqual([]);
+  });
+
+  it.each(KUBE_VIEWS)('ends well where requests to API servers are: %s', async (is) => {
+    expect(await failures(under({ what: 'kube-view', is, ...when }))).toEqual([]);
+  });
+
+  it('fails as a plan where the fault met no call', async () => {
+    expect(await failures(under({ what: 'kube-view', is: 'hung', call: 'secrets', ...when }))).toEqual([
+      'the planned fault kube-view hung never happened',
+    ]);
+  });
+
+  it('goes the same way twice where chance picks the calls', async () => {
+    const scenario = under({ what: 'talos-view', is: 'hung', share: 0.02, ...when });
+
+    const [first, second] = [await simulate(scenario), await simulate(scenario)];
+
+    expect(first.firedViews.size).toBe(1);
+    expect(second.hash).toBe(first.hash);
+  });
+});
+
+describe('a webhook that takes our patches back', () => {
+  const mutated = { what: 'kube-view', is: 'mutated', forMs: 120_000 } as const;
+
+  it.each([
+    ['cordon', brisk('1+1', ['etcd'], { happenings: [{ ...mutated, at: 0 }] })],
+    ['uncordon', brisk('1+1', ['etcd'], { happenings: [{ ...mutated, at: 5_000 }] })],
+    [
+      'restart-workload',
+      brisk('1+1', ['kubernetes'], { spec: { restartWorkloads: 'Rolling' }, happenings: [{ ...mutated, at: 0 }] }),
+    ],
+  ])('is named where it meets %s, which is asked again until it holds', async (effect, scenario) => {
+    const result = await simulate(scenario);
+
+    expect(failuresOf(scenario, result)).toEqual([]);
+    expect(result.store.audit.find(({ message }) => message.includes('admission webhook'))?.effect).toBe(effect);
+  });
+});
+
+describe('a reading that fails is no answer', () => {
+  it('of what a machine keeps for its next boot', async () => {
+    const happenings: Happening[] = [
+      { what: 'state-full', machine: 'cp2', at: 0, forMs: 120_000 },
+      { what: 'talos-view', is: 'refused', of: 'cp2', call: 'persistent', at: 0, forMs: 120_000 },
+    ];
+
+    expect(await failures(brisk('3+0', ['etcd'], { happenings }))).toEqual([]);
+  });
+
+  it.each<[string, Happening]>([
+    ['discovery', { what: 'talos-view', is: 'interrupted', call: 'list', at: 0, forMs: 120_000 }],
+    ['a machine without a Node', { what: 'talos-view', is: 'refused', of: 'w2', at: 0, forMs: 120_000 }],
+    ['one that answered a moment ago', { what: 'power-loss', machine: 'w2', at: 10_000, forMs: 120_000 }],
+  ])('of %s', async (_what, happening) => {
+    const result = await simulate(brisk('3+2', ['talos'], { standalone: ['w2'], happenings: [happening] }));
+
+    expect(result.operation?.status).toMatchObject({ stage: 'Pending', reason: 'MachineListIncomplete' });
+  });
+});
+
+describe('a program that is overtaken with a cordon in hand', () => {
+  it('does not repeat it on a machine that its successor has rebooted since', async () => {
+    const base = brisk('1+1', ['etcd']);
+    const { calls } = await simulate(base);
+    const at = calls.lastIndexOf('PATCH nodes', calls.lastIndexOf('Reboot cp1'));
+
+    expect(await failures({ ...base, faults: [{ at, outcome: 'taken-over', delayMs: 28_000 }] })).toEqual([]);
+  });
+});
