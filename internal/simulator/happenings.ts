@@ -76,7 +76,9 @@ export function schedule(
 }
 
 function isDone(store: SimStore, operation: string): boolean {
-  return store.operations.get(operation)?.status.stage === 'Done';
+  const stage = store.operations.get(operation)?.status.stage;
+  // One that was deleted too late goes with its last effect.
+  return stage === undefined ? store.audit.at(-1)?.effect === 'complete' : stage === 'Done';
 }
 
 /** A member that somebody has added and that never starts. */

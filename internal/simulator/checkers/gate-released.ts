@@ -15,7 +15,9 @@ export function gateReleased(): Checker {
       const name = etcdRebooting ?? etcdDraining;
       if (name !== held?.name) held = name === undefined ? undefined : { name, ms: 0 };
       for (const { waitedMs } of waitsOf(looks)) if (held !== undefined) held.ms += waitedMs;
-      if (held === undefined || held.ms < HELD_MS || operation?.status.phase === 'Paused') return undefined;
+      // Whoever was told may have helped: what goes on after that has its time anew.
+      if (held !== undefined && operation?.status.phase === 'Paused') held.ms = 0;
+      if (held === undefined || held.ms < HELD_MS) return undefined;
       return `${held.name} has held the gate for ${Math.round(held.ms / 60_000)} minutes, and nobody is told`;
     },
   };

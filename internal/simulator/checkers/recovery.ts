@@ -5,8 +5,14 @@ const RECOVERY_MS = 240_000;
 
 /** L3, L10: the next process goes on, or says what is in the way, within bounded time of its start. */
 export function recovery(): Checker {
+  /** Processes that have looked at the marker of a reboot that had not begun. */
+  const unheard = new Set<string | undefined>();
   return {
     property: 'L3 L10 recovery',
+    check(moment) {
+      if (isUnheard(moment)) unheard.add(moment.faults.looks.at(-1)?.process);
+      return undefined;
+    },
     end(moment) {
       const { looks } = moment.faults;
       const processes = [...new Set(looks.map((look) => look.process))];
@@ -15,7 +21,7 @@ export function recovery(): Checker {
         const from = mine[0]?.at ?? 0;
         const until = mine.find((look) => look.kind !== 'wait')?.at ?? mine.at(-1)?.at ?? 0;
         const took = until - from - excusedMs(moment, from, until);
-        if (took > (isUnheard(moment, from) ? RETRY_MS : RECOVERY_MS))
+        if (took > (unheard.has(process) ? RETRY_MS : RECOVERY_MS))
           return `${process} did and said nothing for ${took / 1_000} s`;
       }
       return undefined;
@@ -26,10 +32,10 @@ export function recovery(): Checker {
 /** A reboot that was not heard, or whose process died between marker and call, is asked for again after five minutes, and not before. */
 const RETRY_MS = 340_000;
 
-function isUnheard({ faults }: Moment, from: number): boolean {
-  return faults.log.reboots.some(
-    ({ askedAt, begunAt = Number.POSITIVE_INFINITY }) => askedAt <= from + RETRY_MS && begunAt > from,
-  );
+function isUnheard({ world, operation }: Moment): boolean {
+  const marker = operation?.status.caRotation;
+  const machine = world.find(marker?.etcdRebooting ?? '');
+  return machine?.isRebooting === false && machine.bootId === marker?.etcdRebootBootID;
 }
 
 /** A frozen process is frozen for ten minutes. */
