@@ -145,10 +145,12 @@ async function mutants(): Promise<Figure[]> {
   const verdicts = await killMutants(MUTANTS, () => undefined);
   const killed = verdicts.filter(({ killedBy }) => killedBy !== undefined);
   const rows = rowsOf(killed);
+  const searched = rowsOf(killed.filter(({ by }) => by === 'search'));
   return [
     { name: 'runs of mutants that fail without one', value: unsound === undefined ? 0 : 1, unit: '', asked: NONE },
     { name: 'mutants that nothing notices', value: verdicts.length - killed.length, unit: '', asked: NONE },
-    { name: 'rows of the catalogue with a killed mutant', value: rows.catalogue, unit: '', asked: { atLeast: 120 } },
+    { name: 'rows with a mutant that the search kills', value: searched.catalogue, unit: '', asked: { atLeast: 120 } },
+    { name: 'rows with one that the search or a test kills', value: rows.catalogue, unit: '' },
     { name: 'bug reports with a killed mutant', value: rows.reports, unit: '', asked: { atLeast: 30 } },
   ];
 }

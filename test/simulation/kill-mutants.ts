@@ -10,9 +10,11 @@ const verdicts = await killMutants(chosen, ({ name, row, by, killedBy }) => {
   process.stdout.write(`${killedBy === undefined ? 'LIVES ' : 'killed'} [${row}] ${name}: ${by}: ${killedBy ?? ''}\n`);
 });
 const killed = verdicts.filter(({ killedBy }) => killedBy !== undefined);
-const rows = rowsOf(killed);
+const searched = killed.filter(({ by }) => by === 'search');
+const [rows, ofSearch] = [rowsOf(killed), rowsOf(searched)];
 process.stdout.write(
-  `${killed.length} of ${verdicts.length} mutants killed, ${killed.filter(({ by }) => by === 'search').length} by the search; ` +
-    `${rows.catalogue} of 141 rows of the catalogue, ${rows.reports} of 52 bug reports\n`,
+  `${killed.length} of ${verdicts.length} mutants killed, ${searched.length} by the search; ` +
+    `${rows.catalogue} of 141 rows of the catalogue, ${ofSearch.catalogue} by the search; ` +
+    `${rows.reports} of 52 bug reports, ${ofSearch.reports} by the search\n`,
 );
 process.exitCode = killed.length === verdicts.length ? 0 : 1;

@@ -60,7 +60,10 @@ async function killBySearch(mutant: Mutant, folder: string): Promise<string | un
   const plans = join(folder, 'scenarios.json');
   writeFileSync(plans, JSON.stringify(mutant.scenarios));
   const options = ['--scenarios', plans, '--seconds', '900', '--shrink', 'no', '--lines', '0'];
-  return failureOf(process.execPath, [outfile, ...options], process.cwd(), /FAILED (.*)/);
+  const failure = failureOf(process.execPath, [outfile, ...options], process.cwd(), /FAILED (?!the planned)(.*)/);
+  // A plan that missed its fault, or a search that did not start, says nothing about the checkers.
+  if (failure?.startsWith(ENDED)) throw new Error(`the runs of "${mutant.name}" broke no property, and ${failure}`);
+  return failure;
 }
 
 /** Runs the tests over a copy of the tree that has the fault in it. */
@@ -89,6 +92,8 @@ function killByTests(mutant: Mutant, folder: string): string | undefined {
 /** No run of a mutant takes so long on a machine that has other things to do. */
 const ENDLESS_MS = 900_000;
 
+const ENDED = 'the program ended';
+
 /** What a program said when it failed; undefined where it did not. */
 function failureOf(program: string, options: readonly string[], cwd: string, said: RegExp): string | undefined {
   try {
@@ -105,6 +110,6 @@ function failureOf(program: string, options: readonly string[], cwd: string, sai
     return undefined;
   } catch (error) {
     const { stdout = '', stderr = '' } = error as { stdout?: string; stderr?: string };
-    return said.exec(`${stdout}\n${stderr}`)?.[1]?.slice(0, 160) ?? `the program ended: ${stderr.slice(0, 200)}`;
+    return said.exec(`${stdout}\n${stderr}`)?.[1]?.slice(0, 160) ?? `${ENDED}: ${(stderr || stdout).slice(0, 200)}`;
   }
 }

@@ -42,7 +42,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'neither the audit nor the status fences a program that was overtaken',
-    row: 'C1 S12 U1',
+    row: 'C1 C4 S12 U1',
     edits: [
       edit(
         RECONCILE,

@@ -8,6 +8,7 @@ import { ROLL_MUTANTS } from './roll.ts';
 import { STAGE_MUTANTS } from './stages.ts';
 import { STORAGE_MUTANTS } from './storage.ts';
 import { ABANDON_MUTANTS, TRUST_MUTANTS } from './trust.ts';
+import { VIEW_MUTANTS } from './views.ts';
 
 /** Every mutant; `npm run mutants` kills them. */
 export const MUTANTS: readonly Mutant[] = [
@@ -16,6 +17,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...ROLL_MUTANTS,
   ...STORAGE_MUTANTS,
   ...ENGINE_MUTANTS,
+  ...VIEW_MUTANTS,
   ...TRUST_MUTANTS,
   ...ABANDON_MUTANTS,
   ...MORE_MUTANTS,

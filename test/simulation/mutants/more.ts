@@ -7,7 +7,7 @@ const MACHINES = 'internal/controller/machines.ts';
 export const MORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'a program that starts forgets what was under way',
-    row: 'A7 A8 L10 P14',
+    row: 'A7 A8 A13 L10 P14',
     edits: [
       edit(
         'internal/controller/reconcile.ts',

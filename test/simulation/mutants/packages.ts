@@ -14,7 +14,7 @@ const LOCK = 'internal/store/lock.ts';
 export const PACKAGE_MUTANTS: readonly Mutant[] = [
   one(
     'only the first page of a list is read',
-    'B7 G13 P30',
+    'B7 P30',
     `${KUBE}/lists.ts`,
     "if (next === undefined || next === '') return",
     "if (next !== 'another') return",
@@ -62,7 +62,7 @@ export const PACKAGE_MUTANTS: readonly Mutant[] = [
   ),
   one(
     'a server that asks for patience gets none',
-    'E10',
+    'D2',
     'internal/controller/session.ts',
     'refuseTooSoon(machine);',
     '',
@@ -102,7 +102,7 @@ export const PACKAGE_MUTANTS: readonly Mutant[] = [
   ),
   one(
     'any alert counts as a refusal of the old certificate',
-    'K7',
+    'S24',
     'internal/controller/connections.ts',
     'if (REFUSALS.includes(Number(alert)))',
     'if (alert !== undefined)',
@@ -166,7 +166,7 @@ export const PACKAGE_MUTANTS: readonly Mutant[] = [
   ),
   one(
     'a time that is none is taken',
-    'D13 H6',
+    'H6',
     `${KUBE}/times.ts`,
     'if (Number.isNaN(ms)) throw',
     'if (ms === 0) throw',
@@ -175,7 +175,7 @@ export const PACKAGE_MUTANTS: readonly Mutant[] = [
 
   one(
     'a CA whose key is another is signed with',
-    'H10 D7',
+    'H10',
     `${PKI}/lint.ts`,
     'if (ca.key !== undefined && !keyFits(certificate, ca.key)) {',
     'if (ca.key === undefined && !isSelfSigned(certificate)) {',
@@ -207,7 +207,7 @@ export const PACKAGE_MUTANTS: readonly Mutant[] = [
   ),
   one(
     'two CAs of one name need no identifiers',
-    'H7 H12',
+    'H7',
     `${PKI}/lint-rotation.ts`,
     'if (Buffer.compare(oldFields.subject, newFields.subject) !== 0) return [];',
     'if (oldFields.subject.length > 0) return [];',
@@ -223,7 +223,7 @@ export const PACKAGE_MUTANTS: readonly Mutant[] = [
   ),
   one(
     'any algorithm will do',
-    'H9 J4',
+    'H9',
     `${PKI}/lint.ts`,
     'if (!allowed.includes(certificate.algorithm)) {',
     'if (allowed.length === 0) {',

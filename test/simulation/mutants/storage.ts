@@ -71,7 +71,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'what another process heard of a hook is relied on',
-    row: 'S25 S15',
+    row: 'S25',
     edits: [edit(EVACUATION, 'Date.parse(answer.at) > observation.watchedSince', 'true')],
     tests: DECISIONS,
   },
