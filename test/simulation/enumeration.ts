@@ -70,21 +70,6 @@ export function shareOf(parts: readonly Part[], share: number): readonly Part[] 
 /** Settles as short as the checkers can follow: an enumeration asks what comes before what, not how long it takes. */
 const SHORT = { timing: BRISK, settings: { aggregatorSettleMs: 20_000, authenticationWatchMs: 20_000 } };
 
-/**
- * For plans in which another program takes over: the one before may still send the rest of a cordon for half a
- * minute (docs/reference/reliability.md, S12). Where no watch follows the last roll, a machine that boots in less
- * is back, and the rotation over, too soon.
- */
-const TAKEN_OVER = { ...SHORT, timing: { ...BRISK, boot: [30_000, 40_000] as const } };
-
-const isTakenOver = (faults: readonly Fault[]): boolean => faults.some(({ outcome }) => outcome === 'taken-over');
-
-/** What plans with another program that takes over run in. */
-function takenOverShape(targets: readonly CaTarget[]): Partial<Scenario> {
-  const isWatched = targets.some((target) => target === 'kubernetes' || target === 'kubernetes-aggregator');
-  return isWatched ? SHORT : TAKEN_OVER;
-}
-
 /** Which of the plans one process takes. */
 export interface Shard {
   readonly index: number;
@@ -101,37 +86,15 @@ export async function* enumeration(
   for (const part of parts) {
     for (const targets of part.targets ?? TARGET_SETS) {
       const random = createRandom(seed, `share/${part.topology}/${targets.join()}/${part.of}`);
-      for await (const scenario of scenariosOf(part, { targets, mint, seed })) {
-        if (!random.chance(part.share) || scenario === undefined) continue;
-        if (count % shard.of === shard.index) yield scenario;
+      const short = { ...plain(part.topology, targets, seed), ...SHORT };
+      const { calls } = await run(short, { mint, checkers: [] });
+      for (const faults of plansOf(part, calls)) {
+        if (!random.chance(part.share)) continue;
+        if (count % shard.of === shard.index) yield { ...short, faults };
         count += 1;
       }
     }
   }
-}
-
-interface Asked {
-  readonly targets: readonly CaTarget[];
-  readonly mint: Mint;
-  readonly seed: number;
-}
-
-/**
- * Every plan of a part, each over the calls of the very world that it runs in: machines that boot more slowly are
- * called in another order. Nothing in the place of one that is made over other calls instead.
- */
-async function* scenariosOf(part: Part, { targets, mint, seed }: Asked): AsyncGenerator<Scenario | undefined> {
-  const short = { ...plain(part.topology, targets, seed), ...SHORT };
-  const { calls } = await run(short, { mint, checkers: [] });
-  const shape = takenOverShape(targets);
-  if (shape === SHORT) {
-    for (const faults of plansOf(part, calls)) yield { ...short, faults };
-    return;
-  }
-  for (const faults of plansOf(part, calls)) yield isTakenOver(faults) ? undefined : { ...short, faults };
-  const slow = { ...short, ...shape };
-  const slowly = await run(slow, { mint, checkers: [] });
-  for (const faults of plansOf(part, slowly.calls)) if (isTakenOver(faults)) yield { ...slow, faults };
 }
 
 function plansOf(part: Part, calls: readonly string[]): Fault[][] {
