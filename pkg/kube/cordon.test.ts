@@ -72,17 +72,22 @@ describe('cordon', () => {
 });
 
 describe('uncordon', () => {
-  it('undoes its own cordon and takes its note away', async () => {
+  it('undoes its own cordon, and then takes its note away', async () => {
     const node = aNode('cp-1', {
       metadata: { annotations: OURS, resourceVersion: '43' },
       spec: { unschedulable: true },
     });
-    await using server = await startKubeServer({ answer: withNode(node) });
+    const open = aNode('cp-1', { metadata: { annotations: OURS, resourceVersion: '44' } });
+    await using server = await startKubeServer({ answer: withNode(node, [{ json: open }]) });
 
     expect(await uncordonNode(server.client(), REQUEST)).toBe('uncordoned');
 
     expect(server.seen[1]?.body).toEqual({
-      metadata: { resourceVersion: '43', annotations: { 'ichor.maesh.dev/cordoned-by': null } },
+      metadata: { resourceVersion: '43', annotations: OURS },
+      spec: { unschedulable: null },
+    });
+    expect(server.seen[2]?.body).toEqual({
+      metadata: { resourceVersion: '44', annotations: { 'ichor.maesh.dev/cordoned-by': null } },
       spec: { unschedulable: null },
     });
   });
@@ -99,14 +104,13 @@ describe('uncordon', () => {
     expect(server.seen.map(({ method }) => method)).toEqual(['GET']);
   });
 
-  it('puts its note back where admission has kept the node unschedulable', async () => {
+  it('keeps its note where admission has kept the node unschedulable', async () => {
     const node = aNode('cp-1', { metadata: { annotations: OURS }, spec: { unschedulable: true } });
-    const stored = aNode('cp-1', { metadata: { resourceVersion: '44' }, spec: { unschedulable: true } });
-    await using server = await startKubeServer({ answer: withNode(node, [{ json: stored }]) });
+    await using server = await startKubeServer({ answer: withNode(node, [{ json: node }]) });
 
-    await expect(uncordonNode(server.client(), REQUEST)).rejects.toThrow('accepted, but it is still unschedulable');
+    await expect(uncordonNode(server.client(), REQUEST)).rejects.toThrow('accepted, but it is unschedulable');
 
-    expect(server.seen[2]?.body).toMatchObject({ metadata: { resourceVersion: '44', annotations: OURS } });
+    expect(server.seen).toMatchObject([{ method: 'GET' }, { body: { metadata: { annotations: OURS } } }]);
   });
 
   it('is content when the node is gone', async () => {

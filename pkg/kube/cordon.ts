@@ -38,7 +38,7 @@ export async function cordonNode(
     const owner = node.metadata.annotations?.[CORDONED_BY];
     if (node.spec.unschedulable === true) return owner === request.owner ? 'cordoned' : 'cordoned-by-other';
     refuseOtherBoot(client, node, request.bootId);
-    await change(client, node, { doing: 'cordon', annotation: request.owner, unschedulable: true }, options);
+    await patchNode(client, node, { doing: 'cordon', annotation: request.owner, unschedulable: true }, options);
     return 'cordoned';
   });
 }
@@ -52,7 +52,13 @@ export async function uncordonNode(
   try {
     return await onLatest(client, request.node, options, async (node) => {
       if (node.metadata.annotations?.[CORDONED_BY] !== request.owner) return 'not-ours';
-      await change(client, node, { doing: 'uncordon', annotation: null, unschedulable: null }, options);
+      const to = { doing: 'uncordon', unschedulable: null };
+      // The note goes last: admission may keep the cordon, and one without a note is somebody else's for ever.
+      const open =
+        node.spec.unschedulable === true
+          ? await patchNode(client, node, { ...to, annotation: request.owner }, options)
+          : node;
+      await patchNode(client, open, { ...to, annotation: null }, options);
       return 'uncordoned';
     });
   } catch (error) {
@@ -90,27 +96,16 @@ async function onLatest<T>(
   }
 }
 
-interface Change {
-  readonly doing: string;
-  readonly annotation: string | null;
-  readonly unschedulable: true | null;
-}
-
 /** Admission may change a patch, so what was stored is compared with what was sent. */
-async function change(client: KubeClient, node: NodeObject, to: Change, options: CallOptions): Promise<void> {
-  const stored = await patchNode(client, node, to, options);
-  const unschedulable = stored.spec.unschedulable === true ? true : null;
-  if (unschedulable === to.unschedulable) return;
-  // The note must stay true: a cordon without it would be somebody else's for ever.
-  const annotation = node.metadata.annotations?.[CORDONED_BY] ?? null;
-  await patchNode(client, stored, { doing: to.doing, annotation, unschedulable }, options);
-  const found = `it is still ${unschedulable ? 'unschedulable' : 'schedulable'}`;
-  throw takenBack({ server: client.server, doing: `${to.doing} the node ${node.metadata.name}`, found });
-}
-
-async function patchNode(client: KubeClient, node: NodeObject, to: Change, options: CallOptions): Promise<NodeObject> {
+async function patchNode(
+  client: KubeClient,
+  node: NodeObject,
+  to: { readonly doing: string; readonly annotation: string | null; readonly unschedulable: true | null },
+  options: CallOptions,
+): Promise<NodeObject> {
   const { name, resourceVersion } = node.metadata;
-  return await client.request<NodeObject>({
+  const doing = `${to.doing} the node ${name}`;
+  const stored = await client.request<NodeObject>({
     method: 'PATCH',
     path: pathOf('api', 'v1', 'nodes', name),
     // A resource version is never given out twice, so it also excludes a new node of the same name.
@@ -119,7 +114,10 @@ async function patchNode(client: KubeClient, node: NodeObject, to: Change, optio
       spec: { unschedulable: to.unschedulable },
     },
     contentType: 'application/merge-patch+json',
-    doing: `${to.doing} the node ${name}`,
+    doing,
     ...options,
   });
+  const isCordoned = stored.spec.unschedulable === true;
+  if (isCordoned === (to.unschedulable === true)) return stored;
+  throw takenBack({ server: client.server, doing, found: `it is ${isCordoned ? 'unschedulable' : 'schedulable'}` });
 }

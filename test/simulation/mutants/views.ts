@@ -68,7 +68,7 @@ export const VIEW_MUTANTS: readonly Mutant[] = [
   {
     name: 'a cordon that was accepted counts as stored',
     row: 'D6',
-    edits: [edit(CORDON, 'if (unschedulable === to.unschedulable) return;', 'return;')],
+    edits: [edit(CORDON, 'if (isCordoned === (to.unschedulable === true)) return stored;', 'return stored;')],
     scenarios: roll(kube('mutated')),
   },
   {
