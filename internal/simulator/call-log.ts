@@ -5,6 +5,8 @@ import type { Certificate, Fingerprint } from '../../pkg/pki/index.ts';
 export interface Sent {
   /** Whom the product meant. */
   readonly machine: string;
+  /** Since when the readings that it was decided on may have been made; virtual milliseconds. */
+  readonly seenAt: number;
   /** Who was there. */
   readonly reached: string;
   /** CA of the certificate that was shown. */

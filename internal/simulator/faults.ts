@@ -86,7 +86,7 @@ export function createProcess(name: string): SimProcess {
   return process;
 }
 
-/** The T of S9: what was read longer ago is no evidence, however slow the answers of a look are. */
+/** What was read longer ago is no reason to change a machine, however slow the answers of a look are. */
 const EVIDENCE_MS = 60_000;
 
 /** Since when a process may have read what it goes by `now`: that very moment, unless answers were slow. Virtual milliseconds. */

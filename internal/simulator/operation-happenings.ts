@@ -57,6 +57,8 @@ function setPaused(store: SimStore, operation: string, paused: boolean): void {
 }
 
 function damage(world: World<Mint>, store: SimStore, { to, forMs }: Extract<Happening, { what: 'damage' }>): void {
+  // Whoever mends it would put back what the one before has damaged.
+  if (store.isDamaged) return;
   const { record, document } = store;
   if (to === 'bundle') {
     store.isDamaged = true;

@@ -3,6 +3,7 @@ import type { FaultPlan } from './faults.ts';
 import type { SimMachine } from './machine.ts';
 import { prints } from './material.ts';
 import type { Scenario } from './run.ts';
+import { leave } from './topology.ts';
 import { beginReboot } from './transitions.ts';
 import type { World } from './world.ts';
 
@@ -26,16 +27,24 @@ export function createPerson(surroundings: Surroundings): Person {
   const deeds: string[] = [];
   return {
     help(operation) {
-      const machine = machineToReboot(surroundings, operation);
-      const deed = `a person reboots ${machine?.name}, because of ${operation?.status.reason}`;
+      const stranger = machineToRemove(surroundings.world, operation);
+      const machine = stranger ?? machineToReboot(surroundings, operation);
+      const deed = `a person ${stranger === undefined ? 'reboots' : 'removes'} ${machine?.name}, because of ${operation?.status.reason}`;
       if (machine === undefined || deeds.includes(deed)) return false;
       deeds.push(deed);
       surroundings.world.trace(deed);
-      beginReboot(surroundings.world, machine);
+      if (stranger === undefined) beginReboot(surroundings.world, machine);
+      else leave(surroundings.world, stranger, 'lost', 0);
       return true;
     },
     done: () => (deeds.length === 0 ? undefined : deeds.join('; ')),
   };
+}
+
+/** A control plane that joined etcd with a configuration too old to get a Node, and that the message names. */
+function machineToRemove(world: World, operation: TalosOperation | undefined): SimMachine | undefined {
+  if (operation?.status.reason !== 'EtcdNotWhole') return undefined;
+  return world.planes().find(({ name, node }) => node === undefined && operation.status.message.includes(name));
 }
 
 /**
@@ -58,17 +67,20 @@ function machineToReboot(
   const isProving = reason === 'ProvingMachine' && isSetBack(machine);
   const isMeant =
     reason === 'RebootOverdue'
-      ? wasNeverHeard(faults, machine)
+      ? wasNeverHeard(faults, operation, machine)
       : (startedTooEarly(machine) && (isProving || isOutside(world, machine))) ||
         askedTooEarly(world, machine) ||
         isSignedByThePast(machine);
   return isMeant ? machine : undefined;
 }
 
-/** Asked twice at least, and no request arrived: the twenty minutes are over, and no program asks for more. */
-function wasNeverHeard({ log }: FaultPlan, { name }: SimMachine): boolean {
-  const begun = log.reboots.findLastIndex((each) => each.machine === name && each.begunAt !== undefined);
-  return log.reboots.slice(begun + 1).filter(({ machine }) => machine === name).length > 1;
+/**
+ * Marked twice at least, and faults kept each request from it, on the way or before it left: the twenty minutes are over,
+ * and no program asks for more.
+ */
+function wasNeverHeard({ fired }: FaultPlan, operation: TalosOperation | undefined, { bootId }: SimMachine): boolean {
+  const { etcdRebootBootID, etcdRebootSince, etcdRestartedAt } = operation?.status.caRotation ?? {};
+  return fired.length > 1 && etcdRebootBootID === bootId && etcdRestartedAt !== etcdRebootSince;
 }
 
 /**

@@ -13,7 +13,7 @@ import {
   writeRotationRecord,
 } from '../../pkg/bundle/index.ts';
 import { type AuditEntry, type ClusterState, type EngineStore, StaleOperationError } from '../controller/index.ts';
-import { evidenceSince, type FaultPlan, never, type SimProcess } from './faults.ts';
+import { type FaultPlan, never, type SimProcess } from './faults.ts';
 import type { Mint } from './mint.ts';
 import { type Documents, stockOf } from './stock.ts';
 import type { SimStorage } from './storage.ts';
@@ -158,8 +158,7 @@ function openStore(
     listOperations: () => read(() => [...store.operations.values()]),
     updateOperation: (operation, change) => {
       const { stage } = change.status ?? operation.status;
-      if (stage !== operation.status.stage)
-        faults.log.entered.set(stage, evidenceSince(process, world.clock.monotonic()));
+      if (stage !== operation.status.stage) faults.log.entered.set(stage, process.lookBeganAt);
       return write('status', () => {
         const { name, resourceVersion } = operation.metadata;
         const current = store.operations.get(name);

@@ -132,10 +132,10 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
   ): Promise<T> {
     if (process.isDead) return never();
     const { bootId, name: reached, api } = enter(call, options?.fresh);
-    if (call === 'ApplyConfiguration')
-      faults.log.sent.push({ machine: name, reached, issuer: api.issuer, trust: identity.trust });
     const askedAt = world.clock.monotonic();
     const seenAt = evidenceSince(process, askedAt);
+    if (call === 'ApplyConfiguration')
+      faults.log.sent.push({ machine: name, seenAt, reached, issuer: api.issuer, trust: identity.trust });
     const asked = call === 'Reboot' ? faults.log.askToReboot({ machine: name, askedAt, seenAt }) : undefined;
     const deadlineMs = options?.deadlineMs ?? CHANGE_MS;
     const reach = (): SimMachine => {

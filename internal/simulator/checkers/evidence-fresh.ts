@@ -1,11 +1,11 @@
 import type { CaStage } from '../../../api/v1alpha1/index.ts';
 import type { Checker, Moment } from '../run.ts';
-import { registered } from './material.ts';
+import { readable } from './material.ts';
 
 /** Readings that the proofs of a stage are made of, over the machine's own API. */
 const PROOFS = ['Get BootIDs', 'Get MachineConfigs', 'ServiceList', 'Get KubeletSecrets.secrets.talos.dev'];
 
-/** S9: whatever a stage is left on was read in that very look, and within a minute. A look takes time only where answers are slow. */
+/** S9: whatever a stage is left on was read in that very look. A look takes time only where answers are slow. */
 export function evidenceFresh(): Checker {
   let stage: CaStage = 'Pending';
   let uid: string | undefined;
@@ -28,26 +28,17 @@ export function evidenceFresh(): Checker {
 
 /** Nothing is entered on what was known from before: every machine was read in the boot that it is in. */
 function unread(moment: Moment, from: CaStage): string | undefined {
-  const { world, faults, operation } = moment;
+  const { faults, operation } = moment;
   const stage = operation?.status.stage ?? from;
   const at = faults.log.entered.get(stage) ?? Number.POSITIVE_INFINITY;
-  const isFrozen = isFrozenWrite(moment);
-  for (const machine of registered(world)) {
+  for (const machine of readable(moment, stage)) {
     const reads = faults.log.reads.get(machine.name);
-    // Whoever came while the process was frozen was not there to be read.
-    if (isFrozen && reads === undefined) continue;
     for (const call of PROOFS) {
       const read = reads?.get(call);
       // Read again since, it was not read less before.
-      const isFresh = read !== undefined && read.at >= at && (isFrozen || read.bootId === machine.bootId);
+      const isFresh = read !== undefined && read.at >= at && read.bootId === machine.bootId;
       if (!isFresh) return `${from} was left for ${stage} without ${call} of ${machine.name} now`;
     }
   }
   return undefined;
-}
-
-/** Whether its process was frozen with this very write in hand: machines may be in another boot by the time that it is made. */
-function isFrozenWrite({ faults }: Moment): boolean {
-  const last = faults.calls.lastIndexOf('store status');
-  return faults.fired.some(({ at, outcome }) => outcome === 'pause' && at === last);
 }

@@ -1,30 +1,20 @@
-import type { Checker, Moment } from '../run.ts';
+import type { Checker } from '../run.ts';
 
 /** S23: what cannot be read, or is not what was written, is never acted on: nothing goes to a machine while it is so. */
 export function failClosed(): Checker {
-  let calls = 0;
-  let damagedAt: number | undefined;
+  let damage: { readonly at: number; readonly sent: number; readonly reboots: number } | undefined;
   return {
     property: 'S23 fail closed',
-    check(moment) {
-      const { world, faults, store } = moment;
+    check({ world, faults: { log }, store }) {
       if (!store.isDamaged) {
-        damagedAt = undefined;
+        damage = undefined;
         return undefined;
       }
-      // What was under way at that moment was decided before it.
-      if (damagedAt === undefined) {
-        damagedAt = world.clock.monotonic();
-        calls = faults.calls.length;
-      }
-      return toMachine(moment, calls);
+      damage ??= { at: world.clock.monotonic(), sent: log.sent.length, reboots: log.reboots.length };
+      const { at, sent, reboots } = damage;
+      // What was under way at that moment, a slow look too, had read the store before it.
+      const call = [...log.sent.slice(sent), ...log.reboots.slice(reboots)].find(({ seenAt }) => seenAt >= at);
+      return call && `${call.machine} was configured or rebooted although what the store holds is damaged`;
     },
   };
-}
-
-function toMachine({ faults }: Moment, since: number): string | undefined {
-  const call = faults.calls
-    .slice(since)
-    .find((each) => each.startsWith('ApplyConfiguration') || each.startsWith('Reboot'));
-  return call === undefined ? undefined : `${call} was sent although what the store holds is damaged`;
 }

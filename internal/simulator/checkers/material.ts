@@ -1,4 +1,4 @@
-import { CA_TARGETS, type CaTarget } from '../../../api/v1alpha1/index.ts';
+import { CA_TARGETS, type CaStage, type CaTarget } from '../../../api/v1alpha1/index.ts';
 import { caOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import type { Fingerprint } from '../../../pkg/pki/index.ts';
 import type { SimMachine } from '../machine.ts';
@@ -102,6 +102,15 @@ export function issuerOf(machine: SimMachine, target: CaTarget): Fingerprint | u
 /** Whether the plan of this run holds any fault. */
 export function isFaulted({ scenario, faults }: Moment): boolean {
   return faults.fired.length > 0 || (scenario.happenings ?? []).length > 0;
+}
+
+/** The machines that a stage was entered on: one that registered or booted while answers were slow, or the program frozen, was not there to be read. */
+export function readable({ world, faults }: Moment, stage: CaStage): readonly SimMachine[] {
+  const since = faults.log.entered.get(stage) ?? Number.POSITIVE_INFINITY;
+  const later = world.lines.slice(world.lines.findLastIndex(({ at }) => at <= since) + 1);
+  const isNew = (name: string): boolean =>
+    later.some(({ what }) => what === `${name} has a Node` || what.startsWith(`${name} up in boot`));
+  return registered(world).filter(({ name }) => !isNew(name));
 }
 
 /** The machines that anybody can know of: one that is on its way into the cluster has no Node yet. */
