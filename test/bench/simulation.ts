@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { CHECKERS, createFleetCluster, createMint, run as rotate } from '../../internal/simulator/index.ts';
 import { plain, TARGET_SETS } from '../simulation/scenarios.ts';
 import type { BenchRow } from './pki.ts';
+import { measureProductShare } from './product-share.ts';
 
 /** The goal: rotations of three control planes and two workers, a second on one core. */
 const ROTATIONS_GOAL = 300;
@@ -12,23 +13,27 @@ const LOOKS_EACH = 12;
 
 /** Rotations and looks a second of processor time, and what many clusters under one process cost. */
 export async function run(): Promise<BenchRow[]> {
-  return [...(await rotations(['talos'], 90)), ...(await rotations(TARGET_SETS.at(-1) ?? [], 18)), ...fleets()];
+  return [...(await rotations(['talos'], 400)), ...(await rotations(TARGET_SETS.at(-1) ?? [], 40)), ...fleets()];
 }
 
-/** A third as many rotations come first, unmeasured: until then Node mostly compiles. */
+/** As many rotations come first, unmeasured: until then Node still compiles. */
 async function rotations(targets: (typeof TARGET_SETS)[number], rounds: number): Promise<BenchRow[]> {
   const mint = await createMint(2);
-  for (let seed = 1_000; seed < 1_000 + rounds / 3; seed += 1)
-    await rotate(plain('3+2', targets, seed), { mint, checkers: CHECKERS });
-  const before = process.cpuUsage();
-  let looks = 0;
-  for (let seed = 1; seed <= rounds; seed += 1) {
-    const result = await rotate(plain('3+2', targets, seed), { mint, checkers: CHECKERS });
-    if (result.end !== 'done') throw new Error(`seed ${seed} ended ${result.end}`);
-    looks += result.looks;
+  async function rotateFrom(first: number): Promise<number> {
+    let looks = 0;
+    for (let seed = first; seed < first + rounds; seed += 1) {
+      const result = await rotate(plain('3+2', targets, seed), { mint, checkers: CHECKERS });
+      if (result.end !== 'done') throw new Error(`seed ${seed} ended ${result.end}`);
+      looks += result.looks;
+    }
+    return looks;
   }
+  await rotateFrom(1_000);
+  const before = process.cpuUsage();
+  const looks = await rotateFrom(1);
   const used = process.cpuUsage(before);
   const seconds = (used.user + used.system) / 1e6;
+  const share = await measureProductShare(() => rotateFrom(2_000));
   const row = (name: string, value: number, unit: string, reference: number): BenchRow => ({
     name: `${name} of 3+2, ${targets.length === 1 ? targets[0] : 'all targets'}, every property asked`,
     value,
@@ -38,6 +43,7 @@ async function rotations(targets: (typeof TARGET_SETS)[number], rounds: number):
   });
   return [
     row('simulated rotations', rounds / seconds, '1/s', ROTATIONS_GOAL),
+    row('if world and checkers cost nothing: rotations', rounds / (seconds * share), '1/s', ROTATIONS_GOAL),
     row('looks in simulated rotations', looks / seconds, '1/s', (ROTATIONS_GOAL * looks) / rounds),
   ];
 }

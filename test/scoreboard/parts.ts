@@ -91,10 +91,16 @@ async function rotations(): Promise<Figure[]> {
   if (ten === undefined || hundred === undefined || thousand === undefined) throw new Error('a fleet is missing');
   return [
     {
-      name: 'rotations of 3+2 a second and core',
-      value: measured(/rotations of 3\+2, talos/),
+      name: 'rotations of 3+2 a second and core, Talos CA',
+      value: measured(/^simulated rotations of 3\+2, talos/),
       unit: '',
       asked: { atLeast: 300 },
+    },
+    { name: 'the same if world and checkers cost nothing', value: measured(/cost nothing.*talos/), unit: '' },
+    {
+      name: 'rotations of 3+2 a second and core, all four CAs',
+      value: measured(/^simulated rotations.*all targets/),
+      unit: '',
     },
     { name: 'memory of 1,000 clusters', value: thousand, unit: 'MiB', asked: { atMost: 1_024 } },
     {

@@ -1,0 +1,37 @@
+import type { Profiler } from 'node:inspector';
+import { Session } from 'node:inspector/promises';
+
+const ROOT = new URL('../../', import.meta.url).href;
+
+/** Which part of the time of `work` is the product's own, from 0 to 1, by a sampled profile. */
+export async function measureProductShare(work: () => Promise<unknown>): Promise<number> {
+  const session = new Session();
+  session.connect();
+  try {
+    await session.post('Profiler.enable');
+    await session.post('Profiler.start');
+    await work();
+    return productShare((await session.post('Profiler.stop')).profile.nodes, ROOT);
+  } finally {
+    session.disconnect();
+  }
+}
+
+/**
+ * The part of the samples whose innermost frame of engine or simulator is the engine's: packages and Node count for
+ * whoever called them. What nobody called (the collector, the turning of promises) is left to the world, so it is a
+ * lower bound. The first node is the root of the profile; `root` is the URL of the repository.
+ */
+export function productShare(nodes: readonly Profiler.ProfileNode[], root: string): number {
+  const byId = new Map(nodes.map((node) => [node.id, node]));
+  function samplesOf(node: Profiler.ProfileNode | undefined, isCalledByProduct: boolean): number {
+    if (node === undefined) return 0;
+    const { url } = node.callFrame;
+    const isProduct = url.startsWith(`${root}internal/`)
+      ? !url.startsWith(`${root}internal/simulator/`)
+      : isCalledByProduct;
+    const own = isProduct ? (node.hitCount ?? 0) : 0;
+    return (node.children ?? []).reduce((sum, id) => sum + samplesOf(byId.get(id), isProduct), own);
+  }
+  return samplesOf(nodes[0], false) / nodes.reduce((sum, { hitCount = 0 }) => sum + hitCount, 0);
+}
