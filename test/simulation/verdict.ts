@@ -1,4 +1,10 @@
-import { type Fault, isViewFault, type RunResult, type Scenario } from '../../internal/simulator/index.ts';
+import {
+  type Fault,
+  type Happening,
+  isViewFault,
+  type RunResult,
+  type Scenario,
+} from '../../internal/simulator/index.ts';
 
 /** Why a run failed; empty where it passed. */
 export function failuresOf(scenario: Scenario, result: RunResult): string[] {
@@ -28,9 +34,19 @@ function isExpectedEnd({ happenings = [], expect }: Scenario, { end, operation, 
   if (expect !== undefined) return end === expect && (operation?.status.message ?? '') !== '';
   // What was broken is told already.
   if (end === 'done' || end === 'broken') return true;
+  if (end === 'blocked' && isEtcdDestroyed(happenings, world)) return true;
   const isEven = world.planes().length % 2 === 0;
   if (end === 'blocked' && isEven) return operation?.status.reason === 'ClusterTransitioning';
   return end === 'gone' && happenings.some(({ what }) => what === 'delete');
+}
+
+/** L1 and L2 assume a quorum: others took the disks of two control planes, and no member serves. Had we a part in it, S3 says so. */
+function isEtcdDestroyed(happenings: readonly Happening[], world: RunResult['world']): boolean {
+  const taken = happenings.flatMap((each) =>
+    each.what === 'restore' || each.what === 'replace' || each.what === 'leave' ? [each.machine] : [],
+  );
+  const planes = new Set(taken.filter((name) => name.startsWith('cp')));
+  return planes.size > 1 && !world.planes().some((machine) => world.etcd.isHealthy(machine));
 }
 
 /** A fault in a few words. */

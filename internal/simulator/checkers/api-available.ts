@@ -10,7 +10,9 @@ export function apiAvailable(): Checker {
     check(moment) {
       const { world } = moment;
       const planes = world.planes();
-      const isAny = planes.length < 3 || planes.some((machine) => isApiServerReady(world, machine));
+      // One that somebody has reset is no member any more, though its Node may still be there.
+      const isFew = Math.min(planes.length, world.etcd.members.length) < 3;
+      const isAny = isFew || planes.some((machine) => isApiServerReady(world, machine));
       since = isAny ? undefined : (since ?? world.clock.monotonic());
       if (since === undefined) return undefined;
       const others = othersOf(moment);

@@ -1,0 +1,63 @@
+import { describe, expect, it } from 'vitest';
+import type { Scenario } from '../../internal/simulator/index.ts';
+import { brisk } from './mutants/mutant.ts';
+import { simulations } from './one-world.ts';
+import { plain } from './scenarios.ts';
+import { failuresOf } from './verdict.ts';
+
+/** Runs of the swarm that failed once, shrunk, and how each must end; written out, because what a seed draws changes. */
+const FOUND: readonly (readonly [string, string, Scenario])[] = [
+  [
+    'a control plane is replaced by an old one while workers drop the Kubernetes CA',
+    'done',
+    brisk('3+2', ['kubernetes'], {
+      seed: 5_166,
+      faults: [
+        { at: 51, outcome: 'crash-before' },
+        { at: 58, outcome: 'taken-over' },
+        { at: 59, outcome: 'taken-over' },
+        { at: 74, outcome: 'crash-before' },
+      ],
+      happenings: [{ at: 97_341, what: 'replace', machine: 'cp1', with: 'born', forMs: 23_332 }],
+    }),
+  ],
+  [
+    'a worker joins during a slow look',
+    'done',
+    brisk('3+1', ['talos'], {
+      seed: 3_803,
+      happenings: [
+        { at: 60_546, what: 'join', name: 'joined0' },
+        { at: 1_396, what: 'talos-view', is: 'slow', forMs: 188_506, share: 0.02 },
+      ],
+    }),
+  ],
+  [
+    'a control plane is reset a second after we asked another one to reboot',
+    'blocked',
+    { ...plain('3+2', ['etcd'], 7_686), happenings: [{ at: 7_542, what: 'leave', machine: 'cp2', forMs: 39_779 }] },
+  ],
+  [
+    'one of three control planes is reset and another one gets its first disk back',
+    'blocked',
+    {
+      ...plain('3+0', ['etcd', 'kubernetes-aggregator'], 7_733),
+      happenings: [
+        { at: 368_034, what: 'restore', machine: 'cp3' },
+        { at: 336_795, what: 'leave', machine: 'cp2', forMs: 24_740 },
+        { at: 347_651, what: 'talos-view', is: 'refused', forMs: 34_542, share: 0.5 },
+      ],
+    },
+  ],
+];
+
+describe('what the swarm found', () => {
+  const simulate = simulations();
+
+  it.each(FOUND)('%s: %s', async (_story, end, scenario) => {
+    const result = await simulate(scenario);
+
+    expect(failuresOf(scenario, result)).toEqual([]);
+    expect(result.end).toBe(end);
+  });
+});
