@@ -14,4 +14,12 @@ describe('failures in a row', () => {
 
     expect(counts).toEqual([1, 2, 1, 1, 2]);
   });
+
+  it('are the same although every try names a new CA and a new time', () => {
+    const failures = { text: '', count: 0 };
+
+    countFailure(failures, `the new CA (${'a'.repeat(64)}) expired; it is 2026-11-05T12:00:00.000Z`);
+
+    expect(countFailure(failures, `the new CA (${'b'.repeat(64)}) expired; it is 2026-11-05T12:00:02.000Z`)).toBe(2);
+  });
 });

@@ -6,9 +6,15 @@ export interface Failures {
   count: number;
 }
 
-/** Counts one more failure, and says how many there were in a row: seconds that a message counts make it no other one. */
+const FINGERPRINT_OR_TIME = /\b[0-9a-f]{64}\b|\d{4}-\d\d-\d\dT[\d:.]+Z/g;
+
+/**
+ * Counts one more failure, and says how many there were in a row. Seconds that a message counts make it no other one,
+ * nor do the fingerprint and the dates of a CA that is made anew for every try.
+ */
 export function countFailure(failures: Failures, message: string): number {
-  failures.count = saysTheSame(failures.text, message) ? failures.count + 1 : 1;
-  failures.text = message;
+  const text = message.replace(FINGERPRINT_OR_TIME, '');
+  failures.count = saysTheSame(failures.text, text) ? failures.count + 1 : 1;
+  failures.text = text;
   return failures.count;
 }
