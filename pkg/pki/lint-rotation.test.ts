@@ -34,6 +34,16 @@ describe('the lint of a rotation', () => {
     ]);
   });
 
+  it('wants 64 bits of serial number of the new CA', async () => {
+    const withSerial = (octets: number) => anOddCertificate({ serial: '11'.repeat(octets) });
+    const old = await aCa('etcd');
+
+    expect(lintRotation([{ target: 'etcd', old, new: await withSerial(8) }], AT)).toEqual([]);
+    expect(lintRotation([{ target: 'etcd', old, new: await withSerial(7) }], AT)).toMatchObject([
+      { rule: 'serial', message: expect.stringContaining('has a serial number of 56 bits; expected at least 64') },
+    ]);
+  });
+
   it('states and uses the clock skew', async () => {
     const change = { target: 'etcd', old: await aCa('etcd'), new: await aCa('etcd', { now: MADE_AT + HOUR }) } as const;
 
@@ -81,13 +91,13 @@ describe('the lint of a rotation', () => {
   });
 
   it('refuses the same serial number', async () => {
-    const old = await anOddCertificate({ serial: '2a', subjectKeyId: '11'.repeat(20) });
-    const fresh = await anOddCertificate({ serial: '2a', subjectKeyId: '22'.repeat(20) });
+    const old = await anOddCertificate({ serial: '2a2a2a2a2a2a2a2a', subjectKeyId: '11'.repeat(20) });
+    const fresh = await anOddCertificate({ serial: '2a2a2a2a2a2a2a2a', subjectKeyId: '22'.repeat(20) });
 
     expect(
       lintRotation([{ target: 'etcd', old, new: fresh }], AT).map((each) => `${each.rule}: ${each.message}`),
     ).toEqual([
-      `same-serial: the new etcd CA (${fresh.certificate.fingerprint}) has the same serial number 2a as the old etcd CA (${old.certificate.fingerprint})`,
+      `same-serial: the new etcd CA (${fresh.certificate.fingerprint}) has the same serial number 2a2a2a2a2a2a2a2a as the old etcd CA (${old.certificate.fingerprint})`,
     ]);
   });
 

@@ -53,12 +53,21 @@ export function lintRotation(changes: readonly CaChange[], options: LintRotation
     ),
     ...named.flatMap((ca, index) => (ca.fresh ? named.slice(0, index).flatMap((other) => lintPair(ca, other)) : [])),
     ...changes.flatMap(lintIdentifiers),
+    ...changes.flatMap(lintSerialLength),
   ];
 }
 
 function lintOld(name: string, old: CaChange['old']): LintProblem[] {
   if (old.key === undefined || keyFits(old.certificate, old.key)) return [];
   return [problem(name, old.certificate, 'key-mismatch', 'does not belong to the private key beside it')];
+}
+
+/** Of 128 random bits, so many are zero only where the generator is broken, and then the key is no secret either. */
+function lintSerialLength({ target, new: { certificate } }: CaChange): LintProblem[] {
+  const { length } = fieldsOf(certificate).serial;
+  if (length >= 8) return [];
+  const found = `has a serial number of ${length * 8} bits; expected at least 64`;
+  return [problem(`the new ${target} CA`, certificate, 'serial', found)];
 }
 
 function lintPair(ca: Named, other: Named): LintProblem[] {
