@@ -16,6 +16,7 @@ import type { EmbeddedStore } from '../../store/index.ts';
 import { CliError } from '../cli-error.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import { draftOperation } from '../operations.ts';
+import { expiryWarnings } from './expiry-warnings.ts';
 import { measuredDurations } from './measured.ts';
 import { planText } from './plan-text.ts';
 import { type RotateRequest, settingsOf, specOf } from './request.ts';
@@ -55,7 +56,7 @@ export interface LookedAtPlan {
 export async function lookAtPlan(
   view: ClusterView,
   asked: RotateRequest,
-  { now, store }: { readonly now: number; readonly store: Pick<EmbeddedStore, 'readAudit'> },
+  { now, store }: { readonly now: number; readonly store: Pick<EmbeddedStore, 'readAudit' | 'readState'> },
 ): Promise<LookedAtPlan> {
   const observation = await observeForPlan(view, asked, now);
   const request = withRecord(asked, observation);
@@ -68,6 +69,7 @@ export async function lookAtPlan(
   const value = {
     ...plan,
     warnings: [
+      ...expiryWarnings((await store.readState()).bundle, now),
       ...leftRecord(observation, request),
       ...settleWarning(request),
       ...plan.warnings,

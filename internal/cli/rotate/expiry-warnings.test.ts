@@ -1,0 +1,21 @@
+import { describe, expect, it } from 'vitest';
+import { aBundleDocument } from '../../../test/builders/bundle.ts';
+import { aCa } from '../../../test/builders/certificates.ts';
+import { expiryWarnings } from './expiry-warnings.ts';
+
+describe('the warnings of expiry', () => {
+  it('name a CA in its last week and after its end, and none before', async () => {
+    const etcd = await aCa('etcd', { now: Date.parse('2027-01-09'), validityMs: 86_400_000 });
+    const bundle = { ...(await aBundleDocument()).bundle, etcd };
+
+    const warnings = ['2027-01-02', '2027-01-03', '2027-01-10'].map((day) => expiryWarnings(bundle, Date.parse(day)));
+
+    expect(warnings).toEqual([
+      [],
+      [
+        'The etcd CA expires at 2027-01-10T00:00:00.000Z: its rotation must be past Issuing by then, or it may not be able to go on.',
+      ],
+      ['The etcd CA expired at 2027-01-10T00:00:00.000Z: what it signed is refused until it is replaced.'],
+    ]);
+  });
+});
