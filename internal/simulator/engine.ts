@@ -3,6 +3,7 @@ import { createEngine, type Engine } from '../controller/index.ts';
 import { DEFAULT_SETTINGS, type Settings } from '../rotation/context.ts';
 import { createSimConnections } from './connections.ts';
 import type { FaultPlan, SimProcess } from './faults.ts';
+import type { KeySource } from './key-source.ts';
 import type { Mint } from './mint.ts';
 import { stockOf } from './stock.ts';
 import { createSimHook } from './storage.ts';
@@ -15,11 +16,13 @@ export interface SimEngineOptions {
   readonly store: SimStore;
   readonly faults: FaultPlan;
   readonly process: SimProcess;
+  /** Generation 1 of the mint unless given. */
+  readonly newCa?: KeySource;
   readonly settings?: Partial<Settings> | undefined;
 }
 
 /** The engine of the product over a simulated world: only what it reaches, and where its CAs come from, is another. */
-export function createSimEngine({ world, store, faults, process, settings }: SimEngineOptions): Engine {
+export function createSimEngine({ world, store, faults, process, settings, newCa }: SimEngineOptions): Engine {
   const { clock, mint } = world;
   const stock = stockOf(mint);
   return createEngine({
@@ -30,7 +33,7 @@ export function createSimEngine({ world, store, faults, process, settings }: Sim
       evacuation: createSimHook(world, store.storage, { process, faults }),
     },
     settings: { ...DEFAULT_SETTINGS, ...settings },
-    newCa: async (target) => mint.ca(target, 1),
+    newCa: newCa ?? (async (target) => mint.ca(target, 1)),
     configs: stock.configs,
     render: stock.render,
     readers: stock.readers,

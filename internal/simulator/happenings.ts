@@ -1,5 +1,6 @@
 import type { CaTarget } from '../../api/v1alpha1/index.ts';
 import { editConfiguration, setCutOff, startEtcd, stopEtcd } from './disturbances.ts';
+import { addName } from './hand-edits.ts';
 import type { SimMachine } from './machine.ts';
 import type { Mint } from './mint.ts';
 import { happenToOperation } from './operation-happenings.ts';
@@ -17,6 +18,10 @@ export type Happening = { readonly at: number } & (
   | { readonly what: 'etcd-stop'; readonly machine: string; readonly forMs: number }
   /** Somebody adds a comment, or takes it away again. */
   | { readonly what: 'edit'; readonly machine: string }
+  /** Somebody adds a name to `machine.certSANs`. */
+  | { readonly what: 'add-name'; readonly machine: string }
+  /** Somebody puts a well-formed record of other CAs in the place of ours, for so long. */
+  | { readonly what: 'swap-record'; readonly forMs: number }
   /** Every connection of etcd breaks once. */
   | { readonly what: 'cut-etcd' }
   | { readonly what: 'leader' }
@@ -132,6 +137,9 @@ function happenTo(world: World, machine: SimMachine, happening: Happening): void
       return;
     case 'edit':
       if (machine.isUp) editConfiguration(world, machine);
+      return;
+    case 'add-name':
+      addName(world, machine);
       return;
     case 'state-full':
       fillState(world, machine, happening.forMs);

@@ -1,6 +1,7 @@
 // Public: the simulated world and the runs in it.
 export { createOnlooker } from './afterwards.ts';
 export { CHECKERS } from './checkers/index.ts';
+export type { Circumstances } from './circumstances.ts';
 export { type ConfigurationOptions, writeConfiguration } from './configuration.ts';
 export { createSimConnections } from './connections.ts';
 export { editConfiguration, isEdited, setCutOff, startEtcd, stopEtcd } from './disturbances.ts';
@@ -15,9 +16,11 @@ export {
   STORE_OUTCOMES,
 } from './faults.ts';
 export { createFleetCluster, type FleetCluster, type FleetOptions } from './fleet.ts';
+export { BUNDLE_TEXTS } from './hand-edits.ts';
 export type { Happening } from './happenings.ts';
 // Internal: for the lab and for tests of the world itself.
 export type { CertificateUse, Holder, Issuer } from './issuer.ts';
+export { KEY_FLAWS, type KeyFlaw } from './key-source.ts';
 export { type ApiReply, type ApiRequest, answer } from './kube-api.ts';
 export type { SimMachine } from './machine.ts';
 export type { OtherInputs } from './material.ts';

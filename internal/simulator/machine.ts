@@ -102,6 +102,10 @@ export interface SimMachine {
   readonly born: string;
   /** Nothing can be written to its STATE partition. */
   isStateFull: boolean;
+  /** How far its clock is ahead of the true time; below 0 where it is behind. */
+  clockAheadMs: number;
+  /** Virtual time at which apid's certificate begins: when it was signed, by the clock of the signer. */
+  apiValidFrom: number;
   /** Calls off that a tried configuration is taken back; undefined where none is tried. */
   endTrial: (() => void) | undefined;
   view: MachineConfigView;
@@ -180,6 +184,8 @@ export function createMachine(seed: MachineSeed): SimMachine {
     persistent: config,
     born: config,
     isStateFull: false,
+    clockAheadMs: 0,
+    apiValidFrom: 0,
     endTrial: undefined,
     view,
     taken,

@@ -16,7 +16,7 @@ import type { CertificatesOfKey } from '../../pkg/talos/index.ts';
 import type { Issuer } from './issuer.ts';
 import type { VirtualClock } from './virtual-clock.ts';
 
-/** When every simulated world begins: 2026-11-05T12:00:00Z. */
+/** When a simulated world begins unless its scenario says otherwise: 2026-11-05T12:00:00Z. */
 export const WORLD_START = Date.UTC(2026, 10, 5, 12);
 
 const DAY_MS = 86_400_000;
@@ -27,7 +27,9 @@ const DAY_MS = 86_400_000;
  * are kept by CA and subject. Nothing that a world hashes depends on their bytes.
  */
 export interface Mint extends Issuer {
-  /** Generation 0 is what clusters are born with; the others are the CAs of their rotations. */
+  /** When its worlds begin; milliseconds since the epoch. */
+  readonly startsAt: number;
+  /** A run replaces generation 0 by generation 1; the others are for rotations before it. */
   ca(target: CaTarget, generation: number): CertificateAndKey;
   /** One leaf of a CA for servers and clients alike, whoever holds it. */
   pair(ca: Fingerprint): CertificatesOfKey;
@@ -41,8 +43,21 @@ export interface Mint extends Issuer {
   bundle(): BundleDocument;
 }
 
+/** What is unusual about a stock. */
+export interface MintOptions {
+  /** {@link WORLD_START} unless given. */
+  readonly startsAt?: number;
+  /** When a CA was made, where that is not a day before the start; it lasts 3,650 days. */
+  readonly madeAt?: (target: CaTarget, generation: number) => number | undefined;
+  /** The generation that clusters are born with; 0 unless given. */
+  readonly bornWith?: (target: CaTarget) => number;
+}
+
 /** Makes the stock: `generations` of every CA. */
-export async function createMint(generations = 3): Promise<Mint> {
+export async function createMint(generations = 3, options: MintOptions = {}): Promise<Mint> {
+  const { startsAt = WORLD_START, madeAt, bornWith } = options;
+  // Leaves are signed once, whatever the CA's dates: whether it may sign is asked when one is handed out.
+  const lasting = { now: startsAt, validityMs: 3_000 * DAY_MS, anySigner: true };
   const cas = new Map<CaTarget, CertificateAndKey[]>();
   const leaves = new Map<Fingerprint, CertificateAndKey>();
   const pairs = new Map<Fingerprint, CertificatesOfKey>();
@@ -50,15 +65,10 @@ export async function createMint(generations = 3): Promise<Mint> {
   const stock = new Map<string, Promise<CertificateAndKey>>();
   for (const target of CA_TARGETS) {
     for (let generation = 0; generation < generations; generation += 1) {
-      const ca = await createCa(target, { now: WORLD_START, backdateMs: DAY_MS });
+      const ca = await createCa(target, { now: madeAt?.(target, generation) ?? startsAt - DAY_MS });
       cas.set(target, [...(cas.get(target) ?? []), ca]);
       const subject = { cn: `simulated ${target}` };
-      const leaf = await issueLeaf(ca, {
-        subject,
-        usages: ['server', 'client'],
-        now: WORLD_START,
-        validityMs: 3_000 * DAY_MS,
-      });
+      const leaf = await issueLeaf(ca, { subject, usages: ['server', 'client'], ...lasting });
       const { fingerprint } = ca.certificate;
       leaves.set(fingerprint, leaf);
       pairs.set(fingerprint, { certificates: [leaf.certificate], keyFingerprint: keyFingerprint(leaf.key) });
@@ -69,29 +79,33 @@ export async function createMint(generations = 3): Promise<Mint> {
   const roots = [...cas.values()].flat().map((ca) => ca.certificate);
   const serviceAccount = await createServiceAccountKey({ algorithm: 'ecdsa-p256' });
   const caOf = (target: CaTarget, generation: number) => found(cas.get(target)?.[generation], target);
+  const born = (target: CaTarget) => caOf(target, bornWith?.(target) ?? 0);
   const parts = {
     clusterId: Buffer.alloc(32, 1).toString('base64'),
     clusterSecret: Secret.of('cluster-secret', Buffer.alloc(32, 2).toString('base64')),
     bootstrapToken: Secret.of('token', 'abcdef.0123456789abcdef'),
     trustdToken: Secret.of('token', 'fedcba.fedcba9876543210'),
     secretboxEncryptionSecret: Secret.of('encryption-key', Buffer.alloc(32, 3).toString('base64')),
-    talos: caOf('talos', 0),
-    kubernetes: caOf('kubernetes', 0),
-    etcd: caOf('etcd', 0),
-    aggregator: caOf('kubernetes-aggregator', 0),
+    talos: born('talos'),
+    kubernetes: born('kubernetes'),
+    etcd: born('etcd'),
+    aggregator: born('kubernetes-aggregator'),
     serviceAccount,
   };
   const document = bundleFromParts(parts, { path: 'secrets.yaml' });
 
   return {
+    startsAt,
     ca: caOf,
     pair: (ca) => found(pairs.get(ca), 'leaf'),
     leaf: (ca) => found(leaves.get(ca), 'leaf'),
     async issue(ca, profile, clock) {
+      // Whether an expired CA signs is for the product to say, not the stock.
+      if (ca.certificate.notAfter <= profile.now) await clock.hold(issueLeaf(ca, profile));
       const key = JSON.stringify([ca.certificate.fingerprint, profile.subject, profile.usages]);
       const kept = stock.get(key);
       if (kept !== undefined) return kept;
-      const made = issueLeaf(ca, { ...profile, now: WORLD_START, validityMs: 3_000 * DAY_MS });
+      const made = issueLeaf(ca, { ...profile, ...lasting });
       stock.set(key, made);
       const leaf = await clock.hold(made);
       issuers.set(leaf.certificate.fingerprint, ca.certificate.fingerprint);

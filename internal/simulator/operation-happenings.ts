@@ -1,4 +1,5 @@
 import { HANDOFF_ANNOTATION } from '../../api/v1alpha1/index.ts';
+import { swapRecord } from './foreign-records.ts';
 import type { Happening } from './happenings.ts';
 import type { Mint } from './mint.ts';
 import type { SimStore } from './store.ts';
@@ -34,6 +35,9 @@ export function happenToOperation(world: World<Mint>, store: SimStore, operation
       return;
     case 'damage':
       damage(world, store, happening);
+      return;
+    case 'swap-record':
+      swapRecord(world, store, happening.forMs);
       return;
     case 'begin-anew': {
       const current = store.operations.get(operation);

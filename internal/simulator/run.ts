@@ -2,9 +2,11 @@ import type { CaTarget, OperationSpec, TalosOperation } from '../../api/v1alpha1
 import { type Reconciled, runOperation } from '../controller/index.ts';
 import type { Settings } from '../rotation/context.ts';
 import { afterwards } from './afterwards.ts';
+import { type Circumstances, mintFor, prepare } from './circumstances.ts';
 import { acknowledge, createSimEngine } from './engine.ts';
 import { createFaultPlan, createProcess, type Fault, type FaultPlan, type Outcome, type SimProcess } from './faults.ts';
 import { type Happening, schedule } from './happenings.ts';
+import { keySourceOf } from './key-source.ts';
 import type { Mint } from './mint.ts';
 import { createPerson } from './person.ts';
 import { createSimStore, type SimStore } from './store.ts';
@@ -12,7 +14,7 @@ import type { Timing } from './timing.ts';
 import { createWorld, type World } from './world.ts';
 
 /** One run: everything that it depends on. */
-export interface Scenario {
+export interface Scenario extends Circumstances {
   readonly seed: number;
   readonly controlPlanes: number;
   readonly workers: number;
@@ -116,8 +118,9 @@ const FROZEN_MS = 60_000;
 
 /** Runs one rotation to its end, with production's engine, renderers, records and decisions. */
 export async function run(scenario: Scenario, options: RunOptions): Promise<RunResult> {
-  const world = createWorld({ ...scenario, mint: options.mint });
+  const world = createWorld({ ...scenario, mint: await mintFor(scenario, options.mint) });
   const store = createSimStore(world);
+  await prepare(world, store, scenario);
   const faults = createFaultPlan(
     world,
     scenario.faults ?? [],
@@ -279,7 +282,8 @@ async function oneProcess(
 ): Promise<'done' | 'gone' | 'stopped' | 'died'> {
   const { clock } = world;
   const overMs = safetyMs + livenessMs + AFTERMATH_MS - clock.monotonic();
-  const engine = createSimEngine({ world, store, faults, process, settings: scenario.settings });
+  const newCa = keySourceOf(world, scenario.keySource);
+  const engine = createSimEngine({ world, store, faults, process, newCa, settings: scenario.settings });
   const tell = createTeller(world);
   const running = runOperation({
     engine,

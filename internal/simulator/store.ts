@@ -25,6 +25,8 @@ export interface SimStore {
   previous: SecretsBundle | undefined;
   /** The record as text, exactly as it would stand in `rotation.yaml`. */
   record: string | undefined;
+  /** A record of more bytes is refused. */
+  recordLimitBytes: number;
   readonly operations: Map<string, TalosOperation>;
   readonly audit: AuditEntry[];
   /** What the evacuation hook was asked to move. */
@@ -66,6 +68,7 @@ export function createSimStore(world: World<Mint>): SimStore {
     document: world.mint.bundle(),
     previous: undefined,
     record: undefined,
+    recordLimitBytes: Number.POSITIVE_INFINITY,
     operations: new Map(),
     audit: [],
     storage: new Map(),
@@ -131,6 +134,7 @@ function openStore(
     writeRecord: (record) =>
       write('record', () => {
         const text = writeRotationRecord(record);
+        if (text.length > store.recordLimitBytes) throw new Error('record: file too large');
         if (store.record !== undefined && store.record !== text)
           throw new Error('a record of another operation stands');
         store.record = text;

@@ -32,6 +32,7 @@ import {
   serviceFacts,
 } from './talos-answers.ts';
 import { beginReboot } from './transitions.ts';
+import { refusalForTime } from './validity.ts';
 import { withoutStack } from './without-stack.ts';
 import type { World } from './world.ts';
 
@@ -80,6 +81,8 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
     if (issuer === undefined || !holds(machine.api.accepted, issuer)) {
       throw fail(call, 'untrusted-client', 'remote error: tls: unknown certificate authority');
     }
+    const untimely = refusalForTime(world, machine, identity.credentials.certificate);
+    if (untimely !== undefined) throw fail(call, untimely.kind, untimely.detail);
     if (!fresh) connection = machine.bootId;
     return machine;
   }

@@ -132,6 +132,7 @@ function renewApi(world: World, machine: SimMachine): void {
   const { issuing, accepted } = machine.taken.talos;
   if (issuing !== undefined) {
     machine.api = { issuer: issuing.fingerprint, accepted };
+    machine.apiValidFrom = world.clock.monotonic() + machine.clockAheadMs;
     bump(machine, 'ApiCertificates', 'TrustdCertificates');
     return;
   }
@@ -149,6 +150,7 @@ function askTrustd(world: World, machine: SimMachine): void {
   }
   const plane = world.random(`${machine.name}/trustd/${world.clock.monotonic()}`).pick(answering);
   machine.api = { issuer: plane.api.issuer, accepted: plane.taken.talos.accepted };
+  machine.apiValidFrom = world.clock.monotonic() + plane.clockAheadMs;
   world.trace(`${machine.name} certificate by ${plane.name}`);
   bump(machine, 'ApiCertificates');
 }

@@ -4,7 +4,7 @@ import { createEtcd, type SimEtcd } from './etcd.ts';
 import type { Issuer } from './issuer.ts';
 import { createKubernetes, type SimKubernetes } from './kubernetes.ts';
 import { createMachine, type SimMachine } from './machine.ts';
-import { type Mint, WORLD_START } from './mint.ts';
+import type { Mint } from './mint.ts';
 import { createRandom, hashOf, type Random } from './random.ts';
 import { startTicks } from './ticks.ts';
 import { MEASURED, type Timing } from './timing.ts';
@@ -110,7 +110,7 @@ export function createWorld(options: WorldOptions): World<Mint> {
   }
   return foundWorld({
     seed: options.seed,
-    clock: createVirtualClock(WORLD_START),
+    clock: createVirtualClock(mint.startsAt),
     mint,
     bundle,
     placements,

@@ -7,6 +7,7 @@ import {
   type Random,
   type Scenario,
 } from '../../internal/simulator/index.ts';
+import { circumstancesOf } from './swarm-circumstances.ts';
 
 /** Control planes and workers. */
 export const TOPOLOGIES = ['1+0', '1+1', '3+0', '3+1', '3+2', '5+0'] as const;
@@ -55,6 +56,7 @@ export function swarm(seed: number): Scenario {
     ...(random.chance(0.2) ? { spec: { restartWorkloads: 'Rolling' } } : {}),
     happenings: [...happeningsOf(random, base), ...changesOfControlPlanes(seed, base)],
     ...goingBack(seed, base),
+    ...circumstancesOf(base),
   };
 }
 

@@ -1,4 +1,5 @@
 import { writeConfiguration } from '../configuration.ts';
+import { hasAddedName, withoutAddedName } from '../hand-edits.ts';
 import { viewOf } from '../machine.ts';
 import type { Checker } from '../run.ts';
 
@@ -14,6 +15,8 @@ export function foreignBytes(): Checker {
         const before = seen.get(machine.name) ?? '';
         seen.set(machine.name, machine.config);
         if (isFirst) continue;
+        if (hasAddedName(before) && !hasAddedName(machine.config))
+          return `a name that somebody added to the certificates of ${machine.name} was taken away`;
         if (skeleton(before) !== skeleton(machine.config))
           return `a line of ${machine.name} that is not ours was changed`;
       }
@@ -27,7 +30,7 @@ export function foreignBytes(): Checker {
         const { bundle } = store.document;
         const { apiServerPort } = viewOf(born, name);
         const wanted = writeConfiguration({ role, shape, bundle, hostname, apiServerPort });
-        if (config.replace(COMMENT, '') !== wanted) {
+        if (withoutAddedName(config).replace(COMMENT, '') !== wanted) {
           return `the configuration of ${name} is not what the new bundle renders`;
         }
       }
@@ -44,7 +47,7 @@ const OURS =
 
 /** Everything that no rotation may touch, line by line. The worlds of one process have the same few configurations. */
 function skeleton(config: string): string {
-  const known = skeletons.get(config) ?? readSkeleton(config.replace(COMMENT, ''));
+  const known = skeletons.get(config) ?? readSkeleton(withoutAddedName(config).replace(COMMENT, ''));
   if (skeletons.size >= KEPT) skeletons.clear();
   skeletons.set(config, known);
   return known;

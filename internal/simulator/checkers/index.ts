@@ -26,10 +26,12 @@ import { quiet } from './quiet.ts';
 import { quorum } from './quorum.ts';
 import { recoverable } from './recoverable.ts';
 import { recovery } from './recovery.ts';
+import { soundRecord } from './sound-record.ts';
 import { stageMonotone } from './stage-monotone.ts';
 import { storageAway } from './storage-away.ts';
 import { trustOverlap } from './trust-overlap.ts';
 import { truthful } from './truthful.ts';
+import { validInTime } from './valid-in-time.ts';
 /** Every property that a run is held to; each run has checkers of its own. */
 export const CHECKERS: readonly (() => Checker)[] = [
   trustOverlap,
@@ -54,6 +56,8 @@ export const CHECKERS: readonly (() => Checker)[] = [
   fenced,
   authenticatedPeer,
   issuance,
+  soundRecord,
+  validInTime,
   recoverable,
   declaredRequests,
   failClosed,

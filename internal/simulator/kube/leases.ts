@@ -7,10 +7,10 @@ import { uidOf } from './storage.ts';
 import { stored } from './stored.ts';
 
 /** The Lease of a kubelet. */
-export function leaseObject({ name, node }: SimMachine): LeaseObject | undefined {
+export function leaseObject({ name, node, clockAheadMs }: SimMachine): LeaseObject | undefined {
   if (node === undefined) return undefined;
   const { uid, createdAt, leaseAt } = node;
-  return leaseOf(node, { name, uid, createdAt, leaseAt });
+  return leaseOf(node, { name, uid, createdAt, leaseAt: leaseAt + clockAheadMs });
 }
 
 type LeaseFacts = Pick<SimMachine, 'name'> & Pick<NodeState, 'uid' | 'createdAt' | 'leaseAt'>;

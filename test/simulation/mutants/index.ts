@@ -1,3 +1,4 @@
+import { CIRCUMSTANCE_MUTANTS } from './circumstances.ts';
 import { ENGINE_MUTANTS } from './engine.ts';
 import { PROTOCOL } from './first.ts';
 import { MORE_MUTANTS } from './more.ts';
@@ -15,6 +16,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...STAGE_MUTANTS,
   ...ROLL_MUTANTS,
   ...STORAGE_MUTANTS,
+  ...CIRCUMSTANCE_MUTANTS,
   ...ENGINE_MUTANTS,
   ...TRUST_MUTANTS,
   ...ABANDON_MUTANTS,

@@ -1,0 +1,31 @@
+import { parseRotationRecord, type RotationRecord, writeRotationRecord } from '../../pkg/bundle/index.ts';
+import type { Mint } from './mint.ts';
+import type { SimStore } from './store.ts';
+import type { World } from './world.ts';
+
+/** Somebody exchanges the new Talos CA in the record for another sound one, and mends the checksum. */
+export function swapRecord(world: World<Mint>, store: SimStore, forMs: number): void {
+  if (store.record === undefined || store.isDamaged) return;
+  const ours = parseRotationRecord(store.record, 'rotation.yaml', store.document.bundle);
+  putRecord(world, store, { ...ours, targets: { ...ours.targets, talos: world.mint.ca('talos', STRANGER) } }, forMs);
+}
+
+/** The record of somebody else's rotation of another cluster lies where ours is to be written. */
+export function plantRecord(world: World<Mint>, store: SimStore, forMs: number): void {
+  const targets = { talos: world.mint.ca('talos', STRANGER) };
+  const replaces = { talos: world.mint.ca('talos', STRANGER + 1).certificate.fingerprint };
+  putRecord(world, store, { version: 1, operation: 'uid-of-another', targets, replaces }, forMs);
+}
+
+/** The first generation of CAs that is neither the old nor the new one. */
+const STRANGER = 2;
+
+function putRecord(world: World, store: SimStore, record: RotationRecord, forMs: number): void {
+  const before = store.record;
+  store.record = writeRotationRecord(record);
+  store.isDamaged = true;
+  world.clock.schedule(forMs, () => {
+    store.record = before;
+    store.isDamaged = false;
+  });
+}

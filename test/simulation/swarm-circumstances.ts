@@ -1,0 +1,24 @@
+import {
+  BUNDLE_TEXTS,
+  type Circumstances,
+  createRandom,
+  KEY_FLAWS,
+  type Scenario,
+} from '../../internal/simulator/index.ts';
+
+/** Just before a leap day, the end of 32-bit seconds, and the end of UTCTime. */
+export const DATES = ['2028-02-28T23:59:50Z', '2038-01-19T03:14:00Z', '2049-12-31T23:59:50Z'] as const;
+
+/** Now and then one circumstance that a rotation must get through, out of a stream of its own. */
+export function circumstancesOf({ seed, targets, controlPlanes }: Scenario): Circumstances {
+  const random = createRandom(seed, 'swarm/circumstances');
+  if (!random.chance(0.2)) return {};
+  const forMs = random.between(1_000, 60_000);
+  return random.pick<Circumstances>([
+    { date: random.pick(DATES) },
+    { skew: { machine: `cp${random.between(1, controlPlanes)}`, aheadMs: random.pick([-60_000, 60_000]) } },
+    { keySource: { target: random.pick(targets), flaw: random.pick(KEY_FLAWS), forMs } },
+    // A second copy is refused before the start.
+    targets.includes('etcd') ? { etcdBundle: random.pick(BUNDLE_TEXTS.filter((text) => text !== 'twice')) } : {},
+  ]);
+}
