@@ -3,6 +3,7 @@ import { createEngine, type Engine } from '../controller/index.ts';
 import { DEFAULT_SETTINGS, type Settings } from '../rotation/context.ts';
 import { createSimConnections } from './connections.ts';
 import type { FaultPlan, SimProcess } from './faults.ts';
+import type { KeySource } from './key-source.ts';
 import type { Mint } from './mint.ts';
 import { stockOf } from './stock.ts';
 import { createSimHook } from './storage.ts';
@@ -19,11 +20,13 @@ export interface SimEngineOptions {
   readonly process: SimProcess;
   /** None unless given. */
   readonly views?: ViewFaults;
+  /** Generation 1 of the mint unless given. */
+  readonly newCa?: KeySource;
   readonly settings?: Partial<Settings> | undefined;
 }
 
 /** The engine of the product over a simulated world: only what it reaches, and where its CAs come from, is another. */
-export function createSimEngine({ world, store, faults, process, views, settings }: SimEngineOptions): Engine {
+export function createSimEngine({ world, store, faults, process, views, settings, newCa }: SimEngineOptions): Engine {
   const { clock, mint } = world;
   const stock = stockOf(mint);
   const connections = createSimConnections(world, process, faults);
@@ -35,7 +38,7 @@ export function createSimEngine({ world, store, faults, process, views, settings
       evacuation: createSimHook(world, store.storage, { process, faults }),
     },
     settings: { ...DEFAULT_SETTINGS, ...settings },
-    newCa: async (target) => mint.ca(target, 1),
+    newCa: newCa ?? (async (target) => mint.ca(target, 1)),
     configs: stock.configs,
     render: stock.render,
     readers: stock.readers,

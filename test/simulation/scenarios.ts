@@ -7,6 +7,7 @@ import {
   type Random,
   type Scenario,
 } from '../../internal/simulator/index.ts';
+import { circumstancesOf } from './swarm-circumstances.ts';
 import { viewFaultsOf } from './swarm-views.ts';
 
 /** Control planes and workers. */
@@ -56,6 +57,7 @@ export function swarm(seed: number): Scenario {
     ...(random.chance(0.2) ? { spec: { restartWorkloads: 'Rolling' } } : {}),
     happenings: [...happeningsOf(random, base), ...changesOfControlPlanes(seed, base), ...viewFaultsOf(base)],
     ...goingBack(seed, base),
+    ...circumstancesOf(base),
   };
 }
 
