@@ -105,8 +105,10 @@ describe('a wall clock that is put back while a rotation runs', () => {
   const simulate = simulations();
 
   it('has no workload restarted more often, although its new pods seem to be older than the new root CA', async () => {
-    const scenario = shortened(swarm(4_214));
-    expect(scenario.happenings).toEqual([{ at: 4_821, what: 'clock', byMs: -300_000 }]);
+    const scenario = {
+      ...shortened(swarm(4_214)),
+      happenings: [{ at: 4_821, what: 'clock', byMs: -300_000 } as const],
+    };
     const [before, result] = [await simulate({ ...scenario, happenings: [] }), await simulate(scenario)];
 
     expect(failuresOf(scenario, result)).toEqual([]);

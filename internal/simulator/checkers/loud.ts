@@ -18,6 +18,8 @@ export function loud(): Checker {
       const { phase, message } = operation.status;
       if (phase !== 'Paused')
         return `nothing was done for ${SILENT_MS / 60_000} minutes, and the operation says ${phase}`;
+      // Whoever was told may help: what is waited for after that has its time anew.
+      silentMs = 0;
       return message.length > 10 ? undefined : 'the operation is blocked and does not say by what';
     },
   };

@@ -4,7 +4,7 @@ import { stepsOf } from './explore.ts';
 import { pack, wordsOf } from './pack.ts';
 import { type Model, RULES } from './rules.ts';
 import { type Seen, type SeenMachine, see } from './seen.ts';
-import { initialState, type State, type Status } from './state.ts';
+import { CORDON, initialState, type State, type Status } from './state.ts';
 import type { Step } from './step.ts';
 import { describe } from './story.ts';
 
@@ -136,7 +136,7 @@ function follow(next: Next, from: readonly State[]): readonly State[] {
       found.push(state);
       last = Math.min(last, depth + BEYOND);
     }
-    level = fresh.flatMap((at) => onwards(next, at));
+    level = fresh.flatMap((at) => [...onwards(next, at), ...pastNote(next, at)]);
   }
   return found;
 }
@@ -155,6 +155,13 @@ function isFresh(known: Set<string>, { state, done }: At): boolean {
   if (known.has(key)) return false;
   known.add(key);
   return true;
+}
+
+/** An uncordon of a Node that is schedulable already takes our note off it and nothing else; the model has no notes on Nodes. */
+function pastNote({ effects }: Next, { state, done }: At): At[] {
+  const next = effects[done];
+  const isNoteAlone = next?.effect === 'uncordon' && state.machines[next.machine]?.cordon === CORDON.open;
+  return isNoteAlone ? [{ state, done: done + 1 }] : [];
 }
 
 function onwards({ model, seen, effects, mayFail }: Next, { state, done }: At): At[] {
