@@ -141,6 +141,17 @@ describe('a boot that does not change', () => {
     });
   });
 
+  it('is not asked for again before another drain, where somebody has let pods back', () => {
+    expect(decide(asked(300, { node: { cordoned: false, cordonedByUs: false } }))).toStrictEqual({
+      kind: 'act',
+      effect: { kind: 'update-status' },
+      reason: 'RebootingEtcd',
+      message:
+        'cp2 still reports boot boot-1, and is no longer cordoned; it is drained again, then the reboot is asked for anew',
+      mark: { ...GONE, etcdDraining: 'cp2' },
+    });
+  });
+
   it('is asked for again after five minutes', () => {
     expect(decide(asked(300))).toEqual({
       kind: 'act',

@@ -85,6 +85,7 @@ function sameBoot(context: Context, machine: KnownMachine): Decision {
     const isForOthersAlone = firstBlocker(BEFORE_REBOOT, withoutLeftBehind(asked)) === undefined;
     return isForOthersAlone ? takenBack(found) : hold(context, { reason: blocker.reason, message: found });
   }
+  if (machine.node.known && machine.node.value?.cordoned === false) return drainAgain(machine, message);
   return {
     kind: 'act',
     effect: { kind: 'reboot', machine: machine.name },
@@ -106,6 +107,17 @@ function takenBack(found: string): Decision {
     reason: 'RebootingEtcd',
     message: `${found}; that machine is told first, then the reboot is asked for anew`,
     mark: MARKER_GONE,
+  };
+}
+
+/** Somebody has let pods back since the drain: the roll prepares the same machine anew, and asks then. */
+function drainAgain({ name }: KnownMachine, found: string): Decision {
+  return {
+    kind: 'act',
+    effect: { kind: 'update-status' },
+    reason: 'RebootingEtcd',
+    message: `${found}, and is no longer cordoned; it is drained again, then the reboot is asked for anew`,
+    mark: { ...MARKER_GONE, etcdDraining: name },
   };
 }
 
