@@ -1,6 +1,7 @@
 import type { CaTarget } from '../../api/v1alpha1/index.ts';
 import { editConfiguration, setCutOff, startEtcd, stopEtcd } from './disturbances.ts';
 import type { SimMachine } from './machine.ts';
+import { type Maintenance, maintain } from './maintenance.ts';
 import type { Mint } from './mint.ts';
 import { happenToOperation } from './operation-happenings.ts';
 import type { SimStore } from './store.ts';
@@ -32,6 +33,7 @@ export type Happening = { readonly at: number } & (
   | { readonly what: 'leave'; readonly machine: string; readonly how?: Departure; readonly forMs?: number }
   /** A machine is lost; so long after it an empty one boots in its place, with its first configuration or its last. */
   | { readonly what: 'replace'; readonly machine: string; readonly with: 'born' | 'last'; readonly forMs: number }
+  | Maintenance
   | { readonly what: 'delete' }
   /** Somebody removes the operation by force, its record stays, and begins another one under the same name. */
   | { readonly what: 'begin-anew' }
@@ -67,6 +69,7 @@ export function schedule(
       if (!isAfterwards && isDone(store, operation) && SETS_BACK.includes(happening.what)) return;
       world.trace(`happens: ${JSON.stringify(happening)}`);
       happen(world, store, operation, happening);
+      maintain(world, store, operation, happening);
     });
   }
 }

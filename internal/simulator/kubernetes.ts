@@ -1,4 +1,5 @@
 import type { Certificate } from '../../pkg/pki/index.ts';
+import { type StorageKey, writeSecret } from './encryption.ts';
 import type { History } from './kube/history.ts';
 import { BORN_NAMESPACES, type NamespaceState } from './kube/namespaces.ts';
 import { createStorage, type Storage } from './kube/storage.ts';
@@ -38,6 +39,12 @@ export interface SimKubernetes {
   history: History | undefined;
   /** Certificates that kubelets were given, the newest last. */
   readonly requests: SignedRequest[];
+  /** No request of a kubelet is approved before then; virtual milliseconds. */
+  approvesFrom: number;
+  /** No status that a kubelet reports shows in its Node before then; virtual milliseconds. */
+  nodeStatusFrom: number;
+  /** The key that each Secret is stored under: one is as old as the cluster, and each API server writes one when it has started. */
+  readonly secrets: Map<string, StorageKey>;
   begin(world: World): void;
   /** The kubelet renews its Lease and its Node's status, if any API server takes it. */
   heartbeat(world: World, machine: SimMachine): void;
@@ -101,6 +108,9 @@ export function createKubernetes(): SimKubernetes {
     storage: createStorage(),
     history: undefined,
     requests: [],
+    approvesFrom: 0,
+    nodeStatusFrom: 0,
+    secrets: new Map(),
     lead: () => lead,
     begin(world) {
       const { kubernetes: ca, aggregator } = world.bundle;
@@ -109,6 +119,7 @@ export function createKubernetes(): SimKubernetes {
       const requestheader = [aggregator.certificate];
       kubernetes.authentication = { uid: 'map-0', requestheader, client: [ca.certificate], createdAt };
       kubernetes.workloads.begin(world);
+      for (const plane of world.planes()) writeSecret(world, plane, 'oldest');
       lookForLeader(world);
     },
     heartbeat(world, machine) {
@@ -123,14 +134,7 @@ export function createKubernetes(): SimKubernetes {
       const { node } = machine;
       node.leaseAt = world.clock.now();
       node.beatAt = world.clock.monotonic();
-      // A kubelet that only restarts does not make its Node unready; one that boots does until it is well.
-      const isHealthy = world.clock.monotonic() >= kubelet.readyAt;
-      const isNewBoot = node.bootId !== machine.bootId;
-      if (isHealthy) tellReady(world, node, 'True');
-      else if (isNewBoot) tellReady(world, node, 'False');
-      if (isNewBoot) node.resourceVersion += 1;
-      node.bootId = machine.bootId;
-      if (isNewBoot || node.leaseAt - node.reportedAt >= REPORT_MS) node.reportedAt = node.leaseAt;
+      if (node.beatAt >= kubernetes.nodeStatusFrom) tellStatus(world, machine, node);
       tellPods(world, machine);
     },
     leader: (world) => {
@@ -221,6 +225,17 @@ function register(world: World, { name, boot, bootId }: SimMachine): NodeState {
   world.trace(`${name} has a Node`);
   const [now, elapsed] = [world.clock.now(), world.clock.monotonic()];
   return newNode({ uid: `node-${name}-${boot}`, bootId, ready: 'False', now, elapsed });
+}
+
+function tellStatus(world: World, machine: SimMachine, node: NodeState): void {
+  // A kubelet that only restarts does not make its Node unready; one that boots does until it is well.
+  const isHealthy = world.clock.monotonic() >= machine.kubelet.readyAt;
+  const isNewBoot = node.bootId !== machine.bootId;
+  if (isHealthy) tellReady(world, node, 'True');
+  else if (isNewBoot) tellReady(world, node, 'False');
+  if (isNewBoot) node.resourceVersion += 1;
+  node.bootId = machine.bootId;
+  if (isNewBoot || node.leaseAt - node.reportedAt >= REPORT_MS) node.reportedAt = node.leaseAt;
 }
 
 function tellReady(world: World, node: NodeState, ready: NodeState['ready']): void {

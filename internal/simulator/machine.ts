@@ -1,5 +1,6 @@
 import { type MachineConfigView, readMachineConfig } from '../../pkg/machineconfig/index.ts';
 import type { Certificate, Fingerprint } from '../../pkg/pki/index.ts';
+import { type StorageKey, storageKeysOf } from './encryption.ts';
 import { type Material, materialOf, type OtherInputs } from './material.ts';
 
 /** A process of a machine; another instance each time it starts. */
@@ -21,11 +22,15 @@ export interface Kubelet extends Running {
   upstream: { readonly name: string; readonly instance: number } | undefined;
 }
 
-/** kube-apiserver: its etcd pool and its port are read at start, everything else is read again when its file changes. */
+/** kube-apiserver: its etcd pool, keys and port are read at start, everything else is read again when its file changes. */
 export interface ApiServer extends Running {
   etcdPool: readonly Fingerprint[];
   /** Instance of the etcd that it has a connection to; such a connection is never verified again. */
   etcdLink: number | undefined;
+  /** Keys of encryption at rest; the first one writes. */
+  storageKeys: readonly StorageKey[];
+  /** What it signs and verifies service-account tokens with. */
+  tokenKeys: MachineConfigView['serviceAccount'];
   /** Where it listens. */
   port: number;
   /** It takes connections and answers nothing, not even health checks, until it ends or goes on. */
@@ -67,6 +72,8 @@ export interface NodeState {
   /** The same in virtual time, which does not jump. */
   beatAt: number;
   unschedulable: boolean;
+  /** Somebody else wants it cordoned now; no API shows that. */
+  isCordonForeign: boolean;
   annotations: Record<string, string>;
   /** What others put there; those of the kubelet follow from the machine. */
   labels: Readonly<Record<string, string>>;
@@ -197,7 +204,15 @@ export function createMachine(seed: MachineSeed): SimMachine {
       role === 'worker'
         ? undefined
         : {
-            apiServer: { ...running(), etcdPool, etcdLink: 1, port: taken.apiServerPort ?? 0, isFrozen: false },
+            apiServer: {
+              ...running(),
+              etcdPool,
+              etcdLink: 1,
+              storageKeys: storageKeysOf(config),
+              tokenKeys: view.serviceAccount,
+              port: taken.apiServerPort ?? 0,
+              isFrozen: false,
+            },
             controllerManager: { ...running(), rootCa: taken.kubernetes?.issuing },
             scheduler: running(),
             etcd: { ...running(), pool: etcdPool, startedWith: undefined },
@@ -227,6 +242,7 @@ export function newNode(
     leaseAt: now,
     beatAt: elapsed,
     unschedulable: false,
+    isCordonForeign: false,
     annotations: {},
     labels: {},
     taints: [],

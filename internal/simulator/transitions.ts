@@ -1,4 +1,5 @@
 import type { Fingerprint } from '../../pkg/pki/index.ts';
+import { storageKeysOf, writeSecret } from './encryption.ts';
 import { later } from './later.ts';
 import { bootIdOf, bump, minorOf, type SimMachine, viewOf } from './machine.ts';
 import { materialOf, type OtherInputs, prints } from './material.ts';
@@ -189,7 +190,8 @@ function askForCertificate(world: World, machine: SimMachine): void {
     const isServed = world
       .planes()
       .some((plane) => isApiServerReady(world, plane) && kubelet.trust.includes(servingIssuer(plane)));
-    if (kubelet.isRunning && signer !== undefined && isServed) {
+    const isApproved = world.clock.monotonic() >= world.kubernetes.approvesFrom;
+    if (kubelet.isRunning && signer !== undefined && isServed && isApproved) {
       kubelet.clientIssuer = signer;
       kubelet.upstream = undefined;
       const [certificate] = world.mint.pair(signer, { machine, use: 'kubelet-client' }).certificates;
@@ -246,10 +248,15 @@ function startPods(world: World, machine: SimMachine): void {
   plane.apiServer.etcdLink = undefined;
   plane.apiServer.port = machine.taken.apiServerPort ?? 0;
   plane.apiServer.isFrozen = false;
+  plane.apiServer.storageKeys = storageKeysOf(machine.config);
+  plane.apiServer.tokenKeys = machine.view.serviceAccount;
   plane.controllerManager.rootCa = machine.taken.kubernetes?.issuing;
   world.trace(`${machine.name} static pods started`);
   const readyMs = plane.apiServer.readyAt - world.clock.monotonic();
-  later(world, machine, [readyMs, readyMs], () => endpointsChanged(world, machine));
+  later(world, machine, [readyMs, readyMs], () => {
+    endpointsChanged(world, machine);
+    writeSecret(world, machine, `written-through-${machine.name}`);
+  });
 }
 
 /**

@@ -1,5 +1,6 @@
 import { CA_TARGETS, type CaTarget, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { caOf } from '../../../pkg/bundle/index.ts';
+import { isCordonedByUs } from '../foreign-cordon.ts';
 import type { SimMachine } from '../machine.ts';
 import type { Checker, Moment } from '../run.ts';
 import { watchGivenUp } from './given-up.ts';
@@ -23,7 +24,7 @@ export function deletionSafe(): Checker {
       // Somebody who took it away may have put it back when all was over.
       const isTaken = (scenario.happenings ?? []).some((each) => each.what === 'damage' && each.to === 'gone');
       if (store.record !== undefined && !isTaken) return 'the record of a deleted operation is still there';
-      const cordoned = world.machines().find((machine) => machine.node?.unschedulable === true);
+      const cordoned = world.machines().find(isCordonedByUs);
       if (cordoned !== undefined) return `${cordoned.name} was left cordoned`;
       const excused = givenUp.look(moment);
       for (const machine of world.machines()) {

@@ -1,4 +1,5 @@
 import { writeConfiguration } from '../configuration.ts';
+import { withoutKeyRotation } from '../key-rotation.ts';
 import { viewOf } from '../machine.ts';
 import type { Checker } from '../run.ts';
 
@@ -14,7 +15,7 @@ export function foreignBytes(): Checker {
         const before = seen.get(machine.name) ?? '';
         seen.set(machine.name, machine.config);
         if (isFirst) continue;
-        if (skeleton(before) !== skeleton(machine.config))
+        if (skeleton(withoutKeyRotation(world, before)) !== skeleton(withoutKeyRotation(world, machine.config)))
           return `a line of ${machine.name} that is not ours was changed`;
       }
       return undefined;
@@ -27,7 +28,7 @@ export function foreignBytes(): Checker {
         const { bundle } = store.document;
         const { apiServerPort } = viewOf(born, name);
         const wanted = writeConfiguration({ role, shape, bundle, hostname, apiServerPort });
-        if (config.replace(COMMENT, '') !== wanted) {
+        if (withoutKeyRotation(world, config).replace(COMMENT, '') !== wanted) {
           return `the configuration of ${name} is not what the new bundle renders`;
         }
       }

@@ -10,6 +10,7 @@ import { evidenceFresh } from './evidence-fresh.ts';
 import { failClosed } from './fail-closed.ts';
 import { fenced } from './fenced.ts';
 import { foreignBytes } from './foreign-bytes.ts';
+import { foreignCordonKept } from './foreign-cordon-kept.ts';
 import { gateReleased } from './gate-released.ts';
 import { handOff } from './hand-off.ts';
 import { issuance } from './issuance.ts';
@@ -26,8 +27,10 @@ import { quiet } from './quiet.ts';
 import { quorum } from './quorum.ts';
 import { recoverable } from './recoverable.ts';
 import { recovery } from './recovery.ts';
+import { secretsReadable } from './secrets-readable.ts';
 import { stageMonotone } from './stage-monotone.ts';
 import { storageAway } from './storage-away.ts';
+import { tokensAccepted } from './tokens-accepted.ts';
 import { trustOverlap } from './trust-overlap.ts';
 import { truthful } from './truthful.ts';
 /** Every property that a run is held to; each run has checkers of its own. */
@@ -40,7 +43,10 @@ export const CHECKERS: readonly (() => Checker)[] = [
   keysDurable,
   noEarlyDrop,
   noOrphanAnchor,
+  secretsReadable,
+  tokensAccepted,
   foreignBytes,
+  foreignCordonKept,
   stageMonotone,
   everyMachineCounted,
   oneGate,

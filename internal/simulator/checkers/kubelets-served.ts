@@ -26,7 +26,7 @@ export function kubeletsServed(): Checker {
         // Whoever comes with an old configuration shuts out, and is shut out, until a program of ours that runs tells it.
         const isShutOut =
           setBack.has(name) || setBack.has(kubelet.upstream?.name ?? '') || isSignedByThePast(moment, machine);
-        if (!isAny || !isUp || isCutOff || isShutOut) awayAt.set(machine, now);
+        if (!isAny || !isUp || isCutOff || isShutOut || awaitsApproval(moment, machine)) awayAt.set(machine, now);
         if (!kubelet.isRunning) continue;
         const silentMs = now - Math.max(node.beatAt, awayAt.get(machine) ?? 0);
         if (silentMs > GRACE_MS)
@@ -35,6 +35,11 @@ export function kubeletsServed(): Checker {
       return undefined;
     },
   };
+}
+
+/** It has asked for a certificate, and whoever approves does not. */
+function awaitsApproval({ world }: Moment, { kubelet }: SimMachine): boolean {
+  return kubelet.clientIssuer === undefined && world.clock.monotonic() < world.kubernetes.approvesFrom;
 }
 
 /** A control plane that somebody set back signs for kubelets by the old CA, also for one that has dropped that. */

@@ -53,6 +53,8 @@ function unprepared({ world }: Moment, { machine: name }: AskedReboot): string |
   if (away !== undefined) return why(`while ${away.name} is away`);
   const unready = others.find((each) => each.plane !== undefined && !isApiServerReady(world, each));
   if (unready !== undefined) return why(`while the API server of ${unready.name} is not ready`);
+  const stale = others.find((each) => each.node !== undefined && each.node.bootId !== each.bootId);
+  if (stale !== undefined) return why(`while the Node of ${stale.name} tells of the boot before`);
   const lost = others.find((each) => each.node?.ready === 'Unknown');
   return lost === undefined ? undefined : why(`while the Node of ${lost.name} is lost`);
 }

@@ -45,6 +45,7 @@ const watches = new WeakMap<World, Watch>();
 
 const TAKES_AWAY: readonly Happening['what'][] = [
   'reboot',
+  'upgrade',
   'power-loss',
   'cut-off',
   'etcd-stop',
@@ -142,7 +143,9 @@ function isBack(world: World, { name, machine, boot, until }: Taken): boolean {
   // One that is to join may not have been added yet; one that has left is nobody's any more.
   if (now === undefined) return machine !== undefined;
   const isAnother = now !== machine || now.boot > boot;
-  return (isAnother || world.clock.monotonic() > until + UNTOUCHED_MS) && isWell(world, now);
+  // The drain of an upgrade may take minutes.
+  const isUntouched = !now.isRebooting && world.clock.monotonic() > until + UNTOUCHED_MS;
+  return (isAnother || isUntouched) && isWell(world, now);
 }
 
 /** Whoever is well for so long after it was to go in the boot of before has not gone: etcd would have been lost with it. */

@@ -40,5 +40,10 @@ export function watchReboots(on: {
 
 function hasHappenedSince({ scenario, world }: Moment, { askedAt }: AskedReboot): boolean {
   const now = world.clock.monotonic();
-  return (scenario.happenings ?? []).some(({ at }) => at > askedAt && at <= now);
+  // A key rotation restarts API servers long after it has begun.
+  const isRestarted = (): boolean =>
+    world.lines.some(({ at, what }) => at > askedAt && what.endsWith('static pods stopped'));
+  return (scenario.happenings ?? []).some(
+    ({ at, what }) => at <= now && (at > askedAt || (what === 'rotate-key' && isRestarted())),
+  );
 }

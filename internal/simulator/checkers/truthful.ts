@@ -1,4 +1,5 @@
 import { caOf } from '../../../pkg/bundle/index.ts';
+import { isCordonedByUs } from '../foreign-cordon.ts';
 import { prints } from '../material.ts';
 import type { Checker, Moment } from '../run.ts';
 import { pairOf } from './material.ts';
@@ -15,7 +16,7 @@ export function truthful(): Checker {
       if (operation?.status.stage !== 'Done') return undefined;
       if (store.record !== undefined) return 'the record is still there';
       if (store.previous !== undefined) return 'the replaced bundle is still there';
-      const cordoned = world.machines().find((machine) => machine.node?.unschedulable === true);
+      const cordoned = world.machines().find(isCordonedByUs);
       if (cordoned !== undefined) return `${cordoned.name} is still cordoned`;
       return bundleIsNew(moment) ?? poolsAreNew(moment);
     },

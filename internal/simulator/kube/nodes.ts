@@ -15,7 +15,8 @@ const CONTROL_PLANE_LABEL = 'node-role.kubernetes.io/control-plane';
 const UNSCHEDULABLE_TAINT = 'node.kubernetes.io/unschedulable';
 
 /** What a Node is made of: everything about the machine and its kubelet but the Lease, which is an object of its own. */
-type NodeFacts = Pick<SimMachine, 'name' | 'address' | 'role' | 'version'> & Omit<NodeState, 'leaseAt' | 'beatAt'>;
+type NodeFacts = Pick<SimMachine, 'name' | 'address' | 'role' | 'version'> &
+  Omit<NodeState, 'leaseAt' | 'beatAt' | 'isCordonForeign'>;
 
 /** The Node of a machine as the API shows it. */
 export function nodeObject(machine: SimMachine): NodeObject | undefined {

@@ -1,0 +1,76 @@
+import { type StorageKey, storageKeysOf, writeSecret } from './encryption.ts';
+import type { SimMachine } from './machine.ts';
+import { isApiServerReady, storeConfiguration } from './transitions.ts';
+import type { World } from './world.ts';
+
+const NEW_KEY: StorageKey = { name: 'key3', secret: Buffer.alloc(32, 3).toString('base64') };
+const LOOK_MS = 3_000;
+/**
+ * ApplyConfiguration has no compare-and-set: a call of ours that lands late takes an edit back. A step counts when it has
+ * stood for longer than any call lives.
+ */
+const SOAK_MS = 60_000;
+
+/**
+ * A person rotates the key of encryption at rest in typed configurations, one control plane at a time: everybody reads
+ * the new key, everybody writes with it, every Secret is written again, the old key goes.
+ */
+export function rotateStorageKey(world: World): void {
+  const steps = stepsOf(world);
+  let unsettledAt = world.clock.monotonic();
+  function look(): void {
+    const [keys] = steps;
+    if (keys === undefined) return;
+    if (!spread(world, keys)) unsettledAt = world.clock.monotonic();
+    const ready = world.planes().find((each) => isApiServerReady(world, each));
+    if (ready !== undefined && world.clock.monotonic() - unsettledAt >= SOAK_MS) {
+      steps.shift();
+      if (steps.length === 1) rewriteSecrets(world, ready);
+    }
+    world.clock.schedule(LOOK_MS, look);
+  }
+  look();
+}
+
+/** A configuration without what {@link rotateStorageKey} did to it; any other change of its keys stays. */
+export function withoutKeyRotation(world: World, config: string): string {
+  if (!config.includes(NEW_KEY.secret)) return config;
+  const theirs = stepsOf(world).find((keys) => textOf(keys) === textOf(storageKeysOf(config)));
+  return theirs === undefined ? config : config.replace(textOf(theirs), textOf([bornKey(world)]));
+}
+
+function bornKey({ bundle }: World): StorageKey {
+  return { name: 'key2', secret: bundle.secretboxEncryptionSecret?.expose() ?? '' };
+}
+
+function stepsOf(world: World): (readonly StorageKey[])[] {
+  const old = bornKey(world);
+  return [[old, NEW_KEY], [NEW_KEY, old], [NEW_KEY]];
+}
+
+/** Tells the next control plane if all are at rest; whether every one runs with these keys. */
+function spread(world: World, keys: readonly StorageKey[]): boolean {
+  const planes = world.planes();
+  const next = planes.find(({ config }) => textOf(storageKeysOf(config)) !== textOf(keys));
+  if (next === undefined) return planes.every(hasReadItsKeys);
+  if (planes.every((each) => hasReadItsKeys(each) && !each.isRebooting && isApiServerReady(world, each))) {
+    world.trace(`a person gives ${next.name} the keys ${keys.map(({ name }) => name).join(', ')}`);
+    const edited = next.config.replace(textOf(storageKeysOf(next.config)), textOf(keys));
+    storeConfiguration(world, next, edited, { staged: false });
+  }
+  return false;
+}
+
+function hasReadItsKeys({ plane, config }: SimMachine): boolean {
+  return textOf(plane?.apiServer.storageKeys ?? []) === textOf(storageKeysOf(config));
+}
+
+function rewriteSecrets(world: World, through: SimMachine): void {
+  for (const name of world.kubernetes.secrets.keys()) writeSecret(world, through, name);
+  world.trace('a person has written every Secret again');
+}
+
+function textOf(keys: readonly StorageKey[]): string {
+  const pad = ' '.repeat(20);
+  return keys.map(({ name, secret }) => `${pad}- name: ${name}\n${pad}  secret: ${secret}\n`).join('');
+}

@@ -1,0 +1,52 @@
+import { cordonByOthers } from './foreign-cordon.ts';
+import type { SimMachine } from './machine.ts';
+import { beginReboot, isApiServerReady } from './transitions.ts';
+import type { World } from './world.ts';
+
+/** Talos drains for so long at most (`talos-behaviour` 4). */
+const DRAIN_MS = 300_000;
+/** Shorter than any boot, so that the version changes while the machine is down. */
+const LOOK_MS = 500;
+
+/** `talosctl upgrade`: Talos cordons and drains, boots the other version, and uncordons if the cordon was its own. */
+export function upgrade(world: World, machine: SimMachine, version: string): void {
+  if (!machine.isUp || machine.isCutOff || machine.isRebooting || !hasApi(world)) return;
+  const { boot, name } = machine;
+  // One sequence runs at a time: a request to reboot is answered `locked` from now on.
+  machine.isRebooting = true;
+  world.trace(`${name} upgrade begins`);
+  const uncordon = machine.node?.unschedulable === false ? cordonByOthers(world, machine) : undefined;
+  const drainEndsAt = world.clock.monotonic() + DRAIN_MS;
+  const isDown = (): boolean => machine.boot !== boot;
+  const isDrained = (): boolean => isDown() || evictFrom(world, machine) || world.clock.monotonic() >= drainEndsAt;
+  const isBack = (): boolean => isDown() && world.find(name)?.isUp !== false && hasApi(world);
+
+  when(world, isDrained, () => {
+    // One that lost its power meanwhile has installed nothing.
+    if (isDown()) return;
+    machine.isRebooting = false;
+    beginReboot(world, machine);
+    when(world, isDown, () => {
+      machine.version = version;
+      world.trace(`${name} has Talos ${version}`);
+    });
+  });
+  if (uncordon !== undefined) when(world, isBack, uncordon);
+}
+
+/** Evicts what budgets allow; whether nothing is left. */
+function evictFrom(world: World, { name }: SimMachine): boolean {
+  const { workloads } = world.kubernetes;
+  const pods = workloads.pods.filter((pod) => pod.node === name && pod.owner === 'Deployment');
+  for (const pod of pods) if (hasApi(world) && workloads.held(world, pod) === undefined) workloads.evict(world, pod);
+  return pods.length === 0;
+}
+
+function hasApi(world: World): boolean {
+  return world.planes().some((plane) => isApiServerReady(world, plane));
+}
+
+function when(world: World, isTime: () => boolean, act: () => void): void {
+  if (isTime()) act();
+  else world.clock.schedule(LOOK_MS, () => when(world, isTime, act));
+}
