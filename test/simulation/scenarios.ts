@@ -7,6 +7,7 @@ import {
   type Random,
   type Scenario,
 } from '../../internal/simulator/index.ts';
+import { withMaintenance } from './swarm-maintenance.ts';
 
 /** Control planes and workers. */
 export const TOPOLOGIES = ['1+0', '1+1', '3+0', '3+1', '3+2', '5+0'] as const;
@@ -48,14 +49,14 @@ export function swarm(seed: number): Scenario {
   const base = plain(random.pick(TOPOLOGIES), random.pick(TARGET_SETS), seed);
   const isLegacy = random.chance(0.3);
   const outcomes = OUTCOMES.filter((outcome) => outcome !== 'ok' && random.chance(0.5));
-  return {
+  return withMaintenance({
     ...base,
-    ...(isLegacy && !base.targets.includes('kubernetes-aggregator') ? { shape: 'legacy', talosVersion: '1.13.2' } : {}),
+    ...(isLegacy && !base.targets.includes('kubernetes-aggregator') ? { shape: 'legacy' } : {}),
     ...(outcomes.length === 0 ? {} : { faultRate: random.pick([0, 0.01, 0.03, 0.08, 0.2]), outcomes }),
     ...(random.chance(0.2) ? { spec: { restartWorkloads: 'Rolling' } } : {}),
     happenings: [...happeningsOf(random, base), ...changesOfControlPlanes(seed, base)],
     ...goingBack(seed, base),
-  };
+  });
 }
 
 /** The same with short ways: what happens comes sooner, as the rotation is over so much sooner. A fifth of the looks. */

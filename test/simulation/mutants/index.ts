@@ -1,5 +1,6 @@
 import { ENGINE_MUTANTS } from './engine.ts';
 import { PROTOCOL } from './first.ts';
+import { MAINTENANCE_MUTANTS } from './maintenance.ts';
 import { MORE_MUTANTS } from './more.ts';
 import type { Mutant } from './mutant.ts';
 import { PACKAGE_MUTANTS } from './packages.ts';
@@ -18,6 +19,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...ENGINE_MUTANTS,
   ...TRUST_MUTANTS,
   ...ABANDON_MUTANTS,
+  ...MAINTENANCE_MUTANTS,
   ...MORE_MUTANTS,
   ...PACKAGE_MUTANTS,
   ...PROPERTY_MUTANTS,
