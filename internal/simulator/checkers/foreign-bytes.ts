@@ -1,5 +1,6 @@
 import { writeConfiguration } from '../configuration.ts';
 import { hasAddedName, withoutAddedName } from '../hand-edits.ts';
+import { withoutKeyRotation } from '../key-rotation.ts';
 import { viewOf } from '../machine.ts';
 import type { Checker } from '../run.ts';
 
@@ -17,7 +18,7 @@ export function foreignBytes(): Checker {
         if (isFirst) continue;
         if (hasAddedName(before) && !hasAddedName(machine.config))
           return `a name that somebody added to the certificates of ${machine.name} was taken away`;
-        if (skeleton(before) !== skeleton(machine.config))
+        if (skeleton(withoutKeyRotation(world, before)) !== skeleton(withoutKeyRotation(world, machine.config)))
           return `a line of ${machine.name} that is not ours was changed`;
       }
       return undefined;
@@ -30,7 +31,7 @@ export function foreignBytes(): Checker {
         const { bundle } = store.document;
         const { apiServerPort } = viewOf(born, name);
         const wanted = writeConfiguration({ role, shape, bundle, hostname, apiServerPort });
-        if (withoutAddedName(config).replace(COMMENT, '') !== wanted) {
+        if (withoutKeyRotation(world, withoutAddedName(config)).replace(COMMENT, '') !== wanted) {
           return `the configuration of ${name} is not what the new bundle renders`;
         }
       }

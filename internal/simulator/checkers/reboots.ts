@@ -40,5 +40,10 @@ export function watchReboots(on: {
 
 function hasHappenedSince({ scenario, world }: Moment, { seenAt }: AskedReboot): boolean {
   const now = world.clock.monotonic();
-  return (scenario.happenings ?? []).some(({ at }) => at > seenAt && at <= now);
+  // A key rotation restarts API servers long after it has begun.
+  const isRestarted = (): boolean =>
+    world.lines.some(({ at, what }) => at > seenAt && what.endsWith('static pods stopped'));
+  return (scenario.happenings ?? []).some(
+    ({ at, what }) => at <= now && (at > seenAt || (what === 'rotate-key' && isRestarted())),
+  );
 }
