@@ -12,6 +12,8 @@ export interface SimPod {
   /** Machine that it runs on; undefined while no machine takes it. */
   node: string | undefined;
   startedAt: number;
+  /** `restartedAt` of the template that it was made from: a rollout goes by that, not by any clock. */
+  readonly template?: number | undefined;
   leaving: boolean;
   /** When its end began; milliseconds since the epoch. */
   leavingAt?: number;
@@ -98,6 +100,7 @@ export function createWorkloads(): Workloads {
       app: deployment.name,
       owner: 'Deployment',
       node: target?.name,
+      template: deployment.restartedAt,
       startedAt: world.clock.now(),
       leaving: false,
     });
@@ -105,12 +108,18 @@ export function createWorkloads(): Workloads {
 
   /** One pod of the DaemonSet at a time is replaced on its machine. */
   function restartDaemon(world: World): void {
-    const wanted = workloads.daemonsRestartedAt ?? Number.NEGATIVE_INFINITY;
-    const old = workloads.pods.find((pod) => pod.owner === 'DaemonSet' && pod.startedAt < wanted);
+    const template = workloads.daemonsRestartedAt;
+    const old = workloads.pods.find((pod) => pod.owner === 'DaemonSet' && pod.template !== template);
     if (old === undefined || world.find(old.node ?? '')?.isUp !== true) return;
     made += 1;
     remove(old);
-    workloads.pods.push({ ...old, name: `kube-proxy-${made}`, uid: `pod-${made}`, startedAt: world.clock.now() });
+    workloads.pods.push({
+      ...old,
+      template,
+      name: `kube-proxy-${made}`,
+      uid: `pod-${made}`,
+      startedAt: world.clock.now(),
+    });
   }
 
   function remove(pod: SimPod): void {
@@ -140,6 +149,7 @@ export function createWorkloads(): Workloads {
       app,
       owner,
       node,
+      template: workloads.daemonsRestartedAt,
       startedAt: world.clock.now(),
       leaving: false,
     });
@@ -200,7 +210,7 @@ export function createWorkloads(): Workloads {
         const placed = pods.filter((pod) => pod.node !== undefined);
         if (placed.length < deployment.replicas) place(world, deployment);
         else if (deployment.restartedAt !== undefined) {
-          const old = placed.find((pod) => pod.startedAt < (deployment.restartedAt ?? 0));
+          const old = placed.find((pod) => pod.template !== deployment.restartedAt);
           if (old !== undefined && placed.every((pod) => workloads.isHealthy(world, pod))) leave(world, old);
         }
       }

@@ -113,6 +113,8 @@ describe('a wall clock that is put back while a rotation runs', () => {
 
     expect(failuresOf(scenario, result)).toEqual([]);
     expect(restartsOf(result)).toHaveLength(3);
+    // No rollout waits for the clock to catch up.
+    expect(result.took - before.took).toBeLessThan(60_000);
     expect(restartsOf(result)).toEqual(restartsOf(before));
   });
 });

@@ -27,7 +27,7 @@ function templateOf(app: string, restarted: number | undefined): object {
 export function deploymentObject(world: World, deployment: SimDeployment): WorkloadObject {
   const { name, namespace, generation, replicas } = deployment;
   const pods = world.kubernetes.workloads.pods.filter((pod) => pod.app === name);
-  const updated = pods.filter((pod) => pod.startedAt >= (deployment.restartedAt ?? 0) && !pod.leaving);
+  const updated = pods.filter((pod) => pod.template === deployment.restartedAt && !pod.leaving);
   const available = updated.filter((pod) => world.kubernetes.workloads.isHealthy(world, pod)).length;
   return {
     metadata: {
@@ -144,7 +144,7 @@ export const REPLICA_SETS: Resource = {
 
 function daemonSetObject(world: World, pods: readonly SimPod[]): WorkloadObject {
   const { daemonsRestartedAt } = world.kubernetes.workloads;
-  const updated = pods.filter((pod) => pod.startedAt >= (daemonsRestartedAt ?? 0)).length;
+  const updated = pods.filter((pod) => pod.template === daemonsRestartedAt).length;
   const ready = pods.filter((pod) => world.kubernetes.workloads.isHealthy(world, pod)).length;
   const generation = daemonsRestartedAt === undefined ? 1 : 2;
   return {
