@@ -15,7 +15,7 @@ import { createOperationTime, type OperationTime } from './operation-time.ts';
 import type { ClusterState, Ports } from './ports.ts';
 import type { Session } from './session.ts';
 import { type ConfigReader, createConfigReader, replacedBy } from './standing.ts';
-import { type Asked, lookForUnlisted } from './unlisted.ts';
+import { lookForUnlisted, type Members } from './unlisted.ts';
 
 /** What one run remembers between observations; all of it can be read again. */
 export interface Memory {
@@ -23,7 +23,7 @@ export interface Memory {
   readonly configs: ConfigReader;
   readonly heartbeats: Heartbeats;
   readonly time: OperationTime;
-  readonly members: Asked;
+  readonly members: Members;
 }
 
 /** Nothing remembered yet. */
@@ -33,7 +33,7 @@ export function createMemory(clock: Clock, configs: ConfigReader = createConfigR
     configs,
     heartbeats: createHeartbeats(clock),
     time: createOperationTime(clock),
-    members: new Map(),
+    members: { asked: new Map(), listed: new Set() },
   };
 }
 
@@ -77,7 +77,7 @@ export async function observe(input: ObserveInput): Promise<Observed> {
   const needs = needsOf({ operation, store });
   const owners = ownersOf(state, operation);
   const unlistedBeside = needs.unlisted
-    ? lookForUnlisted({ session, clock: ports.clock, asked: memory.members, machines: list.machines })
+    ? lookForUnlisted({ session, clock: ports.clock, members: memory.members, machines: list.machines })
     : undefined;
   const { configs, heartbeats } = memory;
   async function lookAt(machine: ListedMachine): Promise<MachineObservation> {

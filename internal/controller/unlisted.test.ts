@@ -4,7 +4,7 @@ import { aCluster } from '../../test/builders/machine.ts';
 import { createManualClock } from '../../test/builders/manual-clock.ts';
 import type { ListedMachine } from './machines.ts';
 import type { MachineRef, Session } from './session.ts';
-import { type Asked, lookForUnlisted } from './unlisted.ts';
+import { lookForUnlisted, type Members } from './unlisted.ts';
 
 /** `cp1` and `w1` have Nodes, and are in `boot-1`. */
 const SEEN = aCluster({ controlPlanes: 1, workers: 1 });
@@ -15,7 +15,7 @@ const NAMED = { cp1: ['10.0.0.1'], w1: ['10.0.0.1'] };
 function aLook(members: Readonly<Record<string, readonly string[]>>, answers: Readonly<Record<string, string>> = {}) {
   const asked: string[] = [];
   const clock = createManualClock();
-  const history: Asked = new Map();
+  const remembered: Members = { asked: new Map(), listed: new Set() };
   const fail = (kind: 'unreachable' | 'untrusted-client') =>
     new TalosError({ kind, machine: 'any', call: 'Get BootIDs', outcome: 'not-done', detail: 'no' });
   const session = {
@@ -31,7 +31,7 @@ function aLook(members: Readonly<Record<string, readonly string[]>>, answers: Re
         },
       }),
   } as unknown as Session;
-  const look = () => lookForUnlisted({ session, clock, asked: history, machines: LISTED })(SEEN);
+  const look = (machines = LISTED) => lookForUnlisted({ session, clock, members: remembered, machines })(SEEN);
   return { look, asked, clock };
 }
 
@@ -88,6 +88,17 @@ describe('machines without a Node', () => {
     await clock.advance(599_999);
     expect(await look()).toMatchObject({ value: [{ name: 'w9', answers: true }] });
     await clock.advance(1);
+    expect(await look()).toMatchObject({ value: [{ name: 'w9', answers: false }] });
+  });
+
+  it('count no longer than they answer where their Node was deleted: that is how machines are removed', async () => {
+    const answers: Record<string, string> = { '10.0.0.9': 'boot-9' };
+    const { look } = aLook({ ...NAMED, w9: ['10.0.0.9'] }, answers);
+    await look([...LISTED, { name: 'w9', address: '10.0.0.9', role: 'worker', node: undefined }]);
+    expect(await look()).toMatchObject({ value: [{ name: 'w9', answers: true }] });
+
+    delete answers['10.0.0.9'];
+
     expect(await look()).toMatchObject({ value: [{ name: 'w9', answers: false }] });
   });
 

@@ -5,8 +5,13 @@ import type { ListedMachine } from './machines.ts';
 import type { Session } from './session.ts';
 import { readingOf } from './unknown.ts';
 
-/** What became of asking members of discovery; times are of the monotonic clock. */
-export type Asked = Map<string, History>;
+/** What one run remembers of the members of discovery. */
+export interface Members {
+  /** What became of asking them; times are of the monotonic clock. */
+  readonly asked: Map<string, History>;
+  /** Names that were in the list once. One of these that loses its Node and then goes silent was removed, as by an autoscaler. */
+  readonly listed: Set<string>;
+}
 
 interface History {
   /** When it was last asked in vain; absent where it has answered since. */
@@ -18,7 +23,7 @@ interface History {
 export interface UnlistedInput {
   readonly session: Session;
   readonly clock: Pick<Clock, 'monotonic'>;
-  readonly asked: Asked;
+  readonly members: Members;
   readonly machines: readonly ListedMachine[];
 }
 
@@ -44,6 +49,7 @@ const HEARD_MS = 600_000;
 export function lookForUnlisted(
   input: UnlistedInput,
 ): (seen: readonly MachineObservation[]) => Promise<Reading<readonly UnlistedMachine[]>> {
+  for (const { name } of input.machines) input.members.listed.add(name);
   const begun = candidatesOf(input);
   return async (seen) => {
     const reading = await begun;
@@ -89,14 +95,18 @@ function isListed({ metadata, spec }: Resource<Member>, machines: readonly Liste
   });
 }
 
-async function ask({ session, clock, asked }: UnlistedInput, member: Resource<Member>): Promise<Candidate> {
+async function ask(
+  { session, clock, members: { asked, listed } }: UnlistedInput,
+  member: Resource<Member>,
+): Promise<Candidate> {
   const { id: name } = member.metadata;
   const { addresses } = member.spec;
   const unheard = { name, address: addresses.join(', '), answers: false };
   const key = `${name} ${unheard.address}`;
   const before = asked.get(key) ?? {};
   const { silentAt, heard } = before;
-  const lately = heard !== undefined && clock.monotonic() - heard.at < HEARD_MS ? heard.as : unheard;
+  const lately =
+    heard !== undefined && !listed.has(name) && clock.monotonic() - heard.at < HEARD_MS ? heard.as : unheard;
   if (silentAt !== undefined && clock.monotonic() - silentAt < ASK_AGAIN_MS) return lately;
   const answers = await Promise.all(addresses.map((address) => askAt(session, { name, address })));
   const found = answers.find((each) => each !== undefined);

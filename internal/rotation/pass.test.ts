@@ -404,14 +404,6 @@ describe('a machine that was left two stages behind, as one whose disk was resto
     });
   });
 
-  it('is told before workers drop the Kubernetes CA, where it is a control plane: their gates wait for it', () => {
-    const except = { cp2: { stands: 'Before', ...notReady } as const };
-
-    expect(decide(atStart('Dropping', { except }))).toMatchObject({
-      effect: { kind: 'apply-config', machine: 'cp2', stage: 'Dropping' },
-    });
-  });
-
   it('is told although its etcd and its kube-apiserver are not well, while those of the others are', () => {
     const sick = { talos: { etcdService: { running: true, healthy: false } }, apiServer: 'failing: etcd', ...notReady };
     const except = { cp3: { stands: 'Accepting', ...sick } as const };

@@ -28,11 +28,7 @@ import { apiServerUnclear, unproved } from './proof.ts';
 export function pass(context: Context): Decision | undefined {
   const unknown = firstBlocker([everyMachineKnown, noForeignConfiguration], context);
   if (unknown !== undefined) return hold(context, unknown);
-  // The gates of workers would wait for a control plane that cannot become well before it is told.
-  const isPlaneFirst = controlPlanes(context)
-    .filter(isKnown)
-    .some((machine) => isLeftBehind(context, machine));
-  const early = isPlaneFirst ? undefined : passWorkers(context, droppedFirstByWorkers(context));
+  const early = passWorkers(context, droppedFirstByWorkers(context));
   if (early !== undefined) return early;
   return passControlPlanes(context) ?? passWorkers(context);
 }
