@@ -75,3 +75,24 @@ describe('the last change', () => {
     expect(sinceLastChange(changed({}))).toBe(Number.POSITIVE_INFINITY);
   });
 });
+
+describe('a block while a control plane is two stages behind', () => {
+  const except = { cp2: { stands: 'Before' } } as const;
+  const context = contextOf(
+    anObservation({ stage: 'Issuing', except, status: { applied: [], stageStartedAt: ago(600) } }),
+  );
+
+  it.each(['ProvingMachine', 'EtcdNotWhole', 'ApiServerNotReady', 'NodeNotReady'] as const)(
+    'names it where another one is not well: %s',
+    (reason) => {
+      expect(hold(context, { reason, message: 'cp1 is not well' }).message).toBe(
+        'cp1 is not well; cp2 is back on old certificate authorities and may be the cause: ' +
+          'give it those of another control plane and reboot it (etcd may be without quorum until it is back)',
+      );
+    },
+  );
+
+  it('advises no reboot while another one does not answer', () => {
+    expect(hold(context, { reason: 'MachineUnknown', message: 'cp1 is away' }).message).toBe('cp1 is away');
+  });
+});

@@ -1,5 +1,6 @@
 import type { Reason } from '../../api/v1alpha1/index.ts';
-import { type Context, elapsedSince } from './context.ts';
+import { isLeftBehind } from './behind.ts';
+import { type Context, controlPlanes, elapsedSince, isKnown } from './context.ts';
 import { type Blocker, blockedBy, type Decision, PROVING_RECHECK_MS, RECHECK_MS, waitFor } from './decision.ts';
 
 /** What passes by itself for a while after we changed something; anything else blocks at once. */
@@ -28,7 +29,23 @@ const PASSES: ReadonlySet<Reason> = new Set<Reason>([
 export function hold(context: Context, blocker: Blocker): Decision {
   return passesByItself(blocker) && sinceLastChange(context) < context.settings.graceMs
     ? waitFor(blocker, blocker.reason === 'ProvingMachine' ? PROVING_RECHECK_MS : RECHECK_MS)
-    : blockedBy(blocker);
+    : blockedBy(withLeftBehind(context, blocker));
+}
+
+/** What is said of machines that answer and are not well. */
+const MADE_UNWELL = new Set<Reason>(['ProvingMachine', 'EtcdNotWhole', 'ApiServerNotReady', 'NodeNotReady']);
+
+/**
+ * A control plane that was left behind can make others unwell: it leads an etcd that refuses them, or signs for their
+ * kubelets by the old CA. The gates then keep us from telling it, and name the others alone.
+ */
+function withLeftBehind(context: Context, blocker: Blocker): Blocker {
+  const left = controlPlanes(context)
+    .filter(isKnown)
+    .find((machine) => isLeftBehind(context, machine));
+  if (left === undefined || !MADE_UNWELL.has(blocker.reason) || blocker.machines?.includes(left.name)) return blocker;
+  const hint = `${left.name} is back on old certificate authorities and may be the cause: give it those of another control plane and reboot it (etcd may be without quorum until it is back)`;
+  return { ...blocker, message: `${blocker.message}; ${hint}` };
 }
 
 /** Whether this may pass without anybody doing something about it. */

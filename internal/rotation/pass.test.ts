@@ -404,6 +404,20 @@ describe('a machine that was left two stages behind, as one whose disk was resto
     });
   });
 
+  it('does not hold workers that drop the Kubernetes CA before it, where it is one control plane of several', () => {
+    const except = { cp2: { stands: 'Before', ...notReady } as const };
+
+    expect(decide(atStart('Dropping', { except }))).toMatchObject({
+      effect: { kind: 'apply-config', machine: 'w1', stage: 'Dropping' },
+    });
+  });
+
+  it('holds them where it is the only control plane', () => {
+    const except = { cp1: { stands: 'Before', ...notReady } as const };
+
+    expect(decide(atStart('Dropping', { controlPlanes: 1, except }))).toMatchObject({ reason: 'NodeNotReady' });
+  });
+
   it('is told although its etcd and its kube-apiserver are not well, while those of the others are', () => {
     const sick = { talos: { etcdService: { running: true, healthy: false } }, apiServer: 'failing: etcd', ...notReady };
     const except = { cp3: { stands: 'Accepting', ...sick } as const };

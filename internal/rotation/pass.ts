@@ -84,8 +84,19 @@ function passWorkers(context: Context, targets = context.targets): Decision | un
 
 /** What is in the way of telling this machine. */
 function inTheWay(context: Context, machine: KnownMachine): Blocker | undefined {
-  const asked = isLeftBehind(context, machine) ? withoutLeftBehind(context) : context;
+  const isAskedOfOthers = isLeftBehind(context, machine) || (machine.role === 'worker' && isAnyPlaneAlong(context));
+  const asked = isAskedOfOthers ? withoutLeftBehind(context) : context;
   return firstBlocker(BEFORE_CHANGE, asked) ?? apiServerUnclear(asked, machine);
+}
+
+/**
+ * Whether a control plane has kept up, to serve workers. Then they do not wait for one that was left behind: it cannot
+ * become well before it is told, and in Dropping it is told after them (ADR 0009).
+ */
+function isAnyPlaneAlong(context: Context): boolean {
+  return controlPlanes(context)
+    .filter(isKnown)
+    .some((machine) => !isLeftBehind(context, machine));
 }
 
 function tell(context: Context, machines: readonly KnownMachine[], targets = context.targets): Decision {

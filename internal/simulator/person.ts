@@ -4,7 +4,7 @@ import type { SimMachine } from './machine.ts';
 import { prints } from './material.ts';
 import type { Scenario } from './run.ts';
 import { leave } from './topology.ts';
-import { beginReboot } from './transitions.ts';
+import { beginReboot, storeConfiguration } from './transitions.ts';
 import type { World } from './world.ts';
 
 /** Where a person is at hand. */
@@ -27,18 +27,43 @@ export function createPerson(surroundings: Surroundings): Person {
   const deeds: string[] = [];
   return {
     help(operation) {
-      const stranger = machineToRemove(surroundings.world, operation);
-      const machine = stranger ?? machineToReboot(surroundings, operation);
-      const deed = `a person ${stranger === undefined ? 'reboots' : 'removes'} ${machine?.name}, because of ${operation?.status.reason}`;
-      if (machine === undefined || deeds.includes(deed)) return false;
+      const remedy = remedyFor(surroundings, operation);
+      const deed = `a person ${remedy?.what}, because of ${operation?.status.reason}`;
+      if (remedy === undefined || deeds.includes(deed)) return false;
       deeds.push(deed);
       surroundings.world.trace(deed);
-      if (stranger === undefined) beginReboot(surroundings.world, machine);
-      else leave(surroundings.world, stranger, 'lost', 0);
+      remedy.apply();
       return true;
     },
     done: () => (deeds.length === 0 ? undefined : deeds.join('; ')),
   };
+}
+
+const HOSTNAME = /^hostname: .*$/m;
+
+interface Remedy {
+  readonly what: string;
+  apply(): void;
+}
+
+function remedyFor(surroundings: Surroundings, operation: TalosOperation | undefined): Remedy | undefined {
+  const { world } = surroundings;
+  const stranger = machineToRemove(world, operation);
+  if (stranger !== undefined)
+    return { what: `removes ${stranger.name}`, apply: () => leave(world, stranger, 'lost', 0) };
+  const left = world.planes().find(({ name }) => operation?.status.message.includes(`${name} is back on old`));
+  const model = world.planes().find((each) => each.config.replace(HOSTNAME, '') !== left?.config.replace(HOSTNAME, ''));
+  if (left !== undefined && model !== undefined) {
+    const apply = (): void => {
+      storeConfiguration(world, left, model.config.replace(HOSTNAME, HOSTNAME.exec(left.config)?.[0] ?? ''), {
+        staged: true,
+      });
+      beginReboot(world, left);
+    };
+    return { what: `gives ${left.name} the configuration of ${model.name}`, apply };
+  }
+  const machine = machineToReboot(surroundings, operation);
+  return machine && { what: `reboots ${machine.name}`, apply: () => beginReboot(world, machine) };
 }
 
 /** A control plane that joined etcd with a configuration too old to get a Node, and that the message names. */

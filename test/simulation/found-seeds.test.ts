@@ -22,6 +22,18 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
     }),
   ],
   [
+    'a control plane with its first disk leads an etcd that refuses another one, and a person does as advised',
+    'done',
+    {
+      ...plain('3+0', ['etcd'], 5_695),
+      faults: [{ at: 77, outcome: 'pause' }],
+      happenings: [
+        { at: 317_078, what: 'restore', machine: 'cp2' },
+        { at: 381_318, what: 'cut-off', machine: 'cp1', forMs: 30_809 },
+      ],
+    },
+  ],
+  [
     'a worker joins during a slow look',
     'done',
     brisk('3+1', ['talos'], {

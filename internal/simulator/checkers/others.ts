@@ -88,6 +88,14 @@ function createWatch(): Watch {
     }
   }
 
+  /** A person who helps as a blocked rotation advises takes a machine away too. */
+  function help({ world }: Moment): void {
+    for (const { at, what } of world.lines.slice(seenAt?.lines)) {
+      const machine = /^a person gives (\S+)/.exec(what)?.[1];
+      if (machine !== undefined) taken = [...taken, takenBy(world, machine, { at, what: 'reboot', machine })];
+    }
+  }
+
   function end(moment: Moment): void {
     taken = taken.filter((each) => !isOver(moment.world, each));
     away.clear();
@@ -109,6 +117,7 @@ function createWatch(): Watch {
       const { world, operation } = moment;
       const now = { at: world.clock.monotonic(), lines: world.lines.length, stage: operation?.status.stage };
       if (seenAt?.at === now.at && seenAt.lines === now.lines && seenAt.stage === now.stage) return;
+      help(moment);
       seenAt = now;
       begin(moment);
       end(moment);
