@@ -146,9 +146,11 @@ describe('letting a rotation go', () => {
     });
   });
 
-  it('names nobody who may still trust the new CAs where nobody knows what was new', () => {
+  it('names who holds a new CA, and who cannot be asked, where the record is gone', () => {
     expect(deleted({ ...gone, except: { w1: { unknown: 'unreachable' } } })).toMatchObject({
-      message: 'abandoned in Accepting: the old certificate authorities still issue everything',
+      message:
+        'abandoned in Accepting: the old certificate authorities still issue everything; the record is gone, ' +
+        'so the new ones may stay on cp1, cp2, cp3, w1: put it back and rotate again, or take them out by hand',
     });
   });
 });

@@ -165,6 +165,20 @@ describe('taking the new certificate authorities back', () => {
     expect(deleted({ store: { material: undefined } })).toMatchObject({ effect: { kind: 'abandon' } });
   });
 
+  it('names the machines that keep the new CAs then', () => {
+    const certificates = Object.entries(anObservation().store.material ?? {}).map(([name, each]) => ({
+      name: name as 'talos',
+      old: each.old.fingerprint,
+      new: each.new.fingerprint,
+    }));
+    const gone = { store: { material: undefined }, status: { certificates }, stands: 'Before' } as const;
+
+    expect(deleted({ ...gone, except: { cp1: { stands: 'Accepting' }, cp3: { stands: 'Issuing' } } }).message).toMatch(
+      /; the record is gone, so the new ones may stay on cp1, cp3: put it back and rotate again, or take them out by hand$/,
+    );
+    expect(deleted(gone).message).not.toContain('the record is gone');
+  });
+
   it('touches nothing while etcd is not whole', () => {
     const except = { cp2: { talos: { etcdService: { running: true, healthy: false } } } };
 

@@ -211,6 +211,19 @@ function isRestarting(context: Context, machine: MachineObservation): boolean {
   return !isReady || (told.apiServerInstance !== undefined && apiServers.includes(told.apiServerInstance));
 }
 
+/** Without the record nothing can be taken back, but the status still says by what to know who holds a new CA. */
+function leftWithoutRecord({ observation, status }: Context): string {
+  if (observation.store.material !== undefined || status.certificates.length === 0) return '';
+  const holders = observation.machines.filter(({ talos }) => {
+    if (!talos.known) return true;
+    const held: unknown[] = Object.values(talos.value.pki).flat();
+    return status.certificates.some((each) => held.includes(each.new));
+  });
+  if (holders.length === 0) return '';
+  const names = holders.map(({ name }) => name).join(', ');
+  return `; the record is gone, so the new ones may stay on ${names}: put it back and rotate again, or take them out by hand`;
+}
+
 function letGo(context: Context, why: string): Decision {
   const { machines, machinesIncomplete } = context.observation;
   const cordoned = machines.filter((machine) => machine.node.known && machine.node.value?.cordonedByUs === true);
@@ -225,6 +238,6 @@ function letGo(context: Context, why: string): Decision {
     kind: 'act',
     effect: { kind: 'abandon', uncordon: [...names].filter((name) => name !== undefined).sort() },
     reason: 'Abandoning',
-    message: `abandoned in ${context.stage}: ${why}${kept.length === 0 ? '' : `; ${kept.join(', ')} may still trust the new ones`}`,
+    message: `abandoned in ${context.stage}: ${why}${kept.length === 0 ? '' : `; ${kept.join(', ')} may still trust the new ones`}${leftWithoutRecord(context)}`,
   };
 }

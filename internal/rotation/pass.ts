@@ -15,7 +15,7 @@ import { BEFORE_CHANGE } from './gates/index.ts';
 import { noForeignConfiguration } from './gates/no-foreign-configuration.ts';
 import { hold } from './hold.ts';
 import { configStageOf } from './observation.ts';
-import { apiServerUnclear, unproved } from './proof.ts';
+import { apiServerUnclear, appliedTo, unproved } from './proof.ts';
 
 /**
  * Brings every machine to the stage's configuration: control planes one at a
@@ -37,6 +37,9 @@ export function pass(context: Context): Decision | undefined {
 function passControlPlanes(context: Context): Decision | undefined {
   const all = controlPlanes(context).filter(isKnown);
   const told = all.filter((machine) => !isBehind(context, machine));
+  // One that had been left behind is named first: until its etcd has started anew, others cannot join.
+  const wasLeft = (machine: KnownMachine): number => Number(appliedTo(context, machine)?.leftBehind === true);
+  told.sort((a, b) => wasLeft(b) - wasLeft(a));
   const blocker = told.map((machine) => unproved(context, machine)).find((each) => each !== undefined);
   if (blocker !== undefined) return hold(context, blocker);
   const behind = all.filter((machine) => isBehind(context, machine));

@@ -34,6 +34,17 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
     },
   ],
   [
+    'an etcd that started with its first disk keeps a replaced control plane from joining',
+    'done',
+    brisk('5+0', ['etcd'], {
+      seed: 15_790,
+      happenings: [
+        { at: 70_094, what: 'restore', machine: 'cp4' },
+        { at: 108_218, what: 'replace', machine: 'cp3', with: 'last', forMs: 109_912 },
+      ],
+    }),
+  ],
+  [
     'a worker joins during a slow look',
     'done',
     brisk('3+1', ['talos'], {

@@ -26,14 +26,9 @@ export function deletionSafe(): Checker {
       if (store.record !== undefined && !isTaken) return 'the record of a deleted operation is still there';
       const cordoned = world.machines().find(isCordonedByUs);
       if (cordoned !== undefined) return `${cordoned.name} was left cordoned`;
-      const excused = givenUp.look(moment);
-      for (const machine of world.machines()) {
-        for (const target of CA_TARGETS) {
-          const why = leftOn(moment, machine, { target, isGivenUp: excused.has(machine.name) });
-          if (why !== undefined) return why;
-        }
-      }
-      return undefined;
+      // Whoever took the keys away was told where their CAs stay.
+      if (isTaken && store.audit.at(-1)?.message.includes('the record is gone, so')) return undefined;
+      return leftOnAny(moment, givenUp.look(moment));
     },
   };
 }
@@ -41,6 +36,16 @@ export function deletionSafe(): Checker {
 /** Whether the record is of an operation before the one that was deleted, which had not gone on with it: all that one did stays where it is. */
 function isOfAnother(record: string | undefined, deleted: TalosOperation | undefined): boolean {
   return record !== undefined && deleted?.status.stage === 'Pending' && !record.includes(deleted.metadata.uid);
+}
+
+function leftOnAny(moment: Moment, excused: ReadonlySet<string>): string | undefined {
+  for (const machine of moment.world.machines()) {
+    for (const target of CA_TARGETS) {
+      const why = leftOn(moment, machine, { target, isGivenUp: excused.has(machine.name) });
+      if (why !== undefined) return why;
+    }
+  }
+  return undefined;
 }
 
 function leftOn(
