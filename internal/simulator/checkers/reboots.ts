@@ -40,10 +40,11 @@ export function watchReboots(on: {
 
 function hasHappenedSince({ scenario, world }: Moment, { seenAt }: AskedReboot): boolean {
   const now = world.clock.monotonic();
-  // A key rotation restarts API servers long after it has begun.
-  const isRestarted = (): boolean =>
-    world.lines.some(({ at, what }) => at > seenAt && what.endsWith('static pods stopped'));
-  return (scenario.happenings ?? []).some(
-    ({ at, what }) => at <= now && (at > seenAt || (what === 'rotate-key' && isRestarted())),
-  );
+  const hasFollowed = (line: string): boolean => world.lines.some(({ at, what }) => at > seenAt && what.endsWith(line));
+  return (scenario.happenings ?? []).some((each) => {
+    if (each.at > seenAt) return each.at <= now;
+    // These show a while after they have begun.
+    if (each.what === 'reboot' || each.what === 'upgrade') return hasFollowed(`${each.machine} down`);
+    return each.what === 'rotate-key' && hasFollowed('static pods stopped');
+  });
 }
