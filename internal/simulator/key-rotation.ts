@@ -3,7 +3,7 @@ import type { SimMachine } from './machine.ts';
 import { isApiServerReady, storeConfiguration } from './transitions.ts';
 import type { World } from './world.ts';
 
-const NEW_KEY: StorageKey = { name: 'key3', secret: Buffer.alloc(32, 3).toString('base64') };
+const NEW_KEY: StorageKey = { name: 'key3', secret: Buffer.alloc(32, 4).toString('base64') };
 const LOOK_MS = 3_000;
 /**
  * ApplyConfiguration has no compare-and-set: a call of ours that lands late takes an edit back. A step counts when it has
