@@ -91,7 +91,7 @@ function createWatch(): Watch {
   /** A person who helps as a blocked rotation advises takes a machine away too. */
   function help({ world }: Moment): void {
     for (const { at, what } of world.lines.slice(seenAt?.lines)) {
-      const machine = /^a person gives (\S+)/.exec(what)?.[1];
+      const machine = /^a person gives (\S+) the configuration/.exec(what)?.[1];
       if (machine !== undefined) taken = [...taken, takenBy(world, machine, { at, what: 'reboot', machine })];
     }
   }
