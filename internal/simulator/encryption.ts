@@ -1,3 +1,4 @@
+import { once } from './kube/shared.ts';
 import type { SimMachine } from './machine.ts';
 import type { World } from './world.ts';
 
@@ -10,18 +11,11 @@ export interface StorageKey {
 /** Talos's name for the key of the old field. */
 const LEGACY_NAME = 'key2';
 const KEY = /(?:- name: (\S+)\s+secret|secretboxEncryptionSecret): (\S+)/g;
-const KEPT = 2_000;
-const lists = new Map<string, readonly StorageKey[]>();
 
 /** The keys of a configuration as `writeConfiguration` lays it out; the first one writes. The product's view has no bytes of keys. */
-export function storageKeysOf(config: string): readonly StorageKey[] {
-  const known = lists.get(config);
-  if (known !== undefined) return known;
-  const keys = [...config.matchAll(KEY)].map(([, name = LEGACY_NAME, secret = '']) => ({ name, secret }));
-  if (lists.size >= KEPT) lists.clear();
-  lists.set(config, keys);
-  return keys;
-}
+export const storageKeysOf = once((config): readonly StorageKey[] =>
+  [...config.matchAll(KEY)].map(([, name = LEGACY_NAME, secret = '']) => ({ name, secret })),
+);
 
 /** Stores a Secret through the API server of a machine, under the key that this one writes with. */
 export function writeSecret(world: World, through: SimMachine, name: string): void {
