@@ -1,3 +1,4 @@
+import { OperationError } from '../operations/error.ts';
 import type { ExitName } from './exit-codes.ts';
 
 /**
@@ -43,7 +44,8 @@ const EXIT_OF: Readonly<Record<string, ExitName>> = {
 export function explain(error: unknown): Explained {
   // What was given back on the way out failed as well; why the command ends is what came before.
   if (error instanceof SuppressedError) return explain(error.suppressed);
-  if (error instanceof CliError) return { exit: error.exit, message: error.message, advice: error.advice };
+  if (error instanceof CliError || error instanceof OperationError)
+    return { exit: error.exit, message: error.message, advice: error.advice };
   if (error instanceof Error && error.name === 'AbortError') {
     return { exit: 'detached', message: 'interrupted; run the same command again', advice: undefined };
   }

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'vitest';
-import { CliError, explain } from './cli-error.ts';
-import { checkClusterName, checkLiveName } from './cluster-name.ts';
+import { checkClusterName, checkLiveName } from '../operations/cluster-name.ts';
+import { explain, OperationError } from './cli-error.ts';
 
 async function saidBy(check: () => void | Promise<void>) {
   try {
     await check();
     return undefined;
   } catch (error) {
-    assert.ok(error instanceof CliError);
+    assert.ok(error instanceof OperationError);
     return explain(error);
   }
 }

@@ -1,5 +1,5 @@
 import type { Clock } from '../../pkg/clock/index.ts';
-import type { Connections } from '../controller/index.ts';
+import type { Connections } from '../engine/index.ts';
 import type { EmbeddedStore, EmbeddedStoreOptions } from '../store/index.ts';
 import type { Logger } from '../telemetry/index.ts';
 

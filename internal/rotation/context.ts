@@ -1,7 +1,7 @@
 import type { CaRotationStatus, CaStage, CaTarget } from '../../api/v1alpha1/index.ts';
+import type { TargetDescriptor } from './ca/targets/descriptor.ts';
 import type { Blocker, Decision } from './decision.ts';
 import type { MachineObservation, Observation, Reading, TalosReading, TargetMaterial } from './observation.ts';
-import type { TargetDescriptor } from './targets/descriptor.ts';
 
 /** Durations that a caller may shorten for a rehearsal; the defaults are the ones of the design. */
 export interface Settings {

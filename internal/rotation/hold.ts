@@ -1,5 +1,5 @@
 import type { Reason } from '../../api/v1alpha1/index.ts';
-import { isLeftBehind } from './behind.ts';
+import { isLeftBehind } from './ca/behind.ts';
 import { type Context, controlPlanes, elapsedSince, isKnown } from './context.ts';
 import { type Blocker, blockedBy, type Decision, PROVING_RECHECK_MS, RECHECK_MS, waitFor } from './decision.ts';
 

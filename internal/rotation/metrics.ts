@@ -1,6 +1,6 @@
 import { CA_STAGES, type TalosOperation } from '../../api/v1alpha1/index.ts';
+import { explain } from './ca/explain.ts';
 import type { Decision } from './decision.ts';
-import { explain } from './explain.ts';
 import type { Observation } from './observation.ts';
 
 /** What one look came to. */

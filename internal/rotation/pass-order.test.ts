@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { anObservation, type ObservationOptions } from '../../test/builders/rotation.ts';
-import { contextOf, decide } from './decide.ts';
+import { contextOf, decide } from './ca/decide.ts';
 import { remember } from './pass.ts';
 
 const sick = { kubelet: { running: true, healthy: false } };

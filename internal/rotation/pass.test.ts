@@ -3,8 +3,8 @@ import type { CaTarget } from '../../api/v1alpha1/index.ts';
 import type { MachineOptions, Stands } from '../../test/builders/machine.ts';
 import { ago, anObservation, type ObservationOptions, wasTold } from '../../test/builders/rotation.ts';
 import { NEW } from '../../test/builders/rotation-material.ts';
-import { isBehind } from './behind.ts';
-import { contextOf, decide } from './decide.ts';
+import { isBehind } from './ca/behind.ts';
+import { contextOf, decide } from './ca/decide.ts';
 import { pass } from './pass.ts';
 
 const STEPS = [

@@ -1,5 +1,5 @@
 import type { CaRotationStatus } from '../../api/v1alpha1/index.ts';
-import { isBehind, isLeftBehind, restartsApiServer, restartsKubelet, withoutLeftBehind } from './behind.ts';
+import { isBehind, isLeftBehind, restartsApiServer, restartsKubelet, withoutLeftBehind } from './ca/behind.ts';
 import {
   type Context,
   controlPlanes,

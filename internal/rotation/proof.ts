@@ -1,7 +1,7 @@
+import type { TargetDescriptor } from './ca/targets/descriptor.ts';
 import { anyTarget, type Context, type KnownMachine } from './context.ts';
 import type { Blocker } from './decision.ts';
 import { CONFIG_STAGES, configStageOf, type MachineObservation } from './observation.ts';
-import type { TargetDescriptor } from './targets/descriptor.ts';
 
 /** The record of what a machine was like before it was given this stage's configuration. */
 export function appliedTo(context: Context, machine: MachineObservation) {

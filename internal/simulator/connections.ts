@@ -1,6 +1,6 @@
 import type { Certificate } from '../../pkg/pki/index.ts';
 import type { TlsProbe, TlsProbeOptions } from '../../pkg/talos/index.ts';
-import type { Connections, HttpsOutcome, HttpsProbe } from '../controller/index.ts';
+import type { Connections, HttpsOutcome, HttpsProbe } from '../engine/index.ts';
 import { type FaultPlan, never, type SimProcess } from './faults.ts';
 import { createSimKube } from './kube-client.ts';
 import type { SimMachine } from './machine.ts';

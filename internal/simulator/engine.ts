@@ -1,5 +1,5 @@
 import { HANDOFF_ANNOTATION, handoffToken, type TalosOperation } from '../../api/v1alpha1/index.ts';
-import { createEngine, type Engine } from '../controller/index.ts';
+import { createEngine, type Engine } from '../engine/index.ts';
 import { DEFAULT_SETTINGS, type Settings } from '../rotation/context.ts';
 import { createSimConnections } from './connections.ts';
 import type { FaultPlan, SimProcess } from './faults.ts';

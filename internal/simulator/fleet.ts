@@ -1,5 +1,5 @@
 import type { CaTarget } from '../../api/v1alpha1/index.ts';
-import type { Reconciled } from '../controller/index.ts';
+import type { Reconciled } from '../engine/index.ts';
 import type { CallLog } from './call-log.ts';
 import { acknowledge, createSimEngine } from './engine.ts';
 import { createFaultPlan, createProcess } from './faults.ts';

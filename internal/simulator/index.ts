@@ -1,7 +1,4 @@
-// Public: the simulated world and the runs in it.
-export { createOnlooker } from './afterwards.ts';
-export { CHECKERS } from './checkers/index.ts';
-export type { Circumstances } from './circumstances.ts';
+// Public: the simulated world.
 export { type ConfigurationOptions, writeConfiguration } from './configuration.ts';
 export { createSimConnections } from './connections.ts';
 export { editConfiguration, isEdited, setCutOff, startEtcd, stopEtcd } from './disturbances.ts';
@@ -17,7 +14,6 @@ export {
 } from './faults.ts';
 export { createFleetCluster, type FleetCluster, type FleetOptions } from './fleet.ts';
 export { BUNDLE_TEXTS } from './hand-edits.ts';
-export type { Happening } from './happenings.ts';
 // Internal: for the lab and for tests of the world itself.
 export type { CertificateUse, Holder, Issuer } from './issuer.ts';
 export { KEY_FLAWS, type KeyFlaw } from './key-source.ts';
@@ -25,18 +21,8 @@ export { type ApiReply, type ApiRequest, answer } from './kube-api.ts';
 export type { SimMachine } from './machine.ts';
 export type { OtherInputs } from './material.ts';
 export { createMint, type Mint, WORLD_START } from './mint.ts';
-export { pairsOfFaults, recoveryFaults, singleFaults } from './plans.ts';
 export { createRandom, type Random } from './random.ts';
 export { specOf } from './resources.ts';
-export {
-  type Checker,
-  type Moment,
-  type RunOptions,
-  type RunResult,
-  run,
-  type Scenario,
-  type Violation,
-} from './run.ts';
 export { createSimStore, type SimStore } from './store.ts';
 export {
   applyConfiguration,

@@ -7,13 +7,7 @@ import {
 import { fromKubeconfig, type KubeClientOptions } from '../../pkg/kube/index.ts';
 import { type Change, readApiServerPort, renderStage } from '../../pkg/machineconfig/index.ts';
 import { Secret } from '../../pkg/pki/index.ts';
-import {
-  type ConfigReader,
-  createConfigReader,
-  digestOf,
-  type EngineOptions,
-  type Readers,
-} from '../controller/index.ts';
+import { type ConfigReader, createConfigReader, digestOf, type EngineOptions, type Readers } from '../engine/index.ts';
 import type { Mint } from './mint.ts';
 
 /** What every world over one mint shares: the same configurations come up in all of them. */

@@ -1,4 +1,4 @@
-import type { EvacuationHook, HookCall } from '../controller/index.ts';
+import type { EvacuationHook, HookCall } from '../engine/index.ts';
 import type { FaultPlan, SimProcess } from './faults.ts';
 import type { World } from './world.ts';
 

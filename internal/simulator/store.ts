@@ -12,7 +12,7 @@ import {
   type SecretsBundle,
   writeRotationRecord,
 } from '../../pkg/bundle/index.ts';
-import { type AuditEntry, type ClusterState, type EngineStore, StaleOperationError } from '../controller/index.ts';
+import { type AuditEntry, type ClusterState, type EngineStore, StaleOperationError } from '../engine/index.ts';
 import { type FaultPlan, never, type SimProcess } from './faults.ts';
 import type { Mint } from './mint.ts';
 import { type Documents, stockOf } from './stock.ts';

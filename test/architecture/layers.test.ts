@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { importCycles } from './cycles.ts';
 import { layerViolations } from './layers.ts';
 import { purityViolations } from './purity.ts';
 import { readSources, type Source } from './sources.ts';
@@ -16,11 +17,11 @@ describe('layers', () => {
 
   it('names the file and the import when a package reaches into the engine', () => {
     const found = layerViolations([
-      aFile('pkg/pki/ca.ts', "import { decide } from '../../internal/rotation/decide.ts';"),
+      aFile('pkg/pki/ca.ts', "import { decide } from '../../internal/rotation/ca/decide.ts';"),
     ]);
 
     expect(found).toEqual([
-      'pkg/pki/ca.ts: imports internal/rotation/decide.ts; pkg/pki may import only pkg/pki, node-forge, @peculiar/x509, reflect-metadata',
+      'pkg/pki/ca.ts: imports internal/rotation/ca/decide.ts; pkg/pki may import only pkg/pki, node-forge, @peculiar/x509, reflect-metadata',
     ]);
   });
 
@@ -45,6 +46,25 @@ describe('layers', () => {
     expect(
       layerViolations([aFile('internal/store/x.ts', "import { aCluster } from '../../test/builders/cluster.ts';")]),
     ).toHaveLength(1);
+  });
+});
+
+describe('import cycles', () => {
+  it('there is none in the engine, the use cases, the controller or the server', () => {
+    const sources = readSources(['internal']).filter(({ path }) =>
+      /^internal\/(engine|operations|controller|server)\//.test(path),
+    );
+
+    expect(importCycles(sources)).toEqual([]);
+  });
+
+  it('names the files of a cycle that only a type import closes', () => {
+    const found = importCycles([
+      aFile('x/a.ts', "import { b } from './b.ts';"),
+      aFile('x/b.ts', "import type { A } from './a.ts';"),
+    ]);
+
+    expect(found).toEqual(['x/a.ts -> x/b.ts -> x/a.ts']);
   });
 });
 

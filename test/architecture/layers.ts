@@ -1,5 +1,17 @@
 import { importsOf, type Source } from './sources.ts';
 
+/** The use cases and every layer below them. */
+const USE_CASES = [
+  'internal/operations',
+  'internal/engine',
+  'internal/rotation',
+  'internal/policy',
+  'internal/store',
+  'internal/telemetry',
+  'api',
+  'pkg',
+];
+
 /** Who may import whom, by path prefix; the longest prefix that matches a file decides. */
 export const LAYERS: Readonly<Record<string, readonly string[]>> = {
   api: ['api', 'zod'],
@@ -13,23 +25,13 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
   'pkg/kube': ['pkg/kube', 'pkg/pki', 'pkg/clock', '@kubernetes/client-node', 'yaml'],
   'internal/rotation': ['internal/rotation', 'api', 'pkg/pki', 'pkg/machineconfig'],
   'internal/telemetry': ['internal/telemetry', 'api', 'pkg', 'pino'],
-  'internal/store': ['internal/store', 'api', 'pkg', 'internal/rotation', 'zod', 'yaml'],
-  'internal/controller': [
-    'internal/controller',
-    'internal/rotation',
-    'internal/store',
-    'internal/telemetry',
-    'api',
-    'pkg',
-  ],
-  'internal/simulator': [
-    'internal/simulator',
-    'internal/controller',
-    'internal/rotation',
-    'internal/store',
-    'api',
-    'pkg',
-  ],
+  'internal/store': ['internal/store', 'api', 'pkg', 'internal/rotation', '@kubernetes/client-node', 'zod', 'yaml'],
+  'internal/engine': ['internal/engine', 'internal/rotation', 'internal/store', 'internal/telemetry', 'api', 'pkg'],
+  'internal/policy': ['internal/policy', 'api', 'pkg/pki', 'croner'],
+  'internal/operations': [...USE_CASES, 'yaml', 'zod', 'jose'],
+  'internal/controller': ['internal/controller', ...USE_CASES, '@kubernetes/client-node', 'prom-client', 'zod'],
+  'internal/server': ['internal/server', ...USE_CASES, 'proto', '@connectrpc', '@bufbuild/protobuf'],
+  'internal/simulator': ['internal/simulator', 'internal/engine', 'internal/rotation', 'internal/store', 'api', 'pkg'],
   'internal/lab': [
     'internal/lab',
     'internal/simulator',
@@ -45,11 +47,9 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
   'internal/cli': [
     'internal/cli',
     'internal/controller',
-    'internal/rotation',
-    'internal/store',
-    'internal/telemetry',
-    'api',
-    'pkg',
+    'internal/server',
+    'internal/lane',
+    ...USE_CASES,
     'commander',
     'yaml',
   ],

@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { CHECKERS, createFleetCluster, createMint, run as rotate } from '../../internal/simulator/index.ts';
+import { createFleetCluster, createMint } from '../../internal/simulator/index.ts';
+import { CHECKERS, run as rotate } from '../simulation/harness/index.ts';
 import { plain, TARGET_SETS } from '../simulation/scenarios.ts';
 import type { BenchRow } from './pki.ts';
 import { measureProductShare } from './product-share.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { CliEnvironment } from '../../internal/cli/environment.ts';
 import { runCli } from '../../internal/cli/run-cli.ts';
-import type { Connections } from '../../internal/controller/index.ts';
+import type { Connections } from '../../internal/engine/index.ts';
 import { openEmbeddedStore } from '../../internal/store/index.ts';
 import { createSilentLogger } from '../../internal/telemetry/index.ts';
 import { bundleFixture } from './bundle.ts';

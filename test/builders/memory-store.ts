@@ -6,7 +6,7 @@ import {
   ROTATION_FINALIZER,
   type TalosOperation,
 } from '../../api/v1alpha1/index.ts';
-import { type AuditEntry, type EngineStore, StaleOperationError } from '../../internal/controller/index.ts';
+import { type AuditEntry, type EngineStore, StaleOperationError } from '../../internal/engine/index.ts';
 import {
   type BundleDocument,
   bundleFingerprint,

@@ -1,4 +1,4 @@
-import type { Connections } from '../../internal/controller/index.ts';
+import type { Connections } from '../../internal/engine/index.ts';
 import { bundlePartsOf, type SecretsBundle } from '../../pkg/bundle/index.ts';
 import type { Clock } from '../../pkg/clock/index.ts';
 import { type KubeClientOptions, KubeError, toMicroTime } from '../../pkg/kube/index.ts';

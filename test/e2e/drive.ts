@@ -7,7 +7,7 @@ import {
   type Reconciled,
   type RunEnd,
   runOperation,
-} from '../../internal/controller/index.ts';
+} from '../../internal/engine/index.ts';
 import { DEFAULT_SETTINGS, type Settings } from '../../internal/rotation/context.ts';
 import { createSystemClock } from '../../pkg/clock/index.ts';
 import { createMemoryStore, type MemoryStore } from '../builders/memory-store.ts';

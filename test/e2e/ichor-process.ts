@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { AuditEntry } from '../../internal/controller/index.ts';
+import type { AuditEntry } from '../../internal/engine/index.ts';
 import { builtIchor } from '../support/built-ichor.ts';
 import { atExit } from '../support/leaving.ts';
 import { findKeyBytes, keysIn, writtenIn } from './key-scan.ts';

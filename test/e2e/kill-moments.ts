@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { AuditEntry } from '../../internal/controller/index.ts';
+import type { AuditEntry } from '../../internal/engine/index.ts';
 import { type IchorProcess, readAudit, startIchor, untilAudit } from './ichor-process.ts';
 
 /** A moment of a rotation that can be told from outside: an entry of the audit trail, or a file that stands in the directory. */

@@ -1,7 +1,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
-import type { AuditEntry } from '../../internal/controller/index.ts';
+import type { AuditEntry } from '../../internal/engine/index.ts';
 import { recordIfAsked } from '../recordings/directory.ts';
 import { sayOnStderr } from '../support/clock-lines.ts';
 import type { TalosCluster } from '../talos/cluster.ts';

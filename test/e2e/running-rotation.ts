@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Reason } from '../../api/v1alpha1/index.ts';
-import type { AuditEntry } from '../../internal/controller/index.ts';
+import type { AuditEntry } from '../../internal/engine/index.ts';
 import { run, tail } from '../support/run.ts';
 import { type IchorProcess, readAudit, startIchor, untilAudit } from './ichor-process.ts';
 import { fits } from './kill-moments.ts';

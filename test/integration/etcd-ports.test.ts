@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { type ClusterState, createConnections, type Located } from '../../internal/controller/index.ts';
-import { observeRefusals } from '../../internal/controller/observe-refusals.ts';
+import { type ClusterState, createConnections, type Located } from '../../internal/engine/index.ts';
+import { observeRefusals } from '../../internal/engine/observe/refusals.ts';
 import { createRotationRecord } from '../../pkg/bundle/index.ts';
 import { createSystemClock } from '../../pkg/clock/index.ts';
 import { createCa, issueLeaf } from '../../pkg/pki/index.ts';

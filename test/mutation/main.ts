@@ -5,7 +5,7 @@ import { type MutationReport, percentOf, scoreLines, scoresOf, wholeOf } from '.
 /**
  * Changes the code in every way that Stryker knows, one at a time, and lets the tests
  * beside it run: a change that no test notices is printed. Fails where a part has
- * less than its score. Options are Stryker's, as in `--mutate internal/rotation/decide.ts`.
+ * less than its score. Options are Stryker's, as in `--mutate internal/rotation/ca/decide.ts`.
  * `--scores REPORT...` runs nothing: it reads what runs of different files left behind as one.
  */
 const CONFIG = 'test/mutation/stryker.config.mjs';

@@ -23,9 +23,9 @@ describe('scores of mutation testing', () => {
 
   it('holds what decides to more than the rest', () => {
     const report = aReport({
-      'internal/rotation/decide.ts': ['Killed', 'Survived'],
+      'internal/rotation/ca/decide.ts': ['Killed', 'Survived'],
       'internal/rotation/gates/etcd-is-whole.ts': ['Killed'],
-      'internal/rotation/plan.ts': ['Killed'],
+      'internal/rotation/ca/plan.ts': ['Killed'],
     });
 
     expect(scoresOf(report)).toEqual([

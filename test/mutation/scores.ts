@@ -28,7 +28,7 @@ export interface Score {
 export const PARTS: readonly Part[] = [
   {
     name: 'decide and gates',
-    holds: (path) => path === 'internal/rotation/decide.ts' || path.startsWith('internal/rotation/gates/'),
+    holds: (path) => path === 'internal/rotation/ca/decide.ts' || path.startsWith('internal/rotation/gates/'),
     atLeast: 95,
   },
   { name: 'internal/rotation', holds: (path) => path.startsWith('internal/rotation/'), atLeast: 85 },

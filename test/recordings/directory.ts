@@ -1,6 +1,6 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { createConnections } from '../../internal/controller/index.ts';
+import { createConnections } from '../../internal/engine/index.ts';
 import { openEmbeddedStore } from '../../internal/store/index.ts';
 import { createSystemClock } from '../../pkg/clock/index.ts';
 import { issueLeaf } from '../../pkg/pki/index.ts';

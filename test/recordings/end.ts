@@ -1,5 +1,5 @@
 import { CA_TARGETS, type CaStage } from '../../api/v1alpha1/index.ts';
-import { firstAnswer } from '../../internal/cli/cluster-view.ts';
+import { firstAnswer } from '../../internal/operations/cluster-view.ts';
 import { caOf, type SecretsBundle } from '../../pkg/bundle/index.ts';
 import { type KubeClient, listNodes, listRootCas, readAggregatorAuth, whyNotReady } from '../../pkg/kube/index.ts';
 import { type CaChange, renderStage } from '../../pkg/machineconfig/index.ts';

@@ -1,6 +1,6 @@
 import type { CaTarget } from '../../api/v1alpha1/index.ts';
-import type { IssueLeaf } from '../../internal/controller/identities.ts';
-import type { Connections } from '../../internal/controller/index.ts';
+import type { IssueLeaf } from '../../internal/engine/identities.ts';
+import type { Connections } from '../../internal/engine/index.ts';
 import { type Certificate, frontProxyClientProfile, parseCertificates, probeProfile } from '../../pkg/pki/index.ts';
 import {
   API_CERTIFICATES,

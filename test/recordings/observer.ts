@@ -1,5 +1,5 @@
-import type { AuditEntry, ClusterState, Session } from '../../internal/controller/index.ts';
-import { createIdentities, createSession } from '../../internal/controller/index.ts';
+import type { AuditEntry, ClusterState, Session } from '../../internal/engine/index.ts';
+import { createIdentities, createSession } from '../../internal/engine/index.ts';
 import type { Clock } from '../../pkg/clock/index.ts';
 import { PKI_KINDS } from '../conformance/talos/kinds.ts';
 import { type Footprint, footprint, moved } from '../conformance/talos/subject.ts';

@@ -1,5 +1,5 @@
 import { CA_TARGETS, type CaTarget } from '../../api/v1alpha1/index.ts';
-import { signedBy } from '../../internal/controller/observe-machine.ts';
+import { signedBy } from '../../internal/engine/observe/machine.ts';
 import { caOf, type RotationRecord, type SecretsBundle } from '../../pkg/bundle/index.ts';
 import type { Certificate, CertificateAndKey, Fingerprint } from '../../pkg/pki/index.ts';
 

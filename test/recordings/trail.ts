@@ -1,4 +1,4 @@
-import type { AuditEntry } from '../../internal/controller/index.ts';
+import type { AuditEntry } from '../../internal/engine/index.ts';
 import type { RecordedStep } from './recording.ts';
 
 /** One effect as the audit trail tells it. */

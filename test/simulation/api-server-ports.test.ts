@@ -1,12 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { unreachableEndpoints } from '../../internal/controller/index.ts';
-import {
-  createFaultPlan,
-  createProcess,
-  createSimConnections,
-  createWorld,
-  type Scenario,
-} from '../../internal/simulator/index.ts';
+import { unreachableEndpoints } from '../../internal/engine/index.ts';
+import { createFaultPlan, createProcess, createSimConnections, createWorld } from '../../internal/simulator/index.ts';
+import type { Scenario } from './harness/index.ts';
 import { simulations } from './one-world.ts';
 import { plain } from './scenarios.ts';
 import { failuresOf } from './verdict.ts';

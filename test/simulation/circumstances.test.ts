@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { KEY_FLAWS, type Scenario } from '../../internal/simulator/index.ts';
+import { KEY_FLAWS } from '../../internal/simulator/index.ts';
+import type { Scenario } from './harness/index.ts';
 import { brisk } from './mutants/mutant.ts';
 import { simulations } from './one-world.ts';
 import { DATES } from './swarm-circumstances.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { unreachableEndpoints } from '../../internal/controller/index.ts';
+import { unreachableEndpoints } from '../../internal/engine/index.ts';
 import { createFaultPlan, createProcess, createSimConnections, createWorld } from '../../internal/simulator/index.ts';
 import { simulations } from './one-world.ts';
 import { plain } from './scenarios.ts';

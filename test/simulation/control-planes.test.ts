@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { BRISK, type Happening, type RunResult, type Scenario } from '../../internal/simulator/index.ts';
+import { BRISK } from '../../internal/simulator/index.ts';
+import type { Happening, RunResult, Scenario } from './harness/index.ts';
 import { simulations } from './one-world.ts';
 import { plain } from './scenarios.ts';
 import { failuresOf } from './verdict.ts';

@@ -2,8 +2,9 @@ import { spawn } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { CHECKERS, createMint, run } from '../../internal/simulator/index.ts';
+import { createMint } from '../../internal/simulator/index.ts';
 import { enumeration, type Part, partsOf, type Shard, shareOf } from './enumeration.ts';
+import { CHECKERS, run } from './harness/index.ts';
 import { failuresOf } from './verdict.ts';
 
 /** What came of an enumeration, or of one process's share of it. */

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { createMint, run, type Scenario } from '../../internal/simulator/index.ts';
+import { createMint } from '../../internal/simulator/index.ts';
 import { type EnumerateOptions, enumerateShard } from './enumerate.ts';
 import { COMPLETE, enumeration, partsOf } from './enumeration.ts';
+import { run, type Scenario } from './harness/index.ts';
 import { plain, TARGET_SETS } from './scenarios.ts';
 
 describe('the enumeration', () => {

@@ -1,15 +1,6 @@
 import type { CaTarget } from '../../api/v1alpha1/index.ts';
-import {
-  BRISK,
-  createRandom,
-  type Fault,
-  type Mint,
-  pairsOfFaults,
-  recoveryFaults,
-  run,
-  type Scenario,
-  singleFaults,
-} from '../../internal/simulator/index.ts';
+import { BRISK, createRandom, type Fault, type Mint } from '../../internal/simulator/index.ts';
+import { pairsOfFaults, recoveryFaults, run, type Scenario, singleFaults } from './harness/index.ts';
 import { OTHER_TARGET_SETS, plain, TARGET_SETS } from './scenarios.ts';
 
 /** A part of everything that can be enumerated. */

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { OUTCOMES, type RunResult, type Scenario } from '../../internal/simulator/index.ts';
+import { OUTCOMES } from '../../internal/simulator/index.ts';
+import type { RunResult, Scenario } from './harness/index.ts';
 import { simulations } from './one-world.ts';
 import { plain, shortened, swarm } from './scenarios.ts';
 import { failuresOf } from './verdict.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Scenario } from '../../internal/simulator/index.ts';
+import type { Scenario } from './harness/index.ts';
 import { brisk } from './mutants/mutant.ts';
 import { simulations } from './one-world.ts';
 import { plain } from './scenarios.ts';

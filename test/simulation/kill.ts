@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import type { Scenario } from '../../internal/simulator/index.ts';
+import type { Scenario } from './harness/index.ts';
 import type { Mutant } from './mutants/mutant.ts';
 import { buildPatched, mutated } from './patched.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { RunResult, Scenario } from '../../internal/simulator/index.ts';
+import type { RunResult, Scenario } from './harness/index.ts';
 import { brisk } from './mutants/mutant.ts';
 import { simulations } from './one-world.ts';
 import { swarm } from './scenarios.ts';

@@ -1,5 +1,6 @@
 import { beforeAll } from 'vitest';
-import { CHECKERS, createMint, type Mint, type RunResult, run, type Scenario } from '../../internal/simulator/index.ts';
+import { createMint, type Mint } from '../../internal/simulator/index.ts';
+import { CHECKERS, type RunResult, run, type Scenario } from './harness/index.ts';
 
 /** The stock of one test file, and runs over it that are held to every property. */
 export function simulations(): { (scenario: Scenario): Promise<RunResult>; mint(): Mint } {

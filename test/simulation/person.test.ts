@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { BRISK, type Scenario } from '../../internal/simulator/index.ts';
+import { BRISK } from '../../internal/simulator/index.ts';
+import type { Scenario } from './harness/index.ts';
 import { simulations } from './one-world.ts';
 import { plain } from './scenarios.ts';
 import { failuresOf } from './verdict.ts';

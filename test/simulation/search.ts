@@ -1,16 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import type { CaTarget } from '../../api/v1alpha1/index.ts';
-import {
-  CHECKERS,
-  createMint,
-  type Mint,
-  type RunResult,
-  recoveryFaults,
-  run,
-  type Scenario,
-  singleFaults,
-} from '../../internal/simulator/index.ts';
+import { createMint, type Mint } from '../../internal/simulator/index.ts';
+import { CHECKERS, type RunResult, recoveryFaults, run, type Scenario, singleFaults } from './harness/index.ts';
 import { plain, shortened, swarm, TARGET_SETS, TOPOLOGIES } from './scenarios.ts';
 import { shrink } from './shrink.ts';
 import { storyOf } from './story.ts';

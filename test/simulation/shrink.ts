@@ -1,4 +1,4 @@
-import type { RunResult, Scenario } from '../../internal/simulator/index.ts';
+import type { RunResult, Scenario } from './harness/index.ts';
 import { failuresOf } from './verdict.ts';
 
 /** Runs a scenario. */

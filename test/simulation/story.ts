@@ -1,4 +1,4 @@
-import type { RunResult, Scenario } from '../../internal/simulator/index.ts';
+import type { RunResult, Scenario } from './harness/index.ts';
 import { failuresOf, textOf } from './verdict.ts';
 
 /** A failed run as a person reads it: what it was, what went wrong, how it came to that, and how to see it again. */

@@ -1,4 +1,5 @@
-import { createRandom, type Happening, type Scenario } from '../../internal/simulator/index.ts';
+import { createRandom } from '../../internal/simulator/index.ts';
+import type { Happening, Scenario } from './harness/index.ts';
 
 const LATEST = '1.14.1';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { AuditEntry } from '../../internal/controller/index.ts';
+import type { AuditEntry } from '../../internal/engine/index.ts';
 import { differences } from '../recordings/compare.ts';
 import type { Sight } from '../recordings/observer.ts';
 import type { RecordedStep, WatchedRecording } from '../recordings/recording.ts';

@@ -1,10 +1,5 @@
-import {
-  type Fault,
-  type Happening,
-  isViewFault,
-  type RunResult,
-  type Scenario,
-} from '../../internal/simulator/index.ts';
+import { type Fault, isViewFault } from '../../internal/simulator/index.ts';
+import type { Happening, RunResult, Scenario } from './harness/index.ts';
 
 /** Why a run failed; empty where it passed. */
 export function failuresOf(scenario: Scenario, result: RunResult): string[] {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { type Happening, KUBE_VIEWS, type Scenario, TALOS_VIEWS } from '../../internal/simulator/index.ts';
+import { KUBE_VIEWS, TALOS_VIEWS } from '../../internal/simulator/index.ts';
+import type { Happening, Scenario } from './harness/index.ts';
 import { brisk } from './mutants/mutant.ts';
 import { simulations } from './one-world.ts';
 import { failuresOf } from './verdict.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { watchedFor } from '../../internal/controller/waiting.ts';
+import { watchedFor } from '../../internal/engine/waiting.ts';
 import { createFleetCluster, createMint, type FleetCluster } from '../../internal/simulator/index.ts';
 
 const NOTHING = { kind: 'done', reason: 'Completed', message: '' } as const;

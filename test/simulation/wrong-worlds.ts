@@ -110,7 +110,7 @@ export const WRONG_WORLDS: readonly WrongWorld[] = [
     name: 'the engine reboots a control plane after Issuing although it serves the new certificate',
     edits: [
       edit(
-        'internal/rotation/roll-unless-served.ts',
+        'internal/rotation/ca/roll-unless-served.ts',
         'machines.filter((machine) => !servesNewLeaf(context, machine) || trustsTooLittle(context, machine)),',
         'machines,',
       ),
@@ -132,7 +132,7 @@ export const WRONG_WORLDS: readonly WrongWorld[] = [
     name: 'the engine replaces the bundle last',
     edits: [
       edit(
-        'internal/rotation/stages/finalizing.ts',
+        'internal/rotation/ca/stages/finalizing.ts',
         'steps: [replaceBundle, pass, roll, proved, settled, oldCredentialsRefused,',
         'steps: [pass, roll, proved, settled, replaceBundle, oldCredentialsRefused,',
       ),

@@ -22,7 +22,7 @@ secrets.yaml. No certificate authority changes by it.`,
     OUTPUT_OPTION,
   ],
   async run(invocation) {
-    const { showCredentials } = await import('../handoff/credentials-command.ts');
+    const { showCredentials } = await import('../credentials/credentials-command.ts');
     return showCredentials(invocation);
   },
 };

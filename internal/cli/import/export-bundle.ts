@@ -1,11 +1,11 @@
 import { basename, join, resolve } from 'node:path';
 import { type BundleDocument, CA_TARGETS, caOf, createEnvelope, exportFingerprint } from '../../../pkg/bundle/index.ts';
 import { parseTalosconfig } from '../../../pkg/talos/index.ts';
+import { checkClusterName } from '../../operations/cluster-name.ts';
+import { isPlainFileThere, writePrivateFile } from '../../operations/handoff/private-file.ts';
 import { CliError } from '../cli-error.ts';
-import { checkClusterName } from '../cluster-name.ts';
 import { flag, type Invocation, list, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { isPlainFileThere, writePrivateFile } from '../handoff/private-file.ts';
 import { type OpenCluster, openCluster } from '../open-cluster.ts';
 import { refuseOwnFile } from '../own-files.ts';
 

@@ -22,12 +22,12 @@ import {
   type TalosContext,
   writeTalosconfig,
 } from '../../../pkg/talos/index.ts';
-import type { Connections } from '../../controller/index.ts';
+import type { Connections } from '../../engine/index.ts';
+import { checkClusterName } from '../../operations/cluster-name.ts';
+import { readPrivateFile, writePrivateFile } from '../../operations/handoff/private-file.ts';
 import { CliError } from '../cli-error.ts';
-import { checkClusterName } from '../cluster-name.ts';
 import { flag, type Invocation, list, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { readPrivateFile, writePrivateFile } from '../handoff/private-file.ts';
 import { credentialsOf, passphraseFor } from '../open-cluster.ts';
 import { encryptFor } from './export-bundle.ts';
 

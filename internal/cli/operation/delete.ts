@@ -1,13 +1,13 @@
 import { rotationAbandonable, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { createClusterView } from '../../operations/cluster-view.ts';
+import { settleLeftovers } from '../../operations/handoff/finish.ts';
+import { findOperation, isUnderWay, targetsAskedFor } from '../../operations/operations.ts';
 import { DEFAULT_SETTINGS } from '../../rotation/context.ts';
 import { createSilentLogger } from '../../telemetry/index.ts';
 import { CliError } from '../cli-error.ts';
-import { createClusterView } from '../cluster-view.ts';
 import { flag, type Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { settleLeftovers } from '../handoff/finish.ts';
 import { holderOf, lockCluster, openCluster } from '../open-cluster.ts';
-import { findOperation, isUnderWay, targetsAskedFor } from '../operations.ts';
 import { runRotation } from '../rotate/run.ts';
 import { checkRecipients } from '../rotate/sealing.ts';
 

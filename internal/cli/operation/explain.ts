@@ -1,13 +1,13 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { decide } from '../../rotation/decide.ts';
+import { createClusterView } from '../../operations/cluster-view.ts';
+import { findOperation, isUnderWay } from '../../operations/operations.ts';
+import { decide } from '../../rotation/ca/decide.ts';
+import { type Explanation, explain } from '../../rotation/ca/explain.ts';
 import type { Decision } from '../../rotation/decision.ts';
-import { type Explanation, explain } from '../../rotation/explain.ts';
 import type { LockOwner } from '../../store/index.ts';
-import { createClusterView } from '../cluster-view.ts';
 import { flag, type Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { holderOf, type OpenCluster, openCluster } from '../open-cluster.ts';
-import { findOperation, isUnderWay } from '../operations.ts';
 import { textTable } from '../text-table.ts';
 import { factsOf } from './get.ts';
 

@@ -1,8 +1,8 @@
 import type { EvacuationStatus, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { findOperation } from '../../operations/operations.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { openCluster } from '../open-cluster.ts';
-import { findOperation } from '../operations.ts';
 
 /** `ichor operation get` */
 export async function getOperation(invocation: Invocation): Promise<ExitName> {

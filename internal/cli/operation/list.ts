@@ -1,8 +1,8 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { targetsAskedFor } from '../../operations/operations.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { openCluster } from '../open-cluster.ts';
-import { targetsAskedFor } from '../operations.ts';
 import { textTable } from '../text-table.ts';
 
 /** `ichor operation list` */

@@ -5,7 +5,7 @@ import { describe, it } from 'vitest';
 import { type CaStage, type CaTarget, ROTATION_FINALIZER } from '../../../api/v1alpha1/index.ts';
 import { aClusterFolder, runInProcess } from '../../../test/builders/cli.ts';
 import { anOperation } from '../../../test/builders/rotation.ts';
-import { explain } from '../../rotation/explain.ts';
+import { explain } from '../../rotation/ca/explain.ts';
 import { openEmbeddedStore } from '../../store/index.ts';
 
 /** Stores a rotation that stands in this stage. */

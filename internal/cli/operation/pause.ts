@@ -1,9 +1,9 @@
+import { checkHook } from '../../operations/hook/evacuation-hook.ts';
+import { changeSpec, findOperation, isUnderWay, nextOf } from '../../operations/operations.ts';
 import { CliError } from '../cli-error.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { holderOf, openCluster } from '../open-cluster.ts';
-import { changeSpec, findOperation, isUnderWay, nextOf } from '../operations.ts';
-import { checkHook } from '../rotate/evacuation-hook.ts';
 import { evacuationHookOf, unreachableOf } from '../rotate/request.ts';
 
 /** `ichor operation pause` and `ichor operation continue`: both may be said twice. */

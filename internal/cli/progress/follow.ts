@@ -1,6 +1,6 @@
 import { adviceFor, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
-import { saysTheSame } from '../../controller/index.ts';
+import { saysTheSame } from '../../engine/index.ts';
 import type { Output } from '../output.ts';
 import { createEstimator, type Estimator, type KnownDurations } from './estimate.ts';
 import { type Look, type Picture, pictureOf } from './picture.ts';

@@ -1,8 +1,8 @@
 import type { CaStage, CaTarget, Reason, TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { targetsOf } from '../../rotation/decide.ts';
+import { targetsOf } from '../../rotation/ca/decide.ts';
+import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
 import type { Decision } from '../../rotation/decision.ts';
 import { CONFIG_STAGES, configStageOf, type MachineObservation, type Observation } from '../../rotation/observation.ts';
-import { descriptorsOf } from '../../rotation/targets/index.ts';
 
 /** How far one machine is with one stage. */
 export type Cell =

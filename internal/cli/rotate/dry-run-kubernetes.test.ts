@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { CA_TARGETS } from '../../../api/v1alpha1/index.ts';
 import { aMeta, aNode, aPod } from '../../../test/builders/kube-objects.ts';
 import { type Answer, aStatus, type SeenRequest, startKubeServer } from '../../../test/builders/kube-server.ts';
-import type { ListedMachine } from '../../controller/index.ts';
+import type { ListedMachine } from '../../engine/index.ts';
 import { checkKubernetes, type KubeDryRunOptions, kubeDryRunText } from './dry-run-kubernetes.ts';
 
 const NOW = Date.parse('2026-11-30T12:00:00Z');

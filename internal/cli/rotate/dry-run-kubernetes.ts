@@ -8,10 +8,10 @@ import {
   restartWorkload,
   withDryRun,
 } from '../../../pkg/kube/index.ts';
-import { type ListedMachine, parseOwner } from '../../controller/index.ts';
-import { authenticationReset } from '../../rotation/stages/authentication-reset.ts';
-import { descriptorsOf } from '../../rotation/targets/index.ts';
-import { type ClusterView, firstAnswer } from '../cluster-view.ts';
+import { type ListedMachine, parseOwner } from '../../engine/index.ts';
+import { type ClusterView, firstAnswer } from '../../operations/cluster-view.ts';
+import { authenticationReset } from '../../rotation/ca/stages/authentication-reset.ts';
+import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
 import type { NamedPlan } from './plan.ts';
 import type { RotateRequest } from './request.ts';
 

@@ -1,10 +1,10 @@
 import { caOf } from '../../../pkg/bundle/index.ts';
 import { type CaChange, renderStage } from '../../../pkg/machineconfig/index.ts';
 import { createCa, Secret } from '../../../pkg/pki/index.ts';
-import type { ListedMachine } from '../../controller/index.ts';
+import type { ListedMachine } from '../../engine/index.ts';
+import type { ClusterView } from '../../operations/cluster-view.ts';
 import type { EmbeddedStore } from '../../store/index.ts';
 import { CliError } from '../cli-error.ts';
-import type { ClusterView } from '../cluster-view.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { checkKubernetes, type KubeDryRunResult, kubeDryRunText } from './dry-run-kubernetes.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'vitest';
 import { anObservation } from '../../../test/builders/rotation.ts';
-import { planOf } from '../../rotation/plan.ts';
+import { planOf } from '../../rotation/ca/plan.ts';
 import { planText } from './plan-text.ts';
 
 /** The lines of a section, without their dashes. */

@@ -1,4 +1,4 @@
-import type { Plan, PlanStage } from '../../rotation/plan.ts';
+import type { Plan, PlanStage } from '../../rotation/ca/plan.ts';
 import { duration } from '../progress/render.ts';
 import type { NamedPlan } from './plan.ts';
 

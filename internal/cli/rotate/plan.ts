@@ -7,17 +7,17 @@ import {
   type TalosAccessSecret,
 } from '../../../pkg/kube/index.ts';
 import { type Certificate, verifyChain } from '../../../pkg/pki/index.ts';
-import { locate } from '../../controller/index.ts';
-import { targetsOf } from '../../rotation/decide.ts';
+import { locate } from '../../engine/index.ts';
+import type { ClusterView } from '../../operations/cluster-view.ts';
+import { draftOperation } from '../../operations/operations.ts';
+import { expiryWarnings } from '../../operations/plan/expiry-warnings.ts';
+import { measuredDurations } from '../../operations/plan/measured.ts';
+import { targetsOf } from '../../rotation/ca/decide.ts';
+import { type Plan, planOf } from '../../rotation/ca/plan.ts';
 import { passesByItself } from '../../rotation/hold.ts';
 import type { Observation } from '../../rotation/observation.ts';
-import { type Plan, planOf } from '../../rotation/plan.ts';
 import type { EmbeddedStore } from '../../store/index.ts';
 import { CliError } from '../cli-error.ts';
-import type { ClusterView } from '../cluster-view.ts';
-import { draftOperation } from '../operations.ts';
-import { expiryWarnings } from './expiry-warnings.ts';
-import { measuredDurations } from './measured.ts';
 import { planText } from './plan-text.ts';
 import { type RotateRequest, settingsOf, specOf } from './request.ts';
 

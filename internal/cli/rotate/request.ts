@@ -7,10 +7,10 @@ import {
   type OperationSpec,
   sortCaTargets,
 } from '../../../api/v1alpha1/index.ts';
+import type { SpecChange } from '../../operations/operations.ts';
 import { DEFAULT_SETTINGS, type Settings } from '../../rotation/context.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, list, type OptionValues, text } from '../command.ts';
-import type { SpecChange } from '../operations.ts';
 
 /** What `rotate-ca` was asked to do. */
 export interface RotateRequest {

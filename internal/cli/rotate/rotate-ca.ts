@@ -5,25 +5,25 @@ import {
   sortCaTargets,
   type TalosOperation,
 } from '../../../api/v1alpha1/index.ts';
-import { targetsOf } from '../../rotation/decide.ts';
-import type { Plan } from '../../rotation/plan.ts';
+import { checkLiveName } from '../../operations/cluster-name.ts';
+import { type ClusterView, createClusterView } from '../../operations/cluster-view.ts';
+import { credentialFiles } from '../../operations/handoff/credential-files.ts';
+import { type FinishOptions, finishCredentials, settleLeftovers } from '../../operations/handoff/finish.ts';
+import { refreshTalosconfig } from '../../operations/handoff/refresh.ts';
+import { retryHandoff } from '../../operations/handoff/retry.ts';
+import { checkHook } from '../../operations/hook/evacuation-hook.ts';
+import { changeSpec, operationName, operationUnderWay } from '../../operations/operations.ts';
+import { targetsOf } from '../../rotation/ca/decide.ts';
+import type { Plan } from '../../rotation/ca/plan.ts';
 import { createSilentLogger, type Logger } from '../../telemetry/index.ts';
 import { CliError } from '../cli-error.ts';
-import { checkLiveName } from '../cluster-name.ts';
-import { type ClusterView, createClusterView } from '../cluster-view.ts';
 import { type Invocation, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { credentialFiles } from '../handoff/credential-files.ts';
-import { type FinishOptions, finishCredentials, settleLeftovers } from '../handoff/finish.ts';
-import { refreshTalosconfig } from '../handoff/refresh.ts';
-import { retryHandoff } from '../handoff/retry.ts';
 import { type OpenCluster, openCluster } from '../open-cluster.ts';
-import { changeSpec, operationName, operationUnderWay } from '../operations.ts';
 import { refuseOwnFile } from '../own-files.ts';
 import { type MetricsFile, openMetricsFile } from '../progress/metrics-file.ts';
 import { completionOf, completionText } from './completion.ts';
 import { dryRun } from './dry-run.ts';
-import { checkHook } from './evacuation-hook.ts';
 import { lookAtPlan } from './plan.ts';
 import { type RotateRequest, readRequest, settingsOf, specOf } from './request.ts';
 import { type RunOutcome, runRotation } from './run.ts';

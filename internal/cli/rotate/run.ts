@@ -1,19 +1,19 @@
 import { hostname } from 'node:os';
 import { adviceFor, type TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { createAnnouncer, createEngine, type Reconciled, type RunEnd, runOperation } from '../../controller/index.ts';
+import { createAnnouncer, createEngine, type Reconciled, type RunEnd, runOperation } from '../../engine/index.ts';
+import type { ClusterView } from '../../operations/cluster-view.ts';
+import { acknowledge, offerCredentials } from '../../operations/handoff/handoff.ts';
+import { createEvacuationHook } from '../../operations/hook/evacuation-hook.ts';
+import { measuredDurations } from '../../operations/plan/measured.ts';
 import type { Settings } from '../../rotation/context.ts';
 import { metricsOf } from '../../rotation/metrics.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import type { EmbeddedStore } from '../../store/index.ts';
 import type { Logger } from '../../telemetry/index.ts';
-import type { ClusterView } from '../cluster-view.ts';
 import type { CliEnvironment } from '../environment.ts';
-import { acknowledge, offerCredentials } from '../handoff/handoff.ts';
 import type { Output } from '../output.ts';
 import { createProgress, type Progress } from '../progress/follow.ts';
 import type { MetricsFile } from '../progress/metrics-file.ts';
-import { createEvacuationHook } from './evacuation-hook.ts';
-import { measuredDurations } from './measured.ts';
 
 /** Everything that a run of an operation needs. */
 export interface RunContext {

@@ -1,17 +1,17 @@
 import { CA_TARGETS, type CaTarget, type OperationSpec, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { caOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { checkClusterName } from '../../operations/cluster-name.ts';
+import { createClusterView } from '../../operations/cluster-view.ts';
+import { credentialFiles } from '../../operations/handoff/credential-files.ts';
+import { credentialStanding } from '../../operations/handoff/standing.ts';
+import { draftOperation, operationUnderWay } from '../../operations/operations.ts';
+import { driftLines, driftOf } from '../../operations/status/drift.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
-import { checkClusterName } from '../cluster-name.ts';
-import { createClusterView } from '../cluster-view.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { credentialFiles } from '../handoff/credential-files.ts';
-import { credentialStanding } from '../handoff/standing.ts';
 import { openCluster } from '../open-cluster.ts';
-import { draftOperation, operationUnderWay } from '../operations.ts';
 import { trustedBy } from '../rotate/completion.ts';
 import { textTable } from '../text-table.ts';
-import { driftLines, driftOf } from './drift.ts';
 
 /** `ichor cluster status` */
 export async function showStatus(invocation: Invocation): Promise<ExitName> {

@@ -1,4 +1,4 @@
-import { isBehind } from '../behind.ts';
+import { isBehind } from '../ca/behind.ts';
 import { type Context, controlPlanes, isKnown } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 import { foundInstead } from '../proof.ts';

@@ -3,7 +3,7 @@ import type { MachineOptions } from '../../../test/builders/machine.ts';
 import { aCluster, memberId } from '../../../test/builders/machine.ts';
 import { anObservation, type ObservationOptions } from '../../../test/builders/rotation.ts';
 import { print } from '../../../test/builders/rotation-material.ts';
-import { contextOf } from '../decide.ts';
+import { contextOf } from '../ca/decide.ts';
 import type { TalosReading } from '../observation.ts';
 import { etcdIsWhole } from './etcd-is-whole.ts';
 import { etcdKeepsQuorum } from './etcd-keeps-quorum.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { CaTarget } from '../../../api/v1alpha1/index.ts';
-import { planOf } from '../../../internal/rotation/plan.ts';
+import { planOf } from '../../../internal/rotation/ca/plan.ts';
 import { anObservation, type ObservationOptions } from '../../builders/rotation.ts';
 import { floorOf } from './floor.ts';
 

@@ -1,8 +1,8 @@
+import type { Plan } from '../../../internal/rotation/ca/plan.ts';
+import { aggregatorSettled } from '../../../internal/rotation/ca/stages/aggregator-settled.ts';
+import { authenticationReset } from '../../../internal/rotation/ca/stages/authentication-reset.ts';
+import { descriptorsOf } from '../../../internal/rotation/ca/targets/index.ts';
 import { DEFAULT_SETTINGS, type Settings, type Step } from '../../../internal/rotation/context.ts';
-import type { Plan } from '../../../internal/rotation/plan.ts';
-import { aggregatorSettled } from '../../../internal/rotation/stages/aggregator-settled.ts';
-import { authenticationReset } from '../../../internal/rotation/stages/authentication-reset.ts';
-import { descriptorsOf } from '../../../internal/rotation/targets/index.ts';
 
 /** What Talos itself takes on this cluster, measured in the same run; milliseconds, one entry a measurement. */
 export interface MeasuredSteps {

@@ -1,4 +1,4 @@
-import type { Plan } from '../../../internal/rotation/plan.ts';
+import type { Plan } from '../../../internal/rotation/ca/plan.ts';
 import { caOf } from '../../../pkg/bundle/index.ts';
 import { operatorDirectory } from '../../e2e/cluster-directory.ts';
 import { bundleIn } from '../../e2e/end-state.ts';

@@ -3,19 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import {
-  createMint,
-  createRandom,
-  type Fault,
-  type Happening,
-  type Mint,
-  OUTCOMES,
-  type RunResult,
-  recoveryFaults,
-  run,
-  type Scenario,
-  singleFaults,
-} from '../../../internal/simulator/index.ts';
+import { createMint, createRandom, type Fault, type Mint, OUTCOMES } from '../../../internal/simulator/index.ts';
+import { type Happening, type RunResult, recoveryFaults, run, type Scenario, singleFaults } from '../harness/index.ts';
 import { buildPatched } from '../patched.ts';
 import { plain } from '../scenarios.ts';
 import { followedBy } from './follow.ts';

@@ -1,4 +1,4 @@
-import type { Checker, Moment, Scenario } from '../../../internal/simulator/index.ts';
+import type { Checker, Moment, Scenario } from '../harness/index.ts';
 import { ANY, shapeOf } from './configurations.ts';
 import { stepsOf } from './explore.ts';
 import { pack, wordsOf } from './pack.ts';

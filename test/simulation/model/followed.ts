@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
-import { createMint, run, type Scenario } from '../../../internal/simulator/index.ts';
+import { createMint } from '../../../internal/simulator/index.ts';
+import { run, type Scenario } from '../harness/index.ts';
 import { followedBy } from './follow.ts';
 
 /** Follows the runs in a file with the model; says what it does not allow, and ends with 1 then. */

@@ -1,4 +1,5 @@
-import { BRISK, type Scenario } from '../../../internal/simulator/index.ts';
+import { BRISK } from '../../../internal/simulator/index.ts';
+import type { Scenario } from '../harness/index.ts';
 import { MUTANTS } from '../mutants/index.ts';
 import { brisk, edit, type Mutant } from '../mutants/mutant.ts';
 import { plain } from '../scenarios.ts';
@@ -34,7 +35,7 @@ const FOUND: readonly Followed[] = [
       name: 'a refused repetition of a reboot takes the marker away',
       edits: [
         edit(
-          'internal/controller/reconcile.ts',
+          'internal/engine/reconcile.ts',
           'return mark?.etcdRebooting !== undefined;',
           'return mark?.etcdRestartedAt !== undefined;',
         ),

@@ -1,9 +1,10 @@
 import { type CaStage, ROTATION_FINALIZER } from '../../../api/v1alpha1/index.ts';
-import type { Moment, SimMachine } from '../../../internal/simulator/index.ts';
+import type { SimMachine } from '../../../internal/simulator/index.ts';
 import { minorOf, viewOf } from '../../../internal/simulator/machine.ts';
 import { type EtcdMaterial, materialOf } from '../../../internal/simulator/material.ts';
 import { caOf } from '../../../pkg/bundle/index.ts';
 import type { Certificate, Fingerprint } from '../../../pkg/pki/index.ts';
+import type { Moment } from '../harness/index.ts';
 import { CORDON, configOf, type Machine, NOBODY, NOTE, PHASE, POOL, STAGE, type Status, TOLD } from './state.ts';
 
 /** What can be seen of a machine of the world in the terms of the model; what is under way, and who is to blame, cannot. */

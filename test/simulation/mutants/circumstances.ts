@@ -1,7 +1,8 @@
-import type { KeyFlaw, Scenario } from '../../../internal/simulator/index.ts';
+import type { KeyFlaw } from '../../../internal/simulator/index.ts';
+import type { Scenario } from '../harness/index.ts';
 import { brisk, edit, type Mutant } from './mutant.ts';
 
-const ACT_STORE = 'internal/controller/act-store.ts';
+const ACT_STORE = 'internal/engine/act/store.ts';
 const LINT_ROTATION = 'pkg/pki/lint-rotation.ts';
 
 function flawed(flaw: KeyFlaw): Scenario {
@@ -19,7 +20,7 @@ export const CIRCUMSTANCE_MUTANTS: readonly Mutant[] = [
   {
     name: 'the old CA must sign for us to the end, also when it has expired on the way',
     row: 'H3',
-    edits: [edit('internal/controller/identities.ts', 'identities.length === 0 && failed', 'failed')],
+    edits: [edit('internal/engine/identities.ts', 'identities.length === 0 && failed', 'failed')],
     scenarios: [
       brisk('1+0', ['talos'], {
         expiry: { target: 'talos', inMs: 120_000 },
@@ -97,7 +98,7 @@ export const CIRCUMSTANCE_MUTANTS: readonly Mutant[] = [
   {
     name: 'keys are made for ever, since each refused CA is another failure',
     row: 'H11 L5',
-    edits: [edit('internal/controller/failures.ts', "message.replace(FINGERPRINT_OR_TIME, '')", 'message')],
+    edits: [edit('internal/engine/failures.ts', "message.replace(FINGERPRINT_OR_TIME, '')", 'message')],
     scenarios: [brisk('1+0', ['talos'], { keySource: { target: 'talos', flaw: 'same-serial' }, expect: 'blocked' })],
   },
   {
@@ -105,7 +106,7 @@ export const CIRCUMSTANCE_MUTANTS: readonly Mutant[] = [
     row: 'H12',
     edits: [
       edit(
-        'internal/controller/reconcile.ts',
+        'internal/engine/reconcile.ts',
         'render: options.render ?? renderStage,',
         'render: ((first) => (config, changes, stage, how) => renderStage((first[how.where] ??= config), changes, stage, how))({}),',
       ),
@@ -121,7 +122,7 @@ export const CIRCUMSTANCE_MUTANTS: readonly Mutant[] = [
   {
     name: 'an operation of the same name is taken for the one that wrote the record',
     row: 'I7',
-    edits: [edit('internal/controller/material.ts', 'record?.operation ?? metadata.uid', 'metadata.uid')],
+    edits: [edit('internal/engine/material.ts', 'record?.operation ?? metadata.uid', 'metadata.uid')],
     scenarios: [10_000, 20_000, 30_000].map((at) =>
       brisk('3+0', ['etcd'], { happenings: [{ at, what: 'begin-anew' }] }),
     ),
@@ -135,7 +136,7 @@ export const CIRCUMSTANCE_MUTANTS: readonly Mutant[] = [
   {
     name: 'a rotation that is complete stands in the way of the next',
     row: 'I11',
-    edits: [edit('internal/controller/observe.ts', " && each.status.phase !== 'Completed'", '')],
+    edits: [edit('internal/engine/observe/observe.ts', " && each.status.phase !== 'Completed'", '')],
     scenarios: [brisk('1+0', ['talos'], { earlier: [1] })],
   },
   {

@@ -1,8 +1,8 @@
 import { plain } from '../scenarios.ts';
 import { brisk, edit, LATE_APPLIES, type Mutant } from './mutant.ts';
 
-const RECONCILE = 'internal/controller/reconcile.ts';
-const APPLY = 'internal/controller/act-apply.ts';
+const RECONCILE = 'internal/engine/reconcile.ts';
+const APPLY = 'internal/engine/act/apply.ts';
 const HOUR_MS = 3_600_000;
 const ALL = ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'] as const;
 
@@ -37,7 +37,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
   {
     name: 'calls in flight are not waited for at a takeover',
     row: 'C2 A12 P14',
-    edits: [edit('internal/rotation/decide.ts', 'abandoned, quiescence, recorded', 'abandoned, recorded')],
+    edits: [edit('internal/rotation/ca/decide.ts', 'abandoned, quiescence, recorded', 'abandoned, recorded')],
     scenarios: LATE_APPLIES,
   },
   {
@@ -80,7 +80,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
   {
     name: 'the wall clock measures what is waited for',
     row: 'H2 C3',
-    edits: [edit('internal/controller/observe.ts', 'now: memory.time.now(operation),', 'now: ports.clock.now(),')],
+    edits: [edit('internal/engine/observe/observe.ts', 'now: memory.time.now(operation),', 'now: ports.clock.now(),')],
     scenarios: [plain('1+0', ['kubernetes-aggregator'])].map((each) => ({
       ...each,
       happenings: [{ at: 60_000, what: 'clock' as const, byMs: -3 * HOUR_MS }],
@@ -91,17 +91,17 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     row: 'B1 B2 B5 S9',
     edits: [
       edit(
-        'internal/controller/observe.ts',
+        'internal/engine/observe/observe.ts',
         '  const machines = await Promise.all(list.machines.map(lookAt));\n',
         '  const held = kept.get(memory);\n  const isHeld = held !== undefined && ports.clock.monotonic() - held.at < 10_000 && held.machines.length === list.machines.length;\n  const machines = isHeld ? held.machines : await Promise.all(list.machines.map(lookAt));\n',
       ),
       edit(
-        'internal/controller/observe.ts',
+        'internal/engine/observe/observe.ts',
         '  const ready = machines.filter(',
         '  if (!isHeld) kept.set(memory, { at: ports.clock.monotonic(), machines });\n  const ready = machines.filter(',
       ),
       edit(
-        'internal/controller/observe.ts',
+        'internal/engine/observe/observe.ts',
         '/** Old credentials are tried last',
         'const kept = new WeakMap<Memory, { at: number; machines: MachineObservation[] }>();\n\n/** Old credentials are tried last',
       ),
@@ -113,12 +113,12 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     row: 'B1 S9',
     edits: [
       edit(
-        'internal/controller/waiting.ts',
+        'internal/engine/waiting.ts',
         '  const decision = decide(observation, settings);\n',
         "  const decision = decide(observation, settings);\n  if (decision.kind === 'act') return { decision, observation } as unknown as Resting;\n",
       ),
       edit(
-        'internal/controller/reconcile.ts',
+        'internal/engine/reconcile.ts',
         '  if (still !== undefined) return rest(shell, operation, still);',
         "  const { observed: before } = waiting ?? {};\n  const next = still as { decision: Decision; observation: Observation } | undefined;\n  if (before !== undefined && next?.decision.kind === 'act') return perform(shell, { ...before, observation: next.observation }, next.decision);\n  if (still !== undefined) return rest(shell, operation, still);",
       ),
@@ -128,15 +128,15 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
   {
     name: 'a wait for one machine is never looked at as a whole',
     row: 'B1',
-    edits: [edit('internal/controller/waiting.ts', '  return Math.max(memory', '  return 0 * Math.max(memory')],
-    tests: ['internal/controller/waiting.test.ts'],
+    edits: [edit('internal/engine/waiting.ts', '  return Math.max(memory', '  return 0 * Math.max(memory')],
+    tests: ['internal/engine/waiting.test.ts'],
   },
   {
     name: 'a list that is not complete counts as one',
     row: 'B7 E1 F10 S10',
     edits: [
       edit(
-        'internal/controller/machines.ts',
+        'internal/engine/machines.ts',
         'return { machines: known, incomplete:',
         'return { machines: known.slice(0, 1), incomplete: undefined as string | undefined, asked:',
       ),
@@ -175,7 +175,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     row: 'E13 E19 S17',
     edits: [
       edit(
-        'internal/controller/act.ts',
+        'internal/engine/act/act.ts',
         '      return applyConfig(actor, machineOf(actor, effect.machine), effect);',
         '      return applyConfig(actor, actor.observed.machines[0] as ListedMachine, effect);',
       ),
@@ -185,7 +185,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
   {
     name: 'a damaged record is no reason to stop',
     row: 'I2 P21 A11 S23',
-    edits: [edit('internal/rotation/decide.ts', 'quiescence, recorded, rebooting', 'quiescence, rebooting')],
+    edits: [edit('internal/rotation/ca/decide.ts', 'quiescence, recorded, rebooting', 'quiescence, rebooting')],
     scenarios: [1_000, 3_000, 5_000].map((at) =>
       brisk('3+0', ['talos'], { happenings: [{ at, what: 'damage', to: 'gone', forMs: 120_000 }] }),
     ),
@@ -223,7 +223,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     row: 'A2 P28 P22',
     edits: [
       edit(
-        'internal/rotation/decide.ts',
+        'internal/rotation/ca/decide.ts',
         'if (held || observation.store.material !== undefined) {',
         'if (held && observation.store.material === undefined) {',
       ),
@@ -235,7 +235,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     row: 'C6 D3 P22',
     edits: [
       edit(
-        'internal/controller/run.ts',
+        'internal/engine/run.ts',
         "    if (error instanceof StaleOperationError) return 'stale';\n    throw error;",
         '    if (error instanceof StaleOperationError) await new Promise<never>(() => undefined);\n    throw error;',
       ),
@@ -246,7 +246,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     name: 'the status is written at every look',
     row: 'C9 S13 P44',
     edits: [
-      edit('internal/controller/report.ts', '  return !tellsTheSame(before, after);', '  return before !== after;'),
+      edit('internal/engine/report/report.ts', '  return !tellsTheSame(before, after);', '  return before !== after;'),
     ],
     scenarios: [plain('1+0', [...ALL])],
   },
@@ -255,7 +255,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     row: 'C5 L2f S24',
     edits: [
       edit(
-        'internal/controller/report.ts',
+        'internal/engine/report/report.ts',
         'observedGeneration: operation.metadata.generation,',
         'observedGeneration: operation.metadata.generation + 1,',
       ),
@@ -267,7 +267,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     row: 'S8 P25 P49',
     edits: [
       edit(
-        'internal/controller/report.ts',
+        'internal/engine/report/report.ts',
         'const stage = input.stage ?? status.stage;',
         "const stage = input.stage ?? (decision.reason === 'ProvingMachine' && status.stage === 'Issuing' ? 'Accepting' : status.stage);",
       ),
@@ -291,7 +291,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     row: 'L7 P49',
     edits: [
       edit(
-        'internal/rotation/decide.ts',
+        'internal/rotation/ca/decide.ts',
         "  return { kind: 'done', reason: 'Completed', message };",
         "  return { kind: 'act', effect: { kind: 'complete' }, reason: 'Completed', message };",
       ),
@@ -303,7 +303,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     row: 'D12 L6',
     edits: [
       edit(
-        'internal/controller/report.ts',
+        'internal/engine/report/report.ts',
         "...(effect === 'complete' || effect === 'abandon' ? { finalizers: released } : {}),",
         '',
       ),

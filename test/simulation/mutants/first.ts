@@ -22,7 +22,7 @@ export const PROTOCOL: readonly Mutant[] = [
     row: 'A1 mark before act',
     edits: [
       edit(
-        'internal/controller/reconcile.ts',
+        'internal/engine/reconcile.ts',
         'const calls = callsOf(observation, effect, deadline);',
         'const calls = callsOf(observation, effect, deadline).slice(1);',
       ),
@@ -33,7 +33,7 @@ export const PROTOCOL: readonly Mutant[] = [
     name: 'a lost reply counts as refused',
     row: 'A3 A4 six outcomes',
     edits: [
-      edit('internal/controller/reconcile.ts', "const refused = what.outcome === 'refused';", 'const refused = true;'),
+      edit('internal/engine/reconcile.ts', "const refused = what.outcome === 'refused';", 'const refused = true;'),
     ],
     scenarios: LATE_APPLIES,
   },
@@ -46,14 +46,14 @@ export const PROTOCOL: readonly Mutant[] = [
   {
     name: 'the reboot is asked for without its marker',
     row: 'S11 marker before reboot',
-    edits: [edit('internal/rotation/roll.ts', '      etcdRebooting: machine.name,\n', '')],
+    edits: [edit('internal/rotation/ca/roll.ts', '      etcdRebooting: machine.name,\n', '')],
     scenarios: [ETCD],
   },
   {
     name: 'a rebooting machine does not hold the others',
     row: 'S11 C11 one at a time',
     edits: [
-      edit('internal/rotation/decide.ts', 'quiescence, recorded, rebooting, paused', 'quiescence, recorded, paused'),
+      edit('internal/rotation/ca/decide.ts', 'quiescence, recorded, rebooting, paused', 'quiescence, recorded, paused'),
       edit(
         'internal/rotation/gates/index.ts',
         'export const BEFORE_REBOOT: readonly Gate[] = [...BEFORE_CHANGE, nobodyCordoned, etcdKeepsQuorum, etcdPkiLoaded];',
@@ -91,15 +91,15 @@ export const PROTOCOL: readonly Mutant[] = [
   {
     name: 'no roll after Accepting',
     row: 'S3 etcd reads trust at start',
-    edits: [edit('internal/rotation/stages/accepting.ts', '    roll,\n', '')],
+    edits: [edit('internal/rotation/ca/stages/accepting.ts', '    roll,\n', '')],
     scenarios: [ETCD],
   },
   {
     name: 'no roll after Dropping',
     row: 'S24 old pool still in memory',
     edits: [
-      edit('internal/rotation/stages/dropping.ts', 'pass, roll, proved', 'pass, proved'),
-      edit('internal/rotation/stages/finalizing.ts', 'pass, roll, proved', 'pass, proved'),
+      edit('internal/rotation/ca/stages/dropping.ts', 'pass, roll, proved', 'pass, proved'),
+      edit('internal/rotation/ca/stages/finalizing.ts', 'pass, roll, proved', 'pass, proved'),
     ],
     scenarios: [ETCD],
   },
@@ -108,7 +108,7 @@ export const PROTOCOL: readonly Mutant[] = [
     row: 'E reboot dropped',
     edits: [
       edit(
-        'internal/rotation/rebooting.ts',
+        'internal/rotation/ca/rebooting.ts',
         'return machine.talos.value.bootId === context.status.etcdRebootBootID\n',
         'return machine.talos.value.bootId === "never"\n',
       ),
@@ -154,7 +154,7 @@ export const PROTOCOL: readonly Mutant[] = [
     name: 'the root CA need not be published',
     row: 'K1 S5 pods',
     edits: [
-      edit('internal/rotation/targets/kubernetes.ts', '    Issuing: [rootCaPublished, workloadsRestarted],\n', ''),
+      edit('internal/rotation/ca/targets/kubernetes.ts', '    Issuing: [rootCaPublished, workloadsRestarted],\n', ''),
     ],
     scenarios: [1, 2, 3].map((seed) => plain('1+0', ['kubernetes'], seed)),
   },
@@ -198,8 +198,8 @@ export const PROTOCOL: readonly Mutant[] = [
     name: 'extension-apiserver-authentication is not reset',
     row: 'S6 orphan anchor',
     edits: [
-      edit('internal/rotation/targets/aggregator.ts', '    Finalizing: [authenticationReset],\n', ''),
-      edit('internal/rotation/targets/aggregator.ts', ", Finalizing: ['authentication'] }", ' }'),
+      edit('internal/rotation/ca/targets/aggregator.ts', '    Finalizing: [authenticationReset],\n', ''),
+      edit('internal/rotation/ca/targets/aggregator.ts', ", Finalizing: ['authentication'] }", ' }'),
     ],
     scenarios: [plain('1+0', ['kubernetes-aggregator'])],
   },
@@ -207,8 +207,12 @@ export const PROTOCOL: readonly Mutant[] = [
     name: 'the bundle is not replaced',
     row: 'S24 bundle',
     edits: [
-      edit('internal/rotation/stages/finalizing.ts', 'steps: [replaceBundle, pass', 'steps: [pass'),
-      edit('internal/rotation/stages/finalizing.ts', 'oldCredentialsRefused, uncordonLeftovers', 'uncordonLeftovers'),
+      edit('internal/rotation/ca/stages/finalizing.ts', 'steps: [replaceBundle, pass', 'steps: [pass'),
+      edit(
+        'internal/rotation/ca/stages/finalizing.ts',
+        'oldCredentialsRefused, uncordonLeftovers',
+        'uncordonLeftovers',
+      ),
     ],
     scenarios: [plain('1+0', ['talos'])],
   },
@@ -217,7 +221,7 @@ export const PROTOCOL: readonly Mutant[] = [
     row: 'S24 record',
     edits: [
       edit(
-        'internal/controller/act-store.ts',
+        'internal/engine/act/store.ts',
         '  await actor.ports.store.removeRecord();\n  await actor.ports.store.settlePrevious',
         '  await actor.ports.store.settlePrevious',
       ),
@@ -229,7 +233,7 @@ export const PROTOCOL: readonly Mutant[] = [
     row: 'S24 kept bundle',
     edits: [
       edit(
-        'internal/controller/act-store.ts',
+        'internal/engine/act/store.ts',
         '  await actor.ports.store.settlePrevious(actor.observed.observation.operation.spec.previousBundle);\n',
         '',
       ),
@@ -241,12 +245,12 @@ export const PROTOCOL: readonly Mutant[] = [
     row: 'S24 cordon',
     edits: [
       edit(
-        'internal/rotation/rebooting.ts',
+        'internal/rotation/ca/rebooting.ts',
         'const uncordon = node?.cordonedByUs === true;',
         'const uncordon = node?.uid === "nobody";',
       ),
       edit(
-        'internal/rotation/stages/finalizing.ts',
+        'internal/rotation/ca/stages/finalizing.ts',
         'oldCredentialsRefused, uncordonLeftovers',
         'oldCredentialsRefused',
       ),
@@ -256,13 +260,13 @@ export const PROTOCOL: readonly Mutant[] = [
   {
     name: 'the hand-off is not waited for',
     row: 'L11 people',
-    edits: [edit('internal/rotation/stages/awaiting-credentials.ts', 'steps: [acknowledged, pass', 'steps: [pass')],
+    edits: [edit('internal/rotation/ca/stages/awaiting-credentials.ts', 'steps: [acknowledged, pass', 'steps: [pass')],
     scenarios: [plain('1+0', ['talos'])],
   },
   {
     name: 'configurations are staged for the next boot',
     row: 'L1 explicit mode',
-    edits: [edit('internal/controller/act-apply.ts', "mode: 'NO_REBOOT'", "mode: 'STAGED'")],
+    edits: [edit('internal/engine/act/apply.ts', "mode: 'NO_REBOOT'", "mode: 'STAGED'")],
     scenarios: [plain('1+0', ['talos'])],
   },
   {
@@ -270,12 +274,12 @@ export const PROTOCOL: readonly Mutant[] = [
     row: 'L1 identities',
     edits: [
       edit(
-        'internal/controller/session.ts',
+        'internal/engine/session.ts',
         "const next = isTalosError(error, 'untrusted-client') ? others.shift() : undefined;",
         'const next = others.length > 9 ? others.shift() : undefined;',
       ),
       edit(
-        'internal/controller/observe.ts',
+        'internal/engine/observe/observe.ts',
         "const preferNew = isAtLeast(operation.status.stage, 'Issuing');",
         "const preferNew = isAtLeast(operation.status.stage, 'Done');",
       ),
@@ -287,7 +291,7 @@ export const PROTOCOL: readonly Mutant[] = [
     row: 'S7 order in the bundle',
     edits: [
       edit(
-        'internal/rotation/targets/etcd.ts',
+        'internal/rotation/ca/targets/etcd.ts',
         "return stage === 'Issuing' ? [newer, older] : [newer];",
         "return stage === 'Issuing' ? [older, newer] : [newer];",
       ),
@@ -314,11 +318,11 @@ export const PROTOCOL: readonly Mutant[] = [
     row: 'S10 stage order',
     edits: [
       edit(
-        'internal/rotation/stages/stage.ts',
+        'internal/rotation/ca/stages/stage.ts',
         'return blocker === undefined ? undefined : hold(context, blocker);',
         'return blocker === undefined || context.stage !== "Pending" ? undefined : hold(context, blocker);',
       ),
-      edit('internal/rotation/stages/issuing.ts', 'pass, rollUnlessServed', 'rollUnlessServed'),
+      edit('internal/rotation/ca/stages/issuing.ts', 'pass, rollUnlessServed', 'rollUnlessServed'),
     ],
     scenarios: [plain('3+1', [...ALL])],
   },

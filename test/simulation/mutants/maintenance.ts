@@ -1,10 +1,10 @@
-import type { Happening, Scenario } from '../../../internal/simulator/index.ts';
+import type { Happening, Scenario } from '../harness/index.ts';
 import { brisk, edit, type Mutant } from './mutant.ts';
 
-const APPLY = 'internal/controller/act-apply.ts';
+const APPLY = 'internal/engine/act/apply.ts';
 const RENDERING = 'const config = rendered(() => render(before, options));';
-const REBOOTING = 'internal/rotation/rebooting.ts';
-const ROLL = 'internal/rotation/roll.ts';
+const REBOOTING = 'internal/rotation/ca/rebooting.ts';
+const ROLL = 'internal/rotation/ca/roll.ts';
 
 /** In {@link roll}: a moment at which cp1 is being drained, and the call that reboots it. */
 const DRAINING_AT = 2_200;
@@ -34,7 +34,7 @@ export const MAINTENANCE_MUTANTS: readonly Mutant[] = [
         "{ kind: 'update-status' }",
       ),
       // The last stage looks for cordons that were left.
-      edit('internal/rotation/stages/finalizing.ts', 'machine.node.value?.cordonedByUs === true', 'false'),
+      edit('internal/rotation/ca/stages/finalizing.ts', 'machine.node.value?.cordonedByUs === true', 'false'),
     ],
     scenarios: [
       {

@@ -1,7 +1,7 @@
 import { plain } from '../scenarios.ts';
 import { brisk, edit, type Mutant } from './mutant.ts';
 
-const MACHINES = 'internal/controller/machines.ts';
+const MACHINES = 'internal/engine/machines.ts';
 
 /** Processes that die again and again, machines that come and go, and what one cluster in a hundred is like. */
 export const MORE_MUTANTS: readonly Mutant[] = [
@@ -10,12 +10,12 @@ export const MORE_MUTANTS: readonly Mutant[] = [
     row: 'A7 A8 A13 L10 P14',
     edits: [
       edit(
-        'internal/controller/reconcile.ts',
+        'internal/engine/reconcile.ts',
         '  const operation = await shell.ports.store.readOperation(name);\n',
         '  const read = await shell.ports.store.readOperation(name);\n  const isFirst = !begun.has(shell);\n  begun.add(shell);\n  const operation = read === undefined || !isFirst ? read : { ...read, status: { ...read.status, caRotation: { ...read.status.caRotation, inFlight: [] } } };\n',
       ),
       edit(
-        'internal/controller/reconcile.ts',
+        'internal/engine/reconcile.ts',
         'type Act = Extract<Decision',
         'const begun = new WeakSet<object>();\n\ntype Act = Extract<Decision',
       ),
@@ -44,7 +44,7 @@ export const MORE_MUTANTS: readonly Mutant[] = [
     row: 'A10 P20 S4',
     edits: [
       edit(
-        'internal/controller/act-store.ts',
+        'internal/engine/act/store.ts',
         '  await actor.ports.store.writeRecord(record);\n',
         '  if (record.version < 0) await actor.ports.store.writeRecord(record);\n',
       ),
@@ -54,7 +54,7 @@ export const MORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'configurations are only tried',
     row: 'E6 P03',
-    edits: [edit('internal/controller/act-apply.ts', "mode: 'NO_REBOOT'", "mode: 'TRY'")],
+    edits: [edit('internal/engine/act/apply.ts', "mode: 'NO_REBOOT'", "mode: 'TRY'")],
     scenarios: [plain('3+1', ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'])],
   },
   {
@@ -158,37 +158,35 @@ export const MORE_MUTANTS: readonly Mutant[] = [
     row: 'A13 A9',
     edits: [
       edit(
-        'internal/store/atomic-file.ts',
+        'internal/store/directory/atomic-file.ts',
         'place: (temporary) => means.files.rename(temporary, path) });',
         'place: async (temporary) => { await means.files.remove(path); await means.files.rename(temporary, path); } });',
       ),
     ],
-    tests: ['internal/store/crash.test.ts'],
+    tests: ['internal/store/directory/crash.test.ts'],
   },
   {
     name: 'what was written is not read back',
     row: 'A11 D6',
-    edits: [edit('internal/store/atomic-file.ts', '!Buffer.from(found).equals(bytes)', 'found.length > 9e9')],
-    tests: ['internal/store/atomic-file.test.ts'],
+    edits: [edit('internal/store/directory/atomic-file.ts', '!Buffer.from(found).equals(bytes)', 'found.length > 9e9')],
+    tests: ['internal/store/directory/atomic-file.test.ts'],
   },
   {
     name: 'a marker of an older version has no deadline',
     row: 'L1f P14 C5',
     edits: [
       edit(
-        'internal/rotation/rebooting.ts',
+        'internal/rotation/ca/rebooting.ts',
         'elapsedSince(context, etcdRebootSince ?? etcdRestartedAt)',
         'elapsedSince(context, etcdRebootSince ?? new Date(context.observation.now).toISOString())',
       ),
     ],
-    tests: ['internal/rotation/rebooting.test.ts'],
+    tests: ['internal/rotation/ca/rebooting.test.ts'],
   },
   {
     name: 'every API server is on port 6443',
     row: 'L1 port',
-    edits: [
-      edit('internal/controller/session.ts', 'hostOf(machine.address)}:${port}`', 'hostOf(machine.address)}:6443`'),
-    ],
+    edits: [edit('internal/engine/session.ts', 'hostOf(machine.address)}:${port}`', 'hostOf(machine.address)}:6443`')],
     scenarios: [brisk('1+0', ['talos'], { apiServerPorts: [7443] })],
   },
   {
@@ -196,7 +194,7 @@ export const MORE_MUTANTS: readonly Mutant[] = [
     row: 'L1 port',
     edits: [
       edit(
-        'internal/controller/observe-refusals.ts',
+        'internal/engine/observe/refusals.ts',
         "given === 'configured' ? machine.apiServerPort : given",
         "given === 'configured' ? 6443 : given",
       ),
@@ -206,7 +204,7 @@ export const MORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'new credentials are tried on port 6443, wherever the API server is',
     row: 'L1 port',
-    edits: [edit('internal/cli/handoff/verify.ts', 'hostOf(address)}:${port}`', 'hostOf(address)}:6443`')],
-    tests: ['internal/cli/handoff/verify.test.ts'],
+    edits: [edit('internal/operations/handoff/verify.ts', 'hostOf(address)}:${port}`', 'hostOf(address)}:6443`')],
+    tests: ['internal/operations/handoff/verify.test.ts'],
   },
 ];

@@ -1,4 +1,5 @@
-import { BRISK, type Scenario } from '../../../internal/simulator/index.ts';
+import { BRISK } from '../../../internal/simulator/index.ts';
+import type { Scenario } from '../harness/index.ts';
 import { plain } from '../scenarios.ts';
 
 /** A deliberate fault in product code, and the runs or tests that must notice it. */

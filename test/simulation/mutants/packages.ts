@@ -8,7 +8,7 @@ function one(name: string, row: string, file: string, find: string, replace: str
 const KUBE = 'pkg/kube';
 const PKI = 'pkg/pki';
 const CALL = 'pkg/talos/transport/call.ts';
-const LOCK = 'internal/store/lock.ts';
+const LOCK = 'internal/store/directory/lock.ts';
 
 /** What no run in the world can meet: readers of bytes, lists and certificates, killed by the tests beside them. */
 export const PACKAGE_MUTANTS: readonly Mutant[] = [
@@ -63,10 +63,10 @@ export const PACKAGE_MUTANTS: readonly Mutant[] = [
   one(
     'a server that asks for patience gets none',
     'D2',
-    'internal/controller/session.ts',
+    'internal/engine/session.ts',
     'refuseTooSoon(machine);',
     '',
-    'internal/controller/session.test.ts',
+    'internal/engine/session.test.ts',
   ),
   one(
     'a machine whose clock is hours off is told of a new CA all the same',
@@ -103,10 +103,10 @@ export const PACKAGE_MUTANTS: readonly Mutant[] = [
   one(
     'any alert counts as a refusal of the old certificate',
     'S24',
-    'internal/controller/connections.ts',
+    'internal/engine/connections.ts',
     'if (REFUSALS.includes(Number(alert)))',
     'if (alert !== undefined)',
-    'internal/controller/connections.test.ts',
+    'internal/engine/connections.test.ts',
   ),
   one(
     'a control plane that somebody else drains is not minded when another one is rebooted',
@@ -119,10 +119,10 @@ export const PACKAGE_MUTANTS: readonly Mutant[] = [
   one(
     'a machine that refuses its configuration keeps others from being told',
     'E15',
-    'internal/controller/act.ts',
+    'internal/engine/act/act.ts',
     'await Promise.allSettled(\n    effect.machines.map((name) => applyConfig(actor, machineOf(actor, name), effect)),\n  );',
     '[] as PromiseSettledResult<void>[];\n  for (const name of effect.machines) await applyConfig(actor, machineOf(actor, name), effect);',
-    'internal/controller/act.test.ts',
+    'internal/engine/act/act.test.ts',
   ),
   one(
     'a webhook that refuses one pod keeps all others',
@@ -277,7 +277,7 @@ export const PACKAGE_MUTANTS: readonly Mutant[] = [
     LOCK,
     "(liveness === 'alive' || (liveness === 'unknown'",
     "(liveness === 'never' || (liveness === 'unknown'",
-    'internal/store/lock.test.ts',
+    'internal/store/directory/lock.test.ts',
   ),
   one(
     'a lock on another host is taken without asking',
@@ -285,7 +285,7 @@ export const PACKAGE_MUTANTS: readonly Mutant[] = [
     LOCK,
     'options.takeOver !== true))',
     'options.takeOver === false))',
-    'internal/store/lock.test.ts',
+    'internal/store/directory/lock.test.ts',
   ),
 
   one(

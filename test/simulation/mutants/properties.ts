@@ -8,7 +8,7 @@ export const PROPERTY_MUTANTS: readonly Mutant[] = [
     row: 'L7',
     edits: [
       edit(
-        'internal/controller/report.ts',
+        'internal/engine/report/report.ts',
         '  return !tellsTheSame(before, after);',
         "  return after.phase === 'Completed' || !tellsTheSame(before, after);",
       ),

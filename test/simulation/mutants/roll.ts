@@ -1,7 +1,7 @@
 import { brisk, edit, type Mutant } from './mutant.ts';
 
-const ROLL = 'internal/rotation/roll.ts';
-const REBOOTING = 'internal/rotation/rebooting.ts';
+const ROLL = 'internal/rotation/ca/roll.ts';
+const REBOOTING = 'internal/rotation/ca/rebooting.ts';
 const GATES = 'internal/rotation/gates';
 const ETCD = ['etcd'] as const;
 const plain = brisk('3+0', ETCD);
@@ -160,7 +160,7 @@ export const ROLL_MUTANTS: readonly Mutant[] = [
       ),
       edit(REBOOTING, 'const blocker = firstBlocker(AFTER_REBOOT,', 'const blocker = firstBlocker([],'),
       edit(
-        'internal/rotation/behind.ts',
+        'internal/rotation/ca/behind.ts',
         'return stagesBehind(context, machine) > 0;',
         'return stagesBehind(context, machine) > 0 && !context.status.etcdRestarted.includes(machine.name);',
       ),
@@ -201,7 +201,7 @@ export const ROLL_MUTANTS: readonly Mutant[] = [
     name: 'a reboot of two at a time',
     row: 'S11 C8',
     edits: [
-      edit('internal/rotation/decide.ts', 'quiescence, recorded, rebooting, paused', 'quiescence, recorded, paused'),
+      edit('internal/rotation/ca/decide.ts', 'quiescence, recorded, rebooting, paused', 'quiescence, recorded, paused'),
       edit(
         ROLL,
         'return appliedTo(context, machine)?.bootID === machine.talos.value.bootId;',
@@ -224,7 +224,7 @@ export const ROLL_MUTANTS: readonly Mutant[] = [
   {
     name: 'the reboot after Issuing is skipped where the new leaf is served, whatever its etcd started with',
     row: 'S3 E11',
-    edits: [edit('internal/rotation/roll-unless-served.ts', ' || trustsTooLittle(context, machine)', '')],
+    edits: [edit('internal/rotation/ca/roll-unless-served.ts', ' || trustsTooLittle(context, machine)', '')],
     scenarios: [
       // The program is frozen with cp1 told; cp3 comes back with the disk of before, two stages behind, and is led by cp2.
       brisk('3+2', ETCD, {

@@ -2,7 +2,7 @@ import { plain } from '../scenarios.ts';
 import { brisk, edit, type Mutant } from './mutant.ts';
 
 const ALL = ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'] as const;
-const STAGES = 'internal/rotation/stages';
+const STAGES = 'internal/rotation/ca/stages';
 
 /** What each stage waits for, and the order in which they come. */
 export const STAGE_MUTANTS: readonly Mutant[] = [
@@ -21,7 +21,7 @@ export const STAGE_MUTANTS: readonly Mutant[] = [
         "expected !== '' && given === expected",
         "expected !== '' && given !== undefined",
       ),
-      edit('internal/controller/report.ts', '? { dropHandoff: true } : {}', '? {} : {}'),
+      edit('internal/engine/report/report.ts', '? { dropHandoff: true } : {}', '? {} : {}'),
     ],
     scenarios: [
       brisk('1+0', ['talos'], { happenings: [{ at: 500, what: 'acknowledge', token: 'of-the-last-rotation' }] }),
@@ -128,7 +128,7 @@ export const STAGE_MUTANTS: readonly Mutant[] = [
     row: 'S13 reboots',
     edits: [
       edit(
-        'internal/rotation/roll-unless-served.ts',
+        'internal/rotation/ca/roll-unless-served.ts',
         'return served.value.client === expected && served.value.peer === expected;',
         'return served.value.client === "nobody";',
       ),
@@ -154,7 +154,7 @@ export const STAGE_MUTANTS: readonly Mutant[] = [
     row: 'I4 S8',
     edits: [
       edit(
-        'internal/rotation/decide.ts',
+        'internal/rotation/ca/decide.ts',
         'if (store.material !== undefined) return sortCaTargets(Object.keys(store.material) as CaTarget[]);',
         '',
       ),
@@ -182,7 +182,7 @@ export const STAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'control planes drop the Kubernetes CA before workers do',
     row: 'A2 S2 kubelets shut out',
-    edits: [edit('internal/rotation/targets/kubernetes.ts', 'workersDropFirst: true', 'workersDropFirst: false')],
+    edits: [edit('internal/rotation/ca/targets/kubernetes.ts', 'workersDropFirst: true', 'workersDropFirst: false')],
     // The program dies somewhere in Dropping and comes back after half an hour.
     scenarios: [66, 70, 74, 78, 82].map((at) =>
       brisk('3+2', ['kubernetes'], { faults: [{ at, outcome: 'crash-after' }], awayMs: 1_800_000 }),
@@ -208,7 +208,7 @@ export const STAGE_MUTANTS: readonly Mutant[] = [
     row: 'E5 E20 S10',
     edits: [
       edit(
-        'internal/rotation/targets/talos.ts',
+        'internal/rotation/ca/targets/talos.ts',
         "proveAccepted('the Talos root (OSRootSecrets)', input.pki.talosRootAccepted, input),",
         'undefined,',
       ),
@@ -230,11 +230,7 @@ export const STAGE_MUTANTS: readonly Mutant[] = [
     name: 'cordons of an operation that is gone stay',
     row: 'I3 S24',
     edits: [
-      edit(
-        'internal/controller/observe-machine.ts',
-        'owners.includes(node.cordonedBy)',
-        'owners[0] === node.cordonedBy',
-      ),
+      edit('internal/engine/observe/machine.ts', 'owners.includes(node.cordonedBy)', 'owners[0] === node.cordonedBy'),
     ],
     scenarios: [48_000, 97_000].map((at) => ({ ...plain('3+1', ALL), happenings: [{ at, what: 'begin-anew' }] })),
   },

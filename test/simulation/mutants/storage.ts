@@ -1,9 +1,9 @@
 import { brisk, edit, type Mutant } from './mutant.ts';
 
-const EVACUATION = 'internal/rotation/evacuation.ts';
-const DECISIONS = ['internal/rotation/evacuation.test.ts'];
-const SHELL = 'internal/cli/rotate/evacuation-hook.ts';
-const PROGRAMS = ['internal/cli/rotate/evacuation-hook.test.ts'];
+const EVACUATION = 'internal/rotation/ca/evacuation.ts';
+const DECISIONS = ['internal/rotation/ca/evacuation.test.ts'];
+const SHELL = 'internal/operations/hook/evacuation-hook.ts';
+const PROGRAMS = ['internal/operations/hook/evacuation-hook.test.ts'];
 const hooked = brisk('3+0', ['etcd'], { spec: { evacuationHook: '/opt/storage' } });
 /** Moments of the first evacuation, reboot and readmission. */
 const MOMENTS = [4_000, 8_000, 12_000, 16_000, 20_000, 25_000, 30_000, 40_000];
@@ -16,7 +16,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     row: 'S25',
     edits: [
       edit(
-        'internal/rotation/roll.ts',
+        'internal/rotation/ca/roll.ts',
         '  const storage = evacuate(context, name);\n  if (storage !== undefined) return storage;\n',
         '',
       ),
@@ -36,7 +36,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     row: 'S25',
     edits: [
       edit(
-        'internal/rotation/rebooting.ts',
+        'internal/rotation/ca/rebooting.ts',
         '  const storage = readmit(context);\n  if (storage !== undefined) return storage;\n',
         '',
       ),
@@ -46,7 +46,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'an abandoned rotation leaves storage away',
     row: 'S25',
-    edits: [edit('internal/rotation/abandon.ts', 'readmit(context) ?? letGo', 'letGo')],
+    edits: [edit('internal/rotation/ca/abandon.ts', 'readmit(context) ?? letGo', 'letGo')],
     scenarios: deleted,
   },
   {
@@ -54,7 +54,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     row: 'S25',
     edits: [
       edit(
-        'internal/rotation/roll.ts',
+        'internal/rotation/ca/roll.ts',
         '  const storage = readmit(context);\n  if (storage !== undefined) return storage;\n',
         '',
       ),
@@ -102,7 +102,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'a key that a hook prints stands in the reason',
     row: 'S16 S25',
-    edits: [edit('internal/cli/rotate/hook-output.ts', '-----END[^\\n]*/, REMOVED)', "-----END[^\\n]*/, '$&')")],
-    tests: ['internal/cli/rotate/hook-output.test.ts'],
+    edits: [edit('internal/operations/hook/hook-output.ts', '-----END[^\\n]*/, REMOVED)', "-----END[^\\n]*/, '$&')")],
+    tests: ['internal/operations/hook/hook-output.test.ts'],
   },
 ];

@@ -1,7 +1,7 @@
-import type { Happening, Scenario } from '../../../internal/simulator/index.ts';
+import type { Happening, Scenario } from '../harness/index.ts';
 import { brisk, edit, type Mutant } from './mutant.ts';
 
-const IDENTITIES = 'internal/controller/identities.ts';
+const IDENTITIES = 'internal/engine/identities.ts';
 
 /** Whom the product believes, what it issues, and what it writes into configurations. */
 export const TRUST_MUTANTS: readonly Mutant[] = [
@@ -52,7 +52,7 @@ export const TRUST_MUTANTS: readonly Mutant[] = [
     row: 'D5 P17 P46',
     edits: [
       edit(
-        'internal/controller/session.ts',
+        'internal/engine/session.ts',
         "if (!isKubeError(error, 'untrusted-server', 'untrusted-client', 'unauthorized')) throw error;",
         "if (!isKubeError(error, 'not-found')) throw error;",
       ),
@@ -76,7 +76,7 @@ export const TRUST_MUTANTS: readonly Mutant[] = [
     row: 'E18 S7 P39 C10',
     edits: [
       edit(
-        'internal/controller/act-apply.ts',
+        'internal/engine/act/apply.ts',
         'const config = rendered(() => render(before, options));',
         "const config = rendered(() => render(before, options)).replace(/^ *# kept by hand.*\\n/m, '');",
       ),
@@ -88,7 +88,7 @@ export const TRUST_MUTANTS: readonly Mutant[] = [
     row: 'F9 S18 M14 P06',
     edits: [
       edit(
-        'internal/controller/act-apply.ts',
+        'internal/engine/act/apply.ts',
         'const config = rendered(() => render(before, options));',
         "const config = rendered(() => render(before, options)).replace(/^( *)key: \"\"$/m, (_, pad: string) => pad + 'key: ' + Buffer.from(changesOf(actor.observed.state)[0]?.new.key.expose() ?? '').toString('base64'));",
       ),
@@ -112,7 +112,7 @@ export const TRUST_MUTANTS: readonly Mutant[] = [
     row: 'S1 S3 P11',
     edits: [
       edit(
-        'internal/controller/act-apply.ts',
+        'internal/engine/act/apply.ts',
         'actor.render(before, changes, stage, options)',
         "actor.render(before, changes, 'Dropping', options)",
       ),
@@ -121,7 +121,7 @@ export const TRUST_MUTANTS: readonly Mutant[] = [
   },
 ];
 
-const ABANDON = 'internal/rotation/abandon.ts';
+const ABANDON = 'internal/rotation/ca/abandon.ts';
 /** The call that takes the new CA back from the first control plane. */
 const REVERT = 18;
 
@@ -138,7 +138,7 @@ export const ABANDON_MUTANTS: readonly Mutant[] = [
     row: 'I10 L6 S21 P25',
     edits: [
       edit(
-        'internal/rotation/abandon.ts',
+        'internal/rotation/ca/abandon.ts',
         'return takeBack(context) ?? readmit(context) ?? letGo(context, why);',
         'return letGo(context, why);',
       ),
@@ -150,7 +150,7 @@ export const ABANDON_MUTANTS: readonly Mutant[] = [
     row: 'S4 I10',
     edits: [
       edit(
-        'internal/rotation/abandon.ts',
+        'internal/rotation/ca/abandon.ts',
         'const left = stillTrusting(context)?.blocker ?? everyMachineKnown(context);',
         'const left = everyMachineKnown(context);',
       ),
@@ -162,7 +162,7 @@ export const ABANDON_MUTANTS: readonly Mutant[] = [
     row: 'I3 S21 cordon',
     edits: [
       edit(
-        'internal/rotation/abandon.ts',
+        'internal/rotation/ca/abandon.ts',
         "effect: { kind: 'abandon', uncordon: [...names].filter((name) => name !== undefined).sort() },",
         "effect: { kind: 'abandon', uncordon: [...names].filter((name) => name === 'nobody').map(String) },",
       ),
@@ -217,7 +217,7 @@ export const ABANDON_MUTANTS: readonly Mutant[] = [
     row: 'L6 I3',
     edits: [
       edit(
-        'internal/rotation/abandon.ts',
+        'internal/rotation/ca/abandon.ts',
         "  if (conditionOf(context, 'DeletionHeld')?.status === 'True') return undefined;",
         '  if (why !== "") return undefined;',
       ),
@@ -229,13 +229,13 @@ export const ABANDON_MUTANTS: readonly Mutant[] = [
     row: 'I3',
     edits: [edit('api/v1alpha1/abandonable.ts', 'return binding.length === 0', 'return binding.length < 9')],
     // In the world every machine can be told to go back, so that no run is harmed; that it is not begun is decided beside the code.
-    tests: ['internal/rotation/decide.test.ts'],
+    tests: ['internal/rotation/ca/decide.test.ts'],
   },
   {
     name: 'a deletion is not noticed',
     row: 'D12 L6 abandon',
     edits: [
-      edit('internal/rotation/decide.ts', 'return [abandoned, quiescence, recorded', 'return [quiescence, recorded'),
+      edit('internal/rotation/ca/decide.ts', 'return [abandoned, quiescence, recorded', 'return [quiescence, recorded'),
     ],
     scenarios: [
       brisk('1+0', ['talos'], { happenings: [{ at: 2_500, what: 'delete' }] }),

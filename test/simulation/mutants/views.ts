@@ -1,10 +1,11 @@
-import type { Happening, ViewFault } from '../../../internal/simulator/index.ts';
+import type { ViewFault } from '../../../internal/simulator/index.ts';
+import type { Happening } from '../harness/index.ts';
 import { brisk, edit, type Mutant } from './mutant.ts';
 
 const LISTS = 'pkg/kube/lists.ts';
 const CORDON = 'pkg/kube/cordon.ts';
-const MACHINE = 'internal/controller/observe-machine.ts';
-const SESSION = 'internal/controller/session.ts';
+const MACHINE = 'internal/engine/observe/machine.ts';
+const SESSION = 'internal/engine/session.ts';
 
 const A_WHILE = { at: 0, forMs: 120_000 } as const;
 /** Longer than any run: what a server is like, not what it suffers from. */
@@ -43,7 +44,7 @@ export const VIEW_MUTANTS: readonly Mutant[] = [
         "(pageRequest(request, next)).catch((error) => { if (isKubeError(error, 'expired')) return {}; throw error; });",
       ),
       // Discovery would name who is missing.
-      edit('internal/rotation/decide.ts', "unlisted: stage !== 'Done' &&", 'unlisted: false &&'),
+      edit('internal/rotation/ca/decide.ts', "unlisted: stage !== 'Done' &&", 'unlisted: false &&'),
     ],
     scenarios: [brisk('3+1', ['talos'], { happenings: [kube('expired', { call: '/api/v1/nodes' })] })],
   },
@@ -118,7 +119,7 @@ export const VIEW_MUTANTS: readonly Mutant[] = [
     row: 'J5',
     edits: [
       edit(
-        'internal/controller/observe.ts',
+        'internal/engine/observe/observe.ts',
         'observeMachine({ session, state, machine,',
         "observeMachine({ session, state, machine: machine.role === 'worker' ? { ...list.machines.find((each) => each.role === 'worker'), name: machine.name } : machine,",
       ),
@@ -130,7 +131,7 @@ export const VIEW_MUTANTS: readonly Mutant[] = [
     row: 'J6',
     edits: [
       edit(
-        'internal/controller/observe.ts',
+        'internal/engine/observe/observe.ts',
         'await Promise.all(list.machines.map(lookAt));',
         "(await Promise.all(list.machines.map(lookAt))).filter(({ talos }) => talos.known || !talos.message.includes('the configuration of'));",
       ),
@@ -147,8 +148,8 @@ export const VIEW_MUTANTS: readonly Mutant[] = [
     name: 'a program that stood still acts on what it saw before',
     row: 'L4f A12',
     edits: [
-      edit('internal/controller/act-apply.ts', 'if (ageMs > OLDEST_LOOK_MS)', 'if (ageMs < 0)'),
-      edit('internal/controller/act-apply.ts', 'const left = actor.deadline - now;', 'const left = 30_000;'),
+      edit('internal/engine/act/apply.ts', 'if (ageMs > OLDEST_LOOK_MS)', 'if (ageMs < 0)'),
+      edit('internal/engine/act/apply.ts', 'const left = actor.deadline - now;', 'const left = 30_000;'),
     ],
     // One of these calls writes the marker of the first reboot.
     scenarios: [17, 18, 19, 20, 21, 22, 23, 24].map((at) =>

@@ -1,6 +1,6 @@
 import { CA_TARGETS } from '../../../../api/v1alpha1/index.ts';
 import type { FaultInForce, LabStatus, MachineStatus } from '../../../lab/index.ts';
-import { TARGETS } from '../../../rotation/targets/index.ts';
+import { TARGETS } from '../../../rotation/ca/targets/index.ts';
 import { textTable } from '../../text-table.ts';
 
 /** A lab for people. */

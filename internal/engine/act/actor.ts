@@ -1,0 +1,25 @@
+import type { CaTarget } from '../../../api/v1alpha1/index.ts';
+import type { renderStage } from '../../../pkg/machineconfig/index.ts';
+import type { CertificateAndKey } from '../../../pkg/pki/index.ts';
+import type { Observed } from '../observe/observe.ts';
+import type { OperationTime } from '../operation-time.ts';
+import type { Ports } from '../ports.ts';
+import type { Session } from '../session.ts';
+
+/** How a configuration is brought to a stage. */
+export type Render = typeof renderStage;
+
+/** Who acts, on which picture of the cluster. */
+export interface Actor {
+  readonly ports: Ports;
+  readonly session: Session;
+  readonly observed: Observed;
+  /** Uid of the operation. */
+  readonly owner: string;
+  /** Until when a call that changes a machine may be under way, milliseconds since the epoch; noted before the effect. */
+  readonly deadline: number;
+  /** The clock that this deadline is measured with. */
+  readonly time: OperationTime;
+  readonly newCa: (target: CaTarget, now: number) => Promise<CertificateAndKey>;
+  readonly render: Render;
+}

@@ -1,0 +1,100 @@
+import type { CaTarget } from '../../../api/v1alpha1/index.ts';
+import { runOperation } from '../../../internal/engine/index.ts';
+import { acknowledge, createSimEngine } from '../../../internal/simulator/engine.ts';
+import { createFaultPlan, createProcess } from '../../../internal/simulator/faults.ts';
+import { plantRecord } from '../../../internal/simulator/foreign-records.ts';
+import { type BundleText, rewriteEtcdBundle } from '../../../internal/simulator/hand-edits.ts';
+import type { KeySourceFault } from '../../../internal/simulator/key-source.ts';
+import { createMint, type Mint, WORLD_START } from '../../../internal/simulator/mint.ts';
+import type { SimStore } from '../../../internal/simulator/store.ts';
+import type { World } from '../../../internal/simulator/world.ts';
+import type { Scenario } from './run.ts';
+
+/** What is unusual about a cluster before its rotation begins. */
+export interface Circumstances {
+  /** When the world begins, in ISO 8601; its CAs are nine years old then. */
+  readonly date?: string;
+  /** An old CA ends so long after the start; below 0 where it has ended. */
+  readonly expiry?: { readonly target: 'talos' | 'kubernetes-aggregator'; readonly inMs: number };
+  /** The clock of one machine is ahead; below 0 where it is behind. */
+  readonly skew?: { readonly machine: string; readonly aheadMs: number };
+  readonly keySource?: KeySourceFault;
+  /** How the etcd CA is written in the configurations; for runs that rotate it. */
+  readonly etcdBundle?: BundleText;
+  /** The record of another cluster lies in the store, until a person removes it after so long. */
+  readonly foreignRecordMs?: number;
+  /** The store refuses a record of more bytes. */
+  readonly recordLimitBytes?: number;
+  /**
+   * Generations of the targets' CAs that the cluster is rotated through first, from its birth on. The run itself goes
+   * from 0 to 1, so with `[1]` it goes back to the CAs of the birth.
+   */
+  readonly earlier?: readonly number[];
+}
+
+const YEAR_MS = 365 * 86_400_000;
+/** Old, new, and two of strangers. */
+const GENERATIONS = 4;
+
+/** The stock that a scenario needs: the usual one unless it asks for other dates or more CAs. */
+export async function mintFor(scenario: Scenario, usual: Mint): Promise<Mint> {
+  const { date, expiry, earlier, targets, foreignRecordMs, happenings = [] } = scenario;
+  const isSwapped = happenings.some(({ what }) => what === 'swap-record');
+  if ((date ?? expiry ?? earlier ?? foreignRecordMs) === undefined && !isSwapped) return usual;
+  const key = JSON.stringify([date, expiry, earlier && [earlier, targets]]);
+  const known = mints.get(usual) ?? new Map<string, Mint>();
+  const mint = known.get(key) ?? (await createUnusualMint(scenario));
+  mints.set(usual, known.set(key, mint));
+  return mint;
+}
+
+/** Forgotten together with the usual stock. */
+const mints = new WeakMap<Mint, Map<string, Mint>>();
+
+function createUnusualMint({ date, expiry, earlier = [], targets }: Scenario): Promise<Mint> {
+  const startsAt = date === undefined ? WORLD_START : Date.parse(date);
+  const leftMs = (target: CaTarget) => (target === expiry?.target ? expiry.inMs : YEAR_MS);
+  return createMint(Math.max(GENERATIONS, ...earlier.map((generation) => generation + 1)), {
+    startsAt,
+    madeAt: (target, generation) => (generation === 0 ? startsAt + leftMs(target) - 10 * YEAR_MS : undefined),
+    bornWith: (target) => (targets.includes(target) ? (earlier[0] ?? 0) : 0),
+  });
+}
+
+/** Brings a new world and its store into the circumstances of a scenario. */
+export async function prepare(world: World<Mint>, store: SimStore, scenario: Scenario): Promise<void> {
+  const { earlier = [], skew, etcdBundle, foreignRecordMs, recordLimitBytes } = scenario;
+  for (const generation of [...earlier, 0].slice(1)) await rotateTo(world, store, scenario, generation);
+  for (const machine of world.machines()) if (machine.name === skew?.machine) machine.clockAheadMs = skew.aheadMs;
+  if (etcdBundle !== undefined) rewriteEtcdBundle(world, etcdBundle);
+  if (foreignRecordMs !== undefined) plantRecord(world, store, foreignRecordMs);
+  if (recordLimitBytes !== undefined) store.recordLimitBytes = recordLimitBytes;
+}
+
+/** An earlier rotation that takes longer is left as it is, and the run that follows fails on it. */
+const PATIENCE_MS = 1_800_000;
+
+async function rotateTo(world: World<Mint>, store: SimStore, scenario: Scenario, generation: number): Promise<void> {
+  const { clock, mint } = world;
+  const name = `earlier-${store.operations.size}`;
+  store.create(name, { caRotation: { targets: [...scenario.targets] } });
+  const engine = createSimEngine({
+    world,
+    store,
+    faults: createFaultPlan(world, [], undefined),
+    process: createProcess(name),
+    settings: scenario.settings,
+    newCa: async (target) => mint.ca(target, generation),
+  });
+  const endsAt = clock.monotonic() + PATIENCE_MS;
+  const running = runOperation({
+    engine,
+    clock,
+    name,
+    onLook: ({ operation }) => {
+      acknowledge(world, store, operation);
+      return clock.monotonic() >= endsAt;
+    },
+  });
+  world.trace(`${name} ${await clock.run(running)}`);
+}
