@@ -1,10 +1,13 @@
 import { describe, it } from 'vitest';
 import { missingTools } from '../tools/tools.ts';
+import { findProgram } from './programs.ts';
 
 /** What a suite on real components needs beyond Node. */
 export interface RealNeeds {
   /** Names of programs in `test/tools/parts.ts`. */
   readonly tools?: readonly string[];
+  /** Packaged programs that must be on the PATH; `.ci/install` installs them. */
+  readonly programs?: readonly string[];
   readonly root?: boolean;
   readonly linux?: boolean;
 }
@@ -15,6 +18,8 @@ export function unmetNeeds(needs: RealNeeds): string[] {
   if (needs.linux && process.platform !== 'linux') unmet.push(`needs Linux, this is ${process.platform}`);
   if (needs.root && process.getuid?.() !== 0) unmet.push('needs root');
   for (const { name, reason } of missingTools(needs.tools ?? [])) unmet.push(`needs ${name}: ${reason}`);
+  for (const name of needs.programs ?? [])
+    if (findProgram(name) === undefined) unmet.push(`needs ${name} on the PATH; .ci/install installs it`);
   return unmet;
 }
 
