@@ -8,7 +8,7 @@ function aFrame(id: number, url: string, hitCount: number, children: number[] = 
 it('counts a package for whoever called it, and what nobody called for the world', () => {
   const nodes = [
     aFrame(1, '', 40, [2]),
-    aFrame(2, 'ichor/internal/controller/observe.ts', 20, [3]),
+    aFrame(2, 'ichor/internal/engine/observe/observe.ts', 20, [3]),
     aFrame(3, 'ichor/pkg/kube/lists.ts', 5, [4]),
     aFrame(4, 'ichor/internal/simulator/kube-api.ts', 28, [5]),
     aFrame(5, 'ichor/pkg/kube/selectors.ts', 7),

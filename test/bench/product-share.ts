@@ -29,7 +29,7 @@ export function productShare(nodes: readonly Profiler.ProfileNode[], root: strin
     const { url } = node.callFrame;
     const isProduct = url.startsWith(`${root}internal/`)
       ? !url.startsWith(`${root}internal/simulator/`)
-      : isCalledByProduct;
+      : isCalledByProduct && !url.startsWith(`${root}test/`);
     const own = isProduct ? (node.hitCount ?? 0) : 0;
     return (node.children ?? []).reduce((sum, id) => sum + samplesOf(byId.get(id), isProduct), own);
   }

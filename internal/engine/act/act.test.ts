@@ -4,8 +4,8 @@ import { TalosError } from '../../../pkg/talos/index.ts';
 import { aPod } from '../../../test/builders/kube-objects.ts';
 import { anOperation } from '../../../test/builders/rotation.ts';
 import { digestOf } from '../observe/standing.ts';
-import type { Actor } from './act.ts';
 import { act } from './act.ts';
+import type { Actor } from './actor.ts';
 import { outcomeOf } from './effect-error.ts';
 
 /** What a machine says to an apply. */
