@@ -23,7 +23,8 @@ const SOURCES = [
  * very sources, once for each state of them.
  */
 export async function builtIchor(): Promise<string> {
-  const folder = await ensureArtefact(cacheDirectory(), {
+  // A cache has one build lock, and this build must not wait for the Go builds.
+  const folder = await ensureArtefact(join(cacheDirectory(), 'product'), {
     name: 'ichor',
     key: sourceKey(),
     make: async (out) => {

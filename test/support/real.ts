@@ -1,6 +1,8 @@
 import { describe, it } from 'vitest';
 import { missingTools } from '../tools/tools.ts';
-import { findProgram } from './programs.ts';
+import { addInstalledPrograms, findProgram } from './programs.ts';
+
+addInstalledPrograms();
 
 /** What a suite on real components needs beyond Node. */
 export interface RealNeeds {
