@@ -11,6 +11,10 @@ export interface ClientStats {
   readonly mode: TrustReading;
   readonly requests: number;
   readonly failures: number;
+  /** Failures in which the client did not trust the API server's certificate. */
+  readonly certificateErrors: number;
+  /** When this process started, ms since the epoch. A restart resets the counters. */
+  readonly startedAt: number;
   readonly failuresInARow: number;
   readonly lastError: string;
   /** Longest time without a request that succeeded. */

@@ -109,6 +109,7 @@ export const PARTS: readonly Part[] = [
   workload('web'),
   workload('client'),
   workload('aggregated'),
+  { ...kubernetes('kube-proxy', { linuxOnly: true }), module: 'test/tools/kube-proxy' },
 ];
 
 /** The part of that name; a name that nobody knows is a mistake in the test. */

@@ -13,6 +13,7 @@ describe('the pins', () => {
     ['test/tools/talos', 'github.com/siderolabs/talos', 'v1.14.1'],
     ['test/tools/talos-source', 'github.com/siderolabs/talos', 'v1.14.1'],
     ['test/tools/kubernetes', 'k8s.io/kubernetes', 'v1.37.2'],
+    ['test/tools/kube-proxy', 'k8s.io/kubernetes', 'v1.37.2'],
     ['test/tools/etcd', 'go.etcd.io/etcd/server/v3', 'v3.7.3'],
   ])('%s holds %s at %s', (folder, module, version) => {
     expect(pinnedVersion(ROOT, folder, module)).toBe(version);

@@ -5,8 +5,12 @@ import { type Artefact, cacheDirectory, ensureArtefact } from '../../support/art
 import { output, run, tail } from '../../support/run.ts';
 import { hash } from '../../tools/pins.ts';
 
+/** The `nft` command, which kube-proxy runs, and its libraries. */
+const NFT =
+  'nftables libnftables1 libnftnl11 libmnl0 libxtables12 libjansson4 libgmp10 libedit2 libtinfo6 libbsd0 libmd0';
+
 /** What no Go module has: the container runtime with its libraries, and the shell of test images. */
-const PACKAGES = ['runc', 'libseccomp2', 'libc6', 'busybox-static'];
+const PACKAGES = ['runc', 'libseccomp2', 'libc6', 'busybox-static', ...NFT.split(' ')];
 
 /** Fetches and unpacks the Debian packages; nothing is installed. Answers where they are. */
 export function ensureDebian(): Promise<string> {

@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { mkdir, rm, symlink, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { cacheDirectory, ensureArtefact } from '../../support/artefact.ts';
 import { output } from '../../support/run.ts';
 import { hash, hashTree } from '../../tools/pins.ts';
 import { toolPath } from '../../tools/tools.ts';
-import { placeProgram } from './files.ts';
+import { findFile, placeProgram } from './files.ts';
 
 const CONFIG = join(import.meta.dirname, '..', 'config');
 
@@ -25,10 +25,24 @@ const BUSYBOX_LINKS =
   'sh mount umount mkdir ls cat cp rm nsenter sleep find echo id nc wget httpd env true false'.split(' ');
 
 /** The images of Kubernetes and etcd, and `busybox` for workloads. Answers the registry's directory. */
-export function ensureSystemImages(debian: string): Promise<string> {
+export async function ensureSystemImages(debian: string): Promise<string> {
   const busybox = ['bin/busybox', 'usr/bin/busybox'].map((path) => join(debian, path)).find(existsSync);
   if (busybox === undefined) throw new Error(`no busybox in ${debian}`);
-  return ensureImages('talos/images', systemImages(busybox), busybox);
+  return ensureImages('talos/images', [...systemImages(busybox), await kubeProxyImage(debian)], busybox);
+}
+
+async function kubeProxyImage(debian: string): Promise<Image> {
+  const loader = await findFile(debian, /^ld-linux-.*\.so\.\d$/);
+  const files: Record<string, string> = {
+    'usr/local/bin/kube-proxy': toolPath('kube-proxy'),
+    'usr/sbin/nft': join(debian, 'usr/sbin/nft'),
+    [`lib64/${basename(loader)}`]: loader,
+  };
+  for (const name of 'c nftables nftnl mnl xtables jansson gmp edit tinfo bsd md'.split(' ')) {
+    const library = await findFile(debian, new RegExp(`^lib${name}\\.so\\.\\d+$`));
+    files[`usr/lib/${basename(library)}`] = library;
+  }
+  return { repository: 'kube-proxy', entrypoint: '/usr/local/bin/kube-proxy', files };
 }
 
 function systemImages(busybox: string): Image[] {

@@ -5,7 +5,9 @@
 package main
 
 import (
+	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -22,6 +24,8 @@ type stats struct {
 	Mode         string   `json:"mode"`
 	Requests     int      `json:"requests"`
 	Failures     int      `json:"failures"`
+	CertErrors   int      `json:"certificateErrors"`
+	StartedAt    int64    `json:"startedAt"`
 	InARow       int      `json:"failuresInARow"`
 	LastError    string   `json:"lastError"`
 	StallMs      int64    `json:"longestStallMs"`
@@ -35,7 +39,7 @@ func main() {
 
 	var (
 		mutex sync.Mutex
-		now   = stats{Mode: os.Args[2], Fingerprints: []string{}}
+		now   = stats{Mode: os.Args[2], StartedAt: time.Now().UnixMilli(), Fingerprints: []string{}}
 	)
 
 	http.HandleFunc("/stats", func(w http.ResponseWriter, _ *http.Request) {
@@ -66,6 +70,11 @@ func main() {
 		now.Requests++
 		now.Fingerprints = incluster.Fingerprints(bundle)
 		now.StallMs = max(now.StallMs, time.Since(good).Milliseconds())
+
+		var untrusted *tls.CertificateVerificationError
+		if errors.As(err, &untrusted) {
+			now.CertErrors++
+		}
 
 		if err != nil {
 			now.Failures++
