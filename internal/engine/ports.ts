@@ -10,7 +10,7 @@ import type { Clock } from '../../pkg/clock/index.ts';
 import type { KubeClient, KubeClientOptions } from '../../pkg/kube/index.ts';
 import type { CertificateAndKey, Fingerprint } from '../../pkg/pki/index.ts';
 import type { Identity, TalosMachine, TlsProbe, TlsProbeOptions } from '../../pkg/talos/index.ts';
-import type { AuditEntry, ClusterState } from '../store/index.ts';
+import type { AuditEntry, ClusterAccess, ClusterState } from '../store/index.ts';
 
 /** What the evacuation hook answered, as the status keeps it. */
 export type HookAnswer = NonNullable<EvacuationStatus['answer']>;
@@ -49,6 +49,8 @@ export interface Connections {
 export interface EngineStore {
   /** Where the cluster's machines were last known: addresses from the talosconfig. */
   endpoints(): Promise<readonly string[]>;
+  /** Explicit addresses and proxies, if the user set any. */
+  access?(): Promise<ClusterAccess>;
   readState(): Promise<ClusterState>;
   /** Durable, read back and compared before it resolves; refuses where another operation's record stands. */
   writeRecord(record: RotationRecord): Promise<void>;

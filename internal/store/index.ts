@@ -1,4 +1,5 @@
 // Public.
+export type { ClusterAccess } from './access.ts';
 export { type EmbeddedStore, type EmbeddedStoreOptions, openEmbeddedStore } from './directory/embedded-store.ts';
 // Internal: for tests and the simulated world.
 export { createNodeFileSystem, type FileFacts, type StoreFileSystem } from './directory/file-system.ts';
