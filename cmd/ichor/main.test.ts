@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
 /** Runs `ichor version` with a Node that calls itself `version`. */
-function ichorOn(version: string) {
-  const pretend = `Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '${version}' } })`;
+function ichorOn(version: string, platform: string = process.platform) {
+  const pretend = `Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '${version}' } }); Object.defineProperty(process, 'platform', { value: '${platform}' })`;
   const args = ['--import', `data:text/javascript,${pretend}`, join(import.meta.dirname, 'main.ts'), 'version'];
   return spawnSync(process.execPath, args, { encoding: 'utf8' });
 }
@@ -15,8 +15,15 @@ describe('ichor', () => {
 
     expect([status, stdout]).toEqual([2, '']);
     expect(stderr).toBe(
-      `error: ichor needs Node 24; this is 20.20.2 (${process.execPath})\nStart it with another node; nothing was done.\n`,
+      `error: ichor needs Node 24; this is 20.20.2 (${process.execPath})\nRun the ichor command (bin/ichor in a checkout), which brings its own Node.js, or upgrade Node.js.\n`,
     );
+  });
+
+  it('points to WSL on Windows and stops', () => {
+    const { status, stdout, stderr } = ichorOn('24.0.0', 'win32');
+
+    expect([status, stdout]).toEqual([2, '']);
+    expect(stderr).toContain('Install it in WSL');
   });
 
   it.each(['24.0.0', '26.1.0'])('runs on Node %s', (version) => {

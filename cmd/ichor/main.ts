@@ -1,13 +1,21 @@
-/** The Node that ichor is built for (`engines` in package.json). What is older may begin, and lacks something half way. */
+/** The oldest Node.js that runs Ichor. An older one may start and then fail in the middle of a rotation. */
 const NEEDED = 24;
 
-const [major = ''] = process.versions.node.split('.');
-if (Number(major) < NEEDED) {
-  process.stderr.write(
-    `error: ichor needs Node ${NEEDED}; this is ${process.versions.node} (${process.execPath})\nStart it with another node; nothing was done.\n`,
+function unsupportedHost(): string | undefined {
+  if (process.platform === 'win32')
+    return 'Ichor does not run on Windows. Install it in WSL (Windows Subsystem for Linux).';
+  if (Number.parseInt(process.versions.node, 10) >= NEEDED) return undefined;
+  return (
+    `ichor needs Node ${NEEDED}; this is ${process.versions.node} (${process.execPath})\n` +
+    'Run the ichor command (bin/ichor in a checkout), which brings its own Node.js, or upgrade Node.js.'
   );
+}
+
+const problem = unsupportedHost();
+if (problem === undefined) {
+  await import('./start.ts');
+} else {
+  process.stderr.write(`error: ${problem}\n`);
   // `usage` of EXIT_CODES, which is not loaded before it is known that it can be.
   process.exitCode = 2;
-} else {
-  await import('./start.ts');
 }
