@@ -27,7 +27,7 @@ export async function installIchor(from: 'tarball' | 'git' = 'tarball'): Promise
   const env = { PATH: hostPath.join(delimiter), NODE_ENV: undefined, npm_config_prefer_offline: 'true' };
   const inClone = (program: string, ...args: string[]) => output(program, args, { cwd: clone.path, env });
 
-  let source: string[];
+  let source: string;
   if (from === 'git') {
     await inClone('git', 'init', '--quiet');
     await inClone('git', 'add', '--all');
@@ -42,14 +42,14 @@ export async function installIchor(from: 'tarball' | 'git' = 'tarball'): Promise
       '-m',
       'test',
     );
-    source = ['--install-links', `git+file://${clone.path}`];
+    source = `git+file://${clone.path}`;
   } else {
     // The git route covers a clone without dependencies.
     await symlink(join(ROOT, 'node_modules'), join(clone.path, 'node_modules'));
-    source = [join(clone.path, (await inClone('npm', 'pack', '--silent')).trim())];
+    source = join(clone.path, (await inClone('npm', 'pack', '--silent')).trim());
   }
   const prefix = await mkdtempDisposable(join(tmpdir(), 'ichor-installed-'));
-  await output('npm', ['install', '--global', '--prefix', prefix.path, ...source], { cwd: prefix.path, env });
+  await output('npm', ['install', '--global', '--prefix', prefix.path, source], { cwd: prefix.path, env });
   return {
     command: join(prefix.path, 'bin', 'ichor'),
     directory: join(prefix.path, 'lib', 'node_modules', 'ichor'),
