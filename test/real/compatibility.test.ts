@@ -1,0 +1,167 @@
+import { globSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { CA_TARGETS } from '../../api/v1alpha1/index.ts';
+import { caOf } from '../../pkg/bundle/index.ts';
+import { bundleIn, expectNothingLeft } from '../e2e/end-state.ts';
+import { buildIchor, startIchor, untilAudit } from '../e2e/ichor-process.ts';
+import { folderOf } from '../support/folder.ts';
+import { describeReal } from '../support/real.ts';
+import { checkOutRelease } from '../support/released-ichor.ts';
+import { output, run } from '../support/run.ts';
+
+const ROOT = join(import.meta.dirname, '..', '..');
+const CURRENT = await buildIchor();
+const ROTATE = 'cluster rotate-ca --all --yes --settle 1s --previous-bundle remove';
+
+/** Prints everything in a source tree that programs can depend on, one item a line. */
+const PRINT_INTERFACE = `
+  const { COMMANDS } = await import('./internal/cli/commands/index.ts');
+  for (const { path, options } of COMMANDS) {
+    console.log(...path);
+    for (const { flags, choices = [] } of options)
+      for (const flag of flags.match(/(?<![\\w<[-])-[\\w-]+/g))
+        for (const choice of ['', ...choices]) console.log(...path, flag, choice);
+  }
+  const { EXIT_CODES } = await import('./internal/cli/exit-codes.ts');
+  for (const [name, { code }] of Object.entries(EXIT_CODES)) console.log('exit', name, code);
+  const { REASONS } = await import('./api/v1alpha1/index.ts');
+  for (const reason in REASONS) console.log('reason', reason);
+  const { default: manifest } = await import('./package.json', { with: { type: 'json' } });
+  for (const script in manifest.scripts) console.log('npm run', script);
+`;
+
+async function interfaceOf(cwd: string) {
+  const printed = await output(process.execPath, ['--input-type=module', '--eval', PRINT_INTERFACE], { cwd });
+  // Read from the text, so that exported types count too.
+  const exported = globSync('{api,pkg}/*/index.ts', { cwd }).flatMap((file) =>
+    [...readFileSync(join(cwd, file), 'utf8').matchAll(/(\w+)\s*(?:,\n|, | \})/g)]
+      .filter(({ input, index }) => input.lastIndexOf('{', index) > input.lastIndexOf('}', index))
+      .map(([, name]) => `${file} ${name}`),
+  );
+  return [...printed.split('\n'), ...exported];
+}
+
+/** Every field of a JSON value with its type, such as `.status.stage: string`. */
+function fieldsOf(value: unknown, path = ''): string[] {
+  if (Array.isArray(value)) return value.flatMap((item) => fieldsOf(item, `${path}[]`));
+  if (typeof value !== 'object' || value === null) return [`${path}: ${typeof value}`];
+  return Object.entries(value).flatMap(([key, item]) => fieldsOf(item, `${path}.${key}`));
+}
+
+const missingFrom = (now: string[], before: string[]) => [...new Set(before)].filter((item) => !now.includes(item));
+
+async function aLab() {
+  const home = await folderOf({});
+  const directory = join(home.path, 'lab');
+  const env = { HOME: home.path, KUBECONFIG: undefined, TALOSCONFIG: undefined };
+  const size = ['--control-planes', '1', '--workers', '1', '--boot-seconds', '0.5'];
+  await output(process.execPath, [CURRENT, 'lab', 'up', directory, ...size], { env });
+  return {
+    directory,
+    async ask(program: string, line: string) {
+      const args = [program, ...line.split(' '), '--output', 'json'];
+      const { code, stdout, stderr } = await run(process.execPath, args, { env, cwd: directory });
+      return { code, stderr, json: stdout === '' ? {} : JSON.parse(stdout) };
+    },
+    async [Symbol.asyncDispose]() {
+      await output(process.execPath, [CURRENT, 'lab', 'down', directory], { env });
+      await home[Symbol.asyncDispose]();
+    },
+  };
+}
+
+describeReal('compatibility with the first release', { programs: ['git', 'tar'] }, () => {
+  let release: Awaited<ReturnType<typeof checkOutRelease>>;
+  let released: string;
+
+  beforeAll(async () => {
+    release = await checkOutRelease();
+    released = join(release.path, 'dist', 'ichor.js');
+  });
+
+  afterAll(() => release?.[Symbol.asyncDispose]());
+
+  it('keeps every command, flag, exit code, reason, npm script and export', async () => {
+    const before = await interfaceOf(release.path);
+
+    expect(before).toEqual(
+      expect.arrayContaining(['cluster rotate-ca -o json', 'exit handoff 5', 'pkg/pki/index.ts Secret']),
+    );
+    expect(missingFrom(await interfaceOf(ROOT), before)).toEqual([]);
+  });
+
+  it.concurrent.each([
+    ['Pending', 'write-record'],
+    ['Accepting', 'reboot'],
+    ['AwaitingCredentials', 'none: it stops at the hand-off'],
+    ['Issuing', 'apply-config'],
+    ['Dropping', 'cordon'],
+    ['Finalizing', 'replace-bundle'],
+  ])(
+    'completes a rotation that the release left in %s, with the same keys',
+    async (stage, effect) => {
+      await using lab = await aLab();
+      const { directory } = lab;
+      const follow = stage === 'AwaitingCredentials' ? [] : ['--follow'];
+      const old = startIchor([...ROTATE.split(' '), '--dir', directory, ...follow], {
+        home: directory,
+        program: released,
+      });
+      await untilAudit(
+        directory,
+        old,
+        0,
+        (each) => each.stage === stage && each.effect === effect && each.phase === 'after',
+      );
+      old.kill9();
+      expect(await old.ended, old.output()).toBe(follow.length === 0 ? 5 : 137);
+      const stopped = (await lab.ask(released, 'operation get')).json;
+      const record = readFileSync(join(directory, 'rotation.yaml'), 'utf8');
+
+      const { code, json, stderr } = await lab.ask(CURRENT, `${ROTATE} --follow`);
+
+      expect(code, stderr).toBe(0);
+      expect(json.operation).toMatchObject({ metadata: { uid: stopped.metadata.uid }, status: { phase: 'Completed' } });
+      const bundle = await bundleIn(directory);
+      const recorded = CA_TARGETS.filter((target) => record.includes(btoa(caOf(bundle, target).certificate.pem)));
+      expect(recorded).toEqual(CA_TARGETS);
+      expectNothingLeft(directory);
+    },
+    900_000,
+  );
+
+  it.concurrent('opens a finished directory, and answers with the same exit codes, JSON fields and metrics', async () => {
+    await using lab = await aLab();
+    const rotate = 'cluster rotate-ca --ca talos --yes --follow --settle 1s --metrics-file ../metrics.prom';
+    const metrics = () => readFileSync(join(lab.directory, '../metrics.prom'), 'utf8').match(/^# TYPE .*/gm) ?? [];
+    const first = await lab.ask(released, rotate);
+    const firstMetrics = metrics();
+    expect(first.code, first.stderr).toBe(0);
+
+    for (const [line, code] of Object.entries({
+      'cluster status': 0,
+      'cluster rotate-ca --all --dry-run': 0,
+      'operation list': 0,
+      'operation get': 0,
+      'operation explain': 0,
+      'cluster rotate-ca --ca nothing': 2,
+      'cluster rotate-ca': 3,
+      'operation pause': 4,
+      'cluster status --dir missing': 6,
+      'operation get missing': 9,
+    })) {
+      const before = await lab.ask(released, line);
+      const now = await lab.ask(CURRENT, line);
+      expect([before.code, now.code], `${line}: ${now.stderr}`).toEqual([code, code]);
+      expect(missingFrom(fieldsOf(now.json), fieldsOf(before.json)), line).toEqual([]);
+    }
+    expect((await lab.ask(CURRENT, 'operation get')).json).toMatchObject(first.json.operation);
+
+    const second = await lab.ask(CURRENT, rotate);
+    expect(second.code, second.stderr).toBe(0);
+    expect(missingFrom(fieldsOf(second.json), fieldsOf(first.json))).toEqual([]);
+    expect(firstMetrics).not.toEqual([]);
+    expect(missingFrom(metrics(), firstMetrics)).toEqual([]);
+  }, 900_000);
+});
