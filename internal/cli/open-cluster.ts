@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { type AgeCredentials, BundleError } from '../../pkg/bundle/index.ts';
 import { Secret } from '../../pkg/pki/index.ts';
+import { type CredentialFiles, credentialFiles } from '../operations/handoff/credential-files.ts';
 import { createProcesses, type EmbeddedStore, type LockOwner, StoreError } from '../store/index.ts';
 import { CliError } from './cli-error.ts';
 import { flag, type Invocation, list, text } from './command.ts';
@@ -12,6 +13,8 @@ import type { CliEnvironment } from './environment.ts';
 export interface OpenCluster extends AsyncDisposable {
   readonly directory: string;
   readonly store: EmbeddedStore;
+  /** The user's talosconfig and kubeconfig for this cluster. */
+  readonly files: CredentialFiles;
 }
 
 /** How a cluster directory is opened. */
@@ -57,7 +60,12 @@ export async function openCluster(invocation: Invocation, { purpose, bundle }: O
   }
   if (purpose !== undefined) await lockCluster(store, invocation, purpose);
   const opened = store;
-  return { directory, store: opened, [Symbol.asyncDispose]: () => giveBack(opened, output) };
+  return {
+    directory,
+    store: opened,
+    files: credentialFiles(directory),
+    [Symbol.asyncDispose]: () => giveBack(opened, output),
+  };
 }
 
 /** A lock that cannot be given back (the disk is full) is no reason to end in another way: it ends with this process. */

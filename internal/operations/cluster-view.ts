@@ -20,6 +20,7 @@ import {
   unreachableEndpoints,
 } from '../engine/index.ts';
 import type { Observation } from '../rotation/observation.ts';
+import type { ClusterStore } from '../store/index.ts';
 import { OperationError } from './error.ts';
 import type { KubeconfigText } from './handoff/kubeconfig-text.ts';
 
@@ -31,6 +32,7 @@ export interface ClusterView extends Disposable {
   machines(): Promise<readonly ListedMachine[]>;
   /** The name in the configuration of the first control plane that answers. */
   clusterName(): Promise<string>;
+  identity(): Promise<ClusterIdentity>;
   /** The Talos CA in the bundle. */
   talosCa(): Promise<Certificate>;
   /** An admin kubeconfig, issued by the first of these control planes that answers. */
@@ -44,6 +46,20 @@ export interface ClusterView extends Disposable {
   kubeletsOfCa(machines: readonly Pick<ListedMachine, 'name' | 'address'>[]): Promise<readonly string[]>;
   /** The picture on which the engine would decide about this operation, which need not be stored. */
   observe(operation: TalosOperation): Promise<Observation>;
+}
+
+/** What a use case needs to inspect a live cluster. */
+export interface ClusterContext {
+  readonly store: ClusterStore;
+  readonly view: ClusterView;
+  readonly clock: Clock;
+}
+
+/** How a cluster identifies itself in its machine configuration. */
+export interface ClusterIdentity {
+  readonly name: string;
+  /** The URL of the Kubernetes API. */
+  readonly endpoint: string | undefined;
 }
 
 /** What a view is made from. */
@@ -91,17 +107,20 @@ export function createClusterView({ store, connections, clock, endpoints: given 
     return (await machines()).filter((machine) => machine.role === 'controlplane');
   }
 
+  async function identity(): Promise<ClusterIdentity> {
+    const config = await firstAnswer(await controlPlanes(), (machine) =>
+      session.talos(machine, async (client) => (await client.configuration('active')).config.expose()),
+    );
+    const { clusterName, endpoint } = readMachineConfig(config, 'the configuration of a control plane');
+    return { name: clusterName ?? 'cluster', endpoint };
+  }
+
   return {
     session,
     machines,
     controlPlanes,
-    async clusterName() {
-      const config = await firstAnswer(await controlPlanes(), (machine) =>
-        session.talos(machine, async (client) => (await client.configuration('active')).config.expose()),
-      );
-      const { clusterName } = readMachineConfig(config, 'the configuration of a control plane');
-      return clusterName ?? 'cluster';
-    },
+    identity,
+    clusterName: async () => (await identity()).name,
     talosCa: async () => (await store.readState()).bundle.talos.certificate,
     issueKubeconfig: (planes) =>
       firstAnswer(planes, (machine) => session.talos(machine, (client) => client.kubeconfig())),

@@ -7,7 +7,7 @@ import {
   type TalosOperation,
 } from '../../api/v1alpha1/index.ts';
 import {
-  type EmbeddedStore,
+  type ClusterStore,
   isOperationName,
   type LockOwner,
   type OperationChange,
@@ -21,13 +21,13 @@ export function isUnderWay(operation: TalosOperation): boolean {
 }
 
 /** The operation that is under way on this cluster; there is never more than one that has begun. */
-export async function operationUnderWay(store: EmbeddedStore): Promise<TalosOperation | undefined> {
+export async function operationUnderWay(store: ClusterStore): Promise<TalosOperation | undefined> {
   const open = (await store.listOperations()).filter(isUnderWay);
   return open.find((each) => each.status.stage !== 'Pending') ?? open[0];
 }
 
 /** The operation of that name; without a name the one under way, else the newest. Errors: `not-found`. */
-export async function findOperation(store: EmbeddedStore, name: string | undefined): Promise<TalosOperation> {
+export async function findOperation(store: ClusterStore, name: string | undefined): Promise<TalosOperation> {
   if (name !== undefined) {
     const found = isOperationName(name) ? await store.readOperation(name) : undefined;
     if (found !== undefined) return found;
@@ -40,7 +40,7 @@ export async function findOperation(store: EmbeddedStore, name: string | undefin
     a.metadata.creationTimestamp < b.metadata.creationTimestamp ? -1 : 1,
   );
   const last = newest.at(-1);
-  if (last === undefined) throw new OperationError('not-found', `there is no operation in ${store.directory}`);
+  if (last === undefined) throw new OperationError('not-found', 'there is no operation in this cluster');
   return last;
 }
 
@@ -54,7 +54,7 @@ export function targetsAskedFor({ spec, status }: Pick<TalosOperation, 'spec' | 
 export type SpecChange = NonNullable<OperationChange['spec']>;
 
 /** Changes what was asked for, also while a process runs the operation: it reads that at its next look. */
-export async function changeSpec(store: EmbeddedStore, name: string, change: SpecChange): Promise<TalosOperation> {
+export async function changeSpec(store: ClusterStore, name: string, change: SpecChange): Promise<TalosOperation> {
   for (;;) {
     const operation = await findOperation(store, name);
     const spec = { ...operation.spec, ...change };
@@ -69,9 +69,9 @@ export async function changeSpec(store: EmbeddedStore, name: string, change: Spe
 }
 
 /** A name for a new operation: sorts by time, `rotate-ca-20261105-120000`. */
-export function operationName(now: number): string {
+export function operationName(now: number, prefix: string = 'rotate-ca'): string {
   const digits = new Date(now).toISOString().replaceAll(/[-:]/g, '');
-  return `rotate-ca-${digits.slice(0, 8)}-${digits.slice(9, 15)}`;
+  return `${prefix}-${digits.slice(0, 8)}-${digits.slice(9, 15)}`;
 }
 
 /** An operation that is not stored: what the engine would decide about it is the plan. */

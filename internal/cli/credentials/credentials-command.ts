@@ -1,7 +1,6 @@
 import { isAtLeast, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { checkLiveName } from '../../operations/cluster-name.ts';
 import { type ClusterView, createClusterView } from '../../operations/cluster-view.ts';
-import { credentialFiles } from '../../operations/handoff/credential-files.ts';
 import { authoritiesFor } from '../../operations/handoff/credentials.ts';
 import { finishCredentials, settleLeftovers } from '../../operations/handoff/finish.ts';
 import { acknowledge, offerCredentials } from '../../operations/handoff/handoff.ts';
@@ -92,23 +91,27 @@ async function handOver(
   const connections = await environment.connections();
   const { clock, interrupted } = environment;
   const say = (line: string): void => output.say(line);
-  const offer = await offerCredentials({ store: cluster.store, view, connections, clock, signal: interrupted, say });
-  for (const line of offer.tried) say(line);
+  const tried = await offerCredentials(
+    { store: cluster.store, view, connections, clock, signal: interrupted, say },
+    cluster.files,
+  );
+  for (const line of tried) say(line);
   if (acknowledged === undefined) {
-    say(`written: ${offer.files.path('talosconfig')}.new and ${offer.files.path('kubeconfig')}.new`);
+    say(`written: ${cluster.files.path('talosconfig')}.new and ${cluster.files.path('kubeconfig')}.new`);
     say('take them into use and let the rotation go on: ichor cluster credentials --acknowledge');
     return;
   }
-  const operation = await acknowledge(cluster.store, offer.files, acknowledged);
+  const operation = await acknowledge(cluster.store, cluster.files, acknowledged);
   const next = nextOf(operation, await holderOf(cluster.store));
   say(`acknowledged: ${next}; the old files are kept as *.old until it is over`);
 }
 
 async function bringUpToDate({ environment, output }: Invocation, { cluster, view }: Opened): Promise<void> {
   const { clock, interrupted } = environment;
-  const settled = await settleLeftovers(cluster.store, clock.now());
+  const settled = await settleLeftovers(cluster, clock.now());
   if (settled !== undefined) output.say(settled);
   const done = await finishCredentials({
+    files: cluster.files,
     store: cluster.store,
     view,
     clock,
@@ -121,7 +124,7 @@ async function bringUpToDate({ environment, output }: Invocation, { cluster, vie
 
 /** Merges where that was asked for, and says how the files stand. */
 async function report({ options, environment, output }: Invocation, cluster: OpenCluster): Promise<void> {
-  const files = credentialFiles(cluster.directory);
+  const { files } = cluster;
   const state = await cluster.store.readState();
   const { talosconfig, kubeconfig } = await files.read();
   let merged: MergedFile[] = [];

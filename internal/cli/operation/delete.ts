@@ -1,7 +1,7 @@
-import { rotationAbandonable, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
+import { checkDeletable, requestDeletion } from '../../operations/delete.ts';
 import { settleLeftovers } from '../../operations/handoff/finish.ts';
-import { findOperation, isUnderWay, targetsAskedFor } from '../../operations/operations.ts';
+import { findOperation, isUnderWay } from '../../operations/operations.ts';
 import { DEFAULT_SETTINGS } from '../../rotation/context.ts';
 import { createSilentLogger } from '../../telemetry/index.ts';
 import { CliError } from '../cli-error.ts';
@@ -20,14 +20,12 @@ export async function deleteOperation(invocation: Invocation): Promise<ExitName>
   const operation = await findOperation(store, invocation.argument);
   const { name } = operation.metadata;
   const underWay = isUnderWay(operation);
-  if (underWay) refuseIfBound(operation);
+  checkDeletable(operation);
   const what = underWay
     ? `abandon the rotation ${name} (stage ${operation.status.stage})`
     : `remove the finished operation ${name}`;
   if (!(await isConfirmed(invocation, what))) return 'declined';
-  const marked = await store.deleteOperation(name);
-  const isGone = marked === undefined || marked.metadata.finalizers.length === 0;
-  if (isGone) {
+  if ((await requestDeletion(store, name)) === 'deleted') {
     await output.result({ operation: name, deleted: true }, `${name} was removed`);
     return 'ok';
   }
@@ -41,7 +39,7 @@ export async function deleteOperation(invocation: Invocation): Promise<ExitName>
   using view = createClusterView({ store, connections: await environment.connections(), clock: environment.clock });
   const log = createSilentLogger();
   const { end, operation: last } = await runRotation(
-    { environment, output, store, view, log, follow: true, yes: false, settings: DEFAULT_SETTINGS },
+    { environment, output, cluster, view, log, follow: true, yes: false, settings: DEFAULT_SETTINGS },
     name,
   );
   if (end === 'detached') return 'detached';
@@ -59,24 +57,13 @@ export async function deleteOperation(invocation: Invocation): Promise<ExitName>
     );
     return 'ok';
   }
-  const settled = await settleLeftovers(store, environment.clock.now());
+  const settled = await settleLeftovers(cluster, environment.clock.now());
   if (settled !== undefined) output.say(settled);
   await output.result(
     { operation: name, deleted: true },
     `${name} was abandoned; the old certificate authorities stay`,
   );
   return 'ok';
-}
-
-function refuseIfBound(operation: TalosOperation): void {
-  const { metadata, status } = operation;
-  const { abandonable, why } = rotationAbandonable(status.stage, targetsAskedFor(operation));
-  if (abandonable || status.stage === 'Done') return;
-  throw new CliError(
-    'refused',
-    `${metadata.name} is in stage ${status.stage}, past its point of no return: ${why}`,
-    'It can only go on: ichor cluster rotate-ca. It can be removed once it is done.',
-  );
 }
 
 async function isConfirmed({ options, environment, output }: Invocation, what: string): Promise<boolean> {

@@ -1,25 +1,17 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
+import { type Diagnosis, diagnoseOperation } from '../../operations/explain.ts';
 import { findOperation, isUnderWay } from '../../operations/operations.ts';
-import { decide } from '../../rotation/ca/decide.ts';
-import { type Explanation, explain } from '../../rotation/ca/explain.ts';
-import type { Decision } from '../../rotation/decision.ts';
+import type { Explanation } from '../../rotation/ca/explain.ts';
 import type { LockOwner } from '../../store/index.ts';
 import { flag, type Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { holderOf, type OpenCluster, openCluster } from '../open-cluster.ts';
+import { holderOf, openCluster } from '../open-cluster.ts';
 import { textTable } from '../text-table.ts';
 import { factsOf } from './get.ts';
 
 /** How many changes are shown; `-o json` has all that are kept. */
 const SHOWN_CHANGES = 15;
-
-/** Where the explanation comes from: a look just now, or what the last look has stored, and then why. */
-interface Source {
-  readonly looked: 'now' | 'stored';
-  /** Why the cluster could not be looked at; absent where it was, or need not be. */
-  readonly problem?: string;
-}
 
 /** `ichor operation explain`: what the engine would decide now, as `explain` of the engine words it; nothing is done. */
 export async function explainOperation(invocation: Invocation): Promise<ExitName> {
@@ -27,11 +19,11 @@ export async function explainOperation(invocation: Invocation): Promise<ExitName
   await using cluster = await openCluster(invocation, { bundle: !isStored });
   const operation = await findOperation(cluster.store, invocation.argument);
   const holder = (await holderOf(cluster.store)) ?? null;
-  const { decision, source } =
-    isStored || !isUnderWay(operation)
-      ? { decision: undefined, source: { looked: 'stored' } as const }
-      : await lookNow(invocation, cluster, operation);
-  const explanation = explain(operation, decision);
+  const { clock, connections } = invocation.environment;
+  using view = isStored
+    ? undefined
+    : createClusterView({ store: cluster.store, connections: await connections(), clock });
+  const { explanation, source } = await diagnoseOperation(operation, view);
   const { uid } = operation.metadata;
   const { phase, conditions } = operation.status;
   const value = { ...explanation, uid, phase, conditions, runner: holder, ...source };
@@ -46,22 +38,7 @@ export async function explainOperation(invocation: Invocation): Promise<ExitName
   return 'ok';
 }
 
-/** One look, or why there could be none: what is stored is worth showing anyway. */
-async function lookNow(
-  { environment }: Invocation,
-  { store }: OpenCluster,
-  operation: TalosOperation,
-): Promise<{ readonly decision: Decision | undefined; readonly source: Source }> {
-  using view = createClusterView({ store, connections: await environment.connections(), clock: environment.clock });
-  try {
-    return { decision: decide(await view.observe(operation)), source: { looked: 'now' } };
-  } catch (error) {
-    const problem = error instanceof Error ? error.message : String(error);
-    return { decision: undefined, source: { looked: 'stored', problem } };
-  }
-}
-
-function whyText(explanation: Explanation, source: Source): string[] {
+function whyText(explanation: Explanation, source: Diagnosis['source']): string[] {
   const { state, needsSomebody, since, reason, message, advice, effect, next } = explanation;
   return [
     `state       ${state}${needsSomebody ? ', until somebody does something' : ''}${since === undefined ? '' : `, since ${since}`}`,

@@ -1,6 +1,6 @@
 import { checkHook } from '../../operations/hook/evacuation-hook.ts';
-import { changeSpec, findOperation, isUnderWay, nextOf } from '../../operations/operations.ts';
-import { CliError } from '../cli-error.ts';
+import { nextOf } from '../../operations/operations.ts';
+import { setOperationPaused } from '../../operations/pause.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { holderOf, openCluster } from '../open-cluster.ts';
@@ -12,15 +12,12 @@ export async function setPaused(invocation: Invocation, paused: boolean): Promis
   const hook = evacuationHookOf(options, environment.workingDirectory);
   if (hook.evacuationHook !== undefined) await checkHook(hook.evacuationHook);
   await using cluster = await openCluster(invocation, { bundle: false });
-  const found = await findOperation(cluster.store, invocation.argument);
-  const { name } = found.metadata;
-  if (!isUnderWay(found)) {
-    throw new CliError(
-      'refused',
-      `the operation ${name} is over (${found.status.phase}); there is nothing to ${paused ? 'pause' : 'continue'}`,
-    );
-  }
-  const changed = await changeSpec(cluster.store, name, { paused, ...unreachableOf(options), ...hook });
+  const changed = await setOperationPaused(cluster.store, invocation.argument, {
+    paused,
+    ...unreachableOf(options),
+    ...hook,
+  });
+  const { name } = changed.metadata;
   const next = nextOf(changed, await holderOf(cluster.store));
   const text = paused
     ? `${name} is paused in stage ${changed.status.stage}; let it go on with ichor operation continue ${name}`

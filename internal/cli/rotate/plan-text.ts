@@ -1,6 +1,6 @@
+import type { NamedPlan } from '../../operations/plan/plan.ts';
 import type { Plan, PlanStage } from '../../rotation/ca/plan.ts';
 import { duration } from '../progress/render.ts';
-import type { NamedPlan } from './plan.ts';
 
 /** A plan for people: what happens in which order, what will not answer, what is checked, until when one can go back. */
 export function planText(plan: NamedPlan): string {

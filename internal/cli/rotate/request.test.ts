@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'vitest';
-import { readRequest, settingsOf, specOf } from './request.ts';
+import { settingsOf, specOf } from '../../operations/request.ts';
+import { readRequest } from './request.ts';
 
 describe('readRequest', () => {
   it('replaces the Talos and the Kubernetes CA when nothing is chosen', () => {

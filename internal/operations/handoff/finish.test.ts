@@ -32,12 +32,16 @@ async function aView(now: number): Promise<ClusterView> {
 
 async function finish(directory: string, now: number, makeKubeconfig = true): Promise<string[]> {
   return finishCredentials({
-    store: await openEmbeddedStore({ directory }),
+    ...(await open(directory)),
     view: await aView(now),
     clock: createManualClock(now),
     makeKubeconfig,
     onWaiting: () => assert.fail(),
   });
+}
+
+async function open(directory: string) {
+  return { store: await openEmbeddedStore({ directory }), files: credentialFiles(directory) };
 }
 
 describe('finishCredentials', () => {
@@ -172,7 +176,7 @@ describe('settleLeftovers', () => {
     });
     await files.take();
 
-    const said = await settleLeftovers(await openEmbeddedStore({ directory: folder.path }), MADE_AT);
+    const said = await settleLeftovers(await open(folder.path), MADE_AT);
 
     assert.equal(said, 'the credentials from before the abandoned rotation are in use again');
     assert.equal((await files.read()).talosconfig, before);
@@ -186,7 +190,7 @@ describe('settleLeftovers', () => {
     await files.write({ talosconfig: taken });
     writeFileSync(join(folder.path, 'talosconfig.old'), await aTalosconfig(await aNewCa('talos'), MADE_AT));
 
-    const said = await settleLeftovers(await openEmbeddedStore({ directory: folder.path }), MADE_AT);
+    const said = await settleLeftovers(await open(folder.path), MADE_AT);
 
     assert.equal(said, 'the credentials from before the rotation were removed');
     assert.equal((await files.read()).talosconfig, taken);
@@ -196,6 +200,6 @@ describe('settleLeftovers', () => {
   it('does nothing where nothing was left', async () => {
     using folder = aClusterFolder();
 
-    assert.equal(await settleLeftovers(await openEmbeddedStore({ directory: folder.path }), MADE_AT), undefined);
+    assert.equal(await settleLeftovers(await open(folder.path), MADE_AT), undefined);
   });
 });

@@ -2,15 +2,16 @@ import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { fromKubeconfig } from '../../../pkg/kube/index.ts';
 import { type Certificate, verifyChain } from '../../../pkg/pki/index.ts';
 import { parseTalosconfig } from '../../../pkg/talos/index.ts';
-import type { EmbeddedStore } from '../../store/index.ts';
+import type { ClusterStore } from '../../store/index.ts';
 import type { ClusterView } from '../cluster-view.ts';
-import { type CredentialFiles, type CredentialTexts, credentialFiles, kubeconfigWith } from './credential-files.ts';
+import { type CredentialFiles, type CredentialTexts, kubeconfigWith } from './credential-files.ts';
 import { refreshTalosconfig, whyRenewKubeconfig } from './refresh.ts';
 import { type RetryOptions, retryHandoff } from './retry.ts';
 
 /** What bringing the credentials of a directory up to date needs. */
 export interface FinishOptions extends RetryOptions {
-  readonly store: EmbeddedStore;
+  readonly store: ClusterStore;
+  readonly files: CredentialFiles;
   readonly view: ClusterView;
   /** Whether a kubeconfig is written where there is none. */
   readonly makeKubeconfig: boolean;
@@ -25,9 +26,8 @@ export interface FinishOptions extends RetryOptions {
  * @returns what was done, one line each
  */
 export async function finishCredentials(options: FinishOptions): Promise<string[]> {
-  const { store, view, clock } = options;
+  const { store, files, view, clock } = options;
   const { bundle } = await store.readState();
-  const files = credentialFiles(store.directory);
   const now = clock.now();
   const held = await files.read();
   const said: string[] = [];
@@ -71,8 +71,10 @@ async function refreshKubeconfig(options: FinishOptions, { files, bundle, now }:
  *
  * @returns what was done, in words, or nothing
  */
-export async function settleLeftovers(store: EmbeddedStore, now: number): Promise<string | undefined> {
-  const files = credentialFiles(store.directory);
+export async function settleLeftovers(
+  { store, files }: Pick<FinishOptions, 'store' | 'files'>,
+  now: number,
+): Promise<string | undefined> {
   const { bundle, record } = await store.readState();
   // The rotation is still under way, and may still be abandoned.
   if (record !== undefined) return undefined;

@@ -2,17 +2,17 @@ import { HANDOFF_ANNOTATION, handoffToken, type TalosOperation } from '../../../
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { parseTalosconfig, type TalosContext } from '../../../pkg/talos/index.ts';
 import type { Connections, ListedMachine } from '../../engine/index.ts';
-import { type EmbeddedStore, StaleOperationError } from '../../store/index.ts';
+import { type ClusterStore, StaleOperationError } from '../../store/index.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
-import { type CredentialFiles, credentialFiles, kubeconfigWith, talosconfigWith } from './credential-files.ts';
-import { type AdminCredentials, makeCredentials } from './credentials.ts';
+import { type CredentialFiles, kubeconfigWith, talosconfigWith } from './credential-files.ts';
+import { makeCredentials } from './credentials.ts';
 import { retryHandoff } from './retry.ts';
 import { verifyCredentials } from './verify.ts';
 
 /** What a hand-off needs. */
 export interface HandoffOptions {
-  readonly store: EmbeddedStore;
+  readonly store: ClusterStore;
   readonly view: ClusterView;
   readonly connections: Connections;
   readonly clock: Clock;
@@ -21,21 +21,35 @@ export interface HandoffOptions {
   readonly say: (line: string) => void;
 }
 
-/** New credentials that were written beside the old ones and seen to work. */
-export interface Offer {
-  readonly credentials: AdminCredentials;
-  readonly contextName: string;
-  readonly files: CredentialFiles;
-  /** What they were tried against, one line each. */
+/** New admin credentials that were verified against the cluster. */
+export interface IssuedCredentials {
+  /** The contents of the two files. They hold private keys. */
+  readonly texts: { readonly talosconfig: string; readonly kubeconfig: string };
+  /** What they were verified against, one line each. */
   readonly tried: readonly string[];
 }
 
+/** Stands in for a user who has no files to update, such as one who downloads the credentials. */
+const NO_FILES: Pick<CredentialFiles, 'read' | 'path'> = {
+  read: async () => ({ talosconfig: undefined, kubeconfig: undefined }),
+  path: (name) => name,
+};
+
+/** Issues the new credentials and writes them beside the current ones as `*.new`. Returns what they were verified against. */
+export async function offerCredentials(options: HandoffOptions, files: CredentialFiles): Promise<readonly string[]> {
+  const { texts, tried } = await issueCredentials(options, files);
+  await files.offer(texts);
+  return tried;
+}
+
 /**
- * Makes the new talosconfig and kubeconfig, tries them over new connections, and
- * writes them beside the old ones. Errors that can pass by themselves are waited
- * for, up to ten minutes for each call; that is said once.
+ * Issues a new talosconfig and kubeconfig, based on the user's current `files` if there are any, and verifies them over
+ * new connections. Writes nothing. Retries transient errors for up to ten minutes per call.
  */
-export async function offerCredentials(options: HandoffOptions): Promise<Offer> {
+export async function issueCredentials(
+  options: HandoffOptions,
+  files: Pick<CredentialFiles, 'read' | 'path'> = NO_FILES,
+): Promise<IssuedCredentials> {
   const { store, view, clock, signal } = options;
   let isSaid = false;
   const onWaiting = (error: Error): void => {
@@ -46,7 +60,6 @@ export async function offerCredentials(options: HandoffOptions): Promise<Offer> 
   const retry = { clock, signal, onWaiting };
   const planes = await retryHandoff(() => view.controlPlanes(), retry);
   const issuedKubeconfig = await retryHandoff(() => view.issueKubeconfig(planes), retry);
-  const files = credentialFiles(store.directory);
   const held = await files.read();
   const { name, context } = contextOf(held.talosconfig, files.path('talosconfig'), await view.clusterName(), planes);
   const credentials = await makeCredentials({
@@ -60,11 +73,11 @@ export async function offerCredentials(options: HandoffOptions): Promise<Offer> 
     connections: options.connections,
     controlPlanes: planes,
   });
-  await files.offer({
+  const texts = {
     talosconfig: talosconfigWith(held.talosconfig, files.path('talosconfig'), name, credentials.talos),
     kubeconfig: await kubeconfigWith(held.kubeconfig, files.path('kubeconfig'), credentials.kubeconfig),
-  });
-  return { credentials, contextName: name, files, tried };
+  };
+  return { texts, tried };
 }
 
 /** The context to write: the selected one of the file, or a new one with the control planes as endpoints. */
@@ -85,8 +98,13 @@ function contextOf(
  * its new certificate authorities. The files come first: whoever finds the
  * operation acknowledged finds the credentials in place.
  */
-export async function acknowledge(store: EmbeddedStore, files: CredentialFiles, name: string): Promise<TalosOperation> {
+export async function acknowledge(store: ClusterStore, files: CredentialFiles, name: string): Promise<TalosOperation> {
   await files.take();
+  return acknowledgeHandoff(store, name);
+}
+
+/** Records that the user has the new credentials. Errors: `not-found`, `refused` outside AwaitingCredentials. */
+export async function acknowledgeHandoff(store: ClusterStore, name: string): Promise<TalosOperation> {
   for (;;) {
     const operation = await store.readOperation(name);
     if (operation === undefined) throw new OperationError('not-found', `the operation ${name} is not there any more`);

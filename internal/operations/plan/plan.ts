@@ -8,18 +8,16 @@ import {
 } from '../../../pkg/kube/index.ts';
 import { type Certificate, verifyChain } from '../../../pkg/pki/index.ts';
 import { locate } from '../../engine/index.ts';
-import type { ClusterView } from '../../operations/cluster-view.ts';
-import { draftOperation } from '../../operations/operations.ts';
-import { expiryWarnings } from '../../operations/plan/expiry-warnings.ts';
-import { measuredDurations } from '../../operations/plan/measured.ts';
 import { targetsOf } from '../../rotation/ca/decide.ts';
 import { type Plan, planOf } from '../../rotation/ca/plan.ts';
 import { passesByItself } from '../../rotation/hold.ts';
 import type { Observation } from '../../rotation/observation.ts';
-import type { EmbeddedStore } from '../../store/index.ts';
-import { CliError } from '../cli-error.ts';
-import { planText } from './plan-text.ts';
-import { type RotateRequest, settingsOf, specOf } from './request.ts';
+import type { ClusterContext, ClusterView } from '../cluster-view.ts';
+import { OperationError } from '../error.ts';
+import { draftOperation } from '../operations.ts';
+import { type CaRotationRequest, settingsOf, specOf } from '../request.ts';
+import { expiryWarnings } from './expiry-warnings.ts';
+import { measuredDurations } from './measured.ts';
 
 /** Pods that trust the Kubernetes CA of now, and what keeps them alive. */
 export interface PodsToRestart {
@@ -40,10 +38,9 @@ interface Clients {
 export type NamedPlan = Plan & Pick<Clients, 'podsToRestart'>;
 
 /** A plan, for people and for programs. */
-export interface LookedAtPlan {
+export interface CaRotationPlan {
   /** What was asked for, with the targets that it is really about. */
-  readonly request: RotateRequest;
-  readonly text: string;
+  readonly request: CaRotationRequest;
   readonly value: NamedPlan;
   /** Why the rotation would not start now. */
   readonly blocked: { readonly message: string; readonly advice: string } | undefined;
@@ -53,11 +50,11 @@ export interface LookedAtPlan {
  * Looks at the cluster and says what a rotation would do; only reads. Where the record of an operation that is gone was
  * left, it is about what that one began.
  */
-export async function lookAtPlan(
-  view: ClusterView,
-  asked: RotateRequest,
-  { now, store }: { readonly now: number; readonly store: Pick<EmbeddedStore, 'readAudit' | 'readState'> },
-): Promise<LookedAtPlan> {
+export async function planCaRotation(
+  { store, view, clock }: ClusterContext,
+  asked: CaRotationRequest,
+): Promise<CaRotationPlan> {
+  const now = clock.now();
   const observation = await observeForPlan(view, asked, now);
   const request = withRecord(asked, observation);
   const plan = planOf(observation, settingsOf(request), measuredDurations((await store.readAudit()).entries));
@@ -83,13 +80,12 @@ export async function lookAtPlan(
   return {
     request,
     value,
-    text: planText(value),
     blocked: blocker === undefined ? undefined : { message: blocker.message, advice: adviceFor(blocker.reason) },
   };
 }
 
 /** One answer that came too late is no reason not to begin: what may pass by itself is looked at a second time. */
-async function observeForPlan(view: ClusterView, asked: RotateRequest, now: number): Promise<Observation> {
+async function observeForPlan(view: ClusterView, asked: CaRotationRequest, now: number): Promise<Observation> {
   const operation = draftOperation(specOf(asked), now);
   const first = await view.observe(operation);
   const { blocker } = planOf(first, settingsOf(asked));
@@ -97,11 +93,11 @@ async function observeForPlan(view: ClusterView, asked: RotateRequest, now: numb
 }
 
 /** The targets are those of a record that was left: its CAs may be on machines, and nowhere else. Errors: `refused`. */
-function withRecord(request: RotateRequest, observation: Observation): RotateRequest {
+function withRecord(request: CaRotationRequest, observation: Observation): CaRotationRequest {
   if (observation.store.material === undefined) return request;
   const targets = targetsOf(observation);
   if (request.isChosen && targets.join() !== request.targets.join()) {
-    throw new CliError(
+    throw new OperationError(
       'refused',
       `rotation.yaml holds new certificate authorities for ${targets.join(', ')}, of an operation that is gone; ${request.targets.join(', ')} was asked for`,
       'Machines may run with them already. Finish that rotation first: ichor cluster rotate-ca without --ca.',
@@ -110,7 +106,7 @@ function withRecord(request: RotateRequest, observation: Observation): RotateReq
   return { ...request, targets };
 }
 
-function leftRecord({ store }: Observation, { targets }: RotateRequest): string[] {
+function leftRecord({ store }: Observation, { targets }: CaRotationRequest): string[] {
   if (store.material === undefined) return [];
   return [
     `rotation.yaml holds new certificate authorities for ${targets.join(', ')}, of an operation that is gone. This rotation goes on with them, where the machines stand, and makes no others.`,
@@ -118,7 +114,7 @@ function leftRecord({ store }: Observation, { targets }: RotateRequest): string[
 }
 
 /** A shortened wait is a risk that somebody must have wanted. */
-function settleWarning({ settleMs }: RotateRequest): string[] {
+function settleWarning({ settleMs }: CaRotationRequest): string[] {
   if (settleMs === undefined) return [];
   return [
     `For rehearsals only: settles are ${settleMs / 1000} s instead of 120 s (--settle). Extension API servers may not have read the new aggregator CA by then, and an API server that starts late may undo the reset of extension-apiserver-authentication unseen.`,
@@ -132,7 +128,7 @@ const NAMED = 5;
 async function kubeletsOfCa(
   view: ClusterView,
   machines: Observation['machines'],
-  { targets }: RotateRequest,
+  { targets }: CaRotationRequest,
 ): Promise<string[]> {
   if (!targets.includes('kubernetes')) return [];
   const found = await view.kubeletsOfCa(machines.filter(({ talos }) => talos.known));
@@ -150,7 +146,7 @@ const ETCD_PORTS: readonly number[] = [2379, 2380];
 async function closedPorts(
   view: ClusterView,
   machines: Observation['machines'],
-  { targets, unreachableEndpoints }: RotateRequest,
+  { targets, unreachableEndpoints }: CaRotationRequest,
 ): Promise<string[]> {
   // A machine that is away as a whole is said by the gates.
   const found = await view.unreachableEndpoints(machines.filter(({ talos }) => talos.known).map(locate), targets);
@@ -176,7 +172,7 @@ async function clientsOf(view: ClusterView, targets: readonly CaTarget[]): Promi
   if (!targets.some((target) => target !== 'etcd')) return none;
   try {
     const [plane] = await view.controlPlanes();
-    if (plane === undefined) throw new CliError('unreachable', 'the cluster has no control plane');
+    if (plane === undefined) throw new OperationError('unreachable', 'the cluster has no control plane');
     const ca = await view.talosCa();
     return await view.session.kube(plane, async (client) => ({
       warnings: [

@@ -9,11 +9,11 @@ import {
   withDryRun,
 } from '../../../pkg/kube/index.ts';
 import { type ListedMachine, parseOwner } from '../../engine/index.ts';
-import { type ClusterView, firstAnswer } from '../../operations/cluster-view.ts';
 import { authenticationReset } from '../../rotation/ca/stages/authentication-reset.ts';
 import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
+import { type ClusterView, firstAnswer } from '../cluster-view.ts';
+import type { CaRotationRequest } from '../request.ts';
 import type { NamedPlan } from './plan.ts';
-import type { RotateRequest } from './request.ts';
 
 /** What an API server said to a change that it was asked to check and not to make. */
 export interface KubeDryRunResult {
@@ -27,7 +27,7 @@ export interface KubeDryRunResult {
 /** What is checked. */
 export interface KubeDryRunOptions {
   readonly view: Pick<ClusterView, 'session' | 'controlPlanes'>;
-  readonly request: Pick<RotateRequest, 'targets' | 'restartWorkloads'>;
+  readonly request: Pick<CaRotationRequest, 'targets' | 'restartWorkloads'>;
   readonly plan: Pick<NamedPlan, 'podsToRestart'>;
   /** Written where a rollout would be asked for, ms since the epoch. */
   readonly now: number;

@@ -1,0 +1,37 @@
+import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import type { ClusterContext } from '../../operations/cluster-view.ts';
+import type { SpecChange } from '../../operations/operations.ts';
+import type { RunOutcome } from '../../operations/run.ts';
+import type { Settings } from '../../rotation/context.ts';
+import type { RotateFlags } from './request.ts';
+
+/** A result as data for `-o json` and `-o yaml`, and as text. */
+export interface Shown {
+  readonly value: object;
+  readonly text: string;
+}
+
+/** A plan, with the two things that a user can do with it. */
+export interface ShownPlan extends Shown {
+  /** Why the rotation cannot start now. */
+  readonly blocked: { readonly message: string; readonly advice: string } | undefined;
+  dryRun(): Promise<Shown>;
+  /** Stores the operation under this name. */
+  start(name: string): Promise<TalosOperation>;
+}
+
+/** What one rotate command supplies to the flow that they all share. */
+export interface Rotation {
+  /** The subcommand, such as `rotate-ca`. Operation names are derived from it. */
+  readonly command: string;
+  /** Shown to anyone who finds the cluster locked. */
+  readonly purpose: string;
+  /** `given` holds the spec fields set on the command line, which also apply to a resumed operation. */
+  readonly request: RotateFlags & { readonly given: SpecChange };
+  readonly settings: Settings;
+  plan(context: ClusterContext): Promise<ShownPlan>;
+  /** Returns the targets of the active operation. Errors: `refused` if this command cannot resume it. */
+  checkResumable(operation: TalosOperation): readonly string[];
+  /** Describes the completed rotation. The outcome has no observation if a controller ran it. */
+  summary(outcome: RunOutcome): Shown;
+}

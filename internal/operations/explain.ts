@@ -1,0 +1,28 @@
+import type { TalosOperation } from '../../api/v1alpha1/index.ts';
+import { decide } from '../rotation/ca/decide.ts';
+import { type Explanation, explain } from '../rotation/ca/explain.ts';
+import type { ClusterView } from './cluster-view.ts';
+import { isUnderWay } from './operations.ts';
+
+/** Why an operation is in its current state. */
+export interface Diagnosis {
+  readonly explanation: Explanation;
+  readonly source: {
+    /** Whether the explanation is based on the live cluster or on the stored status. */
+    readonly looked: 'now' | 'stored';
+    /** Why the live cluster could not be read. */
+    readonly problem?: string;
+  };
+}
+
+/** Explains what the engine would do now. Falls back to the stored status without a view, or if the cluster cannot be read. */
+export async function diagnoseOperation(operation: TalosOperation, view?: ClusterView): Promise<Diagnosis> {
+  if (view === undefined || !isUnderWay(operation))
+    return { explanation: explain(operation), source: { looked: 'stored' } };
+  try {
+    return { explanation: explain(operation, decide(await view.observe(operation))), source: { looked: 'now' } };
+  } catch (error) {
+    const problem = error instanceof Error ? error.message : String(error);
+    return { explanation: explain(operation), source: { looked: 'stored', problem } };
+  }
+}

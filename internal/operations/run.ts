@@ -1,0 +1,76 @@
+import { hostname } from 'node:os';
+import type { TalosOperation } from '../../api/v1alpha1/index.ts';
+import {
+  createAnnouncer,
+  createEngine,
+  type Ports,
+  type Reconciled,
+  type RunEnd,
+  runOperation,
+} from '../engine/index.ts';
+import type { Settings } from '../rotation/context.ts';
+import type { Observation } from '../rotation/observation.ts';
+import type { Logger } from '../telemetry/index.ts';
+
+/** What running an operation needs. */
+export interface DriveOptions {
+  readonly ports: Ports;
+  readonly settings: Settings;
+  readonly log: Logger;
+  /** Ends the run between two effects. */
+  readonly signal: AbortSignal;
+  /** Called after every reconcile. Returning `true` ends the run. */
+  readonly onLook?: (reconciled: Reconciled) => boolean | Promise<boolean>;
+}
+
+/** How a run ended, and what was seen last. */
+export interface RunOutcome {
+  readonly end: RunEnd;
+  readonly operation: TalosOperation | undefined;
+  readonly observation: Observation | undefined;
+}
+
+/** Runs one operation in this process until it completes, is deleted or is stopped. The caller holds the cluster's lock. */
+export async function driveOperation(
+  { ports, settings, log, signal, onLook }: DriveOptions,
+  name: string,
+): Promise<RunOutcome> {
+  const engine = createEngine({ ports, settings });
+  const announcer = createAnnouncer({ ports, host: hostname(), onLost: (why) => log.warn(why) });
+  let last: Reconciled | undefined;
+  try {
+    const end = await runOperation({
+      engine,
+      clock: ports.clock,
+      name,
+      signal,
+      onLook(reconciled) {
+        last = reconciled;
+        logLook(log, reconciled);
+        announcer.look(reconciled);
+        return onLook?.(reconciled) ?? false;
+      },
+    });
+    return { end, operation: last?.operation, observation: last?.observation };
+  } catch (error) {
+    // The signal interrupted a wait inside `onLook`.
+    if (signal.aborted) return { end: 'detached', operation: last?.operation, observation: last?.observation };
+    throw error;
+  } finally {
+    engine.close();
+    await announcer.close();
+  }
+}
+
+function logLook(log: Logger, { decision, operation }: Reconciled): void {
+  const { name, uid } = operation.metadata;
+  log.info(decision.kind, {
+    operation: name,
+    uid,
+    stage: operation.status.stage,
+    reason: decision.reason,
+    message: decision.message,
+    effect: decision.kind === 'act' ? decision.effect.kind : undefined,
+    machine: decision.kind === 'act' && 'machine' in decision.effect ? decision.effect.machine : undefined,
+  });
+}

@@ -1,0 +1,124 @@
+import { CA_TARGETS, type CaTarget, type OperationSpec, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { caOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
+import type { MachineObservation } from '../../rotation/observation.ts';
+import type { ClusterContext } from '../cluster-view.ts';
+import { trustedBy } from '../completion.ts';
+import { draftOperation, operationUnderWay } from '../operations.ts';
+import { driftOf } from './drift.ts';
+
+/** The live state of a cluster. */
+export interface ClusterStatus {
+  /** The cluster's name, or `null` if no node is reachable. */
+  readonly cluster: string | null;
+  readonly certificates: readonly CertificateStatus[];
+  readonly machines: readonly MachineStatus[];
+  /** Why the list of nodes may be incomplete. */
+  readonly incomplete: string | null;
+  readonly drift: readonly string[];
+  readonly operation: OperationSummary | null;
+}
+
+type OperationSummary = Pick<TalosOperation['status'], 'phase' | 'stage' | 'reason' | 'message'> & {
+  readonly name: string;
+  readonly paused: boolean;
+};
+
+/** Reads every node and compares it with the bundle. Changes nothing. */
+export async function clusterStatus({ store, view, clock }: ClusterContext): Promise<ClusterStatus> {
+  const now = clock.now();
+  const underWay = await operationUnderWay(store);
+  const { bundle } = await store.readState();
+  const observation = await view.observe(underWay ?? draftOperation(LOOK_AT_ALL, now));
+  return {
+    cluster: observation.machines.some((each) => each.talos.known) ? await view.clusterName() : null,
+    certificates: certificatesOf(bundle, now),
+    machines: observation.machines.map(machineStatus),
+    incomplete: observation.machinesIncomplete ?? null,
+    drift: driftOf(observation),
+    operation: underWay === undefined ? null : operationStatus(underWay),
+  };
+}
+
+/** Every target is looked at; nothing of this is ever stored. */
+const LOOK_AT_ALL: OperationSpec = {
+  type: 'CARotation',
+  caRotation: { targets: [...CA_TARGETS] },
+  paused: false,
+  restartWorkloads: 'Never',
+  previousBundle: 'Archive',
+};
+
+/** One CA of the bundle. */
+export interface CertificateStatus {
+  readonly name: CaTarget;
+  readonly fingerprint: string;
+  readonly expires: string;
+  readonly daysLeft: number;
+}
+
+/** The four CAs of a bundle and their expiry. */
+export function certificatesOf(bundle: SecretsBundle, now: number): CertificateStatus[] {
+  return CA_TARGETS.map((name) => {
+    const { fingerprint, notAfter } = caOf(bundle, name).certificate;
+    return {
+      name,
+      fingerprint,
+      expires: new Date(notAfter).toISOString(),
+      daysLeft: Math.floor((notAfter - now) / 86_400_000),
+    };
+  });
+}
+
+/** One node, as it reports itself. */
+export interface MachineStatus {
+  readonly name: string;
+  readonly address: string;
+  readonly role: string;
+  readonly version: string | null;
+  readonly node: string;
+  /** Where its configuration stands for each target. */
+  readonly standing: Readonly<Partial<Record<CaTarget, string>>>;
+  /** The CAs that it says it trusts. */
+  readonly trusted: Readonly<Partial<Record<CaTarget, readonly string[]>>>;
+  readonly problem: string | null;
+}
+
+function machineStatus({ name, address, role, talos, node }: MachineObservation): MachineStatus {
+  const known = talos.known ? talos.value : undefined;
+  const targets =
+    known === undefined ? [] : CA_TARGETS.filter((target) => known.standing[target].stage !== 'NotConcerned');
+  return {
+    name,
+    address,
+    role,
+    version: known?.version ?? null,
+    node: !node.known
+      ? 'unknown'
+      : node.value === undefined
+        ? 'no Node'
+        : node.value.ready
+          ? 'Ready'
+          : node.value.readyMessage,
+    standing: Object.fromEntries(targets.map((target) => [target, known?.standing[target].stage])),
+    trusted: Object.fromEntries(
+      targets.map((target) => [target, known === undefined ? [] : trustedBy(known.pki, target)]),
+    ),
+    problem: talos.known ? null : problemOf(talos),
+  };
+}
+
+/** Most messages begin with their kind; it is not said twice. */
+function problemOf({ why, message }: { readonly why: string; readonly message: string }): string {
+  return message.startsWith(`${why}: `) ? message : `${why}: ${message}`;
+}
+
+function operationStatus({ metadata, spec, status }: TalosOperation): OperationSummary {
+  return {
+    name: metadata.name,
+    paused: spec.paused,
+    phase: status.phase,
+    stage: status.stage,
+    reason: status.reason,
+    message: status.message,
+  };
+}
