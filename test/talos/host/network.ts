@@ -32,7 +32,7 @@ export function namespaceOf({ cluster }: ClusterNetwork, machine: string): strin
   return `/run/netns/${namespaceName(cluster, machine)}`;
 }
 
-function namespaceName(cluster: string, machine: string): string {
+export function namespaceName(cluster: string, machine: string): string {
   return `ichor-${cluster}-${machine}`;
 }
 
