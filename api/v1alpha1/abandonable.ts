@@ -1,4 +1,4 @@
-import type { CaStage } from './stages.ts';
+import type { OperationStage } from './stages.ts';
 import type { CaTarget } from './targets.ts';
 
 /** Why a rotation may still be abandoned, or why it may not. */
@@ -14,7 +14,7 @@ export interface Abandonable {
  * because pods have been given the new Kubernetes CA alone by then, and a member
  * of etcd that went back would not trust its neighbours' new leaves.
  */
-export function rotationAbandonable(stage: CaStage, targets: readonly CaTarget[]): Abandonable {
+export function rotationAbandonable(stage: OperationStage, targets: readonly CaTarget[]): Abandonable {
   switch (stage) {
     case 'Pending':
     case 'Accepting':
@@ -29,6 +29,8 @@ export function rotationAbandonable(stage: CaStage, targets: readonly CaTarget[]
             why: `certificates of the new ${binding.join(' and ')} CA are in use that cannot be taken back`,
           };
     }
+    case 'Rewriting':
+      return { abandonable: false, why: 'stored objects already depend on the new key' };
     case 'Dropping':
     case 'Finalizing':
       return { abandonable: false, why: 'machines have stopped accepting the old certificate authorities' };

@@ -1,5 +1,18 @@
 export { type Abandonable, rotationAbandonable } from './abandonable.ts';
 export {
+  DEFAULT_KEY_TARGETS,
+  EncryptedResource,
+  KEY_STEPS,
+  KEY_TARGETS,
+  type KeyIdentity,
+  KeyRotationSpec,
+  KeyRotationStatus,
+  type KeyStep,
+  type KeyTarget,
+  keyTargetsOf,
+  LOCAL_PROVIDERS,
+} from './key-rotation.ts';
+export {
   API_VERSION,
   type CaRotationStatus,
   type EvacuationStatus,
@@ -12,6 +25,16 @@ export {
   ROTATION_FINALIZER,
   TalosOperation,
 } from './operation.ts';
+export { operationAbandonable, type RolloutStatus, rolloutOf, stagesOf, targetsOfOperation } from './operation-type.ts';
 export { adviceFor, REASONS, type Reason } from './reasons.ts';
-export { CA_STAGES, type CaStage, isAtLeast } from './stages.ts';
+export {
+  CA_STAGES,
+  type CaStage,
+  caStageOf,
+  isAtLeast,
+  KEY_STAGES,
+  type KeyStage,
+  OPERATION_STAGES,
+  type OperationStage,
+} from './stages.ts';
 export { CA_TARGETS, type CaTarget, DEFAULT_CA_TARGETS, isCaTarget, sortCaTargets } from './targets.ts';

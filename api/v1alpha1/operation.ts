@@ -1,6 +1,7 @@
 import { z } from 'zod';
+import { Applied, Fingerprint, InFlight, Stage, Timestamp } from './fields.ts';
+import { KeyRotationSpec, KeyRotationStatus } from './key-rotation.ts';
 import { REASONS, type Reason } from './reasons.ts';
-import { CA_STAGES } from './stages.ts';
 import { CA_TARGETS } from './targets.ts';
 
 /** Group and version of every Ichor object. */
@@ -17,42 +18,23 @@ const ProgramPath = z
   .string()
   .max(4_096)
   .regex(/^\/\P{C}*$/u);
-const Timestamp = z.iso.datetime({ precision: 3 });
-const Fingerprint = z.string().regex(/^[0-9a-f]{64}$/);
 const Target = z.enum(CA_TARGETS);
-const Stage = z.enum(CA_STAGES);
 const ReasonName = z.enum(Object.keys(REASONS) as [Reason, ...Reason[]]);
 
 const Condition = z.strictObject({
-  type: z.enum(['CARotation', 'DeletionHeld', 'AggregatorAccepted', 'RootCaPublished', 'AuthenticationReset']),
+  type: z.enum([
+    'CARotation',
+    'DeletionHeld',
+    'AggregatorAccepted',
+    'RootCaPublished',
+    'AuthenticationReset',
+    'KeyRotation',
+    'EtcdDataEncryptionUpToDate',
+  ]),
   status: z.enum(['True', 'False', 'Unknown']),
   reason: ReasonName,
   message: z.string(),
   lastTransitionTime: Timestamp,
-});
-
-/** What was true of a machine just before it was given a stage's configuration; the proof compares with it. */
-const Applied = z.strictObject({
-  machine: z.string(),
-  stage: Stage,
-  /** Boot that the machine was in: another one later means that its etcd and kube-apiserver have started since. */
-  bootID: z.string(),
-  /** Container of kube-apiserver, absent on workers. */
-  apiServerInstance: z.string().optional(),
-  /** When its kubelet had started, by the machine's clock; only where it restarts for what it was given. */
-  kubeletStartedAt: Timestamp.optional(),
-  /** It stood two stages behind: what its etcd read at the start of this boot is of neither stage. */
-  leftBehind: z.boolean().optional(),
-  appliedAt: Timestamp,
-});
-
-/** A mutating call that was sent and whose outcome is not known yet. Written before the call, removed after a definite answer. */
-const InFlight = z.strictObject({
-  machine: z.string(),
-  call: z.enum(['apply', 'reboot']),
-  bootID: z.string(),
-  /** From here on the caller has given up; the machine may still act on it until it is seen alive after this. */
-  deadline: Timestamp,
 });
 
 /** What the evacuation hook answered last. */
@@ -117,9 +99,10 @@ export const TalosOperation = z.strictObject({
     annotations: z.record(z.string(), z.string()),
   }),
   spec: z.strictObject({
-    type: z.literal('CARotation'),
+    type: z.enum(['CARotation', 'KeyRotation']),
     /** Absent or empty means talos and kubernetes. */
     caRotation: z.strictObject({ targets: z.array(Target).optional() }).optional(),
+    keyRotation: KeyRotationSpec.optional(),
     paused: z.boolean(),
     /** `Rolling` restarts the owners of pods that started before the new root CA was published. */
     restartWorkloads: z.enum(['Never', 'Rolling']),
@@ -145,6 +128,8 @@ export const TalosOperation = z.strictObject({
     message: z.string(),
     conditions: z.array(Condition),
     caRotation: CaRotationStatus,
+    /** Key rotations only; their `caRotation` stays empty. */
+    keyRotation: KeyRotationStatus.optional(),
     /** Last changes of reason or message, oldest first, at most fifty. */
     history: z.array(HistoryEntry),
     completedAt: Timestamp.optional(),

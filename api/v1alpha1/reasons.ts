@@ -1,3 +1,5 @@
+import { KEY_REASONS } from './key-reasons.ts';
+
 /**
  * Why an operation stands where it stands: a closed union, so that an unknown
  * reason does not compile. The text is what `ichor operation explain` says a
@@ -82,6 +84,7 @@ export const REASONS = {
   Reverting: 'The new certificate authorities are taken back from the machines, one at a time.',
   CallFailed: 'A call did not succeed. It is tried again; the message says which and why.',
   Completed: 'Nothing is left on the old certificate authorities.',
+  ...KEY_REASONS,
 } as const satisfies Record<string, string>;
 
 /** One reason of the closed union. */

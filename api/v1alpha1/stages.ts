@@ -15,7 +15,34 @@ export const CA_STAGES = [
 /** One stage of a CA rotation. */
 export type CaStage = (typeof CA_STAGES)[number];
 
+/** The stages of a key rotation. */
+export const KEY_STAGES = ['Pending', 'Accepting', 'Issuing', 'Rewriting', 'Dropping', 'Finalizing', 'Done'] as const;
+
+/** One stage of a key rotation. */
+export type KeyStage = (typeof KEY_STAGES)[number];
+
+/** The stages of all operation types, in one order that agrees with each type's own. */
+export const OPERATION_STAGES = [
+  'Pending',
+  'Accepting',
+  'AwaitingCredentials',
+  'Issuing',
+  'Rewriting',
+  'Dropping',
+  'Finalizing',
+  'Done',
+] as const;
+
+/** One stage of any operation. */
+export type OperationStage = (typeof OPERATION_STAGES)[number];
+
 /** Whether `stage` comes at or after `other`. */
-export function isAtLeast(stage: CaStage, other: CaStage): boolean {
-  return CA_STAGES.indexOf(stage) >= CA_STAGES.indexOf(other);
+export function isAtLeast(stage: OperationStage, other: OperationStage): boolean {
+  return OPERATION_STAGES.indexOf(stage) >= OPERATION_STAGES.indexOf(other);
+}
+
+/** Narrows the stage of a CA rotation. Throws for a stage that only key rotations have. */
+export function caStageOf(stage: OperationStage): CaStage {
+  if (stage === 'Rewriting') throw new Error(`a CA rotation has no stage ${stage}`);
+  return stage;
 }

@@ -1,4 +1,4 @@
-import type { TalosOperation } from '../../api/v1alpha1/index.ts';
+import { rolloutOf, type TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { Clock } from '../../pkg/clock/index.ts';
 
 /** What time it is for an operation: what its settles and deadlines are measured with. */
@@ -42,8 +42,8 @@ function lastWritten({ status }: TalosOperation): number {
   const times = [
     ...conditions.map((each) => each.lastTransitionTime),
     ...history.map((each) => each.time),
-    ...caRotation.applied.map((each) => each.appliedAt),
-    caRotation.stageStartedAt,
+    ...rolloutOf(status).applied.map((each) => each.appliedAt),
+    rolloutOf(status).stageStartedAt,
     caRotation.etcdRestartedAt,
     caRotation.etcdRebootSince,
     caRotation.drainStartedAt,

@@ -1,16 +1,10 @@
-import type {
-  CaTarget,
-  EvacuationStatus,
-  OperationSpec,
-  OperationStatus,
-  TalosOperation,
-} from '../../api/v1alpha1/index.ts';
-import type { RotationRecord } from '../../pkg/bundle/index.ts';
+import type { EvacuationStatus, OperationSpec, OperationStatus, TalosOperation } from '../../api/v1alpha1/index.ts';
+import type { BundleReplacements, RotationRecord } from '../../pkg/bundle/index.ts';
 import type { Clock } from '../../pkg/clock/index.ts';
 import type { KubeClient, KubeClientOptions } from '../../pkg/kube/index.ts';
 import type { CertificateAndKey, Fingerprint } from '../../pkg/pki/index.ts';
 import type { Identity, TalosMachine, TlsProbe, TlsProbeOptions } from '../../pkg/talos/index.ts';
-import type { AuditEntry, ClusterAccess, ClusterState } from '../store/index.ts';
+import type { AuditEntry, ClusterAccess, ClusterState, DocumentStore } from '../store/index.ts';
 
 /** What the evacuation hook answered, as the status keeps it. */
 export type HookAnswer = NonNullable<EvacuationStatus['answer']>;
@@ -46,7 +40,7 @@ export interface Connections {
 }
 
 /** The store as the engine uses it; each write is durable when its promise resolves. */
-export interface EngineStore {
+export interface EngineStore extends DocumentStore {
   /** Where the cluster's machines were last known: addresses from the talosconfig. */
   endpoints(): Promise<readonly string[]>;
   /** Explicit addresses and proxies, if the user set any. */
@@ -57,10 +51,7 @@ export interface EngineStore {
   /** Idempotent. */
   removeRecord(): Promise<void>;
   /** One atomic replacement; the old bundle is kept beside it. Idempotent: a bundle that holds the replacements already is left alone. */
-  replaceBundle(
-    expected: Fingerprint | string,
-    replacements: Readonly<Partial<Record<CaTarget, CertificateAndKey>>>,
-  ): Promise<void>;
+  replaceBundle(expected: Fingerprint | string, replacements: BundleReplacements): Promise<void>;
   /** What becomes of the kept bundle. Idempotent. */
   settlePrevious(choice: OperationSpec['previousBundle']): Promise<void>;
   readOperation(name: string): Promise<TalosOperation | undefined>;

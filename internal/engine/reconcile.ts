@@ -1,20 +1,27 @@
-import type { CaRotationStatus, CaStage, CaTarget, TalosOperation } from '../../api/v1alpha1/index.ts';
+import {
+  type CaTarget,
+  type OperationStage,
+  type RolloutStatus,
+  rolloutOf,
+  type TalosOperation,
+} from '../../api/v1alpha1/index.ts';
 import { renderStage } from '../../pkg/machineconfig/index.ts';
 import type { CertificateAndKey } from '../../pkg/pki/index.ts';
-import { decide } from '../rotation/ca/decide.ts';
 import { DEFAULT_SETTINGS, type Settings } from '../rotation/context.ts';
 import { BLOCKED_RECHECK_MS, type Decision, type Effect, type StatusPatch } from '../rotation/decision.ts';
 import type { Observation } from '../rotation/observation.ts';
 import { CALL_DEADLINE_MS } from '../rotation/quiescence.ts';
-import { act, machineNameOf } from './act/act.ts';
+import { machineNameOf } from './act/act.ts';
 import type { Actor, Render } from './act/actor.ts';
 import { type EffectOutcome, outcomeOf } from './act/effect-error.ts';
 import { newCa } from './act/store.ts';
 import { countFailure, type Failures } from './failures.ts';
 import { createIdentities, type Identities, type IssueLeaf } from './identities.ts';
-import { createMemory, type Memory, type Observed, observe } from './observe/observe.ts';
+import { createMemory, type Memory, type Observed } from './observe/observe.ts';
 import type { ConfigReader } from './observe/standing.ts';
-import type { HookAnswer, Ports } from './ports.ts';
+import type { EffectResult } from './operation-type.ts';
+import { typeOf } from './operation-types.ts';
+import type { Ports } from './ports.ts';
 import { changeOf, isNews, statusOf } from './report/report.ts';
 import { createSession, type Readers, type Session } from './session.ts';
 import { messageOf } from './unknown.ts';
@@ -102,9 +109,10 @@ async function reconcile(shell: Shell, name: string): Promise<Reconciled | undef
   const { waiting } = shell;
   const still = waiting && (await stillWaiting(waiting, { ...shell, operation }));
   if (still !== undefined) return rest(shell, operation, still);
-  const observed = await observe({ ...shell, operation });
+  const type = typeOf(operation);
+  const observed = await type.observe({ ...shell, operation });
   const { observation } = observed;
-  const decision = decide(observation, shell.settings);
+  const decision = type.decide(observation, shell.settings);
   const machines = watchedFor(decision);
   shell.waiting = machines && { observed, machines };
   return decision.kind === 'act'
@@ -127,7 +135,7 @@ async function perform(shell: Shell, observed: Observed, decision: Act): Promise
   const { time } = shell.memory;
   const deadline = time.now(observation.operation) + CALL_DEADLINE_MS;
   const calls = callsOf(observation, effect, deadline);
-  const before = observation.operation.status.caRotation;
+  const before = rolloutOf(observation.operation.status);
   // Whatever must survive a crash is durable before the effect leaves.
   const mark: StatusPatch = {
     ...decision.mark,
@@ -139,9 +147,9 @@ async function perform(shell: Shell, observed: Observed, decision: Act): Promise
   const actor: Actor = { ...shell, observed, owner: operation.metadata.uid, deadline, time };
   let failure: unknown;
   let outcome: EffectOutcome = 'ok';
-  let answer: HookAnswer | undefined;
+  let answer: EffectResult | undefined;
   try {
-    answer = await act(actor, effect);
+    answer = await typeOf(operation).act(actor, effect, operation.status);
   } catch (error) {
     failure = error;
     outcome = outcomeOf(error);
@@ -153,11 +161,10 @@ async function perform(shell: Shell, observed: Observed, decision: Act): Promise
   });
   if (outcome !== 'ok') return failed(shell, observation, operation, { decision, outcome, failure, calls });
   shell.failures.count = 0;
-  const { evacuation } = operation.status.caRotation;
   const after: StatusPatch = {
     ...decision.after,
     ...(calls.length === 0 ? {} : { inFlight: before.inFlight }),
-    ...(answer === undefined || evacuation === undefined ? {} : { evacuation: { ...evacuation, answer } }),
+    ...answer?.patch,
   };
   const stage = effect.kind === 'enter-stage' ? effect.stage : undefined;
   operation = await write(shell, observation, operation, { decision, patch: after, stage });
@@ -168,7 +175,7 @@ interface Failure {
   readonly decision: Act;
   readonly outcome: EffectOutcome;
   readonly failure: unknown;
-  readonly calls: CaRotationStatus['inFlight'];
+  readonly calls: RolloutStatus['inFlight'];
 }
 
 /** A refused call leaves nothing behind; one whose outcome is unknown stays noted as in flight. */
@@ -181,8 +188,8 @@ async function failed(
   const { effect } = what.decision;
   const refused = what.outcome === 'refused';
   const patch: StatusPatch = {
-    ...(refused && what.calls.length > 0 ? { inFlight: observation.operation.status.caRotation.inFlight } : {}),
-    ...(refused && isFirstRequest(what.decision) ? REBOOT_MARKER_GONE : {}),
+    ...(refused && what.calls.length > 0 ? { inFlight: rolloutOf(observation.operation.status).inFlight } : {}),
+    ...(refused ? typeOf(operation).unmark?.(what.decision.mark) : {}),
   };
   const machine = machineNameOf(effect);
   const message = `${effect.kind}${machine === undefined ? '' : ` on ${machine}`}: ${messageOf(what.failure)}`;
@@ -194,22 +201,10 @@ async function failed(
   return { decision, observation, operation: stored, recheckAfterMs };
 }
 
-/** A reboot that was certainly not taken is asked for anew, through every gate again. */
-const REBOOT_MARKER_GONE: StatusPatch = {
-  etcdRebooting: undefined,
-  etcdRebootBootID: undefined,
-  etcdRebootSince: undefined,
-};
-
-/** Whether a reboot is asked for the first time: a refused repetition says nothing of the request before it, which may have been heard. */
-function isFirstRequest({ mark }: Act): boolean {
-  return mark?.etcdRebooting !== undefined;
-}
-
 interface Written {
   readonly decision: Decision;
   readonly patch: StatusPatch | undefined;
-  readonly stage?: CaStage | undefined;
+  readonly stage?: OperationStage | undefined;
 }
 
 async function write(
@@ -226,7 +221,7 @@ async function write(
 }
 
 /** The calls that may still land after a lost reply: those that change a machine. */
-function callsOf(observation: Observation, effect: Effect, until: number): CaRotationStatus['inFlight'] {
+function callsOf(observation: Observation, effect: Effect, until: number): RolloutStatus['inFlight'] {
   const machines =
     effect.kind === 'apply-configs'
       ? effect.machines

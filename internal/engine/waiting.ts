@@ -1,9 +1,9 @@
 import type { TalosOperation } from '../../api/v1alpha1/index.ts';
-import { decide } from '../rotation/ca/decide.ts';
 import type { Settings } from '../rotation/context.ts';
 import { type Decision, SETTLE_RECHECK_MS } from '../rotation/decision.ts';
 import type { Observation } from '../rotation/observation.ts';
 import type { Memory, Observed } from './observe/observe.ts';
+import { typeOf } from './operation-types.ts';
 import type { Ports } from './ports.ts';
 
 /** What the last whole look has left us to wait for. */
@@ -68,6 +68,7 @@ export async function stillWaiting(
     operation,
     machines: observed.observation.machines.map((old) => seen.find((each) => each?.name === old.name) ?? old),
   };
+  const { decide } = typeOf(operation);
   const decision = decide(observation, settings);
   if (decision.kind !== 'wait' || seen.includes(undefined)) return undefined;
   return decision.watch?.every((name) => machines.includes(name)) ? { decision, observation } : undefined;

@@ -1,4 +1,4 @@
-import type { CaStage } from '../../api/v1alpha1/index.ts';
+import type { OperationStage } from '../../api/v1alpha1/index.ts';
 import type { Decision, Effect } from './decision.ts';
 
 /** What the cluster itself is told of a decision; shown as an event of Kubernetes. */
@@ -22,7 +22,7 @@ const CLUSTER: Announcement['regarding'] = { kind: 'Namespace', name: 'kube-syst
  *
  * @param stage the operation's, after the effect
  */
-export function announcementsOf(decision: Decision, stage: CaStage): Announcement[] {
+export function announcementsOf(decision: Decision, stage: OperationStage): Announcement[] {
   const { reason, message } = decision;
   if (decision.kind === 'blocked' || reason === 'CallFailed') {
     return [{ regarding: CLUSTER, type: 'Warning', reason, action: 'Wait', note: message }];

@@ -1,4 +1,10 @@
-import type { CaRotationStatus, CaStage, CaTarget, OperationCondition, Reason } from '../../api/v1alpha1/index.ts';
+import type {
+  CaRotationStatus,
+  CaTarget,
+  OperationCondition,
+  OperationStage,
+  Reason,
+} from '../../api/v1alpha1/index.ts';
 
 /** One change of the world; at most one is in flight per cluster. */
 export type Effect =
@@ -7,7 +13,7 @@ export type Effect =
   /** Change only our own status. */
   | { readonly kind: 'update-status' }
   /** Enter a stage; an acknowledgement given before it is dropped. */
-  | { readonly kind: 'enter-stage'; readonly stage: CaStage }
+  | { readonly kind: 'enter-stage'; readonly stage: OperationStage }
   | {
       readonly kind: 'apply-config';
       readonly machine: string;

@@ -1,4 +1,4 @@
-import { CA_STAGES, type TalosOperation } from '../../api/v1alpha1/index.ts';
+import { rolloutOf, stagesOf, type TalosOperation } from '../../api/v1alpha1/index.ts';
 import { explain } from './ca/explain.ts';
 import type { Decision } from './decision.ts';
 import type { Observation } from './observation.ts';
@@ -23,14 +23,16 @@ export function metricsOf({ operation, decision, observation }: Look): string {
   const { metadata, status } = operation;
   const { state, reason, needsSomebody } = explain(operation, decision);
   const labels = { operation: metadata.name };
-  const { stageStartedAt, etcdRebooting } = status.caRotation;
+  const stages = stagesOf(operation);
+  const { stageStartedAt } = rolloutOf(status);
+  const { etcdRebooting } = status.caRotation;
   const unknown = observation.machines.filter((machine) => !machine.talos.known).length;
   return [
     gauge('info', 'What the operation is doing.', [
       { labels: { ...labels, stage: status.stage, phase: status.phase, state, reason }, value: 1 },
     ]),
-    gauge('stage', `The stage as a number: ${CA_STAGES.map((stage, index) => `${index} ${stage}`).join(', ')}.`, [
-      { labels, value: CA_STAGES.indexOf(status.stage) },
+    gauge('stage', `The stage as a number: ${stages.map((stage, index) => `${index} ${stage}`).join(', ')}.`, [
+      { labels, value: stages.indexOf(status.stage) },
     ]),
     gauge('needs_somebody', 'Whether nothing goes on before a person does something.', [
       { labels, value: needsSomebody ? 1 : 0 },

@@ -1,4 +1,4 @@
-import type { CaStage, CaTarget, TalosOperation } from '../../api/v1alpha1/index.ts';
+import type { CaTarget, OperationStage, TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { Certificate, Fingerprint } from '../../pkg/pki/index.ts';
 
 /**
@@ -255,13 +255,14 @@ export interface Needs {
 export const CONFIG_STAGES = ['Before', 'Accepting', 'Issuing', 'Dropping'] as const;
 
 /** The configuration that a machine carries in this stage of the rotation. */
-export function configStageOf(stage: CaStage): (typeof CONFIG_STAGES)[number] {
+export function configStageOf(stage: OperationStage): (typeof CONFIG_STAGES)[number] {
   switch (stage) {
     case 'Pending':
       return 'Before';
     case 'Accepting':
     case 'AwaitingCredentials':
       return 'Accepting';
+    case 'Rewriting':
     case 'Issuing':
       return 'Issuing';
     case 'Dropping':

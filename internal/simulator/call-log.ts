@@ -1,4 +1,4 @@
-import type { CaStage } from '../../api/v1alpha1/index.ts';
+import type { OperationStage } from '../../api/v1alpha1/index.ts';
 import type { Certificate, Fingerprint } from '../../pkg/pki/index.ts';
 
 /** A configuration that was sent, and to whom. */
@@ -51,7 +51,7 @@ export interface CallLog {
   /** Addresses of API servers that were asked again before their Retry-After was over. */
   readonly askedTooSoon: string[];
   /** Since when the readings may have been made on which each stage was entered; virtual milliseconds. */
-  readonly entered: Map<CaStage, number>;
+  readonly entered: Map<OperationStage, number>;
   /** How many calls there had been when the operation was done; undefined before. */
   callsAtDone: number | undefined;
   askToReboot(request: Omit<AskedReboot, 'begunAt'>): AskedReboot;

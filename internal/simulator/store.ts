@@ -13,6 +13,7 @@ import {
   writeRotationRecord,
 } from '../../pkg/bundle/index.ts';
 import { type AuditEntry, type ClusterState, type EngineStore, StaleOperationError } from '../engine/index.ts';
+import { refuseOverwrite } from '../store/index.ts';
 import { type FaultPlan, never, type SimProcess } from './faults.ts';
 import type { Mint } from './mint.ts';
 import { type Documents, stockOf } from './stock.ts';
@@ -27,6 +28,8 @@ export interface SimStore {
   record: string | undefined;
   /** A record of more bytes is refused. */
   recordLimitBytes: number;
+  /** The secret documents, by name. */
+  readonly texts: Map<string, string>;
   readonly operations: Map<string, TalosOperation>;
   readonly audit: AuditEntry[];
   /** What the evacuation hook was asked to move. */
@@ -69,6 +72,7 @@ export function createSimStore(world: World<Mint>): SimStore {
     previous: undefined,
     record: undefined,
     recordLimitBytes: Number.POSITIVE_INFINITY,
+    texts: new Map(),
     operations: new Map(),
     audit: [],
     storage: new Map(),
@@ -153,6 +157,17 @@ function openStore(
     settlePrevious: () =>
       write('previous', () => {
         store.previous = undefined;
+      }),
+    readDocument: (name) => read(() => store.texts.get(name)),
+    listDocuments: () => read(() => [...store.texts.keys()].sort()),
+    writeDocument: (name, text, options) =>
+      write(name, () => {
+        if (options?.create === true) refuseOverwrite(name, store.texts.get(name), text);
+        store.texts.set(name, text);
+      }),
+    removeDocument: (name) =>
+      write(`no ${name}`, () => {
+        store.texts.delete(name);
       }),
     readOperation: (name) =>
       read(() => {

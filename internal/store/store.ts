@@ -1,5 +1,6 @@
 import type { OperationSpec, OperationStatus, TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { BundleDocument, BundleReplacements, RotationRecord, SecretsBundle } from '../../pkg/bundle/index.ts';
+import type { DocumentStore } from './documents.ts';
 
 /** Everything about one cluster that must outlive the process. */
 export interface ClusterState {
@@ -52,7 +53,7 @@ export type CredentialName = 'talosconfig' | 'talosconfig.new' | 'kubeconfig' | 
  * Errors: `StoreError`, which says whether the write is certainly not done; `StaleOperationError`; `BundleError` for
  * files that cannot be understood.
  */
-export interface ClusterStore {
+export interface ClusterStore extends DocumentStore {
   /** The addresses in the current context of the talosconfig: where the machines were last known. */
   endpoints(): Promise<readonly string[]>;
 

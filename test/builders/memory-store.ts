@@ -7,6 +7,7 @@ import {
   type TalosOperation,
 } from '../../api/v1alpha1/index.ts';
 import { type AuditEntry, type EngineStore, StaleOperationError } from '../../internal/engine/index.ts';
+import { documentsIn } from '../../internal/store/index.ts';
 import {
   type BundleDocument,
   bundleFingerprint,
@@ -41,6 +42,7 @@ export async function createMemoryStore(secrets: Uint8Array, endpoints: readonly
   }
 
   return {
+    ...documentsIn(new Map()),
     audit,
     secrets: () => document.write(),
     endpoints: async () => endpoints,

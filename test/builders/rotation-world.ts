@@ -1,8 +1,8 @@
 import {
   type CaRotationStatus,
-  type CaStage,
   HANDOFF_ANNOTATION,
   handoffToken,
+  type OperationStage,
   type OperationStatus,
   pendingStatus,
   ROTATION_FINALIZER,
@@ -38,7 +38,7 @@ export interface WorldOptions extends ClusterShape {
 
 /** An effect that was decided on. */
 export interface Happened {
-  readonly stage: CaStage;
+  readonly stage: OperationStage;
   readonly effect: Effect;
   readonly outcome: Outcome;
 }
@@ -73,7 +73,7 @@ export class World {
     };
   }
 
-  get stage(): CaStage {
+  get stage(): OperationStage {
     return this.operation.status.stage;
   }
 

@@ -1,4 +1,4 @@
-import type { CaStage, CaTarget, Reason, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import type { CaTarget, OperationStage, Reason, TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { targetsOf } from '../../rotation/ca/decide.ts';
 import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
 import type { Decision } from '../../rotation/decision.ts';
@@ -33,7 +33,7 @@ export interface Row {
 
 /** The stages of the whole cluster, in order. */
 export interface StageMark {
-  readonly stage: Exclude<CaStage, 'Pending' | 'Done'>;
+  readonly stage: Exclude<OperationStage, 'Pending' | 'Done'>;
   readonly state: 'done' | 'current' | 'todo';
 }
 
@@ -75,7 +75,7 @@ export function pictureOf({ operation, observation, decision }: Look): Picture {
 
 const ORDER = ['Accepting', 'AwaitingCredentials', 'Issuing', 'Dropping', 'Finalizing'] as const;
 
-function stageMarks(current: CaStage, targets: readonly CaTarget[]): StageMark[] {
+function stageMarks(current: OperationStage, targets: readonly CaTarget[]): StageMark[] {
   const handsOff = descriptorsOf(targets).some(({ handOff }) => handOff);
   const stages = ORDER.filter((stage) => stage !== 'AwaitingCredentials' || handsOff);
   const at = current === 'Done' ? ORDER.length : ORDER.indexOf(current as (typeof ORDER)[number]);

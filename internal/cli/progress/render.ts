@@ -28,6 +28,7 @@ const STAGE_TEXT: Readonly<Record<StageMark['stage'], string>> = {
   Accepting: 'Accepting',
   AwaitingCredentials: 'Hand-off',
   Issuing: 'Issuing',
+  Rewriting: 'Rewriting',
   Dropping: 'Dropping',
   Finalizing: 'Finalizing',
 };

@@ -1,12 +1,14 @@
 import {
-  type CaStage,
   type OperationCondition,
+  type OperationStage,
   type OperationStatus,
   ROTATION_FINALIZER,
   type TalosOperation,
 } from '../../../api/v1alpha1/index.ts';
 import type { Decision, StatusPatch } from '../../rotation/decision.ts';
 import type { Observation } from '../../rotation/observation.ts';
+import type { TypeStatus } from '../operation-type.ts';
+import { typeOf } from '../operation-types.ts';
 import type { OperationChange } from '../ports.ts';
 
 /** How many changes of reason or message the status keeps. */
@@ -19,7 +21,7 @@ export interface StatusInput {
   readonly observation: Observation;
   readonly patch: StatusPatch | undefined;
   /** Set once the effect that leads there is done. */
-  readonly stage?: CaStage | undefined;
+  readonly stage?: OperationStage | undefined;
 }
 
 /** Renders a decision as status: the one place in which people's words for it are made. */
@@ -28,8 +30,14 @@ export function statusOf(input: StatusInput): OperationStatus {
   const { status } = operation;
   const now = new Date(observation.now).toISOString();
   const stage = input.stage ?? status.stage;
-  const caRotation = patched(stage === status.stage ? status.caRotation : entered(status, now), patch);
-  const names = namesOf(status, observation);
+  const { conditions = [], ...part } = typeOf(operation).report({
+    operation,
+    decision,
+    observation,
+    patch,
+    stage,
+    now,
+  });
   return {
     ...status,
     observedGeneration: operation.metadata.generation,
@@ -37,51 +45,35 @@ export function statusOf(input: StatusInput): OperationStatus {
     stage,
     reason: decision.reason,
     message: decision.message,
-    conditions: conditionsOf(status, decision, now),
-    caRotation: names === undefined ? caRotation : { ...caRotation, ...names },
+    conditions: conditionsOf(operation, decision, conditions, now),
+    ...part,
     history: historyOf(status, { time: now, stage, reason: decision.reason, message: decision.message }),
     ...(stage === 'Done' && status.completedAt === undefined ? { completedAt: now } : {}),
   };
 }
 
-/** What a new stage starts with: nobody was told anything yet in it. */
-function entered(status: OperationStatus, now: string): OperationStatus['caRotation'] {
-  return { ...status.caRotation, stageStartedAt: now, etcdRestarted: [] };
-}
-
-/** Frozen with the first look at the record: one that says something else later is found out by comparing with these. */
-function namesOf(status: OperationStatus, { store }: Observation): Partial<OperationStatus['caRotation']> | undefined {
-  if (store.material === undefined || status.caRotation.certificates.length > 0) return undefined;
-  const entries = Object.entries(store.material) as [
-    keyof typeof store.material,
-    NonNullable<(typeof store.material)['talos']>,
-  ][];
-  return {
-    targets: entries.map(([name]) => name),
-    certificates: entries.map(([name, material]) => ({
-      name,
-      old: material.old.fingerprint,
-      new: material.new.fingerprint,
-    })),
-  };
-}
-
-function phaseOf(decision: Decision, stage: CaStage): OperationStatus['phase'] {
+function phaseOf(decision: Decision, stage: OperationStage): OperationStatus['phase'] {
   if (stage === 'Done') return 'Completed';
   if (decision.kind === 'blocked' || decision.reason === 'PausedByUser') return 'Paused';
   return 'InProgress';
 }
 
-function conditionsOf(status: OperationStatus, decision: Decision, now: string): OperationStatus['conditions'] {
+function conditionsOf(
+  { spec, status }: TalosOperation,
+  decision: Decision,
+  own: NonNullable<TypeStatus['conditions']>,
+  now: string,
+): OperationStatus['conditions'] {
   const { reason, message } = decision;
   const isDone = reason === 'Completed';
   const wanted = [
     {
-      type: 'CARotation' as const,
+      type: spec.type,
       status: decision.kind === 'blocked' ? ('False' as const) : isDone ? ('True' as const) : ('Unknown' as const),
       reason,
       message,
     },
+    ...own,
     ...(decision.kind === 'act' ? (decision.conditions ?? []) : []),
   ];
   const kept = status.conditions.filter((each) => !wanted.some((other) => other.type === each.type));
@@ -110,15 +102,6 @@ export function saysTheSame(a: string, b: string): boolean {
 
 function withoutNumbers(message: string): string {
   return message.replaceAll(/\d+ s\b/g, 's');
-}
-
-function patched(
-  current: OperationStatus['caRotation'],
-  patch: StatusPatch | undefined,
-): OperationStatus['caRotation'] {
-  if (patch === undefined) return current;
-  const merged = Object.entries({ ...current, ...patch }).filter(([, value]) => value !== undefined);
-  return Object.fromEntries(merged) as OperationStatus['caRotation'];
 }
 
 /** What else is written together with the status. */

@@ -1,4 +1,10 @@
-import { type CaTarget, DEFAULT_CA_TARGETS, ROTATION_FINALIZER, sortCaTargets } from '../../../api/v1alpha1/index.ts';
+import {
+  type CaTarget,
+  caStageOf,
+  DEFAULT_CA_TARGETS,
+  ROTATION_FINALIZER,
+  sortCaTargets,
+} from '../../../api/v1alpha1/index.ts';
 import { type Context, DEFAULT_SETTINGS, type Settings, type Step } from '../context.ts';
 import { blockedBy, type Decision, waitFor } from '../decision.ts';
 import { recordIsKept } from '../gates/record-is-kept.ts';
@@ -42,7 +48,7 @@ export function contextOf(observation: Observation, settings: Settings = DEFAULT
   return {
     observation,
     settings,
-    stage: status.stage,
+    stage: caStageOf(status.stage),
     status: status.caRotation,
     targets: descriptorsOf(names),
     material: observation.store.material ?? {},
@@ -88,7 +94,7 @@ function paused({ observation }: Context): Decision | undefined {
 export function needsOf({ operation, store }: Pick<Observation, 'operation' | 'store'>): Needs {
   const { stage, caRotation } = operation.status;
   const targets = descriptorsOf(targetsOf({ operation, store }));
-  const isAsked = (part: ReadingName) => targets.some(({ needs }) => needs[stage]?.includes(part));
+  const isAsked = (part: ReadingName) => targets.some(({ needs }) => needs[caStageOf(stage)]?.includes(part));
   return {
     etcdServed: isAsked('etcdServed'),
     authentication: isAsked('authentication'),

@@ -1,9 +1,9 @@
 import {
   adviceFor,
   CA_STAGES,
-  type CaStage,
   type CaTarget,
   isAtLeast,
+  type OperationStage,
   type OperationStatus,
   type Reason,
   type TalosOperation,
@@ -15,7 +15,7 @@ import { descriptorsOf } from './targets/index.ts';
 /** Where an operation stands and why, as data: the one account of a decision in words, which `ichor operation explain` lays out and prints. */
 export interface Explanation {
   readonly operation: string;
-  readonly stage: CaStage;
+  readonly stage: OperationStage;
   readonly state: 'acting' | 'waiting' | 'blocked' | 'done';
   readonly reason: Reason;
   readonly message: string;
@@ -30,7 +30,7 @@ export interface Explanation {
   /** When it is looked at again, milliseconds; absent where that is at once or never. */
   readonly recheckAfterMs?: number;
   /** The stages that come after this one, in order. */
-  readonly next: readonly { readonly stage: CaStage; readonly summary: string }[];
+  readonly next: readonly { readonly stage: OperationStage; readonly summary: string }[];
   /** The last changes, oldest first. */
   readonly history: OperationStatus['history'];
 }
@@ -137,7 +137,7 @@ function configurationOf({
   stage,
   targets,
 }: {
-  readonly stage: CaStage;
+  readonly stage: OperationStage;
   readonly targets?: readonly CaTarget[];
 }): string {
   return `the configuration of ${stage}${targets === undefined ? '' : ` for ${targets.join(', ')} alone`}`;

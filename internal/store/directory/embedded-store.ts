@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { type AgeCredentials, openBundle } from '../../../pkg/bundle/index.ts';
 import { type Clock, createSystemClock } from '../../../pkg/clock/index.ts';
 import { addressOfEndpoint, parseTalosconfig } from '../../../pkg/talos/index.ts';
+import type { DocumentStore } from '../documents.ts';
 import { fromFileSystem, StoreError } from '../error.ts';
 import type { ClusterStore } from '../store.ts';
 import { clearTemporaries, removeFile, replaceFile } from './atomic-file.ts';
@@ -16,6 +17,7 @@ import {
   settlePreviousFiles,
   writeRecordFile,
 } from './bundle-files.ts';
+import { createDocumentFiles } from './document-files.ts';
 import { createNodeFileSystem, type StoreFileSystem } from './file-system.ts';
 import { type HeldLock, isHeldLock, type LockMeans, type LockOwner, lockOwner, tryLock } from './lock.ts';
 import { tightenModes } from './modes.ts';
@@ -81,6 +83,7 @@ class DirectoryStore implements EmbeddedStore {
   readonly #means: LockMeans;
   readonly #writeLock: WriteLock;
   readonly #bundles: BundleFiles;
+  readonly #documents: DocumentStore;
   readonly #operations: OperationFiles;
   #lock: HeldLock | undefined;
 
@@ -97,6 +100,7 @@ class DirectoryStore implements EmbeddedStore {
     const cache = { documents: new Map(), record: undefined };
     const { credentials = {}, open = openBundle } = options;
     this.#bundles = { files, uniqueName, directory, credentials, open, cache };
+    this.#documents = createDocumentFiles(this.#bundles);
     const operations = { directory: join(directory, 'operations'), newUid: randomUUID, known: new Map() };
     this.#operations = { files, uniqueName, now, ...operations };
   }
@@ -157,6 +161,22 @@ class DirectoryStore implements EmbeddedStore {
 
   settlePrevious(choice: 'Archive' | 'Remove') {
     return this.#asOwner('settle the replaced bundle', () => settlePreviousFiles(this.#bundles, choice));
+  }
+
+  readDocument(name: string): Promise<string | undefined> {
+    return this.#documents.readDocument(name);
+  }
+
+  writeDocument(...write: Parameters<DocumentStore['writeDocument']>): Promise<void> {
+    return this.#write(() => this.#documents.writeDocument(...write));
+  }
+
+  removeDocument(name: string): Promise<void> {
+    return this.#write(() => this.#documents.removeDocument(name));
+  }
+
+  listDocuments(): Promise<readonly string[]> {
+    return this.#documents.listDocuments();
   }
 
   listOperations() {
@@ -240,7 +260,7 @@ class DirectoryStore implements EmbeddedStore {
 
   async #clearLeftovers(): Promise<void> {
     try {
-      for (const folder of ['', 'operations', 'archive', join('lock', 'owner'), join('lock', 'write')]) {
+      for (const folder of ['', 'operations', 'documents', 'archive', join('lock', 'owner'), join('lock', 'write')]) {
         await clearTemporaries(this.#files, join(this.directory, folder));
       }
     } catch (cause) {

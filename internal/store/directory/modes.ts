@@ -72,7 +72,7 @@ async function tightenTree(files: StoreFileSystem, options: ModeOptions, visit: 
  */
 export function isStoreName(name: string): boolean {
   return (
-    /^(operations|archive|lock|audit\.jsonl|(secrets|rotation|keyrotation)\.yaml)$/.test(name) ||
+    /^(operations|documents|archive|lock|audit\.jsonl|(secrets|rotation|keyrotation)\.yaml)$/.test(name) ||
     /^secrets\.previous-[0-9a-f]{12}\.yaml$/.test(name) ||
     /^(talosconfig|kubeconfig)(\.new|\.old)?$/.test(name)
   );

@@ -35,7 +35,7 @@ const FOUND: readonly Followed[] = [
       name: 'a refused repetition of a reboot takes the marker away',
       edits: [
         edit(
-          'internal/engine/reconcile.ts',
+          'internal/engine/ca-rotation.ts',
           'return mark?.etcdRebooting !== undefined;',
           'return mark?.etcdRestartedAt !== undefined;',
         ),

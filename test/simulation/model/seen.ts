@@ -1,4 +1,4 @@
-import { type CaStage, ROTATION_FINALIZER } from '../../../api/v1alpha1/index.ts';
+import { type CaStage, caStageOf, ROTATION_FINALIZER } from '../../../api/v1alpha1/index.ts';
 import type { SimMachine } from '../../../internal/simulator/index.ts';
 import { minorOf, viewOf } from '../../../internal/simulator/machine.ts';
 import { type EtcdMaterial, materialOf } from '../../../internal/simulator/material.ts';
@@ -19,7 +19,8 @@ export interface Seen extends Status {
 export function see(moment: Moment): Seen | undefined {
   const { world, store, operation } = moment;
   if (operation === undefined) return undefined;
-  const { stage, caRotation } = operation.status;
+  const { caRotation } = operation.status;
+  const stage = caStageOf(operation.status.stage);
   const planes = world.planes();
   const print = (generation: number): Fingerprint => world.mint.ca('etcd', generation).certificate.fingerprint;
   const pair: Pair = { old: print(0), new: print(1) };
@@ -115,7 +116,7 @@ function cordonOf({ world }: Moment, { name, node }: SimMachine): Machine['cordo
 
 function toldOf({ operation }: Moment, { name, bootId }: SimMachine, stage: CaStage): Machine['told'] {
   const entry = operation?.status.caRotation.applied.find((each) => each.machine === name);
-  if (entry === undefined || configOf(STAGE[entry.stage]) !== configOf(STAGE[stage])) return TOLD.not;
+  if (entry === undefined || configOf(STAGE[caStageOf(entry.stage)]) !== configOf(STAGE[stage])) return TOLD.not;
   return entry.bootID === bootId ? TOLD.here : TOLD.before;
 }
 

@@ -1,11 +1,11 @@
-import type { CaStage } from '../../../../api/v1alpha1/index.ts';
+import type { OperationStage } from '../../../../api/v1alpha1/index.ts';
 import type { Checker } from '../run.ts';
 import { readable } from './material.ts';
 import { behindStage } from './standing.ts';
 
 /** S10: a stage is entered only when every machine that there is has what the stage before brings it. */
 export function everyMachineCounted(): Checker {
-  let stage: CaStage = 'Pending';
+  let stage: OperationStage = 'Pending';
   return {
     property: 'S10 every machine counted',
     check(moment) {

@@ -1,4 +1,4 @@
-import type { CaStage } from '../../../../api/v1alpha1/index.ts';
+import type { OperationStage } from '../../../../api/v1alpha1/index.ts';
 import type { Checker, Moment } from '../run.ts';
 import { readable } from './material.ts';
 
@@ -7,7 +7,7 @@ const PROOFS = ['Get BootIDs', 'Get MachineConfigs', 'ServiceList', 'Get Kubelet
 
 /** S9: whatever a stage is left on was read in that very look. A look takes time only where answers are slow. */
 export function evidenceFresh(): Checker {
-  let stage: CaStage = 'Pending';
+  let stage: OperationStage = 'Pending';
   let uid: string | undefined;
   return {
     property: 'S9 evidence',
@@ -27,7 +27,7 @@ export function evidenceFresh(): Checker {
 }
 
 /** Nothing is entered on what was known from before: every machine was read in the boot that it is in. */
-function unread(moment: Moment, from: CaStage): string | undefined {
+function unread(moment: Moment, from: OperationStage): string | undefined {
   const { faults, operation } = moment;
   const stage = operation?.status.stage ?? from;
   const at = faults.log.entered.get(stage) ?? Number.POSITIVE_INFINITY;

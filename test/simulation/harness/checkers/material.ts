@@ -1,4 +1,4 @@
-import { CA_TARGETS, type CaStage, type CaTarget } from '../../../../api/v1alpha1/index.ts';
+import { CA_TARGETS, type CaTarget, type OperationStage } from '../../../../api/v1alpha1/index.ts';
 import type { SimMachine } from '../../../../internal/simulator/machine.ts';
 import { prints } from '../../../../internal/simulator/material.ts';
 import type { Mint } from '../../../../internal/simulator/mint.ts';
@@ -105,7 +105,7 @@ export function isFaulted({ scenario, faults }: Moment): boolean {
 }
 
 /** The machines that a stage was entered on: one that registered or booted while answers were slow, or the program frozen, was not there to be read. */
-export function readable({ world, faults }: Moment, stage: CaStage): readonly SimMachine[] {
+export function readable({ world, faults }: Moment, stage: OperationStage): readonly SimMachine[] {
   const since = faults.log.entered.get(stage) ?? Number.POSITIVE_INFINITY;
   const later = world.lines.slice(world.lines.findLastIndex(({ at }) => at <= since) + 1);
   const isNew = (name: string): boolean =>

@@ -1,4 +1,4 @@
-import type { CaStage } from '../../../../api/v1alpha1/index.ts';
+import type { OperationStage } from '../../../../api/v1alpha1/index.ts';
 import type { SimMachine } from '../../../../internal/simulator/machine.ts';
 import { isApiServerReady } from '../../../../internal/simulator/transitions.ts';
 import type { World } from '../../../../internal/simulator/world.ts';
@@ -74,8 +74,8 @@ function createWatch(): Watch {
   const away = new Set<string>();
   const setBack = new Set<string>();
   let taken: Taken[] = [];
-  let stage: CaStage | undefined;
-  let seenAt: { readonly at: number; readonly lines: number; readonly stage: CaStage | undefined } | undefined;
+  let stage: OperationStage | undefined;
+  let seenAt: { readonly at: number; readonly lines: number; readonly stage: OperationStage | undefined } | undefined;
 
   function begin({ world, scenario }: Moment): void {
     const now = world.clock.monotonic();

@@ -1,9 +1,9 @@
-import { CA_STAGES, type CaStage } from '../../../../api/v1alpha1/index.ts';
+import { OPERATION_STAGES, type OperationStage } from '../../../../api/v1alpha1/index.ts';
 import type { Checker } from '../run.ts';
 
 /** S8: the stage of an operation never goes back. */
 export function stageMonotone(): Checker {
-  let highest: CaStage = 'Pending';
+  let highest: OperationStage = 'Pending';
   let uid: string | undefined;
   return {
     property: 'S8 monotone stage',
@@ -12,7 +12,7 @@ export function stageMonotone(): Checker {
       if (stage === undefined) return undefined;
       if (operation?.metadata.uid !== uid) highest = 'Pending';
       uid = operation?.metadata.uid;
-      if (CA_STAGES.indexOf(stage) < CA_STAGES.indexOf(highest))
+      if (OPERATION_STAGES.indexOf(stage) < OPERATION_STAGES.indexOf(highest))
         return `the stage went from ${highest} back to ${stage}`;
       highest = stage;
       return undefined;

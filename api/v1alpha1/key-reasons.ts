@@ -1,0 +1,29 @@
+/** The reasons that only key rotations give, each with what the operator can do about it. */
+export const KEY_REASONS = {
+  KeyOverlapUnsupported:
+    'Talos before 1.14 cannot use an old and a new key at the same time. Upgrade every control plane to Talos 1.14 or later with talosctl upgrade.',
+  KubernetesUnsupported:
+    'Every API server must run the same Kubernetes version, 1.34 or later. Run or finish talosctl upgrade-k8s, then start again.',
+  KeyConflict:
+    'The encryption configs cannot be combined safely, or the requested key cannot be used. Fix what the message names. Never rename a key: its name is part of every object that it encrypted.',
+  MembershipChanged:
+    'A control plane joined, left or was upgraded during the rotation. Undo the join, or finish the upgrade on every control plane. For a permanently lost node, run ichor operation retire-node.',
+  KeysStored: 'The new keys are stored. No node uses them yet.',
+  ReadOnlyDeploy: 'The new keys are being added to the API servers, one at a time, for reading only.',
+  WaitingApproval:
+    'Every API server accepts the new keys, and none uses them yet. Approve with ichor cluster rotate-key --approve, or set spec.keyRotation.awaitApproval to false. If a policy created the operation, approve it there.',
+  WritePromote: 'The API servers are switching to the new keys, one at a time.',
+  Migrating: 'Stored objects are being rewritten with the new key.',
+  MigrationFailed:
+    'Some objects could not be rewritten, so the old key stays. Fix or delete the objects that the message names, or the webhook that rejects them. Ichor retries automatically.',
+  VerifyingKeys: 'Ichor is checking etcd and every API server. If this does not finish, fix what the message names.',
+  RemovingKeys: 'Keys that nothing needs any more are being removed from the API servers, one at a time.',
+  AwaitingTokens:
+    'Tokens signed by the old service-account key may still be in use. Wait, or resume with --restart-workloads to replace the pods sooner.',
+  OldTokensInUse:
+    'Some tokens of the old service-account key will not be renewed automatically. Recreate the token Secrets or restart the clients that the message names, or resume with --old-tokens invalidate.',
+  RetiringNode:
+    'A lost control plane is being removed from etcd and Kubernetes. Replace it after the rotation is complete.',
+  RetireRefused:
+    'A node can be retired only while it is unreachable and the other control planes form a quorum. Remove it from spec.keyRotation.retiredNodes, or restore the other control planes.',
+} as const satisfies Record<string, string>;

@@ -1,0 +1,166 @@
+import { z } from 'zod';
+import { Applied, Fingerprint, InFlight, Timestamp } from './fields.ts';
+
+/** The keys that a key rotation can replace. */
+export const KEY_TARGETS = ['etcd-encryption', 'service-account'] as const;
+
+/** One key of a Talos cluster. */
+export type KeyTarget = (typeof KEY_TARGETS)[number];
+
+/** What a key rotation replaces when its spec names no target. */
+export const DEFAULT_KEY_TARGETS: readonly KeyTarget[] = ['etcd-encryption'];
+
+/** The encryption providers whose key is part of the machine config. */
+export const LOCAL_PROVIDERS = ['secretbox', 'aescbc', 'aesgcm'] as const;
+
+/** Part of every ciphertext's prefix, where a colon would end it. */
+const KeyName = z
+  .string()
+  .max(63)
+  .regex(/^[A-Za-z0-9][-A-Za-z0-9_.]*$/);
+
+/** A resource as an EncryptionConfiguration names it: `secrets`, `widgets.example.com`, `*.apps`, `*.` or `*.*`. */
+export const EncryptedResource = z
+  .string()
+  .max(317)
+  .regex(/^(\*\.\*?|(\*\.)?[a-z0-9][-a-z0-9]*(\.[a-z0-9][-a-z0-9]*)*)$/);
+
+/**
+ * The key-specific part of an operation's spec. `targets` is immutable. A change to the new key (`provider`, `kms`,
+ * `keyName`, `keyFrom`, `resources`, `retainKeys`) replaces it during Accepting and is ignored afterwards.
+ */
+export const KeyRotationSpec = z.strictObject({
+  /** Absent or empty means etcd-encryption. */
+  targets: z.array(z.enum(KEY_TARGETS)).max(KEY_TARGETS.length).optional(),
+  /** Defaults to the provider that encrypts Secrets now. */
+  provider: z.enum([...LOCAL_PROVIDERS, 'kms']).optional(),
+  /** The KMS v2 plugin. Required with the provider `kms`. */
+  kms: z
+    .strictObject({
+      name: KeyName,
+      endpoint: z
+        .string()
+        .max(256)
+        .regex(/^unix:\/\/\/[!-~]+$/),
+      timeoutSeconds: z.int().min(1).max(300).optional(),
+    })
+    .optional(),
+  /** Resources to encrypt in addition to those that are encrypted now. */
+  resources: z.array(EncryptedResource).max(64).optional(),
+  /** The final name of the new key. Secretbox defaults to `key2`, the name that talosctl generates. */
+  keyName: KeyName.optional(),
+  /** How many previous keys stay on the nodes as read keys. Defaults to 0. */
+  retainKeys: z.int().min(0).max(32).optional(),
+  /** The secret document in the cluster's store that supplies the new key. Defaults to a random key. */
+  keyFrom: z.strictObject({ document: z.string().max(128) }).optional(),
+  /** While true, the rotation waits at the end of Accepting. */
+  awaitApproval: z.boolean().optional(),
+  rewrite: z
+    .strictObject({
+      backend: z.enum(['Direct', 'StorageVersionMigration']).optional(),
+      /** The most objects to rewrite per second. */
+      perSecond: z.int().positive().optional(),
+    })
+    .optional(),
+  /** The least time to publish the new service-account key before it signs, and to accept the old one afterwards. */
+  tokenOverlapSeconds: z.int().min(0).max(31_536_000).optional(),
+  /** `Invalidate` drops the old service-account key even though tokens that it signed may be in use. Defaults to `Wait`. */
+  oldTokens: z.enum(['Wait', 'Invalidate']).optional(),
+  /** Permanently lost control planes to remove from etcd and Kubernetes. */
+  retiredNodes: z.array(z.string().max(253)).max(16).optional(),
+});
+
+/** See the schema of the same name. */
+export type KeyRotationSpec = z.infer<typeof KeyRotationSpec>;
+
+/** Identifies an encryption key without revealing it. */
+const KeyIdentity = z.strictObject({
+  provider: z.string(),
+  name: z.string(),
+  /** SHA-256 of the key's bytes, or of a KMS provider's settings. */
+  fingerprint: Fingerprint,
+});
+
+/** See the schema of the same name. */
+export type KeyIdentity = z.infer<typeof KeyIdentity>;
+
+/** The configs that control planes pass through. The last two move the new key from its temporary name to its final one. */
+export const KEY_STEPS = ['Add', 'Promote', 'Remove', 'PromoteFinalName', 'RemoveTemporaryName'] as const;
+
+/** One config of a key rotation. */
+export type KeyStep = (typeof KEY_STEPS)[number];
+
+const Migration = z.strictObject({
+  operation: z.string(),
+  from: KeyIdentity.optional(),
+  to: KeyIdentity,
+  state: z.enum(['ReadOnlyDeploy', 'WritePromote', 'Migrating', 'Completed', 'Interrupted']),
+  startedAt: Timestamp,
+  endedAt: Timestamp.optional(),
+});
+
+const Rewrite = z.strictObject({
+  /** The step whose write key the objects are moving to. */
+  step: z.enum(KEY_STEPS),
+  /** Counts the passes over all objects, from 1. */
+  round: z.int().positive(),
+  total: z.int().nonnegative(),
+  done: z.int().nonnegative(),
+  /** Where to resume. */
+  cursor: z.string().optional(),
+  /** The first objects that this round could not rewrite. */
+  failed: z.array(z.strictObject({ object: z.string(), message: z.string() })),
+  finishedAt: Timestamp.optional(),
+});
+
+/** The key-specific part of an operation's status. */
+export const KeyRotationStatus = z.strictObject({
+  targets: z.array(z.enum(KEY_TARGETS)),
+  stageStartedAt: Timestamp.optional(),
+  applied: z.array(Applied),
+  inFlight: z.array(InFlight),
+  /** The config that is being rolled out. */
+  step: z.enum(KEY_STEPS).optional(),
+  /** When every control plane was first verified at `step`. */
+  convergedAt: Timestamp.optional(),
+  /** The key that encrypted the data before this rotation; the new key once it is complete. */
+  activeKey: KeyIdentity.optional(),
+  /** The key that is being rolled out. */
+  targetKey: KeyIdentity.optional(),
+  /** Fingerprints of the service-account public keys. */
+  serviceAccount: z.strictObject({ old: Fingerprint, new: Fingerprint }).optional(),
+  /** Every resource that the new key encrypts. */
+  resources: z.array(z.string()).optional(),
+  /** Whether regenerated machine configs need the document `encryption-patch.yaml`. */
+  needsPatch: z.boolean().optional(),
+  /** The control planes at the start. A join, a replacement or an upgrade blocks the rotation. */
+  members: z
+    .array(z.strictObject({ name: z.string(), memberID: z.string(), talos: z.string(), kubernetes: z.string() }))
+    .optional(),
+  /** How far each control plane is with `step`. */
+  nodes: z
+    .array(z.strictObject({ name: z.string(), state: z.enum(['Pending', 'Deploying', 'Success', 'Unknown']) }))
+    .optional(),
+  rewrite: Rewrite.optional(),
+  /** When the fixture Secret was written under the old key. */
+  fixtureWrittenAt: Timestamp.optional(),
+  /** When every API server was verified to sign with the new service-account key. */
+  signingSince: Timestamp.optional(),
+  /** The checks that passed, for the report. */
+  evidence: z.array(z.strictObject({ check: z.string(), time: Timestamp, message: z.string() })).optional(),
+  /** When the rotation last changed something. Polling does not advance it. */
+  lastProgressAt: Timestamp.optional(),
+  /** Failed calls and rewrite rounds. */
+  failures: z.int().nonnegative().optional(),
+  /** The cluster's last five encryption key changes, newest first. */
+  history: z.array(Migration).max(5),
+});
+
+/** See the schema of the same name. */
+export type KeyRotationStatus = z.infer<typeof KeyRotationStatus>;
+
+/** The keys that a spec asks for, each once, in the order of `KEY_TARGETS`. */
+export function keyTargetsOf(spec: KeyRotationSpec | undefined): readonly KeyTarget[] {
+  const targets = KEY_TARGETS.filter((target) => spec?.targets?.includes(target));
+  return targets.length > 0 ? targets : DEFAULT_KEY_TARGETS;
+}

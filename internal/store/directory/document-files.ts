@@ -1,0 +1,58 @@
+import { dirname, join } from 'node:path';
+import {
+  checkDocumentName,
+  type DocumentStore,
+  isDocumentName,
+  KEY_RECORD_DOCUMENT,
+  refuseOverwrite,
+} from '../documents.ts';
+import { StoreError } from '../error.ts';
+import { ensureDirectory, removeFile, replaceFile } from './atomic-file.ts';
+import { type BundleFiles, readBundleFile } from './bundle-files.ts';
+
+/** Where a cluster directory keeps a document: the key rotation record beside the bundle, the others in `documents/`. */
+export function documentPath(directory: string, name: string): string {
+  checkDocumentName(name, directory);
+  return name === KEY_RECORD_DOCUMENT ? join(directory, name) : join(directory, 'documents', name);
+}
+
+/** The secret documents of a cluster directory, sealed like its bundle. Callers of the writes hold the write lock. */
+export function createDocumentFiles(at: BundleFiles): DocumentStore {
+  // Unsealing with a passphrase takes a second, and the engine reads the record in every reconcile.
+  const unsealed = new Map<string, { readonly bytes: Uint8Array; readonly text: string }>();
+
+  async function readDocument(name: string): Promise<string | undefined> {
+    const path = documentPath(at.directory, name);
+    const bytes = await at.files.read(path);
+    if (bytes === undefined) return undefined;
+    const known = unsealed.get(name);
+    if (known !== undefined && Buffer.compare(known.bytes, bytes) === 0) return known.text;
+    const bundle = await readBundleFile(at);
+    const text = Buffer.from(await bundle.unseal(bytes, path)).toString('utf8');
+    unsealed.set(name, { bytes, text });
+    return text;
+  }
+
+  return {
+    readDocument,
+    async writeDocument(name, text, options) {
+      const path = documentPath(at.directory, name);
+      if (options?.create === true) refuseOverwrite(path, await readDocument(name), text);
+      const bundle = await readBundleFile(at);
+      await ensureDirectory(at.files, dirname(path));
+      await replaceFile(at, path, await bundle.seal(Buffer.from(text), path));
+      if ((await readDocument(name)) !== text) {
+        throw new StoreError('io', path, 'reads back differently from what was written', { outcome: 'unknown' });
+      }
+    },
+    async removeDocument(name) {
+      const path = documentPath(at.directory, name);
+      unsealed.delete(name);
+      if ((await at.files.facts(dirname(path))) !== undefined) await removeFile(at.files, path);
+    },
+    async listDocuments() {
+      const beside = (await at.files.list(at.directory)).filter((name) => name === KEY_RECORD_DOCUMENT);
+      return [...beside, ...(await at.files.list(join(at.directory, 'documents'))).filter(isDocumentName)].sort();
+    },
+  };
+}
