@@ -85,3 +85,7 @@ export {
   type WorkloadName,
   whyNotRestartable,
 } from './workloads.ts';
+export { type RewriteOptions, rewriteSlice } from './rewrite.ts';
+export type { RewriteFailure, RewriteProgress } from './rewrite-progress.ts';
+export { type MigrateOptions, migrateSlice, storageMigrationApi } from './storage-migration.ts';
+export { coversResource, resolveResources, type StoredResource } from './stored-resources.ts';

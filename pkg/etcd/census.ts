@@ -1,0 +1,138 @@
+import { type EtcdEntry, EtcdError, REGISTRY } from './entry.ts';
+import { bytesField } from './protobuf.ts';
+import { readSnapshot } from './snapshot.ts';
+
+/** The key that a stored value names in its prefix. An unencrypted value has the provider `identity` and no name. */
+export interface StoredKey {
+  readonly provider: string;
+  readonly keyName: string;
+}
+
+/** A number of objects, and the etcd keys of the first few. */
+export interface ObjectCount {
+  readonly count: number;
+  readonly examples: readonly string[];
+}
+
+/** The objects of one resource that are stored under one key. */
+export interface CensusGroup extends StoredKey, ObjectCount {
+  /** The resource's directory in etcd: `secrets`, `minions`, `example.com/widgets`. */
+  readonly directory: string;
+  /** For KMS v2, the ID of the plugin's key. */
+  readonly kmsKeyId?: string;
+}
+
+/** The live objects of etcd, counted by the key that encrypts them. */
+export interface Census {
+  readonly source: 'etcd' | 'snapshot';
+  readonly groups: readonly CensusGroup[];
+  /** How each of the etcd keys in `watch` is stored, if it exists. */
+  readonly watched: Readonly<Record<string, StoredKey>>;
+}
+
+/** The ways to read etcd. */
+export interface CensusOptions {
+  /** Over the client port. Tried first. */
+  readonly direct?: (() => AsyncIterable<EtcdEntry>) | undefined;
+  readonly snapshot: () => AsyncIterable<Uint8Array>;
+  readonly watch?: readonly string[] | undefined;
+}
+
+interface GroupResource {
+  readonly group: string;
+  readonly plural: string;
+}
+
+const EXAMPLES = 10;
+
+/** Counts the live objects in etcd, from a snapshot if the client port is unavailable. */
+export async function takeCensus({ direct, snapshot, watch = [] }: CensusOptions): Promise<Census> {
+  try {
+    if (direct !== undefined) return { source: 'etcd', ...(await count(direct(), watch)) };
+  } catch (error) {
+    if (!(error instanceof EtcdError)) throw error;
+  }
+  return { source: 'snapshot', ...(await count(readSnapshot(snapshot()), watch)) };
+}
+
+async function count(entries: AsyncIterable<EtcdEntry>, watch: readonly string[]): Promise<Omit<Census, 'source'>> {
+  const groups = new Map<string, Omit<CensusGroup, keyof ObjectCount> & { count: number; examples: string[] }>();
+  const watched: Record<string, StoredKey> = {};
+  for await (const { key, value } of entries) {
+    const stored = storedKeyOf(value);
+    const directory = directoryOf(key);
+    const id = `${directory}:${stored.provider}:${stored.keyName}:${stored.kmsKeyId}`;
+    const group = groups.get(id) ?? { directory, ...stored, count: 0, examples: [] };
+    groups.set(id, group);
+    group.count += 1;
+    if (group.examples.length < EXAMPLES) group.examples.push(key);
+    if (watch.includes(key)) watched[key] = stored;
+  }
+  return { groups: [...groups].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, group]) => group), watched };
+}
+
+/** Reads the prefix `k8s:enc:<provider>:<version>:<name>:`. */
+export function storedKeyOf(value: Buffer): StoredKey & { readonly kmsKeyId?: string } {
+  const isEncrypted = value.toString('latin1', 0, 8) === 'k8s:enc:';
+  if (!isEncrypted) return { provider: 'identity', keyName: '' };
+  const versionAt = value.indexOf(':', 8) + 1;
+  const nameAt = value.indexOf(':', versionAt) + 1;
+  const end = value.indexOf(':', nameAt);
+  const stored = { provider: value.toString('utf8', 8, versionAt - 1), keyName: value.toString('utf8', nameAt, end) };
+  if (value.toString('latin1', 8, nameAt) !== 'kms:v2:') return stored;
+  return { ...stored, kmsKeyId: kmsKeyIdOf(value.subarray(end + 1)) };
+}
+
+/** Field 2 of KMS v2's EncryptedObject. A damaged value has no ID, so it never counts as rewritten. */
+function kmsKeyIdOf(message: Buffer): string {
+  try {
+    return bytesField(message, 2).toString();
+  } catch {
+    return '';
+  }
+}
+
+/** Keys outside the registry share the empty directory. They still count towards their encryption key. */
+function directoryOf(key: string): string {
+  if (!key.startsWith(REGISTRY)) return '';
+  const [first = '', second] = key.slice(REGISTRY.length).split('/', 2);
+  return first.includes('.') || first === 'services' ? `${first}/${second}` : first;
+}
+
+/** Built-in resources whose directory is not their plural. */
+const DIRECTORIES: ReadonlyMap<string, string> = new Map([
+  ['replicationcontrollers', 'controllers'],
+  ['endpoints', 'services/endpoints'],
+  ['nodes', 'minions'],
+  ['services', 'services/specs'],
+  ['ingresses', 'ingress'],
+]);
+
+/** Custom resources are stored under their group, and built-in ones are not. A `*.k8s.io` group can be either. */
+export function directoriesOf({ group, plural }: GroupResource): string[] {
+  const mayBeBuiltIn = !group.includes('.') || group.endsWith('.k8s.io');
+  return [...(mayBeBuiltIn ? [DIRECTORIES.get(plural) ?? plural] : []), `${group}/${plural}`];
+}
+
+/** The objects of any resource that need `key`. */
+export function objectsUnder({ groups }: Census, key: StoredKey): ObjectCount {
+  return sum(groups.filter((group) => isUnder(group, key)));
+}
+
+/** The objects of `resources` that are unencrypted or under another key. */
+export function objectsNotUnder({ groups }: Census, key: StoredKey, resources: readonly GroupResource[]): ObjectCount {
+  const directories = new Set(resources.flatMap(directoriesOf));
+  return sum(groups.filter((group) => directories.has(group.directory) && !isUnder(group, key)));
+}
+
+/** A name may contain a colon, and the stored prefix does not show where it ends. Only its first part is compared. */
+export function isUnder(stored: StoredKey, key: StoredKey): boolean {
+  return stored.provider === key.provider && stored.keyName === key.keyName.split(':')[0];
+}
+
+function sum(groups: readonly CensusGroup[]): ObjectCount {
+  return {
+    count: groups.reduce((total, group) => total + group.count, 0),
+    examples: groups.flatMap(({ examples }) => examples).slice(0, EXAMPLES),
+  };
+}

@@ -1,0 +1,59 @@
+import { createHash } from 'node:crypto';
+import { setImmediate } from 'node:timers/promises';
+import { bytesField } from './protobuf.ts';
+import { readBucketBackwards } from './bolt.ts';
+import { badSnapshot, type EtcdEntry } from './entry.ts';
+import { Spool } from './spool.ts';
+
+const CHECKSUM_BYTES = 32;
+/** Field numbers of etcd's KeyValue message. */
+const KEY_VALUE = { key: 1, value: 5 };
+/** A record's key is its revision. That of a deletion has one more byte. */
+const REVISION_BYTES = 17;
+/** Timers, such as the renewal of a lock, get a turn after this many bytes. */
+const TURN_BYTES = 4 * 1024 * 1024;
+
+/** Passes a snapshot through, and throws at its end unless the SHA-256 that etcd appends matches. */
+export async function* verifySnapshot(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const hash = createHash('sha256');
+  let tail = Buffer.alloc(0);
+  for await (const chunk of chunks) {
+    const bytes = Buffer.concat([tail, chunk]);
+    hash.update(bytes.subarray(0, -CHECKSUM_BYTES));
+    tail = bytes.subarray(-CHECKSUM_BYTES);
+    yield chunk;
+  }
+  if (!hash.digest().equals(tail)) throw badSnapshot('its checksum does not match');
+}
+
+/**
+ * The live keys of a snapshot: superseded revisions and deleted keys are left out. Memory holds the names of the keys,
+ * but not their values.
+ *
+ * @throws {EtcdError} `bad-snapshot`
+ */
+export async function* readSnapshot(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<EtcdEntry> {
+  const spool = new Spool();
+  try {
+    for await (const chunk of verifySnapshot(chunks)) spool.append(chunk);
+    yield* liveEntries(spool);
+  } catch (error) {
+    throw error instanceof RangeError ? badSnapshot(error.message) : error;
+  } finally {
+    spool.close();
+  }
+}
+
+/** Records are sorted by revision, so going backwards meets the newest record of each key first. */
+async function* liveEntries(spool: Spool): AsyncGenerator<EtcdEntry> {
+  const seen = new Set<string>();
+  let bytes = 0;
+  for (const record of readBucketBackwards(spool, 'key')) {
+    const entry = { key: bytesField(record.value, KEY_VALUE.key).toString(), value: bytesField(record.value, KEY_VALUE.value) };
+    if (!seen.has(entry.key) && record.key.length === REVISION_BYTES) yield entry;
+    seen.add(entry.key);
+    bytes += record.value.length;
+    if (bytes > TURN_BYTES) bytes = await setImmediate(0);
+  }
+}
+

@@ -1,0 +1,84 @@
+import type { KubeClient } from './client.ts';
+import { isKubeError } from './errors.ts';
+import { resourcePath, type StoredResource } from './stored-resources.ts';
+
+/** An object that could not be rewritten. Without a name, the whole resource failed. */
+export interface RewriteFailure {
+  readonly resource: string;
+  readonly namespace?: string | undefined;
+  readonly name?: string | undefined;
+  readonly message: string;
+}
+
+/** How far a rewrite is. Plain JSON: store it, and pass it to the next slice. */
+export interface RewriteProgress {
+  /** Every resource was visited. Only etcd can confirm that no object is left under an old key. */
+  readonly done: boolean;
+  /** The resource in progress. Those that sort before it are finished. */
+  readonly resource?: string | undefined;
+  /** Opaque position within that resource. */
+  readonly continue?: string | undefined;
+  readonly rewritten: number;
+  /** An estimate until `done`. */
+  readonly total: number;
+  readonly failed: number;
+  /** The first 20 failures. */
+  readonly failures: RewriteFailure[];
+}
+
+const NAMED_FAILURES = 20;
+const MESSAGE_LENGTH = 400;
+
+/** Adds the results of some objects. */
+export function tally(progress: RewriteProgress, count: number, failures: readonly RewriteFailure[]): RewriteProgress {
+  const rewritten = progress.rewritten + count;
+  const failed = progress.failed + failures.length;
+  const shortened = failures.map((failure) => ({ ...failure, message: failure.message.slice(0, MESSAGE_LENGTH) }));
+  return {
+    ...progress,
+    rewritten,
+    failed,
+    total: Math.max(progress.total, rewritten + failed),
+    failures: [...progress.failures, ...shortened].slice(0, NAMED_FAILURES),
+  };
+}
+
+/** Moves to the start of `next`, or to the end of the rewrite. */
+export function moveTo({ rewritten, total, failed, failures }: RewriteProgress, next: StoredResource | undefined): RewriteProgress {
+  if (next === undefined) return { done: true, rewritten, total: rewritten + failed, failed, failures };
+  return { done: false, resource: next.name, rewritten, total, failed, failures };
+}
+
+/** Where to start or resume. The resource in progress may have been removed since the last slice. */
+export async function startingPoint(
+  client: KubeClient,
+  resources: readonly StoredResource[],
+  { progress, signal }: { readonly progress?: RewriteProgress | undefined; readonly signal?: AbortSignal | undefined },
+): Promise<RewriteProgress> {
+  if (progress?.done) return progress;
+  if (progress !== undefined) {
+    const next = resources.find(({ name }) => name >= (progress.resource ?? ''));
+    return next !== undefined && next.name === progress.resource ? progress : moveTo(progress, next);
+  }
+  let total = 0;
+  for (const resource of resources) total += await estimateCount(client, resource, signal);
+  return moveTo({ done: false, rewritten: 0, total, failed: 0, failures: [] }, resources[0]);
+}
+
+/** The number of objects, for a progress bar. A list that fails counts as 0: the rewrite itself reports it. */
+export async function estimateCount(client: KubeClient, resource: StoredResource, signal: AbortSignal | undefined): Promise<number> {
+  try {
+    const page = await client.request<{ items?: unknown[] | null; metadata?: { remainingItemCount?: number } }>({
+      method: 'GET',
+      path: resourcePath(resource),
+      query: { limit: 1 },
+      reply: 'metadata',
+      doing: `count ${resource.name}`,
+      signal,
+    });
+    return (page.items?.length ?? 0) + (page.metadata?.remainingItemCount ?? 0);
+  } catch (error) {
+    if (isKubeError(error) && error.status !== undefined) return 0;
+    throw error;
+  }
+}
