@@ -2,6 +2,7 @@
 export { type ConfigurationOptions, writeConfiguration } from './configuration.ts';
 export { createSimConnections } from './connections.ts';
 export { editConfiguration, isEdited, setCutOff, startEtcd, stopEtcd } from './disturbances.ts';
+export { etcdEntries, etcdSnapshot } from './etcd-contents.ts';
 export {
   createFaultPlan,
   createProcess,
@@ -17,6 +18,7 @@ export { BUNDLE_TEXTS } from './hand-edits.ts';
 // Internal: for the lab and for tests of the world itself.
 export type { CertificateUse, Holder, Issuer } from './issuer.ts';
 export { KEY_FLAWS, type KeyFlaw } from './key-source.ts';
+export { addSecrets, storedObjects, unreadableObjects } from './kube/at-rest.ts';
 export { type ApiReply, type ApiRequest, answer } from './kube-api.ts';
 export type { SimMachine } from './machine.ts';
 export type { OtherInputs } from './material.ts';

@@ -3,7 +3,7 @@ import type { SimMachine } from './machine.ts';
 import { isApiServerReady, storeConfiguration } from './transitions.ts';
 import type { World } from './world.ts';
 
-const NEW_KEY: StorageKey = { name: 'key3', secret: Buffer.alloc(32, 4).toString('base64') };
+const NEW_KEY: StorageKey = { provider: 'secretbox', name: 'key3', secret: Buffer.alloc(32, 4).toString('base64') };
 const LOOK_MS = 3_000;
 /**
  * ApplyConfiguration has no compare-and-set: a call of ours that lands late takes an edit back. A step counts when it has
@@ -40,7 +40,7 @@ export function withoutKeyRotation(world: World, config: string): string {
 }
 
 function bornKey({ bundle }: World): StorageKey {
-  return { name: 'key2', secret: bundle.secretboxEncryptionSecret?.expose() ?? '' };
+  return { provider: 'secretbox', name: 'key2', secret: bundle.secretboxEncryptionSecret?.expose() ?? '' };
 }
 
 function stepsOf(world: World): (readonly StorageKey[])[] {

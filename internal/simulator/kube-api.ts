@@ -1,3 +1,5 @@
+import { encryptWritten, refuseUnreadable } from './kube/at-rest.ts';
+import { discover } from './kube/discovery.ts';
 import { type ApiReply, type ApiRequest, failure, notServed } from './kube/request.ts';
 import { type Route, routeOf } from './kube/route.ts';
 import { once } from './kube/shared.ts';
@@ -22,7 +24,11 @@ export function answer(
   if (!request.path.startsWith('/api') && HEALTH.test(request.path)) return health(world, machine, request);
   if (!reachesEtcd(world, machine)) return failure(500, 'InternalError', 'etcdserver: request timed out');
   const route = routeOf(request.path);
-  return route === undefined ? notServed() : answerRoute(world, view, request, route);
+  if (route === undefined) return (request.method === 'GET' ? discover(request.path) : undefined) ?? notServed();
+  const refusal = request.method === 'POST' ? undefined : refuseUnreadable(world, machine, route);
+  const reply = refusal ?? answerRoute(world, view, request, route);
+  encryptWritten(world, machine, { route, request, reply });
+  return reply;
 }
 
 const HEALTH = /^\/(readyz|livez|healthz)(\/[a-z-]+)?$/;

@@ -1,6 +1,6 @@
 import { type MachineConfigView, readMachineConfig } from '../../pkg/machineconfig/index.ts';
 import type { Certificate, Fingerprint } from '../../pkg/pki/index.ts';
-import { type StorageKey, storageKeysOf } from './encryption.ts';
+import { type StorageKey, type StorageRule, storageKeysOf, storageRulesOf } from './encryption.ts';
 import { type Material, materialOf, type OtherInputs } from './material.ts';
 
 /** A process of a machine; another instance each time it starts. */
@@ -29,6 +29,8 @@ export interface ApiServer extends Running {
   etcdLink: number | undefined;
   /** Keys of encryption at rest; the first one writes. */
   storageKeys: readonly StorageKey[];
+  /** The same keys, by the resources that they encrypt. */
+  storageRules: readonly StorageRule[];
   /** What it signs and verifies service-account tokens with. */
   tokenKeys: MachineConfigView['serviceAccount'];
   /** Where it listens. */
@@ -215,6 +217,7 @@ export function createMachine(seed: MachineSeed): SimMachine {
               etcdPool,
               etcdLink: 1,
               storageKeys: storageKeysOf(config),
+              storageRules: storageRulesOf(config),
               tokenKeys: view.serviceAccount,
               port: taken.apiServerPort ?? 0,
               isFrozen: false,

@@ -12,6 +12,7 @@ import {
   type TalosMachine,
 } from '../../pkg/talos/index.ts';
 import type { Read } from './call-log.ts';
+import { etcdSnapshot } from './etcd-contents.ts';
 import { evidenceSince, type FaultPlan, never, type SimProcess } from './faults.ts';
 import { resourceOf } from './kept-resources.ts';
 import { shared, sharedByAll } from './kube/shared.ts';
@@ -203,7 +204,11 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
       status: (call) => read('EtcdStatus', call, (machine) => etcdStatus(world, machine)),
       alarms: (call) => read('EtcdAlarmList', call, (machine) => etcdAlarms(world, machine)),
       forfeitLeadership: (call) => change('EtcdForfeitLeadership', call, (machine) => world.etcd.forfeit(machine)),
-      snapshot: unsupported('EtcdSnapshot'),
+      async *snapshot(call) {
+        yield await read('EtcdSnapshot', call, (machine) =>
+          etcdSnapshot(world, etcdStatus(world, machine).storageVersion),
+        );
+      },
     },
     reboot: (_mode, call) =>
       change('Reboot', call, (machine) => {

@@ -1,5 +1,5 @@
 import type { Fingerprint } from '../../pkg/pki/index.ts';
-import { storageKeysOf, writeSecret } from './encryption.ts';
+import { storageKeysOf, storageRulesOf, writeSecret } from './encryption.ts';
 import { later } from './later.ts';
 import { bootIdOf, bump, minorOf, type SimMachine, viewOf } from './machine.ts';
 import { materialOf, type OtherInputs, prints } from './material.ts';
@@ -250,6 +250,7 @@ function startPods(world: World, machine: SimMachine): void {
   plane.apiServer.etcdLink = undefined;
   plane.apiServer.port = machine.taken.apiServerPort ?? 0;
   plane.apiServer.isFrozen = false;
+  plane.apiServer.storageRules = storageRulesOf(machine.config);
   plane.apiServer.storageKeys = storageKeysOf(machine.config);
   plane.apiServer.tokenKeys = machine.view.serviceAccount;
   plane.controllerManager.rootCa = machine.taken.kubernetes?.issuing;

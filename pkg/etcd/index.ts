@@ -1,4 +1,16 @@
-export { type Census, type CensusGroup, type CensusOptions, directoriesOf, isUnder, type ObjectCount, objectsNotUnder, objectsUnder, type StoredKey, storedKeyOf, takeCensus } from './census.ts';
+export {
+  type Census,
+  type CensusGroup,
+  type CensusOptions,
+  directoriesOf,
+  isUnder,
+  type ObjectCount,
+  objectsNotUnder,
+  objectsUnder,
+  type StoredKey,
+  storedKeyOf,
+  takeCensus,
+} from './census.ts';
 export { type EtcdEntry, EtcdError, REGISTRY } from './entry.ts';
 export { type ReadEtcdOptions, readEtcd } from './range.ts';
 export { readSnapshot, verifySnapshot } from './snapshot.ts';

@@ -36,7 +36,12 @@ export async function* readEtcd(options: ReadEtcdOptions): AsyncGenerator<EtcdEn
   const client = await connect(address, options);
   // No UTF-8 text contains the byte 0xff.
   const rangeEnd = Buffer.concat([Buffer.from(prefix), Buffer.of(0xff)]);
-  let request: RangeRequest = { key: Buffer.from(prefix || '\0'), rangeEnd, limit: BigInt(FIRST_PAGE.limit), revision: 0n };
+  let request: RangeRequest = {
+    key: Buffer.from(prefix || '\0'),
+    rangeEnd,
+    limit: BigInt(FIRST_PAGE.limit),
+    revision: 0n,
+  };
   try {
     for (;;) {
       const { header, kvs, more } = await readPage(client, request, signal);
@@ -76,12 +81,18 @@ async function connect(address: string, { host, trust, credentials }: ReadEtcdOp
   });
 }
 
-async function readPage(client: KVClient, request: RangeRequest, signal: AbortSignal | undefined): Promise<RangeResponse> {
+async function readPage(
+  client: KVClient,
+  request: RangeRequest,
+  signal: AbortSignal | undefined,
+): Promise<RangeResponse> {
   const { Metadata } = await import('@grpc/grpc-js');
   signal?.throwIfAborted();
   const { promise, resolve, reject } = Promise.withResolvers<RangeResponse>();
   const deadline = Date.now() + (request.revision === 0n ? FIRST_PAGE.deadlineMs : PAGE_DEADLINE_MS);
-  const call = client.range(request, new Metadata(), { deadline }, (error, page) => (error ? reject(error) : resolve(page)));
+  const call = client.range(request, new Metadata(), { deadline }, (error, page) =>
+    error ? reject(error) : resolve(page),
+  );
   const cancel = (): void => call.cancel();
   signal?.addEventListener('abort', cancel);
   try {

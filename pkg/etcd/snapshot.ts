@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
-import { bytesField } from './protobuf.ts';
 import { readBucketBackwards } from './bolt.ts';
 import { badSnapshot, type EtcdEntry } from './entry.ts';
+import { bytesField } from './protobuf.ts';
 import { Spool } from './spool.ts';
 
 const CHECKSUM_BYTES = 32;
@@ -49,11 +49,13 @@ async function* liveEntries(spool: Spool): AsyncGenerator<EtcdEntry> {
   const seen = new Set<string>();
   let bytes = 0;
   for (const record of readBucketBackwards(spool, 'key')) {
-    const entry = { key: bytesField(record.value, KEY_VALUE.key).toString(), value: bytesField(record.value, KEY_VALUE.value) };
+    const entry = {
+      key: bytesField(record.value, KEY_VALUE.key).toString(),
+      value: bytesField(record.value, KEY_VALUE.value),
+    };
     if (!seen.has(entry.key) && record.key.length === REVISION_BYTES) yield entry;
     seen.add(entry.key);
     bytes += record.value.length;
     if (bytes > TURN_BYTES) bytes = await setImmediate(0);
   }
 }
-

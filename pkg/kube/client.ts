@@ -73,8 +73,8 @@ export interface KubeRequest {
   readonly body?: unknown;
   /** Required with a body; a patch has no default type. */
   readonly contentType?: ContentType | undefined;
-  /** `text` gives the body as it is (health checks); `metadata` asks for objects or lists without spec and data. */
-  readonly reply?: 'json' | 'text' | 'metadata' | undefined;
+  /** `text` gives the body as it is (health checks); `metadata` (lists) and `object-metadata` leave out spec and data. */
+  readonly reply?: 'json' | 'text' | 'metadata' | 'object-metadata' | undefined;
   /** Statuses besides 2xx whose body is an answer and no failure (500 of a health check). */
   readonly alsoAccept?: readonly number[] | undefined;
   /** What is being done, in words that follow "could not": `list the nodes`. */

@@ -123,6 +123,7 @@ function unlessStopped<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> 
 const ACCEPT = {
   json: 'application/json',
   text: 'text/plain, */*',
+  'object-metadata': 'application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1',
   metadata: [
     'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1',
     'application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1',

@@ -70,8 +70,12 @@ export type {
 } from './objects.ts';
 export { listStalePods, type OwnerKind, type StalePods, type StaleQuery } from './owners.ts';
 export { listPods, podsOnNode } from './pods.ts';
+export { type RewriteOptions, rewriteSlice } from './rewrite.ts';
+export type { RewriteFailure, RewriteProgress } from './rewrite-progress.ts';
 export { listRootCas, type NamespaceRootCa } from './root-ca.ts';
 export { selects } from './selectors.ts';
+export { type MigrateOptions, migrateSlice, storageMigrationApi } from './storage-migration.ts';
+export { coversResource, resolveResources, type StoredResource } from './stored-resources.ts';
 export { listTalosAccess, readTalosAccess, type TalosAccess, type TalosAccessSecret } from './talos-access.ts';
 export { parseTime, toMicroTime, toTime } from './times.ts';
 export {
@@ -85,7 +89,3 @@ export {
   type WorkloadName,
   whyNotRestartable,
 } from './workloads.ts';
-export { type RewriteOptions, rewriteSlice } from './rewrite.ts';
-export type { RewriteFailure, RewriteProgress } from './rewrite-progress.ts';
-export { type MigrateOptions, migrateSlice, storageMigrationApi } from './storage-migration.ts';
-export { coversResource, resolveResources, type StoredResource } from './stored-resources.ts';

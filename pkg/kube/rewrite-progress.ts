@@ -44,7 +44,10 @@ export function tally(progress: RewriteProgress, count: number, failures: readon
 }
 
 /** Moves to the start of `next`, or to the end of the rewrite. */
-export function moveTo({ rewritten, total, failed, failures }: RewriteProgress, next: StoredResource | undefined): RewriteProgress {
+export function moveTo(
+  { rewritten, total, failed, failures }: RewriteProgress,
+  next: StoredResource | undefined,
+): RewriteProgress {
   if (next === undefined) return { done: true, rewritten, total: rewritten + failed, failed, failures };
   return { done: false, resource: next.name, rewritten, total, failed, failures };
 }
@@ -66,7 +69,11 @@ export async function startingPoint(
 }
 
 /** The number of objects, for a progress bar. A list that fails counts as 0: the rewrite itself reports it. */
-export async function estimateCount(client: KubeClient, resource: StoredResource, signal: AbortSignal | undefined): Promise<number> {
+export async function estimateCount(
+  client: KubeClient,
+  resource: StoredResource,
+  signal: AbortSignal | undefined,
+): Promise<number> {
   try {
     const page = await client.request<{ items?: unknown[] | null; metadata?: { remainingItemCount?: number } }>({
       method: 'GET',

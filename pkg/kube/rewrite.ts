@@ -67,7 +67,11 @@ export async function rewriteSlice(client: KubeClient, options: RewriteOptions):
 }
 
 /** A position is the token of a page and, after a space, the UID of the last object done in it. None means finished. */
-async function rewritePage(slice: Slice, resource: StoredResource, progress: RewriteProgress): Promise<RewriteProgress> {
+async function rewritePage(
+  slice: Slice,
+  resource: StoredResource,
+  progress: RewriteProgress,
+): Promise<RewriteProgress> {
   const [token = '', lastUid] = (progress.continue ?? '').split(' ');
   let page: Page;
   try {
@@ -149,7 +153,11 @@ async function rewriteObjects(
   return { count, failures };
 }
 
-async function rewriteObject(slice: Slice, resource: StoredResource, { metadata }: KubeObject): Promise<RewriteFailure | undefined> {
+async function rewriteObject(
+  slice: Slice,
+  resource: StoredResource,
+  { metadata }: KubeObject,
+): Promise<RewriteFailure | undefined> {
   const { namespace, name } = metadata;
   try {
     await withRetries(slice, () =>
@@ -159,7 +167,7 @@ async function rewriteObject(slice: Slice, resource: StoredResource, { metadata 
         query: { fieldValidation: 'Ignore' },
         body: {},
         contentType: 'application/merge-patch+json',
-        reply: 'metadata',
+        reply: 'object-metadata',
         doing: `rewrite ${resource.name} ${namespace ? `${namespace}/` : ''}${name}`,
         signal: slice.signal,
       }),

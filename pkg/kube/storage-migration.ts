@@ -47,7 +47,13 @@ export async function migrateSlice(client: KubeClient, options: MigrateOptions):
   const apiVersion = await storageMigrationApi(client, { signal });
   if (apiVersion === undefined) {
     const found = 'the cluster does not serve StorageVersionMigration; use the built-in rewriter';
-    throw new KubeError({ kind: 'invalid', server: client.server, doing: 'start a migration', found, outcome: 'not-done' });
+    throw new KubeError({
+      kind: 'invalid',
+      server: client.server,
+      doing: 'start a migration',
+      found,
+      outcome: 'not-done',
+    });
   }
   const resources = await resolveResources(client, options.resources, { signal });
   const progress = await startingPoint(client, resources, options);
@@ -59,11 +65,15 @@ export async function migrateSlice(client: KubeClient, options: MigrateOptions):
   const endsAt = clock.monotonic() + (options.budgetMs ?? 10_000);
   do {
     const { status } = await client.request<Migration>({ method: 'GET', path, doing: 'read a migration', signal });
-    const end = status?.conditions?.find((each) => each.status === 'True' && ['Succeeded', 'Failed'].includes(each.type));
+    const end = status?.conditions?.find(
+      (each) => each.status === 'True' && ['Succeeded', 'Failed'].includes(each.type),
+    );
     if (end !== undefined) {
       const failure = { resource: resource.name, message: `the migration failed: ${end.message || end.reason}` };
       const counted =
-        end.type === 'Failed' ? tally(progress, 0, [failure]) : tally(progress, await estimateCount(client, resource, signal), []);
+        end.type === 'Failed'
+          ? tally(progress, 0, [failure])
+          : tally(progress, await estimateCount(client, resource, signal), []);
       await client.request({ method: 'DELETE', path, doing: 'delete a finished migration', signal });
       return moveTo(counted, resources[index + 1]);
     }
@@ -73,7 +83,12 @@ export async function migrateSlice(client: KubeClient, options: MigrateOptions):
 }
 
 /** Creates the migration unless it exists, and returns its path. */
-async function ensureMigration(client: KubeClient, apiVersion: string, resource: StoredResource, { id, signal }: MigrateOptions): Promise<string> {
+async function ensureMigration(
+  client: KubeClient,
+  apiVersion: string,
+  resource: StoredResource,
+  { id, signal }: MigrateOptions,
+): Promise<string> {
   const { group, version, plural } = resource;
   const name = `ichor-${plural}-${hash('sha256', `${id}/${resource.name}`).slice(0, 12)}`;
   const path = `/apis/${apiVersion}/storageversionmigrations`;

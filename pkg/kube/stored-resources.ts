@@ -58,14 +58,20 @@ export async function resolveResources(
 }
 
 /** Aggregated APIs are skipped: they have their own storage, and one that is down must not block anything. */
-async function groupVersions(client: KubeClient, patterns: readonly string[], options: CallOptions): Promise<GroupVersion[]> {
+async function groupVersions(
+  client: KubeClient,
+  patterns: readonly string[],
+  options: CallOptions,
+): Promise<GroupVersion[]> {
   if (patterns.every((pattern) => groupOf(pattern) === '')) return [{ group: '', version: 'v1' }];
   const { items } = await listAll<ApiServiceObject>(client, {
     ...options,
     path: '/apis/apiregistration.k8s.io/v1/apiservices',
     doing: 'list the API groups',
   });
-  const local = items.filter(({ spec }) => !spec.service).map(({ spec }) => ({ group: spec.group ?? '', version: spec.version }));
+  const local = items
+    .filter(({ spec }) => !spec.service)
+    .map(({ spec }) => ({ group: spec.group ?? '', version: spec.version }));
   // The group of APIService has no APIService of its own.
   const wanted = [...local, { group: 'apiregistration.k8s.io', version: 'v1' }].filter(({ group }) =>
     patterns.some((pattern) => coversGroup(pattern, group)),
@@ -98,7 +104,10 @@ function groupPath({ group, version }: GroupVersion): string {
 }
 
 /** The path of one object, or of the list across all namespaces. */
-export function resourcePath(resource: StoredResource, object?: { readonly namespace?: string; readonly name: string }): string {
+export function resourcePath(
+  resource: StoredResource,
+  object?: { readonly namespace?: string; readonly name: string },
+): string {
   const scope = object?.namespace ? ['namespaces', object.namespace] : [];
   return groupPath(resource) + pathOf(...scope, resource.plural, ...(object === undefined ? [] : [object.name]));
 }

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { type ApiReply, apiVersionOf, groupVersions, RESOURCES, type Resource } from '../../simulator/kube/index.ts';
+import { type ApiReply, apiVersionOf, groupVersions, RESOURCES, verbsOf } from '../../simulator/kube/index.ts';
 import type { HttpReply } from './http.ts';
 import { REVIEWS } from './reviews.ts';
 
@@ -74,18 +74,6 @@ function groupList(): object {
 function groupOf(each: { readonly group: string; readonly version: string }): object {
   const version = { groupVersion: apiVersionOf(each), version: each.version };
   return { name: each.group, versions: [version], preferredVersion: version };
-}
-
-/** The verbs of a resource, from what it can do. */
-function verbsOf(resource: Resource): string[] {
-  return [
-    ...(resource.create === undefined ? [] : ['create']),
-    ...(resource.remove === undefined ? [] : ['delete']),
-    'get',
-    'list',
-    ...(resource.update === undefined ? [] : ['patch', 'update']),
-    'watch',
-  ];
 }
 
 function listed(group: string): Listed[] {

@@ -1,10 +1,9 @@
 import type { Empty } from '../../../proto/generated/google/protobuf/empty.ts';
 import { EtcdMemberAlarm_AlarmType, MachineServiceService } from '../../../proto/generated/talos/machine.ts';
-import { etcdAlarms, etcdMembers, etcdStatus, planeOf } from '../../simulator/index.ts';
+import { etcdAlarms, etcdMembers, etcdSnapshot, etcdStatus, planeOf } from '../../simulator/index.ts';
 import { historyOf } from '../../simulator/kube/index.ts';
 import { type Call, CODE, GrpcError, type Route, streaming, unary } from './grpc.ts';
 import { answering, type Session } from './session.ts';
-import { snapshotOf } from './snapshot.ts';
 
 /** How long an etcd without a leader lets a caller wait who sets no deadline of his own. */
 const PATIENCE_MS = 5_000;
@@ -82,7 +81,7 @@ export const ETCD_ROUTES: readonly Route<Session>[] = [
   streaming(MachineServiceService.etcdSnapshot, async function* (session: Session, _request, call) {
     const { lab, machine } = session.boot;
     const { storageVersion } = await served(session, call, () => etcdStatus(lab.world, machine));
-    for (const bytes of chunksOf(snapshotOf(`${storageVersion}.0`))) yield { metadata: undefined, bytes };
+    for (const bytes of chunksOf(etcdSnapshot(lab.world, storageVersion))) yield { metadata: undefined, bytes };
   }),
 ];
 

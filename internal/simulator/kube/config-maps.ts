@@ -6,7 +6,7 @@ import { AGE_COLUMN, column, NAME_COLUMN } from './columns.ts';
 import { fieldOf, isFields } from './fields.ts';
 import { namespaceOf } from './namespaces.ts';
 import { invalid } from './resource.ts';
-import { shared } from './shared.ts';
+import { once, shared } from './shared.ts';
 import { stored } from './stored.ts';
 
 const AUTHENTICATION = 'extension-apiserver-authentication';
@@ -94,7 +94,19 @@ export const CONFIG_MAPS = stored({
   },
 });
 
-/** Secrets. Their bytes are kept as they were sent; encryption at rest is not modelled here. */
+const ownSecret = once((name) => ({
+  metadata: {
+    name,
+    namespace: 'kube-system',
+    uid: `secret-${name}`,
+    resourceVersion: '1',
+    creationTimestamp: '2026-01-01T00:00:00Z',
+  },
+  type: 'Opaque',
+  data: {},
+}));
+
+/** Secrets. `at-rest.ts` tracks the key that each is stored under. */
 export const SECRETS = stored({
   group: '',
   version: 'v1',
@@ -104,6 +116,7 @@ export const SECRETS = stored({
   namespaced: true,
   shortNames: [],
   fields: ['type'],
+  own: (world) => [...world.kubernetes.secrets.keys()].map(ownSecret),
   columns: [
     NAME_COLUMN,
     column('Type', (object) => String(fieldOf(object, 'type'))),

@@ -1,4 +1,6 @@
 // The Kubernetes API of a simulated world, for whoever serves it over sockets.
+
+export { verbsOf } from './discovery.ts';
 export { type Change, createHistory, type History } from './history.ts';
 export { KUBERNETES_VERSION } from './nodes.ts';
 export { groupVersions, RESOURCES, REVIEW_GROUPS, resourceAt } from './registry.ts';

@@ -1,11 +1,22 @@
 import { createHash } from 'node:crypto';
 import type { KubeObject } from '../../../pkg/kube/index.ts';
+import type { StorageKey } from '../encryption.ts';
 import type { Resource } from './resource.ts';
+
+/** An object in etcd, and the key that encrypts it. */
+export interface StoredObject {
+  readonly resource: Resource;
+  readonly namespace: string | undefined;
+  readonly name: string;
+  readonly key: StorageKey;
+}
 
 /** Objects that somebody wrote and that mean nothing to the world itself: they are kept as they came. */
 export interface Storage {
   /** Counts every write. */
   readonly revision: number;
+  /** How each object was last written through an API server, by etcd key. Includes objects deleted since. */
+  readonly atRest: Map<string, StoredObject>;
   list(resource: Resource): readonly KubeObject[];
   find(resource: Resource, namespace: string | undefined, name: string): KubeObject | undefined;
   /** Keeps an object under its namespace and name, with a new version. */
@@ -32,6 +43,7 @@ export function createStorage(): Storage {
     return objects;
   };
   return {
+    atRest: new Map(),
     get revision() {
       return revision;
     },

@@ -1,0 +1,84 @@
+import { hash } from 'node:crypto';
+import { z } from 'zod';
+import { type EncryptionKey, parseEncryptionKey } from '../../pkg/pki/index.ts';
+import { readBackups } from './backup-catalog.ts';
+import type { DocumentStore } from './documents.ts';
+import { readTyped, writeTyped } from './typed-document.ts';
+
+/** The encryption keys that were removed from the nodes. Older etcd snapshots need them. */
+export const RETIRED_KEYS_DOCUMENT = 'retired-keys.yaml';
+
+const KEPT_KEYS = 8;
+
+/** An encryption key that a rotation replaced. */
+export interface RetiredKey extends EncryptionKey {
+  readonly retiredAt: string;
+  readonly operation: string;
+}
+
+const RetiredKeys = z.object({
+  keys: z.array(
+    z.object({
+      provider: z.enum(['secretbox', 'aescbc', 'aesgcm']),
+      name: z.string(),
+      secret: z.string(),
+      retiredAt: z.string(),
+      operation: z.string(),
+    }),
+  ),
+});
+
+/** SHA-256 of a key's bytes. Names do not identify a key: by default every rotation ends on `key2`. */
+export function secretFingerprint({ secret }: Pick<EncryptionKey, 'secret'>): string {
+  return hash('sha256', Buffer.from(secret.expose(), 'base64'));
+}
+
+/** Newest first. */
+export async function readRetiredKeys(store: Pick<DocumentStore, 'readDocument'>): Promise<RetiredKey[]> {
+  const document = await readTyped(store, RETIRED_KEYS_DOCUMENT, RetiredKeys);
+  return (document?.keys ?? []).map((key) => ({
+    ...key,
+    ...parseEncryptionKey(key.provider, key.name, key.secret, RETIRED_KEYS_DOCUMENT),
+  }));
+}
+
+/**
+ * Saves keys before they are removed from the nodes. Keeps these, the newest `keep` (default 8), and any that a listed
+ * backup needs. The same bytes under two names count once. Idempotent.
+ */
+export async function retireKeys(
+  store: DocumentStore,
+  keys: readonly EncryptionKey[],
+  {
+    now,
+    operation,
+    keep = KEPT_KEYS,
+  }: { readonly now: number; readonly operation: string; readonly keep?: number | undefined },
+): Promise<void> {
+  const before = await readRetiredKeys(store);
+  const added = keys
+    .filter((key, index) => keys.findIndex((other) => isSame(other, key)) === index)
+    .filter((key) => !before.some((other) => isSame(other, key) && other.operation === operation))
+    .map(({ provider, name, secret }) => ({
+      provider,
+      name,
+      secret,
+      retiredAt: new Date(now).toISOString(),
+      operation,
+    }));
+  if (added.length === 0) return;
+
+  const all = [...added, ...before.filter((key) => !added.some((other) => isSame(other, key)))];
+  const kept = new Set([
+    ...keys.map(secretFingerprint),
+    ...[...new Set(all.map(secretFingerprint))].slice(0, keep),
+    ...(await readBackups(store)).flatMap((backup) => backup.keys.map(({ fingerprint }) => fingerprint)),
+  ]);
+  await writeTyped(store, RETIRED_KEYS_DOCUMENT, {
+    keys: all.filter((key) => kept.has(secretFingerprint(key))).map((key) => ({ ...key, secret: key.secret.expose() })),
+  });
+}
+
+function isSame(a: EncryptionKey, b: EncryptionKey): boolean {
+  return a.provider === b.provider && a.name === b.name && a.secret.equals(b.secret);
+}
