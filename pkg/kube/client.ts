@@ -41,6 +41,8 @@ export interface KubeClientOptions {
   readonly credentials: Credentials;
   /** The name that the server's certificate must be for, when it is not the host of `server`. */
   readonly serverName?: string | undefined;
+  /** URL of an HTTP, HTTPS or SOCKS5 proxy. */
+  readonly proxy?: string | undefined;
   /** Longest time for one call, connection and whole reply included, in ms; 30,000 when absent. */
   readonly deadlineMs?: number | undefined;
   /** Longest time to a finished TLS handshake, in ms; 5,000 when absent. */
@@ -176,6 +178,7 @@ function bind(options: KubeClientOptions): Binding {
     trust: options.trust,
     credentials: options.credentials,
     serverName: options.serverName,
+    proxy: options.proxy,
     connectDeadlineMs: options.connectDeadlineMs ?? CONNECT_DEADLINE_MS,
     clock: options.clock ?? createSystemClock(),
     closing: new AbortController(),

@@ -1,7 +1,10 @@
+import { once } from 'node:events';
 import { Agent } from 'node:https';
+import { isIP, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { checkServerIdentity, connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls';
 import type { Clock } from '../clock/index.ts';
+import { dial } from '../net/index.ts';
 import { type Certificate, toPkcs8 } from '../pki/index.ts';
 import type { Credentials } from './client.ts';
 import { ConnectFailure, connectFailure } from './failure.ts';
@@ -15,6 +18,7 @@ export interface Binding {
   readonly trust: readonly Certificate[];
   readonly credentials: Credentials;
   readonly serverName: string | undefined;
+  readonly proxy: string | undefined;
   readonly connectDeadlineMs: number;
   readonly clock: Clock;
   /** Aborted once, when the client is closed. */
@@ -73,16 +77,46 @@ export async function openVerified(binding: Binding): Promise<TLSSocket> {
   }
 }
 
-function openOnce(binding: Binding, identity: ClientIdentity, trust: readonly Certificate[]): Promise<TLSSocket> {
-  const expectedName = binding.serverName ?? binding.host;
+async function openOnce(binding: Binding, identity: ClientIdentity, trust: readonly Certificate[]): Promise<TLSSocket> {
+  const secureContext = contextOf(identity, trust);
+  const stop = new AbortController();
+  const onClosing = (): void => stop.abort(binding.closing.signal.reason);
+  binding.closing.signal.addEventListener('abort', onClosing, { once: true });
+  if (binding.closing.signal.aborted) onClosing();
+  binding.clock.sleep(binding.connectDeadlineMs, stop.signal).then(
+    () => stop.abort('deadline'),
+    () => undefined,
+  );
+  let socket: Socket | undefined;
+  try {
+    socket = await dial(binding, stop.signal);
+    return await handshake(socket, binding.serverName ?? binding.host, secureContext, stop.signal);
+  } catch (error) {
+    socket?.destroy();
+    const state = {
+      connected: socket !== undefined,
+      trust: binding.trust,
+      connectDeadlineMs: binding.connectDeadlineMs,
+    };
+    throw connectFailure(stop.signal.aborted ? stop.signal.reason : error, state);
+  } finally {
+    stop.abort();
+    binding.closing.signal.removeEventListener('abort', onClosing);
+  }
+}
+
+async function handshake(
+  socket: Socket,
+  expectedName: string,
+  secureContext: SecureContext,
+  signal: AbortSignal,
+): Promise<TLSSocket> {
   let wrongName: Error | undefined;
-  let connected = false;
-  const socket = connect({
-    host: binding.host,
-    port: binding.port,
-    // An IP address is not sent as server name; Node verifies it against the IP SANs.
-    ...(binding.serverName === undefined ? {} : { servername: binding.serverName }),
-    secureContext: contextOf(identity, trust),
+  const tls = connect({
+    socket,
+    // An IP address is not sent as server name; it is verified against the IP SANs.
+    ...(isIP(expectedName) === 0 && { servername: expectedName }),
+    secureContext,
     ALPNProtocols: ['http/1.1'],
     // We refuse by ourselves below: Node would drop the connection without letting us say which certificate it saw.
     rejectUnauthorized: false,
@@ -91,47 +125,12 @@ function openOnce(binding: Binding, identity: ClientIdentity, trust: readonly Ce
       return wrongName;
     },
   });
-  socket.setNoDelay(true);
-  socket.once('connect', () => {
-    connected = true;
-  });
-  return new Promise((resolve, reject) => {
-    const over = new AbortController();
-    const fail = (error: unknown): void => {
-      over.abort();
-      binding.closing.signal.removeEventListener('abort', onClosing);
-      reject(connectFailure(error, { connected, trust: binding.trust, connectDeadlineMs: binding.connectDeadlineMs }));
-      // Whatever the socket still says after this has been said already.
-      socket.on('error', () => undefined);
-      socket.destroy();
-    };
-    const onClosing = (): void => fail(binding.closing.signal.reason);
-    const onClose = (): void => fail(new Error('the connection was closed before TLS was established'));
-    socket.once('error', fail);
-    socket.once('close', onClose);
-    binding.closing.signal.addEventListener('abort', onClosing, { once: true });
-    binding.clock.sleep(binding.connectDeadlineMs, over.signal).then(
-      () => fail('deadline'),
-      () => undefined,
-    );
-    socket.once('secureConnect', () => {
-      if (!socket.authorized) {
-        fail({
-          unauthorized: socket.authorizationError,
-          wrongName,
-          peer: socket.getPeerX509Certificate(),
-          expectedName,
-        });
-        return;
-      }
-      over.abort();
-      binding.closing.signal.removeEventListener('abort', onClosing);
-      socket.off('error', fail);
-      socket.off('close', onClose);
-      resolve(socket);
-    });
-    if (binding.closing.signal.aborted) onClosing();
-  });
+  // The request on this connection reports later errors.
+  tls.on('error', () => undefined);
+  await once(tls, 'secureConnect', { signal });
+  if (tls.authorized) return tls;
+  const facts = { unauthorized: tls.authorizationError, wrongName, peer: tls.getPeerX509Certificate(), expectedName };
+  throw Object.assign(new Error('the server certificate is not trusted'), facts);
 }
 
 /** Trust and client certificate in OpenSSL's form, made once for each list of CAs while the certificate stays. */

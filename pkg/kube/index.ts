@@ -1,4 +1,5 @@
 // Public: what other parts of Ichor build on.
+
 export { type AccessAnswer, type AccessQuestion, mayI, whoAmI } from './access.ts';
 export { type AggregatorAuth, deleteAggregatorAuth, readAggregatorAuth } from './aggregator-auth.ts';
 export { type ApiService, listApiServices } from './api-services.ts';
@@ -32,7 +33,7 @@ export {
 export { createEvent, type KubeEvent } from './events.ts';
 export { type EvictionResult, evictPod, type PodName } from './evict.ts';
 export { type ApiServerHealth, readApiServerHealth } from './health.ts';
-export { fromKubeconfig, KubeconfigError, type KubeconfigOptions } from './kubeconfig.ts';
+export { fromKubeconfig, KubeconfigError, type KubeconfigOptions, serverOfKubeconfig } from './kubeconfig.ts';
 export {
   createLease,
   deleteLease,
@@ -78,6 +79,7 @@ export { type MigrateOptions, migrateSlice, storageMigrationApi } from './storag
 export { coversResource, resolveResources, type StoredResource } from './stored-resources.ts';
 export { listTalosAccess, readTalosAccess, type TalosAccess, type TalosAccessSecret } from './talos-access.ts';
 export { parseTime, toMicroTime, toTime } from './times.ts';
+export { createTurns, type Turns } from './turns.ts';
 export {
   type ExhaustedBudget,
   exhaustedBudget,

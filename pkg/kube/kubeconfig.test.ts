@@ -151,7 +151,6 @@ describe('a kubeconfig', () => {
       { cluster: { 'insecure-skip-tls-verify': true } },
       'the kubeconfig: insecure-skip-tls-verify is refused',
     ],
-    ['a proxy', {}, { cluster: { 'proxy-url': 'http://p' } }, 'the kubeconfig: proxy-url is refused'],
     [
       'a file that cannot be found',
       {},

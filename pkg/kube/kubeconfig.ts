@@ -66,8 +66,7 @@ interface Kubeconfig {
  * What a kubeconfig says, ready for `createKubeClient`. `certificate-authority-data` may hold several CAs: the kubeconfig
  * that a Talos machine issues during a rotation holds the old and the new one, and every one of them is trusted.
  *
- * Refused, each with its reason: no CA, `insecure-skip-tls-verify`, `proxy-url` (evidence comes off the machine itself),
- * user name with password, and impersonation. Throws a KubeconfigError.
+ * Refused, each with its reason: no CA, `insecure-skip-tls-verify`, user name with password, and impersonation. Throws a KubeconfigError.
  */
 export async function fromKubeconfig(text: string, options: KubeconfigOptions = {}): Promise<KubeClientOptions> {
   const where = options.where ?? 'the kubeconfig';
@@ -84,7 +83,19 @@ export async function fromKubeconfig(text: string, options: KubeconfigOptions = 
       directory: options.directory,
     }),
     ...(cluster['tls-server-name'] === undefined ? {} : { serverName: cluster['tls-server-name'] }),
+    ...(cluster['proxy-url'] ? { proxy: cluster['proxy-url'] } : {}),
   };
+}
+
+/** Where the current context connects, without reading its credentials. Throws a KubeconfigError. */
+export function serverOfKubeconfig(
+  text: string,
+  where: string,
+): Pick<KubeClientOptions, 'server' | 'serverName' | 'proxy'> {
+  const { cluster } = select(text, where, undefined);
+  const url = URL.parse(cluster.server ?? '');
+  if (url?.protocol !== 'https:') throw new KubeconfigError(where, 'the cluster has no https:// server');
+  return { server: url.origin, serverName: cluster['tls-server-name'], proxy: cluster['proxy-url'] || undefined };
 }
 
 function select(text: string, where: string, wanted: string | undefined) {
@@ -129,9 +140,6 @@ function named<T extends { readonly name: string }>(
 async function readTrust(cluster: ClusterEntry, where: string, directory: string | undefined): Promise<Certificate[]> {
   if (cluster['insecure-skip-tls-verify'] === true) {
     throw new KubeconfigError(where, 'insecure-skip-tls-verify is refused; give the CA as certificate-authority-data');
-  }
-  if (cluster['proxy-url'] !== undefined) {
-    throw new KubeconfigError(where, 'proxy-url is refused; the API server must be reachable directly');
   }
   const data = cluster['certificate-authority-data'];
   if (data !== undefined) return [...parseCertificates(decode(data), `${where}, certificate-authority-data`)];

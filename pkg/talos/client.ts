@@ -1,3 +1,4 @@
+import { joinAddress, splitAddress } from '../net/index.ts';
 import type { Certificate, CertificateAndKey } from '../pki/index.ts';
 import { createConfigurationCalls } from './calls/configuration.ts';
 import { createEtcdCalls } from './calls/etcd.ts';
@@ -7,23 +8,29 @@ import { createIdentityCalls } from './calls/identity.ts';
 import { createResourceCalls } from './calls/resources.ts';
 import { createServiceCalls } from './calls/services.ts';
 import { createSystemCalls } from './calls/system.ts';
+import { APID_PORT } from './endpoint.ts';
 import { createInvoker } from './invoke.ts';
-import type { Deadlines, TalosMachine } from './machine.ts';
+import type { Deadlines, Identity, TalosMachine } from './machine.ts';
 import { createChannel } from './transport/channel.ts';
-
-/** Port of the Talos API (`constants.ApidPort`). */
-export const APID_PORT = 50_000;
+import { type Connection, openConnection } from './transport/connection.ts';
+import { verifyNode } from './verify-node.ts';
 
 const DEADLINES: Deadlines = { readMs: 10_000, changeMs: 30_000, streamMs: 120_000, watchMs: 600_000 };
 
 export interface TalosMachineOptions {
   /** For messages: what people call this machine. */
   readonly name: string;
-  /** IP address or host name; must be in the served certificate, unless `servername` says another name. */
+  /** IP address or host name, with an optional port; must be in the served certificate, unless `servername` says another name. */
   readonly address: string;
   /** Default 50000. */
   readonly port?: number;
   readonly servername?: string;
+  /** Address of the node that the apid at `address` forwards every call to, like `talosctl --nodes`. */
+  readonly node?: string | undefined;
+  /** Check on every new connection, before any other call, that the node's Kubernetes name is `name`. */
+  readonly verifyName?: boolean | undefined;
+  /** URL of an HTTP, HTTPS or SOCKS5 proxy. */
+  readonly proxy?: string | undefined;
   /** CAs that may have signed what the machine serves; during a rotation the old and the new one. */
   readonly trust: readonly Certificate[];
   /** Our client certificate; its Organization holds the roles. */
@@ -38,13 +45,18 @@ export interface TalosMachineOptions {
  * call. Close it when done.
  */
 export function createTalosMachine(options: TalosMachineOptions): TalosMachine {
-  const port = options.port ?? APID_PORT;
+  const { name, node, proxy, servername } = options;
+  const { host, port } = splitAddress(options.address, options.port ?? APID_PORT);
   const ended = new AbortController();
-  const channel = createChannel(
-    { host: options.address, port, ...(options.servername !== undefined && { servername: options.servername }) },
-    { trust: options.trust, credentials: options.credentials },
-  );
-  const invoker = createInvoker({ name: options.name, where: `${options.address}:${port}` }, channel, ended.signal);
+  const endpoint = { host, port, proxy, ...(servername !== undefined && { servername }) };
+  async function open(identity: Identity, signal: AbortSignal): Promise<Connection> {
+    const connection = await openConnection(endpoint, identity, signal);
+    if (options.verifyName === true) await verifyNode(connection, { name, node }, signal);
+    return connection;
+  }
+  const channel = createChannel(open, { trust: options.trust, credentials: options.credentials });
+  const where = `${node === undefined ? '' : `${node} through `}${joinAddress(endpoint)}${proxy === undefined || proxy === 'direct' ? '' : ', using a proxy'}`;
+  const invoker = createInvoker({ name, where, node }, channel, ended.signal);
   const deadlines = { ...DEADLINES, ...options.deadlines };
   const context = { invoker, deadlines, now: options.now ?? Date.now };
   const resources = createResourceCalls(context);
@@ -65,7 +77,7 @@ export function createTalosMachine(options: TalosMachineOptions): TalosMachine {
     reconnect: () => channel.reconnect(),
     close() {
       ended.abort();
-      channel.close();
+      channel.reconnect();
     },
   };
 }

@@ -9,7 +9,8 @@ describe('the address of an endpoint', () => {
     ['fd00::1', 'fd00::1'],
     ['[fd00::1]', 'fd00::1'],
     ['[fd00::1]:50000', 'fd00::1'],
-    // Another port is nothing that a Talos API listens on by itself: it stays, and the connection says so.
+    ['[fd00::1]:50443', '[fd00::1]:50443'],
+    ['https://talos.example.org', 'talos.example.org:443'],
     ['10.0.0.1:6443', '10.0.0.1:6443'],
   ])('%s is %s', (endpoint, address) => {
     expect(addressOfEndpoint(endpoint)).toBe(address);

@@ -1,5 +1,12 @@
-/** The address of an endpoint, which talosctl takes with the port of the Talos API as well: `[fd00::1]:50000`. */
+import { joinAddress, splitAddress } from '../net/index.ts';
+
+/** Port of the Talos API (`constants.ApidPort`). */
+export const APID_PORT = 50_000;
+
+/** Normalizes a talosconfig endpoint to `host`, or to `host:port` if the port is not the default. */
 export function addressOfEndpoint(endpoint: string): string {
-  const [, host = endpoint] = /^(.+?)(?::50000)?$/.exec(endpoint) ?? [];
-  return host.startsWith('[') && host.endsWith(']') ? host.slice(1, -1) : host;
+  // talosctl also takes a URL, whose default port is 443.
+  const url = endpoint.startsWith('https://') ? URL.parse(endpoint) : null;
+  const address = url === null ? splitAddress(endpoint, APID_PORT) : splitAddress(url.host, 443);
+  return address.port === APID_PORT ? address.host : joinAddress(address);
 }

@@ -40,7 +40,7 @@ export interface Invoker {
 
 /** Binds calls to one machine and its channel. `ended` cancels every call when the client is closed. */
 export function createInvoker(
-  machine: { readonly name: string; readonly where: string },
+  machine: { readonly name: string; readonly where: string; readonly node: string | undefined },
   channel: Channel,
   ended: AbortSignal,
 ): Invoker {
@@ -67,10 +67,10 @@ export function createInvoker(
     let broken = false;
     try {
       lease = await channel.acquire({ fresh, signal: limit.signal });
-      yield* exchange(lease.connection, method, request, { signal: limit.signal, timeoutMs: limit.remainingMs() });
+      yield* exchange(lease.connection, method, request, { limit, node: machine.node });
     } catch (error) {
       const cause = lease === undefined ? beforeSending(error) : afterSending(error);
-      broken = cause.kind === 'interrupted' || cause.kind === 'timeout' || (fresh && cause.outcome === 'unknown');
+      broken = cause.kind === 'interrupted' || cause.kind === 'timeout';
       throw failure(kind, cause);
     } finally {
       limit.release();
@@ -105,7 +105,7 @@ export async function collect<Reply>(replies: AsyncIterable<Reply>): Promise<Rep
 function beforeSending(error: unknown): TransportFailure {
   if (!(error instanceof TransportFailure)) return new TransportFailure('invalid', 'not-done', errorText(error), error);
   if (error.kind === 'timeout') {
-    return new TransportFailure('unreachable', 'not-done', `no connection came about: ${error.message}`, error);
+    return new TransportFailure('unreachable', 'not-done', `cannot connect: ${error.message}`, error);
   }
   return new TransportFailure(error.kind, 'not-done', error.message, error.cause);
 }

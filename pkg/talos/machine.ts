@@ -189,8 +189,8 @@ export interface IssuedIdentity {
 
 /**
  * The Talos API of one machine. Whatever is called here is done by the machine
- * that was named at construction: no call carries routing metadata, so no other
- * machine's proxy is ever involved. Every call has a deadline and none is
+ * that was named at construction, directly or through another node's apid.
+ * Every call has a deadline and none is
  * repeated. Failures are {@link TalosError}s.
  */
 export interface TalosMachine {

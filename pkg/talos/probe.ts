@@ -16,6 +16,8 @@ export interface TlsProbeOptions {
   readonly port: number;
   /** The name or address that the certificate must be for; default `host`. */
   readonly servername?: string;
+  /** URL of an HTTP, HTTPS or SOCKS5 proxy. */
+  readonly proxy?: string | undefined;
   /** CAs to accept. An empty list accepts nothing. */
   readonly trust: readonly Certificate[];
   /** The client certificate to show. Without one, a server that demands it answers `untrusted-client`. */

@@ -113,7 +113,7 @@ describe('trust during a rotation, where old and new CA share the subject', () =
 
     // A server on Node hangs up without an alert; that Talos's alert becomes untrusted-client is for the real one to show.
     expect(error).toMatchObject({ kind: 'unreachable', outcome: 'not-done' });
-    expect(String(error)).toContain('refuses our certificate without saying so');
+    expect(String(error)).toContain('rejected the client certificate');
     expect(machine.received).toEqual([]);
   });
 
@@ -180,7 +180,7 @@ describe('what is no matter of trust', () => {
     const error = await call(machine, { trust: [ca], credentials: await aClient(ca) });
 
     expect(error).toMatchObject({ kind: 'unreachable', outcome: 'not-done' });
-    expect(String(error)).toContain('connection refused; nothing listens there (127.0.0.1:');
+    expect(String(error)).toContain('connection refused (127.0.0.1:');
     expect(performance.now() - started).toBeLessThan(1_000);
   });
 

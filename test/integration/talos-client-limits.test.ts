@@ -79,7 +79,7 @@ describe('a machine that loses its power', () => {
     const error = await watching;
 
     expect(error).toMatchObject({ kind: 'interrupted', outcome: 'unknown' });
-    expect(String(error)).toContain('did not answer a ping for 5 s');
+    expect(String(error)).toContain('the connection broke during the call');
     expect(performance.now() - begin).toBeLessThan(20_000);
     machine.close();
     proxy.close();

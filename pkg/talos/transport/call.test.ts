@@ -64,13 +64,18 @@ function reply(stream: ServerHttp2Stream, bytes: readonly Buffer[], trailers: Re
 }
 
 describe('a request that the machine says it never looked at', () => {
-  it('is not done when its stream was refused', async () => {
-    const machine = await aMachine((stream) => stream.close(constants.NGHTTP2_REFUSED_STREAM));
+  it('is unknown and not retried when its stream was refused', async () => {
+    let streams = 0;
+    const machine = await aMachine((stream) => {
+      streams += 1;
+      stream.close(constants.NGHTTP2_REFUSED_STREAM);
+    });
 
-    expect(await failureOf(machine)).toMatchObject({ kind: 'interrupted', outcome: 'not-done' });
+    expect(await failureOf(machine)).toMatchObject({ kind: 'interrupted', outcome: 'unknown' });
+    expect(streams).toBe(1);
   });
 
-  it('is not done when the connection was given up before it', async () => {
+  it('is unknown when the connection was given up before it', async () => {
     let answered = 0;
     const machine = await aMachine((stream) => {
       answered = answered === 0 ? (stream.id ?? 0) : answered;
@@ -79,13 +84,13 @@ describe('a request that the machine says it never looked at', () => {
     });
     await machine.version();
 
-    expect(await failureOf(machine)).toMatchObject({ kind: 'interrupted', outcome: 'not-done' });
+    expect(await failureOf(machine)).toMatchObject({ kind: 'interrupted', outcome: 'unknown' });
   });
 });
 
 describe('a request that the machine may have looked at', () => {
-  it('is unknown when its stream was reset', async () => {
-    const machine = await aMachine((stream) => stream.close(constants.NGHTTP2_INTERNAL_ERROR));
+  it.each([constants.NGHTTP2_INTERNAL_ERROR, constants.NGHTTP2_ENHANCE_YOUR_CALM, constants.NGHTTP2_INADEQUATE_SECURITY])('is unknown when its stream was reset with code %i', async (code) => {
+    const machine = await aMachine((stream) => stream.close(code));
 
     expect(await failureOf(machine)).toMatchObject({ kind: 'interrupted', outcome: 'unknown' });
   });
@@ -108,7 +113,7 @@ describe('a request that the machine may have looked at', () => {
   it('is unknown when the reply ends inside a message', async () => {
     const machine = await aMachine((stream) => reply(stream, [framed(aReply).subarray(0, 7)], { 'grpc-status': '0' }));
 
-    expect(await failureOf(machine)).toMatchObject({ kind: 'interrupted', outcome: 'unknown' });
+    expect(await failureOf(machine)).toMatchObject({ kind: 'malformed', outcome: 'unknown' });
   });
 });
 
@@ -143,7 +148,7 @@ describe('a reply', () => {
       stream.end('not here');
     });
 
-    expect((await failureOf(machine)).message).toContain('HTTP status 404 instead of a gRPC reply');
+    expect((await failureOf(machine)).message).toContain('invalid gRPC reply: Received HTTP status code 404');
   });
 
   it('that is an error has its text decoded', async () => {

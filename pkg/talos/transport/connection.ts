@@ -1,202 +1,159 @@
-import {
-  type ClientHttp2Session,
-  type ClientHttp2Stream,
-  connect,
-  constants,
-  type OutgoingHttpHeaders,
-} from 'node:http2';
-import type { SecureContext } from 'node:tls';
+import type { Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
+import { type Client, connectivityState } from '@grpc/grpc-js';
+import { firstHop, tunnel } from '../../net/index.ts';
 import type { Certificate } from '../../pki/index.ts';
+import type { Identity } from '../machine.ts';
 import { TransportFailure } from './failure.ts';
-import { type Endpoint, openSocket, refusalOf, type SecureSocket, secureContext, servedChain } from './socket.ts';
+import { createGrpcClient } from './grpc-channel.ts';
+import { type Endpoint, handshake, refusalOf, secureContext, servedChain } from './socket.ts';
 import { alertText, clientRefusal, connectionTrouble, serverRefusal } from './trust.ts';
 
-/** Larger than the 64 KiB of HTTP/2, so that a configuration or a snapshot does not wait for window updates. */
-const WINDOW_BYTES = 1024 * 1024;
-/** While a stream is open and silent, the peer is asked whether it still lives: a machine without power says nothing. */
-const PING_EVERY_MS = 10_000;
-const PING_TIMEOUT_MS = 5_000;
+/** Time for TCP to connect: three SYNs. A firewall that drops packets shows only as this timeout. */
+const CONNECT_MS = 4_000;
 
-/** One HTTP/2 connection to a machine that has accepted our certificate and was accepted by us. */
+/** A grpc-js channel with exactly one connection, on which both sides have accepted each other's certificate. */
 export interface Connection {
-  /** False once it was closed, broke, or the peer said that it will go away. */
+  readonly client: Client;
+  /** False once it was closed, broke, or received a GOAWAY. */
   usable(): boolean;
-  /** Opens one stream. */
-  request(headers: OutgoingHttpHeaders): ClientHttp2Stream;
-  /** True when the peer said that it did not and will not look at this stream. */
-  unseen(stream: ClientHttp2Stream): boolean;
-  /** No new streams; ends when the open ones have. */
-  retire(): void;
-  /** Ends at once and throws away what was not sent yet. */
-  reset(): void;
-  readonly served: Certificate | undefined;
+  /** Closes the socket at once. */
+  close(): void;
 }
 
 /**
- * Connects and waits until the peer has sent its HTTP/2 settings. A server of the
- * Talos API does that only after it has verified the client certificate, which in
- * TLS 1.3 is after our side of the handshake is over; so what fails in here was
- * never sent (`not-done`), and what comes out is a connection on which both sides
- * have accepted each other.
+ * Connects and waits until the channel is ready. apid sends its HTTP/2 settings only after it has
+ * verified the client certificate, so no request has been sent when this fails (`not-done`).
  *
  * @throws {TransportFailure} `unreachable`, `untrusted-server`, `untrusted-client` or `maintenance`
  */
-export async function openConnection(
-  endpoint: Endpoint,
-  context: SecureContext,
-  options: { readonly trust: readonly Certificate[]; readonly signal: AbortSignal },
-): Promise<Connection> {
-  const socket = await open(endpoint, context, options.signal);
-  const refusal = refusalOf(socket.tls);
-  const [served] = servedChain(socket.tls);
-  if (refusal !== undefined) {
-    socket.reset();
-    throw await refuseServer({ endpoint, refusal, served, ...options });
-  }
-  return establish(socket, options.signal, served);
+export function openConnection(endpoint: Endpoint, identity: Identity, signal: AbortSignal): Promise<Connection> {
+  const context = secureContext(identity.trust, identity.credentials);
+  return connect(endpoint, signal, async (socket) => {
+    const { tls, reset } = await handshake(socket, endpoint, context, { alpn: ['h2'], signal });
+    const refusal = refusalOf(tls);
+    if (refusal === undefined) return tls;
+    const [served] = servedChain(tls);
+    reset();
+    if (serverRefusal(refusal) === 'unknown-authority' && (await acceptsAnyone(endpoint, signal))) {
+      const detail = 'the node is in maintenance mode and has no configuration; nothing was sent';
+      throw new TransportFailure('maintenance', 'not-done', detail);
+    }
+    throw untrustedServer(refusal, served, identity.trust);
+  });
 }
 
-async function open(endpoint: Endpoint, context: SecureContext, signal: AbortSignal): Promise<SecureSocket> {
-  try {
-    return await openSocket(endpoint, context, { alpn: ['h2'], signal });
-  } catch (cause) {
-    if (signal.aborted && cause === signal.reason) throw cause;
-    throw connectFailure(cause);
+async function connect(
+  endpoint: Endpoint,
+  signal: AbortSignal,
+  secure: (socket: Socket) => Promise<TLSSocket>,
+): Promise<Connection> {
+  signal.throwIfAborted();
+  const closing = new AbortController();
+  const { promise: failed, reject: fail } = Promise.withResolvers<never>();
+  let isDialed = false;
+  let tls: TLSSocket | undefined;
+
+  async function onSocket(socket: Socket): Promise<TLSSocket> {
+    socket.on('error', () => undefined);
+    // A load balancer could send a second connection to another node.
+    if (isDialed) throw new Error('Connection dropped');
+    isDialed = true;
+    try {
+      const opened = await tunnel(socket, endpoint);
+      clearTimeout(timer);
+      // In TLS 1.3 the alert that rejects our certificate arrives after the handshake.
+      tls = (await secure(opened)).on('error', fail);
+      if (tls.alpnProtocol !== 'h2') throw coded('NO_APPLICATION_PROTOCOL');
+      return tls;
+    } catch (error) {
+      fail(error);
+      throw error;
+    }
   }
+
+  function close(): void {
+    client.close();
+    tls?.destroy();
+    closing.abort();
+  }
+
+  const client = createGrpcClient(firstHop(endpoint), onSocket, closing.signal);
+  const timer = setTimeout(() => fail(coded('ETIMEDOUT')), CONNECT_MS);
+  const abort = (): void => fail(signal.reason);
+  signal.addEventListener('abort', abort, { once: true });
+  try {
+    if (!(await Promise.race([failed, becomesReady(client)]))) {
+      throw isDialed ? coded('ERR_CLOSED_AFTER_HANDSHAKE') : await dialError(client);
+    }
+    return { client, close, usable: () => client.getChannel().getConnectivityState(false) === connectivityState.READY };
+  } catch (error) {
+    close();
+    throw connectFailure(error);
+  } finally {
+    clearTimeout(timer);
+    signal.removeEventListener('abort', abort);
+  }
+}
+
+/** Unlike `waitForReady`, stops at the first failure. */
+async function becomesReady(client: Client): Promise<boolean> {
+  const channel = client.getChannel();
+  channel.getConnectivityState(true);
+  let state = channel.getConnectivityState(false);
+  do {
+    await new Promise((resolve) => channel.watchConnectivityState(state, Number.POSITIVE_INFINITY, resolve));
+    state = channel.getConnectivityState(false);
+  } while (state === connectivityState.CONNECTING);
+  return state === connectivityState.READY;
+}
+
+/** grpc-js reports why TCP failed only in the status of a call. On a failed channel this call is never sent. */
+function dialError(client: Client): Promise<Error> {
+  const same = (bytes: Buffer): Buffer => bytes;
+  return new Promise((resolve) => {
+    client.makeUnaryRequest('/machine.MachineService/Version', same, same, Buffer.alloc(0), (error) => {
+      resolve(coded(/\bE[A-Z_]{4,}\b/.exec(error?.details ?? '')?.[0] ?? 'the connection failed'));
+    });
+  });
+}
+
+function coded(code: string): Error {
+  return Object.assign(new Error(code), { code });
 }
 
 function connectFailure(cause: unknown): TransportFailure {
+  if (cause instanceof TransportFailure) return cause;
   const reason = clientRefusal(cause);
   if (reason === undefined) return new TransportFailure('unreachable', 'not-done', connectionTrouble(cause), cause);
-  const detail = `the machine refused our client certificate (${reason}: ${alertText(cause)})`;
+  const detail = `the node rejected the client certificate (${reason}: ${alertText(cause)})`;
   return new TransportFailure('untrusted-client', 'not-done', detail, cause);
 }
 
-/** Says what was served and what was trusted; finds out whether this is a machine without a configuration. */
-async function refuseServer(found: {
-  endpoint: Endpoint;
-  refusal: string;
-  served: Certificate | undefined;
-  trust: readonly Certificate[];
-  signal: AbortSignal;
-}): Promise<TransportFailure> {
-  const reason = serverRefusal(found.refusal);
-  if (reason === 'unknown-authority' && (await acceptsAnyone(found.endpoint, found.signal))) {
-    const detail = 'it serves the maintenance API: it has no configuration. Configure it first; nothing was sent';
-    return new TransportFailure('maintenance', 'not-done', detail);
-  }
-  const served = found.served;
+function untrustedServer(
+  code: string,
+  served: Certificate | undefined,
+  trust: readonly Certificate[],
+): TransportFailure {
+  const date = (ms: number): string => new Date(ms).toISOString();
   const what =
     served === undefined
-      ? 'it served no certificate'
-      : `it served certificate ${served.fingerprint} (issuer "${served.issuer}", valid ${new Date(served.notBefore).toISOString()} to ${new Date(served.notAfter).toISOString()})`;
-  const trusted = found.trust.map((certificate) => certificate.fingerprint).join(', ');
-  const detail = `${reason} (${found.refusal}): ${what}; trusted are ${trusted === '' ? 'no CAs' : trusted}`;
+      ? 'no certificate'
+      : `certificate ${served.fingerprint} (issuer "${served.issuer}", valid ${date(served.notBefore)} to ${date(served.notAfter)})`;
+  const trusted = trust.map(({ fingerprint }) => fingerprint).join(', ') || 'none';
+  const detail = `${serverRefusal(code)} (${code}): the node served ${what}; trusted CAs: ${trusted}`;
   return new TransportFailure('untrusted-server', 'not-done', detail);
 }
 
-/** A configured machine demands a client certificate; one in maintenance mode lets everybody in. Nothing is sent. */
+/** Only a node in maintenance mode accepts a client without a certificate. No request is sent. */
 async function acceptsAnyone(endpoint: Endpoint, signal: AbortSignal): Promise<boolean> {
+  const context = secureContext([], undefined);
+  const secure = async (socket: Socket): Promise<TLSSocket> =>
+    (await handshake(socket, endpoint, context, { alpn: ['h2'], signal })).tls;
   try {
-    const socket = await openSocket(endpoint, secureContext([], undefined), { alpn: ['h2'], signal });
-    const connection = await establish(socket, signal, undefined);
-    connection.reset();
+    (await connect(endpoint, signal, secure)).close();
     return true;
   } catch {
     return false;
   }
-}
-
-function establish(socket: SecureSocket, signal: AbortSignal, served: Certificate | undefined): Promise<Connection> {
-  const { promise, resolve, reject } = Promise.withResolvers<Connection>();
-  if (socket.tls.alpnProtocol !== 'h2') {
-    socket.reset();
-    const detail = 'what listens there does not speak HTTP/2';
-    return Promise.reject(new TransportFailure('unreachable', 'not-done', detail));
-  }
-  const session = connect('https://talos', {
-    createConnection: () => socket.tls,
-    settings: { initialWindowSize: WINDOW_BYTES, enablePush: false },
-  });
-  const fail = (error: unknown) => {
-    signal.removeEventListener('abort', abandon);
-    socket.tls.off('error', fail);
-    session.off('error', fail);
-    session.off('close', closed);
-    session.on('error', () => {});
-    session.destroy();
-    socket.reset();
-    reject(error === signal.reason && signal.aborted ? error : connectFailure(error));
-  };
-  const abandon = () => fail(signal.reason);
-  const closed = () =>
-    fail(Object.assign(new Error('closed before it was ready'), { code: 'ERR_CLOSED_AFTER_HANDSHAKE' }));
-  signal.addEventListener('abort', abandon, { once: true });
-  // A TLS alert, by which the machine refuses our certificate, reaches the socket but not the session.
-  socket.tls.once('error', fail);
-  session.once('error', fail);
-  session.once('close', closed);
-  session.once('remoteSettings', () => {
-    signal.removeEventListener('abort', abandon);
-    socket.tls.off('error', fail);
-    session.off('error', fail);
-    session.off('close', closed);
-    socket.tls.on('error', (error) => session.destroy(error));
-    session.setLocalWindowSize(4 * WINDOW_BYTES);
-    resolve(wrap(session, socket, served));
-  });
-  if (signal.aborted) abandon();
-  return promise;
-}
-
-function wrap(session: ClientHttp2Session, socket: SecureSocket, served: Certificate | undefined): Connection {
-  let lastSeenByPeer = Number.POSITIVE_INFINITY;
-  let goingAway = false;
-  const open = new Set<ClientHttp2Stream>();
-  let watchdog: NodeJS.Timeout | undefined;
-  session.on('goaway', (_code, lastStreamId) => {
-    goingAway = true;
-    lastSeenByPeer = lastStreamId;
-    // The peer will never answer these, and Node leaves them waiting.
-    for (const stream of open) if ((stream.id ?? 0) > lastStreamId) stream.close(constants.NGHTTP2_CANCEL);
-  });
-  // Each stream reports its own end; the session's error would only repeat it.
-  session.on('error', () => {});
-  // An idle connection must not keep a program from ending.
-  session.unref();
-  return {
-    served,
-    usable: () => !session.closed && !session.destroyed && !goingAway,
-    request(headers) {
-      const stream = session.request(headers);
-      open.add(stream);
-      session.ref();
-      watchdog ??= watch(session);
-      stream.once('close', () => {
-        open.delete(stream);
-        if (open.size > 0) return;
-        clearInterval(watchdog);
-        watchdog = undefined;
-        if (!session.destroyed) session.unref();
-      });
-      return stream;
-    },
-    unseen: (stream) => stream.rstCode === constants.NGHTTP2_REFUSED_STREAM || (stream.id ?? 0) > lastSeenByPeer,
-    retire: () => session.close(),
-    reset() {
-      session.destroy();
-      socket.reset();
-    },
-  };
-}
-
-/** Destroys a session whose peer does not answer pings, which ends its streams. */
-function watch(session: ClientHttp2Session): NodeJS.Timeout {
-  return setInterval(() => {
-    const silence = setTimeout(
-      () => session.destroy(new Error(`the machine did not answer a ping for ${PING_TIMEOUT_MS / 1000} s`)),
-      PING_TIMEOUT_MS,
-    );
-    if (session.destroyed || !session.ping(() => clearTimeout(silence))) clearTimeout(silence);
-  }, PING_EVERY_MS);
 }

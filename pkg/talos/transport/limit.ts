@@ -5,6 +5,8 @@ export interface Limit {
   readonly signal: AbortSignal;
   /** Time left, in ms. */
   remainingMs(): number;
+  /** The failure for a missed deadline. */
+  timeout(): TransportFailure;
   /** Must be called when the call is over: frees the timer and the listeners. */
   release(): void;
 }
@@ -17,10 +19,8 @@ export interface Limit {
 export function startLimit(deadlineMs: number, signals: readonly (AbortSignal | undefined)[]): Limit {
   const controller = new AbortController();
   const started = performance.now();
-  const timer = setTimeout(
-    () => controller.abort(new TransportFailure('timeout', 'unknown', `no answer within ${deadlineMs} ms`)),
-    deadlineMs,
-  );
+  const timeout = () => new TransportFailure('timeout', 'unknown', `no answer within ${deadlineMs} ms`);
+  const timer = setTimeout(() => controller.abort(timeout()), deadlineMs);
   const cancel = () => controller.abort(new TransportFailure('cancelled', 'unknown', 'cancelled by the caller'));
   for (const signal of signals) {
     if (signal?.aborted) cancel();
@@ -29,6 +29,7 @@ export function startLimit(deadlineMs: number, signals: readonly (AbortSignal | 
   return {
     signal: controller.signal,
     remainingMs: () => Math.max(1, deadlineMs - (performance.now() - started)),
+    timeout,
     release() {
       clearTimeout(timer);
       for (const signal of signals) signal?.removeEventListener('abort', cancel);

@@ -1,4 +1,4 @@
-import { isIP } from 'node:net';
+import { isIP, type Socket } from 'node:net';
 import {
   checkServerIdentity,
   connect as connectTls,
@@ -6,12 +6,11 @@ import {
   type SecureContext,
   type TLSSocket,
 } from 'node:tls';
+import { type Destination, dial } from '../../net/index.ts';
 import { type Certificate, type CertificateAndKey, certificateFromDer, toPkcs8 } from '../../pki/index.ts';
 
 /** Where to connect. `servername` is what the certificate must be for, when that is not `host`. */
-export interface Endpoint {
-  readonly host: string;
-  readonly port: number;
+export interface Endpoint extends Destination {
   readonly servername?: string;
 }
 
@@ -61,20 +60,32 @@ function createContext(trust: readonly Certificate[], credentials: CertificateAn
  *
  * @throws the Node or OpenSSL error, or the reason of `signal`
  */
-export function openSocket(
+export async function openSocket(
   endpoint: Endpoint,
   context: SecureContext,
-  options: { readonly alpn: readonly string[]; readonly signal: AbortSignal },
+  options: HandshakeOptions,
+): Promise<SecureSocket> {
+  return handshake(await dial(endpoint, options.signal), endpoint, context, options);
+}
+
+interface HandshakeOptions {
+  readonly alpn: readonly string[];
+  readonly signal: AbortSignal;
+}
+
+/** The TLS half of {@link openSocket}, on a connected socket. */
+export function handshake(
+  socket: Socket,
+  endpoint: Endpoint,
+  context: SecureContext,
+  options: HandshakeOptions,
 ): Promise<SecureSocket> {
   const { promise, resolve, reject } = Promise.withResolvers<SecureSocket>();
-  if (options.signal.aborted) return Promise.reject(options.signal.reason);
   const name = endpoint.servername ?? endpoint.host;
   const tls = connectTls({
-    host: endpoint.host,
-    port: endpoint.port,
+    socket,
     ...(isIP(name) === 0 && { servername: name }),
-    ...(isIP(name) !== 0 &&
-      name !== endpoint.host && { checkServerIdentity: (_host: string, served) => checkServerIdentity(name, served) }),
+    checkServerIdentity: (_host, served) => checkServerIdentity(name, served),
     secureContext: context,
     ALPNProtocols: [...options.alpn],
     // Verified all the same: the verdict is read from `authorizationError` before a byte is sent.
@@ -103,6 +114,7 @@ export function openSocket(
     settle();
     resolve({ tls, reset: () => resetSocket(tls) });
   });
+  if (options.signal.aborted) abandon();
   return promise;
 }
 

@@ -1,22 +1,7 @@
+import { status } from '@grpc/grpc-js';
 import { redactKeys } from '../../pki/index.ts';
 import type { CallOutcome, TalosErrorKind } from '../errors.ts';
 import { TransportFailure } from './failure.ts';
-
-/** Status codes of gRPC, by number. */
-const OK = 0;
-const CANCELLED = 1;
-const UNKNOWN = 2;
-const INVALID_ARGUMENT = 3;
-const DEADLINE_EXCEEDED = 4;
-const NOT_FOUND = 5;
-const ALREADY_EXISTS = 6;
-const PERMISSION_DENIED = 7;
-const RESOURCE_EXHAUSTED = 8;
-const FAILED_PRECONDITION = 9;
-const ABORTED = 10;
-const OUT_OF_RANGE = 11;
-const UNIMPLEMENTED = 12;
-const UNAUTHENTICATED = 16;
 
 interface Verdict {
   readonly kind: TalosErrorKind;
@@ -30,35 +15,44 @@ interface Verdict {
  * starts anything.
  */
 const VERDICTS: Readonly<Record<number, Verdict>> = {
-  [CANCELLED]: { kind: 'interrupted', outcome: 'unknown' },
-  [INVALID_ARGUMENT]: { kind: 'invalid', outcome: 'not-done' },
-  [DEADLINE_EXCEEDED]: { kind: 'timeout', outcome: 'unknown' },
-  [NOT_FOUND]: { kind: 'not-found', outcome: 'not-done' },
-  [ALREADY_EXISTS]: { kind: 'conflict', outcome: 'not-done' },
-  [PERMISSION_DENIED]: { kind: 'permission', outcome: 'not-done' },
-  [RESOURCE_EXHAUSTED]: { kind: 'too-large', outcome: 'not-done' },
-  [FAILED_PRECONDITION]: { kind: 'refused', outcome: 'not-done' },
-  [ABORTED]: { kind: 'conflict', outcome: 'not-done' },
-  [OUT_OF_RANGE]: { kind: 'invalid', outcome: 'not-done' },
-  [UNIMPLEMENTED]: { kind: 'unsupported', outcome: 'not-done' },
-  [UNAUTHENTICATED]: { kind: 'permission', outcome: 'not-done' },
+  [status.CANCELLED]: { kind: 'interrupted', outcome: 'unknown' },
+  [status.INVALID_ARGUMENT]: { kind: 'invalid', outcome: 'not-done' },
+  [status.DEADLINE_EXCEEDED]: { kind: 'timeout', outcome: 'unknown' },
+  [status.NOT_FOUND]: { kind: 'not-found', outcome: 'not-done' },
+  [status.ALREADY_EXISTS]: { kind: 'conflict', outcome: 'not-done' },
+  [status.PERMISSION_DENIED]: { kind: 'permission', outcome: 'not-done' },
+  // It may be the reply that was too large.
+  [status.RESOURCE_EXHAUSTED]: { kind: 'too-large', outcome: 'unknown' },
+  [status.FAILED_PRECONDITION]: { kind: 'refused', outcome: 'not-done' },
+  [status.ABORTED]: { kind: 'conflict', outcome: 'not-done' },
+  [status.OUT_OF_RANGE]: { kind: 'invalid', outcome: 'not-done' },
+  [status.UNIMPLEMENTED]: { kind: 'unsupported', outcome: 'not-done' },
+  [status.UNAUTHENTICATED]: { kind: 'permission', outcome: 'not-done' },
 };
 
 /** Texts that say more than the code they come with. */
 const BY_TEXT: readonly { readonly code: number; readonly text: RegExp; readonly verdict: Verdict }[] = [
   // An unknown type or namespace of an older or newer Talos (internal/app/resources).
-  { code: PERMISSION_DENIED, text: /is not supported$/, verdict: { kind: 'unsupported', outcome: 'not-done' } },
-  { code: FAILED_PRECONDITION, text: /already in progress|locked/i, verdict: { kind: 'locked', outcome: 'not-done' } },
-  { code: UNKNOWN, text: /doesn't support \w+ operation via API/, verdict: { kind: 'refused', outcome: 'not-done' } },
-  { code: UNKNOWN, text: /service "[^"]*" not defined/, verdict: { kind: 'not-found', outcome: 'not-done' } },
-  { code: UNKNOWN, text: /^path must be a regular file/, verdict: { kind: 'invalid', outcome: 'not-done' } },
-  { code: UNKNOWN, text: /only one member/, verdict: { kind: 'refused', outcome: 'not-done' } },
-  { code: UNKNOWN, text: /\block(?:ed)?\b/i, verdict: { kind: 'locked', outcome: 'unknown' } },
+  { code: status.PERMISSION_DENIED, text: /is not supported$/, verdict: { kind: 'unsupported', outcome: 'not-done' } },
+  {
+    code: status.FAILED_PRECONDITION,
+    text: /already in progress|locked/i,
+    verdict: { kind: 'locked', outcome: 'not-done' },
+  },
+  {
+    code: status.UNKNOWN,
+    text: /doesn't support \w+ operation via API/,
+    verdict: { kind: 'refused', outcome: 'not-done' },
+  },
+  { code: status.UNKNOWN, text: /service "[^"]*" not defined/, verdict: { kind: 'not-found', outcome: 'not-done' } },
+  { code: status.UNKNOWN, text: /^path must be a regular file/, verdict: { kind: 'invalid', outcome: 'not-done' } },
+  { code: status.UNKNOWN, text: /only one member/, verdict: { kind: 'refused', outcome: 'not-done' } },
+  { code: status.UNKNOWN, text: /\block(?:ed)?\b/i, verdict: { kind: 'locked', outcome: 'unknown' } },
 ];
 
 /** The failure for a gRPC status, `undefined` for OK. `message` is already percent-decoded. */
 export function statusFailure(code: number, message: string): TransportFailure | undefined {
-  if (code === OK) return undefined;
+  if (code === status.OK) return undefined;
   const byText = BY_TEXT.find((entry) => entry.code === code && entry.text.test(message));
   const verdict = byText?.verdict ?? VERDICTS[code] ?? { kind: 'refused', outcome: 'unknown' };
   // Talos quotes the part of a configuration that it does not accept, an unknown `key` beside an accepted CA with its value.

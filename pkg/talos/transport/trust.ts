@@ -46,16 +46,17 @@ export function serverRefusal(code: string): TrustReason {
 /** What to read into a failed connection that is no matter of trust. */
 export function connectionTrouble(error: unknown): string {
   const code = errorCode(error);
-  if (code === 'ECONNREFUSED') return 'connection refused; nothing listens there';
-  if (code === 'ENOTFOUND' || code === 'EAI_AGAIN') return 'the name does not resolve';
-  if (code === 'EHOSTUNREACH' || code === 'ENETUNREACH') return 'no route to the address';
-  if (code === 'ECONNRESET' || code === 'EPIPE') return 'the connection was closed before it was set up';
+  if (code === 'ECONNREFUSED') return 'connection refused';
+  if (code === 'ETIMEDOUT') return 'connection timed out';
+  if (code === 'ENOTFOUND' || code === 'EAI_AGAIN') return 'no such host';
+  if (code === 'EHOSTUNREACH' || code === 'ENETUNREACH') return 'no route to host';
+  if (code === 'ECONNRESET' || code === 'EPIPE') return 'connection reset during the handshake';
   if (code === 'ERR_CLOSED_AFTER_HANDSHAKE') {
-    return 'it hung up right after the TLS handshake: it is going down, or refuses our certificate without saying so';
+    return 'connection closed after the TLS handshake: the node is shutting down or rejected the client certificate';
   }
   if (/WRONG_VERSION_NUMBER|HTTP_REQUEST|PACKET_LENGTH_TOO_LONG|UNEXPECTED_MESSAGE/.test(code)) {
-    return 'what listens there does not speak TLS';
+    return 'the server does not speak TLS';
   }
-  if (/NO_APPLICATION_PROTOCOL/.test(code)) return 'what listens there does not speak HTTP/2';
+  if (/NO_APPLICATION_PROTOCOL/.test(code)) return 'the server does not support HTTP/2';
   return errorText(error);
 }

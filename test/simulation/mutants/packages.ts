@@ -7,7 +7,6 @@ function one(name: string, row: string, file: string, find: string, replace: str
 
 const KUBE = 'pkg/kube';
 const PKI = 'pkg/pki';
-const CALL = 'pkg/talos/transport/call.ts';
 const LOCK = 'internal/store/directory/lock.ts';
 
 /** What no run in the world can meet: readers of bytes, lists and certificates, killed by the tests beside them. */
@@ -249,25 +248,25 @@ export const PACKAGE_MUTANTS: readonly Mutant[] = [
   one(
     'a reply of any size is read',
     'E16 J6',
-    CALL,
-    "if (length > MAX_MESSAGE_BYTES) throw tooLarge('the reply', length, 'unknown');",
-    '',
+    'pkg/talos/transport/grpc-channel.ts',
+    ": MAX_MESSAGE_BYTES,",
+    ': -1,',
     'pkg/talos/limits.test.ts',
   ),
   one(
     'half a message is an empty answer',
     'E12',
-    CALL,
-    'if (buffered > 0) throw',
-    'if (buffered > 9e9) throw',
+    'pkg/talos/invoke.ts',
+    'reply === undefined || replies.length > 1',
+    'replies.length > 1',
     'pkg/talos/transport/call.test.ts',
   ),
   one(
     'a machine that never answers is waited for',
     'E2 L5',
-    'pkg/talos/transport/limit.ts',
-    '    deadlineMs,\n  );\n  const cancel',
-    '    deadlineMs + 3_600_000,\n  );\n  const cancel',
+    'pkg/talos/invoke.ts',
+    'startLimit(options.deadlineMs ?? kind.deadlineMs,',
+    'startLimit(3_600_000,',
     'pkg/talos/client.test.ts',
   ),
 

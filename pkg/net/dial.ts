@@ -1,0 +1,82 @@
+import { once } from 'node:events';
+import { request } from 'node:http';
+import { connect, isIP, type Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
+import { type Address, joinAddress } from './address.ts';
+import { ProxyError, type ProxyServer, parseProxy } from './proxy.ts';
+
+/** An address, and the URL of the proxy to reach it through. */
+export interface Destination extends Address {
+  readonly proxy?: string | undefined;
+}
+
+/** Opens a TCP connection, through the proxy if there is one. `signal` has no effect once it is open. */
+export async function dial(destination: Destination, signal: AbortSignal): Promise<Socket> {
+  signal.throwIfAborted();
+  const socket = connect({ ...firstHop(destination), noDelay: true });
+  const abort = (): void => void socket.destroy(new Error('cancelled'));
+  signal.addEventListener('abort', abort, { once: true });
+  // The layer above reports later errors.
+  socket.on('error', () => undefined);
+  try {
+    await once(socket, 'connect');
+    return await tunnel(socket, destination);
+  } catch (error) {
+    socket.destroy();
+    throw signal.aborted ? signal.reason : error;
+  } finally {
+    signal.removeEventListener('abort', abort);
+  }
+}
+
+/** Where the TCP connection goes: to the proxy, or to the destination itself. */
+export function firstHop(destination: Destination): Address {
+  const { host, port } = parseProxy(destination.proxy) ?? destination;
+  return { host, port };
+}
+
+/** Extends a connection to {@link firstHop} to the destination. Destroy the socket to cancel. */
+export async function tunnel(socket: Socket, { host, port, proxy: url }: Destination): Promise<Socket> {
+  const proxy = parseProxy(url);
+  if (proxy === undefined) return socket;
+  try {
+    return await (proxy.protocol.startsWith('socks') ? socksConnect : httpConnect)(socket, proxy, { host, port });
+  } catch (error) {
+    // No `cause`: a SOCKS error carries the password.
+    const why = error instanceof Error ? error.message : String(error);
+    throw new ProxyError(`proxy ${joinAddress(proxy)} did not connect to ${joinAddress({ host, port })}: ${why}`);
+  }
+}
+
+function httpConnect(socket: Socket, { protocol, host, login }: ProxyServer, target: Address): Promise<Socket> {
+  const authority = joinAddress(target);
+  const basic = login && Buffer.from(`${login.user}:${login.password}`).toString('base64');
+  return new Promise((resolve, reject) => {
+    request({
+      method: 'CONNECT',
+      path: authority,
+      headers: { host: authority, connection: 'keep-alive', ...(basic && { 'proxy-authorization': `Basic ${basic}` }) },
+      createConnection: () =>
+        protocol === 'https:' ? connectTls({ socket, host, ...(isIP(host) === 0 && { servername: host }) }) : socket,
+    })
+      .on('error', reject)
+      .once('connect', ({ statusCode }, opened) => {
+        opened.on('error', reject);
+        if (statusCode === 200) resolve(opened);
+        else reject(new Error(`HTTP ${statusCode}`));
+      })
+      .end();
+  });
+}
+
+async function socksConnect(socket: Socket, { host, port, login }: ProxyServer, target: Address): Promise<Socket> {
+  const { SocksClient } = (await import('socks')).default;
+  if (socket.destroyed) throw new Error('the connection was closed');
+  const opened = await SocksClient.createConnection({
+    command: 'connect',
+    proxy: { type: 5, host, port, ...(login && { userId: login.user, password: login.password }) },
+    destination: target,
+    existing_socket: socket,
+  });
+  return opened.socket;
+}

@@ -1,0 +1,96 @@
+import type { Socket } from 'node:net';
+import { CallCredentials, ChannelCredentials, type ChannelOptions, Client, experimental } from '@grpc/grpc-js';
+import type { Address } from '../../net/index.ts';
+
+/** Talos's own limit, both ways (`constants.GRPCMaxMessageSize`). */
+export const MAX_MESSAGE_BYTES = 32 * 1024 * 1024;
+
+const SCHEME = 'ichor';
+const ADDRESS_OPTION = 'ichor.address';
+
+const OPTIONS: ChannelOptions = {
+  // Also turns off transparent retries: a reboot must never be sent twice.
+  'grpc.enable_retries': 0,
+  'grpc.use_local_subchannel_pool': 1,
+  // The built-in support lacks HTTPS_PROXY, SOCKS and a proxy per cluster.
+  'grpc.enable_http_proxy': 0,
+  'grpc.enable_channelz': 0,
+  'grpc.max_receive_message_length': MAX_MESSAGE_BYTES,
+  // A node that loses power closes no connection.
+  'grpc.keepalive_time_ms': 10_000,
+  'grpc.keepalive_timeout_ms': 5_000,
+  'grpc.primary_user_agent': 'ichor',
+  'grpc-node.flow_control_window': 1024 * 1024,
+};
+
+/**
+ * A grpc-js client that connects to `address` and lets `secure` do the TLS handshake.
+ * `signal` destroys its socket, even while the TCP connection is pending.
+ */
+export function createGrpcClient(
+  address: Address,
+  secure: (socket: Socket) => Promise<Socket>,
+  signal: AbortSignal,
+): Client {
+  const options = { ...OPTIONS, [ADDRESS_OPTION]: { ...address, signal } };
+  return new Client(`${SCHEME}:talos`, new HandshakeCredentials(secure), options);
+}
+
+/** The stock credentials hide the served certificate and the TLS alert. During a rotation both are evidence. */
+class HandshakeCredentials extends ChannelCredentials {
+  readonly #secure: (socket: Socket) => Promise<Socket>;
+
+  constructor(secure: (socket: Socket) => Promise<Socket>) {
+    super();
+    this.#secure = secure;
+  }
+
+  _isSecure(): boolean {
+    return true;
+  }
+
+  _equals(other: ChannelCredentials): boolean {
+    return other === this;
+  }
+
+  _createSecureConnector(): experimental.SecureConnector {
+    return {
+      connect: async (socket) => ({ socket: await this.#secure(socket), secure: true }),
+      waitForReady: () => Promise.resolve(),
+      getCallCredentials: () => CallCredentials.createEmpty(),
+      destroy: () => undefined,
+    };
+  }
+}
+
+/**
+ * Resolves to the address in the channel options, which grpc-js passes to `net.connect` with its abort signal.
+ * Closing a channel doesn't cancel a pending connect, so each firewalled node would hold a socket for two minutes.
+ */
+class FixedResolver implements experimental.Resolver {
+  #listener: experimental.ResolverListener | undefined;
+  readonly #address: Address;
+
+  constructor(_target: experimental.GrpcUri, listener: experimental.ResolverListener, options: ChannelOptions) {
+    this.#listener = listener;
+    this.#address = options[ADDRESS_OPTION];
+  }
+
+  static getDefaultAuthority(): string {
+    return 'talos';
+  }
+
+  updateResolution(): void {
+    process.nextTick(() => {
+      const listener = this.#listener;
+      this.#listener = undefined;
+      listener?.(experimental.statusOrFromValue([{ addresses: [this.#address] }]), {}, null, '');
+    });
+  }
+
+  destroy(): void {
+    this.#listener = undefined;
+  }
+}
+
+experimental.registerResolver(SCHEME, FixedResolver);
