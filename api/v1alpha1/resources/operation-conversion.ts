@@ -1,0 +1,69 @@
+import { API_VERSION, type OperationStatus, pendingStatus, ROTATION_FINALIZER, TalosOperation } from '../operation.ts';
+import {
+  COMPLETED_ANNOTATION,
+  type OperationResource,
+  type OperationResourceStatus,
+  TYPE_ALIASES,
+} from './operation.ts';
+
+const COMPLETE = 'Complete';
+
+/** The operation as the engine sees it, without other controllers' finalizers. Throws a ZodError if it is invalid. */
+export function operationFromResource(resource: OperationResource): TalosOperation {
+  const { name, uid, generation, resourceVersion, creationTimestamp, deletionTimestamp } = resource.metadata;
+  const { finalizers = [], annotations = {} } = resource.metadata;
+  const { clusterRef: _clusterRef, ...spec } = resource.spec;
+  return TalosOperation.parse({
+    apiVersion: API_VERSION,
+    kind: 'TalosOperation',
+    metadata: {
+      ...{ name, uid, generation, resourceVersion, annotations },
+      creationTimestamp: new Date(creationTimestamp).toISOString(),
+      ...(deletionTimestamp !== undefined && { deletionTimestamp: new Date(deletionTimestamp).toISOString() }),
+      finalizers: finalizers.filter((finalizer) => finalizer === ROTATION_FINALIZER),
+    },
+    spec: { ...spec, type: TYPE_ALIASES[spec.type] ?? spec.type },
+    status: resource.status ? withoutDerived(resource.status) : initialStatus(annotations[COMPLETED_ANNOTATION]),
+  });
+}
+
+function initialStatus(completedAt: string | undefined): OperationStatus {
+  if (completedAt === undefined) return pendingStatus();
+  const message = `restored copy of a completed operation (it has the annotation ${COMPLETED_ANNOTATION})`;
+  return { ...pendingStatus(), phase: 'Completed', stage: 'Done', reason: 'Completed', message, completedAt };
+}
+
+function withoutDerived(status: OperationResourceStatus): unknown {
+  const { apiServerInstances: _instances, appliedAt: _appliedAt, ...caRotation } = status.caRotation;
+  return { ...status, caRotation, conditions: status.conditions.filter(({ type }) => type !== COMPLETE) };
+}
+
+/** Adds the `Complete` condition and the summary of this stage's applies to the engine's status. */
+export function statusForResource(status: OperationStatus, createdAt: string): OperationResourceStatus {
+  const applied = status.caRotation.applied.filter(({ stage }) => stage === status.stage);
+  const instances = applied.flatMap(({ machine, apiServerInstance }) =>
+    apiServerInstance === undefined ? [] : [[machine, apiServerInstance] as const],
+  );
+  const appliedAt = applied
+    .map((each) => each.appliedAt)
+    .sort()
+    .at(-1);
+  return {
+    ...status,
+    caRotation: {
+      ...status.caRotation,
+      ...(instances.length > 0 && { apiServerInstances: Object.fromEntries(instances) }),
+      ...(appliedAt !== undefined && { appliedAt }),
+    },
+    conditions: [
+      ...status.conditions,
+      {
+        type: COMPLETE,
+        status: status.phase === 'Completed' ? 'True' : 'False',
+        reason: status.reason,
+        message: status.message,
+        lastTransitionTime: status.completedAt ?? createdAt,
+      },
+    ],
+  };
+}

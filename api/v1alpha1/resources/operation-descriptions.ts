@@ -1,0 +1,41 @@
+/** What `kubectl explain` and the API reference say about the fields of a TalosOperation. */
+export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
+  'spec.type': 'What to rotate. Each type has two equivalent spellings.',
+  'spec.caRotation': 'Options of a CA rotation.',
+  'spec.caRotation.targets': 'The CAs to replace. Absent or empty means `talos` and `kubernetes`.',
+  'spec.paused': 'Stops the rotation after the current step.',
+  'spec.restartWorkloads': 'Whether Ichor restarts workloads whose pods may have cached the old Kubernetes CA.',
+  'spec.previousBundle': 'Whether the replaced bundle is kept, encrypted, in a Secret of its own.',
+  'spec.unreachableEndpoints':
+    'What to do if the final check cannot reach an endpoint: wait (`Hold`, the default), or name it and finish (`Report`).',
+  'spec.evacuationHook':
+    'Absolute path of a program that moves storage off a control plane before its reboot. The controller runs only programs that its administrator allowed.',
+  'status.observedGeneration': 'The generation that this status describes.',
+  'status.phase': 'Summary. `Paused` means paused by you or blocked; the reason says which.',
+  'status.stage': 'The stage that the cluster is being brought to.',
+  'status.reason': 'Reason code for the current step or wait.',
+  'status.message': 'What the operation is doing or waiting for.',
+  'status.conditions':
+    '`Complete` is true once the rotation is verified. `DeletionHeld` is true if a delete came too late to abandon it. The others track single steps.',
+  'status.caRotation': 'Progress of a CA rotation.',
+  'status.caRotation.targets': 'The CAs being replaced, fixed when the rotation starts.',
+  'status.caRotation.certificates': 'Old and new SHA-256 fingerprint of each CA.',
+  'status.caRotation.stageStartedAt': 'When the current stage started.',
+  'status.caRotation.applied': 'The state of each node just before its config was last applied.',
+  'status.caRotation.inFlight': 'Calls to nodes whose outcome is not known yet.',
+  'status.caRotation.etcdRestarted': 'Control planes rebooted in this stage.',
+  'status.caRotation.etcdRestartedAt': 'When the latest reboot was requested.',
+  'status.caRotation.etcdRebooting': 'The control plane that is rebooting. Written before the reboot call.',
+  'status.caRotation.etcdRebootBootID': "That node's boot ID before the reboot.",
+  'status.caRotation.etcdRebootSince': 'When that reboot was first requested.',
+  'status.caRotation.etcdDraining': 'The control plane that is being drained.',
+  'status.caRotation.drainStartedAt': 'When the drain started.',
+  'status.caRotation.drainTriedAt': 'When evictions were last requested.',
+  'status.caRotation.etcdForfeited': 'The control plane that was asked to give up etcd leadership.',
+  'status.caRotation.evacuation': 'The current call to the evacuation hook and its last answer.',
+  'status.caRotation.apiServerInstances':
+    "By control plane, the kube-apiserver container that ran before this stage's config was applied.",
+  'status.caRotation.appliedAt': 'When a config was last applied in this stage.',
+  'status.history': 'The last 50 changes of reason or message, oldest first.',
+  'status.completedAt': 'When the rotation completed.',
+};

@@ -1,0 +1,63 @@
+import { z } from 'zod';
+import { TalosOperation } from '../operation.ts';
+import { ClusterReference, Conditions, type Resource, type ResourceDefinition, Time } from './common.ts';
+import { OPERATION_DESCRIPTIONS } from './operation-descriptions.ts';
+
+/** When the operation completed. A copy that is restored without its status keeps this, and does not run again. */
+export const COMPLETED_ANNOTATION = 'ichor.maesh.dev/completed-at';
+
+/** Other spellings of `spec.type`. */
+export const TYPE_ALIASES: Readonly<Record<string, string>> = {
+  'ca-rotation': 'CARotation',
+  'key-rotation': 'KeyRotation',
+};
+
+const { spec, status } = TalosOperation.shape;
+
+/** The engine's spec, with a cluster reference and defaults. */
+export const OperationResourceSpec = z.object({
+  clusterRef: ClusterReference,
+  ...spec.shape,
+  type: z.enum(Object.entries(TYPE_ALIASES).flat()),
+  paused: spec.shape.paused.default(false),
+  restartWorkloads: spec.shape.restartWorkloads.default('Never'),
+  previousBundle: spec.shape.previousBundle.default('Archive'),
+});
+export type OperationResourceSpec = z.infer<typeof OperationResourceSpec>;
+
+/** The engine's status, with fields derived from it. Reasons are open, so that a new one needs no CRD upgrade. */
+export const OperationResourceStatus = z.object({
+  ...status.shape,
+  reason: z.string(),
+  conditions: Conditions,
+  history: z.array(status.shape.history.element.extend({ reason: z.string() })),
+  caRotation: status.shape.caRotation.extend({
+    apiServerInstances: z.record(z.string(), z.string()).optional(),
+    appliedAt: Time.optional(),
+  }),
+});
+export type OperationResourceStatus = z.infer<typeof OperationResourceStatus>;
+
+/** A TalosOperation as Kubernetes stores it. */
+export type OperationResource = Resource<OperationResourceSpec, OperationResourceStatus>;
+
+export const TALOS_OPERATION: ResourceDefinition = {
+  kind: 'TalosOperation',
+  plural: 'talosoperations',
+  shortNames: ['top'],
+  description: 'One rotation of one cluster. It runs once, like a Job.',
+  spec: OperationResourceSpec,
+  status: OperationResourceStatus,
+  maxNameLength: 63,
+  immutable: ['clusterRef', 'type', 'caRotation'],
+  selectableFields: ['.spec.clusterRef.name'],
+  descriptions: OPERATION_DESCRIPTIONS,
+  columns: [
+    { name: 'Cluster', type: 'string', jsonPath: '.spec.clusterRef.name' },
+    { name: 'Type', type: 'string', jsonPath: '.spec.type' },
+    { name: 'Phase', type: 'string', jsonPath: '.status.phase' },
+    { name: 'Stage', type: 'string', jsonPath: '.status.stage' },
+    { name: 'Reason', type: 'string', jsonPath: '.status.reason' },
+    { name: 'Message', type: 'string', jsonPath: '.status.message', priority: 1 },
+  ],
+};

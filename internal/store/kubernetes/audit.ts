@@ -1,0 +1,44 @@
+import type { ConfigMapObject, KubeClient } from '../../../pkg/kube/index.ts';
+import { parseAudit } from '../directory/audit.ts';
+import type { ClusterStore } from '../store.ts';
+import { CONFIG_MAP, labelsFor, type ObjectName, objectsOf, retryOnConflict } from './objects.ts';
+
+const KEY = 'audit.jsonl';
+
+/** An append rewrites a whole ConfigMap, so the trail is split into small ones. */
+const SEGMENT_LENGTH = 32 * 1024;
+
+/** Older segments are deleted. */
+const SEGMENTS = 64;
+
+/** The audit trail of one cluster, in numbered ConfigMaps. */
+export function auditStore(client: KubeClient, cluster: ObjectName): Pick<ClusterStore, 'appendAudit' | 'readAudit'> {
+  const objects = objectsOf<ConfigMapObject>(client, CONFIG_MAP, cluster.namespace);
+  const labels = labelsFor(cluster.name, 'audit');
+  const labelSelector = Object.entries(labels)
+    .map((pair) => pair.join('='))
+    .join();
+  const nameOf = (index: number): string => `${cluster.name}.audit.${String(index).padStart(6, '0')}`;
+  let cached: ConfigMapObject | undefined;
+
+  async function append(line: string): Promise<void> {
+    const last = cached ?? (await objects.list({ labelSelector })).at(-1);
+    cached = undefined;
+    const text = last?.data?.[KEY] ?? '';
+    if (last !== undefined && text.length < SEGMENT_LENGTH) {
+      cached = await objects.patch(last, { data: { [KEY]: text + line } });
+      return;
+    }
+    const index = Number(last?.metadata.name.split('.').at(-1) ?? 0) + 1;
+    cached = await objects.create(nameOf(index), { metadata: { labels }, data: { [KEY]: line } });
+    if (index > SEGMENTS) await objects.delete(nameOf(index - SEGMENTS));
+  }
+
+  return {
+    appendAudit: (entry) => retryOnConflict(() => append(`${JSON.stringify(entry)}\n`)),
+    async readAudit() {
+      const segments = await objects.list({ labelSelector });
+      return parseAudit(Buffer.from(segments.map(({ data }) => data?.[KEY] ?? '').join('\n')));
+    },
+  };
+}

@@ -1,0 +1,64 @@
+import { randomBytes } from 'node:crypto';
+import { basename, dirname, join } from 'node:path';
+import { openBundle } from '../../../pkg/bundle/index.ts';
+import type { KubeClient } from '../../../pkg/kube/index.ts';
+import type { BundleCache, BundleFiles } from '../directory/bundle-files.ts';
+import { StoreError } from '../error.ts';
+import { documentSecrets, type SecretObject } from './documents.ts';
+import { memoryFiles } from './memory-files.ts';
+import { type ObjectName, objectsOf, retryOnConflict, SECRET } from './objects.ts';
+
+/** Runs `work` on one version of the bundle Secret, and stores all that it changed in one update. */
+export type BundleTransaction = <T>(work: (at: BundleFiles) => Promise<T>) => Promise<T>;
+
+/**
+ * Presents the keys of the bundle Secret as the files of a cluster directory, so that both stores share the rules for
+ * records and bundles. The Secret is never created or deleted here.
+ */
+export function bundleSecret(
+  client: KubeClient,
+  cluster: ObjectName,
+  secretName: () => Promise<string>,
+): BundleTransaction {
+  const secrets = objectsOf<SecretObject>(client, SECRET, cluster.namespace);
+  const archive = documentSecrets(client, cluster, 'archive');
+  const cache: BundleCache = { documents: new Map(), record: undefined };
+  const uniqueName = (): string => randomBytes(8).toString('hex');
+
+  async function commit(secret: SecretObject, directory: string, contents: Map<string, Uint8Array>): Promise<void> {
+    const wanted = new Map<string, string | null>(Object.keys(secret.data ?? {}).map((key) => [key, null]));
+    for (const [path, bytes] of contents) {
+      if (dirname(path) === directory) wanted.set(basename(path), Buffer.from(bytes).toString('base64'));
+      // An archive is stored before the update that removes its original.
+      else await archive.write(basename(path), bytes);
+    }
+    const changes = [...wanted].filter(([key, value]) => secret.data?.[key] !== value);
+    if (changes.length === 0) return;
+    if (secret.immutable)
+      throw new StoreError('read-only', directory, 'is immutable. Recreate it without "immutable: true"');
+    await secrets.patch(secret, { data: Object.fromEntries(changes) });
+    const stored = await secrets.get(secret.metadata.name);
+    if (changes.some(([key, value]) => (stored?.data?.[key] ?? null) !== value)) {
+      const problem =
+        'does not contain what Ichor just wrote. Check whether another controller or a webhook manages it';
+      throw new StoreError('io', directory, problem, { outcome: 'unknown' });
+    }
+  }
+
+  return (work) =>
+    retryOnConflict(async () => {
+      const name = await secretName();
+      const directory = `Secret ${cluster.namespace}/${name}`;
+      const secret = await secrets.get(name);
+      if (secret === undefined) {
+        throw new StoreError('missing', directory, 'not found. Create or restore it; Ichor never generates a bundle');
+      }
+      const contents = new Map<string, Uint8Array>(
+        Object.entries(secret.data ?? {}).map(([key, value]) => [join(directory, key), Buffer.from(value, 'base64')]),
+      );
+      const files = memoryFiles(contents);
+      const result = await work({ files, directory, uniqueName, cache, credentials: {}, open: openBundle });
+      await commit(secret, directory, contents);
+      return result;
+    });
+}

@@ -1,0 +1,86 @@
+import { createHash } from 'node:crypto';
+import {
+  ShortName,
+  TALOS_CLUSTER,
+  type TalosCluster,
+  TalosClusterSpec,
+} from '../../../api/v1alpha1/resources/index.ts';
+import { exportFingerprint, openBundle, type SecretsBundle } from '../../../pkg/bundle/index.ts';
+import type { KubeClient } from '../../../pkg/kube/index.ts';
+import { StoreError } from '../error.ts';
+import type { SecretObject } from './documents.ts';
+import { labelsFor, type ObjectName, objectsOf, SECRET } from './objects.ts';
+
+const BUNDLE_KEY = 'secrets.yaml';
+
+/** The clusters of one namespace, or of all. */
+export function listClusters(client: KubeClient, namespace?: string): Promise<readonly TalosCluster[]> {
+  return objectsOf<TalosCluster>(client, TALOS_CLUSTER, namespace).list();
+}
+
+export function getCluster(client: KubeClient, { namespace, name }: ObjectName): Promise<TalosCluster | undefined> {
+  return objectsOf<TalosCluster>(client, TALOS_CLUSTER, namespace).get(name);
+}
+
+/** The Lease that a controller holds while it works on the cluster. */
+export function clusterLease({ namespace, name }: ObjectName): ObjectName {
+  return { namespace, name: `ichor-${name}` };
+}
+
+/** Changes when any CA or key in the bundle is rotated. */
+export function backupFingerprint(bundle: SecretsBundle): string {
+  const keys = [bundle.secretboxEncryptionSecret?.expose(), bundle.aescbcEncryptionSecret?.expose()];
+  const parts = [exportFingerprint(bundle), bundle.serviceAccount.fingerprint, ...keys];
+  return createHash('sha256').update(parts.join('\n')).digest('hex');
+}
+
+export interface Registration extends ObjectName {
+  readonly endpoints: readonly string[];
+  /** The unencrypted `secrets.yaml`. */
+  readonly bundle: Uint8Array;
+}
+
+/**
+ * Creates the Secret `NAME-bundle` and the TalosCluster. Repeating it with the same keys only updates the endpoints.
+ * Errors: `exists` if the Secret holds other keys, `malformed` for an invalid name or endpoint.
+ */
+export async function registerCluster(client: KubeClient, registration: Registration): Promise<TalosCluster> {
+  const { namespace, name, endpoints } = registration;
+  const where = `TalosCluster ${namespace}/${name}`;
+  if (!ShortName.safeParse(name).success) {
+    throw new StoreError('malformed', where, 'the name must be at most 63 lower-case letters, digits and dashes');
+  }
+  if (!TalosClusterSpec.shape.endpoints.safeParse(endpoints).success) {
+    throw new StoreError('malformed', where, 'needs 1 to 64 endpoints, each an IP address or host name without a port');
+  }
+  const clusters = objectsOf<TalosCluster>(client, TALOS_CLUSTER, namespace);
+  const present = await clusters.get(name);
+  const bundleSecretRef = present?.spec.bundleSecretRef ?? { name: `${name}-bundle` };
+  await ensureSecret(client, registration, bundleSecretRef.name);
+  const spec = { endpoints, bundleSecretRef };
+  return present ? clusters.patch(name, { spec }) : clusters.create(name, { spec });
+}
+
+async function ensureSecret(
+  client: KubeClient,
+  { namespace, name, bundle }: Registration,
+  secretName: string,
+): Promise<void> {
+  const secrets = objectsOf<SecretObject>(client, SECRET, namespace);
+  const path = `Secret ${namespace}/${secretName}`;
+  const given = await openBundle(bundle, { path: BUNDLE_KEY });
+  const present = await secrets.get(secretName);
+  if (present === undefined) {
+    const data = { [BUNDLE_KEY]: Buffer.from(bundle).toString('base64') };
+    await secrets.create(secretName, { metadata: { labels: labelsFor(name, 'bundle') }, data });
+    return;
+  }
+  const stored = await openBundle(Buffer.from(present.data?.[BUNDLE_KEY] ?? '', 'base64'), { path });
+  if (backupFingerprint(stored.bundle) !== backupFingerprint(given.bundle)) {
+    throw new StoreError(
+      'exists',
+      path,
+      'already holds different keys, which may be the only copy. Nothing was changed',
+    );
+  }
+}

@@ -1,0 +1,152 @@
+import { type Clock, createSystemClock } from '../../../pkg/clock/index.ts';
+import {
+  createKubeClient,
+  isKubeError,
+  type KubeClient,
+  type KubeRequest,
+  type WatchEvent,
+  type WatchRequest,
+} from '../../../pkg/kube/index.ts';
+import type { Certificate } from '../../../pkg/pki/index.ts';
+import type { ClusterState } from '../store.ts';
+import { type KubeconfigSource, type LoadedKubeconfig, loadKubeconfig } from './kubeconfig.ts';
+
+export interface ManagementOptions extends KubeconfigSource {
+  /** Overrides the namespace of the context. */
+  readonly namespace?: string | undefined;
+  readonly clock?: Clock | undefined;
+}
+
+/** The connection to the cluster that holds Ichor's resources. It survives a rotation of that cluster's own CA. */
+export interface Management extends Disposable {
+  /** Does not retry: see `withRetry`. */
+  readonly client: KubeClient;
+  readonly namespace: string;
+  readonly context: string;
+  /** If the bundle is the management cluster's own, trusts both its old and its new Kubernetes CA. */
+  followRotation(key: string, state: ClusterState): void;
+}
+
+/** The kubelet replaces a pod's token and CA file while it runs, and the hand-off replaces a kubeconfig. */
+const RELOAD_MS = 60_000;
+
+/** Short, because a connection to a node that lost power stays silent. */
+const DEADLINE_MS = 10_000;
+
+/** Opens no connection before the first call. Throws a KubeconfigError. */
+export async function connectManagement(options: ManagementOptions): Promise<Management> {
+  return new Connection(options, await loadKubeconfig(options));
+}
+
+/** Whether the server and the client disagree about a CA or a token. */
+export function isTrustError(error: unknown): boolean {
+  return isKubeError(error, 'untrusted-server', 'untrusted-client', 'unauthorized');
+}
+
+class Connection implements Management {
+  readonly client: KubeClient;
+  readonly namespace: string;
+  readonly context: string;
+  readonly #source: KubeconfigSource;
+  readonly #clock: Clock;
+  readonly #learned = new Map<string, readonly Certificate[]>();
+  #loaded: LoadedKubeconfig;
+  /** A replaced client is not closed: its calls finish, and its idle connections time out. */
+  #current: KubeClient;
+  #reloadAt: number;
+  #reloading: Promise<void> | undefined;
+  #isClosed = false;
+
+  constructor(options: ManagementOptions, loaded: LoadedKubeconfig) {
+    // The context is pinned, so that `kubectl config use-context` cannot redirect a running process.
+    this.#source = { ...options, context: loaded.context };
+    this.#clock = options.clock ?? createSystemClock();
+    this.#loaded = loaded;
+    this.#current = this.#open();
+    this.#reloadAt = this.#clock.monotonic() + RELOAD_MS;
+    this.namespace = options.namespace ?? loaded.namespace;
+    this.context = loaded.context;
+    this.client = {
+      server: loaded.options.server,
+      request: (request) => this.#request(request),
+      watch: (request) => this.#watch(request),
+      close: () => this[Symbol.dispose](),
+    };
+  }
+
+  /**
+   * A bundle only parses if each CA comes with its private key. Whoever holds the key of a CA that we trust can already
+   * act as the API server, so trusting the CAs stored beside it grants nothing new. Any other bundle is ignored.
+   */
+  followRotation(key: string, { bundle, previous, record }: ClusterState): void {
+    const cas = [previous?.kubernetes, bundle.kubernetes, record?.targets.kubernetes].flatMap((ca) =>
+      ca ? [ca.certificate] : [],
+    );
+    const before = this.#trust();
+    if (!cas.some(({ fingerprint }) => before.has(fingerprint))) return;
+    this.#learned.set(key, cas);
+    if (this.#isClosed || [...this.#trust().keys()].join() === [...before.keys()].join()) return;
+    this.#current = this.#open();
+  }
+
+  [Symbol.dispose](): void {
+    this.#isClosed = true;
+    this.#current.close();
+  }
+
+  async #request<T>(request: KubeRequest): Promise<T> {
+    const client = await this.#upToDate();
+    try {
+      return await client.request<T>({ ...request, path: this.#loaded.prefix + request.path });
+    } catch (error) {
+      throw this.#noted(error);
+    }
+  }
+
+  async *#watch<T>(request: WatchRequest): AsyncGenerator<WatchEvent<T>> {
+    const client = await this.#upToDate();
+    try {
+      yield* client.watch<T>({ ...request, path: this.#loaded.prefix + request.path });
+    } catch (error) {
+      throw this.#noted(error);
+    }
+  }
+
+  /** Makes the next call re-read the files and reconnect. Behind a load balancer it may then reach a healthy server. */
+  #noted(error: unknown): unknown {
+    if (isTrustError(error) || isKubeError(error, 'server-error', 'discovery', 'forbidden')) this.#reloadAt = 0;
+    return error;
+  }
+
+  async #upToDate(): Promise<KubeClient> {
+    if (this.#clock.monotonic() >= this.#reloadAt) {
+      this.#reloadAt = this.#clock.monotonic() + RELOAD_MS;
+      this.#reloading = this.#reload();
+    }
+    await this.#reloading;
+    return this.#current;
+  }
+
+  async #reload(): Promise<void> {
+    // A file may be unreadable while it is being replaced. The last good configuration then stays in use.
+    const loaded = await loadKubeconfig(this.#source).catch(() => this.#loaded);
+    if (this.#isClosed) return;
+    this.#loaded = loaded;
+    this.#current = this.#open();
+  }
+
+  #trust(): Map<string, Certificate> {
+    const all = [this.#loaded.options.trust, ...this.#learned.values()].flat();
+    return new Map(all.map((ca) => [ca.fingerprint, ca]));
+  }
+
+  #open(): KubeClient {
+    return createKubeClient({
+      ...this.#loaded.options,
+      trust: [...this.#trust().values()],
+      deadlineMs: DEADLINE_MS,
+      maxConnections: 64,
+      clock: this.#clock,
+    });
+  }
+}

@@ -1,0 +1,87 @@
+import { existsSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { delimiter, join, resolve } from 'node:path';
+import { getCACertificates } from 'node:tls';
+import type { KubeConfig } from '@kubernetes/client-node';
+import { fromKubeconfig, type KubeClientOptions, KubeconfigError } from '../../../pkg/kube/index.ts';
+import { parseCertificates } from '../../../pkg/pki/index.ts';
+
+/** Selects the management cluster as kubectl does: the flag, `KUBECONFIG`, `~/.kube/config`, then the pod's account. */
+export interface KubeconfigSource {
+  readonly kubeconfig?: string | undefined;
+  readonly context?: string | undefined;
+  readonly env: Readonly<Record<string, string | undefined>>;
+  readonly workingDirectory?: string | undefined;
+}
+
+export interface LoadedKubeconfig {
+  readonly options: KubeClientOptions;
+  /** The path in the server's URL. Gateways such as Rancher use one. */
+  readonly prefix: string;
+  readonly context: string;
+  readonly namespace: string;
+}
+
+/** The kubeconfig files to read, in order. Empty if there is none. */
+export function kubeconfigFiles({ kubeconfig, env, workingDirectory = '.' }: KubeconfigSource): string[] {
+  if (kubeconfig !== undefined) return [resolve(workingDirectory, kubeconfig)];
+  const listed = (env.KUBECONFIG ?? '').split(delimiter).filter((path) => path !== '');
+  const paths = listed.length > 0 ? listed : [join(env.HOME ?? homedir(), '.kube', 'config')];
+  return paths.map((path) => resolve(workingDirectory, path)).filter((path) => existsSync(path));
+}
+
+/** Reads the server, its CA and the credentials from disk. Throws a KubeconfigError. */
+export async function loadKubeconfig(source: KubeconfigSource): Promise<LoadedKubeconfig> {
+  const files = kubeconfigFiles(source);
+  if (files.length === 0 && source.env.KUBERNETES_SERVICE_HOST === undefined) {
+    throw new KubeconfigError('kubeconfig', 'none found. Use --kubeconfig or set KUBECONFIG');
+  }
+  const library = await import('@kubernetes/client-node');
+  const config = new library.KubeConfig();
+  if (files.length === 0) config.loadFromCluster();
+  for (const file of files) append(config, readInto(new library.KubeConfig(), file));
+  if (source.context !== undefined) config.setCurrentContext(source.context);
+
+  const where = files.join(delimiter) || "the pod's service account";
+  const cluster = config.getCurrentCluster();
+  const url = URL.parse(cluster?.server ?? '');
+  if (cluster && url?.protocol !== 'https:') throw new KubeconfigError(where, 'the server must be an https:// URL');
+  if (cluster && !cluster.caData && !cluster.caFile) config.clusters = [{ ...cluster, caData: systemRoots() }];
+  return {
+    options: await fromKubeconfig(config.exportConfig(), { where, directory: '/' }),
+    prefix: url?.pathname.replace(/\/$/, '') ?? '',
+    context: config.currentContext,
+    namespace: config.getContextObject(config.currentContext)?.namespace?.trim() ?? 'default',
+  };
+}
+
+function readInto(config: KubeConfig, file: string): KubeConfig {
+  try {
+    config.loadFromFile(file, { onInvalidEntry: 'filter' });
+    return config;
+  } catch (error) {
+    // The parser's message quotes the file, which may hold a key.
+    const { code } = error as NodeJS.ErrnoException;
+    throw new KubeconfigError(file, code === undefined ? 'not a valid kubeconfig' : `cannot be read (${code})`);
+  }
+}
+
+/** The first file to define a name wins, as with kubectl. The library's own merge rejects repeated names. */
+function append(config: KubeConfig, other: KubeConfig): void {
+  config.clusters.push(...other.clusters);
+  config.users.push(...other.users);
+  config.contexts.push(...other.contexts);
+  config.currentContext ||= other.currentContext;
+}
+
+function systemRoots(): string {
+  const usable = getCACertificates().flatMap((pem) => {
+    try {
+      return parseCertificates(`${pem}\n`, 'system roots').map((certificate) => certificate.pem);
+    } catch {
+      // One root that cannot be parsed must not make the others unusable.
+      return [];
+    }
+  });
+  return Buffer.from(usable.join('')).toString('base64');
+}

@@ -1,0 +1,118 @@
+import { ZodError } from 'zod';
+import { HANDOFF_ANNOTATION, ROTATION_FINALIZER, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import {
+  CLUSTER_LABEL,
+  COMPLETED_ANNOTATION,
+  type OperationResource,
+  operationFromResource,
+  statusForResource,
+  TALOS_OPERATION,
+} from '../../../api/v1alpha1/resources/index.ts';
+import { isKubeError, type KubeClient } from '../../../pkg/kube/index.ts';
+import { StaleOperationError, StoreError } from '../error.ts';
+import type { ClusterStore, OperationChange } from '../store.ts';
+import { listForCluster, type ObjectName, type Objects, objectsOf } from './objects.ts';
+
+type OperationStore = Pick<
+  ClusterStore,
+  'listOperations' | 'readOperation' | 'createOperation' | 'updateOperation' | 'deleteOperation'
+>;
+
+/** The TalosOperations of one cluster. Those of other clusters in the namespace are invisible. */
+export function operationStore(client: KubeClient, cluster: ObjectName): OperationStore {
+  const objects = objectsOf<OperationResource>(client, TALOS_OPERATION, cluster.namespace);
+
+  async function readOperation(name: string): Promise<TalosOperation | undefined> {
+    const resource = await objects.get(name);
+    return resource?.spec.clusterRef.name === cluster.name ? parseOperation(resource) : undefined;
+  }
+
+  function translate(error: unknown, name: string): unknown {
+    const where = `TalosOperation ${cluster.namespace}/${name}`;
+    if (isKubeError(error, 'already-exists')) return new StoreError('exists', where, 'already exists');
+    return isKubeError(error, 'invalid') ? new StoreError('malformed', where, error.found) : error;
+  }
+
+  return {
+    readOperation,
+    listOperations: async () => (await listForCluster(objects, cluster.name)).flatMap(parseUnlessRejected),
+    async createOperation({ name, spec, finalizers, annotations }) {
+      const metadata = { finalizers, annotations, labels: { [CLUSTER_LABEL]: cluster.name } };
+      try {
+        return parseOperation(
+          await objects.create(name, { metadata, spec: { ...spec, clusterRef: { name: cluster.name } } }),
+        );
+      } catch (error) {
+        throw translate(error, name);
+      }
+    },
+    async updateOperation(operation, change) {
+      const { name } = operation.metadata;
+      try {
+        return await update(objects, operation, change);
+      } catch (error) {
+        throw isKubeError(error, 'conflict', 'not-found') ? new StaleOperationError(name) : translate(error, name);
+      }
+    },
+    async deleteOperation(name) {
+      const before = await readOperation(name);
+      if (before === undefined) return undefined;
+      await objects.delete(name);
+      const deletionTimestamp = new Date().toISOString();
+      return (await readOperation(name)) ?? { ...before, metadata: { deletionTimestamp, ...before.metadata } };
+    },
+  };
+}
+
+/**
+ * The status is a subresource, so one change takes up to three writes, each on the version that the last one returned.
+ * The order makes a crash between them safe: an early hand-off annotation is gone before the status asks for one, and
+ * the finalizer goes last.
+ */
+async function update(
+  objects: Objects<OperationResource>,
+  seen: TalosOperation,
+  change: OperationChange,
+): Promise<TalosOperation> {
+  let current = seen;
+  if (change.spec || change.annotations || change.dropHandoff) {
+    const annotations = { ...change.annotations, ...(change.dropHandoff && { [HANDOFF_ANNOTATION]: null }) };
+    const spec = Object.fromEntries(Object.entries(change.spec ?? {}).map(([key, value]) => [key, value ?? null]));
+    current = parseOperation(await objects.patch(current, { metadata: { annotations }, spec }));
+  }
+  if (change.status) {
+    const status = statusForResource(change.status, current.metadata.creationTimestamp);
+    current = parseOperation(await objects.replaceStatus(current, status));
+  }
+  if (change.finalizers) {
+    const present = (await objects.get(current.metadata.name))?.metadata.finalizers ?? [];
+    const finalizers = [...present.filter((each) => each !== ROTATION_FINALIZER), ...change.finalizers];
+    const annotations = { [COMPLETED_ANNOTATION]: current.status.completedAt };
+    const written = await objects.patch(current, { metadata: { finalizers, annotations } });
+    // When the patch deletes the object, the reply may still show the finalizer.
+    current = parseOperation({ ...written, metadata: { ...written.metadata, finalizers } });
+  }
+  return current;
+}
+
+/** Errors: `malformed`, naming each invalid field. */
+export function parseOperation(resource: OperationResource): TalosOperation {
+  try {
+    return operationFromResource(resource);
+  } catch (error) {
+    if (!(error instanceof ZodError)) throw error;
+    const { namespace, name } = resource.metadata;
+    const problems = error.issues.map(({ path, message }) => `${path.join('.')}: ${message}`);
+    throw new StoreError('malformed', `TalosOperation ${namespace}/${name}`, problems.join('; '));
+  }
+}
+
+/** An invalid operation that never started must not stop the cluster's other operations. */
+function parseUnlessRejected(resource: OperationResource): TalosOperation[] {
+  try {
+    return [parseOperation(resource)];
+  } catch (error) {
+    if ((resource.status?.phase ?? 'Pending') === 'Pending') return [];
+    throw error;
+  }
+}

@@ -1,0 +1,132 @@
+import { join } from 'node:path';
+import {
+  BUNDLE_EXPORTED_ANNOTATION,
+  TALOS_CLUSTER,
+  TALOS_MACHINE,
+  type TalosCluster,
+  type TalosMachine,
+} from '../../../api/v1alpha1/resources/index.ts';
+import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { type KubeClient, type KubeRequest, readLease } from '../../../pkg/kube/index.ts';
+import {
+  readBundleFile,
+  readClusterState,
+  removeRecordFile,
+  replaceBundleFile,
+  settlePreviousFiles,
+  writeRecordFile,
+} from '../directory/bundle-files.ts';
+import { StoreError } from '../error.ts';
+import type { ClusterStore, CredentialName } from '../store.ts';
+import { auditStore } from './audit.ts';
+import { type BundleTransaction, bundleSecret } from './bundle-secret.ts';
+import { backupFingerprint, clusterLease, getCluster } from './clusters.ts';
+import type { Management } from './connection.ts';
+import { listForCluster, type ObjectName, objectsOf } from './objects.ts';
+import { operationStore } from './operations.ts';
+import { type RetryPolicy, withRetry } from './retry.ts';
+
+export interface KubernetesStoreOptions extends ObjectName {
+  /** The cluster's Lease. Without it, records and the bundle cannot be changed. Once it is lost, nothing can. */
+  readonly lock?: { isHeld(): boolean } | undefined;
+  readonly retry?: RetryPolicy | undefined;
+}
+
+/** A cluster's state in custom resources and its bundle Secret. Failed API calls throw KubeErrors. */
+export interface KubernetesStore extends ClusterStore, ObjectName {
+  /** Errors: `missing`. */
+  readCluster(): Promise<TalosCluster>;
+  listMachines(): Promise<readonly TalosMachine[]>;
+  /** The controller replica that the cluster's Lease names. */
+  leaseHolder(): Promise<string | undefined>;
+  /** Records that this bundle was exported, which clears `BundleBackupStale` if it is the current one. */
+  markExported(bundle: SecretsBundle): Promise<void>;
+}
+
+/** Makes no call before the first use. */
+export function openKubernetesStore(
+  management: Pick<Management, 'client'> & Partial<Pick<Management, 'followRotation'>>,
+  options: KubernetesStoreOptions,
+): KubernetesStore {
+  const { namespace, name, lock, retry } = options;
+  const where = `TalosCluster ${namespace}/${name}`;
+  // The fence is inside the retry, so that it is checked before every attempt.
+  const guarded = lock ? fenced(management.client, lock, where) : management.client;
+  const client = retry ? withRetry(guarded, retry) : guarded;
+  let secretName: string | undefined;
+
+  async function readCluster(): Promise<TalosCluster> {
+    const cluster = await getCluster(client, options);
+    if (cluster === undefined) throw new StoreError('missing', where, 'not found. Check the name and the namespace');
+    secretName = cluster.spec.bundleSecretRef.name;
+    return cluster;
+  }
+
+  const secret = bundleSecret(
+    client,
+    options,
+    async () => secretName ?? (await readCluster()).spec.bundleSecretRef.name,
+  );
+  const asHolder: BundleTransaction = (work) =>
+    lock
+      ? secret(work)
+      : Promise.reject(new StoreError('not-locked', where, 'only the holder of its Lease may change its keys'));
+  const writeCredential = (key: CredentialName, text: string): Promise<void> =>
+    secret((at) => at.files.create(join(at.directory, key), Buffer.from(text)));
+
+  async function readCredential(key: CredentialName): Promise<string | undefined> {
+    const bytes = await secret((at) => at.files.read(join(at.directory, key)));
+    return bytes && Buffer.from(bytes).toString('utf8');
+  }
+
+  return {
+    namespace,
+    name,
+    ...operationStore(client, options),
+    ...auditStore(client, options),
+    readCluster,
+    endpoints: async () => (await readCluster()).spec.endpoints,
+    listMachines: () => listForCluster(objectsOf<TalosMachine>(client, TALOS_MACHINE, namespace), name),
+    leaseHolder: async () => (await readLease(client, clusterLease(options)))?.holder || undefined,
+    async markExported(bundle) {
+      const annotations = { [BUNDLE_EXPORTED_ANNOTATION]: backupFingerprint(bundle) };
+      await objectsOf(client, TALOS_CLUSTER, namespace).patch(name, { metadata: { annotations } });
+    },
+
+    readBundle: () => secret(readBundleFile),
+    async readState() {
+      const state = await secret(readClusterState);
+      management.followRotation?.(where, state);
+      return state;
+    },
+    writeRecord: (record) => asHolder((at) => writeRecordFile(at, record)),
+    removeRecord: () => asHolder(removeRecordFile),
+    replaceBundle: (expected, replacements) => asHolder((at) => replaceBundleFile(at, expected, replacements)),
+    settlePrevious: (choice) => asHolder((at) => settlePreviousFiles(at, choice)),
+
+    readCredential,
+    writeCredential,
+    removeCredential: (key) => secret((at) => at.files.remove(join(at.directory, key))),
+    writeTalosconfig: (text) => writeCredential('talosconfig', text),
+    async readTalosconfig() {
+      const text = await readCredential('talosconfig');
+      if (text === undefined) throw new StoreError('missing', where, 'its bundle Secret holds no talosconfig');
+      return text;
+    },
+  };
+}
+
+/** Checks the lock before a write, and again after it: the engine acts on a node as soon as its marker is stored. */
+function fenced(client: KubeClient, lock: { isHeld(): boolean }, where: string): KubeClient {
+  const problem = 'this replica no longer holds the Lease';
+  return {
+    ...client,
+    async request<T>(request: KubeRequest): Promise<T> {
+      if (request.method === 'GET') return client.request<T>(request);
+      if (!lock.isHeld()) throw new StoreError('lock-lost', where, problem);
+      const reply = await client.request<T>(request);
+      if (!lock.isHeld()) throw new StoreError('lock-lost', where, problem, { outcome: 'unknown' });
+      return reply;
+    },
+  };
+}
