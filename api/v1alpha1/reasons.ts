@@ -20,6 +20,11 @@ export const REASONS = {
   RecordLost:
     'The rotation record is gone or was changed. Put back the one that this rotation began with; until then no machine is told anything.',
   ForeignOperation: 'Another operation is under way on this cluster. Wait for it, or delete it.',
+  ClusterNotFound:
+    'spec.clusterRef names no usable TalosCluster in this namespace. Register the cluster, or delete the operation.',
+  BundleUnavailable:
+    'The bundle Secret is missing or invalid. Restore it, including the rotation record if there was one. Ichor changes no node until then.',
+  InvalidSpec: 'The controller does not accept this operation. Fix the field that the message names.',
   // Reading.
   MachineUnknown: 'The machine does not answer. Power it on, mend its network, or remove it from Kubernetes and etcd.',
   MachineUntrusted:

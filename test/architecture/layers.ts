@@ -15,6 +15,7 @@ const USE_CASES = [
 /** Who may import whom, by path prefix; the longest prefix that matches a file decides. */
 export const LAYERS: Readonly<Record<string, readonly string[]>> = {
   api: ['api', 'zod'],
+  'api/generate': ['api', 'zod', 'yaml'],
   proto: ['proto'],
   'pkg/clock': ['pkg/clock'],
   'pkg/etcd': ['pkg/etcd', 'pkg/pki', 'proto', '@grpc/grpc-js', '@bufbuild/protobuf'],

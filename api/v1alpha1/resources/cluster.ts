@@ -13,7 +13,13 @@ export const TalosClusterSpec = z.object({
     .array(Address)
     .min(1)
     .max(64)
-    .describe('Talos API addresses of the control planes, without a port. Ichor discovers the other nodes.'),
+    .describe('Talos API addresses of the control planes, as `host` or `host:port`. Ichor discovers the other nodes.'),
+  kubernetesEndpoint: z
+    .string()
+    .max(300)
+    .regex(/^https:\/\/[-A-Za-z0-9.:[\]]+\/?$/)
+    .optional()
+    .describe("Kubernetes API URL to use instead of the cluster endpoint. It is verified with the cluster's CA."),
   bundleSecretRef: z
     .object({
       name: z

@@ -9,11 +9,11 @@ export const ShortName = z
   .max(63)
   .regex(/^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/);
 
-/** An IP address or host name. */
+/** An IP address or host name, with an optional port. */
 export const Address = z
   .string()
   .max(253)
-  .regex(/^([A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?|[0-9A-Fa-f]*:[0-9A-Fa-f]*:[0-9A-Fa-f:.]*)$/);
+  .regex(/^(([A-Za-z0-9][-A-Za-z0-9.]*|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?|[0-9A-Fa-f]*:[0-9A-Fa-f]*:[0-9A-Fa-f:.]*)$/);
 
 export const Time = z.iso.datetime({ offset: true });
 
@@ -89,7 +89,7 @@ export interface ResourceDefinition {
   readonly status: z.ZodType;
   readonly columns: readonly PrinterColumn[];
   readonly maxNameLength?: number;
-  /** Fields of the spec that cannot be set, changed or removed after creation. */
+  /** Paths in the spec that cannot be set, changed or removed after creation. */
   readonly immutable?: readonly string[];
   /** Further rules, with the spec as `self`. */
   readonly rules?: readonly ValidationRule[];

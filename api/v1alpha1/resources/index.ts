@@ -4,3 +4,4 @@ export * from './common.ts';
 export * from './machine.ts';
 export * from './operation.ts';
 export * from './operation-conversion.ts';
+export * from './reasons.ts';

@@ -3,6 +3,22 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'spec.type': 'What to rotate. Each type has two equivalent spellings.',
   'spec.caRotation': 'Options of a CA rotation.',
   'spec.caRotation.targets': 'The CAs to replace. Absent or empty means `talos` and `kubernetes`.',
+  'spec.keyRotation':
+    'Options of a key rotation. A change to the new key takes effect only until the end of Accepting.',
+  'spec.keyRotation.targets': 'The keys to replace. Absent or empty means `etcd-encryption`.',
+  'spec.keyRotation.provider': 'Defaults to the provider that encrypts Secrets now.',
+  'spec.keyRotation.kms': 'The KMS v2 plugin. Required with the provider `kms`.',
+  'spec.keyRotation.resources': 'Resources to encrypt in addition to those that are encrypted now.',
+  'spec.keyRotation.keyName': 'Final name of the new key. Secretbox defaults to `key2`, as talosctl does.',
+  'spec.keyRotation.retainKeys': 'How many previous keys stay on the nodes as read keys. Defaults to 0.',
+  'spec.keyRotation.keyFrom': 'The stored document that supplies the new key. Defaults to a random key.',
+  'spec.keyRotation.awaitApproval': 'While true, the rotation waits at the end of Accepting.',
+  'spec.keyRotation.rewrite': 'How stored objects are rewritten, and at most how many per second.',
+  'spec.keyRotation.tokenOverlapSeconds':
+    'The least time to publish the new service-account key before it signs, and to accept the old one afterwards.',
+  'spec.keyRotation.oldTokens':
+    '`Invalidate` drops the old service-account key even if its tokens may be in use. Defaults to `Wait`.',
+  'spec.keyRotation.retiredNodes': 'Permanently lost control planes to remove from etcd and Kubernetes.',
   'spec.paused': 'Stops the rotation after the current step.',
   'spec.restartWorkloads': 'Whether Ichor restarts workloads whose pods may have cached the old Kubernetes CA.',
   'spec.previousBundle': 'Whether the replaced bundle is kept, encrypted, in a Secret of its own.',
@@ -36,6 +52,14 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'status.caRotation.apiServerInstances':
     "By control plane, the kube-apiserver container that ran before this stage's config was applied.",
   'status.caRotation.appliedAt': 'When a config was last applied in this stage.',
+  'status.keyRotation': 'Progress of a key rotation.',
+  'status.keyRotation.step': 'The config that is being rolled out.',
+  'status.keyRotation.activeKey':
+    'The key that encrypted the data before this rotation; the new key once it is complete.',
+  'status.keyRotation.targetKey': 'The key that is being rolled out.',
+  'status.keyRotation.nodes': 'Progress of each control plane in this step.',
+  'status.keyRotation.rewrite': 'How many objects have been rewritten, and which failed.',
+  'status.keyRotation.history': 'The last five encryption key changes, newest first.',
   'status.history': 'The last 50 changes of reason or message, oldest first.',
   'status.completedAt': 'When the rotation completed.',
 };

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { TalosOperation } from '../operation.ts';
+import { CA_TARGETS } from '../targets.ts';
 import { ClusterReference, Conditions, type Resource, type ResourceDefinition, Time } from './common.ts';
 import { OPERATION_DESCRIPTIONS } from './operation-descriptions.ts';
 
@@ -14,11 +15,14 @@ export const TYPE_ALIASES: Readonly<Record<string, string>> = {
 
 const { spec, status } = TalosOperation.shape;
 
+const UniqueTargets = z.array(z.enum(CA_TARGETS)).max(CA_TARGETS.length).meta({ 'x-kubernetes-list-type': 'set' });
+
 /** The engine's spec, with a cluster reference and defaults. */
 export const OperationResourceSpec = z.object({
   clusterRef: ClusterReference,
   ...spec.shape,
   type: z.enum(Object.entries(TYPE_ALIASES).flat()),
+  caRotation: spec.shape.caRotation.unwrap().extend({ targets: UniqueTargets.optional() }).optional(),
   paused: spec.shape.paused.default(false),
   restartWorkloads: spec.shape.restartWorkloads.default('Never'),
   previousBundle: spec.shape.previousBundle.default('Archive'),
@@ -49,7 +53,19 @@ export const TALOS_OPERATION: ResourceDefinition = {
   spec: OperationResourceSpec,
   status: OperationResourceStatus,
   maxNameLength: 63,
-  immutable: ['clusterRef', 'type', 'caRotation'],
+  immutable: ['clusterRef', 'type', 'caRotation.targets', 'keyRotation.targets'],
+  rules: [
+    {
+      rule: "!has(self.caRotation) || self.type in ['CARotation', 'ca-rotation']",
+      message: 'applies only to the type ca-rotation',
+      fieldPath: '.caRotation',
+    },
+    {
+      rule: "!has(self.keyRotation) || self.type in ['KeyRotation', 'key-rotation']",
+      message: 'applies only to the type key-rotation',
+      fieldPath: '.keyRotation',
+    },
+  ],
   selectableFields: ['.spec.clusterRef.name'],
   descriptions: OPERATION_DESCRIPTIONS,
   columns: [

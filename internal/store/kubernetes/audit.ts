@@ -1,7 +1,7 @@
 import type { ConfigMapObject, KubeClient } from '../../../pkg/kube/index.ts';
 import { parseAudit } from '../directory/audit.ts';
 import type { ClusterStore } from '../store.ts';
-import { CONFIG_MAP, labelsFor, type ObjectName, objectsOf, retryOnConflict } from './objects.ts';
+import { CONFIG_MAP, labelsFor, type ObjectName, objectsOf, retryOnConflict, selectorOf } from './objects.ts';
 
 const KEY = 'audit.jsonl';
 
@@ -15,14 +15,12 @@ const SEGMENTS = 64;
 export function auditStore(client: KubeClient, cluster: ObjectName): Pick<ClusterStore, 'appendAudit' | 'readAudit'> {
   const objects = objectsOf<ConfigMapObject>(client, CONFIG_MAP, cluster.namespace);
   const labels = labelsFor(cluster.name, 'audit');
-  const labelSelector = Object.entries(labels)
-    .map((pair) => pair.join('='))
-    .join();
+  const selector = selectorOf(labels);
   const nameOf = (index: number): string => `${cluster.name}.audit.${String(index).padStart(6, '0')}`;
   let cached: ConfigMapObject | undefined;
 
   async function append(line: string): Promise<void> {
-    const last = cached ?? (await objects.list({ labelSelector })).at(-1);
+    const last = cached ?? (await objects.list(selector)).at(-1);
     cached = undefined;
     const text = last?.data?.[KEY] ?? '';
     if (last !== undefined && text.length < SEGMENT_LENGTH) {
@@ -37,7 +35,7 @@ export function auditStore(client: KubeClient, cluster: ObjectName): Pick<Cluste
   return {
     appendAudit: (entry) => retryOnConflict(() => append(`${JSON.stringify(entry)}\n`)),
     async readAudit() {
-      const segments = await objects.list({ labelSelector });
+      const segments = await objects.list(selector);
       return parseAudit(Buffer.from(segments.map(({ data }) => data?.[KEY] ?? '').join('\n')));
     },
   };

@@ -4,7 +4,7 @@ import { openBundle } from '../../../pkg/bundle/index.ts';
 import type { KubeClient } from '../../../pkg/kube/index.ts';
 import type { BundleCache, BundleFiles } from '../directory/bundle-files.ts';
 import { StoreError } from '../error.ts';
-import { documentSecrets, type SecretObject } from './documents.ts';
+import { checkStored, fileSecrets, type SecretObject } from './file-secrets.ts';
 import { memoryFiles } from './memory-files.ts';
 import { type ObjectName, objectsOf, retryOnConflict, SECRET } from './objects.ts';
 
@@ -21,7 +21,7 @@ export function bundleSecret(
   secretName: () => Promise<string>,
 ): BundleTransaction {
   const secrets = objectsOf<SecretObject>(client, SECRET, cluster.namespace);
-  const archive = documentSecrets(client, cluster, 'archive');
+  const archive = fileSecrets(client, cluster, 'archive');
   const cache: BundleCache = { documents: new Map(), record: undefined };
   const uniqueName = (): string => randomBytes(8).toString('hex');
 
@@ -37,12 +37,7 @@ export function bundleSecret(
     if (secret.immutable)
       throw new StoreError('read-only', directory, 'is immutable. Recreate it without "immutable: true"');
     await secrets.patch(secret, { data: Object.fromEntries(changes) });
-    const stored = await secrets.get(secret.metadata.name);
-    if (changes.some(([key, value]) => (stored?.data?.[key] ?? null) !== value)) {
-      const problem =
-        'does not contain what Ichor just wrote. Check whether another controller or a webhook manages it';
-      throw new StoreError('io', directory, problem, { outcome: 'unknown' });
-    }
+    checkStored(directory, await secrets.get(secret.metadata.name), Object.fromEntries(changes));
   }
 
   return (work) =>

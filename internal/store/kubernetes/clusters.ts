@@ -8,7 +8,7 @@ import {
 import { exportFingerprint, openBundle, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import type { KubeClient } from '../../../pkg/kube/index.ts';
 import { StoreError } from '../error.ts';
-import type { SecretObject } from './documents.ts';
+import type { SecretObject } from './file-secrets.ts';
 import { labelsFor, type ObjectName, objectsOf, SECRET } from './objects.ts';
 
 const BUNDLE_KEY = 'secrets.yaml';
@@ -36,6 +36,7 @@ export function backupFingerprint(bundle: SecretsBundle): string {
 
 export interface Registration extends ObjectName {
   readonly endpoints: readonly string[];
+  readonly kubernetesEndpoint?: string | undefined;
   /** The unencrypted `secrets.yaml`. */
   readonly bundle: Uint8Array;
 }
@@ -51,13 +52,17 @@ export async function registerCluster(client: KubeClient, registration: Registra
     throw new StoreError('malformed', where, 'the name must be at most 63 lower-case letters, digits and dashes');
   }
   if (!TalosClusterSpec.shape.endpoints.safeParse(endpoints).success) {
-    throw new StoreError('malformed', where, 'needs 1 to 64 endpoints, each an IP address or host name without a port');
+    throw new StoreError(
+      'malformed',
+      where,
+      'needs 1 to 64 endpoints, each an IP address or host name with an optional port',
+    );
   }
   const clusters = objectsOf<TalosCluster>(client, TALOS_CLUSTER, namespace);
   const present = await clusters.get(name);
   const bundleSecretRef = present?.spec.bundleSecretRef ?? { name: `${name}-bundle` };
   await ensureSecret(client, registration, bundleSecretRef.name);
-  const spec = { endpoints, bundleSecretRef };
+  const spec = { endpoints, bundleSecretRef, kubernetesEndpoint: registration.kubernetesEndpoint };
   return present ? clusters.patch(name, { spec }) : clusters.create(name, { spec });
 }
 

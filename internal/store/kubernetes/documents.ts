@@ -1,37 +1,36 @@
-import { createHash } from 'node:crypto';
-import type { V1Secret } from '@kubernetes/client-node';
-import type { KubeClient, KubeObject } from '../../../pkg/kube/index.ts';
-import { labelsFor, type ObjectName, objectsOf, retryOnConflict, SECRET } from './objects.ts';
+import type { KubeClient } from '../../../pkg/kube/index.ts';
+import { createDocumentFiles } from '../directory/document-files.ts';
+import { checkDocumentName, type DocumentStore, KEY_RECORD_DOCUMENT } from '../documents.ts';
+import type { BundleTransaction } from './bundle-secret.ts';
+import { fileSecrets } from './file-secrets.ts';
+import type { ObjectName } from './objects.ts';
 
-export type SecretObject = KubeObject & Pick<V1Secret, 'data' | 'immutable'>;
+/** The key rotation record lives in the bundle Secret. Every other document has a Secret of its own. */
+export function documentStore(client: KubeClient, cluster: ObjectName, secret: BundleTransaction): DocumentStore {
+  const separate = fileSecrets(client, cluster, 'document');
+  const besideBundle = <T>(work: (documents: DocumentStore) => Promise<T>): Promise<T> =>
+    secret((at) => work(createDocumentFiles(at)));
 
-/** Files that accumulate. Each has its own Secret, so that the bundle Secret stays far below the limit of 1 MiB. */
-export interface DocumentSecrets {
-  read(name: string): Promise<Buffer | undefined>;
-  write(name: string, bytes: Uint8Array): Promise<void>;
-  remove(name: string): Promise<void>;
-}
+  function isRecord(name: string): boolean {
+    checkDocumentName(name, `TalosCluster ${cluster.namespace}/${cluster.name}`);
+    return name === KEY_RECORD_DOCUMENT;
+  }
 
-export function documentSecrets(
-  client: KubeClient,
-  cluster: ObjectName,
-  kind: 'archive' | 'document',
-): DocumentSecrets {
-  const secrets = objectsOf<SecretObject>(client, SECRET, cluster.namespace);
-  const secretName = (name: string): string =>
-    `${cluster.name}.${kind}.${createHash('sha256').update(name).digest('hex').slice(0, 16)}`;
   return {
-    async read(name) {
-      const encoded = (await secrets.get(secretName(name)))?.data?.[name];
-      return encoded === undefined ? undefined : Buffer.from(encoded, 'base64');
+    async readDocument(name) {
+      if (isRecord(name)) return besideBundle((documents) => documents.readDocument(name));
+      return (await separate.read(name))?.toString('utf8');
     },
-    write: (name, bytes) =>
-      retryOnConflict(async () => {
-        const data = { [name]: Buffer.from(bytes).toString('base64') };
-        const present = await secrets.get(secretName(name));
-        if (present) await secrets.patch(present, { data });
-        else await secrets.create(secretName(name), { metadata: { labels: labelsFor(cluster.name, kind) }, data });
-      }),
-    remove: (name) => secrets.delete(secretName(name)),
+    async writeDocument(name, text, options) {
+      if (isRecord(name)) return besideBundle((documents) => documents.writeDocument(name, text, options));
+      return separate.write(name, Buffer.from(text), options);
+    },
+    async removeDocument(name) {
+      return isRecord(name) ? besideBundle((documents) => documents.removeDocument(name)) : separate.remove(name);
+    },
+    async listDocuments() {
+      const records = await besideBundle((documents) => documents.listDocuments());
+      return [...records, ...(await separate.list())].sort();
+    },
   };
 }

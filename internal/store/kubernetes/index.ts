@@ -7,7 +7,7 @@ export {
   registerCluster,
 } from './clusters.ts';
 export { connectManagement, type Management, type ManagementOptions } from './connection.ts';
-export type { SecretObject } from './documents.ts';
+export type { SecretObject } from './file-secrets.ts';
 export { kubeconfigFiles } from './kubeconfig.ts';
 export {
   collectionPath,

@@ -11,8 +11,11 @@ export function memoryFiles(contents: Map<string, Uint8Array>): StoreFileSystem 
     read: async (path) => contents.get(path),
     list: async (directory) =>
       [...contents.keys()].filter((path) => dirname(path) === directory).map((path) => basename(path)),
-    facts: async (path) =>
-      contents.has(path) ? { kind: 'file', mode: 0o600, uid: 0, size: bytesOf(path).length } : undefined,
+    async facts(path) {
+      if (contents.has(path)) return { kind: 'file', mode: 0o600, uid: 0, size: bytesOf(path).length };
+      const hasFiles = [...contents.keys()].some((file) => dirname(file) === path);
+      return hasFiles ? { kind: 'directory', mode: 0o700, uid: 0, size: 0 } : undefined;
+    },
     create: put,
     append: (path, bytes) => put(path, Buffer.concat([bytesOf(path), bytes])),
     rename: (from, to) => put(to, bytesOf(from)).then(() => remove(from)),

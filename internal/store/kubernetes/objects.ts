@@ -136,6 +136,15 @@ export function labelsFor(cluster: string, component: string): Record<string, st
   };
 }
 
+/** The list query for objects with all these labels. */
+export function selectorOf(labels: Readonly<Record<string, string>>): { labelSelector: string } {
+  return {
+    labelSelector: Object.entries(labels)
+      .map((pair) => pair.join('='))
+      .join(),
+  };
+}
+
 /** Lets Kubernetes delete an object together with its owner. Never use it for key material. */
 export function ownedBy({ apiVersion, kind, metadata: { name, uid } }: Resource): OwnerReference[] {
   return [{ apiVersion, kind, name, uid }];

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { ZodError } from 'zod';
 import { HANDOFF_ANNOTATION, ROTATION_FINALIZER, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import {
@@ -77,7 +78,7 @@ async function update(
   let current = seen;
   if (change.spec || change.annotations || change.dropHandoff) {
     const annotations = { ...change.annotations, ...(change.dropHandoff && { [HANDOFF_ANNOTATION]: null }) };
-    const spec = Object.fromEntries(Object.entries(change.spec ?? {}).map(([key, value]) => [key, value ?? null]));
+    const spec = mergePatch(seen.spec, { ...seen.spec, ...change.spec });
     current = parseOperation(await objects.patch(current, { metadata: { annotations }, spec }));
   }
   if (change.status) {
@@ -93,6 +94,17 @@ async function update(
     current = parseOperation({ ...written, metadata: { ...written.metadata, finalizers } });
   }
   return current;
+}
+
+/** The JSON merge patch from one value to another. Unchanged fields keep the spelling and owner they have. */
+function mergePatch(from: unknown, to: unknown): unknown {
+  if (!isMapping(from) || !isMapping(to)) return to ?? null;
+  const changed = Object.keys({ ...from, ...to }).filter((key) => !isDeepStrictEqual(from[key], to[key]));
+  return Object.fromEntries(changed.map((key) => [key, mergePatch(from[key], to[key])]));
+}
+
+function isMapping(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /** Errors: `malformed`, naming each invalid field. */

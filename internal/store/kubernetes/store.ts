@@ -8,6 +8,7 @@ import {
 } from '../../../api/v1alpha1/resources/index.ts';
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { type KubeClient, type KubeRequest, readLease } from '../../../pkg/kube/index.ts';
+import type { ClusterAccess } from '../access.ts';
 import {
   readBundleFile,
   readClusterState,
@@ -22,6 +23,7 @@ import { auditStore } from './audit.ts';
 import { type BundleTransaction, bundleSecret } from './bundle-secret.ts';
 import { backupFingerprint, clusterLease, getCluster } from './clusters.ts';
 import type { Management } from './connection.ts';
+import { documentStore } from './documents.ts';
 import { listForCluster, type ObjectName, objectsOf } from './objects.ts';
 import { operationStore } from './operations.ts';
 import { type RetryPolicy, withRetry } from './retry.ts';
@@ -37,6 +39,7 @@ export interface KubernetesStore extends ClusterStore, ObjectName {
   /** Errors: `missing`. */
   readCluster(): Promise<TalosCluster>;
   listMachines(): Promise<readonly TalosMachine[]>;
+  access(): Promise<ClusterAccess>;
   /** The controller replica that the cluster's Lease names. */
   leaseHolder(): Promise<string | undefined>;
   /** Records that this bundle was exported, which clears `BundleBackupStale` if it is the current one. */
@@ -71,6 +74,8 @@ export function openKubernetesStore(
     lock
       ? secret(work)
       : Promise.reject(new StoreError('not-locked', where, 'only the holder of its Lease may change its keys'));
+  const listMachines = (): Promise<readonly TalosMachine[]> =>
+    listForCluster(objectsOf<TalosMachine>(client, TALOS_MACHINE, namespace), name);
   const writeCredential = (key: CredentialName, text: string): Promise<void> =>
     secret((at) => at.files.create(join(at.directory, key), Buffer.from(text)));
 
@@ -84,9 +89,15 @@ export function openKubernetesStore(
     name,
     ...operationStore(client, options),
     ...auditStore(client, options),
+    ...documentStore(client, options, secret),
     readCluster,
     endpoints: async () => (await readCluster()).spec.endpoints,
-    listMachines: () => listForCluster(objectsOf<TalosMachine>(client, TALOS_MACHINE, namespace), name),
+    listMachines,
+    async access() {
+      const [cluster, machines] = await Promise.all([readCluster(), listMachines()]);
+      const overrides = machines.flatMap(({ spec }) => (spec.address ? [[spec.hostname, spec.address] as const] : []));
+      return { nodeAddresses: Object.fromEntries(overrides), kubernetesEndpoint: cluster.spec.kubernetesEndpoint };
+    },
     leaseHolder: async () => (await readLease(client, clusterLease(options)))?.holder || undefined,
     async markExported(bundle) {
       const annotations = { [BUNDLE_EXPORTED_ANNOTATION]: backupFingerprint(bundle) };

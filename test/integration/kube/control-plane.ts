@@ -67,7 +67,7 @@ export interface ControlPlane {
   /** The administrator's client of one API server (of the first when absent). */
   client(overrides?: Partial<KubeClientOptions> & { readonly index?: number }): KubeClient;
   /** Starts another kube-apiserver on the same etcd and files, with other flags if given. */
-  addApiServer(flags?: readonly string[]): Promise<ApiServer>;
+  addApiServer(flags?: readonly string[], port?: number): Promise<ApiServer>;
   [Symbol.asyncDispose](): Promise<void>;
 }
 
@@ -98,8 +98,8 @@ export async function startControlPlane(options: ControlPlaneOptions = {}): Prom
     clients.push(client);
     return client;
   };
-  const addApiServer = async (etcdUrl: string, flags: readonly string[] = []): Promise<ApiServer> => {
-    const port = await freePort();
+  const addApiServer = async (etcdUrl: string, flags: readonly string[] = [], given?: number): Promise<ApiServer> => {
+    const port = given ?? (await freePort());
     const process = await start('kube-apiserver', [
       ...apiServerFlags({ directory, etcdUrl, port }),
       ...(options.apiServerFlags ?? []),
@@ -128,7 +128,7 @@ export async function startControlPlane(options: ControlPlaneOptions = {}): Prom
       apiServers,
       controllerManager,
       client: ({ index = 0, ...overrides } = {}) => clientOf(apiServers[index]?.url ?? '', overrides),
-      addApiServer: (flags) => addApiServer(etcdUrl, flags),
+      addApiServer: (flags, port) => addApiServer(etcdUrl, flags, port),
       [Symbol.asyncDispose]: dispose,
     };
   } catch (error) {

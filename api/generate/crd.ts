@@ -1,0 +1,87 @@
+import { z } from 'zod';
+import { API_VERSION } from '../v1alpha1/index.ts';
+import type { ResourceDefinition, ValidationRule } from '../v1alpha1/resources/index.ts';
+
+/** A structural OpenAPI schema, as Kubernetes requires it. */
+export interface Schema {
+  type?: string;
+  description?: string;
+  properties?: Record<string, Schema>;
+  required?: string[];
+  items?: Schema;
+  additionalProperties?: Schema | boolean;
+  enum?: unknown[];
+  [keyword: string]: unknown;
+}
+
+/** The schema of a resource's spec or status. */
+export function schemaOf(definition: ResourceDefinition, part: 'spec' | 'status'): Schema {
+  const schema = z.toJSONSchema(definition[part], { target: 'openapi-3.0', io: 'input' });
+  return structural(schema as Schema, part, definition.descriptions ?? {});
+}
+
+function structural(source: Schema, path: string, descriptions: Readonly<Record<string, string>>): Schema {
+  const { properties, items, additionalProperties, propertyNames: _names, ...rest } = source;
+  const description = source.description ?? descriptions[path];
+  const schema: Schema = { ...(description !== undefined && { description }), ...rest };
+  if (schema.type === undefined) throw new Error(`${path}: a CRD field needs exactly one type`);
+  if (schema.format === 'date-time') delete schema.pattern;
+  if (schema.maximum === Number.MAX_SAFE_INTEGER) delete schema.maximum;
+  if (schema.minimum === Number.MIN_SAFE_INTEGER) delete schema.minimum;
+  if (items) schema.items = structural(items, `${path}[]`, descriptions);
+  if (properties) {
+    const fields = Object.entries(properties).map(([name, field]) => [
+      name,
+      structural(field, `${path}.${name}`, descriptions),
+    ]);
+    schema.properties = Object.fromEntries(fields);
+  } else if (typeof additionalProperties === 'object') {
+    schema.additionalProperties = structural(additionalProperties, `${path}.*`, descriptions);
+  }
+  return schema;
+}
+
+/** The rule is on the spec: on the field itself it would not run when the field is added or removed. */
+function immutable(path: string): ValidationRule {
+  const optional = path.replaceAll('.', '.?');
+  return { rule: `self.?${optional} == oldSelf.?${optional}`, message: 'is immutable', fieldPath: `.${path}` };
+}
+
+/** The CustomResourceDefinition of a resource. */
+export function crdOf(definition: ResourceDefinition): object {
+  const { kind, plural, shortNames, description, maxNameLength, selectableFields } = definition;
+  const [group, version] = API_VERSION.split('/');
+  const rules = [...(definition.immutable ?? []).map(immutable), ...(definition.rules ?? [])];
+  const name = { type: 'string', maxLength: maxNameLength, pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$' };
+  const properties = {
+    apiVersion: { type: 'string' },
+    kind: { type: 'string' },
+    metadata: { type: 'object', ...(maxNameLength !== undefined && { properties: { name } }) },
+    spec: { ...schemaOf(definition, 'spec'), ...(rules.length > 0 && { 'x-kubernetes-validations': rules }) },
+    status: schemaOf(definition, 'status'),
+  };
+  return {
+    apiVersion: 'apiextensions.k8s.io/v1',
+    kind: 'CustomResourceDefinition',
+    metadata: { name: `${plural}.${group}` },
+    spec: {
+      group,
+      scope: 'Namespaced',
+      names: { kind, listKind: `${kind}List`, plural, singular: kind.toLowerCase(), shortNames, categories: ['ichor'] },
+      versions: [
+        {
+          name: version,
+          served: true,
+          storage: true,
+          subresources: { status: {} },
+          additionalPrinterColumns: [
+            ...definition.columns,
+            { name: 'Age', type: 'date', jsonPath: '.metadata.creationTimestamp' },
+          ],
+          selectableFields: selectableFields?.map((jsonPath) => ({ jsonPath })),
+          schema: { openAPIV3Schema: { type: 'object', description, required: ['spec'], properties } },
+        },
+      ],
+    },
+  };
+}

@@ -1,0 +1,20 @@
+import { stringify } from 'yaml';
+import { type ResourceDefinition, TALOS_CLUSTER, TALOS_MACHINE, TALOS_OPERATION } from '../v1alpha1/resources/index.ts';
+import { crdOf } from './crd.ts';
+import { referenceOf } from './reference.ts';
+
+/** Every custom resource. */
+export const DEFINITIONS: readonly ResourceDefinition[] = [TALOS_CLUSTER, TALOS_MACHINE, TALOS_OPERATION];
+
+const NOTICE = 'Generated from api/v1alpha1 by "npm run generate". Do not edit.';
+
+/** The CRDs and the API reference, by path from the repository root. */
+export function generatedFiles(): Map<string, string> {
+  const files = new Map([['docs/reference/api.md', `<!-- ${NOTICE} -->\n${referenceOf(DEFINITIONS)}`]]);
+  for (const definition of DEFINITIONS) {
+    // Kubernetes reads YAML 1.1, in which words such as "on" are booleans.
+    const text = stringify(crdOf(definition), { version: '1.1', lineWidth: 0, aliasDuplicateObjects: false });
+    files.set(`charts/ichor/crds/${definition.plural}.yaml`, `# ${NOTICE}\n---\n${text}`);
+  }
+  return files;
+}

@@ -1,0 +1,62 @@
+import { API_VERSION } from '../v1alpha1/index.ts';
+import { RESOURCE_REASONS, type ResourceDefinition } from '../v1alpha1/resources/index.ts';
+import { type Schema, schemaOf } from './crd.ts';
+
+/** The API reference, in Markdown. */
+export function referenceOf(definitions: readonly ResourceDefinition[]): string {
+  return [
+    '# API reference',
+    '',
+    `All resources are namespaced and belong to \`${API_VERSION}\`. \`kubectl get ichor\` lists them.`,
+    '`kubectl explain KIND.status --recursive` also shows the status fields that only the controller uses.',
+    '',
+    ...definitions.flatMap(sectionOf),
+    '## Condition reasons of clusters and machines',
+    '',
+    '| Reason | Meaning |',
+    '|---|---|',
+    ...Object.entries(RESOURCE_REASONS).map(([reason, advice]) => `| \`${reason}\` | ${advice} |`),
+    '',
+  ].join('\n');
+}
+
+function sectionOf(definition: ResourceDefinition): string[] {
+  return [
+    `## ${definition.kind}`,
+    '',
+    `${definition.description} Short name: ${definition.shortNames.map(code).join(', ')}.`,
+    '',
+    '| Field | Type | Description |',
+    '|---|---|---|',
+    ...(['spec', 'status'] as const).flatMap((part) => rowsOf(definition, schemaOf(definition, part), part)),
+    '',
+  ];
+}
+
+function rowsOf(definition: ResourceDefinition, parent: Schema, prefix: string): string[] {
+  if (parent.items) return rowsOf(definition, parent.items, `${prefix}[]`);
+  const isSpec = prefix.startsWith('spec');
+  return Object.entries(parent.properties ?? {}).flatMap(([name, field]) => {
+    if (!isSpec && field.description === undefined) return [];
+    const path = `${prefix}.${name}`;
+    const notes = [
+      field.description,
+      isSpec && parent.required?.includes(name) && 'Required.',
+      definition.immutable?.some((each) => `spec.${each}` === path) && 'Immutable.',
+      field.default !== undefined && `Default: ${code(field.default)}.`,
+    ];
+    return [
+      `| ${code(path)} | ${typeOf(field)} | ${notes.filter(Boolean).join(' ')} |`,
+      ...rowsOf(definition, field, path),
+    ];
+  });
+}
+
+function typeOf(field: Schema): string {
+  if (field.items) return `list of ${typeOf(field.items)}`;
+  return field.enum?.map(code).join(', ') ?? (field.format === 'date-time' ? 'time' : `${field.type}`);
+}
+
+function code(value: unknown): string {
+  return `\`${typeof value === 'string' ? value : JSON.stringify(value)}\``;
+}

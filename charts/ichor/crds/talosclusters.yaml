@@ -1,0 +1,190 @@
+# Generated from api/v1alpha1 by "npm run generate". Do not edit.
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: talosclusters.ichor.maesh.dev
+spec:
+  group: ichor.maesh.dev
+  scope: Namespaced
+  names:
+    kind: TalosCluster
+    listKind: TalosClusterList
+    plural: talosclusters
+    singular: taloscluster
+    shortNames:
+      - tcl
+    categories:
+      - ichor
+  versions:
+    - name: v1alpha1
+      served: true
+      storage: true
+      subresources:
+        status: {}
+      additionalPrinterColumns:
+        - name: Ready
+          type: string
+          jsonPath: .status.conditions[?(@.type=="Ready")].status
+        - name: Reason
+          type: string
+          jsonPath: .status.conditions[?(@.type=="Ready")].reason
+        - name: Machines
+          type: integer
+          jsonPath: .status.machines
+        - name: Expires
+          type: string
+          jsonPath: .status.nextExpiry
+        - name: Backup-Stale
+          type: string
+          jsonPath: .status.conditions[?(@.type=="BundleBackupStale")].status
+        - name: Operation
+          type: string
+          jsonPath: .status.activeOperation
+        - name: Age
+          type: date
+          jsonPath: .metadata.creationTimestamp
+      schema:
+        openAPIV3Schema:
+          type: object
+          description: A Talos cluster whose CAs and keys Ichor rotates.
+          required:
+            - spec
+          properties:
+            apiVersion:
+              type: string
+            kind:
+              type: string
+            metadata:
+              type: object
+              properties:
+                name:
+                  type: string
+                  maxLength: 63
+                  pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+            spec:
+              type: object
+              required:
+                - endpoints
+                - bundleSecretRef
+              properties:
+                endpoints:
+                  description: Talos API addresses of the control planes, as `host` or `host:port`. Ichor discovers the other nodes.
+                  minItems: 1
+                  maxItems: 64
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 253
+                    pattern: ^(([A-Za-z0-9][-A-Za-z0-9.]*|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?|[0-9A-Fa-f]*:[0-9A-Fa-f]*:[0-9A-Fa-f:.]*)$
+                kubernetesEndpoint:
+                  description: Kubernetes API URL to use instead of the cluster endpoint. It is verified with the cluster's CA.
+                  type: string
+                  maxLength: 300
+                  pattern: ^https:\/\/[-A-Za-z0-9.:[\]]+\/?$
+                bundleSecretRef:
+                  description: A Secret in the same namespace with the key `secrets.yaml`. Ichor updates it and never deletes it.
+                  type: object
+                  required:
+                    - name
+                  properties:
+                    name:
+                      description: Name of the Secret.
+                      type: string
+                      maxLength: 253
+                      pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+              x-kubernetes-validations:
+                - rule: self.?bundleSecretRef == oldSelf.?bundleSecretRef
+                  message: is immutable
+                  fieldPath: .bundleSecretRef
+            status:
+              type: object
+              required:
+                - observedGeneration
+                - observedAt
+                - certificates
+                - conditions
+              properties:
+                observedGeneration:
+                  description: The generation that this status describes.
+                  type: integer
+                observedAt:
+                  description: When the controller last read the bundle and the nodes.
+                  type: string
+                  format: date-time
+                certificates:
+                  description: The CAs in the bundle.
+                  type: array
+                  items:
+                    type: object
+                    required:
+                      - name
+                      - fingerprint
+                      - notBefore
+                      - notAfter
+                    properties:
+                      name:
+                        description: Which CA this is.
+                        type: string
+                        enum:
+                          - talos
+                          - kubernetes
+                          - etcd
+                          - kubernetes-aggregator
+                      fingerprint:
+                        description: SHA-256 of the certificate.
+                        type: string
+                      notBefore:
+                        description: Start of validity.
+                        type: string
+                        format: date-time
+                      notAfter:
+                        description: Expiry.
+                        type: string
+                        format: date-time
+                nextExpiry:
+                  description: The earliest expiry among the CAs.
+                  type: string
+                  format: date-time
+                machines:
+                  description: Number of nodes.
+                  type: integer
+                activeOperation:
+                  description: The TalosOperation that is running or next in line.
+                  type: string
+                bundleFingerprint:
+                  description: Identifies the CAs and keys in the bundle.
+                  type: string
+                backupFingerprint:
+                  description: The same for the bundle last exported, or first registered.
+                  type: string
+                conditions:
+                  description: "`Ready`, `Drifted`, `CertificatesExpiring` and `BundleBackupStale`."
+                  type: array
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - type
+                  items:
+                    type: object
+                    required:
+                      - type
+                      - status
+                      - reason
+                      - message
+                      - lastTransitionTime
+                    properties:
+                      type:
+                        type: string
+                      status:
+                        type: string
+                        enum:
+                          - "True"
+                          - "False"
+                          - Unknown
+                      reason:
+                        type: string
+                      message:
+                        type: string
+                      lastTransitionTime:
+                        type: string
+                        format: date-time

@@ -1,0 +1,847 @@
+# Generated from api/v1alpha1 by "npm run generate". Do not edit.
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  name: talosoperations.ichor.maesh.dev
+spec:
+  group: ichor.maesh.dev
+  scope: Namespaced
+  names:
+    kind: TalosOperation
+    listKind: TalosOperationList
+    plural: talosoperations
+    singular: talosoperation
+    shortNames:
+      - top
+    categories:
+      - ichor
+  versions:
+    - name: v1alpha1
+      served: true
+      storage: true
+      subresources:
+        status: {}
+      additionalPrinterColumns:
+        - name: Cluster
+          type: string
+          jsonPath: .spec.clusterRef.name
+        - name: Type
+          type: string
+          jsonPath: .spec.type
+        - name: Phase
+          type: string
+          jsonPath: .status.phase
+        - name: Stage
+          type: string
+          jsonPath: .status.stage
+        - name: Reason
+          type: string
+          jsonPath: .status.reason
+        - name: Message
+          type: string
+          jsonPath: .status.message
+          priority: 1
+        - name: Age
+          type: date
+          jsonPath: .metadata.creationTimestamp
+      selectableFields:
+        - jsonPath: .spec.clusterRef.name
+      schema:
+        openAPIV3Schema:
+          type: object
+          description: One rotation of one cluster. It runs once, like a Job.
+          required:
+            - spec
+          properties:
+            apiVersion:
+              type: string
+            kind:
+              type: string
+            metadata:
+              type: object
+              properties:
+                name:
+                  type: string
+                  maxLength: 63
+                  pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+            spec:
+              type: object
+              required:
+                - clusterRef
+                - type
+              properties:
+                clusterRef:
+                  description: A TalosCluster in the same namespace.
+                  type: object
+                  required:
+                    - name
+                  properties:
+                    name:
+                      description: Name of the TalosCluster.
+                      type: string
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                type:
+                  description: What to rotate. Each type has two equivalent spellings.
+                  type: string
+                  enum:
+                    - ca-rotation
+                    - CARotation
+                    - key-rotation
+                    - KeyRotation
+                caRotation:
+                  description: Options of a CA rotation.
+                  type: object
+                  properties:
+                    targets:
+                      description: The CAs to replace. Absent or empty means `talos` and `kubernetes`.
+                      maxItems: 4
+                      type: array
+                      x-kubernetes-list-type: set
+                      items:
+                        type: string
+                        enum:
+                          - talos
+                          - kubernetes
+                          - etcd
+                          - kubernetes-aggregator
+                keyRotation:
+                  description: Options of a key rotation. A change to the new key takes effect only until the end of Accepting.
+                  type: object
+                  properties:
+                    targets:
+                      description: The keys to replace. Absent or empty means `etcd-encryption`.
+                      maxItems: 2
+                      type: array
+                      items:
+                        type: string
+                        enum:
+                          - etcd-encryption
+                          - service-account
+                    provider:
+                      description: Defaults to the provider that encrypts Secrets now.
+                      type: string
+                      enum:
+                        - secretbox
+                        - aescbc
+                        - aesgcm
+                        - kms
+                    kms:
+                      description: The KMS v2 plugin. Required with the provider `kms`.
+                      type: object
+                      required:
+                        - name
+                        - endpoint
+                      properties:
+                        name:
+                          type: string
+                          maxLength: 63
+                          pattern: ^[A-Za-z0-9][-A-Za-z0-9_.]*$
+                        endpoint:
+                          type: string
+                          maxLength: 256
+                          pattern: ^unix:\/\/\/[!-~]+$
+                        timeoutSeconds:
+                          type: integer
+                          minimum: 1
+                          maximum: 300
+                    resources:
+                      description: Resources to encrypt in addition to those that are encrypted now.
+                      maxItems: 64
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 317
+                        pattern: ^(\*\.\*?|(\*\.)?[a-z0-9][-a-z0-9]*(\.[a-z0-9][-a-z0-9]*)*)$
+                    keyName:
+                      description: Final name of the new key. Secretbox defaults to `key2`, as talosctl does.
+                      type: string
+                      maxLength: 63
+                      pattern: ^[A-Za-z0-9][-A-Za-z0-9_.]*$
+                    retainKeys:
+                      description: How many previous keys stay on the nodes as read keys. Defaults to 0.
+                      type: integer
+                      minimum: 0
+                      maximum: 32
+                    keyFrom:
+                      description: The stored document that supplies the new key. Defaults to a random key.
+                      type: object
+                      required:
+                        - document
+                      properties:
+                        document:
+                          type: string
+                          maxLength: 128
+                    awaitApproval:
+                      description: While true, the rotation waits at the end of Accepting.
+                      type: boolean
+                    rewrite:
+                      description: How stored objects are rewritten, and at most how many per second.
+                      type: object
+                      properties:
+                        backend:
+                          type: string
+                          enum:
+                            - Direct
+                            - StorageVersionMigration
+                        perSecond:
+                          type: integer
+                          minimum: 0
+                          exclusiveMinimum: true
+                    tokenOverlapSeconds:
+                      description: The least time to publish the new service-account key before it signs, and to accept the old one afterwards.
+                      type: integer
+                      minimum: 0
+                      maximum: 31536000
+                    oldTokens:
+                      description: "`Invalidate` drops the old service-account key even if its tokens may be in use. Defaults to `Wait`."
+                      type: string
+                      enum:
+                        - Wait
+                        - Invalidate
+                    retiredNodes:
+                      description: Permanently lost control planes to remove from etcd and Kubernetes.
+                      maxItems: 16
+                      type: array
+                      items:
+                        type: string
+                        maxLength: 253
+                paused:
+                  description: Stops the rotation after the current step.
+                  default: false
+                  type: boolean
+                restartWorkloads:
+                  description: Whether Ichor restarts workloads whose pods may have cached the old Kubernetes CA.
+                  default: Never
+                  type: string
+                  enum:
+                    - Never
+                    - Rolling
+                previousBundle:
+                  description: Whether the replaced bundle is kept, encrypted, in a Secret of its own.
+                  default: Archive
+                  type: string
+                  enum:
+                    - Archive
+                    - Remove
+                unreachableEndpoints:
+                  description: "What to do if the final check cannot reach an endpoint: wait (`Hold`, the default), or name it and finish (`Report`)."
+                  type: string
+                  enum:
+                    - Hold
+                    - Report
+                evacuationHook:
+                  description: Absolute path of a program that moves storage off a control plane before its reboot. The controller runs only programs that its administrator allowed.
+                  type: string
+                  maxLength: 4096
+                  pattern: ^\/\P{C}*$
+              x-kubernetes-validations:
+                - rule: self.?clusterRef == oldSelf.?clusterRef
+                  message: is immutable
+                  fieldPath: .clusterRef
+                - rule: self.?type == oldSelf.?type
+                  message: is immutable
+                  fieldPath: .type
+                - rule: self.?caRotation.?targets == oldSelf.?caRotation.?targets
+                  message: is immutable
+                  fieldPath: .caRotation.targets
+                - rule: self.?keyRotation.?targets == oldSelf.?keyRotation.?targets
+                  message: is immutable
+                  fieldPath: .keyRotation.targets
+                - rule: "!has(self.caRotation) || self.type in ['CARotation', 'ca-rotation']"
+                  message: applies only to the type ca-rotation
+                  fieldPath: .caRotation
+                - rule: "!has(self.keyRotation) || self.type in ['KeyRotation', 'key-rotation']"
+                  message: applies only to the type key-rotation
+                  fieldPath: .keyRotation
+            status:
+              type: object
+              required:
+                - observedGeneration
+                - phase
+                - stage
+                - reason
+                - message
+                - conditions
+                - caRotation
+                - history
+              properties:
+                observedGeneration:
+                  description: The generation that this status describes.
+                  type: integer
+                  minimum: 0
+                phase:
+                  description: Summary. `Paused` means paused by you or blocked; the reason says which.
+                  type: string
+                  enum:
+                    - Pending
+                    - InProgress
+                    - Paused
+                    - Completed
+                stage:
+                  description: The stage that the cluster is being brought to.
+                  type: string
+                  enum:
+                    - Pending
+                    - Accepting
+                    - AwaitingCredentials
+                    - Issuing
+                    - Rewriting
+                    - Dropping
+                    - Finalizing
+                    - Done
+                reason:
+                  description: Reason code for the current step or wait.
+                  type: string
+                message:
+                  description: What the operation is doing or waiting for.
+                  type: string
+                conditions:
+                  description: "`Complete` is true once the rotation is verified. `DeletionHeld` is true if a delete came too late to abandon it. The others track single steps."
+                  type: array
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - type
+                  items:
+                    type: object
+                    required:
+                      - type
+                      - status
+                      - reason
+                      - message
+                      - lastTransitionTime
+                    properties:
+                      type:
+                        type: string
+                      status:
+                        type: string
+                        enum:
+                          - "True"
+                          - "False"
+                          - Unknown
+                      reason:
+                        type: string
+                      message:
+                        type: string
+                      lastTransitionTime:
+                        type: string
+                        format: date-time
+                caRotation:
+                  description: Progress of a CA rotation.
+                  type: object
+                  required:
+                    - targets
+                    - certificates
+                    - applied
+                    - inFlight
+                    - etcdRestarted
+                  properties:
+                    targets:
+                      description: The CAs being replaced, fixed when the rotation starts.
+                      type: array
+                      items:
+                        type: string
+                        enum:
+                          - talos
+                          - kubernetes
+                          - etcd
+                          - kubernetes-aggregator
+                    certificates:
+                      description: Old and new SHA-256 fingerprint of each CA.
+                      type: array
+                      items:
+                        type: object
+                        required:
+                          - name
+                          - old
+                          - new
+                        properties:
+                          name:
+                            type: string
+                            enum:
+                              - talos
+                              - kubernetes
+                              - etcd
+                              - kubernetes-aggregator
+                          old:
+                            type: string
+                            pattern: ^[0-9a-f]{64}$
+                          new:
+                            type: string
+                            pattern: ^[0-9a-f]{64}$
+                    stageStartedAt:
+                      description: When the current stage started.
+                      type: string
+                      format: date-time
+                    applied:
+                      description: The state of each node just before its config was last applied.
+                      type: array
+                      items:
+                        type: object
+                        required:
+                          - machine
+                          - stage
+                          - bootID
+                          - appliedAt
+                        properties:
+                          machine:
+                            type: string
+                          stage:
+                            type: string
+                            enum:
+                              - Pending
+                              - Accepting
+                              - AwaitingCredentials
+                              - Issuing
+                              - Rewriting
+                              - Dropping
+                              - Finalizing
+                              - Done
+                          bootID:
+                            type: string
+                          apiServerInstance:
+                            type: string
+                          kubeletStartedAt:
+                            type: string
+                            format: date-time
+                          leftBehind:
+                            type: boolean
+                          appliedAt:
+                            type: string
+                            format: date-time
+                    inFlight:
+                      description: Calls to nodes whose outcome is not known yet.
+                      type: array
+                      items:
+                        type: object
+                        required:
+                          - machine
+                          - call
+                          - bootID
+                          - deadline
+                        properties:
+                          machine:
+                            type: string
+                          call:
+                            type: string
+                            enum:
+                              - apply
+                              - reboot
+                          bootID:
+                            type: string
+                          deadline:
+                            type: string
+                            format: date-time
+                    etcdRestarted:
+                      description: Control planes rebooted in this stage.
+                      type: array
+                      items:
+                        type: string
+                    etcdRestartedAt:
+                      description: When the latest reboot was requested.
+                      type: string
+                      format: date-time
+                    etcdRebooting:
+                      description: The control plane that is rebooting. Written before the reboot call.
+                      type: string
+                    etcdRebootBootID:
+                      description: That node's boot ID before the reboot.
+                      type: string
+                    etcdRebootSince:
+                      description: When that reboot was first requested.
+                      type: string
+                      format: date-time
+                    etcdDraining:
+                      description: The control plane that is being drained.
+                      type: string
+                    drainStartedAt:
+                      description: When the drain started.
+                      type: string
+                      format: date-time
+                    drainTriedAt:
+                      description: When evictions were last requested.
+                      type: string
+                      format: date-time
+                    etcdForfeited:
+                      description: The control plane that was asked to give up etcd leadership.
+                      type: string
+                    evacuation:
+                      description: The current call to the evacuation hook and its last answer.
+                      type: object
+                      required:
+                        - machine
+                        - call
+                        - since
+                      properties:
+                        machine:
+                          type: string
+                        call:
+                          type: string
+                          enum:
+                            - evacuate
+                            - readmit
+                        since:
+                          type: string
+                          format: date-time
+                        answer:
+                          type: object
+                          required:
+                            - outcome
+                            - found
+                            - at
+                          properties:
+                            outcome:
+                              type: string
+                              enum:
+                                - Done
+                                - NotYet
+                                - Refused
+                            found:
+                              type: string
+                            at:
+                              type: string
+                              format: date-time
+                    apiServerInstances:
+                      description: By control plane, the kube-apiserver container that ran before this stage's config was applied.
+                      type: object
+                      additionalProperties:
+                        type: string
+                    appliedAt:
+                      description: When a config was last applied in this stage.
+                      type: string
+                      format: date-time
+                keyRotation:
+                  description: Progress of a key rotation.
+                  type: object
+                  required:
+                    - targets
+                    - applied
+                    - inFlight
+                    - history
+                  properties:
+                    targets:
+                      type: array
+                      items:
+                        type: string
+                        enum:
+                          - etcd-encryption
+                          - service-account
+                    stageStartedAt:
+                      type: string
+                      format: date-time
+                    applied:
+                      type: array
+                      items:
+                        type: object
+                        required:
+                          - machine
+                          - stage
+                          - bootID
+                          - appliedAt
+                        properties:
+                          machine:
+                            type: string
+                          stage:
+                            type: string
+                            enum:
+                              - Pending
+                              - Accepting
+                              - AwaitingCredentials
+                              - Issuing
+                              - Rewriting
+                              - Dropping
+                              - Finalizing
+                              - Done
+                          bootID:
+                            type: string
+                          apiServerInstance:
+                            type: string
+                          kubeletStartedAt:
+                            type: string
+                            format: date-time
+                          leftBehind:
+                            type: boolean
+                          appliedAt:
+                            type: string
+                            format: date-time
+                    inFlight:
+                      type: array
+                      items:
+                        type: object
+                        required:
+                          - machine
+                          - call
+                          - bootID
+                          - deadline
+                        properties:
+                          machine:
+                            type: string
+                          call:
+                            type: string
+                            enum:
+                              - apply
+                              - reboot
+                          bootID:
+                            type: string
+                          deadline:
+                            type: string
+                            format: date-time
+                    step:
+                      description: The config that is being rolled out.
+                      type: string
+                      enum:
+                        - Add
+                        - Promote
+                        - Remove
+                        - PromoteFinalName
+                        - RemoveTemporaryName
+                    convergedAt:
+                      type: string
+                      format: date-time
+                    activeKey:
+                      description: The key that encrypted the data before this rotation; the new key once it is complete.
+                      type: object
+                      required:
+                        - provider
+                        - name
+                        - fingerprint
+                      properties:
+                        provider:
+                          type: string
+                        name:
+                          type: string
+                        fingerprint:
+                          type: string
+                          pattern: ^[0-9a-f]{64}$
+                    targetKey:
+                      description: The key that is being rolled out.
+                      type: object
+                      required:
+                        - provider
+                        - name
+                        - fingerprint
+                      properties:
+                        provider:
+                          type: string
+                        name:
+                          type: string
+                        fingerprint:
+                          type: string
+                          pattern: ^[0-9a-f]{64}$
+                    serviceAccount:
+                      type: object
+                      required:
+                        - old
+                        - new
+                      properties:
+                        old:
+                          type: string
+                          pattern: ^[0-9a-f]{64}$
+                        new:
+                          type: string
+                          pattern: ^[0-9a-f]{64}$
+                    resources:
+                      type: array
+                      items:
+                        type: string
+                    needsPatch:
+                      type: boolean
+                    members:
+                      type: array
+                      items:
+                        type: object
+                        required:
+                          - name
+                          - memberID
+                          - talos
+                          - kubernetes
+                        properties:
+                          name:
+                            type: string
+                          memberID:
+                            type: string
+                          talos:
+                            type: string
+                          kubernetes:
+                            type: string
+                    nodes:
+                      description: Progress of each control plane in this step.
+                      type: array
+                      items:
+                        type: object
+                        required:
+                          - name
+                          - state
+                        properties:
+                          name:
+                            type: string
+                          state:
+                            type: string
+                            enum:
+                              - Pending
+                              - Deploying
+                              - Success
+                              - Unknown
+                    rewrite:
+                      description: How many objects have been rewritten, and which failed.
+                      type: object
+                      required:
+                        - step
+                        - round
+                        - total
+                        - done
+                        - failed
+                      properties:
+                        step:
+                          type: string
+                          enum:
+                            - Add
+                            - Promote
+                            - Remove
+                            - PromoteFinalName
+                            - RemoveTemporaryName
+                        round:
+                          type: integer
+                          minimum: 0
+                          exclusiveMinimum: true
+                        total:
+                          type: integer
+                          minimum: 0
+                        done:
+                          type: integer
+                          minimum: 0
+                        cursor:
+                          type: string
+                        failed:
+                          type: array
+                          items:
+                            type: object
+                            required:
+                              - object
+                              - message
+                            properties:
+                              object:
+                                type: string
+                              message:
+                                type: string
+                        finishedAt:
+                          type: string
+                          format: date-time
+                    fixtureWrittenAt:
+                      type: string
+                      format: date-time
+                    signingSince:
+                      type: string
+                      format: date-time
+                    evidence:
+                      type: array
+                      items:
+                        type: object
+                        required:
+                          - check
+                          - time
+                          - message
+                        properties:
+                          check:
+                            type: string
+                          time:
+                            type: string
+                            format: date-time
+                          message:
+                            type: string
+                    lastProgressAt:
+                      type: string
+                      format: date-time
+                    failures:
+                      type: integer
+                      minimum: 0
+                    history:
+                      description: The last five encryption key changes, newest first.
+                      maxItems: 5
+                      type: array
+                      items:
+                        type: object
+                        required:
+                          - operation
+                          - to
+                          - state
+                          - startedAt
+                        properties:
+                          operation:
+                            type: string
+                          from:
+                            type: object
+                            required:
+                              - provider
+                              - name
+                              - fingerprint
+                            properties:
+                              provider:
+                                type: string
+                              name:
+                                type: string
+                              fingerprint:
+                                type: string
+                                pattern: ^[0-9a-f]{64}$
+                          to:
+                            type: object
+                            required:
+                              - provider
+                              - name
+                              - fingerprint
+                            properties:
+                              provider:
+                                type: string
+                              name:
+                                type: string
+                              fingerprint:
+                                type: string
+                                pattern: ^[0-9a-f]{64}$
+                          state:
+                            type: string
+                            enum:
+                              - ReadOnlyDeploy
+                              - WritePromote
+                              - Migrating
+                              - Completed
+                              - Interrupted
+                          startedAt:
+                            type: string
+                            format: date-time
+                          endedAt:
+                            type: string
+                            format: date-time
+                history:
+                  description: The last 50 changes of reason or message, oldest first.
+                  type: array
+                  items:
+                    type: object
+                    required:
+                      - time
+                      - stage
+                      - reason
+                      - message
+                    properties:
+                      time:
+                        type: string
+                        format: date-time
+                      stage:
+                        type: string
+                        enum:
+                          - Pending
+                          - Accepting
+                          - AwaitingCredentials
+                          - Issuing
+                          - Rewriting
+                          - Dropping
+                          - Finalizing
+                          - Done
+                      reason:
+                        type: string
+                      message:
+                        type: string
+                completedAt:
+                  description: When the rotation completed.
+                  type: string
+                  format: date-time
