@@ -1,7 +1,7 @@
 // Builds dist/ for `npm ci`, `npm pack` and an install from a git URL.
 // This is JavaScript because it runs on the host's Node.js, which may not read TypeScript.
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, lstatSync, mkdirSync, readFileSync, realpathSync, unlinkSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, unlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
 
 if (process.platform === 'win32') {
@@ -16,27 +16,26 @@ function npm(args) {
   execFileSync('npm', [...args, ...local], { stdio: ['ignore', process.stderr, process.stderr] });
 }
 
-/**
- * `npm install --global GIT_URL` passes --global to the install that it runs in its temporary clone. That replaces
- * the package's directory with a link to the clone, which npm then deletes. Put the directory and its Node.js back.
- */
-function repairGlobalInstall() {
-  const installed = join(process.env.npm_config_global_prefix ?? '', 'lib/node_modules/ichor');
-  if (!existsSync(installed) || !lstatSync(installed).isSymbolicLink() || realpathSync(installed) !== realpathSync('.'))
-    return;
+const isTemporaryClone = basename(process.cwd()).startsWith('git-clone');
+// For a git URL npm runs this script twice: after installing in its clone, with this variable set, and before packing.
+if (isTemporaryClone && process.env._PACOTE_NO_PREPARE_ !== undefined) process.exit(0);
+
+// `npm install --global GIT_URL` passes --global on to the install in its clone. That replaces the package's directory
+// with a link to the clone, which npm later deletes. The link must go first, because npm still unpacks through it.
+const installed = join(process.env.npm_config_global_prefix ?? '', 'lib/node_modules/ichor');
+const isLinked = isTemporaryClone && existsSync(installed) && realpathSync(installed) === realpathSync('.');
+if (isLinked) {
   unlinkSync(installed);
   mkdirSync(installed);
-  const { optionalDependencies } = JSON.parse(readFileSync('package.json', 'utf8'));
-  for (const name of Object.keys(optionalDependencies)) {
+}
+
+if (!existsSync('node_modules/esbuild')) npm(['ci', '--ignore-scripts', '--include=dev', '--include=optional']);
+npm(['run', '--silent', 'build']);
+
+if (isLinked) {
+  // The link also displaced the Node.js that npm was unpacking there.
+  for (const name of Object.keys(JSON.parse(readFileSync('package.json', 'utf8')).optionalDependencies)) {
     const runtime = join('node_modules', name);
     if (existsSync(runtime)) cpSync(runtime, join(installed, runtime), { recursive: true });
   }
 }
-
-const isTemporaryClone = basename(process.cwd()).startsWith('git-clone');
-// In that clone npm runs this script twice: after the install, with this variable set, and again before packing.
-if (isTemporaryClone && process.env._PACOTE_NO_PREPARE_ !== undefined) process.exit(0);
-
-if (!existsSync('node_modules/esbuild')) npm(['ci', '--ignore-scripts', '--include=dev', '--include=optional']);
-npm(['run', '--silent', 'build']);
-if (isTemporaryClone) repairGlobalInstall();
