@@ -34,18 +34,22 @@ const OPTIONS = [
  * @throws Error with buf's own message, which names the file and the line, when a .proto file is wrong
  */
 export function generate(target: string = join(HERE, 'generated')): void {
-  const template = {
-    version: 'v2',
-    plugins: [{ local: join(BIN, 'protoc-gen-ts_proto'), out: resolve(target), opt: OPTIONS, strategy: 'all' }],
-  };
+  const out = resolve(target);
   rmSync(target, { recursive: true, force: true });
+  runBuf({ local: join(BIN, 'protoc-gen-ts_proto'), out, opt: OPTIONS }, ['--include-imports', '--exclude-path=ichor']);
+  // Ichor's own API is served with Connect, which needs protobuf-es.
+  runBuf({ local: join(BIN, 'protoc-gen-es'), out, opt: ['target=ts', 'import_extension=ts'] }, ['--path=ichor']);
+}
+
+function runBuf(plugin: { local: string; out: string; opt: readonly string[] }, selection: readonly string[]): void {
+  const template = { version: 'v2', plugins: [{ ...plugin, strategy: 'all' }] };
   execFileSync(
     process.execPath,
     [
       join(BIN, '..', '@bufbuild', 'buf', 'bin', 'buf'),
       'generate',
       '.',
-      '--include-imports',
+      ...selection,
       '--template',
       JSON.stringify(template),
     ],
