@@ -10,7 +10,7 @@ import { type KeyUsageName, readX509 } from './x509-fields.ts';
 /** What a leaf says and how long. */
 export interface LeafProfile {
   readonly subject: NameParts;
-  readonly usages: readonly ('client' | 'server')[];
+  readonly usages: readonly ('client' | 'server' | 'document')[];
   /** `digitalSignature` unless given, as in Talos. */
   readonly keyUsages?: readonly KeyUsageName[];
   readonly ips?: readonly string[];

@@ -18,7 +18,7 @@ export interface CertificateTemplate {
   readonly notBefore: number;
   readonly notAfter: number;
   readonly keyUsages: readonly KeyUsageName[];
-  readonly extendedKeyUsages: readonly ('server' | 'client')[];
+  readonly extendedKeyUsages: readonly ('server' | 'client' | 'document')[];
   readonly isCa: boolean;
   readonly subjectKeyId?: Uint8Array | undefined;
   readonly authorityKeyId?: Uint8Array | undefined;

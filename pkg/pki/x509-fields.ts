@@ -60,6 +60,8 @@ export const EXTENSIONS = {
 export const EXTENDED_KEY_USAGES = {
   server: '1.3.6.1.5.5.7.3.1',
   client: '1.3.6.1.5.5.7.3.2',
+  /** Document signing, RFC 9336. */
+  document: '1.3.6.1.5.5.7.3.36',
   any: '2.5.29.37.0',
 } as const;
 
