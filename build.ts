@@ -1,4 +1,5 @@
 import { chmod, readFile, rename, rm } from 'node:fs/promises';
+import { parseArgs } from 'node:util';
 import { build, type Plugin } from 'esbuild';
 
 /**
@@ -20,7 +21,9 @@ const withoutChildProcess: Plugin = {
 
 const { version } = JSON.parse(await readFile(new URL('package.json', import.meta.url), 'utf8')) as { version: string };
 
-const [folder = 'dist'] = process.argv.slice(2);
+// Tests that need only the CLI pass --no-ui.
+const { values, positionals } = parseArgs({ options: { 'no-ui': { type: 'boolean' } }, allowPositionals: true });
+const [folder = 'dist'] = positionals;
 /** Built beside its place: a build that fails leaves the one before it. */
 const draft = `${folder}.building`;
 await rm(draft, { recursive: true, force: true });
@@ -54,6 +57,10 @@ await build({
     ].join('\n'),
   },
 });
+if (!values['no-ui']) {
+  const { buildUi } = await import('./ui/build.ts');
+  await buildUi(`${draft}/ui`);
+}
 await chmod(`${draft}/ichor.js`, 0o755);
 // Chunks of an earlier build have other names and would stay.
 await rm(folder, { recursive: true, force: true });

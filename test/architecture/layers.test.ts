@@ -4,7 +4,7 @@ import { layerViolations } from './layers.ts';
 import { purityViolations } from './purity.ts';
 import { readSources, type Source } from './sources.ts';
 
-const PRODUCT = ['api', 'pkg', 'internal', 'cmd'];
+const PRODUCT = ['api', 'pkg', 'internal', 'cmd', 'ui'];
 
 function aFile(path: string, text: string): Source {
   return { path, text };

@@ -66,6 +66,17 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
     'yaml',
   ],
   'internal/cli/commands/lab': ['internal', 'api', 'pkg', 'commander', 'yaml'],
+  ui: [
+    'ui',
+    'vite',
+    'proto/generated/ichor',
+    'api/v1alpha1/targets.ts',
+    '@connectrpc',
+    '@bufbuild/protobuf',
+    'react',
+    'react-dom',
+    'react-aria-components',
+  ],
   cmd: ['cmd', 'internal', 'api', 'pkg', 'reflect-metadata'],
   test: ['test', 'internal', 'api', 'pkg', 'proto', 'cmd', '*'],
 };

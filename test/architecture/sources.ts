@@ -25,7 +25,7 @@ function walk(directory: string, found: Source[]): void {
     const path = join(directory, entry.name);
     if (entry.isDirectory()) {
       if (!SKIPPED.has(entry.name)) walk(path, found);
-    } else if (entry.name.endsWith('.ts')) {
+    } else if (/\.tsx?$/.test(entry.name)) {
       found.push({ path: relative(ROOT, path), text: readFileSync(path, 'utf8') });
     }
   }

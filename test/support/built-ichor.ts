@@ -22,22 +22,22 @@ const SOURCES = [
  * The file of the built `ichor`, as people run it: made by `build.ts` from these
  * very sources, once for each state of them.
  */
-export async function builtIchor(): Promise<string> {
+export async function builtIchor({ withUi = false }: { readonly withUi?: boolean } = {}): Promise<string> {
   // A cache has one build lock, and this build must not wait for the Go builds.
   const folder = await ensureArtefact(join(cacheDirectory(), 'product'), {
-    name: 'ichor',
-    key: sourceKey(),
+    name: withUi ? 'ichor-with-ui' : 'ichor',
+    key: sourceKey(withUi ? [...SOURCES, 'ui'] : SOURCES),
     make: async (out) => {
-      await output(process.execPath, ['build.ts', out], { cwd: ROOT });
+      await output(process.execPath, ['build.ts', out, ...(withUi ? [] : ['--no-ui'])], { cwd: ROOT });
     },
   });
   return join(folder, 'ichor.js');
 }
 
 /** SHA-256 over names and contents of every source file, without the tests beside them. */
-function sourceKey(): string {
+function sourceKey(sources: readonly string[]): string {
   const hash = createHash('sha256');
-  for (const file of SOURCES.flatMap(filesBelow).sort()) {
+  for (const file of sources.flatMap(filesBelow).sort()) {
     hash.update(`${file}\n`).update(readFileSync(join(ROOT, file)));
   }
   return hash.digest('hex').slice(0, 16);
@@ -46,6 +46,6 @@ function sourceKey(): string {
 function filesBelow(path: string): string[] {
   if (path.includes('.')) return [path];
   return readdirSync(join(ROOT, path), { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && entry.name.endsWith('.ts') && !entry.name.endsWith('.test.ts'))
+    .filter((entry) => entry.isFile() && /\.(tsx?|css|html|svg)$/.test(entry.name) && !entry.name.endsWith('.test.ts'))
     .map((entry) => join(entry.parentPath, entry.name).slice(ROOT.length + 1));
 }

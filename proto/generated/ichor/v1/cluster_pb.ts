@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file ichor/v1/cluster.proto.
  */
 export const file_ichor_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChZpY2hvci92MS9jbHVzdGVyLnByb3RvEghpY2hvci52MSKjAgoHQ2x1c3RlchIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCRIlCgltYXRlcmlhbHMYAyADKAsyEi5pY2hvci52MS5NYXRlcmlhbBINCgVkcmlmdBgEIAMoCRIUCgxiYWNrdXBfc3RhbGUYBSABKAgSLwoLbmV4dF9ydW5fYXQYBiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjQKEXBlbmRpbmdfYXBwcm92YWxzGAcgAygLMhkuaWNob3IudjEuUGVuZGluZ0FwcHJvdmFsEjMKEGFjdGl2ZV9vcGVyYXRpb24YCCABKAsyGS5pY2hvci52MS5BY3RpdmVPcGVyYXRpb24SDwoHcHJvYmxlbRgJIAEoCSKPAQoITWF0ZXJpYWwSDgoGdGFyZ2V0GAEgASgJEhMKC2ZpbmdlcnByaW50GAIgASgJEi4KCmNyZWF0ZWRfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi4KCmV4cGlyZXNfYXQYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wInMKD1BlbmRpbmdBcHByb3ZhbBIMCgRuYW1lGAEgASgJEhAKCHJldmlzaW9uGAIgASgFEg8KB21lc3NhZ2UYAyABKAkSLwoLYXBwcm92ZXNfYXQYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIj0KD0FjdGl2ZU9wZXJhdGlvbhIMCgRuYW1lGAEgASgJEg0KBXN0YWdlGAIgASgJEg0KBXN0YXRlGAMgASgJIlsKBE5vZGUSDAoEbmFtZRgBIAEoCRIMCgRyb2xlGAIgASgJEg8KB2FkZHJlc3MYAyABKAkSFQoNdGFsb3NfdmVyc2lvbhgEIAEoCRIPCgdwcm9ibGVtGAUgASgJYgZwcm90bzM", [file_google_protobuf_timestamp]);
+  fileDesc("ChZpY2hvci92MS9jbHVzdGVyLnByb3RvEghpY2hvci52MSLTAgoHQ2x1c3RlchIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCRIlCgltYXRlcmlhbHMYAyADKAsyEi5pY2hvci52MS5NYXRlcmlhbBINCgVkcmlmdBgEIAMoCRIUCgxiYWNrdXBfc3RhbGUYBSABKAgSLwoLbmV4dF9ydW5fYXQYBiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjQKEXBlbmRpbmdfYXBwcm92YWxzGAcgAygLMhkuaWNob3IudjEuUGVuZGluZ0FwcHJvdmFsEjMKEGFjdGl2ZV9vcGVyYXRpb24YCCABKAsyGS5pY2hvci52MS5BY3RpdmVPcGVyYXRpb24SDwoHcHJvYmxlbRgJIAEoCRIuCgpjaGVja2VkX2F0GAogASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCKPAQoITWF0ZXJpYWwSDgoGdGFyZ2V0GAEgASgJEhMKC2ZpbmdlcnByaW50GAIgASgJEi4KCmNyZWF0ZWRfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi4KCmV4cGlyZXNfYXQYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wInMKD1BlbmRpbmdBcHByb3ZhbBIMCgRuYW1lGAEgASgJEhAKCHJldmlzaW9uGAIgASgFEg8KB21lc3NhZ2UYAyABKAkSLwoLYXBwcm92ZXNfYXQYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIj0KD0FjdGl2ZU9wZXJhdGlvbhIMCgRuYW1lGAEgASgJEg0KBXN0YWdlGAIgASgJEg0KBXN0YXRlGAMgASgJIlsKBE5vZGUSDAoEbmFtZRgBIAEoCRIMCgRyb2xlGAIgASgJEg8KB2FkZHJlc3MYAyABKAkSFQoNdGFsb3NfdmVyc2lvbhgEIAEoCRIPCgdwcm9ibGVtGAUgASgJYgZwcm90bzM", [file_google_protobuf_timestamp]);
 
 /**
  * @generated from message ichor.v1.Cluster
@@ -65,11 +65,18 @@ export type Cluster = Message<"ichor.v1.Cluster"> & {
   activeOperation?: ActiveOperation | undefined;
 
   /**
-   * Why the cluster could not be read. Empty when it could.
+   * Why the cluster is not ready. Empty when it is.
    *
    * @generated from field: string problem = 9;
    */
   problem: string;
+
+  /**
+   * When the nodes were last read. While it is absent, `drift` and `problem` are unknown.
+   *
+   * @generated from field: google.protobuf.Timestamp checked_at = 10;
+   */
+  checkedAt?: Timestamp | undefined;
 };
 
 /**

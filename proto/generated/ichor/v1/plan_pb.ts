@@ -10,7 +10,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file ichor/v1/plan.proto.
  */
 export const file_ichor_v1_plan: GenFile = /*@__PURE__*/
-  fileDesc("ChNpY2hvci92MS9wbGFuLnByb3RvEghpY2hvci52MSKjAgoEUGxhbhIjCgZzdGFnZXMYASADKAsyEy5pY2hvci52MS5QbGFuU3RhZ2USEwoLbWluX3JlYm9vdHMYAiABKAUSEwoLbWF4X3JlYm9vdHMYAyABKAUSGAoQZHVyYXRpb25fc2Vjb25kcxgEIAEoBRIhCgdvdXRhZ2VzGAUgAygLMhAuaWNob3IudjEuT3V0YWdlEiUKCXdvcmtsb2FkcxgGIAMoCzISLmljaG9yLnYxLldvcmtsb2FkEhAKCHdhcm5pbmdzGAcgAygJEjUKEnBvaW50X29mX25vX3JldHVybhgIIAEoCzIZLmljaG9yLnYxLlBvaW50T2ZOb1JldHVybhIPCgdibG9ja2VyGAkgASgJEg4KBmFkdmljZRgKIAEoCSJvCglQbGFuU3RhZ2USDAoEbmFtZRgBIAEoCRIPCgdzdW1tYXJ5GAIgASgJEg8KB3JlYm9vdHMYAyADKAkSHQoQZHVyYXRpb25fc2Vjb25kcxgEIAEoBUgAiAEBQhMKEV9kdXJhdGlvbl9zZWNvbmRzIj4KBk91dGFnZRIPCgdzZXJ2aWNlGAEgASgJEg0KBXRpbWVzGAIgASgFEhQKDHNlY29uZHNfZWFjaBgDIAEoBSI8CghXb3JrbG9hZBINCgVvd25lchgBIAEoCRIMCgRwb2RzGAIgASgFEhMKC3Jlc3RhcnRhYmxlGAMgASgIIi0KD1BvaW50T2ZOb1JldHVybhINCgVzdGFnZRgBIAEoCRILCgN3aHkYAiABKAliBnByb3RvMw");
+  fileDesc("ChNpY2hvci92MS9wbGFuLnByb3RvEghpY2hvci52MSK9AgoEUGxhbhIjCgZzdGFnZXMYASADKAsyEy5pY2hvci52MS5QbGFuU3RhZ2USEwoLbWluX3JlYm9vdHMYAiABKAUSEwoLbWF4X3JlYm9vdHMYAyABKAUSGAoQZHVyYXRpb25fc2Vjb25kcxgEIAEoBRIhCgdvdXRhZ2VzGAUgAygLMhAuaWNob3IudjEuT3V0YWdlEiUKCXdvcmtsb2FkcxgGIAMoCzISLmljaG9yLnYxLldvcmtsb2FkEhAKCHdhcm5pbmdzGAcgAygJEjUKEnBvaW50X29mX25vX3JldHVybhgIIAEoCzIZLmljaG9yLnYxLlBvaW50T2ZOb1JldHVybhIPCgdibG9ja2VyGAkgASgJEg4KBmFkdmljZRgKIAEoCRIYChBkb3dudGltZV9zZWNvbmRzGAsgASgFIm8KCVBsYW5TdGFnZRIMCgRuYW1lGAEgASgJEg8KB3N1bW1hcnkYAiABKAkSDwoHcmVib290cxgDIAMoCRIdChBkdXJhdGlvbl9zZWNvbmRzGAQgASgFSACIAQFCEwoRX2R1cmF0aW9uX3NlY29uZHMiPgoGT3V0YWdlEg8KB3NlcnZpY2UYASABKAkSDQoFdGltZXMYAiABKAUSFAoMc2Vjb25kc19lYWNoGAMgASgFIjwKCFdvcmtsb2FkEg0KBW93bmVyGAEgASgJEgwKBHBvZHMYAiABKAUSEwoLcmVzdGFydGFibGUYAyABKAgiLQoPUG9pbnRPZk5vUmV0dXJuEg0KBXN0YWdlGAEgASgJEgsKA3doeRgCIAEoCWIGcHJvdG8z");
 
 /**
  * @generated from message ichor.v1.Plan
@@ -69,6 +69,13 @@ export type Plan = Message<"ichor.v1.Plan"> & {
    * @generated from field: string advice = 10;
    */
   advice: string;
+
+  /**
+   * How long no API server answers. Zero with more than one control plane.
+   *
+   * @generated from field: int32 downtime_seconds = 11;
+   */
+  downtimeSeconds: number;
 };
 
 /**

@@ -237,7 +237,7 @@ export type CreateOperationRequest = Message<"ichor.v1.CreateOperationRequest"> 
   keyTargets: string[];
 
   /**
-   * Restart the workloads that still use the old CA or key.
+   * Restart every workload that still uses the old CA or key, instead of following the default policy.
    *
    * @generated from field: bool restart_workloads = 5;
    */

@@ -1,0 +1,33 @@
+import { type Client, Code, type ConnectError, createClient, type Interceptor } from '@connectrpc/connect';
+import { createConnectTransport } from '@connectrpc/connect-web';
+import { RotationService } from '../../../proto/generated/ichor/v1/service_pb.ts';
+import { readToken } from './token.ts';
+
+export interface ClusterRef {
+  readonly namespace: string;
+  readonly cluster: string;
+}
+
+export interface OperationRef extends ClusterRef {
+  readonly name: string;
+}
+
+const withToken: Interceptor = (next) => (request) => {
+  request.header.set('Authorization', `Bearer ${readToken()}`);
+  return next(request);
+};
+
+export const api: Client<typeof RotationService> = createClient(
+  RotationService,
+  createConnectTransport({ baseUrl: location.origin, useBinaryFormat: true, interceptors: [withToken] }),
+);
+
+/** Whether the server refused the request itself, so that sending it again is pointless. */
+export function isRefusal({ code }: ConnectError): boolean {
+  return [Code.Unauthenticated, Code.PermissionDenied, Code.NotFound, Code.InvalidArgument].includes(code);
+}
+
+/** Only the name of an operation, to send as a request. */
+export function refOf({ namespace, cluster, name }: OperationRef): OperationRef {
+  return { namespace, cluster, name };
+}

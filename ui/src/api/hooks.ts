@@ -1,0 +1,92 @@
+import { ConnectError } from '@connectrpc/connect';
+import { useCallback, useEffect, useState } from 'react';
+import { isRefusal } from './client.ts';
+
+/** Neither field: loading. Both: the connection was lost, and `data` is the last known state. */
+export interface Remote<T> {
+  readonly data?: T | undefined;
+  readonly error?: ConnectError | undefined;
+}
+
+/** Yields values, and `undefined` as a heartbeat. */
+type Source<T> = (signal: AbortSignal) => AsyncIterable<T | undefined>;
+
+const RETRY_MS = 1_500;
+
+/** A server whose node reboots closes no connection, so a stream with no heartbeat for this long is lost. */
+const SILENCE_MS = 25_000;
+
+/** Follows a memoized source, and opens it again `againMs` after it ends or soon after it fails. */
+export function useStream<T>(source: Source<T>, againMs: number): Remote<T> {
+  const [remote, setRemote] = useState<Remote<T>>({});
+  useEffect(() => {
+    const unmounted = new AbortController();
+    let timer: number | undefined;
+    async function open(): Promise<void> {
+      let waitMs = againMs;
+      try {
+        await consume(source, unmounted.signal, (data) => setRemote({ data }));
+      } catch (cause) {
+        if (unmounted.signal.aborted) return;
+        const error = ConnectError.from(cause);
+        if (isRefusal(error)) return setRemote({ error });
+        setRemote(({ data }) => ({ data, error }));
+        waitMs = RETRY_MS;
+      }
+      if (!unmounted.signal.aborted) timer = window.setTimeout(() => void open(), waitMs);
+    }
+    setRemote({});
+    void open();
+    return () => {
+      unmounted.abort();
+      clearTimeout(timer);
+    };
+  }, [source, againMs]);
+  return remote;
+}
+
+async function consume<T>(source: Source<T>, signal: AbortSignal, onData: (data: T) => void): Promise<void> {
+  const silent = new AbortController();
+  const arm = (): number => window.setTimeout(() => silent.abort('The server is not responding.'), SILENCE_MS);
+  let watchdog = arm();
+  try {
+    for await (const data of source(AbortSignal.any([signal, silent.signal]))) {
+      clearTimeout(watchdog);
+      watchdog = arm();
+      if (data !== undefined) onData(data);
+    }
+  } finally {
+    clearTimeout(watchdog);
+  }
+}
+
+/** Calls a memoized function repeatedly. */
+export function usePoll<T>(load: (signal: AbortSignal) => Promise<T>, everyMs = 3_000): Remote<T> {
+  const source = useCallback(
+    async function* (signal: AbortSignal) {
+      yield await load(signal);
+    },
+    [load],
+  );
+  return useStream(source, everyMs);
+}
+
+export interface Action {
+  readonly isPending: boolean;
+  readonly error: ConnectError | undefined;
+  run(work: () => Promise<unknown>): void;
+}
+
+/** The state of a call that the user starts. */
+export function useAction(): Action {
+  const [isPending, setPending] = useState(false);
+  const [error, setError] = useState<ConnectError>();
+  function run(work: () => Promise<unknown>): void {
+    setPending(true);
+    setError(undefined);
+    work()
+      .catch((cause: unknown) => setError(ConnectError.from(cause)))
+      .finally(() => setPending(false));
+  }
+  return { isPending, error, run };
+}

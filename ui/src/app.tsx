@@ -1,0 +1,97 @@
+import { type ReactNode, useCallback, useMemo } from 'react';
+import { Button, Link, RouterProvider } from 'react-aria-components';
+import type { GetSessionResponse } from '../../proto/generated/ichor/v1/service_pb.ts';
+import { api, isRefusal } from './api/client.ts';
+import { usePoll } from './api/hooks.ts';
+import { setToken, useToken } from './api/token.ts';
+import { ClusterPage } from './clusters/cluster-page.tsx';
+import { ClustersPage } from './clusters/clusters-page.tsx';
+import { Empty, Page } from './components/layout.tsx';
+import { Loaded } from './components/loaded.tsx';
+import { ThemeButton } from './components/theme-button.tsx';
+import { OperationPage } from './operation/operation-page.tsx';
+import { navigate, routeOf, usePath } from './routes.ts';
+import { SignIn } from './sign-in.tsx';
+
+export function App(): ReactNode {
+  const token = useToken();
+  return (
+    <RouterProvider navigate={navigate}>
+      {token === null ? (
+        <Shell>
+          <SignIn />
+        </Shell>
+      ) : (
+        <SignedIn key={token} />
+      )}
+    </RouterProvider>
+  );
+}
+
+function SignedIn(): ReactNode {
+  const session = usePoll(
+    useCallback((signal: AbortSignal) => api.getSession({}, { signal }), []),
+    30_000,
+  );
+  const path = usePath();
+  const { data, error } = session;
+  if (error !== undefined && isRefusal(error))
+    return (
+      <Shell>
+        <SignIn error={error} />
+      </Shell>
+    );
+  return (
+    <Shell session={data}>
+      {data === undefined ? (
+        <Page title="Connecting">
+          <Loaded remote={session}>{() => null}</Loaded>
+        </Page>
+      ) : (
+        <CurrentPage key={path} path={path} hasNamespaces={data.store === 'kubernetes'} />
+      )}
+    </Shell>
+  );
+}
+
+function CurrentPage({ path, hasNamespaces }: { path: string; hasNamespaces: boolean }): ReactNode {
+  const route = useMemo(() => routeOf(path), [path]);
+  switch (route.page) {
+    case 'clusters':
+      return <ClustersPage hasNamespaces={hasNamespaces} />;
+    case 'cluster':
+      return <ClusterPage target={route.target} />;
+    case 'operation':
+      return <OperationPage target={route.target} />;
+    case 'unknown':
+      return (
+        <Page title="Page not found">
+          <Empty title="There is no page at this address">
+            <Link href="/">Go to the clusters</Link>
+          </Empty>
+        </Page>
+      );
+  }
+}
+
+function Shell({ session, children }: { session?: GetSessionResponse | undefined; children: ReactNode }): ReactNode {
+  return (
+    <>
+      <header className="top-bar">
+        <Link href="/" className="brand">
+          <img src="/icon.svg" alt="" width="24" height="24" />
+          Ichor
+        </Link>
+        <span className="version">{session?.version}</span>
+        <span className="user">{session?.user}</span>
+        <ThemeButton />
+        {session?.store === 'kubernetes' && (
+          <Button className="button" onPress={() => setToken(null)}>
+            Sign out
+          </Button>
+        )}
+      </header>
+      <main>{children}</main>
+    </>
+  );
+}

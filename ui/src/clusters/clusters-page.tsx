@@ -1,0 +1,118 @@
+import { Code } from '@connectrpc/connect';
+import { type ReactNode, useCallback, useState } from 'react';
+import { Input, Link, SearchField } from 'react-aria-components';
+import type { Cluster } from '../../../proto/generated/ichor/v1/cluster_pb.ts';
+import { api } from '../api/client.ts';
+import { usePoll } from '../api/hooks.ts';
+import { Empty, Figures, Page } from '../components/layout.tsx';
+import { Loaded } from '../components/loaded.tsx';
+import { Paged } from '../components/paged.tsx';
+import { dateTime, words } from '../format.ts';
+import { clusterPath, operationPath } from '../routes.ts';
+import { ClusterBadges } from './cluster-badges.tsx';
+import { EXPIRY_WARNING_DAYS, expiryTone, needsAttention } from './findings.ts';
+import { Timeline } from './timeline.tsx';
+
+const NAMESPACE_KEY = 'ichor.namespace';
+
+export function ClustersPage({ hasNamespaces }: { hasNamespaces: boolean }): ReactNode {
+  const [namespace, setNamespace] = useState(() => (hasNamespaces && localStorage.getItem(NAMESPACE_KEY)) || '');
+  const [filter, setFilter] = useState('');
+  const remote = usePoll(
+    useCallback((signal: AbortSignal) => api.listClusters({ namespace }, { signal }), [namespace]),
+  );
+  function choose(value: string): void {
+    localStorage.setItem(NAMESPACE_KEY, value.trim());
+    setNamespace(value.trim());
+  }
+  const filters = (
+    <>
+      <SearchField
+        aria-label="Namespace"
+        defaultValue={namespace}
+        onSubmit={choose}
+        onChange={(value) => value === '' && choose('')}
+      >
+        <Input placeholder="All namespaces" />
+      </SearchField>
+      <SearchField aria-label="Filter clusters" value={filter} onChange={setFilter}>
+        <Input placeholder="Filter by name" />
+      </SearchField>
+    </>
+  );
+  return (
+    <Page title="Clusters" subtitle="The age and expiry of every CA and key" actions={hasNamespaces && filters}>
+      {remote.error?.code === Code.PermissionDenied && namespace === '' ? (
+        <Empty title="Choose a namespace">
+          You cannot list clusters in all namespaces. Type yours above and press Enter.
+        </Empty>
+      ) : (
+        <Loaded remote={remote}>
+          {({ clusters }) => <Fleet clusters={clusters} filter={filter.trim().toLowerCase()} />}
+        </Loaded>
+      )}
+    </Page>
+  );
+}
+
+function Fleet({ clusters, filter }: { clusters: readonly Cluster[]; filter: string }): ReactNode {
+  if (clusters.length === 0)
+    return (
+      <Empty title="No clusters">
+        Add one with <code>ichor cluster register</code>.
+      </Empty>
+    );
+  const now = Date.now();
+  const urgent = new Set(clusters.filter((cluster) => needsAttention(cluster, now)));
+  const rank = (cluster: Cluster): number =>
+    2 * Number(cluster.activeOperation !== undefined) + Number(urgent.has(cluster));
+  const matching = clusters
+    .filter(({ namespace, name }) => `${namespace}/${name}`.includes(filter))
+    .sort((a, b) => rank(b) - rank(a));
+  const total = (test: (cluster: Cluster) => unknown): string => clusters.filter(test).length.toLocaleString('en');
+  return (
+    <>
+      <Figures
+        figures={{
+          Clusters: total(() => true),
+          Rotating: total((cluster) => cluster.activeOperation),
+          'Need attention': total((cluster) => urgent.has(cluster)),
+          [`Expire within ${EXPIRY_WARNING_DAYS} days`]: total(({ materials }) =>
+            materials.some((each) => expiryTone(each, now)),
+          ),
+        }}
+      />
+      {matching.length === 0 && <Empty title="No matching clusters">Change or clear the filter.</Empty>}
+      <Paged key={filter} items={matching} size={10} label="clusters">
+        {(page) =>
+          page.map((cluster) => <ClusterCard key={`${cluster.namespace}/${cluster.name}`} cluster={cluster} />)
+        }
+      </Paged>
+    </>
+  );
+}
+
+function ClusterCard({ cluster }: { cluster: Cluster }): ReactNode {
+  const { namespace, name, activeOperation, nextRunAt } = cluster;
+  const target = { namespace, cluster: name };
+  return (
+    <article className="card cluster">
+      <div className="stack">
+        <div>
+          <h2>
+            <Link href={clusterPath(target)}>{name}</Link>
+          </h2>
+          <p className="muted">{namespace || 'Cluster directory'}</p>
+        </div>
+        <ClusterBadges cluster={cluster} />
+        {activeOperation !== undefined && (
+          <Link href={operationPath({ ...target, name: activeOperation.name })}>
+            View rotation: {words(activeOperation.stage)}
+          </Link>
+        )}
+        <p className="muted">{nextRunAt === undefined ? 'No scheduled run' : `Next run: ${dateTime(nextRunAt)}`}</p>
+      </div>
+      <Timeline materials={cluster.materials} />
+    </article>
+  );
+}

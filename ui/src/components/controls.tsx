@@ -1,0 +1,108 @@
+import type { ReactNode } from 'react';
+import {
+  Button,
+  CheckboxButton,
+  CheckboxField,
+  type CheckboxFieldProps,
+  Dialog,
+  DialogTrigger,
+  Heading,
+  Modal,
+} from 'react-aria-components';
+import { type Action, useAction } from '../api/hooks.ts';
+import { Failure } from './feedback.tsx';
+import { Icon } from './icon.tsx';
+
+export function Checkbox({
+  title,
+  description,
+  ...props
+}: CheckboxFieldProps & { title: string; description: string }): ReactNode {
+  return (
+    <CheckboxField {...props}>
+      <CheckboxButton className="checkbox">
+        <span className="box">
+          <Icon name="check" />
+        </span>
+        <span>
+          <strong>{title}</strong> <span className="muted">{description}</span>
+        </span>
+      </CheckboxButton>
+    </CheckboxField>
+  );
+}
+
+interface ActionButtonProps {
+  readonly action: Action;
+  readonly work: () => Promise<unknown>;
+  readonly variant?: 'primary' | 'destructive' | 'plain';
+  readonly isDisabled?: boolean;
+  readonly children: ReactNode;
+}
+
+/** A button that makes a call and cannot be pressed again until the call ends. */
+export function ActionButton({
+  action,
+  work,
+  variant = 'plain',
+  isDisabled = false,
+  children,
+}: ActionButtonProps): ReactNode {
+  return (
+    <Button
+      className={`button ${variant}`}
+      isDisabled={isDisabled}
+      isPending={action.isPending}
+      onPress={() => action.run(work)}
+    >
+      {action.isPending && <Icon name="spinner" />}
+      {children}
+    </Button>
+  );
+}
+
+interface ConfirmProps extends Pick<ActionButtonProps, 'work' | 'children'> {
+  readonly label: string;
+  readonly question: string;
+  readonly variant: 'primary' | 'destructive';
+}
+
+/** A button that asks before it makes its call. A refusal is shown in the dialog. */
+export function ConfirmButton(props: ConfirmProps): ReactNode {
+  return (
+    <DialogTrigger>
+      <Button className="button">{props.label}</Button>
+      <Modal className="modal narrow" isDismissable>
+        <Dialog role="alertdialog" className="stack">
+          {({ close }) => <Confirmation {...props} close={close} />}
+        </Dialog>
+      </Modal>
+    </DialogTrigger>
+  );
+}
+
+function Confirmation({
+  label,
+  question,
+  variant,
+  work,
+  close,
+  children,
+}: ConfirmProps & { close: () => void }): ReactNode {
+  const action = useAction();
+  return (
+    <>
+      <Heading slot="title">{question}</Heading>
+      <p>{children}</p>
+      <Failure error={action.error} />
+      <div className="row end">
+        <Button slot="close" className="button">
+          Cancel
+        </Button>
+        <ActionButton action={action} variant={variant} work={() => work().then(close)}>
+          {label}
+        </ActionButton>
+      </div>
+    </>
+  );
+}

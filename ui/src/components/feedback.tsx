@@ -1,0 +1,91 @@
+import { Code, type ConnectError } from '@connectrpc/connect';
+import type { ReactNode } from 'react';
+import { words } from '../format.ts';
+import { Icon, type IconName } from './icon.tsx';
+
+export type Tone = 'neutral' | 'info' | 'success' | 'warning' | 'danger';
+
+export interface Look {
+  readonly tone: Tone;
+  readonly icon?: IconName;
+}
+
+const ICONS: Readonly<Record<Tone, IconName>> = {
+  neutral: 'clock',
+  info: 'info',
+  success: 'check',
+  warning: 'warning',
+  danger: 'error',
+};
+
+export function Badge({ tone, icon = ICONS[tone], children }: Look & { children: ReactNode }): ReactNode {
+  return (
+    <span className={`badge ${tone}`}>
+      <Icon name={icon} />
+      {children}
+    </span>
+  );
+}
+
+export function Notice({
+  tone,
+  icon = ICONS[tone],
+  title,
+  children,
+}: Look & { title: string; children: ReactNode }): ReactNode {
+  return (
+    <div className={`notice ${tone}`}>
+      <Icon name={icon} />
+      <div>
+        <strong>{title}</strong>
+        {children}
+      </div>
+    </div>
+  );
+}
+
+const FAILURES: Readonly<Partial<Record<Code, string>>> = {
+  [Code.Unauthenticated]: 'The token was rejected',
+  [Code.PermissionDenied]: 'Permission denied',
+  [Code.NotFound]: 'Not found',
+  [Code.FailedPrecondition]: 'The request was refused',
+};
+
+export function Failure({ error }: { error: ConnectError | undefined }): ReactNode {
+  if (error === undefined) return null;
+  return (
+    <div role="alert">
+      <Notice tone="danger" title={FAILURES[error.code] ?? 'The request failed'}>
+        <p>{error.rawMessage}</p>
+      </Notice>
+    </div>
+  );
+}
+
+const STATES: Readonly<Record<string, Look>> = {
+  Running: { tone: 'info', icon: 'spinner' },
+  ActionRequired: { tone: 'warning' },
+  Blocked: { tone: 'danger' },
+  Paused: { tone: 'neutral', icon: 'pause' },
+  Stopped: { tone: 'warning', icon: 'pause' },
+  Abandoning: { tone: 'warning', icon: 'spinner' },
+  Completed: { tone: 'success' },
+};
+
+export function lookOf(state: string): Look {
+  return STATES[state] ?? { tone: 'neutral' };
+}
+
+export function StateBadge({ state }: { state: string }): ReactNode {
+  return <Badge {...lookOf(state)}>{words(state)}</Badge>;
+}
+
+export function Lines({ lines }: { lines: readonly string[] }): ReactNode {
+  return (
+    <ul className="lines">
+      {[...new Set(lines)].map((line) => (
+        <li key={line}>{line}</li>
+      ))}
+    </ul>
+  );
+}

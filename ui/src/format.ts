@@ -1,0 +1,40 @@
+import { type Timestamp, timestampMs } from '@bufbuild/protobuf/wkt';
+
+export const DAY_MS = 86_400_000;
+
+const DATE_TIME = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'short' });
+const TIME = new Intl.DateTimeFormat(undefined, { timeStyle: 'medium', hourCycle: 'h23' });
+
+export function dateTime(time: Timestamp | undefined): string {
+  return time === undefined ? '' : DATE_TIME.format(timestampMs(time));
+}
+
+export function timeOfDay(time: Timestamp | undefined): string {
+  return time === undefined ? '' : TIME.format(timestampMs(time));
+}
+
+export function count(amount: number, noun: string): string {
+  return `${amount.toLocaleString('en')} ${noun}${amount === 1 ? '' : 's'}`;
+}
+
+/** A span of time in its most readable unit. */
+export function span(ms: number): string {
+  const seconds = Math.max(0, Math.round(ms / 1_000));
+  if (seconds < 90) return `${seconds} s`;
+  if (seconds < 5_400) return `${Math.round(seconds / 60)} min`;
+  if (ms < 2 * DAY_MS) return count(Math.round(seconds / 3_600), 'hour');
+  if (ms < 730 * DAY_MS) return count(Math.floor(ms / DAY_MS), 'day');
+  return count(Math.round(ms / (36.5 * DAY_MS)) / 10, 'year');
+}
+
+/** `AwaitingCredentials` as `Awaiting credentials`. */
+export function words(code: string): string {
+  return code.replaceAll(
+    /(?<=[a-z])([A-Z][a-z]|[A-Z])/g,
+    (start) => ` ${start.length === 2 ? start.toLowerCase() : start}`,
+  );
+}
+
+export function roleTitle(role: string): string {
+  return role === 'controlplane' ? 'Control plane' : role === 'worker' ? 'Worker' : '';
+}

@@ -1,0 +1,19 @@
+import { StrictMode } from 'react';
+import { createRoot } from 'react-dom/client';
+import { adoptLaunchToken } from './api/token.ts';
+import { App } from './app.tsx';
+import './styles/base.css';
+import './styles/components.css';
+import './styles/clusters.css';
+import './styles/operation.css';
+
+adoptLaunchToken();
+addEventListener('hashchange', adoptLaunchToken);
+
+const root = document.getElementById('root');
+if (root === null) throw new Error('index.html has no root element');
+createRoot(root).render(
+  <StrictMode>
+    <App />
+  </StrictMode>,
+);

@@ -1,0 +1,79 @@
+import { type ReactNode, useState } from 'react';
+import type { Operation } from '../../../proto/generated/ichor/v1/operation_pb.ts';
+import type { GetCredentialsResponse } from '../../../proto/generated/ichor/v1/service_pb.ts';
+import { api, refOf } from '../api/client.ts';
+import { useAction } from '../api/hooks.ts';
+import { ActionButton, ConfirmButton } from '../components/controls.tsx';
+import { Failure, Lines } from '../components/feedback.tsx';
+import { Icon } from '../components/icon.tsx';
+import { Card } from '../components/layout.tsx';
+import { download } from '../download.ts';
+
+const FILES = ['talosconfig', 'kubeconfig'] as const;
+
+/** The hand-off. The user can continue only after downloading both files. */
+export function Credentials({ operation }: { operation: Operation }): ReactNode {
+  const [issued, setIssued] = useState<GetCredentialsResponse>();
+  const [saved, setSaved] = useState<readonly string[]>([]);
+  const action = useAction();
+  const target = refOf(operation);
+  const handoff = operation.stages.find(({ name }) => name === 'AwaitingCredentials')?.state;
+  async function save(file: (typeof FILES)[number]): Promise<void> {
+    const credentials = issued ?? (await api.getCredentials(target));
+    setIssued(credentials);
+    download(file, credentials[file]);
+    setSaved([...saved, file]);
+  }
+  if (handoff === 'todo') {
+    return (
+      <Card title="New credentials">
+        <p className="padded muted">
+          Once every node trusts the new CAs, the rotation waits for you to download a new talosconfig and kubeconfig.
+        </p>
+      </Card>
+    );
+  }
+  return (
+    <Card title="New credentials">
+      <div className="padded stack">
+        <p>
+          {handoff === 'current' &&
+            'Download both files to continue. Credentials from the old CAs stop working in the next stages. '}
+          These files grant admin access, and the download is audited.
+        </p>
+        <Failure error={action.error} />
+        <div className="row">
+          {FILES.map((file) => (
+            <ActionButton
+              key={file}
+              action={action}
+              work={() => save(file)}
+              variant={handoff === 'current' && !saved.includes(file) ? 'primary' : 'plain'}
+            >
+              <Icon name={saved.includes(file) ? 'check' : 'download'} />
+              Download {file}
+            </ActionButton>
+          ))}
+          {handoff === 'current' && issued !== undefined && FILES.every((file) => saved.includes(file)) && (
+            <ConfirmButton
+              label="Continue rotation"
+              variant="primary"
+              question="Have you saved the new credentials?"
+              work={() => api.acknowledgeCredentials({ ...target, handoffToken: issued.handoffToken })}
+            >
+              Everyone who uses a talosconfig or kubeconfig from the old CAs will lose access.
+              {operation.stages.some((stage) => stage.name === 'Issuing' && stage.pointOfNoReturn) &&
+                ' After this step you cannot abandon the rotation.'}
+            </ConfirmButton>
+          )}
+        </div>
+        {issued !== undefined && issued.verified.length > 0 && (
+          <details>
+            <summary>Where Ichor tested them</summary>
+            <Lines lines={issued.verified} />
+          </details>
+        )}
+      </div>
+    </Card>
+  );
+}

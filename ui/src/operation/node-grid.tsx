@@ -1,0 +1,95 @@
+import { type ReactNode, useState } from 'react';
+import { Input, SearchField } from 'react-aria-components';
+import type { NodeProgress, Operation } from '../../../proto/generated/ichor/v1/operation_pb.ts';
+import { Badge, type Look } from '../components/feedback.tsx';
+import { Card } from '../components/layout.tsx';
+import { Paged } from '../components/paged.tsx';
+import { count, roleTitle } from '../format.ts';
+
+const PAGE_SIZE = 20;
+
+const CELLS: Readonly<Record<string, Look & { label: string }>> = {
+  pending: { tone: 'neutral', label: 'Pending' },
+  unaffected: { tone: 'neutral', icon: 'dash', label: 'Not affected' },
+  applied: { tone: 'info', icon: 'check', label: 'Applied' },
+  draining: { tone: 'info', icon: 'spinner', label: 'Draining' },
+  rebooting: { tone: 'warning', icon: 'spinner', label: 'Rebooting' },
+  done: { tone: 'success', label: 'Done' },
+  unreachable: { tone: 'danger', label: 'Unreachable' },
+  blocked: { tone: 'danger', label: 'Blocked' },
+};
+
+function isActive({ cells }: NodeProgress): boolean {
+  return cells.some((cell) => !['pending', 'unaffected', 'done'].includes(cell));
+}
+
+/** Stages by nodes. When there are several pages, the nodes in progress or in trouble come first. */
+export function NodeGrid({ operation }: { operation: Operation }): ReactNode {
+  const { nodes, nodeStages, etcdRestarted } = operation;
+  const [filter, setFilter] = useState('');
+  const isLong = nodes.length > PAGE_SIZE;
+  const shown = isLong
+    ? nodes.filter(({ name }) => name.includes(filter.trim())).sort((a, b) => Number(isActive(b)) - Number(isActive(a)))
+    : nodes;
+  const tally = (column: number, cell: string): number => nodes.filter(({ cells }) => cells[column] === cell).length;
+  const search = (
+    <SearchField aria-label="Filter nodes" value={filter} onChange={setFilter}>
+      <Input placeholder="Filter by name" />
+    </SearchField>
+  );
+  return (
+    <Card title="Nodes" aside={isLong ? search : <span className="muted">{count(nodes.length, 'node')}</span>}>
+      <Paged key={filter} items={shown} size={PAGE_SIZE} label="nodes">
+        {(page) =>
+          page.length === 0 ? (
+            <p className="padded muted">No nodes found.</p>
+          ) : (
+            <table className="grid">
+              <thead>
+                <tr>
+                  <th>Node</th>
+                  {nodeStages.map((stage, column) => (
+                    <th key={stage}>
+                      {stage}{' '}
+                      <span>
+                        {tally(column, 'done')}/{nodes.length - tally(column, 'unaffected')}
+                      </span>
+                    </th>
+                  ))}
+                </tr>
+              </thead>
+              <tbody>
+                {page.map(({ name, role, cells }) => (
+                  <tr key={name}>
+                    <th scope="row">
+                      {name} <span className="muted">{roleTitle(role)}</span>
+                    </th>
+                    {nodeStages.map((stage, column) => (
+                      <Cell key={stage} cell={cells[column] ?? 'pending'} />
+                    ))}
+                  </tr>
+                ))}
+              </tbody>
+            </table>
+          )
+        }
+      </Paged>
+      {operation.caTargets.includes('etcd') && nodeStages.includes(operation.stage) && (
+        <p className="card-foot">
+          <span className="muted">etcd members rebooted in this stage:</span> {etcdRestarted.join(', ') || 'none'}
+        </p>
+      )}
+    </Card>
+  );
+}
+
+function Cell({ cell }: { cell: string }): ReactNode {
+  const { label, ...look } = CELLS[cell] ?? { tone: 'neutral', label: cell };
+  return (
+    <td>
+      <Badge {...look}>
+        <span className="label">{label}</span>
+      </Badge>
+    </td>
+  );
+}

@@ -1,0 +1,86 @@
+import { timestampMs } from '@bufbuild/protobuf/wkt';
+import { Code } from '@connectrpc/connect';
+import { type ReactNode, useCallback } from 'react';
+import { Link } from 'react-aria-components';
+import type { Operation } from '../../../proto/generated/ichor/v1/operation_pb.ts';
+import { api, type OperationRef } from '../api/client.ts';
+import { useAction, useStream } from '../api/hooks.ts';
+import { Failure, lookOf, Notice, StateBadge } from '../components/feedback.tsx';
+import { Empty, Page } from '../components/layout.tsx';
+import { Loaded } from '../components/loaded.tsx';
+import { dateTime, span, words } from '../format.ts';
+import { clusterPath } from '../routes.ts';
+import { hasHandoff } from '../targets.ts';
+import { Actions } from './actions.tsx';
+import { Credentials } from './credentials.tsx';
+import { NodeGrid } from './node-grid.tsx';
+import { History, Replacements, Rewrite, Stepper } from './panels.tsx';
+
+export function OperationPage({ target }: { target: OperationRef }): ReactNode {
+  const watch = useCallback(
+    async function* (signal: AbortSignal) {
+      for await (const { operation } of api.watchOperation(target, { signal })) yield operation;
+    },
+    [target],
+  );
+  const remote = useStream<Operation>(watch, 100);
+  const action = useAction();
+  const { data, error } = remote;
+  return (
+    <Page
+      title={target.name}
+      parents={[
+        { title: 'Clusters', href: '/' },
+        { title: target.cluster, href: clusterPath(target) },
+      ]}
+      badges={data && <StateBadge state={data.state} />}
+      subtitle={data && subtitleOf(data)}
+      actions={data && <Actions operation={data} action={action} />}
+    >
+      <Failure error={action.error} />
+      {error?.code === Code.NotFound ? (
+        <Empty title="This operation does not exist">
+          Abandoned and deleted operations are removed. <Link href={clusterPath(target)}>Go to the cluster</Link>
+        </Empty>
+      ) : (
+        <Loaded remote={remote}>{(operation) => <Progress operation={operation} />}</Loaded>
+      )}
+    </Page>
+  );
+}
+
+function subtitleOf({ keyTargets, createdAt, completedAt, requestedBy }: Operation): string {
+  return [
+    keyTargets.length > 0 ? 'Key rotation' : 'CA rotation',
+    `Started ${dateTime(createdAt)}${requestedBy && ` by ${requestedBy}`}`,
+    ...(createdAt && completedAt ? [`Took ${span(timestampMs(completedAt) - timestampMs(createdAt))}`] : []),
+  ].join(' · ');
+}
+
+function Progress({ operation }: { operation: Operation }): ReactNode {
+  const { state, stage, reason, message, advice } = operation;
+  const isHandoff = stage === 'AwaitingCredentials' && state !== 'Abandoning';
+  return (
+    <>
+      <Stepper operation={operation} />
+      <div role="status">
+        <Notice {...lookOf(state)} title={words(reason)}>
+          <p>{message}</p>
+          {state !== 'Completed' && reason !== 'AwaitingCredentials' && <p className="muted">{advice}</p>}
+        </Notice>
+      </div>
+      {isHandoff && <Credentials operation={operation} />}
+      <div className="columns">
+        <div className="stack">
+          {operation.rewrite && <Rewrite progress={operation.rewrite} />}
+          <NodeGrid operation={operation} />
+          <Replacements operation={operation} />
+          {hasHandoff(operation.stages) && stage !== 'AwaitingCredentials' && state !== 'Abandoning' && (
+            <Credentials operation={operation} />
+          )}
+        </div>
+        <History entries={operation.history} />
+      </div>
+    </>
+  );
+}

@@ -1,0 +1,45 @@
+import { useSyncExternalStore } from 'react';
+import type { ClusterRef, OperationRef } from './api/client.ts';
+
+export type Route =
+  | { readonly page: 'clusters' | 'unknown' }
+  | { readonly page: 'cluster'; readonly target: ClusterRef }
+  | { readonly page: 'operation'; readonly target: OperationRef };
+
+/** Stands for the empty namespace of a cluster directory. No Kubernetes namespace can have this name. */
+const NO_NAMESPACE = '-';
+
+export function clusterPath({ namespace, cluster }: ClusterRef): string {
+  return `/clusters/${encodeURIComponent(namespace || NO_NAMESPACE)}/${encodeURIComponent(cluster)}`;
+}
+
+export function operationPath(target: OperationRef): string {
+  return `${clusterPath(target)}/operations/${encodeURIComponent(target.name)}`;
+}
+
+export function routeOf(path: string): Route {
+  if (path === '/') return { page: 'clusters' };
+  const [, namespace, cluster, name] = /^\/clusters\/([^/]+)\/([^/]+)(?:\/operations\/([^/]+))?\/?$/.exec(path) ?? [];
+  if (namespace === undefined || cluster === undefined) return { page: 'unknown' };
+  try {
+    const target = { namespace: namespace === NO_NAMESPACE ? '' : namespace, cluster: decodeURIComponent(cluster) };
+    return name === undefined ? { page: 'cluster', target } : { page: 'operation', target: { ...target, name } };
+  } catch {
+    return { page: 'unknown' };
+  }
+}
+
+export function navigate(path: string): void {
+  history.pushState(null, '', path);
+  dispatchEvent(new PopStateEvent('popstate'));
+  scrollTo(0, 0);
+}
+
+function subscribe(onChange: () => void): () => void {
+  addEventListener('popstate', onChange);
+  return () => removeEventListener('popstate', onChange);
+}
+
+export function usePath(): string {
+  return useSyncExternalStore(subscribe, () => location.pathname);
+}

@@ -1,0 +1,147 @@
+import { type ReactNode, useEffect, useRef, useState } from 'react';
+import {
+  Button,
+  CheckboxGroup,
+  Dialog,
+  DialogTrigger,
+  Heading,
+  Modal,
+  Tab,
+  TabList,
+  TabPanel,
+  Tabs,
+} from 'react-aria-components';
+import { DEFAULT_CA_TARGETS } from '../../../api/v1alpha1/targets.ts';
+import type { PlanOperationResponse } from '../../../proto/generated/ichor/v1/service_pb.ts';
+import { api, type ClusterRef } from '../api/client.ts';
+import { useAction } from '../api/hooks.ts';
+import { ActionButton, Checkbox } from '../components/controls.tsx';
+import { Failure } from '../components/feedback.tsx';
+import { Icon } from '../components/icon.tsx';
+import { navigate, operationPath } from '../routes.ts';
+import { CAS, KEYS, targetList } from '../targets.ts';
+import { PlanView } from './plan-view.tsx';
+
+interface Choice {
+  readonly kind: 'cas' | 'keys';
+  readonly cas: string[];
+  readonly keys: string[];
+  readonly restartWorkloads: boolean;
+}
+
+/** A plan with the request that produced it: what starts is exactly what was reviewed. */
+interface Reviewed {
+  readonly request: ClusterRef & { caTargets: string[]; keyTargets: string[]; restartWorkloads: boolean };
+  readonly response: PlanOperationResponse;
+}
+
+export function StartButton({ target }: { target: ClusterRef }): ReactNode {
+  return (
+    <DialogTrigger>
+      <Button className="button primary">
+        <Icon name="rotate" />
+        Rotate
+      </Button>
+      <Modal className="modal">
+        <Dialog className="stack">
+          <Steps target={target} />
+        </Dialog>
+      </Modal>
+    </DialogTrigger>
+  );
+}
+
+function Steps({ target }: { target: ClusterRef }): ReactNode {
+  const [choice, setChoice] = useState<Choice>({
+    kind: 'cas',
+    cas: [...DEFAULT_CA_TARGETS],
+    keys: ['etcd-encryption'],
+    restartWorkloads: false,
+  });
+  const [reviewed, setReviewed] = useState<Reviewed>();
+  const action = useAction();
+  const affectsPods = choice[choice.kind].some((name) => name === 'kubernetes' || name === 'service-account');
+  async function plan(): Promise<void> {
+    const request = {
+      ...target,
+      caTargets: choice.kind === 'cas' ? choice.cas : [],
+      keyTargets: choice.kind === 'keys' ? choice.keys : [],
+      restartWorkloads: affectsPods && choice.restartWorkloads,
+    };
+    setReviewed({ request, response: await api.planOperation(request) });
+  }
+  if (reviewed !== undefined) return <Review {...reviewed} onBack={() => setReviewed(undefined)} />;
+  return (
+    <>
+      <Heading slot="title">Rotate {target.cluster}</Heading>
+      <Tabs
+        className="stack"
+        selectedKey={choice.kind}
+        onSelectionChange={(key) => setChoice({ ...choice, kind: key === 'keys' ? 'keys' : 'cas' })}
+      >
+        <TabList aria-label="What to rotate">
+          <Tab id="cas">Certificate authorities</Tab>
+          <Tab id="keys">Keys</Tab>
+        </TabList>
+        <TabPanel id={choice.kind}>
+          <CheckboxGroup
+            aria-label="Targets"
+            className="targets"
+            value={choice[choice.kind]}
+            onChange={(names) => setChoice({ ...choice, [choice.kind]: names })}
+          >
+            {(choice.kind === 'cas' ? CAS : KEYS).map(({ name, ...text }) => (
+              <Checkbox key={name} value={name} {...text} />
+            ))}
+          </CheckboxGroup>
+        </TabPanel>
+      </Tabs>
+      {affectsPods && (
+        <Checkbox
+          title="Restart all affected workloads"
+          description="By default, Ichor restarts only system workloads."
+          isSelected={choice.restartWorkloads}
+          onChange={(restartWorkloads) => setChoice({ ...choice, restartWorkloads })}
+        />
+      )}
+      <Failure error={action.error} />
+      <div className="row end">
+        <Button slot="close" className="button">
+          Cancel
+        </Button>
+        <ActionButton action={action} work={plan} variant="primary" isDisabled={choice[choice.kind].length === 0}>
+          Review plan
+        </ActionButton>
+      </div>
+    </>
+  );
+}
+
+function Review({ request, response, onBack }: Reviewed & { onBack: () => void }): ReactNode {
+  const action = useAction();
+  const top = useRef<HTMLDivElement>(null);
+  // The focus goes to the top of the plan, so that a second Enter cannot start the rotation.
+  useEffect(() => top.current?.focus(), []);
+  async function start(): Promise<void> {
+    const { operation } = await api.createOperation(request);
+    if (operation !== undefined) navigate(operationPath(operation));
+  }
+  return (
+    <>
+      <div ref={top} tabIndex={-1}>
+        <Heading slot="title">Plan for {request.cluster}</Heading>
+        <p className="muted">{targetList(response)}</p>
+      </div>
+      {response.plan && <PlanView plan={response.plan} />}
+      <Failure error={action.error} />
+      <div className="row end">
+        <Button className="button" onPress={onBack}>
+          Back
+        </Button>
+        <ActionButton action={action} work={start} variant="primary" isDisabled={response.plan?.blocker !== ''}>
+          Start rotation
+        </ActionButton>
+      </div>
+    </>
+  );
+}
