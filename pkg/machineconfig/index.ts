@@ -1,4 +1,19 @@
 // Public: what other parts of Ichor build on.
+
+export {
+  type Cipher,
+  cipherFingerprint,
+  cipherId,
+  cipherLabel,
+  type EncryptionLayout,
+  IDENTITY,
+  isLocalKey,
+  type LayoutRule,
+  layoutDigest,
+  layoutFrom,
+  layoutValues,
+  parseEncryptionFile,
+} from './encryption-layout.ts';
 export { MachineConfigError, type MachineConfigErrorKind, type Place } from './error.ts';
 export {
   drift,
@@ -24,6 +39,7 @@ export type {
 } from './model.ts';
 export type { ConfigProblem } from './problems.ts';
 export type { RenderOptions } from './render.ts';
+export { layoutPatch, readLayout, renderLayout } from './render-layout.ts';
 export type { Role } from './role.ts';
 export { TARGETS } from './targets/index.ts';
 export { knowsTypedDocuments, parseTalosVersion, type TalosVersion } from './version.ts';
