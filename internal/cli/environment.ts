@@ -27,6 +27,8 @@ export interface Ask {
  * in the product; whatever a test wants in a test.
  */
 export interface CliEnvironment {
+  /** Opens standard input. */
+  stdin(): AsyncIterable<Uint8Array>;
   readonly stdout: TextSink;
   readonly stderr: TextSink;
   readonly ask: Ask | undefined;

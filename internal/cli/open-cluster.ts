@@ -1,10 +1,11 @@
-import { existsSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
-import { type AgeCredentials, BundleError } from '../../pkg/bundle/index.ts';
+import { resolve } from 'node:path';
+import { type BundleCredentials, BundleError } from '../../pkg/bundle/index.ts';
+import { readLimited, readProblem } from '../../pkg/files/index.ts';
 import { Secret } from '../../pkg/pki/index.ts';
+import { defaultTalosconfigPath } from '../../pkg/talos/index.ts';
+import { decodeText, YAML_LIMITS } from '../../pkg/yaml/index.ts';
 import { type CredentialFiles, credentialFiles } from '../operations/handoff/credential-files.ts';
-import { createProcesses, type EmbeddedStore, type LockOwner, StoreError } from '../store/index.ts';
+import { createProcesses, type EmbeddedStore, findBundle, type LockOwner, StoreError } from '../store/index.ts';
 import { CliError } from './cli-error.ts';
 import { flag, type Invocation, list, text } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
@@ -27,7 +28,7 @@ export interface OpenOptions {
 
 /**
  * Where the cluster is: `--dir`; else the working directory when it holds a
- * secrets.yaml; else the directory of the cluster's name below it.
+ * bundle; else the directory of the cluster's name below it.
  */
 export function directoryOf({
   argument,
@@ -37,24 +38,30 @@ export function directoryOf({
   const { workingDirectory } = environment;
   const given = text(options, 'dir');
   if (given !== undefined) return resolve(workingDirectory, given);
-  if (existsSync(join(workingDirectory, 'secrets.yaml')) || argument === undefined) return workingDirectory;
+  if (findBundle(workingDirectory) !== undefined || argument === undefined) return workingDirectory;
   const named = resolve(workingDirectory, argument);
-  return existsSync(join(named, 'secrets.yaml')) ? named : workingDirectory;
+  return findBundle(named) === undefined ? workingDirectory : named;
+}
+
+/** The talosconfig that talosctl would use in this environment. */
+export function defaultTalosconfigOf({ env, homeDirectory, workingDirectory }: CliEnvironment): string {
+  return resolve(workingDirectory, defaultTalosconfigPath(env, homeDirectory));
 }
 
 /** Opens the cluster directory of a command and, with `purpose`, takes its lock; disposing of it gives the lock back. */
 export async function openCluster(invocation: Invocation, { purpose, bundle }: OpenOptions): Promise<OpenCluster> {
   const { environment, output } = invocation;
   const directory = directoryOf(invocation);
+  const location = { directory, defaultTalosconfig: defaultTalosconfigOf(environment), clock: environment.clock };
   let credentials = await credentialsOf(invocation);
-  const first = await environment.openStore({ directory, credentials, clock: environment.clock });
+  const first = await environment.openStore({ ...location, credentials });
   for (const repair of first.repairs) output.people.write(`note: ${repair}\n`);
   let store = first;
   if (bundle) {
     const asked = await passphraseFor(() => first.readBundle(), environment);
     if (asked !== undefined) {
       credentials = { ...credentials, passphrase: asked };
-      store = await environment.openStore({ directory, credentials, clock: environment.clock });
+      store = await environment.openStore({ ...location, credentials });
       await store.readBundle();
     }
   }
@@ -74,7 +81,7 @@ async function giveBack(store: EmbeddedStore, { people }: Invocation['output']):
     await store.releaseLock();
   } catch (error) {
     if (!(error instanceof StoreError)) throw error;
-    people.write(`note: ${error.message}. The next process here takes the lock over by itself\n`);
+    people.write(`note: ${error.message}. The next run recovers the lock automatically\n`);
   }
 }
 
@@ -87,7 +94,7 @@ export async function lockCluster(store: EmbeddedStore, { options }: Invocation,
     throw new CliError(
       'locked',
       error.message,
-      'An owner of which nobody here can tell whether it lives is taken over with --take-over.',
+      'If the lock is held from another host and that process has exited, use --take-over.',
       error,
     );
   }
@@ -100,11 +107,12 @@ export async function holderOf(store: EmbeddedStore): Promise<LockOwner | undefi
 }
 
 /** What the command line and the environment give to open a bundle. Errors: `directory` where the identity cannot be read. */
-export async function credentialsOf({ options, environment }: Invocation): Promise<AgeCredentials> {
+export async function credentialsOf({ options, environment }: Invocation): Promise<BundleCredentials> {
   const file = text(options, 'identity');
   const passphrase = environment.env.ICHOR_PASSPHRASE;
   const recipients = list(options, 'recipient');
   return {
+    env: environment.env,
     ...(recipients === undefined ? {} : { recipients }),
     ...(file === undefined ? {} : { identity: await readIdentity(resolve(environment.workingDirectory, file)) }),
     ...(passphrase === undefined || passphrase === '' ? {} : { passphrase: Secret.of('passphrase', passphrase) }),
@@ -113,9 +121,9 @@ export async function credentialsOf({ options, environment }: Invocation): Promi
 
 async function readIdentity(path: string): Promise<Secret<'age-identity'>> {
   try {
-    return Secret.of('age-identity', await readFile(path, 'utf8'));
+    return Secret.of('age-identity', decodeText(await readLimited(path, YAML_LIMITS.bytes)));
   } catch (cause) {
-    throw new CliError('directory', `the age identity ${path} cannot be read`, 'Check --identity.', cause);
+    throw new CliError('directory', `the age identity ${path} ${readProblem(cause)}`, 'Check --identity.', cause);
   }
 }
 

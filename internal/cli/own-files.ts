@@ -1,6 +1,6 @@
 import { realpath, stat } from 'node:fs/promises';
 import { dirname, join, relative, sep } from 'node:path';
-import { isStoreName } from '../store/index.ts';
+import { isStoreName, RENDERED_DIRECTORY } from '../store/index.ts';
 import { CliError } from './cli-error.ts';
 
 /**
@@ -27,7 +27,8 @@ async function ownNameOf(path: string, directory: string): Promise<string | unde
     if (found?.dev === dev && found.ino === ino) {
       const name = relative(folder, place);
       // Where a file system minds the case, one such name more is refused than must be.
-      return isStoreName((name.split(sep)[0] ?? '').toLowerCase()) ? name : undefined;
+      const [first = '', second = ''] = name.toLowerCase().split(sep);
+      return isStoreName(first === RENDERED_DIRECTORY ? second : first) ? name : undefined;
     }
     if (folder === dirname(folder)) return undefined;
   }

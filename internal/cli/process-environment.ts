@@ -20,6 +20,7 @@ export function createProcessEnvironment(): CliEnvironment {
   // Asked of the descriptor: touching process.stdin would open it for every command.
   const onTerminal = isatty(0) && isatty(2);
   return {
+    stdin: () => process.stdin,
     stdout: sinkOf(process.stdout, 'standard output'),
     stderr: sinkOf(process.stderr, 'standard error'),
     ask: onTerminal

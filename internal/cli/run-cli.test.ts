@@ -153,7 +153,7 @@ describe('runCli', () => {
     assert.equal(run.code, 6);
     assert.equal(
       run.stderr,
-      `error: ${folder.path}/secrets.yaml: there is no bundle. Put the secrets.yaml of this cluster here: secrets are never made anew for a cluster that exists\nName the directory of the cluster with --dir, or make one: ichor cluster import --dir DIRECTORY.\n`,
+      `error: ${folder.path}/secrets.yaml: no secrets bundle found. Expected secrets.yaml, talsecret.sops.yaml or secrets.sops.yaml\nName the directory of the cluster with --dir, or make one: ichor cluster import --dir DIRECTORY.\n`,
     );
   });
 });

@@ -50,7 +50,7 @@ export function missingBundle(path: string): StoreError {
   return new StoreError(
     'missing',
     path,
-    'there is no bundle. Put the secrets.yaml of this cluster here: secrets are never made anew for a cluster that exists',
+    'no secrets bundle found. Expected secrets.yaml, talsecret.sops.yaml or secrets.sops.yaml',
   );
 }
 
@@ -59,7 +59,7 @@ export class StaleOperationError extends Error {
   override readonly name = 'StaleOperationError';
 
   constructor(operation: string) {
-    super(`operation ${operation} was changed by somebody else; look again`);
+    super(`operation ${operation} was modified concurrently; try again`);
   }
 }
 
@@ -72,9 +72,9 @@ const KINDS: Readonly<Record<string, StoreErrorKind>> = {
 };
 
 const ADVICE: Readonly<Partial<Record<StoreErrorKind, string>>> = {
-  'disk-full': 'the disk is full. Make room and run it again',
-  'read-only': 'the file system is read-only. Make it writable (was there an error on the disk?) and run it again',
-  denied: 'access is denied. Run it as the owner of the folder',
+  'disk-full': 'the disk is full. Free some space and try again',
+  'read-only': 'the file system is read-only. Check the disk, remount it and try again',
+  denied: 'permission denied. Run Ichor as the owner of the directory',
 };
 
 /** Turns an error of the file system into ours. `doing` completes the sentence "could not …". */
@@ -88,7 +88,7 @@ export function fromFileSystem(
   const kind = KINDS[code] ?? 'io';
   const state =
     options.outcome === 'not-done' ? 'Nothing was changed' : 'It is not known whether the change is durable';
-  const reason = ADVICE[kind] ?? `the file system answered ${code}`;
+  const reason = ADVICE[kind] ?? `the file system returned ${code}`;
   return new StoreError(kind, path, `could not ${options.doing}: ${reason}. ${state}`, {
     outcome: options.outcome,
     cause,

@@ -3,8 +3,16 @@ export type { ClusterAccess } from './access.ts';
 export { type EmbeddedStore, type EmbeddedStoreOptions, openEmbeddedStore } from './directory/embedded-store.ts';
 // Internal: for tests and the simulated world.
 export { createNodeFileSystem, type FileFacts, type StoreFileSystem } from './directory/file-system.ts';
+export { keepOutOfGit } from './directory/git-guard.ts';
+export {
+  BUNDLE_NAMES,
+  credentialPath,
+  findBundle,
+  isStoreName,
+  ORIGIN_NAME,
+  RENDERED_DIRECTORY,
+} from './directory/layout.ts';
 export type { HeldLock, LockOwner } from './directory/lock.ts';
-export { isStoreName } from './directory/modes.ts';
 export { isOperationName } from './directory/operation-files.ts';
 export { createProcesses, type Liveness, type Processes, type ProcessIdentity } from './directory/process-identity.ts';
 export {
@@ -17,6 +25,7 @@ export {
   refuseOverwrite,
 } from './documents.ts';
 export { fromFileSystem, StaleOperationError, StoreError, type StoreErrorKind, type WriteOutcome } from './error.ts';
+export { currentCas, knownCas } from './known-cas.ts';
 export type {
   AuditEntry,
   ClusterState,

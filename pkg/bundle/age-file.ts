@@ -19,7 +19,7 @@ export function readAgeHeader(bytes: Uint8Array, path: string): AgeHeader | unde
   if (!armored && !start.startsWith(INTRO)) return undefined;
   const binary = Buffer.from(armored ? decodeArmor(bytes, path) : bytes).toString('latin1');
   const end = binary.indexOf('\n--- ');
-  if (end < 0) throw new BundleError('malformed', { path }, 'is encrypted with age, but its header is cut off');
+  if (end < 0) throw new BundleError('malformed', { path }, 'is encrypted with age, but its header is truncated');
   const stanzas = [...binary.slice(0, end).matchAll(/\n-> (\S+)/g)].map((match) => match[1] ?? '');
   return { armored, stanzas: stanzas.filter((name) => !name.endsWith('-grease')) };
 }
@@ -34,11 +34,7 @@ export function decodeArmor(bytes: Uint8Array, path: string): Uint8Array {
       /^[A-Za-z0-9+/]+={0,2}$/.test(line) && (index < body.length - 1 ? line.length === 64 : line.length <= 64),
   );
   if (!isWhole || !isBase64) {
-    throw new BundleError(
-      'malformed',
-      { path },
-      'is encrypted with age in its text form, but that is cut off or damaged',
-    );
+    throw new BundleError('malformed', { path }, 'is an armored age file that is truncated or damaged');
   }
   return Buffer.from(body.join(''), 'base64');
 }

@@ -207,7 +207,7 @@ describe('replacing', () => {
       /the new etcd CA [0-9a-f]{64} equals the one that it replaces/,
     );
     expect(() => document.replace({ etcd: { certificate: one.certificate, key: two.key } })).toThrow(
-      /secrets\.yaml: the key does not fit the certificate [0-9a-f]{64} \(O=etcd\)/,
+      /secrets\.yaml: the key does not match the certificate [0-9a-f]{64} \(O=etcd\)/,
     );
     expect(() => document.replace({ 'etcd-encryption': createEncryptionKey('aesgcm', 'key3') })).toThrow(
       'secrets.yaml: a bundle has no field for an encryption key of the provider aesgcm',
@@ -279,7 +279,7 @@ describe('the material of Terraform', () => {
     const text = JSON.stringify([{ value: machineSecrets() }, { value: machineSecrets() }]);
 
     await expect(open(`{"outputs": ${text}}`)).rejects.toThrow(
-      'secrets.yaml:1: outputs.1.value: a second bundle (the first is outputs.0.value); cut the file down to the one of the cluster',
+      'secrets.yaml:1: outputs.1.value: a second bundle (the first is outputs.0.value); use ichor cluster import to extract one',
     );
   });
 });

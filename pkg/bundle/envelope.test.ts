@@ -26,24 +26,24 @@ describe('a bundle that the age command encrypted', () => {
   });
 
   it.each([
-    ['secrets-identity.age', {}, 'identity', 'secrets.yaml: is encrypted for an age identity; give the identity file'],
+    ['secrets-identity.age', {}, 'identity', 'secrets.yaml: is encrypted for an age identity, but none was provided'],
     [
       'secrets-passphrase.age',
       {},
       'passphrase',
-      'secrets.yaml: is encrypted with a passphrase (age); give the passphrase',
+      'secrets.yaml: is encrypted with a passphrase (age), but none was provided',
     ],
     [
       'secrets-identity.age',
       { passphrase },
       'identity',
-      'secrets.yaml: is encrypted for an age identity; give the identity file',
+      'secrets.yaml: is encrypted for an age identity, but none was provided',
     ],
     [
       'secrets-passphrase.age',
       { identity },
       'passphrase',
-      'secrets.yaml: is encrypted with a passphrase (age); give the passphrase',
+      'secrets.yaml: is encrypted with a passphrase (age), but none was provided',
     ],
     [
       'secrets-identity.age',
@@ -70,10 +70,10 @@ describe('a bundle that the age command encrypted', () => {
     const armored = bundleFixture('secrets-identity-armored.age');
 
     await expect(openBundle(armored.subarray(0, 5000), { path, identity })).rejects.toThrow(
-      'secrets.yaml: is encrypted with age in its text form, but that is cut off or damaged',
+      'secrets.yaml: is an armored age file that is truncated or damaged',
     );
     await expect(openBundle(bundleFixture('secrets-identity.age').subarray(0, 60), { path, identity })).rejects.toThrow(
-      'secrets.yaml: is encrypted with age, but its header is cut off',
+      'secrets.yaml: is encrypted with age, but its header is truncated',
     );
   });
 });
@@ -119,7 +119,7 @@ describe('a replacement in an encrypted bundle', () => {
     const etcd = await aNewCa('etcd');
 
     await expect(document.replace({ etcd }).write()).rejects.toThrow(
-      'secrets.yaml: is encrypted for 2 recipients and only 1 are known here; name every recipient (age1…), or the others could not open it any more',
+      'secrets.yaml: is encrypted for 2 recipients and only 1 are known here; list every recipient, or the others would lose access',
     );
     const written = await complete.replace({ etcd }).write();
     expect((await openBundle(written, { path, identity: Secret.of('age-identity', other) })).encrypted).toBe(true);
@@ -159,7 +159,7 @@ describe('a replacement in an encrypted bundle', () => {
       return envelope.seal(bytes('new keys'), path);
     };
 
-    await expect(closing([me ?? '', me ?? ''])).rejects.toThrow(`is encrypted for ${too}, which the recipients do not`);
+    await expect(closing([me ?? '', me ?? ''])).rejects.toThrow(`is encrypted for ${too}, which is missing`);
     await expect(closing([me ?? '', other ?? ''])).rejects.toThrow(`is encrypted for ${too}, which the recipients do`);
     await expect(closing([...people, other ?? ''])).rejects.toThrow('for 2 recipients and 3 are known here');
     expect(isAgeEncrypted(await closing(people.toReversed()), path)).toBe(true);
@@ -200,10 +200,10 @@ describe('a file beside a bundle', () => {
     expect(Buffer.from(await sealed.unseal(record, 'rotation.yaml')).toString()).toBe('version: 1\n');
     expect(Buffer.from(await plain.seal(bytes('version: 1\n'), 'rotation.yaml')).toString()).toBe('version: 1\n');
     await expect(sealed.unseal(bytes('version: 1\n'), 'rotation.yaml')).rejects.toThrow(
-      'rotation.yaml: is not encrypted although secrets.yaml is; who wrote it? Encrypt it or remove it',
+      'rotation.yaml: is not encrypted, but secrets.yaml is encrypted with age',
     );
     await expect(plain.unseal(record, 'rotation.yaml')).rejects.toThrow(
-      'rotation.yaml: is encrypted with age although secrets.yaml is not',
+      'rotation.yaml: is encrypted with age, but secrets.yaml is not',
     );
   });
 });
@@ -211,7 +211,7 @@ describe('a file beside a bundle', () => {
 describe('an envelope', () => {
   it('needs somebody to encrypt for', async () => {
     await expect(createEnvelope({}, { armored: false }).seal(bytes('x'), 'old.age')).rejects.toThrow(
-      'old.age: is to be encrypted with age, but there is no passphrase, identity or recipient',
+      'old.age: cannot be encrypted with age without a passphrase, identity or recipient',
     );
     await expect(
       createEnvelope({ recipients: ['age1nonsense'] }, { armored: false }).seal(bytes('x'), 'old.age'),

@@ -47,11 +47,7 @@ export function createEnvelope(credentials: AgeCredentials, options: { armored: 
       if (credentials.passphrase !== undefined || credentials.identity !== undefined) {
         const opened = await openFile(sealed, credentials, path);
         if (!Buffer.from(opened).equals(plain)) {
-          throw new BundleError(
-            'mismatch',
-            { path },
-            'the encrypted form does not open to what was encrypted; nothing was written',
-          );
+          throw new BundleError('mismatch', { path }, 'does not decrypt to its original content; nothing was written');
         }
       }
       return sealed;
@@ -93,14 +89,18 @@ async function checkRecipients(owners: AgeCredentials, header: AgeHeader, path: 
   const named = new Set(owners.recipients ?? opening);
   const forgotten = opening.find((recipient) => !named.has(recipient));
   if (forgotten !== undefined) {
-    throw new BundleError('unsupported', { path }, `is encrypted for ${forgotten}, which the recipients do not name`);
+    throw new BundleError(
+      'unsupported',
+      { path },
+      `is encrypted for ${forgotten}, which is missing from the recipients`,
+    );
   }
   if (named.size === header.stanzas.length) return;
   throw new BundleError(
     'unsupported',
     { path },
     `is encrypted for ${header.stanzas.length} recipients and ${named.size < header.stanzas.length ? 'only ' : ''}${named.size} are known here; ` +
-      'name every recipient (age1…), or the others could not open it any more',
+      'list every recipient, or the others would lose access',
   );
 }
 
@@ -142,7 +142,7 @@ async function openFile(sealed: Uint8Array, credentials: AgeCredentials, path: s
   const decrypter = new age.Decrypter();
   if (byPassphrase) {
     if (credentials.passphrase === undefined) {
-      throw new BundleError('passphrase', { path }, 'is encrypted with a passphrase (age); give the passphrase');
+      throw new BundleError('passphrase', { path }, 'is encrypted with a passphrase (age), but none was provided');
     }
     decrypter.addPassphrase(credentials.passphrase.expose());
   } else {
@@ -150,20 +150,20 @@ async function openFile(sealed: Uint8Array, credentials: AgeCredentials, path: s
       throw new BundleError(
         'unsupported',
         { path },
-        `is encrypted with age for ${header.stanzas.join(', ')}; only X25519 and hybrid identities (AGE-SECRET-KEY-…) and passphrases open it here`,
+        `is encrypted with age for ${header.stanzas.join(', ')}; only X25519 and hybrid identities (AGE-SECRET-KEY-…) and passphrases are supported`,
       );
     }
     const identities = identitiesOf(credentials);
     if (identities.length === 0) {
-      throw new BundleError('identity', { path }, 'is encrypted for an age identity; give the identity file');
+      throw new BundleError('identity', { path }, 'is encrypted for an age identity, but none was provided');
     }
     for (const identity of identities) addIdentity(decrypter, identity, path);
   }
   try {
     return await decrypter.decrypt(header.armored ? decodeArmor(sealed, path) : sealed);
   } catch (cause) {
-    const problem = byPassphrase ? 'the passphrase does not open it' : 'none of the identities opens it';
-    throw new BundleError('wrong-key', { path }, `${problem}, or the file is damaged (age says: ${messageOf(cause)})`);
+    const problem = byPassphrase ? 'the passphrase is wrong' : 'no identity matches';
+    throw new BundleError('wrong-key', { path }, `${problem}, or the file is damaged (age: ${messageOf(cause)})`);
   }
 }
 
@@ -192,7 +192,7 @@ async function sealFile(plain: Uint8Array, credentials: AgeCredentials, path: st
     throw new BundleError(
       'encrypted',
       { path },
-      'is to be encrypted with age, but there is no passphrase, identity or recipient',
+      'cannot be encrypted with age without a passphrase, identity or recipient',
     );
   }
   for (const recipient of recipients) {

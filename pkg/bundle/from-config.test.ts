@@ -59,7 +59,7 @@ describe('bundlePartsOf', () => {
     assert.throws(
       () => bundlePartsOf(`${config}\n  secret: "unclosed\n`, 'cp1'),
       (error: Error) => {
-        assert.match(error.message, /^cp1:\d+: is not valid YAML$/);
+        assert.match(error.message, /^cp1:\d+: is not valid YAML \(bad indent\)$/);
         return true;
       },
     );
@@ -72,7 +72,7 @@ describe('bundlePartsOf', () => {
 
     assert.throws(() => bundlePartsOf(config, 'cp1'), {
       kind: 'missing',
-      message: 'cp1: cluster.aggregatorCA or KubeAggregatorCAConfig.issuingCA: is not there',
+      message: 'cp1: cluster.aggregatorCA or KubeAggregatorCAConfig.issuingCA: is missing',
     });
   });
 });

@@ -1,4 +1,3 @@
-import { parseAllDocuments } from 'yaml';
 import {
   type CertificateAndKey,
   parseCertificates,
@@ -6,8 +5,10 @@ import {
   parseServiceAccountKey,
   Secret,
 } from '../pki/index.ts';
+import { parseDocuments, plainValue } from '../yaml/index.ts';
 import { BundleError } from './error.ts';
 import type { BundleParts } from './parts.ts';
+import { readingYaml } from './source.ts';
 
 type Tree = Readonly<Record<string, unknown>>;
 
@@ -22,7 +23,7 @@ type Tree = Readonly<Record<string, unknown>>;
  */
 export function bundlePartsOf(config: string, path: string): BundleParts {
   const source = createSource(config, path);
-  if (source.text('machine.type') !== 'controlplane') {
+  if (!['controlplane', 'init'].includes(source.text('machine.type') ?? '')) {
     throw new BundleError(
       'unsupported',
       { path, field: 'machine.type' },
@@ -74,7 +75,7 @@ function createSource(config: string, file: string): Source {
     return value === undefined ? undefined : Buffer.from(value, 'base64').toString('utf8');
   };
   const missing = (paths: readonly string[]): BundleError =>
-    new BundleError('missing', { path: file, field: paths.join(' or ') }, 'is not there');
+    new BundleError('missing', { path: file, field: paths.join(' or ') }, 'is missing');
   return {
     text,
     pem: decoded,
@@ -108,24 +109,13 @@ function createSource(config: string, file: string): Source {
 
 /** All documents as one tree: the old one at its top, each typed one below its kind. */
 function readDocuments(config: string, path: string): Tree {
-  const documents = parseAllDocuments(config, { schema: 'failsafe', prettyErrors: false });
   const root: Record<string, unknown> = {};
-  for (const document of 'empty' in documents ? [] : documents) {
-    // Not the library's message: it may quote the line, which holds a key.
-    const [error] = document.errors;
-    if (error !== undefined)
-      throw new BundleError('malformed', { path, line: lineOf(config, error.pos[0]) }, 'is not valid YAML');
-    const value: unknown = document.toJS();
+  for (const value of readingYaml(path, () => parseDocuments(config, 'failsafe').map(plainValue))) {
     if (!isTree(value)) continue;
     if (typeof value.kind === 'string') root[value.kind] ??= value;
     else Object.assign(root, value);
   }
   return root;
-}
-
-/** Lines are counted from one. */
-function lineOf(text: string, offset: number): number {
-  return text.slice(0, offset).split('\n').length;
 }
 
 /** The keys that encrypt Secrets in etcd, out of the old fields or the typed document. */

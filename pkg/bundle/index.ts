@@ -6,9 +6,10 @@ export {
   type KeyTarget,
   type SecretsBundle,
 } from './bundle.ts';
-export { type BundleDocument, type OpenBundleOptions, openBundle } from './document.ts';
+export { type BundleDocument, openBundle } from './document.ts';
 export { type AgeCredentials, createEnvelope, type Envelope, isAgeEncrypted } from './envelope.ts';
 export { BundleError, type BundleErrorKind } from './error.ts';
+export { type BundleSource, extractBundle, SOURCE_KINDS } from './extract.ts';
 export { backupKey, bundleFingerprint, exportFingerprint } from './fingerprint.ts';
 export { bundlePartsOf } from './from-config.ts';
 export {
@@ -18,8 +19,10 @@ export {
   parseKeyRotationRecord,
   writeKeyRotationRecord,
 } from './key-rotation-record.ts';
-export type { BundleFormat } from './layout.ts';
-export { type BundleParts, bundleFromParts } from './parts.ts';
+export { type BundleFormat, TALOSCTL_LAYOUT } from './layout.ts';
+export { type BundleCredentials, encryptionOf, type OpenBundleOptions } from './open-file.ts';
+export { type BundleParts, bundleFields, bundleFromParts } from './parts.ts';
+export type { Encryption } from './protection.ts';
 export {
   createRotationRecord,
   parseRotationRecord,
@@ -28,3 +31,4 @@ export {
   targetsOf,
   writeRotationRecord,
 } from './rotation-record.ts';
+export { STATE_LIMITS } from './terraform.ts';

@@ -77,7 +77,7 @@ describe('keyrotation.yaml', () => {
     [
       'a newer version',
       (t: string) => t.replace('version: 1', 'version: 9'),
-      'keyrotation.yaml:3: version: is 9: written by a newer Ichor; this one reads up to 1. Go on with the newer one',
+      'keyrotation.yaml:3: version: is 9: written by a newer Ichor; this one reads up to 1. Upgrade Ichor to continue',
     ],
     [
       'an unknown provider',
@@ -87,7 +87,7 @@ describe('keyrotation.yaml', () => {
     [
       'a missing secret',
       (t: string) => t.replace(/ {4}secret: .*\n/, ''),
-      'keyrotation.yaml:7: etcd-encryption.secret: is missing or empty: the record is damaged. Restore it from a copy',
+      'keyrotation.yaml:7: etcd-encryption.secret: is missing or empty: the record is damaged. Restore it from a backup',
     ],
     [
       'a short secret',
@@ -97,12 +97,12 @@ describe('keyrotation.yaml', () => {
     [
       'another name for the key',
       (t: string) => t.replace('"key3"', '"key4"'),
-      'keyrotation.yaml:5: checksum: does not fit the entries: the record was changed or cut off after it was written. Restore it from a copy',
+      'keyrotation.yaml:5: checksum: does not match the entries: the record was changed or truncated after it was written. Restore it from a backup',
     ],
     [
       'a field that is not known',
       (t: string) => `${t}    note: x\n`,
-      'keyrotation.yaml:14: service-account.note: is not known here; expected key, replaces',
+      'keyrotation.yaml:14: service-account.note: is an unknown field; expected key, replaces',
     ],
   ])('refuses %s', (_what, change, message) => {
     expect(() => parse(change(text))).toThrow(message);

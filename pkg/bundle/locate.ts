@@ -8,11 +8,11 @@ const DEEPEST = 12;
 
 /**
  * Finds the one bundle in a document and its layout. Anything else that people have at hand is recognised and named:
- * a SOPS file, a machine configuration, a talosconfig, a rotation record.
+ * an encrypted talm file, a machine configuration, a talosconfig, a rotation record.
  */
 export function locateBundle(source: Source): BundlePlace {
   const { root, path } = source;
-  refuseSops(source);
+  refuseEncryptedValues(source);
   if (mapAt(root, ['certs'])?.has('k8s_aggregator') !== true && looksLikeTalosctl(root)) {
     return { source, map: root, layout: TALOSCTL_LAYOUT, prefix: '' };
   }
@@ -24,7 +24,7 @@ export function locateBundle(source: Source): BundlePlace {
     throw new BundleError(
       'malformed',
       { path, line, field: second.prefix.slice(0, -1) },
-      `a second bundle (the first is ${first.prefix.slice(0, -1)}); cut the file down to the one of the cluster`,
+      `a second bundle (the first is ${first.prefix.slice(0, -1)}); use ichor cluster import to extract one`,
     );
   }
   return { source, map: first.map, layout: TERRAFORM_LAYOUT, prefix: first.prefix };
@@ -34,22 +34,16 @@ function looksLikeTalosctl(root: YAMLMap): boolean {
   return ['cluster', 'secrets', 'trustdinfo', 'certs'].some((key) => root.has(key)) && !root.has('machine');
 }
 
-function refuseSops(source: Source): void {
-  const sops = source.root.get('sops', true);
-  const masked = ['data', 'cluster', 'certs'].some((key) => holdsSopsValue(source.root.get(key, true), 0));
-  if (!isMap(sops) && !masked) return;
-  throw new BundleError(
-    'encrypted',
-    { path: source.path },
-    'is encrypted with SOPS, which is not opened here. Turn it into an age file without a plain copy on disk: ' +
-      `sops --decrypt ${source.path} | age --encrypt --armor --recipient age1… > secrets.yaml, use that, and at the end ` +
-      'age --decrypt --identity KEY secrets.yaml | sops --encrypt --input-type yaml --output-type yaml /dev/stdin',
-  );
-}
-
-function holdsSopsValue(node: unknown, depth: number): boolean {
-  if (isScalar(node)) return typeof node.value === 'string' && node.value.startsWith('ENC[AES256_GCM,');
-  return isMap(node) && depth < 4 && node.items.some((pair) => holdsSopsValue(pair.value, depth + 1));
+function refuseEncryptedValues({ root, path }: Source): void {
+  const key = String(root.getIn(['certs', 'os', 'key']));
+  if (key.startsWith('ENC[AGE,')) {
+    const problem = 'is encrypted by talm. Run talm init --decrypt, and use the secrets.yaml that it writes';
+    throw new BundleError('encrypted', { path }, problem);
+  }
+  if (key.startsWith('ENC[')) {
+    const problem = 'has SOPS-encrypted values but no sops metadata. Restore the complete file';
+    throw new BundleError('encrypted', { path }, problem);
+  }
 }
 
 function* terraformBundles(
@@ -81,10 +75,9 @@ function isTerraformBundle(map: YAMLMap): boolean {
 }
 
 function describeStranger(root: YAMLMap): string {
-  const expected =
-    'expected secrets.yaml as talosctl gen secrets makes it (cluster, secrets, trustdinfo, certs), or machine_secrets of Terraform';
+  const expected = 'expected the output of talosctl gen secrets, or Terraform machine_secrets';
   if (root.has('machine') || root.has('apiVersion')) {
-    return `is a machine configuration; ${expected}. ichor cluster import takes the bundle out of it`;
+    return `is a machine configuration; ${expected}. Use ichor cluster import to extract the bundle`;
   }
   if (root.has('contexts')) return `is a talosconfig; ${expected}`;
   if (root.has('version') && root.has('checksum')) return `is a rotation record; ${expected}`;

@@ -26,7 +26,7 @@ export function readCa(texts: { readonly certificate: PlacedPem; readonly key: P
     throw new BundleError(
       'malformed',
       texts.certificate.at,
-      `the certificate ${certificate.fingerprint} is no CA (basic constraints)`,
+      `the certificate ${certificate.fingerprint} is not a CA (basic constraints)`,
     );
   }
   const ca = { certificate, key };
@@ -40,7 +40,7 @@ export function checkFits(ca: CertificateAndKey, at: Place): void {
   throw new BundleError(
     'mismatch',
     at,
-    `the key does not fit the certificate ${ca.certificate.fingerprint} (${ca.certificate.subject || 'empty subject'})`,
+    `the key does not match the certificate ${ca.certificate.fingerprint} (${ca.certificate.subject || 'empty subject'})`,
   );
 }
 
@@ -55,7 +55,7 @@ export function checkReplacement(target: string, old: CertificateAndKey, fresh: 
     throw new BundleError(
       'malformed',
       at,
-      `the new ${target} certificate ${fresh.certificate.fingerprint} is no CA (basic constraints)`,
+      `the new ${target} certificate ${fresh.certificate.fingerprint} is not a CA (basic constraints)`,
     );
   }
   checkFits(fresh, at);
@@ -70,7 +70,7 @@ export function checkReplacement(target: string, old: CertificateAndKey, fresh: 
     throw new BundleError(
       'unchanged',
       at,
-      `the new ${target} CA has another certificate but the same key as the one that it replaces`,
+      `the new ${target} CA has a different certificate but the same key as the one that it replaces`,
     );
   }
 }

@@ -28,7 +28,7 @@ describe('a bundle from its parts', () => {
     const etcd = { certificate: bundle.etcd.certificate, key: (await aNewCa('etcd')).key };
 
     expect(() => bundleFromParts({ ...bundle, etcd }, { path: 'secrets.yaml' })).toThrow(
-      /^secrets\.yaml: certs\.etcd\.key: the key does not fit the certificate [0-9a-f]{64} \(O=etcd\)$/,
+      /^secrets\.yaml: certs\.etcd\.key: the key does not match the certificate [0-9a-f]{64} \(O=etcd\)$/,
     );
   });
 

@@ -14,11 +14,16 @@ export type BundleParts = SecretsBundle;
 export function bundleFromParts(parts: BundleParts, { path }: { readonly path: string }): BundleDocument {
   for (const target of CA_TARGETS)
     checkFits(caOf(parts, target), { path, field: TALOSCTL_LAYOUT.cas[target].key.join('.') });
-  return documentOf({ path, text: renderBundle(parts), envelope: undefined, original: undefined });
+  return documentOf({
+    path,
+    plain: new TextEncoder().encode(renderTree(bundleFields(parts))),
+    protection: undefined,
+    original: undefined,
+  });
 }
 
-/** The text of a bundle as `talosctl gen secrets` writes it: four spaces a level, no quotes. */
-function renderBundle(parts: BundleParts): string {
+/** Every field of a bundle, in the layout and order of `talosctl gen secrets`. The values are plain keys. */
+export function bundleFields(parts: BundleParts): [FieldPath, string][] {
   const layout = TALOSCTL_LAYOUT;
   const values: [FieldPath, string | undefined][] = [
     [layout.clusterId, parts.clusterId],
@@ -36,9 +41,10 @@ function renderBundle(parts: BundleParts): string {
     values.push([layout.cas[target].certificate, encodePem(ca.certificate.pem)]);
     values.push([layout.cas[target].key, encodePem(ca.key.expose())]);
   }
-  return renderTree(values.filter((entry): entry is [FieldPath, string] => entry[1] !== undefined));
+  return values.filter((entry): entry is [FieldPath, string] => entry[1] !== undefined);
 }
 
+/** Four spaces a level and no quotes, as talosctl writes it. */
 function renderTree(values: readonly (readonly [FieldPath, string])[]): string {
   const lines: string[] = [];
   let open: FieldPath = [];

@@ -19,7 +19,6 @@ export function readBundle(place: BundlePlace): SecretsBundle {
   const clusterSecret = readClusterSecret(place);
   const bootstrapToken = readBootstrapToken(place);
   const trustdToken = Secret.of('token', requiredValue(place, layout.trustdToken).text);
-  if (secretbox === undefined && aescbc === undefined) requiredValue(place, layout.secretbox);
   return {
     clusterId,
     clusterSecret,
@@ -38,14 +37,14 @@ export function readBundle(place: BundlePlace): SecretsBundle {
 function readClusterSecret(place: BundlePlace): Secret<'cluster-secret'> {
   const value = requiredValue(place, place.layout.clusterSecret);
   const { length } = decodeBase64(value.text, failAt(place, value));
-  if (length !== 32) throw failAt(place, value)(`is base64 of ${length} bytes; expected 32`);
+  if (length !== 32) throw failAt(place, value)(`decodes to ${length} bytes; expected 32`);
   return Secret.of('cluster-secret', value.text);
 }
 
 function readBootstrapToken(place: BundlePlace): Secret<'token'> {
   const value = requiredValue(place, place.layout.bootstrapToken);
   if (!TOKEN.test(value.text)) {
-    throw failAt(place, value)('is no token; expected 6 and 16 lower-case letters and digits with a dot between');
+    throw failAt(place, value)('is not a valid token; expected the form abcdef.0123456789abcdef');
   }
   return Secret.of('token', value.text);
 }
@@ -55,7 +54,7 @@ function encryptionSecret(place: BundlePlace, field: FieldPath): Secret<'encrypt
   if (value === undefined) return undefined;
   const { length } = decodeBase64(value.text, failAt(place, value));
   // secretbox takes 32 bytes; aescbc 16, 24 or 32 (kube-apiserver's encryption configuration).
-  if (![16, 24, 32].includes(length)) throw failAt(place, value)(`is base64 of ${length} bytes; expected 32`);
+  if (![16, 24, 32].includes(length)) throw failAt(place, value)(`decodes to ${length} bytes; expected 32`);
   return Secret.of('encryption-key', value.text);
 }
 
@@ -77,10 +76,10 @@ function readBundleServiceAccount(place: BundlePlace): ServiceAccountKey {
 function pemValue(place: BundlePlace, field: FieldPath): { value: Value; pem: string } {
   const value = requiredValue(place, field);
   const fail = failAt(place, value);
-  if (value.text.startsWith('-----BEGIN')) throw fail('is PEM as it stands; expected base64 of PEM');
+  if (value.text.startsWith('-----BEGIN')) throw fail('is raw PEM; expected base64-encoded PEM');
   const pem = decodeBase64(value.text, fail).toString('utf8');
   if (/^\*+$/.test(pem.trim())) throw maskedValue(atOf(place, value));
-  if (!pem.includes('-----BEGIN')) throw fail('is base64, but not of PEM');
+  if (!pem.includes('-----BEGIN')) throw fail('does not decode to PEM');
   return { value, pem };
 }
 

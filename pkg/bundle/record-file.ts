@@ -35,9 +35,10 @@ const FRAME_KEYS = ['version', 'operation', 'checksum'];
 export function parseRecordFile(text: string, where: string, frame: RecordFrame): RecordFile {
   const source = parseSource(text, where);
   const version = required(source, ['version']);
-  if (!/^[1-9][0-9]{0,8}$/.test(version.text)) throw refuse(source, version, 'malformed', 'is no version; expected 1');
+  if (!/^[1-9][0-9]{0,8}$/.test(version.text))
+    throw refuse(source, version, 'malformed', 'is not a valid version; expected 1');
   if (Number(version.text) > RECORD_VERSION) {
-    const problem = `is ${version.text}: written by a newer Ichor; this one reads up to ${RECORD_VERSION}. Go on with the newer one`;
+    const problem = `is ${version.text}: written by a newer Ichor; this one reads up to ${RECORD_VERSION}. Upgrade Ichor to continue`;
     throw refuse(source, version, 'newer-version', problem);
   }
   const known = Object.keys(frame.entries);
@@ -51,18 +52,14 @@ export function parseRecordFile(text: string, where: string, frame: RecordFrame)
       throw new BundleError(
         'malformed',
         { path: where, line: lineOfNode(source, pair.key), field: name },
-        'is no mapping',
+        'is not a mapping',
       );
     }
     refuseUnknown(source, pair.value, fields, `${name}.`);
     entries.set(name, pair.value);
   }
   if (entries.size === 0) {
-    throw new BundleError(
-      'missing',
-      { path: where, line: 1 },
-      `names nothing to replace; expected one of ${known.join(', ')}`,
-    );
+    throw new BundleError('missing', { path: where, line: 1 }, `has no targets; expected one of ${known.join(', ')}`);
   }
   const operation = valueAt(source, source.root, ['operation'])?.text;
   return { source, operation, checksum: required(source, ['checksum']), entries };
@@ -74,7 +71,7 @@ export function entryField(file: RecordFile, entry: string, field: string): Valu
   const value = map === undefined ? undefined : valueAt(file.source, map, [field], `${entry}.`);
   if (value !== undefined) return value;
   const at = { path: file.source.path, line: lineOfNode(file.source, map), field: `${entry}.${field}` };
-  throw new BundleError('missing', at, 'is missing or empty: the record is damaged. Restore it from a copy');
+  throw new BundleError('missing', at, 'is missing or empty: the record is damaged. Restore it from a backup');
 }
 
 /** A PEM text that an entry holds as base64. */
@@ -88,7 +85,7 @@ export function pemField(file: RecordFile, entry: string, field: string): Placed
 export function fingerprintField(file: RecordFile, entry: string, field: string): Fingerprint {
   const value = entryField(file, entry, field);
   if (/^[0-9a-f]{64}$/.test(value.text)) return value.text as Fingerprint;
-  throw new BundleError('malformed', placeOfValue(file, value), 'is no fingerprint; expected 64 hexadecimal digits');
+  throw new BundleError('malformed', placeOfValue(file, value), 'is not a fingerprint; expected 64 hexadecimal digits');
 }
 
 /** The place of a value, for an error. */
@@ -103,7 +100,7 @@ export function checkChecksum(file: RecordFile, lines: readonly string[]): void 
     file.source,
     file.checksum,
     'mismatch',
-    'does not fit the entries: the record was changed or cut off after it was written. Restore it from a copy',
+    'does not match the entries: the record was changed or truncated after it was written. Restore it from a backup',
   );
 }
 
@@ -140,7 +137,7 @@ function required(source: Source, path: readonly string[]): Value {
   throw new BundleError(
     'missing',
     { path: source.path, line: 1, field: path.join('.') },
-    'is missing; this is no rotation record, or it is damaged',
+    'is missing; this is not a rotation record, or it is damaged',
   );
 }
 
@@ -149,7 +146,7 @@ function refuseUnknown(source: Source, map: YAMLMap, known: readonly string[], p
     const name = String(isScalar(pair.key) ? pair.key.value : pair.key);
     if (known.includes(name)) continue;
     const at = { path: source.path, line: lineOfNode(source, pair.key), field: prefix + name };
-    throw new BundleError('malformed', at, `is not known here; expected ${known.join(', ')}`);
+    throw new BundleError('malformed', at, `is an unknown field; expected ${known.join(', ')}`);
   }
 }
 

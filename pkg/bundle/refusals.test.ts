@@ -18,67 +18,56 @@ async function refusal(text: string | Uint8Array): Promise<{ kind: string; messa
 
 describe('a bundle is refused, with file, line and field', () => {
   it.each([
-    [
-      'an empty file',
-      () => '',
-      'missing',
-      'secrets.yaml: is empty. Restore the file: secrets are never made anew for a cluster that exists',
-    ],
+    ['an empty file', () => '', 'missing', 'secrets.yaml: is empty. Restore it from a backup'],
     ['a file of comments', () => '# nothing\n', 'malformed', 'secrets.yaml:1: is not a mapping of fields to values'],
     ['a list', () => '- a\n', 'malformed', 'secrets.yaml:1: is not a mapping of fields to values'],
     [
       'bytes that are no text',
       () => Uint8Array.of(0x63, 0xff, 0xfe, 0x00),
       'malformed',
-      'secrets.yaml: is not UTF-8 text, and not a file encrypted with age either',
+      'secrets.yaml: is not UTF-8, or UTF-16 with a byte order mark. Save it as UTF-8',
     ],
     [
       'a key cut out',
       () => fixture().replace(/ {4}os:\n.*\n.*\n/, ''),
       'missing',
-      'secrets.yaml:10: certs.os.crt: is missing or empty. Restore it: secrets are never made anew for a cluster that exists',
+      'secrets.yaml:10: certs.os.crt: is missing or empty. Restore the file from a backup',
     ],
     [
       'a truncated file',
       () => fixture().slice(0, 3000),
       'missing',
-      'secrets.yaml:10: certs.os.crt: is missing or empty. Restore it: secrets are never made anew for a cluster that exists',
+      'secrets.yaml:10: certs.os.crt: is missing or empty. Restore the file from a backup',
     ],
     [
       'an empty value',
       () => fixture().replace(/ {4}token: .*/, '    token:'),
       'missing',
-      'secrets.yaml:8: trustdinfo.token: is missing or empty. Restore it: secrets are never made anew for a cluster that exists',
+      'secrets.yaml:8: trustdinfo.token: is missing or empty. Restore the file from a backup',
     ],
     [
       'a null',
       () => fixture().replace(/ {4}token: .*/, '    token: null'),
       'missing',
-      'secrets.yaml:8: trustdinfo.token: is missing or empty. Restore it: secrets are never made anew for a cluster that exists',
-    ],
-    [
-      'no encryption key at all',
-      () => fixture().replace(/ {4}secretbox.*\n/, ''),
-      'missing',
-      'secrets.yaml:5: secrets.secretboxencryptionsecret: is missing or empty. Restore it: secrets are never made anew for a cluster that exists',
+      'secrets.yaml:8: trustdinfo.token: is missing or empty. Restore the file from a backup',
     ],
     [
       'a short encryption key',
       () => fixture().replace(/secretboxencryptionsecret: .*/, 'secretboxencryptionsecret: AAAA'),
       'malformed',
-      'secrets.yaml:6: secrets.secretboxencryptionsecret: is base64 of 3 bytes; expected 32',
+      'secrets.yaml:6: secrets.secretboxencryptionsecret: decodes to 3 bytes; expected 32',
     ],
     [
       'a short cluster secret',
       () => fixture().replace(/ {4}secret: .*/, '    secret: AAAA'),
       'malformed',
-      'secrets.yaml:3: cluster.secret: is base64 of 3 bytes; expected 32',
+      'secrets.yaml:3: cluster.secret: decodes to 3 bytes; expected 32',
     ],
     [
       'a bad bootstrap token, which Kubernetes would not take',
       () => fixture().replace('9dpklt.', '9DPKLT.'),
       'malformed',
-      'secrets.yaml:5: secrets.bootstraptoken: is no token; expected 6 and 16 lower-case letters and digits with a dot between',
+      'secrets.yaml:5: secrets.bootstraptoken: is not a valid token; expected the form abcdef.0123456789abcdef',
     ],
     [
       'a key that is not base64',
@@ -90,7 +79,7 @@ describe('a bundle is refused, with file, line and field', () => {
       'PEM where base64 belongs',
       () => fixture().replace(/( {4}os:\n.*\n {8}key: ).*/, '$1"-----BEGIN ED25519 PRIVATE KEY-----"'),
       'malformed',
-      'secrets.yaml:23: certs.os.key: is PEM as it stands; expected base64 of PEM',
+      'secrets.yaml:23: certs.os.key: is raw PEM; expected base64-encoded PEM',
     ],
     [
       'a masked key',
@@ -114,7 +103,7 @@ describe('a bundle is refused, with file, line and field', () => {
       'a reference of vals',
       () => fixture().replace(/ {4}token: .*/, '    token: ref+op://home/talos/token'),
       'redacted',
-      'secrets.yaml:8: trustdinfo.token: is a reference for another tool to fill in, not the value; resolve it first',
+      'secrets.yaml:8: trustdinfo.token: is a template reference, not a value. Render the template and pipe it to ichor cluster import with --secrets -',
     ],
     [
       'a duplicate key',
@@ -126,37 +115,37 @@ describe('a bundle is refused, with file, line and field', () => {
       'a second document',
       () => `${fixture()}---\na: b\n`,
       'malformed',
-      'secrets.yaml:24: a second YAML document begins; expected one document',
+      'secrets.yaml:24: has an unexpected second YAML document',
     ],
     [
       'an anchor',
       () => fixture().replace('    etcd:', '    etcd: &x'),
       'unsupported',
-      'secrets.yaml:11: YAML anchors and aliases are not read here; write the value out',
+      'secrets.yaml:11: YAML anchors and aliases are not supported in this file; write the plain value',
     ],
     [
       'a tag',
       () => fixture().replace('token: rlp', 'token: !!str rlp'),
       'unsupported',
-      'secrets.yaml:8: YAML tags are not read here; write the plain value',
+      'secrets.yaml:8: YAML tags are not supported in this file; write the plain value',
     ],
     [
       'a list for a value',
       () => fixture().replace(/ {4}token: .*/, '    token: [a]'),
       'malformed',
-      'secrets.yaml:8: trustdinfo.token: is a list or a mapping; expected a text',
+      'secrets.yaml:8: trustdinfo.token: is a list or a mapping; expected a string',
     ],
     [
       'a machine configuration',
       () => 'version: v1alpha1\nmachine:\n  type: controlplane\ncluster:\n  id: x\n',
       'malformed',
-      'secrets.yaml:1: is a machine configuration; expected secrets.yaml as talosctl gen secrets makes it (cluster, secrets, trustdinfo, certs), or machine_secrets of Terraform. ichor cluster import takes the bundle out of it',
+      'secrets.yaml:1: is a machine configuration; expected the output of talosctl gen secrets, or Terraform machine_secrets. Use ichor cluster import to extract the bundle',
     ],
     [
       'a talosconfig',
       () => 'context: a\ncontexts: {}\n',
       'malformed',
-      'secrets.yaml:1: is a talosconfig; expected secrets.yaml as talosctl gen secrets makes it (cluster, secrets, trustdinfo, certs), or machine_secrets of Terraform',
+      'secrets.yaml:1: is a talosconfig; expected the output of talosctl gen secrets, or Terraform machine_secrets',
     ],
   ])('%s', async (_what, make, kind, message) => {
     const found = await refusal(make());
@@ -173,7 +162,7 @@ describe('a bundle is refused, with file, line and field', () => {
 
     expect(kind).toBe('mismatch');
     expect(message).toMatch(
-      /^secrets\.yaml:23: certs\.os\.key: the key does not fit the certificate [0-9a-f]{64} \(O=talos\)$/,
+      /^secrets\.yaml:23: certs\.os\.key: the key does not match the certificate [0-9a-f]{64} \(O=talos\)$/,
     );
   });
 
@@ -187,15 +176,14 @@ describe('a bundle is refused, with file, line and field', () => {
     expect(message).toBe('secrets.yaml:11: certs.etcd.crt: expected exactly one certificate, found 2');
   });
 
-  it('a SOPS file, with the command that makes it usable', async () => {
+  it('a SOPS file, unless the caller allows sops to run', async () => {
     const text =
       'cluster:\n    id: ENC[AES256_GCM,data:abc=,iv:def=,tag:ghi=,type:str]\nsops:\n    mac: ENC[AES256_GCM,data:x,iv:y,tag:z,type:str]\n    version: 3.9.0\n';
 
     const { kind, message } = await refusal(text);
 
     expect(kind).toBe('encrypted');
-    expect(message).toContain('secrets.yaml: is encrypted with SOPS, which is not opened here.');
-    expect(message).toContain('sops --decrypt secrets.yaml | age --encrypt --armor --recipient age1… > secrets.yaml');
+    expect(message).toBe('secrets.yaml: is encrypted with SOPS, which is supported only in a cluster directory');
   });
 
   it('quickly and without a broken stack where the text nests 100,000 levels', async () => {
@@ -220,5 +208,11 @@ describe('a bundle is refused, with file, line and field', () => {
       expect(message).not.toContain(key.slice(0, 12));
       expect(message).toMatch(/^secrets\.yaml:2[34]: /);
     }
+  });
+});
+
+describe('a bundle without an encryption key', () => {
+  it('opens, because Talos requires one only from 1.14', async () => {
+    expect(await refusal(fixture().replace(/ {4}secretbox.*\n/, ''))).toEqual({ kind: 'none', message: 'opened' });
   });
 });

@@ -62,11 +62,7 @@ function renameField(place: BundlePlace, from: FieldPath, to: FieldPath): Edit {
   const empty = map?.items.find((item) => isScalar(item.key) && item.key.value === newName);
   const { path } = place.source;
   if (empty !== undefined) {
-    throw new BundleError(
-      'unsupported',
-      { path, field: to.join('.') },
-      'stands there without a value; remove that line first',
-    );
+    throw new BundleError('unsupported', { path, field: to.join('.') }, 'has no value; remove that line first');
   }
   const key = pair?.key as unknown as Scalar & ParsedNode;
   const [start, end] = key.range;

@@ -93,61 +93,61 @@ describe('rotation.yaml is refused', () => {
       'from a newer Ichor',
       (t: string) => t.replace('version: 1', 'version: 2'),
       'newer-version',
-      'rotation.yaml:3: version: is 2: written by a newer Ichor; this one reads up to 1. Go on with the newer one',
+      'rotation.yaml:3: version: is 2: written by a newer Ichor; this one reads up to 1. Upgrade Ichor to continue',
     ],
     [
       'with a version that is none',
       (t: string) => t.replace('version: 1', 'version: one'),
       'malformed',
-      'rotation.yaml:3: version: is no version; expected 1',
+      'rotation.yaml:3: version: is not a valid version; expected 1',
     ],
     [
       'without a version',
       (t: string) => t.replace('version: 1\n', ''),
       'missing',
-      'rotation.yaml:1: version: is missing; this is no rotation record, or it is damaged',
+      'rotation.yaml:1: version: is missing; this is not a rotation record, or it is damaged',
     ],
     [
       'with a key that is not known',
       (t: string) => `${t}frontproxy:\n    crt: x\n`,
       'malformed',
-      'rotation.yaml:14: frontproxy: is not known here; expected version, operation, checksum, talos, kubernetes, etcd, aggregator',
+      'rotation.yaml:14: frontproxy: is an unknown field; expected version, operation, checksum, talos, kubernetes, etcd, aggregator',
     ],
     [
       'with an unknown field in an entry',
       (t: string) => `${t}    note: x\n`,
       'malformed',
-      'rotation.yaml:14: etcd.note: is not known here; expected crt, key, replaces',
+      'rotation.yaml:14: etcd.note: is an unknown field; expected crt, key, replaces',
     ],
     [
       'without a key',
       (t: string) => t.replace(/etcd:\n(.*\n).*\n/, 'etcd:\n$1'),
       'missing',
-      'rotation.yaml:11: etcd.key: is missing or empty: the record is damaged. Restore it from a copy',
+      'rotation.yaml:11: etcd.key: is missing or empty: the record is damaged. Restore it from a backup',
     ],
     [
       'with an empty entry',
       (t: string) => t.replace(/etcd:\n(.*\n){3}/, 'etcd:\n'),
       'malformed',
-      'rotation.yaml:10: etcd: is no mapping',
+      'rotation.yaml:10: etcd: is not a mapping',
     ],
     [
       'with no target',
       (t: string) => t.replace(/talos:\n[\s\S]*/, ''),
       'missing',
-      'rotation.yaml:1: names nothing to replace; expected one of talos, kubernetes, etcd, aggregator',
+      'rotation.yaml:1: has no targets; expected one of talos, kubernetes, etcd, aggregator',
     ],
     [
       'when an entry was cut off',
       (t: string) => t.replace(/etcd:\n[\s\S]*/, ''),
       'mismatch',
-      'rotation.yaml:5: checksum: does not fit the entries: the record was changed or cut off after it was written. Restore it from a copy',
+      'rotation.yaml:5: checksum: does not match the entries: the record was changed or truncated after it was written. Restore it from a backup',
     ],
     [
       'when the operation was exchanged',
       (t: string) => t.replace('uid-1', 'uid-2'),
       'mismatch',
-      'rotation.yaml:5: checksum: does not fit the entries: the record was changed or cut off after it was written. Restore it from a copy',
+      'rotation.yaml:5: checksum: does not match the entries: the record was changed or truncated after it was written. Restore it from a backup',
     ],
     [
       'with base64 that is none',
@@ -159,7 +159,7 @@ describe('rotation.yaml is refused', () => {
       'with a fingerprint that is none',
       (t: string) => t.replace(/(etcd:\n.*\n.*\n {4}replaces: ).*/, '$1abc'),
       'malformed',
-      'rotation.yaml:13: etcd.replaces: is no fingerprint; expected 64 hexadecimal digits',
+      'rotation.yaml:13: etcd.replaces: is not a fingerprint; expected 64 hexadecimal digits',
     ],
     ['when it is empty', () => '', 'missing', 'rotation.yaml: is empty'],
   ])('%s', (_what, change, kind, message) => {
@@ -175,7 +175,7 @@ describe('rotation.yaml is refused', () => {
 
     expect(refusal(changed)).toEqual({
       kind: 'mismatch',
-      message: `rotation.yaml:12: etcd.key: the key does not fit the certificate ${stranger.certificate.fingerprint} (O=etcd)`,
+      message: `rotation.yaml:12: etcd.key: the key does not match the certificate ${stranger.certificate.fingerprint} (O=etcd)`,
     });
   });
 
@@ -197,7 +197,7 @@ describe('rotation.yaml is refused', () => {
   });
 
   it('when it names nothing', () => {
-    expect(() => createRotationRecord(document.bundle, {})).toThrow('rotation.yaml: names nothing to replace');
+    expect(() => createRotationRecord(document.bundle, {})).toThrow('rotation.yaml: has no targets');
   });
 
   it('beside a bundle of another rotation', async () => {

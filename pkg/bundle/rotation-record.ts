@@ -48,8 +48,7 @@ export function createRotationRecord(
   const replaces: Partial<Record<CaTarget, Fingerprint>> = {};
   for (const target of targetsOf(targets)) replaces[target] = caOf(bundle, target).certificate.fingerprint;
   const record: RotationRecord = { version: RECORD_VERSION, ...options, targets, replaces };
-  if (targetsOf(targets).length === 0)
-    throw new BundleError('missing', { path: 'rotation.yaml' }, 'names nothing to replace');
+  if (targetsOf(targets).length === 0) throw new BundleError('missing', { path: 'rotation.yaml' }, 'has no targets');
   checkRecord(record, bundle, (target) => ({ path: 'rotation.yaml', field: RECORD_KEYS[target] }));
   return record;
 }
@@ -147,7 +146,7 @@ function foreign(
     'mismatch',
     at,
     `replaces the ${target} CA ${found.replaces} by ${found.fingerprint}, but the bundle holds ${found.held}: ` +
-      'record and bundle belong to different rotations, or the bundle was exchanged meanwhile. Restore the one that fits',
+      'record and bundle belong to different rotations, or the bundle was replaced. Restore the matching file',
   );
 }
 

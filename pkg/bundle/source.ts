@@ -1,14 +1,5 @@
-import {
-  isAlias,
-  isMap,
-  isScalar,
-  LineCounter,
-  type ParsedNode,
-  parseAllDocuments,
-  type Scalar,
-  visit,
-  type YAMLMap,
-} from 'yaml';
+import { isAlias, isMap, isScalar, type ParsedNode, type Scalar, visit, type YAMLMap } from 'yaml';
+import { decodeText, lineAt, mapYamlError, parseOneDocument } from '../yaml/index.ts';
 import { BundleError, type Place } from './error.ts';
 
 /** A text that was read as one YAML (or JSON) mapping, with the position of every value kept. */
@@ -31,16 +22,14 @@ export interface Value {
   readonly style: string;
 }
 
-/** A bundle is below 20 KB and a Terraform state seldom above 1 MB. */
-const LARGEST_CHARS = 8 * 1024 * 1024;
+/** Runs a YAML reader, and reports its errors as a malformed file at `path`. */
+export function readingYaml<T>(path: string, read: () => T): T {
+  return mapYamlError(read, ({ problem, line }) => new BundleError('malformed', { path, line }, problem));
+}
 
-/** UTF-8 bytes as text. A byte order mark is kept, so that encoding gives the same bytes again. */
-export function decodeUtf8(bytes: Uint8Array, path: string): string {
-  try {
-    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
-  } catch {
-    throw new BundleError('malformed', { path }, 'is not UTF-8 text, and not a file encrypted with age either');
-  }
+/** Decodes UTF-8 or UTF-16. A byte order mark is kept, so that encoding gives the same bytes again. */
+export function decodeFile(bytes: Uint8Array, path: string): string {
+  return readingYaml(path, () => decodeText(bytes));
 }
 
 /**
@@ -50,64 +39,32 @@ export function decodeUtf8(bytes: Uint8Array, path: string): string {
  */
 export function parseSource(text: string, path: string): Source {
   if (text.trim() === '' || text.trim() === '\uFEFF') throw new BundleError('missing', { path }, 'is empty');
-  if (text.length > LARGEST_CHARS) {
-    throw new BundleError('malformed', { path }, `has ${text.length} characters; at most ${LARGEST_CHARS} are read`);
-  }
-  const counter = new LineCounter();
-  const lineOf = (offset: number) => counter.linePos(offset).line;
-  const [first, second] = parseDocuments(text, path, counter);
-  const problem = first?.errors[0] ?? first?.warnings[0] ?? second?.errors[0];
-  if (problem !== undefined) {
-    // Not the library's message: it may quote the line, which holds a secret.
-    const line = lineOf(problem.pos[0]);
-    throw new BundleError(
-      'malformed',
-      { path, line },
-      `is not valid YAML (${problem.code.toLowerCase().replaceAll('_', ' ')})`,
-    );
-  }
-  if (second !== undefined) {
-    const line = lineOf(second.range[0]);
-    throw new BundleError('malformed', { path, line }, 'a second YAML document begins; expected one document');
-  }
-  const root = first?.contents;
+  const lineOf = (offset: number): number => lineAt(text, offset);
+  const root = mapYamlError(
+    () => parseOneDocument(text, 'failsafe')?.contents,
+    ({ problem, line }) => {
+      const written = line === undefined ? '' : (text.split('\n')[line - 1] ?? '');
+      // Without quotes, a mask reads as an alias and a template as a mapping.
+      if (/: \*+\s*$/.test(written)) return maskedValue({ path, line });
+      if (written.includes(': {{')) return templateValue({ path, line });
+      return new BundleError('malformed', { path, line }, problem);
+    },
+  );
   if (!isMap(root)) throw new BundleError('malformed', { path, line: 1 }, 'is not a mapping of fields to values');
   refuseSharing(root, path, lineOf);
   return { path, text, root, lineOf };
 }
 
-function parseDocuments(text: string, path: string, lineCounter: LineCounter) {
-  try {
-    const documents = parseAllDocuments(text, {
-      schema: 'failsafe',
-      lineCounter,
-      prettyErrors: false,
-      uniqueKeys: true,
-      logLevel: 'silent',
-    });
-    return 'empty' in documents ? [] : documents;
-  } catch {
-    // The parser recurses: a text that nests thousands of levels ends its stack.
-    throw new BundleError('malformed', { path }, 'is not valid YAML (nested too deeply)');
-  }
-}
-
 function refuseSharing(root: YAMLMap, path: string, lineOf: (offset: number) => number): void {
   visit(root, {
     Node(_key, node) {
-      const line = lineOf((node as ParsedNode).range?.[0] ?? 0);
-      // An unquoted mask reads as an alias of that name.
-      if (isAlias(node) && /^\*+$/.test(node.source)) throw maskedValue({ path, line });
-      if (isAlias(node) || ('anchor' in node && node.anchor !== undefined)) {
-        throw new BundleError(
-          'unsupported',
-          { path, line },
-          'YAML anchors and aliases are not read here; write the value out',
-        );
-      }
-      if (node.tag !== undefined) {
-        throw new BundleError('unsupported', { path, line }, 'YAML tags are not read here; write the plain value');
-      }
+      const isShared = isAlias(node) || node.anchor !== undefined;
+      if (!isShared && node.tag === undefined) return;
+      throw new BundleError(
+        'unsupported',
+        { path, line: lineOf(node.range?.[0] ?? 0) },
+        `YAML ${isShared ? 'anchors and aliases' : 'tags'} are not supported in this file; write the plain value`,
+      );
     },
   });
 }
@@ -140,7 +97,7 @@ export function valueAt(source: Source, map: YAMLMap, path: readonly string[], p
   const [start, end] = (node as unknown as ParsedNode).range ?? [0, 0];
   const line = source.lineOf(start);
   if (!isScalar(node)) {
-    throw new BundleError('malformed', { path: source.path, line, field }, 'is a list or a mapping; expected a text');
+    throw new BundleError('malformed', { path: source.path, line, field }, 'is a list or a mapping; expected a string');
   }
   const scalar = node as Scalar<unknown>;
   const style = scalar.type ?? 'PLAIN';
@@ -155,5 +112,14 @@ export function maskedValue(place: Place): BundleError {
     'redacted',
     place,
     'is masked (******), so nothing can be signed with this file; use the original',
+  );
+}
+
+/** The error for a placeholder that a password manager or a template engine fills in. */
+export function templateValue(place: Place): BundleError {
+  return new BundleError(
+    'redacted',
+    place,
+    'is a template reference, not a value. Render the template and pipe it to ichor cluster import with --secrets -',
   );
 }

@@ -26,6 +26,6 @@ export function scalarLike(style: string, text: string, replaced: string): strin
   if (style === 'QUOTE_DOUBLE') return `"${text}"`;
   if (style === 'QUOTE_SINGLE') return `'${text}'`;
   if (style === 'PLAIN') return text;
-  const ending = /\r?\n$/.exec(replaced)?.[0] ?? '';
+  const ending = /(\r?\n|\r)$/.exec(replaced)?.[0] ?? '';
   return text + ending;
 }

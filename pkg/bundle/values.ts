@@ -1,6 +1,6 @@
 import { BundleError } from './error.ts';
 import type { BundlePlace, FieldPath } from './layout.ts';
-import { lineNear, maskedValue, type Value, valueAt } from './source.ts';
+import { lineNear, maskedValue, templateValue, type Value, valueAt } from './source.ts';
 
 /** The value of a field that must be there. Errors: `missing`, and `redacted` for a masked or templated value. */
 export function requiredValue(place: BundlePlace, field: FieldPath): Value {
@@ -10,7 +10,7 @@ export function requiredValue(place: BundlePlace, field: FieldPath): Value {
   throw new BundleError(
     'missing',
     { path: source.path, line: lineNear(source, map, field), field: prefix + field.join('.') },
-    'is missing or empty. Restore it: secrets are never made anew for a cluster that exists',
+    'is missing or empty. Restore the file from a backup',
   );
 }
 
@@ -21,20 +21,14 @@ export function optionalValue(place: BundlePlace, field: FieldPath): Value | und
   const at = { path: place.source.path, line: value.line, field: value.field };
   if (/^\*+$/.test(value.text)) throw maskedValue(at);
   // vals, envsubst, templates and 1Password: people keep bundles as references in Git.
-  if (/^(ref\+|\$\{|\{\{|vault:|op:\/\/)/.test(value.text)) {
-    throw new BundleError(
-      'redacted',
-      at,
-      'is a reference for another tool to fill in, not the value; resolve it first',
-    );
-  }
+  if (/^(ref\+|\$\{|\{\{|vault:|op:\/\/)/.test(value.text)) throw templateValue(at);
   return value;
 }
 
 /** Decodes standard base64 as strictly as Go does: line ends are skipped, anything else is refused. */
 export function decodeBase64(text: string, fail: (problem: string) => BundleError): Buffer {
   const compact = text.replace(/[\r\n]/g, '');
-  if (!/^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/.test(compact)) {
+  if (compact.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(compact)) {
     throw fail('is not base64');
   }
   return Buffer.from(compact, 'base64');

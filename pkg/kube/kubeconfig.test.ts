@@ -155,7 +155,7 @@ describe('a kubeconfig', () => {
       'a file that cannot be found',
       {},
       { cluster: { 'certificate-authority': 'ca.crt' } },
-      'it names the file ca.crt; its folder is not known here',
+      'it names the file ca.crt; embed its content in the kubeconfig',
     ],
   ])('with %s is refused', async (_what, options, of, message) => {
     await expect(fromKubeconfig(aKubeconfig(of), options)).rejects.toThrow(message);
@@ -185,7 +185,7 @@ describe('a kubeconfig', () => {
       (caught: Error) => caught,
     );
 
-    expect(error.message).toMatch(/^the kubeconfig: not valid YAML, line \d+$/);
+    expect(error.message).toMatch(/^the kubeconfig: is not valid YAML \(bad indent\) at line \d+$/);
     expect(error.stack).not.toContain('very-secret');
   });
 });

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { parse } from 'yaml';
 import { type Certificate, parseCertificates, parsePrivateKey, Secret } from '../pki/index.ts';
+import { isMapping, listAt, mapYamlError, parseYaml } from '../yaml/index.ts';
 import type { Credentials, KubeClientOptions } from './client.ts';
 import { pluginCredentials } from './plugin.ts';
 
@@ -73,6 +73,7 @@ export async function fromKubeconfig(text: string, options: KubeconfigOptions = 
   const { cluster, user, userName } = select(text, where, options.context);
   const server = options.server ?? cluster.server;
   if (server === undefined) throw new KubeconfigError(where, 'the cluster has no server');
+  if (!URL.canParse(server)) throw new KubeconfigError(where, 'the server is not a URL; expected https://HOST:PORT');
   return {
     server: new URL(server).origin,
     trust: await readTrust(cluster, where, options.directory),
@@ -108,21 +109,19 @@ function select(text: string, where: string, wanted: string | undefined) {
 }
 
 function readYaml(text: string, where: string): Kubeconfig {
-  let value: unknown;
-  try {
-    value = parse(text);
-  } catch (cause) {
-    // The message of a YAML error quotes the line, and the line may be a key.
-    const line = (cause as { linePos?: readonly { line: number }[] }).linePos?.[0]?.line;
-    throw new KubeconfigError(where, `not valid YAML${line === undefined ? '' : `, line ${line}`}`);
-  }
+  const value = mapYamlError(
+    () => parseYaml(text),
+    ({ message }) => new KubeconfigError(where, message),
+  );
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
     throw new KubeconfigError(where, 'not a kubeconfig: a mapping with clusters, contexts and users is expected');
   }
   const parts = value as Readonly<Record<string, unknown>>;
   // kubectl writes null where a list is empty.
   const odd = ['clusters', 'contexts', 'users'].find((part) => !Array.isArray(parts[part] ?? []));
-  if (odd !== undefined) throw new KubeconfigError(where, `not a kubeconfig: ${odd} is no list`);
+  if (odd !== undefined) throw new KubeconfigError(where, `not a kubeconfig: ${odd} is not a list`);
+  const sparse = ['clusters', 'contexts', 'users'].find((part) => !listAt(parts, part).every(isMapping));
+  if (sparse !== undefined) throw new KubeconfigError(where, `an entry of ${sparse} is not a mapping`);
   return value;
 }
 
@@ -157,11 +156,11 @@ function readCredentials(
   if (user.username !== undefined) {
     throw new KubeconfigError(
       where,
-      `user "${userName}" has a user name and password, which API servers no longer take`,
+      `user "${userName}" has a user name and password, which Kubernetes no longer supports`,
     );
   }
   if (user.as !== undefined)
-    throw new KubeconfigError(where, `user "${userName}" impersonates "${user.as}"; use its own rights`);
+    throw new KubeconfigError(where, `user "${userName}" impersonates "${user.as}"; impersonation is not supported`);
   const elsewhere =
     user.exec ?? user['auth-provider'] ?? user.tokenFile ?? user['client-certificate'] ?? user['client-key'];
   if (elsewhere !== undefined) {
@@ -169,7 +168,7 @@ function readCredentials(
     if (needsFolder !== undefined && directory === undefined) {
       throw new KubeconfigError(
         where,
-        `user "${userName}" names the file ${needsFolder}; its folder is not known here`,
+        `user "${userName}" names the file ${needsFolder}; embed its content in the kubeconfig`,
       );
     }
     return pluginCredentials(text, { where, userName, context: about.context, directory });
@@ -198,7 +197,7 @@ function readCredentials(
 
 async function readNamedFile(path: string, where: string, directory: string | undefined): Promise<string> {
   if (directory === undefined)
-    throw new KubeconfigError(where, `it names the file ${path}; its folder is not known here`);
+    throw new KubeconfigError(where, `it names the file ${path}; embed its content in the kubeconfig`);
   try {
     return await readFile(resolve(directory, path), 'utf8');
   } catch (cause) {

@@ -37,6 +37,7 @@ export type {
   Standing,
   Target,
 } from './model.ts';
+export { isOmniEndpoint } from './omni.ts';
 export type { ConfigProblem } from './problems.ts';
 export type { RenderOptions } from './render.ts';
 export { layoutPatch, readLayout, renderLayout } from './render-layout.ts';

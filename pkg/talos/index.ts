@@ -81,6 +81,7 @@ export {
 export {
   mergeTalosconfig,
   parseTalosconfig,
+  refuseOmniContext,
   selectContext,
   type TalosContext,
   type Talosconfig,
@@ -88,4 +89,5 @@ export {
   writeTalosconfig,
 } from './talosconfig.ts';
 export { readTalosconfigFile, writeTalosconfigFile } from './talosconfig-file.ts';
+export { contextTrusting, defaultTalosconfigPath, isAdminContext } from './talosconfig-select.ts';
 export type { TrustReason } from './transport/trust.ts';

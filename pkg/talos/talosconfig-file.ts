@@ -1,9 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import { constants } from 'node:fs';
-import { open, readFile, rename, rm } from 'node:fs/promises';
+import { open, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { readLimited, readProblem } from '../files/index.ts';
+import { decodeText, YAML_LIMITS } from '../yaml/index.ts';
 import { parseTalosconfig, type Talosconfig, TalosconfigError, writeTalosconfig } from './talosconfig.ts';
-import { errorCode, errorText } from './transport/failure.ts';
+import { errorText } from './transport/failure.ts';
 
 /**
  * Reads a talosconfig from a file.
@@ -13,10 +15,9 @@ import { errorCode, errorText } from './transport/failure.ts';
 export async function readTalosconfigFile(path: string): Promise<Talosconfig> {
   let text: string;
   try {
-    text = await readFile(path, 'utf8');
+    text = decodeText(await readLimited(path, YAML_LIMITS.bytes));
   } catch (error) {
-    const detail = errorCode(error) === 'ENOENT' ? 'does not exist' : `cannot be read: ${errorText(error)}`;
-    throw new TalosconfigError(path, detail);
+    throw new TalosconfigError(path, readProblem(error));
   }
   return parseTalosconfig(text, path);
 }

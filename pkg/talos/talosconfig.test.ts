@@ -110,7 +110,7 @@ describe('talosconfig', () => {
     ['', 'talosconfig file: is empty; expected "context" and "contexts"'],
     ['hello', 'talosconfig file: is empty; expected "context" and "contexts"'],
     ['contexts: {a: 1}', 'talosconfig file: context "a" is not a mapping'],
-    ['a: [', 'talosconfig file: is not YAML (line 1: BAD_INDENT)'],
+    ['a: [', 'talosconfig file: is not valid YAML (bad indent) at line 1'],
   ])('refuses %j in one line', (text, message) => {
     expect(() => parseTalosconfig(text, 'file')).toThrow(message);
   });

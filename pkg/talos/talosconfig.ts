@@ -1,4 +1,4 @@
-import { isScalar, parseDocument, stringify } from 'yaml';
+import { isScalar, stringify } from 'yaml';
 import {
   type Certificate,
   type CertificateAndKey,
@@ -7,6 +7,7 @@ import {
   parsePrivateKey,
   writeCertificates,
 } from '../pki/index.ts';
+import { fieldAt, mapYamlError, parseOneDocument, plainValue } from '../yaml/index.ts';
 
 /** One context of a talosconfig. */
 export interface TalosContext {
@@ -42,17 +43,16 @@ export class TalosconfigError extends Error {
  * @throws {TalosconfigError}
  */
 export function parseTalosconfig(text: string, where: string): Talosconfig {
-  const document = parseDocument(text);
-  // A YAML error quotes the line; in this file that may be a key.
-  const [error] = document.errors;
-  if (error !== undefined) {
-    throw new TalosconfigError(where, `is not YAML (line ${error.linePos?.[0].line ?? '?'}: ${error.code})`);
-  }
-  const raw: unknown = document.contents === null || isScalar(document.contents) ? undefined : document.toJS();
+  const refuse = ({ message }: Error): Error => new TalosconfigError(where, message);
+  const document = mapYamlError(() => parseOneDocument(text), refuse);
+  const raw = mapYamlError(() => plainValue(document), refuse);
   if (!isRecord(raw)) throw new TalosconfigError(where, 'is empty; expected "context" and "contexts"');
+  if (isRecord(raw.sops)) throw new TalosconfigError(where, 'is encrypted with SOPS; Ichor needs a plain talosconfig');
+  // talosctl reads a name such as 2024 or 1.10 as it is written.
+  const selected = document?.get('context', true);
   const contexts = isRecord(raw.contexts) ? raw.contexts : {};
   return {
-    context: typeof raw.context === 'string' ? raw.context : '',
+    context: String((isScalar(selected) && selected.value !== null ? selected.source : raw.context) ?? ''),
     contexts: Object.fromEntries(
       Object.entries(contexts).map(([name, context]) => [name, readContext(context, where, name)]),
     ),
@@ -61,10 +61,11 @@ export function parseTalosconfig(text: string, where: string): Talosconfig {
 
 function readContext(raw: unknown, where: string, name: string): TalosContext {
   if (!isRecord(raw)) throw new TalosconfigError(where, `context "${name}" is not a mapping`);
-  const { endpoints, nodes, ca, crt, key, ...rest } = raw;
+  const { endpoints, target, nodes, ca, crt, key, ...rest } = raw;
   const label = (field: string) => `${where} context "${name}" ${field}`;
   return {
-    endpoints: textList(endpoints),
+    // `target` is the deprecated form, which talosctl still reads.
+    endpoints: [...textList(endpoints), ...textList([target]).filter((each) => each !== '')],
     nodes: textList(nodes),
     trust: typeof ca === 'string' && ca !== '' ? parseCertificates(decodePem(ca), label('ca')) : [],
     credentials:
@@ -139,12 +140,22 @@ export function selectContext(
     const known = Object.keys(config.contexts).join(', ');
     throw new TalosconfigError(where, `has no context "${name}"; it has ${known === '' ? 'none' : known}`);
   }
+  refuseOmniContext(context, where, name);
   const { credentials, trust } = context;
   if (trust.length === 0) throw new TalosconfigError(where, `context "${name}" has no "ca"`);
   if (credentials === undefined) {
     throw new TalosconfigError(where, `context "${name}" has no client certificate ("crt" and "key")`);
   }
   return { ...context, name, credentials };
+}
+
+/** Omni keeps its own copy of the secrets and would undo a rotation. @throws {TalosconfigError} */
+export function refuseOmniContext(context: TalosContext, where: string, name: string): void {
+  if (fieldAt(context.rest, 'auth', 'siderov1') === undefined) return;
+  throw new TalosconfigError(
+    where,
+    `context "${name}" connects through Omni, which manages this cluster's secrets. Rotate its CAs in Omni`,
+  );
 }
 
 function isRecord(value: unknown): value is Record<string, unknown> {

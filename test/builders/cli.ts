@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import type { CliEnvironment } from '../../internal/cli/environment.ts';
 import { runCli } from '../../internal/cli/run-cli.ts';
 import type { Connections } from '../../internal/engine/index.ts';
@@ -32,6 +33,7 @@ export interface CliOptions {
   readonly connections?: Partial<Connections> | undefined;
   /** Answers to yes-or-no questions in their order, or what somebody does before answering; without them there is no terminal to ask at. */
   readonly answers?: readonly (boolean | (() => Promise<boolean>))[];
+  readonly stdin?: string;
   readonly isTerminal?: boolean;
   readonly env?: Readonly<Record<string, string>>;
   readonly directory?: string;
@@ -68,6 +70,7 @@ export function aCliEnvironment(options: CliOptions = {}) {
   };
   const clock = createManualClock(options.now);
   const environment: CliEnvironment = {
+    stdin: () => Readable.from([Buffer.from(options.stdin ?? '')]),
     stdout: sink('stdout'),
     stderr: sink('stderr'),
     ask:

@@ -3,19 +3,35 @@ import { BUNDLE_OPTIONS, type Command, DIRECTORY_OPTION, OUTPUT_OPTION } from '.
 /** `ichor cluster bundle-export` */
 export const clusterBundleExport: Command = {
   path: ['cluster', 'bundle-export'],
-  summary: 'write a copy of the bundle into a file',
-  details: 'Keys are never printed: a file has to be named. It is readable by its owner only.',
+  summary: 'Export the secrets bundle',
+  details: `Formats:
+  original        the stored file, still encrypted if it is
+  talosctl        decrypted, in the layout of talosctl gen secrets
+  terraform       the same file, and the commands that load it into a Terraform state
+  changed-fields  decrypted JSON of the fields that rotations changed, for a password manager
+
+The file gets mode 0600. Keys are never printed to a terminal.`,
   argument: { name: '[NAME]', summary: 'the cluster, where it is a directory below this one' },
   options: [
     DIRECTORY_OPTION,
-    { flags: '--to <file>', summary: 'the file to write (required)', completes: 'file' },
-    { flags: '--recipient <keys>', summary: 'encrypt it for these age public keys, separated by commas', isList: true },
-    { flags: '--force', summary: 'replace a file that is there' },
+    { flags: '--to <file>', summary: 'File to write, or - for a pipe (required)', completes: 'file' },
+    {
+      flags: '--format <format>',
+      summary: 'What to export',
+      choices: ['original', 'talosctl', 'terraform', 'changed-fields'],
+      default: 'original',
+    },
+    {
+      flags: '--recipient <keys>',
+      summary: 'Encrypt the export for these age recipients (comma-separated)',
+      isList: true,
+    },
+    { flags: '--force', summary: 'Overwrite an existing file' },
     ...BUNDLE_OPTIONS,
     OUTPUT_OPTION,
   ],
   async run(invocation) {
-    const { exportBundle } = await import('../import/export-bundle.ts');
-    return exportBundle(invocation);
+    const { runExport } = await import('../import/export-bundle.ts');
+    return runExport(invocation);
   },
 };

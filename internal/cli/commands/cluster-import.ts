@@ -3,26 +3,28 @@ import { BUNDLE_OPTIONS, type Command, OUTPUT_OPTION } from '../command.ts';
 /** `ichor cluster import` */
 export const clusterImport: Command = {
   path: ['cluster', 'import'],
-  summary: 'make a cluster directory from secrets.yaml and talosconfig, or from a talosconfig alone',
-  details: `With --secrets, the file is compared with a control plane before anything is written.
-Without it, the bundle is read from the configuration of a control plane, which needs
-the role os:admin. secrets.yaml is never made anew for a cluster that exists.`,
-  argument: { name: '[NAME]', summary: 'the cluster, and the directory to make where --dir is not given' },
+  summary: 'Create a cluster directory from a secrets file or a running cluster',
+  details: `--secrets accepts a secrets bundle, a Terraform or OpenTofu state, a Cluster API Secret or a
+control plane config, plain or encrypted with SOPS or age. Ichor compares it with a control plane.
+Without --secrets, Ichor reads the bundle from a control plane, which requires the os:admin role.
+
+A talhelper or topf directory needs no import: pass it to any command with --dir.`,
+  argument: { name: '[NAME]', summary: 'Cluster name, and the directory to create unless --dir is set' },
   options: [
-    { flags: '--dir <directory>', summary: 'the cluster directory to make', completes: 'directory' },
+    { flags: '--dir <directory>', summary: 'Cluster directory to create', completes: 'directory' },
+    { flags: '--secrets <file>', summary: 'File that holds the secrets, or - for standard input', completes: 'file' },
     {
-      flags: '--secrets <file>',
-      summary: 'secrets.yaml of talosctl, talhelper or Terraform, plain or age',
+      flags: '--talosconfig <file>',
+      summary: 'talosconfig to read (default: $TALOSCONFIG, or ~/.talos/config)',
       completes: 'file',
     },
-    { flags: '--talosconfig <file>', summary: 'talosconfig to read (default: ~/.talos/config)', completes: 'file' },
-    { flags: '--context <name>', summary: 'context of the talosconfig (default: the selected one)' },
+    { flags: '--context <name>', summary: 'talosconfig context (default: the current one)' },
     {
       flags: '--recipient <keys>',
-      summary: 'encrypt the bundle for these age public keys, separated by commas',
+      summary: 'Encrypt the bundle for these age recipients (comma-separated)',
       isList: true,
     },
-    { flags: '--offline', summary: 'do not compare --secrets, nor NAME, with a control plane' },
+    { flags: '--offline', summary: 'Do not compare --secrets or NAME with the cluster' },
     ...BUNDLE_OPTIONS,
     OUTPUT_OPTION,
   ],

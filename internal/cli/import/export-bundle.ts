@@ -1,49 +1,83 @@
 import { basename, join, resolve } from 'node:path';
-import { type BundleDocument, CA_TARGETS, caOf, createEnvelope, exportFingerprint } from '../../../pkg/bundle/index.ts';
 import { parseTalosconfig } from '../../../pkg/talos/index.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
-import { isPlainFileThere, writePrivateFile } from '../../operations/handoff/private-file.ts';
+import { type ExportFormat, exportBundle, writeExport } from '../../operations/export/export-bundle.ts';
+import { terraformSteps } from '../../operations/export/terraform-steps.ts';
+import { isPlainFileThere } from '../../operations/handoff/private-file.ts';
+import { readOrigin } from '../../operations/import/origin.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { type OpenCluster, openCluster } from '../open-cluster.ts';
 import { refuseOwnFile } from '../own-files.ts';
 
-/** `ichor cluster bundle-export`: a copy of the bundle as it is, or encrypted for other people. */
-export async function exportBundle(invocation: Invocation): Promise<ExitName> {
+const FORMATS: Readonly<Record<string, ExportFormat>> = {
+  talosctl: 'talosctl',
+  terraform: 'talosctl',
+  'changed-fields': 'changed-fields',
+};
+
+/** `ichor cluster bundle-export` */
+export async function runExport(invocation: Invocation): Promise<ExitName> {
   const { argument, options, environment, output } = invocation;
-  const to = text(options, 'to');
-  if (to === undefined) throw new CliError('usage', '--to names no file; keys are never printed');
-  const path = resolve(environment.workingDirectory, to);
+  const path = destinationOf(invocation);
   await using cluster = await openCluster(invocation, { bundle: true });
   if (argument !== undefined) await checkName(argument, cluster);
-  await refuseOwnFile(path, cluster.directory);
-  if ((await isPlainFileThere(path)) && !flag(options, 'force')) {
-    throw new CliError(
-      'refused',
-      `${path} is there already`,
-      'Name another file, or give --force. Nothing was changed.',
-    );
+  if (path !== undefined) await checkDestination(path, cluster.directory, flag(options, 'force'));
+  const exported = await exportBundle(cluster.store, {
+    path: path ?? 'standard output',
+    format: FORMATS[text(options, 'format') ?? ''] ?? 'original',
+    recipients: list(options, 'recipient'),
+  });
+  const { bytes, encrypted, fingerprint, certificates } = exported;
+  if (path === undefined) {
+    environment.stdout.write(Buffer.from(bytes).toString('utf8'));
+    return 'ok';
   }
-  const document = await cluster.store.readBundle();
-  const recipients = list(options, 'recipient');
-  const bytes = recipients === undefined ? await document.write() : await encryptFor(document, recipients, path);
-  await writePrivateFile(path, bytes);
-  const isEncrypted = document.encrypted || recipients !== undefined;
-  const fingerprint = exportFingerprint(document.bundle);
-  const certificates = CA_TARGETS.map((name) => ({
-    name,
-    fingerprint: caOf(document.bundle, name).certificate.fingerprint,
-  }));
+  await writeExport(path, exported);
+  const steps = text(options, 'format') === 'terraform' ? await stepsFor(path, cluster.directory) : [];
   await output.result(
-    { path, encrypted: isEncrypted, fingerprint, certificates },
+    { path, encrypted, fingerprint, certificates, ...(steps.length > 0 && { steps }) },
     [
-      `${path}: the bundle${isEncrypted ? ', encrypted' : ', NOT encrypted: it holds every key of the cluster'}`,
+      `Exported to ${path} (${encrypted ? 'encrypted' : 'NOT encrypted: it holds private keys'})`,
       `fingerprint ${fingerprint}`,
       ...certificates.map((each) => `  ${each.name}: ${each.fingerprint}`),
+      ...(steps.length > 0 ? ['', ...steps] : []),
     ].join('\n'),
   );
   return 'ok';
+}
+
+/** The file to write; `undefined` for standard output. */
+function destinationOf({ options, environment, output }: Invocation): string | undefined {
+  const [to, format] = [text(options, 'to'), text(options, 'format')];
+  if (to === undefined) throw new CliError('usage', '--to is required');
+  if (format === 'terraform' && list(options, 'recipient') !== undefined) {
+    throw new CliError('usage', 'terraform import cannot read an encrypted file', 'Omit --recipient.');
+  }
+  if (to !== '-') return resolve(environment.workingDirectory, to);
+  if (environment.stdout.isTerminal) {
+    throw new CliError(
+      'usage',
+      'refusing to print keys to a terminal',
+      'Pipe the output to a program, or name a file.',
+    );
+  }
+  if ((format !== 'talosctl' && format !== 'changed-fields') || output.format !== 'text') {
+    throw new CliError('usage', '--to - requires --format talosctl or changed-fields, and no --output');
+  }
+  return undefined;
+}
+
+async function checkDestination(path: string, directory: string, force: boolean): Promise<void> {
+  await refuseOwnFile(path, directory);
+  if (!(await isPlainFileThere(path)) || force) return;
+  throw new CliError('refused', `${path} already exists`, 'Choose another file, or use --force. Nothing was changed.');
+}
+
+async function stepsFor(path: string, directory: string): Promise<string[]> {
+  const origin = await readOrigin(directory);
+  return terraformSteps(path, origin?.kind === 'terraform' ? origin.resource : undefined);
 }
 
 /**
@@ -55,17 +89,6 @@ async function checkName(name: string, { directory, store }: OpenCluster): Promi
   const folder = { name: basename(directory), by: `its folder ${directory}` };
   // The folder is enough: a talosconfig that cannot be read does not stand in the way of a copy.
   if (folder.name === name || talosconfig === undefined) return checkClusterName(name, [folder]);
-  const { context } = parseTalosconfig(talosconfig, join(directory, 'talosconfig'));
+  const { context } = parseTalosconfig(await store.readTalosconfig(), join(directory, 'talosconfig'));
   checkClusterName(name, [folder, { name: context, by: 'its talosconfig' }]);
-}
-
-/** The bytes of a bundle, encrypted for these age public keys and for nobody else; `path` is named in errors. */
-export async function encryptFor(
-  document: BundleDocument,
-  recipients: readonly string[],
-  path: string,
-): Promise<Uint8Array> {
-  const written = await document.write();
-  const plain = document.encrypted ? await document.unseal(written, document.path) : written;
-  return createEnvelope({ recipients }, { armored: true }).seal(plain, path);
 }

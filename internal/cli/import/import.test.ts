@@ -76,9 +76,7 @@ describe('ichor cluster import', () => {
           connections: machines(found),
         });
         assert.equal(run.code, 0, run.stderr);
-        return [...run.stdout.matchAll(/^note: \S+ accepts the certificate authority (\w+) besides the one/gm)].map(
-          ([, print]) => print,
-        );
+        return [...run.stdout.matchAll(/^note: \S+ also accepts the \w+ CA (\w+)/gm)].map(([, print]) => print);
       };
       const at = (stage: 'Accepting' | 'Issuing' | 'Dropping') =>
         noted(renderStage(config, changes, stage, { talosVersion: '1.14.1' }), stage);
@@ -106,7 +104,7 @@ describe('ichor cluster import', () => {
     });
 
     assert.notEqual(run.code, 0);
-    assert.match(run.stderr, /\/proc\/ichor cannot be made: its file system takes no folders/);
+    assert.match(run.stderr, /\/proc\/ichor cannot be created on this file system/);
   });
 
   it('takes a bundle as it is when it is that of the cluster', async () => {
@@ -161,7 +159,7 @@ describe('ichor cluster import', () => {
     assert.equal(run.code, 4);
     assert.ok(
       run.stderr.startsWith(
-        `error: ${source.path}/secrets.yaml is not the bundle of this cluster: 10.0.0.1 runs with the etcd CA ${other.etcd.certificate.fingerprint}, the file holds ${bundle.etcd.certificate.fingerprint}\n`,
+        `error: ${source.path}/secrets.yaml is not the bundle of this cluster: 10.0.0.1 uses the etcd CA ${other.etcd.certificate.fingerprint}, but the file has ${bundle.etcd.certificate.fingerprint}\n`,
       ),
       run.stderr,
     );
@@ -180,10 +178,7 @@ describe('ichor cluster import', () => {
     });
 
     assert.deepEqual([run.code, readdirSync(folder.path)], [2, ['config']]);
-    assert.equal(
-      run.stderr,
-      'error: no directory is named\nGive --dir DIRECTORY, or a NAME for one below this directory.\n',
-    );
+    assert.equal(run.stderr, 'error: no directory specified\nPass --dir DIRECTORY or a cluster NAME.\n');
   });
 
   it('leaves a talosconfig that lies in its place as it is, and replaces no other', async () => {
@@ -202,7 +197,7 @@ describe('ichor cluster import', () => {
 
     assert.deepEqual(
       [taken.code, taken.stderr],
-      [4, `error: ${folder.path}/other/talosconfig is there already\nChoose another --dir. Nothing was changed.\n`],
+      [4, `error: ${folder.path}/other/talosconfig already exists\nChoose another --dir. Nothing was changed.\n`],
     );
     assert.equal(inPlace.code, 0, inPlace.stderr);
     assert.equal(readFileSync(join(folder.path, 'home', 'talosconfig'), 'utf8'), talosconfig);
@@ -220,7 +215,7 @@ describe('ichor cluster import', () => {
 
     assert.deepEqual(
       [run.code, run.stderr],
-      [6, `error: the age identity ${folder.path}/none cannot be read\nCheck --identity.\n`],
+      [6, `error: the age identity ${folder.path}/none does not exist\nCheck --identity.\n`],
     );
   });
 
@@ -241,11 +236,11 @@ describe('ichor cluster import', () => {
     assert.deepEqual([live.code, compared.code, left], [4, 4, ['config']]);
     assert.equal(
       live.stderr,
-      'error: "prod" was asked for, and this cluster is "seed" according to 10.0.0.1\nCheck --talosconfig and --context. A folder of another name is given with --dir. Nothing was changed.\n',
+      'error: "prod" was asked for, and this cluster is "seed" according to 10.0.0.1\nCheck --talosconfig and --context. To choose the directory name, use --dir. Nothing was changed.\n',
     );
     // Nobody says otherwise there: the name is that of the folder.
     assert.equal(offline.code, 0, offline.stderr);
-    assert.deepEqual(readdirSync(join(folder.path, 'prod')), ['secrets.yaml', 'talosconfig']);
+    assert.deepEqual(readdirSync(join(folder.path, 'prod')), ['imported-from.json', 'secrets.yaml', 'talosconfig']);
   });
 
   it('encrypts a plain file where that is asked for, and says where what it wrote is plain', async () => {
@@ -290,14 +285,14 @@ describe('ichor cluster import', () => {
     assert.equal(run.code, 2);
     assert.match(
       run.stderr,
-      /sealed is encrypted already; --recipient encrypts a bundle that is plain\nLeave --recipient out: it stays encrypted for the same people\./,
+      /sealed is already encrypted; --recipient applies only to a plain bundle\nOmit --recipient to keep its recipients\./,
     );
     assert.throws(() => statSync(join(source.path, 'home')), { code: 'ENOENT' });
   });
 
   it.each([
-    [['--offline'], '--offline needs --secrets: without it, the bundle is read from a control plane'],
-    [['--identity', 'key'], '--identity needs --secrets: what is read from a control plane is not encrypted'],
+    [['--offline'], '--offline requires --secrets'],
+    [['--identity', 'key'], '--identity requires --secrets'],
   ])('refuses %j without --secrets, where it would count for nothing', async (options, message) => {
     using folder = aFolder();
 
@@ -339,7 +334,7 @@ describe('ichor cluster import', () => {
 
     assert.deepEqual(
       [run.code, run.stderr],
-      [4, `error: ${folder.path}/secrets.yaml is there already\nChoose another --dir. Nothing was changed.\n`],
+      [4, `error: ${folder.path}/secrets.yaml already exists\nChoose another --dir. Nothing was changed.\n`],
     );
   });
 });
@@ -491,8 +486,8 @@ describe('ichor cluster bundle-export', () => {
     assert.deepEqual([taken.code, itself.code, link.code, device.code, printed.code], [4, 4, 6, 6, 2]);
     assert.equal(
       device.stderr,
-      'error: /dev/null is no plain file, and is not replaced\nName the file itself. Nothing was changed.\n',
+      'error: /dev/null is not a regular file\nUse the path of a regular file. Nothing was changed.\n',
     );
-    assert.equal(printed.stderr, 'error: --to names no file; keys are never printed\n');
+    assert.equal(printed.stderr, 'error: --to is required\n');
   });
 });

@@ -1,18 +1,19 @@
-import { randomBytes } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import { constants } from 'node:fs';
 import { lstat, open, readFile, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { makeFolder } from '../../../pkg/files/index.ts';
-import { fromFileSystem } from '../../store/index.ts';
+import { gitPattern, makeFolder, readLimited, readProblem } from '../../../pkg/files/index.ts';
+import { decodeText, encodeText, encodingOf, YAML_LIMITS } from '../../../pkg/yaml/index.ts';
+import { fromFileSystem, keepOutOfGit } from '../../store/index.ts';
 import { OperationError } from '../error.ts';
 
 /** Text of a file, or nothing where it is not there. */
 export async function readPrivateFile(path: string): Promise<string | undefined> {
   try {
-    return await readFile(path, 'utf8');
+    return decodeText(await readLimited(path, YAML_LIMITS.bytes));
   } catch (cause) {
     if (isCode(cause, 'ENOENT')) return undefined;
-    throw new OperationError('directory', `${path} cannot be read: ${codeOf(cause)}`, undefined, cause);
+    throw new OperationError('directory', `${path} ${readProblem(cause)}`, undefined, cause);
   }
 }
 
@@ -21,7 +22,39 @@ export async function readPrivateFile(path: string): Promise<string | undefined>
  * step and durably: whoever reads, or finds it after a crash, has the old text or
  * the new one. What is no plain file (a link, a device, a folder) is not replaced.
  */
-export async function writePrivateFile(path: string, content: string | Uint8Array): Promise<void> {
+export function writePrivateFile(path: string, content: string | Uint8Array): Promise<void> {
+  return writeAtomically(path, content, 0o600);
+}
+
+/** As {@link writePrivateFile}, for plain keys: git must ignore the file before it is written. */
+export async function writeKeyFile(path: string, content: string | Uint8Array): Promise<void> {
+  await isPlainFileThere(path);
+  await makeFolderOf(path);
+  await keepOutOfGit(dirname(path), { ignore: [gitPattern(basename(path))], plain: [basename(path)] });
+  await writePrivateFile(path, content);
+}
+
+/** Replaces the text of a user's talosconfig or kubeconfig. An existing file keeps its mode and its encoding. */
+export async function updateUserFile(path: string, text: string): Promise<void> {
+  if (!(await isPlainFileThere(path))) return writeKeyFile(path, text);
+  // A file that the user chose to track, perhaps through git-crypt, stays tracked. The plan warns about it.
+  await keepOutOfGit(dirname(path), { ignore: [gitPattern(basename(path))], plain: [] });
+  await writeAtomically(path, encodeText(text, encodingOf(await readFile(path))), (await lstat(path)).mode & 0o777);
+}
+
+/**
+ * Copies `from` to `PATH.backup-HASH`, unless it is missing or empty. The name depends on the content, so no backup ever
+ * replaces a different one.
+ */
+export async function backUp(path: string, from: string = path): Promise<void> {
+  const bytes = (await isPlainFileThere(from)) ? await readFile(from) : undefined;
+  if (bytes === undefined || bytes.length === 0) return;
+  const backup = `${path}.backup-${createHash('sha256').update(bytes).digest('hex').slice(0, 12)}`;
+  await keepOutOfGit(dirname(path), { ignore: [`${gitPattern(basename(path))}.backup-*`], plain: [basename(backup)] });
+  await writePrivateFile(backup, bytes);
+}
+
+async function writeAtomically(path: string, content: string | Uint8Array, mode: number): Promise<void> {
   await isPlainFileThere(path);
   const folder = dirname(path);
   await makeFolderOf(path);
@@ -30,6 +63,7 @@ export async function writePrivateFile(path: string, content: string | Uint8Arra
     const file = await open(draft, constants.O_CREAT | constants.O_EXCL | constants.O_WRONLY, 0o600);
     try {
       await file.writeFile(content);
+      if (mode !== 0o600) await file.chmod(mode);
       await file.sync();
     } finally {
       await file.close();
@@ -50,8 +84,8 @@ async function makeFolderOf(path: string): Promise<void> {
     if (!isCode(cause, 'ENOENT')) throw fromFileSystem(cause, path, { doing: 'write it', outcome: 'not-done' });
     throw new OperationError(
       'directory',
-      `${folder} cannot be made: its file system takes no folders`,
-      'Name a directory in which files can be kept. Nothing was changed.',
+      `${folder} cannot be created on this file system`,
+      'Choose another directory. Nothing was changed.',
       cause,
     );
   }
@@ -65,18 +99,19 @@ async function makeFolderOf(path: string): Promise<void> {
 export async function isPlainFileThere(path: string): Promise<boolean> {
   const found = await lstat(path).catch((cause: unknown) => {
     if (isCode(cause, 'ENOENT')) return undefined;
-    throw fromFileSystem(cause, path, { doing: 'look at it', outcome: 'not-done' });
+    throw fromFileSystem(cause, path, { doing: 'access it', outcome: 'not-done' });
   });
   if (found === undefined || found.isFile()) return found !== undefined;
   throw new OperationError(
     'directory',
-    `${path} is no plain file, and is not replaced`,
-    'Name the file itself. Nothing was changed.',
+    `${path} is not a regular file`,
+    'Use the path of a regular file. Nothing was changed.',
   );
 }
 
 /** Removes a file durably; nothing happens where it is not there. */
 export async function removePrivateFile(path: string): Promise<void> {
+  if (!(await isPlainFileThere(path))) return;
   await rm(path, { force: true });
   await syncFolder(dirname(path));
 }

@@ -22,6 +22,20 @@ export async function replaceFile(means: WriteMeans, path: string, bytes: Uint8A
   await placeFile(means, { path, bytes, place: (temporary) => means.files.rename(temporary, path) });
 }
 
+/** As {@link replaceFile}, for a file that the user created: it keeps its mode. */
+export async function replaceUserFile(means: WriteMeans, path: string, bytes: Uint8Array): Promise<void> {
+  const { files } = means;
+  const mode = (await files.facts(path))?.mode ?? 0o600;
+  await placeFile(means, {
+    path,
+    bytes,
+    async place(temporary) {
+      if (mode !== 0o600) await files.chmod(temporary, mode);
+      await files.rename(temporary, path);
+    },
+  });
+}
+
 /** As {@link replaceFile}, but the name must be free. Errors: also `exists`. */
 export async function createFile(means: WriteMeans, path: string, bytes: Uint8Array): Promise<void> {
   const { files } = means;
@@ -33,7 +47,7 @@ export async function createFile(means: WriteMeans, path: string, bytes: Uint8Ar
         await files.link(temporary, path);
       } catch (cause) {
         if ((cause as NodeJS.ErrnoException).code !== 'EEXIST') throw cause;
-        throw new StoreError('exists', path, 'is there already. Nothing was changed', { cause });
+        throw new StoreError('exists', path, 'already exists. Nothing was changed', { cause });
       }
       await files.remove(temporary);
     },
@@ -87,7 +101,7 @@ export async function ensureDirectory(files: StoreFileSystem, directory: string)
   try {
     await files.makeDirectory(directory);
   } catch (cause) {
-    throw fromFileSystem(cause, directory, { doing: 'make the folder', outcome: 'not-done' });
+    throw fromFileSystem(cause, directory, { doing: 'create the directory', outcome: 'not-done' });
   }
   await syncFolderOf(files, directory);
 }
@@ -103,6 +117,6 @@ async function syncFolderOf(files: StoreFileSystem, path: string): Promise<void>
   try {
     await files.syncDirectory(dirname(path));
   } catch (cause) {
-    throw fromFileSystem(cause, path, { doing: 'force the change of its folder to the disk', outcome: 'unknown' });
+    throw fromFileSystem(cause, path, { doing: 'sync its directory', outcome: 'unknown' });
   }
 }

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import {
-  type AgeCredentials,
+  type BundleCredentials,
   type BundleDocument,
   type BundleReplacements,
   backupKey,
@@ -19,7 +19,7 @@ import {
 import { Secret } from '../../../pkg/pki/index.ts';
 import { missingBundle, StoreError } from '../error.ts';
 import type { ClusterState } from '../store.ts';
-import { ensureDirectory, removeFile, replaceFile, type WriteMeans } from './atomic-file.ts';
+import { ensureDirectory, removeFile, replaceFile, replaceUserFile, type WriteMeans } from './atomic-file.ts';
 
 /** What was read last, with the bytes that it was read from; other bytes are read anew. */
 export interface BundleCache {
@@ -32,8 +32,10 @@ export interface BundleCache {
 /** The bundle, the record beside it, and the bundle that was replaced. */
 export interface BundleFiles extends WriteMeans {
   readonly directory: string;
+  /** Default: `secrets.yaml`. */
+  readonly bundleName?: string;
   /** What opens the bundle, and closes it again. */
-  readonly credentials: AgeCredentials;
+  readonly credentials: BundleCredentials;
   /** `openBundle`, unless a test opens bundles in another way. */
   readonly open: typeof openBundle;
   /** What was read last: opening with a passphrase takes a second, and the engine looks every few seconds. */
@@ -115,7 +117,7 @@ export async function replaceBundleFile(
     throw new StoreError(
       'conflict',
       path,
-      `has the fingerprint ${found}, and ${expected} was expected: somebody exchanged the bundle. Nothing was changed`,
+      `has the fingerprint ${found}, and ${expected} was expected: the bundle was modified outside Ichor. Nothing was changed`,
     );
   }
   const replaced = await document.replace(replacements).write();
@@ -125,7 +127,7 @@ export async function replaceBundleFile(
     join(at.directory, `secrets.previous-${shortName(document.bundle)}.yaml`),
     await document.write(),
   );
-  await replaceFile(at, path, replaced);
+  await replaceUserFile(at, path, replaced);
 }
 
 /** Archives or removes every kept bundle. See `ClusterStore.settlePrevious`. */
@@ -145,7 +147,10 @@ export async function settlePreviousFiles(at: BundleFiles, choice: 'Archive' | '
 /** An encrypted bundle stays so for the same people; a plain one can be opened by whoever holds the bundle of now. */
 async function archive(at: BundleFiles, kept: BundleDocument): Promise<void> {
   const directory = join(at.directory, 'archive');
-  const path = join(directory, `secrets-${shortName(kept.bundle)}.yaml.age`);
+  const path = join(
+    directory,
+    `secrets-${shortName(kept.bundle)}.${kept.encryption === 'sops' ? 'sops.yaml' : 'yaml.age'}`,
+  );
   await ensureDirectory(at.files, directory);
   const bytes = await kept.write();
   if (kept.encrypted) return replaceFile(at, path, bytes);
@@ -215,7 +220,7 @@ function nameOf(record: RotationRecord): string {
 }
 
 function bundlePath(at: BundleFiles): string {
-  return join(at.directory, 'secrets.yaml');
+  return join(at.directory, at.bundleName ?? 'secrets.yaml');
 }
 
 function recordPath(at: BundleFiles): string {

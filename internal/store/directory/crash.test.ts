@@ -253,7 +253,7 @@ describe('a store whose file system fails', () => {
       kind: 'disk-full',
       outcome: 'not-done',
       message:
-        '/cluster/rotation.yaml: could not write it: the disk is full. Make room and run it again. Nothing was changed',
+        '/cluster/rotation.yaml: could not write it: the disk is full. Free some space and try again. Nothing was changed',
     });
   });
 
@@ -265,7 +265,7 @@ describe('a store whose file system fails', () => {
       kind: 'io',
       outcome: 'unknown',
       message:
-        '/cluster/rotation.yaml: could not force the change of its folder to the disk: the file system answered EIO. It is not known whether the change is durable',
+        '/cluster/rotation.yaml: could not sync its directory: the file system returned EIO. It is not known whether the change is durable',
     });
   });
 });

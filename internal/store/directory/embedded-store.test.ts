@@ -64,9 +64,9 @@ describe('a bundle in a store', () => {
     for (const [damage, message] of [
       [
         undefined,
-        `${at('secrets.yaml')}: there is no bundle. Put the secrets.yaml of this cluster here: secrets are never made anew for a cluster that exists`,
+        `${at('secrets.yaml')}: no secrets bundle found. Expected secrets.yaml, talsecret.sops.yaml or secrets.sops.yaml`,
       ],
-      ['', `${at('secrets.yaml')}: is empty. Restore the file: secrets are never made anew for a cluster that exists`],
+      ['', `${at('secrets.yaml')}: is empty. Restore it from a backup`],
       [text.slice(0, 4000), /secrets\.yaml:\d+: /],
       [text.replace(/ {4}os:\n.*\n.*\n/, ''), /certs\.os\.crt: is missing or empty/],
     ] as const) {
@@ -211,7 +211,7 @@ describe('the lock of a store', () => {
 
     const second = await open({ processes });
     await expect(second.acquireLock({ purpose: 'a test' })).rejects.toThrow(
-      /\(before the reboot\)\. Wait for it or stop it; if it has ended for certain, as before a reboot \(another process may have its number now\), take the lock over$/,
+      /\(before the reboot\)\. Wait for it or stop it; if it has exited and its process ID was reused, use --take-over$/,
     );
     const lock = await second.acquireLock({ purpose: 'a test', takeOver: true });
 
@@ -228,7 +228,7 @@ describe('the lock of a store', () => {
     const second = await open({ processes });
 
     await expect(second.acquireLock({ purpose: 'a test' })).rejects.toThrow(
-      /Wait for it or stop it; if that host is gone for good, take the lock over$/,
+      /Wait for it or stop it; if that process has exited, use --take-over$/,
     );
   });
 });
@@ -316,9 +316,9 @@ describe('operations in a store', () => {
       readFileSync(at('operations/rotate-1.yaml'), 'utf8').replace('Pending', 'Pending2'),
     );
 
-    await expect(store.createOperation({ name: '../x', spec })).rejects.toThrow('"../x" is no name for an operation');
+    await expect(store.createOperation({ name: '../x', spec })).rejects.toThrow('"../x" is not a valid operation name');
     await expect(store.listOperations()).rejects.toThrow(
-      /operations\/rotate-1\.yaml: is no valid operation\. status\./,
+      /operations\/rotate-1\.yaml: is not a valid operation\. status\./,
     );
   });
 });
@@ -349,9 +349,7 @@ describe('the audit trail', () => {
 describe('credentials in a store', () => {
   it('are replaced whole, and the endpoints come from the current context of the talosconfig', async () => {
     const store = await open();
-    await expect(store.endpoints()).rejects.toThrow(
-      'talosconfig: there is no talosconfig. Copy the one of this cluster here',
-    );
+    await expect(store.endpoints()).rejects.toThrow('talosconfig: not found');
     await store.writeTalosconfig(
       'context: c1\ncontexts:\n  c1:\n    endpoints: [10.0.0.1, 10.0.0.2]\n    nodes: [10.0.0.2, 10.0.0.3]\n',
     );
@@ -384,7 +382,7 @@ describe('credentials in a store', () => {
 describe('the folder of a store', () => {
   const mode = (name: string) => statSync(at(name)).mode & 0o777;
 
-  it('is closed to other users, which is said', async () => {
+  it('keeps the modes of the user’s files, and warns about readable keys', async () => {
     chmodSync(directory, 0o755);
     chmodSync(at('secrets.yaml'), 0o644);
     mkdirSync(at('operations'), { mode: 0o755 });
@@ -393,12 +391,10 @@ describe('the folder of a store', () => {
     const { repairs } = await open();
 
     expect(repairs).toEqual([
-      `${directory} could be read by others (mode 0755); it is 0700 now`,
-      `${at('operations')} could be read by others (mode 0755); it is 0700 now`,
-      `${at('secrets.yaml')} could be read by others (mode 0644); it is 0600 now`,
+      `other users can read the private keys in ${at('secrets.yaml')}. To fix it, run: chmod 600 ${at('secrets.yaml')}`,
     ]);
     expect([mode('.'), mode('operations'), mode('secrets.yaml'), mode('notes.txt')]).toEqual([
-      0o700, 0o700, 0o600, 0o644,
+      0o755, 0o755, 0o644, 0o644,
     ]);
   });
 
@@ -408,7 +404,7 @@ describe('the folder of a store', () => {
     mkdirSync(at('lock'), { mode: 0o755 });
     writeFileSync(at('kubeconfig'), 'mine', { mode: 0o644 });
 
-    await expect(open()).rejects.toThrow(`${at('secrets.yaml')}: there is no bundle. `);
+    await expect(open()).rejects.toThrow(`${at('secrets.yaml')}: no secrets bundle found. `);
 
     expect([mode('.'), mode('lock'), mode('kubeconfig')]).toEqual([0o755, 0o755, 0o644]);
   });
@@ -454,16 +450,16 @@ describe('the folder of a store', () => {
 
   it('is refused when it belongs to somebody else, is not there, or holds a symbolic link', async () => {
     await expect(open({ uid: 4242 })).rejects.toThrow(
-      /: belongs to user \d+, and this process runs as user 4242\. Run it as that user, or take the file over \(chown\)/,
+      /: belongs to user \d+, but Ichor runs as user 4242\. Run it as that user, or change the owner/,
     );
     await expect(openEmbeddedStore({ directory: at('none') })).rejects.toThrow(
-      'none: there is no such folder. ichor cluster import makes one',
+      'none: no such directory. Create it with ichor cluster import',
     );
     await expect(openEmbeddedStore({ directory: at('secrets.yaml/x') })).rejects.toThrow(
-      'secrets.yaml/x: there is no such folder. ichor cluster import makes one',
+      'secrets.yaml/x: no such directory. Create it with ichor cluster import',
     );
     await expect(openEmbeddedStore({ directory: at('x'.repeat(300)) })).rejects.toThrow(
-      'could not look at it: the file system answered ENAMETOOLONG. Nothing was changed',
+      'could not access it: the file system returned ENAMETOOLONG. Nothing was changed',
     );
     rmSync(at('secrets.yaml'));
     symlinkSync('/etc/hostname', at('secrets.yaml'));

@@ -1,12 +1,13 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { join } from 'node:path';
-import { type AgeCredentials, openBundle } from '../../../pkg/bundle/index.ts';
+import { type BundleCredentials, openBundle } from '../../../pkg/bundle/index.ts';
 import { type Clock, createSystemClock } from '../../../pkg/clock/index.ts';
 import { addressOfEndpoint, parseTalosconfig } from '../../../pkg/talos/index.ts';
 import type { DocumentStore } from '../documents.ts';
 import { fromFileSystem, StoreError } from '../error.ts';
+import { knownCas } from '../known-cas.ts';
 import type { ClusterStore } from '../store.ts';
-import { clearTemporaries, removeFile, replaceFile } from './atomic-file.ts';
+import { clearTemporaries, removeFile, replaceUserFile } from './atomic-file.ts';
 import { appendAuditEntry, parseAudit } from './audit.ts';
 import {
   type BundleFiles,
@@ -17,10 +18,12 @@ import {
   settlePreviousFiles,
   writeRecordFile,
 } from './bundle-files.ts';
-import { createDocumentFiles } from './document-files.ts';
+import { createDocumentFiles, documentPath } from './document-files.ts';
 import { createNodeFileSystem, type StoreFileSystem } from './file-system.ts';
+import { keepOutOfGit, storeGitRules } from './git-guard.ts';
+import { credentialPath } from './layout.ts';
 import { type HeldLock, isHeldLock, type LockMeans, type LockOwner, lockOwner, tryLock } from './lock.ts';
-import { tightenModes } from './modes.ts';
+import { type Inspection, inspectDirectory } from './modes.ts';
 import {
   createOperation,
   deleteOperation,
@@ -30,6 +33,8 @@ import {
   updateOperation,
 } from './operation-files.ts';
 import { createProcesses, type Processes } from './process-identity.ts';
+import { findTalosconfig, type TalosconfigSearch } from './talosconfig-file.ts';
+import { readTextFile } from './text-file.ts';
 import { createWriteLock, type WriteLock } from './write-lock.ts';
 
 /** How to open the folder of a cluster. */
@@ -37,7 +42,9 @@ export interface EmbeddedStoreOptions {
   /** The folder that holds `secrets.yaml` and `talosconfig`. */
   readonly directory: string;
   /** What opens an encrypted bundle. */
-  readonly credentials?: AgeCredentials;
+  readonly credentials?: BundleCredentials;
+  /** The talosconfig that talosctl would use. Read only if the directory has none. */
+  readonly defaultTalosconfig?: string;
   readonly clock?: Clock;
   /** For tests: the file system, the processes of the host, the user that we are, and how bundles are opened. */
   readonly files?: StoreFileSystem;
@@ -50,7 +57,7 @@ export interface EmbeddedStoreOptions {
 /** A cluster folder on this machine. */
 export interface EmbeddedStore extends ClusterStore {
   readonly directory: string;
-  /** File modes that were too open and have been tightened, one sentence each. */
+  /** File modes that were corrected or that the user should correct, one sentence each. */
   readonly repairs: readonly string[];
   /**
    * Takes the lock of the cluster: one process acts on it at a time. Clears what a killed process left half-written.
@@ -66,14 +73,14 @@ export interface EmbeddedStore extends ClusterStore {
 }
 
 /**
- * Opens the folder of a cluster. Only reads, except that modes that let others read are tightened.
+ * Opens the folder of a cluster. Only reads, except that Ichor's own files are reset to mode 0600.
  * Errors: `missing`, `foreign` (another user's files, symbolic links).
  */
 export async function openEmbeddedStore(options: EmbeddedStoreOptions): Promise<EmbeddedStore> {
   const files = options.files ?? createNodeFileSystem();
   const uid = options.uid ?? process.getuid?.();
-  const repairs = await tightenModes(files, { directory: options.directory, uid });
-  return new DirectoryStore(options, { files, repairs });
+  const found = await inspectDirectory(files, { directory: options.directory, uid });
+  return new DirectoryStore(options, files, found);
 }
 
 class DirectoryStore implements EmbeddedStore {
@@ -85,11 +92,14 @@ class DirectoryStore implements EmbeddedStore {
   readonly #bundles: BundleFiles;
   readonly #documents: DocumentStore;
   readonly #operations: OperationFiles;
+  readonly #talosconfig: TalosconfigSearch;
+  /** Call before writing a secret. `paths` are files beyond those that every rotation writes. */
+  readonly #keepOutOfGit: (...paths: string[]) => Promise<void>;
   #lock: HeldLock | undefined;
 
-  constructor(options: EmbeddedStoreOptions, opened: { files: StoreFileSystem; repairs: readonly string[] }) {
+  constructor(options: EmbeddedStoreOptions, files: StoreFileSystem, found: Inspection) {
     const { directory, clock = createSystemClock(), processes = createProcesses(), random = randomBytes } = options;
-    const { files, repairs } = opened;
+    const { repairs, bundleName } = found;
     const now = () => clock.now();
     const uniqueName = () => Buffer.from(random(8)).toString('hex');
     this.directory = directory;
@@ -98,8 +108,14 @@ class DirectoryStore implements EmbeddedStore {
     this.#means = { files, processes, uniqueName, now };
     this.#writeLock = createWriteLock({ ...this.#means, clock }, join(directory, 'lock', 'write'));
     const cache = { documents: new Map(), record: undefined };
-    const { credentials = {}, open = openBundle } = options;
-    this.#bundles = { files, uniqueName, directory, credentials, open, cache };
+    const { defaultTalosconfig, open = openBundle } = options;
+    const credentials = { env: process.env, ...options.credentials };
+    this.#talosconfig = { files, directory, defaultTalosconfig, knownCas: () => knownCas(this) };
+    // Git cannot see a file system that a test supplies.
+    this.#keepOutOfGit = async (...paths) => {
+      if (options.files === undefined) await keepOutOfGit(directory, storeGitRules(directory, found, paths));
+    };
+    this.#bundles = { files, uniqueName, directory, bundleName, credentials, open, cache };
     this.#documents = createDocumentFiles(this.#bundles);
     const operations = { directory: join(directory, 'operations'), newUid: randomUUID, known: new Map() };
     this.#operations = { files, uniqueName, now, ...operations };
@@ -109,6 +125,7 @@ class DirectoryStore implements EmbeddedStore {
     if (this.#lock !== undefined && (await this.#lock.isHeld())) {
       throw new StoreError('locked', this.directory, 'the lock is held by this process already');
     }
+    await this.#keepOutOfGit();
     const directory = join(this.directory, 'lock', 'owner');
     // Under the write lock: so the owner that is taken over is not in the middle of a write, and nobody else's temporary
     // files are cleared.
@@ -131,7 +148,7 @@ class DirectoryStore implements EmbeddedStore {
   }
 
   async endpoints(): Promise<readonly string[]> {
-    const path = join(this.directory, 'talosconfig');
+    const path = credentialPath(this.directory, 'talosconfig');
     const config = parseTalosconfig(await this.readTalosconfig(), path);
     const context = config.contexts[config.context];
     if (context === undefined)
@@ -167,7 +184,8 @@ class DirectoryStore implements EmbeddedStore {
     return this.#documents.readDocument(name);
   }
 
-  writeDocument(...write: Parameters<DocumentStore['writeDocument']>): Promise<void> {
+  async writeDocument(...write: Parameters<DocumentStore['writeDocument']>): Promise<void> {
+    await this.#keepOutOfGit(documentPath(this.directory, write[0]));
     return this.#write(() => this.#documents.writeDocument(...write));
   }
 
@@ -208,26 +226,21 @@ class DirectoryStore implements EmbeddedStore {
   }
 
   async readCredential(name: Parameters<ClusterStore['readCredential']>[0]) {
-    const bytes = await this.#files.read(join(this.directory, name));
-    return bytes === undefined ? undefined : Buffer.from(bytes).toString('utf8');
+    return readTextFile(this.#files, credentialPath(this.directory, name));
   }
 
-  writeCredential(...[name, text]: Parameters<ClusterStore['writeCredential']>) {
-    return this.#write(() => replaceFile(this.#bundles, join(this.directory, name), Buffer.from(text)));
+  async writeCredential(...[name, text]: Parameters<ClusterStore['writeCredential']>) {
+    const path = credentialPath(this.directory, name);
+    await this.#keepOutOfGit(path);
+    return this.#write(() => replaceUserFile(this.#bundles, path, Buffer.from(text)));
   }
 
   removeCredential(name: Parameters<ClusterStore['removeCredential']>[0]) {
-    return this.#write(() => removeFile(this.#files, join(this.directory, name)));
+    return this.#write(() => removeFile(this.#files, credentialPath(this.directory, name)));
   }
 
-  async readTalosconfig(): Promise<string> {
-    const text = await this.readCredential('talosconfig');
-    if (text !== undefined) return text;
-    throw new StoreError(
-      'missing',
-      join(this.directory, 'talosconfig'),
-      'there is no talosconfig. Copy the one of this cluster here',
-    );
+  readTalosconfig(): Promise<string> {
+    return findTalosconfig(this.#talosconfig);
   }
 
   writeTalosconfig(text: string): Promise<void> {
@@ -265,7 +278,7 @@ class DirectoryStore implements EmbeddedStore {
       }
     } catch (cause) {
       throw fromFileSystem(cause, this.directory, {
-        doing: 'clear what a killed process left behind',
+        doing: 'remove temporary files',
         outcome: 'not-done',
       });
     }
@@ -285,6 +298,6 @@ function lockedBy(directory: string, owner: LockOwner, processes: Processes): St
 /** When the lock may be taken over; never from a process that is seen to live. */
 function otherwise(owner: LockOwner, processes: Processes): string {
   if (processes.liveness(owner) === 'alive') return '';
-  if (owner.host !== processes.self().host) return '; if that host is gone for good, take the lock over';
-  return '; if it has ended for certain, as before a reboot (another process may have its number now), take the lock over';
+  if (owner.host !== processes.self().host) return '; if that process has exited, use --take-over';
+  return '; if it has exited and its process ID was reused, use --take-over';
 }

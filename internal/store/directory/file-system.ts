@@ -1,6 +1,8 @@
 import { constants } from 'node:fs';
 import { chmod, link, lstat, open, readdir, readFile, rename, rm } from 'node:fs/promises';
-import { makeFolder } from '../../../pkg/files/index.ts';
+import { makeFolder, readLimited, readProblem, TooLargeError } from '../../../pkg/files/index.ts';
+import { YAML_LIMITS } from '../../../pkg/yaml/index.ts';
+import { fromFileSystem, StoreError } from '../error.ts';
 
 /** What is known of a file without opening it. Symbolic links are not followed. */
 export interface FileFacts {
@@ -44,7 +46,7 @@ const NOT_THERE = ['ENOENT', 'ENOTDIR'];
 /** The file system of the machine that we run on. */
 export function createNodeFileSystem(): StoreFileSystem {
   return {
-    read: (path) => absentAs(undefined, () => readFile(path)),
+    read: readStoreFile,
     // A file in the place of a folder is no empty folder.
     list: (directory) => absentAs([], () => readdir(directory), ['ENOENT']),
     facts: (path) => absentAs(undefined, () => factsOf(path)),
@@ -57,6 +59,18 @@ export function createNodeFileSystem(): StoreFileSystem {
     makeDirectory: makeFolder,
     chmod,
   };
+}
+
+async function readStoreFile(path: string): Promise<Uint8Array | undefined> {
+  try {
+    // The audit trail only grows, and is not YAML.
+    return await absentAs(undefined, () =>
+      path.endsWith('.jsonl') ? readFile(path) : readLimited(path, YAML_LIMITS.bytes),
+    );
+  } catch (cause) {
+    if (cause instanceof TooLargeError) throw new StoreError('malformed', path, readProblem(cause));
+    throw fromFileSystem(cause, path, { doing: 'read it', outcome: 'not-done' });
+  }
 }
 
 async function factsOf(path: string): Promise<FileFacts> {

@@ -1,6 +1,9 @@
 import { join } from 'node:path';
+import { encryptionOf } from '../../../pkg/bundle/index.ts';
+import { shellQuote } from '../../../pkg/files/index.ts';
 import { fromFileSystem, missingBundle, StoreError } from '../error.ts';
 import type { FileFacts, StoreFileSystem } from './file-system.ts';
+import { BUNDLE_NAMES, credentialPath, isOwnFile, isStoreName } from './layout.ts';
 
 /** Who may own the files, and where to look. */
 export interface ModeOptions {
@@ -9,39 +12,59 @@ export interface ModeOptions {
   readonly uid: number | undefined;
 }
 
-const FILE_MODE = 0o600;
-const DIRECTORY_MODE = 0o700;
+/** What opening a cluster directory found. */
+export interface Inspection {
+  readonly bundleName: string;
+  readonly isEncrypted: boolean;
+  /** Modes that were corrected or that the user should correct, one sentence each. */
+  readonly repairs: readonly string[];
+}
 
 /**
- * Makes sure that only the owner can read the store: folders 0700, files 0600. Looser modes are tightened, and each one is
- * returned as a sentence. Refused: a folder or file of another user (who could exchange it under us), and symbolic links
- * (an atomic replacement would replace the link and leave the file behind it as it was).
+ * Finds the bundle and checks owners and modes. Ichor's own files are reset to 0600. The directory, the bundle and the
+ * credentials are the user's, so a loose mode on them is only reported.
  *
- * A folder without a bundle is no cluster's: nothing in it is touched. Somebody who forgets `--dir` stands in a home, in
- * `/tmp` or in `/`, and closing one of those to everybody else would break that machine.
+ * Refused: entries of another user, who could swap them, and symbolic links, because an atomic write would replace the
+ * link and leave its target out of date.
  */
-export async function tightenModes(files: StoreFileSystem, options: ModeOptions): Promise<string[]> {
+export async function inspectDirectory(files: StoreFileSystem, options: ModeOptions): Promise<Inspection> {
   const { directory } = options;
   const facts = await look(files, directory);
   if (facts === undefined)
-    throw new StoreError('missing', directory, 'there is no such folder. ichor cluster import makes one');
+    throw new StoreError('missing', directory, 'no such directory. Create it with ichor cluster import');
   if (facts.kind !== 'directory')
-    throw new StoreError('foreign', directory, 'is no folder (a symbolic link is not followed)');
-  const bundle = join(directory, 'secrets.yaml');
-  if ((await look(files, bundle)) === undefined) throw missingBundle(bundle);
+    throw new StoreError('foreign', directory, 'is not a directory (symbolic links are not followed)');
+  const bundleName = await bundleNameIn(files, directory);
+  await checkOwner(files, options, directory, 0);
+  const credentials = [credentialPath(directory, 'talosconfig'), credentialPath(directory, 'kubeconfig')];
+  for (const path of credentials) await checkOwner(files, options, path, 0);
   const repairs: string[] = [];
-  await tightenTree(files, options, { path: directory, depth: 0, repairs });
-  return repairs;
+  for (const name of (await files.list(directory)).filter(isStoreName).sort()) {
+    if (BUNDLE_NAMES.includes(name) && name !== bundleName) continue;
+    // A user's repository may have an archive/ of its own, and Ichor reads nothing from there.
+    await checkOwner(files, options, join(directory, name), name === 'archive' ? 0 : 1);
+    if (isOwnFile(name)) repairs.push(...(await tighten(files, join(directory, name))));
+  }
+  const bundle = join(directory, bundleName);
+  const isEncrypted = encryptionOf((await files.read(bundle)) ?? new Uint8Array(), bundle) !== undefined;
+  if ((facts.mode & 0o002) !== 0) repairs.push(`every user can write to ${directory}. Use a private directory`);
+  // Other users reach a file only through a directory that they may enter.
+  const readable = (facts.mode & 0o011) << 2;
+  for (const path of isEncrypted ? credentials : [bundle, ...credentials]) {
+    if ((((await look(files, path))?.mode ?? 0) & readable) === 0) continue;
+    repairs.push(`other users can read the private keys in ${path}. To fix it, run: chmod 600 ${shellQuote(path)}`);
+  }
+  return { bundleName, isEncrypted, repairs };
 }
 
-interface Visit {
-  readonly path: string;
-  readonly depth: number;
-  readonly repairs: string[];
+async function bundleNameIn(files: StoreFileSystem, directory: string): Promise<string> {
+  for (const name of BUNDLE_NAMES) if ((await look(files, join(directory, name))) !== undefined) return name;
+  const talm = join(directory, 'secrets.encrypted.yaml');
+  if ((await look(files, talm)) === undefined) throw missingBundle(join(directory, 'secrets.yaml'));
+  throw new StoreError('malformed', talm, 'is encrypted by talm. Run talm init --decrypt first');
 }
 
-async function tightenTree(files: StoreFileSystem, options: ModeOptions, visit: Visit): Promise<void> {
-  const { path, depth, repairs } = visit;
+async function checkOwner(files: StoreFileSystem, options: ModeOptions, path: string, levels: number): Promise<void> {
   const facts = await look(files, path);
   if (facts === undefined) return;
   if (facts.kind === 'other')
@@ -50,51 +73,28 @@ async function tightenTree(files: StoreFileSystem, options: ModeOptions, visit: 
     throw new StoreError(
       'foreign',
       path,
-      `belongs to user ${facts.uid}, and this process runs as user ${options.uid}. Run it as that user, or take the file over (chown)`,
+      `belongs to user ${facts.uid}, but Ichor runs as user ${options.uid}. Run it as that user, or change the owner`,
     );
   }
-  const wanted = facts.kind === 'directory' ? DIRECTORY_MODE : FILE_MODE;
-  if ((facts.mode & 0o077) !== 0) {
-    await tighten(files, path, wanted);
-    repairs.push(`${path} could be read by others (mode ${octal(facts.mode)}); it is ${octal(wanted)} now`);
-  }
-  // A store is two levels deep; whatever else somebody keeps below is not ours to change.
-  if (facts.kind !== 'directory' || depth >= 2) return;
-  for (const name of (await files.list(path)).sort()) {
-    if (depth > 0 || isStoreName(name))
-      await tightenTree(files, options, { path: join(path, name), depth: depth + 1, repairs });
-  }
+  if (facts.kind !== 'directory' || levels === 0) return;
+  for (const name of await files.list(path)) await checkOwner(files, options, join(path, name), levels - 1);
 }
 
-/**
- * Whether a file or a folder of this name, in the folder of a cluster, is one that a store keeps. The whole name counts:
- * somebody else's `archive.tar`, or a link `kubeconfig-prod`, is not ours to change or to refuse.
- */
-export function isStoreName(name: string): boolean {
-  return (
-    /^(operations|documents|archive|lock|audit\.jsonl|(secrets|rotation|keyrotation)\.yaml)$/.test(name) ||
-    /^secrets\.previous-[0-9a-f]{12}\.yaml$/.test(name) ||
-    /^(talosconfig|kubeconfig)(\.new|\.old)?$/.test(name)
-  );
-}
-
-/** What is there; a folder that we may not enter, or a name that is too long, is the person's to mend and no mistake of ours. */
 async function look(files: StoreFileSystem, path: string): Promise<FileFacts | undefined> {
   try {
     return await files.facts(path);
   } catch (cause) {
-    throw fromFileSystem(cause, path, { doing: 'look at it', outcome: 'not-done' });
+    throw fromFileSystem(cause, path, { doing: 'access it', outcome: 'not-done' });
   }
 }
 
-async function tighten(files: StoreFileSystem, path: string, mode: number): Promise<void> {
+async function tighten(files: StoreFileSystem, path: string): Promise<string[]> {
+  const facts = await look(files, path);
+  if (facts?.kind !== 'file' || (facts.mode & 0o077) === 0) return [];
   try {
-    await files.chmod(path, mode);
+    await files.chmod(path, 0o600);
   } catch (cause) {
-    throw fromFileSystem(cause, path, { doing: `close it to other users (chmod ${octal(mode)})`, outcome: 'not-done' });
+    throw fromFileSystem(cause, path, { doing: 'change its mode to 0600', outcome: 'not-done' });
   }
-}
-
-function octal(mode: number): string {
-  return `0${mode.toString(8)}`;
+  return [`changed the mode of ${path} from 0${facts.mode.toString(8)} to 0600`];
 }

@@ -1,9 +1,11 @@
 import { join } from 'node:path';
-import { parseDocument, stringify } from 'yaml';
+import { stringify } from 'yaml';
 import { API_VERSION, HANDOFF_ANNOTATION, pendingStatus, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { decodeText, parseYaml } from '../../../pkg/yaml/index.ts';
 import { StaleOperationError, StoreError } from '../error.ts';
 import type { NewOperation, OperationChange } from '../store.ts';
 import { createFile, ensureDirectory, removeFile, replaceFile, type WriteMeans } from './atomic-file.ts';
+import { readingFile } from './text-file.ts';
 
 /** Where operations are kept, and what making one needs. */
 export interface OperationFiles extends WriteMeans {
@@ -116,10 +118,8 @@ async function readFileAt({ files, known }: OperationFiles, path: string): Promi
   }
   const before = known.get(path);
   if (before !== undefined && Buffer.compare(before.bytes, bytes) === 0) return before.operation;
-  const document = parseDocument(Buffer.from(bytes).toString('utf8'), { prettyErrors: false });
-  const problem = document.errors[0];
-  if (problem !== undefined) throw new StoreError('malformed', path, `is not valid YAML (${problem.message})`);
-  const operation = frozen(validated(path, document.toJS()));
+  const value = readingFile(path, () => parseYaml(decodeText(bytes)));
+  const operation = frozen(validated(path, value));
   known.set(path, { bytes, operation });
   return operation;
 }
@@ -134,7 +134,7 @@ function validated(path: string, value: unknown): TalosOperation {
   const parsed = TalosOperation.safeParse(value);
   if (parsed.success) return parsed.data;
   const problems = parsed.error.issues.map((issue) => `${issue.path.join('.') || 'the operation'}: ${issue.message}`);
-  throw new StoreError('malformed', path, `is no valid operation. ${problems.join('; ')}`);
+  throw new StoreError('malformed', path, `is not a valid operation. ${problems.join('; ')}`);
 }
 
 function render(operation: TalosOperation): Uint8Array {
@@ -152,6 +152,6 @@ function pathOf({ directory }: OperationFiles, name: string): string {
   throw new StoreError(
     'malformed',
     directory,
-    `"${name}" is no name for an operation; expected lower-case letters, digits and dashes, at most 63`,
+    `"${name}" is not a valid operation name; expected lower-case letters, digits and dashes, at most 63`,
   );
 }

@@ -1,0 +1,79 @@
+import { resolve } from 'node:path';
+import { type BundleDocument, encryptionOf, extractBundle, STATE_LIMITS } from '../../../pkg/bundle/index.ts';
+import { readLimited, readProblem } from '../../../pkg/files/index.ts';
+import type { Certificate } from '../../../pkg/pki/index.ts';
+import { readTalosconfigFile, selectContext, writeTalosconfig } from '../../../pkg/talos/index.ts';
+import type { NewDirectory } from '../../operations/import/create-directory.ts';
+import type { Origin } from '../../operations/import/origin.ts';
+import { bundleFromCluster, type VerifiedBundle, verifyBundle } from '../../operations/import/read-cluster.ts';
+import { CliError } from '../cli-error.ts';
+import { flag, type Invocation, list, text } from '../command.ts';
+import { credentialsOf, defaultTalosconfigOf, passphraseFor } from '../open-cluster.ts';
+
+/** A bundle and a talosconfig, as the command line names them. */
+export interface ImportSource extends NewDirectory {
+  /** With `--offline`, the name and endpoints of the talosconfig context. */
+  readonly cluster: VerifiedBundle['cluster'];
+  readonly context: string;
+}
+
+/** Reads `--talosconfig`, `--context`, `--secrets`, `--identity` and `--offline`, and prints any warnings. */
+export async function readImportSource(invocation: Invocation): Promise<ImportSource> {
+  const { argument, options, environment, output } = invocation;
+  const secrets = text(options, 'secrets');
+  if (secrets === undefined) refuseUnusedOptions(options);
+  const named = text(options, 'talosconfig') ?? defaultTalosconfigOf(environment);
+  const talosconfigPath = resolve(environment.workingDirectory, named);
+  const context = selectContext(await readTalosconfigFile(talosconfigPath), talosconfigPath, text(options, 'context'));
+  const talosconfig = writeTalosconfig({ context: context.name, contexts: { [context.name]: context } });
+  const file = secrets === undefined ? undefined : await readBundleInput(invocation, secrets, context.trust);
+  const source = { talosconfig, talosconfigPath, context: context.name, origin: file?.origin };
+  if (file !== undefined && flag(options, 'offline')) {
+    return { ...source, ...file, cluster: { name: context.name, endpoint: context.endpoints.join(', ') } };
+  }
+  const target = { connections: await environment.connections(), context, name: argument };
+  const { warnings, ...verified } = await (file === undefined
+    ? bundleFromCluster(target)
+    : verifyBundle(file.document, target, environment.clock.now()));
+  for (const warning of warnings) output.say(`note: ${warning}`);
+  return { ...source, ...verified };
+}
+
+/** An ignored `--identity` would let the user believe that the imported bundle is encrypted. */
+function refuseUnusedOptions(options: Invocation['options']): void {
+  if (flag(options, 'offline')) {
+    throw new CliError('usage', '--offline requires --secrets', 'Without it, the bundle is read from a control plane.');
+  }
+  if (text(options, 'identity') !== undefined) {
+    throw new CliError('usage', '--identity requires --secrets', 'To encrypt the imported bundle, use --recipient.');
+  }
+}
+
+async function readBundleInput(
+  invocation: Invocation,
+  name: string,
+  trust: readonly Certificate[],
+): Promise<{ readonly document: BundleDocument; readonly origin: Origin }> {
+  const { options, environment } = invocation;
+  const file = name === '-' || name === '/dev/stdin' ? undefined : resolve(environment.workingDirectory, name);
+  const path = file ?? 'standard input';
+  const bytes = await readLimited(file ?? environment.stdin(), STATE_LIMITS.bytes).catch((cause: unknown) => {
+    throw new CliError('directory', `${path} ${readProblem(cause)}`, 'Check --secrets.', cause);
+  });
+  if (file === undefined && bytes.length === 0) {
+    throw new CliError('directory', 'standard input is empty', 'Check the command before the pipe.');
+  }
+  if (list(options, 'recipient') !== undefined && encryptionOf(bytes, path) !== undefined) {
+    throw new CliError(
+      'usage',
+      `${path} is already encrypted; --recipient applies only to a plain bundle`,
+      'Omit --recipient to keep its recipients. Nothing was written.',
+    );
+  }
+  const how = { path, trust, ...(await credentialsOf(invocation)) };
+  const first = extractBundle(bytes, how);
+  const passphrase = await passphraseFor(() => first, environment);
+  const { document, source } = await (passphrase === undefined ? first : extractBundle(bytes, { ...how, passphrase }));
+  // The path of a shell's process substitution means nothing later.
+  return { document, origin: { ...source, path: file?.startsWith('/dev/fd/') ? undefined : file } };
+}

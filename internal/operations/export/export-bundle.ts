@@ -1,0 +1,94 @@
+import { targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import {
+  type BundleDocument,
+  bundleFields,
+  bundleFromParts,
+  CA_TARGETS,
+  caOf,
+  createEnvelope,
+  exportFingerprint,
+  type KeyTarget,
+  type SecretsBundle,
+  TALOSCTL_LAYOUT,
+} from '../../../pkg/bundle/index.ts';
+import type { CaTarget } from '../../../pkg/pki/index.ts';
+import type { ClusterStore } from '../../store/index.ts';
+import { OperationError } from '../error.ts';
+import { writeKeyFile, writePrivateFile } from '../handoff/private-file.ts';
+
+/**
+ * - `original`: the stored file, still encrypted if it is.
+ * - `talosctl`: the decrypted layout of `talosctl gen secrets`, which `terraform import` also reads.
+ * - `changed-fields`: a decrypted JSON object of the fields that rotations have changed.
+ */
+export type ExportFormat = 'original' | 'talosctl' | 'changed-fields';
+
+/** How to export a bundle. */
+export interface ExportOptions {
+  /** The destination, for errors. */
+  readonly path: string;
+  /** Encrypts the export for these age recipients only. */
+  readonly recipients?: readonly string[] | undefined;
+}
+
+/** An export. Only `bytes` is secret. */
+export interface ExportedBundle {
+  readonly bytes: Uint8Array;
+  readonly encrypted: boolean;
+  readonly fingerprint: string;
+  readonly certificates: readonly { readonly name: CaTarget; readonly fingerprint: string }[];
+}
+
+/** Exports the bundle of a cluster. Errors: `refused` for `changed-fields` if no rotation has completed. */
+export async function exportBundle(
+  store: Pick<ClusterStore, 'readBundle' | 'listOperations'>,
+  options: ExportOptions & { readonly format?: ExportFormat },
+): Promise<ExportedBundle> {
+  const { format = 'original' } = options;
+  const document = await store.readBundle();
+  const { bundle } = document;
+  if (format === 'original') return exportDocument(document, options);
+  if (format === 'talosctl') return exportDocument(bundleFromParts(bundle, options), options);
+  const rotated = (await store.listOperations())
+    .filter(({ status }) => status.completedAt !== undefined)
+    .flatMap((operation) => targetsOfOperation(operation));
+  if (rotated.length === 0) {
+    const advice = 'To export every field, use --format talosctl.';
+    throw new OperationError('refused', 'no completed rotation is recorded for this cluster', advice);
+  }
+  const changed = new Set(rotated.flatMap(fieldsOf).map((field) => field.join('.')));
+  const fields = bundleFields(bundle)
+    .map(([field, value]) => [field.join('.'), value] as const)
+    .filter(([name]) => changed.has(name));
+  return exportPlain(Buffer.from(`${JSON.stringify(Object.fromEntries(fields), undefined, 2)}\n`), bundle, options);
+}
+
+/** Exports a bundle as it is, or encrypted for other recipients. */
+export async function exportDocument(document: BundleDocument, options: ExportOptions): Promise<ExportedBundle> {
+  if (options.recipients !== undefined) return exportPlain(document.expose(), document.bundle, options);
+  return { bytes: await document.write(), encrypted: document.encrypted, ...fingerprintsOf(document.bundle) };
+}
+
+/** Writes an export with mode 0600, and keeps a plain one out of git. */
+export function writeExport(path: string, { bytes, encrypted }: ExportedBundle): Promise<void> {
+  return encrypted ? writePrivateFile(path, bytes) : writeKeyFile(path, bytes);
+}
+
+async function exportPlain(plain: Uint8Array, bundle: SecretsBundle, options: ExportOptions): Promise<ExportedBundle> {
+  const { recipients, path } = options;
+  const sealed = recipients && (await createEnvelope({ recipients }, { armored: true }).seal(plain, path));
+  return { bytes: sealed ?? plain, encrypted: sealed !== undefined, ...fingerprintsOf(bundle) };
+}
+
+function fingerprintsOf(bundle: SecretsBundle): Pick<ExportedBundle, 'fingerprint' | 'certificates'> {
+  return {
+    fingerprint: exportFingerprint(bundle),
+    certificates: CA_TARGETS.map((name) => ({ name, fingerprint: caOf(bundle, name).certificate.fingerprint })),
+  };
+}
+
+function fieldsOf(target: CaTarget | KeyTarget): (readonly string[])[] {
+  if (target === 'etcd-encryption') return [TALOSCTL_LAYOUT.secretbox, TALOSCTL_LAYOUT.aescbc];
+  if (target === 'service-account') return [TALOSCTL_LAYOUT.serviceAccountKey];
+  return Object.values(TALOSCTL_LAYOUT.cas[target]);
+}

@@ -1,0 +1,131 @@
+import {
+  type BundleDocument,
+  BundleError,
+  bundleFromParts,
+  bundlePartsOf,
+  CA_TARGETS,
+  caOf,
+  type SecretsBundle,
+} from '../../../pkg/bundle/index.ts';
+import { isOmniEndpoint, type MachineConfigView, readMachineConfig } from '../../../pkg/machineconfig/index.ts';
+import { type CertificateAndKey, issueLeaf, talosAdminProfile } from '../../../pkg/pki/index.ts';
+import { addressOfEndpoint, isTalosError, type TalosContext } from '../../../pkg/talos/index.ts';
+import type { Connections } from '../../engine/index.ts';
+import { checkClusterName } from '../cluster-name.ts';
+import { firstAnswer } from '../cluster-view.ts';
+import { OperationError } from '../error.ts';
+
+/** The cluster to import, and how to reach it. */
+export interface ImportTarget {
+  readonly connections: Connections;
+  readonly context: TalosContext & { readonly credentials: CertificateAndKey };
+  /** The name that the cluster must have, if the user gave one. */
+  readonly name?: string | undefined;
+}
+
+/** A bundle that matches a running cluster. */
+export interface VerifiedBundle {
+  readonly document: BundleDocument;
+  readonly cluster: { readonly name: string; readonly endpoint: string };
+  readonly warnings: readonly string[];
+}
+
+interface ControlPlane extends Omit<VerifiedBundle, 'document'> {
+  readonly address: string;
+  readonly secrets: SecretsBundle;
+}
+
+/** Builds the bundle from the config of the first endpoint that answers. Needs the os:admin role. */
+export async function bundleFromCluster(target: ImportTarget): Promise<VerifiedBundle> {
+  const { secrets, cluster, warnings } = await readControlPlane(target);
+  return { document: bundleFromParts(secrets, { path: 'secrets.yaml' }), cluster, warnings };
+}
+
+/** Compares a bundle with a control plane, so that a wrong file is found before a rotation. Errors: `refused`. */
+export async function verifyBundle(
+  document: BundleDocument,
+  target: ImportTarget,
+  now: number,
+): Promise<VerifiedBundle> {
+  const { bundle, path } = document;
+  const mismatch = (detail: string): OperationError =>
+    new OperationError(
+      'refused',
+      `${path} is not the bundle of this cluster: ${detail}`,
+      'Check the talosconfig context and the file, or omit --secrets to read the bundle from a control plane. Nothing was written.',
+    );
+  // A certificate from the bundle works even if the talosconfig has expired.
+  const credentials = await issueLeaf(bundle.talos, talosAdminProfile({ now }));
+  const context = { ...target.context, trust: [bundle.talos.certificate], credentials };
+  const live = await readControlPlane({ ...target, context }).catch((error: unknown) => {
+    throw isTalosError(error, 'untrusted-server', 'untrusted-client') ? mismatch(error.message) : error;
+  });
+  for (const ca of CA_TARGETS) {
+    const [running, stored] = [live.secrets, bundle].map((each) => caOf(each, ca).certificate.fingerprint);
+    if (running !== stored) throw mismatch(`${live.address} uses the ${ca} CA ${running}, but the file has ${stored}`);
+  }
+  if (hasEncryptionKey(live.secrets) && !hasEncryptionKey(bundle)) {
+    throw mismatch(`${live.address} encrypts Secrets in etcd, but the file has no encryption key`);
+  }
+  return { document, cluster: live.cluster, warnings: live.warnings };
+}
+
+function hasEncryptionKey(bundle: SecretsBundle): boolean {
+  return (bundle.secretboxEncryptionSecret ?? bundle.aescbcEncryptionSecret) !== undefined;
+}
+
+async function readControlPlane(target: ImportTarget): Promise<ControlPlane> {
+  const { config, address } = await readConfig(target);
+  const where = `the config of ${address}`;
+  const secrets = secretsIn(config, where);
+  const view = readMachineConfig(config, where);
+  const { clusterName: name = 'cluster', endpoint = address } = view;
+  const advice = 'Check --talosconfig and --context. To choose the directory name, use --dir. Nothing was changed.';
+  checkClusterName(target.name, [{ name, by: address }], advice);
+  if (isOmniEndpoint(endpoint)) {
+    throw new OperationError('refused', `Omni manages the secrets of cluster ${name}`, 'Rotate its CAs in Omni.');
+  }
+  return { address, secrets, cluster: { name, endpoint }, warnings: extraCas(view, address) };
+}
+
+async function readConfig({ connections, context }: ImportTarget): Promise<{ config: string; address: string }> {
+  const { endpoints, trust, credentials } = context;
+  if (endpoints.length === 0) {
+    const advice = 'Add the control plane addresses with talosctl config endpoint.';
+    throw new OperationError('directory', 'the talosconfig has no endpoints', advice);
+  }
+  return firstAnswer(endpoints.map(addressOfEndpoint), async (address) => {
+    const client = connections.talos({ name: address, address, trust, credentials });
+    try {
+      return { config: (await client.configuration('active')).config.expose(), address };
+    } finally {
+      client.close();
+    }
+  });
+}
+
+function secretsIn(config: string, where: string): SecretsBundle {
+  try {
+    return bundlePartsOf(config, where);
+  } catch (error) {
+    if (!(error instanceof BundleError)) throw error;
+    const advice =
+      error.field === 'machine.type'
+        ? 'Use a control plane as the endpoint in the talosconfig.'
+        : 'If a rotation is in progress, finish it first. Otherwise import a file with --secrets.';
+    throw new OperationError('refused', error.message, `${advice} Nothing was written.`, error);
+  }
+}
+
+/** An extra accepted CA may belong to a rotation or be there on purpose. They look alike, so it is only a warning. */
+function extraCas(view: MachineConfigView, address: string): string[] {
+  return (['talos', 'kubernetes', 'aggregator'] as const).flatMap((target) => {
+    const { accepted = [], issuing } = view[target] ?? {};
+    return accepted
+      .filter(({ fingerprint }) => fingerprint !== issuing?.fingerprint)
+      .map(
+        ({ fingerprint }) =>
+          `${address} also accepts the ${target} CA ${fingerprint.slice(0, 16)}. If a rotation is in progress, import again after it finishes`,
+      );
+  });
+}

@@ -1,0 +1,51 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { CredentialName } from '../store.ts';
+
+/** The names that talosctl, talhelper and topf users give a bundle. The first one that exists is used. */
+export const BUNDLE_NAMES: readonly string[] = [
+  'secrets.yaml',
+  'talsecret.sops.yaml',
+  'talsecret.sops.yml',
+  'secrets.sops.yaml',
+  'secrets.sops.yml',
+  'talsecret.yaml',
+  'talsecret.yml',
+];
+
+/** The directory that talhelper writes machine configs and the talosconfig to. */
+export const RENDERED_DIRECTORY = 'clusterconfig';
+
+/** Records where `ichor cluster import` read the bundle from. Holds no secret. */
+export const ORIGIN_NAME = 'imported-from.json';
+
+/** The path of the bundle in a directory, if it has one. */
+export function findBundle(directory: string): string | undefined {
+  return BUNDLE_NAMES.map((name) => join(directory, name)).find((path) => existsSync(path));
+}
+
+/** Where a directory keeps a credential file: beside the bundle, unless it is only in talhelper's output directory. */
+export function credentialPath(directory: string, name: CredentialName): string {
+  const inUse = name.replace(/\.new$/, '');
+  const rendered = join(directory, RENDERED_DIRECTORY);
+  return join(!existsSync(join(directory, inUse)) && existsSync(join(rendered, inUse)) ? rendered : directory, name);
+}
+
+/** Whether only Ichor creates a file of this name in a cluster directory. */
+export function isOwnFile(name: string): boolean {
+  return /^(audit\.jsonl|(key)?rotation\.yaml|secrets\.previous-[0-9a-f]{12}\.yaml|(talos|kube)config\.(new|old))$/.test(
+    name,
+  );
+}
+
+/**
+ * Whether the store reads or writes an entry of this name. The whole name counts: a user's `archive.tar` or
+ * `kubeconfig-prod` is not part of the store.
+ */
+export function isStoreName(name: string): boolean {
+  return (
+    isOwnFile(name) ||
+    [...BUNDLE_NAMES, ORIGIN_NAME].includes(name) ||
+    /^(operations|documents|archive|lock|talosconfig|kubeconfig)$/.test(name)
+  );
+}

@@ -1,0 +1,34 @@
+import { encodingOf } from '../yaml/index.ts';
+import { type AgeCredentials, isAgeEncrypted, openEnvelope } from './envelope.ts';
+import { BundleError } from './error.ts';
+import type { Encryption, Opened } from './protection.ts';
+import { looksLikeSops } from './sops/metadata.ts';
+import type { SopsOptions } from './sops/program.ts';
+import { openSops } from './sops/protection.ts';
+
+/** What decrypts a bundle. */
+export type BundleCredentials = AgeCredentials & SopsOptions;
+
+/** How to open a bundle. */
+export interface OpenBundleOptions extends BundleCredentials {
+  /** The file's name for messages; nothing is read from it. */
+  readonly path: string;
+}
+
+/** How a file is encrypted, if it is. Decrypts nothing. */
+export function encryptionOf(bytes: Uint8Array, path: string): Encryption | undefined {
+  if (isAgeEncrypted(bytes, path)) return 'age';
+  return looksLikeSops(new TextDecoder(encodingOf(bytes)).decode(bytes)) ? 'sops' : undefined;
+}
+
+/** Decrypts a file that is encrypted with age or SOPS. Any other file is returned as it is. */
+export async function openFile(bytes: Uint8Array, options: OpenBundleOptions): Promise<Opened> {
+  const { path } = options;
+  if (bytes.length === 0) throw new BundleError('missing', { path }, 'is empty. Restore it from a backup');
+  if (!isAgeEncrypted(bytes, path)) {
+    return (await openSops(bytes, path, options)) ?? { plain: bytes, protection: undefined };
+  }
+  const { plain, envelope } = await openEnvelope(bytes, options, path);
+  const { byPassphrase, seal, open } = envelope;
+  return { plain, protection: { kind: 'age', byPassphrase, reseal: seal, sealBundle: seal, seal, open } };
+}

@@ -1,0 +1,21 @@
+/** The tool that a file is encrypted with. */
+export type Encryption = 'age' | 'sops';
+
+/** Encrypts and decrypts for the recipients of a file that was opened. `path` is only for errors. */
+export interface Protection {
+  readonly kind: Encryption;
+  readonly byPassphrase: boolean;
+  /** Encrypts a new version of the opened file, in the same form and with the same rules. */
+  reseal(plain: Uint8Array, path: string): Promise<Uint8Array>;
+  /** Encrypts every value of a bundle in the talosctl layout. */
+  sealBundle(plain: Uint8Array, path: string): Promise<Uint8Array>;
+  /** Encrypts any content as a whole. `open` returns the same bytes. */
+  seal(plain: Uint8Array, path: string): Promise<Uint8Array>;
+  open(sealed: Uint8Array, path: string): Promise<Uint8Array>;
+}
+
+/** The content of a file, and its protection if it was encrypted. */
+export interface Opened {
+  readonly plain: Uint8Array;
+  readonly protection: Protection | undefined;
+}

@@ -1,0 +1,70 @@
+import { execFile } from 'node:child_process';
+import { appendFile, readFile, realpath, stat } from 'node:fs/promises';
+import { dirname, join, relative, resolve } from 'node:path';
+import { makeFolder } from './make-folder.ts';
+
+const HEADER = '# Added by Ichor: these files may hold private keys.';
+
+interface WorkTree {
+  /** The directory that was asked about, relative to the top of the work tree. */
+  readonly prefix: string;
+  readonly excludeFile: string;
+}
+
+/**
+ * Makes git ignore `patterns` in `directory`, if it is inside a work tree. The rules go into `.git/info/exclude`, so no
+ * file under version control changes. Does not need the git program.
+ */
+export async function excludeFromGit(directory: string, patterns: readonly string[]): Promise<void> {
+  const tree = await workTreeOf(directory);
+  if (tree === undefined) return;
+  const text = await readFile(tree.excludeFile, 'utf8').catch(() => '');
+  const present = new Set(text.split(/\r?\n/));
+  const rules = patterns.map((pattern) => join('/', gitPattern(tree.prefix), pattern));
+  const missing = [HEADER, ...rules].filter((line) => !present.has(line));
+  if (missing.length === 0) return;
+  await makeFolder(dirname(tree.excludeFile));
+  await appendFile(tree.excludeFile, `${text === '' || text.endsWith('\n') ? '' : '\n'}${missing.join('\n')}\n`);
+}
+
+/** The ignore pattern that matches this name literally. */
+export function gitPattern(name: string): string {
+  return name.replace(/[\\*?[ ]/g, '\\$&').replace(/[\r\n]/g, '?');
+}
+
+/**
+ * The names that `git add -A` would stage if they existed in `directory`: tracked files, and files that no rule ignores.
+ * Empty outside a work tree, and if git cannot run there.
+ */
+export async function visibleToGit(directory: string, names: readonly string[]): Promise<string[]> {
+  if (names.length === 0 || (await workTreeOf(directory)) === undefined) return [];
+  return new Promise((done) => {
+    const options = { cwd: directory, timeout: 30_000 };
+    const git = execFile('git', ['check-ignore', '--stdin', '-z'], options, (error, stdout) => {
+      const ignored = stdout.split('\0');
+      // Exit code 1 means that none of them is ignored.
+      done(error === null || error.code === 1 ? names.filter((name) => !ignored.includes(`./${name}`)) : []);
+    });
+    git.stdin?.on('error', () => undefined).end(names.map((name) => `./${name}\0`).join(''));
+  });
+}
+
+async function workTreeOf(directory: string): Promise<WorkTree | undefined> {
+  const start = await realpath(directory);
+  for (let top = start; ; top = dirname(top)) {
+    const gitDirectory = await gitDirectoryAt(top);
+    if (gitDirectory !== undefined) {
+      // Linked work trees share the exclude file of the main one.
+      const common = await readFile(join(gitDirectory, 'commondir'), 'utf8').catch(() => '.');
+      return { prefix: relative(top, start), excludeFile: resolve(gitDirectory, common.trim(), 'info', 'exclude') };
+    }
+    if (top === dirname(top)) return undefined;
+  }
+}
+
+/** In a linked work tree or a submodule, `.git` is a file that names the real directory. */
+async function gitDirectoryAt(top: string): Promise<string | undefined> {
+  const link = await readFile(join(top, '.git'), 'utf8').catch(() => '');
+  const path = resolve(top, /^gitdir: (.+)$/m.exec(link)?.[1] ?? '.git');
+  return (await stat(join(path, 'HEAD')).catch(() => undefined)) === undefined ? undefined : path;
+}

@@ -1,0 +1,7 @@
+// Public.
+export { editYaml, indentOf, type YamlEdit } from './edit.ts';
+export { decodeText, encodeText, encodingOf, type TextEncoding, withoutBom } from './encoding.ts';
+export { mapYamlError, YamlError } from './error.ts';
+export { overLimit, YAML_LIMITS } from './limits.ts';
+export { lineAt, parseDocuments, parseOneDocument, parseYaml, plainValue, type YamlSchema } from './parse.ts';
+export { fieldAt, isMapping, listAt, type Mapping, stringAt } from './values.ts';
