@@ -10,13 +10,16 @@ export const CONTAINER = {
   Cmd: ['controller'],
 } as const;
 
-/** Writes the image's files to `root`: the running Node.js, its shared libraries and the built program. */
+/** Evacuation hooks are started through it. */
+const SHELL = '/bin/sh';
+
+/** Writes the image's files to `root`: the running Node.js, a shell, their shared libraries and the built program. */
 export async function writeRootfs(root: string, dist: string): Promise<void> {
-  const libraries = execFileSync('ldd', [process.execPath], { encoding: 'utf8' }).match(/\/\S+(?= \(0x)/g) ?? [];
+  const libraries = execFileSync('ldd', [process.execPath, SHELL], { encoding: 'utf8' }).match(/\/\S+(?= \(0x)/g) ?? [];
   const copy = (from: string, to: string): Promise<void> =>
     cp(from, join(root, to), { recursive: true, dereference: true });
 
-  for (const library of libraries) await copy(library, library);
+  for (const file of new Set([SHELL, ...libraries])) await copy(file, file);
   await copy(process.execPath, 'usr/local/bin/node');
   await copy(dist, 'opt/ichor/dist');
   await copy(join(import.meta.dirname, '..', 'LICENSE'), 'opt/ichor/LICENSE');

@@ -1,0 +1,99 @@
+{{- if .Values.prometheusRule.enabled }}
+{{- $runbook := .Values.prometheusRule.runbookURL }}
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  name: {{ .Release.Name }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels:
+    {{- include "ichor.labels" . | nindent 4 }}
+    {{- with .Values.prometheusRule.labels }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+spec:
+  groups:
+    # Every replica reports every cluster, so each rule takes the maximum.
+    - name: ichor
+      rules:
+        - alert: IchorRotationStuck
+          expr: |
+            time() - max by (cluster_namespace, cluster, operation) (ichor_operation_stage_start_time_seconds) > {{ int .Values.prometheusRule.stuckAfterSeconds }}
+            and max by (cluster_namespace, cluster, operation) (ichor_operation_info{phase!="Completed"})
+          for: 5m
+          labels: { severity: warning }
+          annotations:
+            summary: A rotation has stayed in one stage for too long.
+            runbook_url: {{ print $runbook "#ichorrotationstuck" | quote }}
+        - alert: IchorRotationFailing
+          expr: |
+            max by (cluster_namespace, cluster, operation) (ichor_operation_info{phase="Paused", reason!="PausedByUser"}) == 1
+          for: 10m
+          labels: { severity: critical }
+          annotations:
+            summary: A rotation is blocked.
+            runbook_url: {{ print $runbook "#ichorrotationfailing" | quote }}
+        - alert: IchorRotationOverdue
+          expr: |
+            time() - max by (cluster_namespace, cluster, policy) (ichor_policy_next_run_timestamp_seconds) > 86400
+            unless on (cluster_namespace, policy) ichor_policy_suspended == 1
+          for: 5m
+          labels: { severity: warning }
+          annotations:
+            summary: A scheduled rotation is more than a day late.
+            runbook_url: {{ print $runbook "#ichorrotationoverdue" | quote }}
+        - alert: IchorNodeDeploymentFailed
+          expr: |
+            max by (cluster_namespace, cluster, node) (ichor_policy_node_deploy_failed) == 1
+          for: 5m
+          labels: { severity: critical }
+          annotations:
+            summary: A node has not loaded the new key revision.
+            runbook_url: {{ print $runbook "#ichornodedeploymentfailed" | quote }}
+        - alert: IchorPolicyInvalid
+          expr: |
+            max by (cluster_namespace, policy) (ichor_policy_valid) == 0
+          for: 5m
+          labels: { severity: warning }
+          annotations:
+            summary: A RotationPolicy is invalid and rotates nothing.
+            runbook_url: {{ print $runbook "#ichorpolicyinvalid" | quote }}
+        - alert: IchorApprovalPending
+          expr: |
+            max by (cluster_namespace, cluster) (ichor_policy_approval_pending) == 1
+          for: 5m
+          labels: { severity: info }
+          annotations:
+            summary: A key revision is waiting for approval.
+            runbook_url: {{ print $runbook "#ichorapprovalpending" | quote }}
+        - alert: IchorTimedApprovalSoon
+          expr: |
+            max by (cluster_namespace, cluster) (ichor_policy_approval_deadline_timestamp_seconds) - time() < 600
+          labels: { severity: warning }
+          annotations:
+            summary: A key revision will be approved automatically within ten minutes.
+            runbook_url: {{ print $runbook "#ichortimedapprovalsoon" | quote }}
+        - alert: IchorStandbyNotPrepared
+          expr: |
+            max by (cluster_namespace, cluster) (ichor_policy_standby_prepared) == 0
+          for: 10m
+          labels: { severity: warning }
+          annotations:
+            summary: The Standby cluster has not loaded the pending key.
+            runbook_url: {{ print $runbook "#ichorstandbynotprepared" | quote }}
+        - alert: IchorCAExpiring
+          expr: |
+            max by (cluster_namespace, cluster, ca) (ichor_cluster_certificate_expiry_timestamp_seconds) - time() < 30 * 86400
+          for: 5m
+          labels: { severity: critical }
+          annotations:
+            summary: A CA expires within 30 days.
+            runbook_url: {{ print $runbook "#ichorcaexpiring" | quote }}
+        - alert: IchorBackupStale
+          expr: |
+            max by (cluster_namespace, cluster) (ichor_cluster_condition{condition="BundleBackupStale"}) == 1
+          for: 1h
+          labels: { severity: warning }
+          annotations:
+            summary: The bundle has changed since it was last exported.
+            runbook_url: {{ print $runbook "#ichorbackupstale" | quote }}
+{{- end }}

@@ -1,0 +1,45 @@
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ .Release.Name }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels:
+    {{- include "ichor.labels" . | nindent 4 }}
+---
+{{ include "ichor.rbacHeader" (list . "Role" "controller" .Values.clusterWide) }}
+rules:
+  - apiGroups: [ichor.maesh.dev]
+    resources: [talosclusters, rotationpolicies]
+    verbs: [get, list, watch, patch]
+  - apiGroups: [ichor.maesh.dev]
+    resources: [talosoperations, talosmachines]
+    verbs: [get, list, watch, create, patch, delete]
+  - apiGroups: [ichor.maesh.dev]
+    resources: [talosclusters/status, talosmachines/status, talosoperations/status, rotationpolicies/status]
+    verbs: [update]
+  # Secrets hold bundles and exports. ConfigMaps hold audit trails and seed bundles.
+  - apiGroups: ['']
+    resources: [secrets, configmaps]
+    verbs: [get, list, create, patch, delete]
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [get, create, patch, delete]
+  - apiGroups: [events.k8s.io]
+    resources: [events]
+    verbs: [create]
+---
+{{ include "ichor.binding" (list . "controller" .Values.clusterWide) }}
+{{- if .Values.ui.enabled }}
+---
+# The UI asks the API server who each caller is and what they may do.
+{{ include "ichor.rbacHeader" (list . "Role" "ui-auth" true) }}
+rules:
+  - apiGroups: [authentication.k8s.io]
+    resources: [tokenreviews]
+    verbs: [create]
+  - apiGroups: [authorization.k8s.io]
+    resources: [subjectaccessreviews]
+    verbs: [create]
+---
+{{ include "ichor.binding" (list . "ui-auth" true) }}
+{{- end }}

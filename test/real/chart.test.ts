@@ -1,0 +1,170 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { parseAllDocuments } from 'yaml';
+import { COMMANDS } from '../../internal/cli/commands/index.ts';
+import manifest from '../../package.json' with { type: 'json' };
+import { CONTAINER } from '../../packaging/rootfs.ts';
+import { ROOT } from '../architecture/sources.ts';
+import { folderOf } from '../support/folder.ts';
+import { describeReal } from '../support/real.ts';
+import { output } from '../support/run.ts';
+
+const read = (path: string) => readFileSync(join(ROOT, path), 'utf8');
+const EVERYTHING = [
+  ...['ui', 'networkPolicy', 'serviceMonitor', 'prometheusRule', 'grafanaDashboard'].map(
+    (name) => `${name}.enabled=true`,
+  ),
+  'ui.tlsSecret=tls',
+  'evacuationHooks={/hooks/storage}',
+];
+
+function helm(command: string[], values: string[]) {
+  const set = ['image.repository=example.com/ichor', ...values].flatMap((value) => ['--set', value]);
+  return output('helm', [...command, 'charts/ichor', '--namespace', 'ops', ...set], { cwd: ROOT });
+}
+
+async function render(...values: string[]) {
+  const objects = parseAllDocuments(await helm(['template', 'ichor'], values)).map((each) => each.toJS());
+  return { kinds: objects.map(({ kind }) => kind), get: (kind: string) => objects.find((each) => each.kind === kind) };
+}
+
+/** Alerts are evaluated at this time, in seconds. */
+const NOW = 100_000;
+
+/** For each alert: series that must fire it, then sets of series that must not. */
+const ALERTS = {
+  IchorRotationStuck: [
+    { 'operation_stage_start_time_seconds{': NOW - 8_000, 'operation_info{phase="InProgress",': 1 },
+    { 'operation_stage_start_time_seconds{': NOW - 7_000, 'operation_info{phase="InProgress",': 1 },
+    { 'operation_stage_start_time_seconds{': 0, 'operation_info{phase="Completed",': 1 },
+  ],
+  IchorRotationFailing: [
+    { 'operation_info{phase="Paused",reason="CallFailed",': 1 },
+    { 'operation_info{phase="Paused",reason="PausedByUser",': 1 },
+  ],
+  IchorRotationOverdue: [
+    { 'policy_next_run_timestamp_seconds{': 0, 'policy_suspended{': 0 },
+    { 'policy_next_run_timestamp_seconds{': 0, 'policy_suspended{': 1 },
+    { 'policy_next_run_timestamp_seconds{': NOW - 3_600 },
+  ],
+  IchorNodeDeploymentFailed: [{ 'policy_node_deploy_failed{': 1 }, { 'policy_node_deploy_failed{': 0 }],
+  IchorPolicyInvalid: [{ 'policy_valid{': 0 }, { 'policy_valid{': 1 }],
+  IchorApprovalPending: [{ 'policy_approval_pending{': 1 }, { 'policy_approval_pending{': 0 }],
+  IchorTimedApprovalSoon: [
+    { 'policy_approval_deadline_timestamp_seconds{': NOW + 590 },
+    { 'policy_approval_deadline_timestamp_seconds{': NOW + 610 },
+  ],
+  IchorStandbyNotPrepared: [{ 'policy_standby_prepared{': 0 }, { 'policy_standby_prepared{': 1 }],
+  IchorCAExpiring: [
+    { 'cluster_certificate_expiry_timestamp_seconds{': NOW + 29 * 86_400 },
+    { 'cluster_certificate_expiry_timestamp_seconds{': NOW + 31 * 86_400 },
+  ],
+  IchorBackupStale: [
+    { 'cluster_condition{condition="BundleBackupStale",': 1 },
+    { 'cluster_condition{condition="BundleBackupStale",': 0, 'cluster_condition{condition="Ready",': 1 },
+  ],
+};
+
+describeReal('the Helm chart', { programs: ['helm', 'promtool'] }, () => {
+  it('passes helm lint with every option on', async () => {
+    expect(await helm(['lint', '--strict'], EVERYTHING)).toContain('0 chart(s) failed');
+  });
+
+  it('by default runs two replicas of this version, has no cluster-wide rights and owns no Secret', async () => {
+    const { kinds, get } = await render();
+
+    expect([...new Set(kinds)].sort()).toEqual([
+      'Deployment',
+      'PodDisruptionBudget',
+      'Role',
+      'RoleBinding',
+      'Service',
+      'ServiceAccount',
+    ]);
+    expect(get('Deployment').spec.replicas).toBe(2);
+    expect(get('Deployment').spec.template.spec.containers).toMatchObject([
+      { image: `example.com/ichor:${manifest.version}`, args: ['controller', '--log-level=info', '--namespace=ops'] },
+    ]);
+  });
+
+  it('watches every namespace with clusterWide', async () => {
+    const { get } = await render('clusterWide=true');
+
+    expect(get('ClusterRoleBinding').roleRef).toMatchObject({ kind: 'ClusterRole', name: 'ichor-controller' });
+    expect(get('Deployment').spec.template.spec.containers[0].args).toEqual(['controller', '--log-level=info']);
+  });
+
+  it('passes only flags that the controller has', async () => {
+    const [, ...args] = (await render(...EVERYTHING)).get('Deployment').spec.template.spec.containers[0].args;
+    const known = COMMANDS.find(({ path }) => path.join() === 'controller')?.options.flatMap(({ flags }) =>
+      flags.split(' '),
+    );
+
+    expect(known).toEqual(expect.arrayContaining(args.map((arg: string) => arg.split('=')[0])));
+  });
+
+  it.each([
+    ['image.repository=', 'image.repository is required'],
+    ['ui.enabled=true', 'ui.tlsSecret is required'],
+    ['replica=3', 'replica'],
+    ['evacuationHooks={relative}', 'evacuationHooks'],
+  ])('rejects %s and names the value', async (value, named) => {
+    await expect(render(value)).rejects.toThrow(new RegExp(`exit code 1[^]*${named}`));
+  });
+
+  it('fires each alert once for two replicas, and only on its condition', async () => {
+    const { spec } = (await render(...EVERYTHING)).get('PrometheusRule');
+    // Each case is a namespace, numbered from 0.
+    const tests = Object.entries(ALERTS).map(([alert, cases]) => ({
+      interval: '250s',
+      input_series: cases.flatMap((series, number) =>
+        Object.entries(series).flatMap(([start, value]) =>
+          ['a', 'b'].map((pod) => ({
+            series: `ichor_${start}cluster_namespace="${number}",cluster="prod",pod="${pod}"}`,
+            values: `${value}+0x400`,
+          })),
+        ),
+      ),
+      promql_expr_test: [
+        {
+          expr: 'count by (alertname, cluster_namespace) (ALERTS{alertstate="firing"})',
+          eval_time: `${NOW}s`,
+          exp_samples: [{ labels: `{alertname="${alert}",cluster_namespace="0"}`, value: 1 }],
+        },
+      ],
+    }));
+    await using folder = await folderOf({
+      'rules.json': JSON.stringify(spec),
+      'tests.json': JSON.stringify({ rule_files: ['rules.json'], evaluation_interval: '250s', tests }),
+    });
+
+    expect(await output('promtool', ['test', 'rules', 'tests.json'], { cwd: folder.path })).toContain('SUCCESS');
+    expect(spec.groups[0].rules.map(({ alert }: { alert: string }) => alert)).toEqual(Object.keys(ALERTS));
+  });
+
+  it('links each alert to its section of the troubleshooting page', async () => {
+    for (const { alert, annotations } of (await render(...EVERYTHING)).get('PrometheusRule').spec.groups[0].rules) {
+      expect(annotations.runbook_url).toBe(`docs/troubleshooting.md#${alert.toLowerCase()}`);
+      expect(read('docs/troubleshooting.md').split('\n')).toContain(`### ${alert}`);
+    }
+  });
+
+  it('has a dashboard of valid queries', async () => {
+    const { panels } = JSON.parse((await render(...EVERYTHING)).get('ConfigMap').data['ichor.json']);
+    const rules = [];
+    for (const { id, targets } of panels) rules.push({ record: `panel_${id}`, expr: targets[0].expr });
+    await using folder = await folderOf({ 'rules.json': JSON.stringify({ groups: [{ name: 'panels', rules }] }) });
+
+    expect(await output('promtool', ['check', 'rules', 'rules.json'], { cwd: folder.path })).toContain('9 rules found');
+  });
+
+  it('runs an image that starts the same way from the Containerfile and from npm run image', () => {
+    expect(read('Containerfile').replaceAll('", "', '","').trimEnd().split('\n').slice(-4)).toEqual([
+      `USER ${CONTAINER.User}`,
+      `ENV ${CONTAINER.Env[0]}`,
+      `ENTRYPOINT ${JSON.stringify(CONTAINER.Entrypoint)}`,
+      `CMD ${JSON.stringify(CONTAINER.Cmd)}`,
+    ]);
+  });
+});
