@@ -5,14 +5,18 @@ import { unmetNeeds } from '../support/real.ts';
 import { type TalosCluster, talosCluster } from '../talos/cluster.ts';
 import { ensureTools } from '../tools/tools.ts';
 import { operatorDirectory } from './cluster-directory.ts';
+import { rotateWithController } from './controller-rotation.ts';
 import { observeRotation } from './observed-rotation.ts';
+import { selfHostingCluster } from './self-hosted.ts';
 import { summaryOf } from './summary.ts';
 
-const USAGE = `usage: npm run rotate:real -- [--control-planes 3] [--workers 1] [--ca all|talos,kubernetes,...] [--contract v1.14]
+const USAGE = `usage: npm run rotate:real -- [--control-planes 3] [--workers 1] [--ca all|talos,kubernetes,...] [--contract v1.14] [--controller]
 
 Brings up a cluster of real Talos machines on this host, rotates its certificate
 authorities with traffic running, proves the end and prints what happened.
-Needs Linux, root and Go.
+With --controller, the Helm chart is installed in that cluster and rotates all
+four CAs, while the active pod is killed twice.
+Needs Linux, root and Go; --controller also needs helm and nft (.ci/install).
 `;
 
 const { values } = readOptions(USAGE, {
@@ -21,6 +25,7 @@ const { values } = readOptions(USAGE, {
     workers: { type: 'string', default: '1' },
     ca: { type: 'string', default: 'all' },
     contract: { type: 'string', default: 'v1.14' },
+    controller: { type: 'boolean', default: false },
   },
 });
 
@@ -30,13 +35,14 @@ async function main(): Promise<number> {
   const size = readSize();
   if (typeof size === 'string') return refuse(size);
   await ensureTools({ required: true });
-  const unmet = unmetNeeds({ linux: true, root: true });
+  const unmet = unmetNeeds({ linux: true, root: true, programs: values.controller ? ['helm', 'nft'] : [] });
   if (unmet.length > 0) {
     process.stderr.write(`${unmet.join('\n')}\n`);
     return 1;
   }
   return await takingDown(async ({ keep, signal }) => {
     const contract = values.contract as `v1.${number}`;
+    if (values.controller) return await rotateFromInside(await keep(selfHostingCluster({ ...size, signal })));
     return await rotate(await keep(talosCluster({ ...size, contract, signal })));
   });
 }
@@ -64,8 +70,21 @@ async function rotate(cluster: TalosCluster): Promise<number> {
   return rotation.exitCode;
 }
 
+async function rotateFromInside(cluster: TalosCluster): Promise<number> {
+  const { traffic, wallMs, killedBeforeReboot, killedDuringReboot } = await rotateWithController(cluster);
+  await cluster.healthy();
+  process.stdout.write(`
+Rotation: complete after ${Math.round(wallMs / 1000)} s
+Active pod killed before a reboot: ${killedBeforeReboot}; during a reboot: ${killedDuringReboot !== undefined}
+Requests: ${traffic.requests}, failed ${traffic.failed}, retried ${traffic.retried}, lost writes ${traffic.lostWrites}
+`);
+  return 0;
+}
+
 /** How many machines; a sentence where an option is not what it should be. */
 function readSize() {
+  if (values.controller && (values.ca !== 'all' || values.contract !== 'v1.14'))
+    return '--controller cannot be combined with --ca or --contract';
   if (values.ca !== 'all' && !values.ca.split(',').every(isCaTarget)) {
     return `--ca is ${JSON.stringify(values.ca)}; expected all, or names out of ${CA_TARGETS.join(', ')}`;
   }

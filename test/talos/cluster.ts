@@ -26,6 +26,8 @@ export interface ClusterOptions {
   /** Shape of the machine configuration; up to `v1.13` it is one document. Default `v1.14`. */
   readonly contract?: Contract;
   readonly patches?: ConfigPatches;
+  /** More directories for the image registry to serve. */
+  readonly images?: readonly string[];
   /** Up to ten lower-case letters and digits; default: one that is free. */
   readonly name?: string;
   /** IP:PORT of the Kubernetes endpoint: a control plane's own, or any other address of the network; default: the gateway. */
@@ -214,7 +216,7 @@ async function makeNetwork(
     contract: options.contract ?? 'v1.14',
     endpoint: options.endpoint?.(index) ?? `${gatewayOf(network)}:${PORTS.kubernetes}`,
     rootfs: parts.rootfs,
-    images: parts.images,
+    images: [...parts.images, ...(options.images ?? [])],
     ...(owner && { owner }),
   };
   writeRecord(record);

@@ -1,0 +1,138 @@
+import { readFileSync } from 'node:fs';
+import { rename } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parse } from 'yaml';
+import type { OperationStatus } from '../../api/v1alpha1/index.ts';
+import { createKubeClient, fromKubeconfig } from '../../pkg/kube/index.ts';
+import { ROOT } from '../architecture/sources.ts';
+import { sayOnStderr as say } from '../support/clock-lines.ts';
+import { succeeded } from '../talos/clients.ts';
+import type { TalosCluster } from '../talos/cluster.ts';
+import { BUSY_ATTEMPT_MS, startTraffic, type TrafficReport } from '../talos/traffic.ts';
+import { operatorDirectory } from './cluster-directory.ts';
+import { startIchor } from './ichor-process.ts';
+import { credentialsIn } from './kubeconfig-credentials.ts';
+import { installChart, killPod, NAMESPACE } from './self-hosted.ts';
+
+const EXAMPLE = join(ROOT, 'docs/examples/ca-rotation.yaml');
+const { metadata, spec } = parse(readFileSync(EXAMPLE, 'utf8'));
+const OPERATION = `/apis/ichor.maesh.dev/v1alpha1/namespaces/${NAMESPACE}/talosoperations/${metadata.name}`;
+const LEASE = `/apis/coordination.k8s.io/v1/namespaces/${NAMESPACE}/leases/ichor-${spec.clusterRef.name}`;
+
+/** The run fails if the operation's status does not change for this long. */
+const STALLED_MS = 420_000;
+
+/** What happened while a controller rotated the cluster that it runs in. */
+export interface ControllerRotation {
+  readonly traffic: TrafficReport;
+  readonly wallMs: number;
+  /** The pod that was killed while a control plane rebooted. */
+  readonly killedDuringReboot: string | undefined;
+  /** Whether the Lease changed hands after the boot-ID marker was written and before any node rebooted. */
+  readonly killedBeforeReboot: boolean;
+}
+
+/**
+ * Installs the chart, registers the cluster, applies the example operation and takes the hand-off with the CLI.
+ * Afterwards the cluster's directory holds the new bundle and credentials.
+ */
+export async function rotateWithController(
+  cluster: TalosCluster,
+  extraArgs: readonly string[] = [],
+): Promise<ControllerRotation> {
+  await installChart(cluster, {
+    // On the control planes, the controller has to drain and reboot its own nodes.
+    nodeSelector: { 'node-role.kubernetes.io/control-plane': '' },
+    // The first kill leaves a marker with no reboot, which the next replica would wait five minutes for.
+    extraArgs: ['--reboot-retry=45s', ...extraArgs],
+    extraEnv: [{ name: 'ICHOR_FAILPOINT', value: 'before-first-reboot' }],
+  });
+  await using directory = await operatorDirectory(cluster);
+  const kubeconfig = join(directory.path, 'kubeconfig');
+  async function ichor(command: string, ...args: string[]): Promise<void> {
+    const target = [spec.clusterRef.name, '--kubeconfig', kubeconfig, '-n', NAMESPACE];
+    const started = startIchor(['cluster', command, ...target, ...args], { home: directory.path });
+    const code = await started.ended;
+    if (code !== 0) throw new Error(`ichor cluster ${command} exited with code ${code}:\n${started.output()}`);
+    say(started.output());
+  }
+  await ichor('register', '--dir', directory.path, '--yes');
+
+  await using traffic = startTraffic({
+    servers: cluster.apiServers,
+    credentials: credentialsIn(kubeconfig),
+    timeoutMs: BUSY_ATTEMPT_MS,
+  });
+  const started = performance.now();
+  succeeded('apply the operation', await cluster.kubectl(['-n', NAMESPACE, 'apply', '-f', EXAMPLE]));
+  const boots = () => cluster.machines.reduce((sum, machine) => sum + machine.boots(), 0);
+  const bootsBefore = boots();
+  const holdersOfFirstMarker = new Set<string>();
+  let killedDuringReboot: string | undefined;
+
+  await followUntil(cluster, 'AwaitingCredentials', ({ caRotation }, holder) => {
+    if (caRotation.etcdRebooting === undefined || !holder) return;
+    const [pod = ''] = holder.split('_');
+    if (boots() === bootsBefore) holdersOfFirstMarker.add(holder);
+    else if (killedDuringReboot === undefined && killPod(pod)) {
+      killedDuringReboot = pod;
+      say(`killed ${pod} while ${caRotation.etcdRebooting} reboots`);
+    }
+  });
+  // Clients switch first, as an operator's would: the acknowledgement starts Issuing.
+  await ichor('credentials', '--credentials-dir', directory.path);
+  traffic.use(credentialsIn(`${kubeconfig}.new`));
+  await ichor('credentials', '--credentials-dir', directory.path, '--acknowledge');
+  await directory.handBack();
+  await followUntil(cluster, 'Completed');
+  const wallMs = performance.now() - started;
+
+  await ichor('bundle-export', '--to', join(directory.path, 'exported.yaml'));
+  await rename(join(directory.path, 'exported.yaml'), join(directory.path, 'secrets.yaml'));
+  await directory.handBack();
+  return {
+    traffic: await traffic.stop(),
+    wallMs,
+    killedDuringReboot,
+    killedBeforeReboot: holdersOfFirstMarker.size > 1,
+  };
+}
+
+/** Prints the operation's progress until its status has this reason. */
+async function followUntil(
+  cluster: TalosCluster,
+  reason: string,
+  onStatus?: (status: OperationStatus, leaseHolder: string | undefined) => void,
+): Promise<void> {
+  const client = createKubeClient(
+    await fromKubeconfig(readFileSync(cluster.kubeconfigFile, 'utf8'), { where: 'kubeconfig' }),
+  );
+  using _client = { [Symbol.dispose]: () => client.close() };
+  // API servers restart throughout, so a failed read is only repeated.
+  const get = <T>(path: string) =>
+    client.request<T>({ method: 'GET', path, doing: 'follow the operation' }).catch(() => undefined);
+  let last = { line: '', at: Date.now() };
+  while (Date.now() - last.at < STALLED_MS) {
+    await sleep(1_000);
+    const status = (await get<{ status?: OperationStatus }>(OPERATION))?.status;
+    if (status === undefined) continue;
+    const line = `${status.stage} ${status.reason}: ${status.message}`;
+    if (line !== last.line) {
+      say(line);
+      last = { line, at: Date.now() };
+    }
+    if (status.reason === reason) return;
+    onStatus?.(status, (await get<{ spec: { holderIdentity?: string } }>(LEASE))?.spec.holderIdentity);
+  }
+  const logs = await cluster.kubectl([
+    '-n',
+    NAMESPACE,
+    'logs',
+    '-l',
+    'app.kubernetes.io/name=ichor',
+    '--tail=30',
+    '--prefix',
+  ]);
+  throw new Error(`the operation stalled at "${last.line}"\n${logs.stdout}${logs.stderr}`);
+}

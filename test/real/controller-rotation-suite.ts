@@ -1,0 +1,82 @@
+import { beforeAll, describe, expect, it } from 'vitest';
+import { CA_TARGETS } from '../../api/v1alpha1/index.ts';
+import { type ControllerRotation, rotateWithController } from '../e2e/controller-rotation.ts';
+import {
+  type Before,
+  bundleIn,
+  expectHealthy,
+  expectIdentityKept,
+  expectOldRefused,
+  expectValidConfigurations,
+  takeBefore,
+} from '../e2e/end-state.ts';
+import { findKeyBytes, keysOf } from '../e2e/key-scan.ts';
+import { NAMESPACE, uninstallChart } from '../e2e/self-hosted.ts';
+import { succeeded } from '../talos/clients.ts';
+import type { TalosCluster } from '../talos/cluster.ts';
+
+/** Leaves the cluster and its directory on new CAs, with the chart uninstalled. */
+export function controllerRotationSuite(cluster: () => TalosCluster): void {
+  describe('a controller that rotates all four CAs of its own cluster', () => {
+    let before: Before;
+    let oldKeys: string[];
+    let rotation: ControllerRotation;
+    const kubectl = async (line: string) =>
+      succeeded(line, await cluster().kubectl(['-n', NAMESPACE, ...line.split(' ')]));
+
+    beforeAll(async () => {
+      before = await takeBefore(cluster());
+      oldKeys = await keysOf(cluster().secretsFile);
+      rotation = await rotateWithController(cluster(), ['--settle=10s']);
+      console.info(JSON.stringify({ ...rotation, traffic: { ...rotation.traffic, examples: undefined } }));
+    }, 2_400_000);
+
+    it('completes although the active pod is killed before one reboot and during a reboot', async () => {
+      expect(rotation).toMatchObject({
+        killedBeforeReboot: true,
+        killedDuringReboot: expect.stringMatching(/^ichor-/),
+      });
+      expect(await kubectl('wait --for=condition=Complete talosoperation --all')).toContain('condition met');
+    });
+
+    it('fails no request and loses no write', () => {
+      expect(rotation.traffic, rotation.traffic.failures.join('\n')).toMatchObject({
+        failed: 0,
+        lostWrites: 0,
+        allDown: { times: 0 },
+      });
+    });
+
+    it('reboots each control plane twice and no worker', () => {
+      const reboots = cluster().machines.map((machine) => machine.boots() - (before.boots[machine.name] ?? 0));
+
+      expect(reboots).toEqual([2, 2, 2, 0]);
+    });
+
+    it('leaves a healthy cluster with valid configs and the same identity', async () => {
+      await expectHealthy(cluster());
+      await expectValidConfigurations(cluster());
+      expectIdentityKept(before.bundle, await bundleIn(cluster().directory));
+    });
+
+    it('has the old credentials rejected everywhere', async () => {
+      await expectOldRefused(cluster(), before, CA_TARGETS);
+    });
+
+    it('puts no key in its logs, events, status or audit trail', async () => {
+      const texts = {
+        logs: await kubectl('logs deployment/ichor --tail=-1'),
+        objects: await kubectl('get talosclusters,talosmachines,talosoperations,events,configmaps -o yaml'),
+      };
+
+      expect(findKeyBytes(texts, [...oldKeys, ...(await keysOf(cluster().secretsFile))])).toEqual([]);
+    });
+
+    it('keeps the bundle Secret when the TalosCluster is deleted and the chart is uninstalled', async () => {
+      await kubectl('delete taloscluster prod');
+      await uninstallChart(cluster());
+
+      expect(await kubectl('get secrets -o name')).toContain('secret/prod-bundle');
+    });
+  });
+}
