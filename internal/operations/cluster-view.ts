@@ -27,6 +27,8 @@ import type { KubeconfigText } from './handoff/kubeconfig-text.ts';
 /** Looks at a cluster without an engine: for the plan, the status and the hand-off. Only reads. */
 export interface ClusterView extends Disposable {
   readonly session: Session;
+  /** The endpoints that the user gave in place of the store's. */
+  readonly givenEndpoints?: readonly string[] | undefined;
   /** The control planes as Kubernetes lists them now. Errors: those of the call that failed last. */
   controlPlanes(): Promise<readonly ListedMachine[]>;
   machines(): Promise<readonly ListedMachine[]>;
@@ -117,6 +119,7 @@ export function createClusterView({ store, connections, clock, endpoints: given 
 
   return {
     session,
+    givenEndpoints: given,
     machines,
     controlPlanes,
     identity,

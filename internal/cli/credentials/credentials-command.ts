@@ -1,14 +1,13 @@
 import { isAtLeast, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { checkLiveName } from '../../operations/cluster-name.ts';
 import { type ClusterView, createClusterView } from '../../operations/cluster-view.ts';
-import { authoritiesFor } from '../../operations/handoff/credentials.ts';
 import { finishCredentials, settleLeftovers } from '../../operations/handoff/finish.ts';
 import { acknowledge, offerCredentials } from '../../operations/handoff/handoff.ts';
 import { type MergedFile, mergeIntoHome } from '../../operations/handoff/merge.ts';
 import { credentialStanding } from '../../operations/handoff/standing.ts';
 import { nextOf, operationUnderWay, targetsAskedFor } from '../../operations/operations.ts';
 import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
-import type { ClusterState } from '../../store/index.ts';
+import { knownCas } from '../../store/index.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
@@ -136,8 +135,8 @@ async function report({ options, environment, output }: Invocation, cluster: Ope
         'Take them first: --acknowledge.',
       );
     }
-    const known = knownAuthorities(state, await cluster.store.listOperations());
-    merged = await mergeIntoHome(environment.homeDirectory, { talosconfig, kubeconfig }, known);
+    const known = await knownCas(cluster.store);
+    merged = await mergeIntoHome(environment.homeDirectory, { talosconfig, kubeconfig }, known, environment.env);
   }
   const standing = await credentialStanding(files, state, environment.clock.now());
   const lines = [
@@ -148,13 +147,4 @@ async function report({ options, environment, output }: Invocation, cluster: Ope
     ),
   ];
   await output.result({ directory: cluster.directory, files: standing, merged }, lines.join('\n'));
-}
-
-/** Fingerprints of the CAs that this cluster has, and of those that the operations in its directory replaced. */
-function knownAuthorities(state: ClusterState, operations: readonly TalosOperation[]): string[] {
-  const now = (['talos', 'kubernetes'] as const).flatMap((target) => authoritiesFor(state, target).trust);
-  const before = operations.flatMap(({ status }) =>
-    status.caRotation.certificates.flatMap((each) => [each.old, each.new]),
-  );
-  return [...now.map(({ fingerprint }) => fingerprint), ...before];
 }

@@ -1,16 +1,17 @@
 import assert from 'node:assert/strict';
-import { readdirSync, statSync, writeFileSync } from 'node:fs';
+import { statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'vitest';
+import { namesWithBackups } from '../../../test/builders/backups.ts';
 import { aFolder } from '../../../test/builders/cli.ts';
 import { credentialFiles } from './credential-files.ts';
 
 describe('credential files', () => {
-  it('go through three generations, each readable by its owner only', async () => {
+  it('go through three generations, and keep the user’s mode and a backup', async () => {
     using folder = aFolder();
     const files = credentialFiles(folder.path);
     writeFileSync(join(folder.path, 'talosconfig'), 'first talosconfig');
-    writeFileSync(join(folder.path, 'kubeconfig'), 'first kubeconfig');
+    writeFileSync(join(folder.path, 'kubeconfig'), 'first kubeconfig', { mode: 0o640 });
 
     await files.offer({ talosconfig: 'next talosconfig', kubeconfig: 'next kubeconfig' });
     const offered = [await files.read(), statSync(join(folder.path, 'talosconfig.new')).mode & 0o777];
@@ -23,8 +24,13 @@ describe('credential files', () => {
       { talosconfig: 'next talosconfig', kubeconfig: 'next kubeconfig' },
       { talosconfig: 'first talosconfig', kubeconfig: 'first kubeconfig' },
     ]);
-    assert.deepEqual(readdirSync(folder.path).sort(), ['kubeconfig', 'talosconfig']);
-    assert.equal(statSync(join(folder.path, 'kubeconfig')).mode & 0o777, 0o600);
+    assert.deepEqual(namesWithBackups(folder.path), [
+      'kubeconfig',
+      'kubeconfig.backup',
+      'talosconfig',
+      'talosconfig.backup',
+    ]);
+    assert.equal(statSync(join(folder.path, 'kubeconfig')).mode & 0o777, 0o640);
   });
 
   it('keep the generation from before the rotation when they are taken again after a crash', async () => {
@@ -51,7 +57,12 @@ describe('credential files', () => {
     await files.restore();
 
     assert.deepEqual(await files.read(), { talosconfig: 'before', kubeconfig: 'before' });
-    assert.deepEqual(readdirSync(folder.path).sort(), ['kubeconfig', 'talosconfig']);
+    assert.deepEqual(namesWithBackups(folder.path), [
+      'kubeconfig',
+      'kubeconfig.backup',
+      'talosconfig',
+      'talosconfig.backup',
+    ]);
   });
 
   it('may be missing before a hand-off', async () => {
@@ -79,6 +90,9 @@ describe('credential files', () => {
 
     assert.deepEqual(old, { talosconfig: 'before', kubeconfig: undefined });
     assert.deepEqual(await files.read(), { talosconfig: 'before', kubeconfig: undefined });
-    assert.deepEqual(readdirSync(folder.path), ['talosconfig']);
+    assert.deepEqual(
+      [...new Set(namesWithBackups(folder.path))],
+      ['kubeconfig.backup', 'talosconfig', 'talosconfig.backup'],
+    );
   });
 });

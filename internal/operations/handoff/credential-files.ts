@@ -1,8 +1,5 @@
-import { join } from 'node:path';
-import { Secret } from '../../../pkg/pki/index.ts';
-import { parseTalosconfig, type TalosContext, type Talosconfig, writeTalosconfig } from '../../../pkg/talos/index.ts';
-import { type KubeconfigText, mergeKubeconfig } from './kubeconfig-text.ts';
-import { readPrivateFile, removePrivateFile, writePrivateFile } from './private-file.ts';
+import { credentialPath } from '../../store/index.ts';
+import { backUp, readPrivateFile, removePrivateFile, updateUserFile, writeKeyFile } from './private-file.ts';
 
 /** Kept in the place of a file that was not there before: what was taken instead is of no use once it is given back. */
 const NONE = '';
@@ -33,7 +30,7 @@ export interface CredentialFiles {
   readOld(): Promise<CredentialTexts>;
   /** What was in use before comes back: the rotation was abandoned. */
   restore(): Promise<void>;
-  /** The rotation is over: only what is in use stays. */
+  /** The rotation is over: the other generations become backups. */
   settle(): Promise<void>;
   /** Replaces what is in use, outside of a hand-off. */
   write(texts: Partial<{ readonly talosconfig: string; readonly kubeconfig: string }>): Promise<void>;
@@ -41,65 +38,67 @@ export interface CredentialFiles {
 
 /** The credentials of the cluster in this directory. */
 export function credentialFiles(directory: string): CredentialFiles {
-  const path = (name: string) => join(directory, name);
+  const path = (name: (typeof NAMES)[number], suffix = ''): string => credentialPath(directory, name) + suffix;
   const readAll = async (suffix: string): Promise<CredentialTexts> => ({
-    talosconfig: await readPrivateFile(path(`talosconfig${suffix}`)),
-    kubeconfig: await readPrivateFile(path(`kubeconfig${suffix}`)),
+    talosconfig: await readPrivateFile(path('talosconfig', suffix)),
+    kubeconfig: await readPrivateFile(path('kubeconfig', suffix)),
   });
   return {
-    path,
+    path: (name) => path(name),
     read: () => readAll(''),
     async offer(texts) {
-      for (const name of NAMES) await writePrivateFile(path(`${name}.new`), texts[name]);
+      for (const name of NAMES) await writeKeyFile(path(name, '.new'), texts[name]);
     },
     async take() {
-      for (const name of NAMES) {
-        const next = await readPrivateFile(path(`${name}.new`));
-        if (next === undefined) continue;
-        const current = await readPrivateFile(path(name));
-        // Taken twice (after a crash, by two people), the generation from before the rotation stays the one from before.
-        const isKept = (await readPrivateFile(path(`${name}.old`))) !== undefined;
-        if (!isKept) await writePrivateFile(path(`${name}.old`), current ?? NONE);
-        await writePrivateFile(path(name), next);
-        await removePrivateFile(path(`${name}.new`));
-      }
+      for (const name of NAMES) await take(path(name));
     },
     async readOld() {
       const { talosconfig, kubeconfig } = await readAll('.old');
       return { talosconfig: talosconfig || undefined, kubeconfig: kubeconfig || undefined };
     },
     async restore() {
-      for (const name of NAMES) {
-        const old = await readPrivateFile(path(`${name}.old`));
-        if (old === NONE) await removePrivateFile(path(name));
-        else if (old !== undefined) await writePrivateFile(path(name), old);
-        await removePrivateFile(path(`${name}.old`));
-        await removePrivateFile(path(`${name}.new`));
-      }
+      for (const name of NAMES) await restore(path(name));
     },
     async settle() {
-      for (const name of NAMES) {
-        await removePrivateFile(path(`${name}.old`));
-        await removePrivateFile(path(`${name}.new`));
-      }
+      for (const name of NAMES) await settle(path(name));
     },
     async write(texts) {
       for (const name of NAMES) {
         const next = texts[name];
-        if (next !== undefined) await writePrivateFile(path(name), next);
+        if (next === undefined) continue;
+        // At the end of a rotation, *.old becomes the backup.
+        if ((await readPrivateFile(path(name, '.old'))) === undefined) await backUp(path(name));
+        await updateUserFile(path(name), next);
       }
     },
   };
 }
 
-/** The talosconfig with this context in the place of the one of that name, which becomes the selected one. */
-export function talosconfigWith(text: string | undefined, where: string, name: string, context: TalosContext): string {
-  const held: Talosconfig = text === undefined ? { context: '', contexts: {} } : parseTalosconfig(text, where);
-  return writeTalosconfig({ context: name, contexts: { ...held.contexts, [name]: context } });
+async function take(path: string): Promise<void> {
+  const next = await readPrivateFile(`${path}.new`);
+  if (next === undefined) return;
+  // Taken twice (after a crash, by two people), the generation from before the rotation stays the one from before.
+  if ((await readPrivateFile(`${path}.old`)) !== undefined) await backUp(path);
+  else await writeKeyFile(`${path}.old`, (await readPrivateFile(path)) ?? NONE);
+  await updateUserFile(path, next);
+  await removePrivateFile(`${path}.new`);
 }
 
-/** The kubeconfig with the entries of `added` in the place of those of the same names. */
-export async function kubeconfigWith(text: string | undefined, where: string, added: KubeconfigText): Promise<string> {
-  const merged = await mergeKubeconfig(text === undefined ? undefined : Secret.of('kubeconfig', text), added, where);
-  return merged.expose();
+async function restore(path: string): Promise<void> {
+  const old = await readPrivateFile(`${path}.old`);
+  if (old !== undefined) {
+    // The user may have added another cluster since the hand-off.
+    await backUp(path);
+    await (old === NONE ? removePrivateFile(path) : updateUserFile(path, old));
+  }
+  await removePrivateFile(`${path}.old`);
+  await removePrivateFile(`${path}.new`);
+}
+
+/** Nothing is deleted without a copy: a user may keep a `talosconfig.old` or `talosconfig.new` of their own. */
+async function settle(path: string): Promise<void> {
+  for (const generation of [`${path}.old`, `${path}.new`]) {
+    await backUp(path, generation);
+    await removePrivateFile(generation);
+  }
 }

@@ -75,7 +75,7 @@ describe('makeCredentials', () => {
     );
 
     await assert.rejects(makeCredentials({ state, now: NOW, context: CONTEXT, issuedKubeconfig: two }), {
-      message: 'the kubeconfig that the machine issued has 2 clusters and 1 users; expected one of each',
+      message: 'the kubeconfig that the node issued has 2 clusters, 1 users and 1 contexts; expected one of each',
     });
   });
 });

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
-import { readdirSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'vitest';
 import { exportFingerprint } from '../../../pkg/bundle/index.ts';
 import { fromKubeconfig } from '../../../pkg/kube/index.ts';
 import { parseTalosconfig } from '../../../pkg/talos/index.ts';
+import { namesWithBackups } from '../../../test/builders/backups.ts';
 import { aBundleDocument, aNewCa } from '../../../test/builders/bundle.ts';
 import { MADE_AT } from '../../../test/builders/certificates.ts';
 import { aClusterFolder } from '../../../test/builders/cli.ts';
@@ -71,7 +72,7 @@ describe('finishCredentials', () => {
     const said = await finish(folder.path, now, false);
 
     assert.deepEqual(said, [
-      `the administrator's certificate in ${folder.path}/talosconfig was renewed from the CA in secrets.yaml (it expired at 2026-12-01T00:53:20.000Z); it is valid until 2027-12-02T00:53:20.000Z`,
+      `Issued an admin certificate for context "home" in ${folder.path}/talosconfig (it expired at 2026-12-01T00:53:20.000Z), valid until 2027-12-02T00:53:20.000Z`,
     ]);
     const store = await openEmbeddedStore({ directory: folder.path });
     assert.equal(exportFingerprint((await store.readBundle()).bundle), exportFingerprint(bundle));
@@ -83,6 +84,34 @@ describe('finishCredentials', () => {
     );
   });
 
+  it('renews its own context when another cluster’s is selected, and changes nothing else', async () => {
+    using folder = aClusterFolder();
+    const { bundle } = await aBundleDocument();
+    const files = credentialFiles(folder.path);
+    const staging = `# Both clusters\n${await aTalosconfig(await aNewCa('talos'), MADE_AT, { name: 'staging', endpoints: ['staging.example'] })}`;
+    const expiring = await aTalosconfig(bundle.talos, MADE_AT, { validityMs: DAY_MS });
+    await files.write({ talosconfig: staging + expiring.slice(expiring.indexOf('    home:')) });
+
+    await finish(folder.path, MADE_AT, false);
+
+    const { talosconfig = '' } = await files.read();
+    assert.ok(talosconfig.startsWith(staging));
+    const renewed = parseTalosconfig(talosconfig, 'talosconfig').contexts.home?.credentials;
+    assert.equal(renewed?.certificate.notAfter, MADE_AT + 365 * DAY_MS);
+    assert.deepEqual(await (await openEmbeddedStore({ directory: folder.path })).endpoints(), ['10.0.0.1']);
+  });
+
+  it('keeps the key of an unknown CA, even under the same name and address', async () => {
+    using folder = aClusterFolder();
+    const files = credentialFiles(folder.path);
+    const other = await aTalosconfig(await aNewCa('talos'), MADE_AT);
+    await files.write({ talosconfig: other });
+
+    await finish(folder.path, MADE_AT, false);
+
+    assert.ok((await files.read()).talosconfig?.startsWith(other.replace('context: home', 'context: home-1')));
+  });
+
   it('makes both files where they were lost', async () => {
     using folder = aClusterFolder();
     const files = credentialFiles(folder.path);
@@ -90,8 +119,8 @@ describe('finishCredentials', () => {
     const said = await finish(folder.path, MADE_AT);
 
     assert.deepEqual(said, [
-      `the administrator's certificate in ${folder.path}/talosconfig was renewed from the CA in secrets.yaml (there was none); it is valid until 2027-11-30T00:53:20.000Z`,
-      `${folder.path}/kubeconfig was issued anew by a control plane (there was none)`,
+      `Issued an admin certificate for context "home" in ${folder.path}/talosconfig (there was none), valid until 2027-11-30T00:53:20.000Z`,
+      `Issued an admin certificate for context "admin@home" in ${folder.path}/kubeconfig (there was none)`,
     ]);
     const { talosconfig = '' } = await files.read();
     const { context, contexts } = parseTalosconfig(talosconfig, 'talosconfig');
@@ -117,14 +146,14 @@ describe('finishCredentials', () => {
 
     const said = await finish(folder.path, MADE_AT, false);
 
-    assert.deepEqual(said, [`${folder.path}/talosconfig trusts the CA of secrets.yaml alone now`]);
+    assert.deepEqual(said, [`Removed the old CA from ${folder.path}/talosconfig`]);
     const after = parseTalosconfig((await files.read()).talosconfig ?? '', 'talosconfig').contexts.home;
     assert.deepEqual(
       after?.trust.map((ca) => ca.fingerprint),
       [bundle.talos.certificate.fingerprint],
     );
     assert.equal(after?.credentials?.certificate.fingerprint, context.credentials?.certificate.fingerprint);
-    assert.deepEqual(readdirSync(folder.path).sort(), ['secrets.yaml', 'talosconfig']);
+    assert.deepEqual(namesWithBackups(folder.path), ['secrets.yaml', 'talosconfig', 'talosconfig.backup']);
   });
 
   it('exchanges a kubeconfig that trusts the CA of before as well, and says that it did', async () => {
@@ -137,11 +166,11 @@ describe('finishCredentials', () => {
     });
 
     assert.deepEqual(await finish(folder.path, MADE_AT), [
-      `${folder.path}/kubeconfig was issued anew by a control plane (before, it trusted the old CA as well)`,
+      `Issued an admin certificate for context "admin@home" in ${folder.path}/kubeconfig (it still trusted the old CA)`,
     ]);
   });
 
-  it('exchanges a kubeconfig of another CA', async () => {
+  it('adds and selects a context in a kubeconfig of an unknown CA', async () => {
     using folder = aClusterFolder();
     const { bundle } = await aBundleDocument();
     const files = credentialFiles(folder.path);
@@ -153,7 +182,7 @@ describe('finishCredentials', () => {
     const said = await finish(folder.path, MADE_AT);
 
     assert.deepEqual(said, [
-      `${folder.path}/kubeconfig was issued anew by a control plane (it was not issued by the CA of secrets.yaml)`,
+      `Issued an admin certificate for context "admin@home-1" in ${folder.path}/kubeconfig (there was none)`,
     ]);
     const { trust } = await fromKubeconfig((await files.read()).kubeconfig ?? '');
     assert.deepEqual(
@@ -178,7 +207,7 @@ describe('settleLeftovers', () => {
 
     const said = await settleLeftovers(await open(folder.path), MADE_AT);
 
-    assert.equal(said, 'the credentials from before the abandoned rotation are in use again');
+    assert.equal(said, 'restored the credentials from before the abandoned rotation');
     assert.equal((await files.read()).talosconfig, before);
   });
 
@@ -192,9 +221,9 @@ describe('settleLeftovers', () => {
 
     const said = await settleLeftovers(await open(folder.path), MADE_AT);
 
-    assert.equal(said, 'the credentials from before the rotation were removed');
+    assert.equal(said, 'moved the previous credentials to *.backup-*');
     assert.equal((await files.read()).talosconfig, taken);
-    assert.deepEqual(readdirSync(folder.path).sort(), ['secrets.yaml', 'talosconfig']);
+    assert.deepEqual(namesWithBackups(folder.path), ['secrets.yaml', 'talosconfig', 'talosconfig.backup']);
   });
 
   it('does nothing where nothing was left', async () => {

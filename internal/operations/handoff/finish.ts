@@ -1,12 +1,14 @@
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
-import { fromKubeconfig } from '../../../pkg/kube/index.ts';
 import { type Certificate, verifyChain } from '../../../pkg/pki/index.ts';
-import { parseTalosconfig } from '../../../pkg/talos/index.ts';
-import type { ClusterStore } from '../../store/index.ts';
+import { type ClusterStore, currentCas, knownCas } from '../../store/index.ts';
 import type { ClusterView } from '../cluster-view.ts';
-import { type CredentialFiles, type CredentialTexts, kubeconfigWith } from './credential-files.ts';
+import type { CredentialFiles, CredentialTexts } from './credential-files.ts';
+import { adminsOf, readEntries } from './kubeconfig-entries.ts';
+import { issuedAccess, updateKubeconfig } from './kubeconfig-text.ts';
+import { newContext } from './new-context.ts';
 import { refreshTalosconfig, whyRenewKubeconfig } from './refresh.ts';
 import { type RetryOptions, retryHandoff } from './retry.ts';
+import { adminContextOf } from './talosconfig-text.ts';
 
 /** What bringing the credentials of a directory up to date needs. */
 export interface FinishOptions extends RetryOptions {
@@ -29,40 +31,40 @@ export async function finishCredentials(options: FinishOptions): Promise<string[
   const { store, files, view, clock } = options;
   const { bundle } = await store.readState();
   const now = clock.now();
-  const held = await files.read();
+  const held = { files, bundle, now, knownCas: await knownCas(store) };
   const said: string[] = [];
-  const fallback = held.talosconfig === undefined ? await fallbackFor(view, options) : undefined;
-  const talos = await refreshTalosconfig({ files, bundle, now, ...(fallback === undefined ? {} : { fallback }) });
+  const talos = await refreshTalosconfig({
+    ...held,
+    fallback: async () => newContext(options, await retryHandoff(() => view.controlPlanes(), options)),
+  });
   if (talos.said !== undefined) said.push(talos.said);
-  const kubeconfig = await refreshKubeconfig(options, { files, bundle, now });
+  const kubeconfig = await refreshKubeconfig(options, held);
   if (kubeconfig !== undefined) said.push(kubeconfig);
   await files.settle();
   return said;
-}
-
-async function fallbackFor(view: ClusterView, options: RetryOptions): Promise<{ name: string; endpoints: string[] }> {
-  const planes = await retryHandoff(() => view.controlPlanes(), options);
-  return { name: await view.clusterName(), endpoints: planes.map(({ address }) => address) };
 }
 
 interface Held {
   readonly files: CredentialFiles;
   readonly bundle: SecretsBundle;
   readonly now: number;
+  readonly knownCas: readonly string[];
 }
 
-async function refreshKubeconfig(options: FinishOptions, { files, bundle, now }: Held): Promise<string | undefined> {
+async function refreshKubeconfig(options: FinishOptions, held: Held): Promise<string | undefined> {
+  const { files, bundle, now } = held;
   const { kubeconfig } = await files.read();
   if (kubeconfig === undefined && !options.makeKubeconfig) return undefined;
-  const why = await whyRenewKubeconfig(kubeconfig, bundle, now);
+  const file = { text: kubeconfig, path: files.path('kubeconfig'), knownCas: held.knownCas };
+  const why = whyRenewKubeconfig(file, bundle, now);
   if (why === undefined) return undefined;
   const issued = await retryHandoff(
     async () => options.view.issueKubeconfig(await options.view.controlPlanes()),
     options,
   );
-  const path = files.path('kubeconfig');
-  await files.write({ kubeconfig: await kubeconfigWith(kubeconfig, path, issued) });
-  return `${path} was issued anew by a control plane (${why})`;
+  const { text, context } = updateKubeconfig(file, issuedAccess(issued));
+  await files.write({ kubeconfig: text });
+  return `Issued an admin certificate for context "${context}" in ${file.path} (${why})`;
 }
 
 /**
@@ -85,22 +87,33 @@ export async function settleLeftovers(
     return undefined;
   }
   const current = await files.read();
-  if (!(await areOf(bundle, current, now)) && (await areOf(bundle, old, now))) {
+  if (wasAbandoned(bundle, { current, old }, now)) {
     await files.restore();
-    return 'the credentials from before the abandoned rotation are in use again';
+    return 'restored the credentials from before the abandoned rotation';
   }
   await files.settle();
-  return 'the credentials from before the rotation were removed';
+  return 'moved the previous credentials to *.backup-*';
 }
 
-/** Whether both certificates, as far as they are there, were issued by the CAs of this bundle. */
-async function areOf(bundle: SecretsBundle, texts: CredentialTexts, now: number): Promise<boolean> {
-  const talos = texts.talosconfig === undefined ? undefined : parseTalosconfig(texts.talosconfig, 'talosconfig');
-  const leaf = talos?.contexts[talos.context]?.credentials?.certificate;
-  if (leaf !== undefined && !isBy(leaf, bundle.talos.certificate, now)) return false;
-  if (texts.kubeconfig === undefined) return true;
-  const { credentials } = await fromKubeconfig(texts.kubeconfig, { where: 'kubeconfig' });
-  return credentials.kind !== 'certificate' || isBy(credentials.certificate, bundle.kubernetes.certificate, now);
+/** For each of the two files, whether the bundle's CA issued its admin certificate; `undefined` if it has none. */
+function acceptance(bundle: SecretsBundle, texts: CredentialTexts, now: number): (boolean | undefined)[] {
+  const cas = currentCas({ bundle, record: undefined });
+  const talos = adminContextOf({ text: texts.talosconfig, path: 'talosconfig', knownCas: cas })?.credentials;
+  const [kubernetes] = adminsOf(readEntries(texts.kubeconfig, 'kubeconfig'), cas);
+  return [
+    talos && isBy(talos.certificate, bundle.talos.certificate, now),
+    kubernetes && isBy(kubernetes.certificate, bundle.kubernetes.certificate, now),
+  ];
+}
+
+/** Credentials that were handed off work with the bundle, unless their rotation was abandoned. */
+function wasAbandoned(
+  bundle: SecretsBundle,
+  texts: { current: CredentialTexts; old: CredentialTexts },
+  now: number,
+): boolean {
+  const [current, old] = [acceptance(bundle, texts.current, now), acceptance(bundle, texts.old, now)];
+  return !old.includes(false) && current.some((works, index) => works === false || (!works && old[index]));
 }
 
 /** Whether this CA signed it; whether it is expired is another question. */

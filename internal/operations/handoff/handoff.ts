@@ -1,13 +1,15 @@
 import { HANDOFF_ANNOTATION, handoffToken, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
-import { parseTalosconfig, type TalosContext } from '../../../pkg/talos/index.ts';
-import type { Connections, ListedMachine } from '../../engine/index.ts';
-import { type ClusterStore, StaleOperationError } from '../../store/index.ts';
+import type { Connections } from '../../engine/index.ts';
+import { type ClusterStore, knownCas, StaleOperationError } from '../../store/index.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
-import { type CredentialFiles, kubeconfigWith, talosconfigWith } from './credential-files.ts';
+import type { CredentialFiles } from './credential-files.ts';
 import { makeCredentials } from './credentials.ts';
+import { issuedAccess, updateKubeconfig } from './kubeconfig-text.ts';
+import { newContext } from './new-context.ts';
 import { retryHandoff } from './retry.ts';
+import { adminContextOf, updateTalosconfig } from './talosconfig-text.ts';
 import { verifyCredentials } from './verify.ts';
 
 /** What a hand-off needs. */
@@ -61,7 +63,10 @@ export async function issueCredentials(
   const planes = await retryHandoff(() => view.controlPlanes(), retry);
   const issuedKubeconfig = await retryHandoff(() => view.issueKubeconfig(planes), retry);
   const held = await files.read();
-  const { name, context } = contextOf(held.talosconfig, files.path('talosconfig'), await view.clusterName(), planes);
+  const known = await knownCas(store);
+  const talosconfig = { text: held.talosconfig, path: files.path('talosconfig'), knownCas: known };
+  const kubeconfig = { text: held.kubeconfig, path: files.path('kubeconfig'), knownCas: known };
+  const context = adminContextOf(talosconfig) ?? (await newContext(options, planes));
   const credentials = await makeCredentials({
     state: await store.readState(),
     now: clock.now(),
@@ -74,23 +79,10 @@ export async function issueCredentials(
     controlPlanes: planes,
   });
   const texts = {
-    talosconfig: talosconfigWith(held.talosconfig, files.path('talosconfig'), name, credentials.talos),
-    kubeconfig: await kubeconfigWith(held.kubeconfig, files.path('kubeconfig'), credentials.kubeconfig),
+    talosconfig: updateTalosconfig(talosconfig, { ...context, ...credentials.talos }).text,
+    kubeconfig: updateKubeconfig(kubeconfig, issuedAccess(credentials.kubeconfig)).text,
   };
   return { texts, tried };
-}
-
-/** The context to write: the selected one of the file, or a new one with the control planes as endpoints. */
-function contextOf(
-  text: string | undefined,
-  where: string,
-  clusterName: string,
-  planes: readonly ListedMachine[],
-): { name: string; context: Pick<TalosContext, 'endpoints' | 'nodes' | 'rest'> } {
-  const held = text === undefined ? undefined : parseTalosconfig(text, where);
-  const selected = held?.contexts[held.context];
-  if (held !== undefined && selected !== undefined) return { name: held.context, context: selected };
-  return { name: clusterName, context: { endpoints: planes.map(({ address }) => address), nodes: [], rest: {} } };
 }
 
 /**

@@ -1,63 +1,66 @@
-import assert from 'node:assert/strict';
-import { describe, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { Secret } from '../../../pkg/pki/index.ts';
 import { aCa, MADE_AT } from '../../../test/builders/certificates.ts';
 import { aKubeconfig } from '../../../test/builders/kubeconfig.ts';
-import { mergeKubeconfig } from './kubeconfig-text.ts';
+import { issuedAccess, updateKubeconfig } from './kubeconfig-text.ts';
 
-describe('mergeKubeconfig', () => {
-  it('replaces entries of the same name, keeps all others and every field that it does not know', async () => {
-    const ca = await aCa('kubernetes');
-    const old = Secret.of(
-      'kubeconfig',
-      `kind: Config
-preferences: {colors: true}
-current-context: work
-clusters: [{name: home, cluster: {server: 'https://old:6443'}}, {name: work, cluster: {server: 'https://work:6443'}}]
-users: [{name: admin@home, user: {token: old}}, {name: me, user: {token: mine}}]
-contexts: [{name: work, context: {cluster: work, user: me}}]
-`,
-    );
+const oldCa = await aCa('kubernetes');
+const old = (await aKubeconfig(oldCa, MADE_AT)).expose();
+const issued = await aKubeconfig(await aCa('kubernetes'), MADE_AT);
+const fresh = issued.expose();
 
-    const merged = parse((await mergeKubeconfig(old, await aKubeconfig(ca, MADE_AT), '~/.kube/config')).expose());
+function updated(text: string | undefined): string {
+  return updateKubeconfig({ text, path: 'config', knownCas: [oldCa.certificate.fingerprint] }, issuedAccess(issued))
+    .text;
+}
 
-    assert.deepEqual(merged.preferences, { colors: true });
-    assert.equal(merged['current-context'], 'admin@home');
-    assert.deepEqual(
-      merged.clusters.map((each: { name: string; cluster: { server: string } }) => [each.name, each.cluster.server]),
-      [
-        ['home', 'https://10.0.0.1:6443'],
-        ['work', 'https://work:6443'],
-      ],
-    );
-    assert.deepEqual(
-      merged.users.map((each: { name: string }) => each.name),
-      ['admin@home', 'me'],
-    );
-    assert.equal(merged.users[0].user.token, undefined);
-    assert.deepEqual(merged.users[1].user, { token: 'mine' });
-    assert.deepEqual(
-      merged.contexts.map((each: { name: string }) => each.name),
-      ['work', 'admin@home'],
-    );
+describe('updateKubeconfig', () => {
+  it.each<[string, (text: string) => string]>([
+    [
+      'a server and a TLS name',
+      (text) => text.replace('10.0.0.1:6443', 'lb.example\n      tls-server-name: kubernetes'),
+    ],
+    ['a proxy', (text) => text.replace(':6443', ':6443\n      proxy-url: socks5://localhost:1080')],
+    ['a namespace and a comment', (text) => text.replace('namespace: default', 'namespace: shop   # mine')],
+    ['renamed entries', (text) => text.replaceAll('home\n', 'production\n')],
+    ['another current context', (text) => text.replace(/admin@home\n$/, 'work\npreferences: {colors: true}\n')],
+    ['Windows line ends', (text) => `\uFEFF${text.replaceAll('\n', '\r\n')}`],
+    ['JSON', (text) => JSON.stringify(parse(text))],
+  ])('changes only the credentials in a file with %s', (_name, customise) => {
+    expect(updated(customise(old))).toBe(customise(fresh));
   });
 
-  it('is the new one where there was none', async () => {
-    const added = await aKubeconfig(await aCa('kubernetes'), MADE_AT);
+  it('gives an OIDC login the new CA, and adds the administrator beside it', () => {
+    const login = { name: 'admin@home', user: { exec: { command: 'kubelogin' } } };
 
-    assert.equal(await mergeKubeconfig(undefined, added, 'nowhere'), added);
+    const result = JSON.parse(updated(JSON.stringify({ ...parse(old), users: [login] })));
+
+    expect(result.clusters).toEqual(parse(fresh).clusters);
+    expect(result.users).toEqual([login, { ...parse(fresh).users[0], name: 'admin@home-1' }]);
+    expect(result.contexts[1].context).toMatchObject({ cluster: 'home', user: 'admin@home-1' });
+    expect(result['current-context']).toBe('admin@home');
   });
 
-  it('names the file and the line, and not what stands there, when it is no YAML', async () => {
-    const broken = Secret.of('kubeconfig', 'users:\n  - client-key-data: "c2VjcmV0\n');
+  it('keeps a user that another cluster’s context also uses', () => {
+    const shared = old.replace(
+      'contexts:\n',
+      'contexts:\n  - {name: work, context: {cluster: work, user: admin@home}}\n',
+    );
 
-    await assert.rejects(
-      mergeKubeconfig(broken, await aKubeconfig(await aCa('kubernetes'), MADE_AT), '~/.kube/config'),
-      {
-        exit: 'directory',
-        message: '~/.kube/config is not YAML (line 3: MISSING_CHAR)',
-      },
+    expect(parse(updated(shared)).users[0]).toEqual(parse(old).users[0]);
+  });
+
+  it.each([
+    undefined,
+    '',
+    'apiVersion: v1\nkind: Config\nclusters: null\ncontexts: []\nusers: null\ncurrent-context: ""\n',
+  ])('fills the empty file %j', (empty) => {
+    expect(parse(updated(empty))).toEqual(parse(fresh));
+  });
+
+  it('names the file and the line of invalid YAML without quoting it', () => {
+    expect(() => updated('users:\n  - client-key-data: "c2VjcmV0\n')).toThrow(
+      /^config is not valid YAML \(missing char\) at line 3$/,
     );
   });
 });

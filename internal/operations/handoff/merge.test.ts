@@ -55,9 +55,9 @@ function contextsIn(home: string) {
 describe('mergeIntoHome', () => {
   it('makes both files where there are none, readable by their owner only', async () => {
     using home = aFolder();
-    const { source } = await someCredentials();
+    const { source, known } = await someCredentials();
 
-    const written = await mergeIntoHome(home.path, source, []);
+    const written = await mergeIntoHome(home.path, source, known);
 
     assert.deepEqual(written, [
       { path: join(home.path, '.talos', 'config'), context: 'home', before: undefined },
@@ -72,9 +72,9 @@ describe('mergeIntoHome', () => {
     const old = await aCa('talos');
     mkdirSync(join(home.path, '.talos'));
     writeFileSync(join(home.path, '.talos', 'config'), await aTalosconfig(old, MADE_AT));
-    const { source, talos } = await someCredentials();
+    const { source, talos, known } = await someCredentials();
 
-    await mergeIntoHome(home.path, source, [old.certificate.fingerprint, talos.certificate.fingerprint]);
+    await mergeIntoHome(home.path, source, [old.certificate.fingerprint, ...known]);
 
     const { context, contexts } = contextsIn(home.path);
     assert.deepEqual([context, Object.keys(contexts)], ['home', ['home']]);
@@ -86,9 +86,9 @@ describe('mergeIntoHome', () => {
     const other = await aCa('talos');
     mkdirSync(join(home.path, '.talos'));
     writeFileSync(join(home.path, '.talos', 'config'), await aTalosconfig(other, MADE_AT));
-    const { source, talos } = await someCredentials();
+    const { source, known } = await someCredentials();
 
-    await mergeIntoHome(home.path, source, [talos.certificate.fingerprint]);
+    await mergeIntoHome(home.path, source, known);
 
     const { context, contexts } = contextsIn(home.path);
     assert.deepEqual([context, Object.keys(contexts)], ['home-1', ['home', 'home-1']]);
@@ -154,6 +154,27 @@ describe('mergeIntoHome', () => {
     for (const part of ['clusters', 'contexts', 'users']) {
       assert.deepEqual(after[part].slice(0, held[part]?.length ?? 0), held[part] ?? [], part);
     }
+  });
+
+  it('honours TALOSCONFIG and a KUBECONFIG list, and keeps settings, modes and a backup', async () => {
+    using home = aFolder();
+    const [other, old, fresh] = [await someCredentials(), await someCredentials(), await someCredentials()];
+    const at = (name: string): string => join(home.path, name);
+    const mine = (text: string): string => text.replaceAll('home\n', 'prod\n').replace('10.0.0.1', 'lb.example');
+    writeFileSync(at('first'), other.source.kubeconfig);
+    writeFileSync(at('second'), mine(old.source.kubeconfig), { mode: 0o640 });
+    writeFileSync(at('talos'), old.source.talosconfig.replace('10.0.0.1', 'lb.example'));
+    const env = { TALOSCONFIG: at('talos'), KUBECONFIG: ['none', 'first', 'second'].map(at).join(':') };
+
+    await mergeIntoHome(home.path, fresh.source, [...old.known, ...fresh.known], env);
+
+    assert.equal(readFileSync(at('talos'), 'utf8'), fresh.source.talosconfig.replace('10.0.0.1', 'lb.example'));
+    assert.equal(readFileSync(at('second'), 'utf8'), mine(fresh.source.kubeconfig));
+    assert.equal(readFileSync(at('first'), 'utf8'), other.source.kubeconfig.replace(/home\n$/, 'prod\n'));
+    assert.equal(statSync(at('second')).mode & 0o777, 0o640);
+    const backup = readdirSync(home.path).find((name) => name.startsWith('second.backup-')) ?? '';
+    assert.equal(readFileSync(at(backup), 'utf8'), mine(old.source.kubeconfig));
+    assert.equal(readdirSync(home.path).length, 6);
   });
 
   it('follows a link, which stays', async () => {

@@ -1,11 +1,11 @@
 import { realpath } from 'node:fs/promises';
-import { isAbsolute, join } from 'node:path';
-import { parseCertificates, Secret } from '../../../pkg/pki/index.ts';
-import { parseTalosconfig, type Talosconfig, writeTalosconfig } from '../../../pkg/talos/index.ts';
+import { delimiter, isAbsolute, join, resolve } from 'node:path';
+import { defaultTalosconfigPath } from '../../../pkg/talos/index.ts';
 import { OperationError } from '../error.ts';
-import { addKubeconfig, type KubeconfigText } from './kubeconfig-text.ts';
-import { readPrivateFile, writePrivateFile } from './private-file.ts';
-import { firstSuffix } from './suffix.ts';
+import { adminsOf, clustersTrusting, readEntries } from './kubeconfig-entries.ts';
+import { updateKubeconfig, withCurrentContext } from './kubeconfig-text.ts';
+import { backUp, readPrivateFile, updateUserFile } from './private-file.ts';
+import { adminContextOf, contextsOf, updateTalosconfig, withSelectedContext } from './talosconfig-text.ts';
 
 /** The cluster's credentials as text. */
 export interface MergeSource {
@@ -21,13 +21,15 @@ export interface MergedFile {
   readonly before: string | undefined;
 }
 
+interface Merged {
+  readonly file: MergedFile;
+  readonly text: string;
+}
+
 /**
- * Puts the credentials of a cluster into the files that talosctl and kubectl use
- * by themselves, `~/.talos/config` and `~/.kube/config`, and selects them there, as
- * those two do. Entries of other clusters stay. What has the same name is replaced
- * when it belongs to this cluster, which is told by a CA that the cluster has or
- * had; otherwise ours gets a suffix, as `talosctl config merge` does. Both files are
- * read before the first one is written. A link is followed.
+ * Puts a cluster's credentials into the files that talosctl and kubectl use, and selects them there. Honours
+ * `TALOSCONFIG`, `TALOS_HOME` and `KUBECONFIG`, and follows symbolic links. Every file is read before the first is
+ * written, and each changed file gets a backup.
  *
  * @param knownCas fingerprints of the CAs that this cluster has or had
  */
@@ -35,67 +37,70 @@ export async function mergeIntoHome(
   home: string,
   source: MergeSource,
   knownCas: readonly string[],
+  env: Readonly<Record<string, string | undefined>> = {},
 ): Promise<MergedFile[]> {
-  if (!isAbsolute(home)) {
+  const listed = (env.KUBECONFIG ?? '').split(delimiter).filter((path) => path !== '');
+  if (!isAbsolute(home) && !(env.TALOSCONFIG && listed.length > 0)) {
     throw new OperationError(
       'directory',
       'the home directory is not known; nothing was merged',
       'Set HOME to its path.',
     );
   }
-  const talos = await mergeTalos(await targetOf(join(home, '.talos', 'config')), source.talosconfig, knownCas);
-  const kube = await mergeKube(await targetOf(join(home, '.kube', 'config')), source.kubeconfig, knownCas);
-  const merged = [talos, kube];
-  for (const { file, text } of merged) await writePrivateFile(file.path, text);
+  const kubeconfigs = await Promise.all((listed.length > 0 ? listed : [join(home, '.kube', 'config')]).map(targetOf));
+  const merged = [
+    await mergeTalos(await targetOf(defaultTalosconfigPath(env, home)), source.talosconfig, knownCas),
+    ...(await mergeKube([...new Set(kubeconfigs)], source.kubeconfig, knownCas)),
+  ];
+  for (const { file, text } of merged) {
+    if (text === (await readPrivateFile(file.path))) continue;
+    await backUp(file.path);
+    await updateUserFile(file.path, text);
+  }
   return merged.map(({ file }) => file);
-}
-
-interface Merged {
-  readonly file: MergedFile;
-  readonly text: string;
 }
 
 /** Where a file really is: people keep these two behind links. */
 async function targetOf(path: string): Promise<string> {
-  return realpath(path).catch(() => path);
+  return realpath(path).catch(() => resolve(path));
 }
 
 async function mergeTalos(path: string, added: string, knownCas: readonly string[]): Promise<Merged> {
-  const ours = parseTalosconfig(added, 'the new talosconfig');
-  const selected = ours.contexts[ours.context];
-  if (selected === undefined)
-    throw new OperationError('directory', 'the talosconfig to merge selects no context that it has');
-  const held = await readPrivateFile(path);
-  const into: Talosconfig = held === undefined ? { context: '', contexts: {} } : parseTalosconfig(held, path);
-  const suffix = firstSuffix((candidate) => {
-    const taken = into.contexts[`${ours.context}${candidate}`];
-    return taken === undefined || taken.trust.some(({ fingerprint }) => knownCas.includes(fingerprint));
-  });
-  const context = `${ours.context}${suffix}`;
-  const contexts = { ...into.contexts, [context]: selected };
-  return { file: fileOf(path, context, into.context), text: writeTalosconfig({ context, contexts }) };
+  const fresh = adminContextOf({ text: added, path: 'the new talosconfig', knownCas });
+  if (fresh?.credentials === undefined) throw nothingToMerge('talosconfig');
+  const into = { text: await readPrivateFile(path), path, knownCas };
+  const { text, context } = updateTalosconfig(into, fresh);
+  return { file: fileOf(path, context, contextsOf(into).context), text: withSelectedContext(text, context) };
 }
 
-async function mergeKube(path: string, added: string, knownCas: readonly string[]): Promise<Merged> {
-  const held = await readPrivateFile(path);
-  const { text, context, before } = await addKubeconfig(kubeconfig(held), Secret.of('kubeconfig', added), {
-    where: path,
-    isOurs: (authority) => isKnown(authority, knownCas),
-  });
-  return { file: fileOf(path, context, before), text: text.expose() };
+/** As in kubectl, an entry changes in the file that defines it, and a new one goes into the first file that exists. */
+async function mergeKube(paths: readonly string[], added: string, knownCas: readonly string[]): Promise<Merged[]> {
+  const [fresh] = adminsOf(readEntries(added, 'the new kubeconfig'), knownCas);
+  const files = await Promise.all(
+    paths.map(async (path) => {
+      const text = await readPrivateFile(path);
+      return { path, text, entries: readEntries(text, path) };
+    }),
+  );
+  const target =
+    files.find(({ entries }) => clustersTrusting(entries, knownCas).length > 0) ??
+    files.find(({ text }) => text !== undefined) ??
+    files[0];
+  if (fresh === undefined || target === undefined) throw nothingToMerge('kubeconfig');
+  const { text, context } = updateKubeconfig(
+    { ...target, knownCas, siblings: files.map((each) => each.entries) },
+    fresh,
+  );
+  // The first file that sets current-context wins.
+  const selecting = files.find((each) => each === target || each.entries.current !== '') ?? target;
+  return [...new Set([target, selecting])].map((each) => ({
+    file: fileOf(each.path, context, each.entries.current),
+    text: withCurrentContext(each === target ? text : (each.text ?? ''), context),
+  }));
 }
 
-function kubeconfig(text: string | undefined): KubeconfigText | undefined {
-  return text === undefined ? undefined : Secret.of('kubeconfig', text);
-}
-
-/** Whether one of these certificates is known; text that holds none is somebody else's. */
-function isKnown(pem: string, knownCas: readonly string[]): boolean {
-  try {
-    return parseCertificates(pem, 'a kubeconfig').some(({ fingerprint }) => knownCas.includes(fingerprint));
-  } catch {
-    return false;
-  }
+function nothingToMerge(name: string): OperationError {
+  return new OperationError('directory', `the ${name} has no admin credentials for this cluster; nothing was merged`);
 }
 
 function fileOf(path: string, context: string, before: string): MergedFile {

@@ -1,10 +1,10 @@
-import { fromKubeconfig } from '../../../pkg/kube/index.ts';
 import type { Certificate } from '../../../pkg/pki/index.ts';
-import { parseTalosconfig } from '../../../pkg/talos/index.ts';
-import type { ClusterState } from '../../store/index.ts';
+import { type ClusterState, currentCas } from '../../store/index.ts';
 import type { CredentialFiles } from './credential-files.ts';
 import { authoritiesFor } from './credentials.ts';
+import { adminsOf, readEntries, trustOf } from './kubeconfig-entries.ts';
 import { whyRenew } from './refresh.ts';
+import { adminContextOf, contextsOf } from './talosconfig-text.ts';
 
 /** How one of the files of credentials stands, in words. */
 export interface FileStanding {
@@ -23,16 +23,18 @@ export async function credentialStanding(
   now: number,
 ): Promise<FileStanding[]> {
   const { talosconfig, kubeconfig } = await files.read();
+  const knownCas = currentCas(state);
+  // A file without this cluster's CAs is reported by its selected context, which is probably out of date.
   return [
     await standingOf('talosconfig', authoritiesFor(state, 'talos').trust, now, async () => {
-      if (talosconfig === undefined) return undefined;
-      const config = parseTalosconfig(talosconfig, files.path('talosconfig'));
-      return config.contexts[config.context]?.credentials?.certificate;
+      const file = { text: talosconfig, path: files.path('talosconfig'), knownCas };
+      const { context, contexts } = contextsOf(file);
+      return (adminContextOf(file) ?? contexts[context])?.credentials?.certificate;
     }),
     await standingOf('kubeconfig', authoritiesFor(state, 'kubernetes').trust, now, async () => {
-      if (kubeconfig === undefined) return undefined;
-      const { credentials } = await fromKubeconfig(kubeconfig, { where: files.path('kubeconfig') });
-      return credentials.kind === 'certificate' ? credentials.certificate : undefined;
+      const entries = readEntries(kubeconfig, files.path('kubeconfig'));
+      const anyCa = entries.clusters.flatMap(trustOf).map(({ fingerprint }) => fingerprint);
+      return (adminsOf(entries, knownCas)[0] ?? adminsOf(entries, anyCa)[0])?.certificate;
     }),
   ];
 }
