@@ -35,7 +35,9 @@ export type TalosClusterSpec = z.infer<typeof TalosClusterSpec>;
 export const TalosClusterStatus = z.object({
   observedGeneration: z.int().describe('The generation that this status describes.'),
   observedAt: Time.describe('When the controller last read the bundle and the nodes.'),
-  certificates: z
+  /** A digest of the resources that this status was computed from, so that other replicas do not repeat the work. */
+observedInputs: z.string().optional(),
+certificates: z
     .array(
       z.object({
         name: z.enum(CA_TARGETS).describe('Which CA this is.'),
@@ -47,7 +49,7 @@ export const TalosClusterStatus = z.object({
     .describe('The CAs in the bundle.'),
   nextExpiry: Time.optional().describe('The earliest expiry among the CAs.'),
   machines: z.int().optional().describe('Number of nodes.'),
-  activeOperation: z.string().optional().describe('The TalosOperation that is running or next in line.'),
+  activeOperation: z.string().optional().describe('The TalosOperation that is running.'),
   bundleFingerprint: z.string().optional().describe('Identifies the CAs and keys in the bundle.'),
   backupFingerprint: z.string().optional().describe('The same for the bundle last exported, or first registered.'),
   conditions: Conditions.describe('`Ready`, `Drifted`, `CertificatesExpiring` and `BundleBackupStale`.'),

@@ -9,7 +9,7 @@ export const RESOURCE_REASONS = {
   CARotationInProgress: 'A CA rotation is running. Follow its TalosOperation.',
   KeyRotationInProgress: 'A key rotation is running. Follow its TalosOperation.',
   RebootRequired:
-    'etcd on this node still trusts the CA of an abandoned rotation. Run `ichor config apply`, or reboot the control planes one at a time.',
+    'etcd on this node still trusts the CA of an abandoned rotation. If the cluster is Drifted, run `ichor config apply`. Otherwise reboot these nodes one at a time.',
   InSync: 'Every node uses the CAs in the bundle.',
   ConfigurationDrift: "A node's CAs differ from the bundle. See `ichor cluster status`.",
   Valid: 'No CA expires within 90 days.',

@@ -6,7 +6,10 @@ import type { BundleCache, BundleFiles } from '../directory/bundle-files.ts';
 import { StoreError } from '../error.ts';
 import { checkStored, fileSecrets, type SecretObject } from './file-secrets.ts';
 import { memoryFiles } from './memory-files.ts';
-import { type ObjectName, objectsOf, retryOnConflict, SECRET } from './objects.ts';
+import { labelsFor, type ObjectName, objectsOf, retryOnConflict, SECRET } from './objects.ts';
+
+/** The bundle, the replaced bundle and the two records. */
+const KEY_MATERIAL = /^(secrets|rotation|keyrotation)\./;
 
 /** Runs `work` on one version of the bundle Secret, and stores all that it changed in one update. */
 export type BundleTransaction = <T>(work: (at: BundleFiles) => Promise<T>) => Promise<T>;
@@ -25,7 +28,17 @@ export function bundleSecret(
   const cache: BundleCache = { documents: new Map(), record: undefined };
   const uniqueName = (): string => randomBytes(8).toString('hex');
 
-  async function commit(secret: SecretObject, directory: string, contents: Map<string, Uint8Array>): Promise<void> {
+  /** A GitOps tool or a person may revert or delete the bundle Secret, so it must not hold the only copy of a new key. */
+async function keepCopy(wanted: ReadonlyMap<string, string | null>): Promise<void> {
+  const name = `${cluster.name}.recovery`;
+  const data = Object.fromEntries([...wanted].filter(([key, value]) => KEY_MATERIAL.test(key) && value !== null));
+  const present = await secrets.get(name);
+  const cleared = Object.fromEntries(Object.keys(present?.data ?? {}).map((key) => [key, null]));
+  if (present) await secrets.patch(present, { data: { ...cleared, ...data } });
+  else await secrets.create(name, { metadata: { labels: labelsFor(cluster.name, 'recovery') }, data });
+}
+
+async function commit(secret: SecretObject, directory: string, contents: Map<string, Uint8Array>): Promise<void> {
     const wanted = new Map<string, string | null>(Object.keys(secret.data ?? {}).map((key) => [key, null]));
     for (const [path, bytes] of contents) {
       if (dirname(path) === directory) wanted.set(basename(path), Buffer.from(bytes).toString('base64'));
@@ -36,7 +49,8 @@ export function bundleSecret(
     if (changes.length === 0) return;
     if (secret.immutable)
       throw new StoreError('read-only', directory, 'is immutable. Recreate it without "immutable: true"');
-    await secrets.patch(secret, { data: Object.fromEntries(changes) });
+    if (changes.some(([key]) => KEY_MATERIAL.test(key))) await keepCopy(wanted);
+await secrets.patch(secret, { data: Object.fromEntries(changes) });
     checkStored(directory, await secrets.get(secret.metadata.name), Object.fromEntries(changes));
   }
 

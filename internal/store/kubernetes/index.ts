@@ -1,5 +1,5 @@
 export {
-  backupFingerprint,
+  
   clusterLease,
   getCluster,
   listClusters,
@@ -11,7 +11,7 @@ export type { SecretObject } from './file-secrets.ts';
 export { kubeconfigFiles } from './kubeconfig.ts';
 export {
   collectionPath,
-  labelsFor,
+  labelsFor, listForCluster,
   type ObjectName,
   type Objects,
   type ObjectType,

@@ -36,7 +36,7 @@ export function operationStore(client: KubeClient, cluster: ObjectName): Operati
 
   return {
     readOperation,
-    listOperations: async () => (await listForCluster(objects, cluster.name)).flatMap(parseUnlessRejected),
+    listOperations: async () => (await listForCluster(objects, cluster.name)).flatMap(parseUnlessRejected).filter((each) => !isReleased(each)),
     async createOperation({ name, spec, finalizers, annotations }) {
       const metadata = { finalizers, annotations, labels: { [CLUSTER_LABEL]: cluster.name } };
       try {
@@ -117,6 +117,11 @@ export function parseOperation(resource: OperationResource): TalosOperation {
     const problems = error.issues.map(({ path, message }) => `${path.join('.')}: ${message}`);
     throw new StoreError('malformed', `TalosOperation ${namespace}/${name}`, problems.join('; '));
   }
+}
+
+/** Deleted, and kept only by another controller's finalizer. */
+function isReleased({ metadata }: TalosOperation): boolean {
+  return metadata.deletionTimestamp !== undefined && metadata.finalizers.length === 0;
 }
 
 /** An invalid operation that never started must not stop the cluster's other operations. */

@@ -17,6 +17,7 @@ import {
   settlePreviousFiles,
   writeRecordFile,
 } from '../directory/bundle-files.ts';
+import { ENCRYPTION_PATCH_DOCUMENT } from '../documents.ts';
 import { StoreError } from '../error.ts';
 import type { ClusterStore, CredentialName } from '../store.ts';
 import { auditStore } from './audit.ts';
@@ -42,9 +43,13 @@ export interface KubernetesStore extends ClusterStore, ObjectName {
   access(): Promise<ClusterAccess>;
   /** The controller replica that the cluster's Lease names. */
   leaseHolder(): Promise<string | undefined>;
-  /** Records that this bundle was exported, which clears `BundleBackupStale` if it is the current one. */
+  /** Identifies what a backup must hold: this bundle and the documents with further keys. */
+backupFingerprint(bundle: SecretsBundle): Promise<string>;
+/** Records that this bundle was exported, which clears `BundleBackupStale` if it is the current one. */
   markExported(bundle: SecretsBundle): Promise<void>;
 }
+
+const KEY_DOCUMENTS = [ENCRYPTION_PATCH_DOCUMENT, 'retired-keys.yaml'];
 
 /** Makes no call before the first use. */
 export function openKubernetesStore(
@@ -74,7 +79,9 @@ export function openKubernetesStore(
     lock
       ? secret(work)
       : Promise.reject(new StoreError('not-locked', where, 'only the holder of its Lease may change its keys'));
-  const listMachines = (): Promise<readonly TalosMachine[]> =>
+  const documents = documentStore(client, options, secret);
+const fingerprint = async (bundle: SecretsBundle): Promise<string> => backupFingerprint(bundle, await Promise.all(KEY_DOCUMENTS.map((each) => documents.readDocument(each))));
+const listMachines = (): Promise<readonly TalosMachine[]> =>
     listForCluster(objectsOf<TalosMachine>(client, TALOS_MACHINE, namespace), name);
   const writeCredential = (key: CredentialName, text: string): Promise<void> =>
     secret((at) => at.files.create(join(at.directory, key), Buffer.from(text)));
@@ -89,7 +96,8 @@ export function openKubernetesStore(
     name,
     ...operationStore(client, options),
     ...auditStore(client, options),
-    ...documentStore(client, options, secret),
+    ...documents,
+backupFingerprint: fingerprint,
     readCluster,
     endpoints: async () => (await readCluster()).spec.endpoints,
     listMachines,
@@ -100,7 +108,7 @@ export function openKubernetesStore(
     },
     leaseHolder: async () => (await readLease(client, clusterLease(options)))?.holder || undefined,
     async markExported(bundle) {
-      const annotations = { [BUNDLE_EXPORTED_ANNOTATION]: backupFingerprint(bundle) };
+      const annotations = { [BUNDLE_EXPORTED_ANNOTATION]: await fingerprint(bundle) };
       await objectsOf(client, TALOS_CLUSTER, namespace).patch(name, { metadata: { annotations } });
     },
 

@@ -1,0 +1,43 @@
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { hostname } from 'node:os';
+import { startController } from '../../controller/controller.ts';
+import { serveProbes } from '../../controller/http.ts';
+import { connectManagement } from '../../store/kubernetes/index.ts';
+import type { Logger } from '../../telemetry/index.ts';
+import { createStreamLogger } from '../../telemetry/stream-logger.ts';
+import { CliError } from '../cli-error.ts';
+import { type Invocation, text } from '../command.ts';
+import type { ExitName } from '../exit-codes.ts';
+import { controllerFlags } from './flags.ts';
+
+/** `ichor controller`: runs until SIGTERM or SIGINT. */
+export async function runController({ options, environment }: Invocation): Promise<ExitName> {
+  const { env, clock, workingDirectory, interrupted, version } = environment;
+  const { listen, ...flags } = controllerFlags(options);
+  const log = createStreamLogger(environment.stderr, text(options, 'logLevel') ?? 'info');
+  using management = await connectManagement({ kubeconfig: text(options, 'kubeconfig'), context: text(options, 'context'), env, workingDirectory, clock });
+  await using controller = startController({
+    ...flags,
+    ...{ management, clock, log, env },
+    // A restarted container keeps its pod's name, but must not inherit the Leases of the process before it.
+    identity: `${env.POD_NAME ?? hostname()}_${randomBytes(4).toString('hex')}`,
+    connections: await environment.connections(),
+    beforeFirstReboot: env.ICHOR_FAILPOINT === 'before-first-reboot' ? () => crash(log) : undefined,
+  });
+  using probes = await serveProbes(controller, listen).catch((error: Error) => {
+    throw new CliError('usage', `--listen: ${error.message}`, 'Choose a free address.', error);
+  });
+  log.info('controller started', { version, server: management.client.server, namespace: flags.namespace, port: probes.port });
+  if (!interrupted.aborted) await once(interrupted, 'abort');
+  log.info('shutting down');
+  // The probes keep answering until the current steps have finished.
+  await controller[Symbol.asyncDispose]();
+  return 'ok';
+}
+
+/** Exits without cleanup. Process 1 of a container cannot send itself SIGKILL. */
+function crash(log: Logger): never {
+  log.warn('failpoint', { name: 'before-first-reboot' });
+  process.exit(137);
+}

@@ -1,0 +1,56 @@
+import { CA_TARGETS } from '../../../api/v1alpha1/index.ts';
+import type { TalosClusterStatus } from '../../../api/v1alpha1/resources/index.ts';
+import { caOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { driftOf } from '../../operations/status/drift.ts';
+import type { Observation } from '../../rotation/observation.ts';
+import { type Verdict, verdict } from '../conditions.ts';
+
+type Certificates = TalosClusterStatus['certificates'];
+
+/** The nodes of a cluster, and why the list may be incomplete. */
+export type Nodes = Pick<Observation, 'machines' | 'machinesIncomplete'>;
+
+const WARNING_DAYS = 90;
+
+export function certificatesOf(bundle: SecretsBundle): Certificates {
+  return CA_TARGETS.map((name) => {
+    const { fingerprint, notBefore, notAfter } = caOf(bundle, name).certificate;
+    return { name, fingerprint, notBefore: new Date(notBefore).toISOString(), notAfter: new Date(notAfter).toISOString() };
+  });
+}
+
+export function expiryVerdict(certificates: Certificates, now: number): Verdict {
+  if (certificates.length === 0) return verdict('Unknown', 'BundleUnavailable', 'the bundle has not been read');
+  const endingBy = (time: number): string =>
+    certificates.filter(({ notAfter }) => Date.parse(notAfter) <= time).map(({ name, notAfter }) => `${name} (${notAfter})`).join(', ');
+  const expired = endingBy(now);
+  if (expired) return verdict('True', 'Expired', `expired CAs: ${expired}`);
+  const soon = endingBy(now + WARNING_DAYS * 86_400_000);
+  if (soon) return verdict('True', 'ExpiresSoon', `CAs that expire within ${WARNING_DAYS} days: ${soon}`);
+  return verdict('False', 'Valid', `no CA expires within ${WARNING_DAYS} days`);
+}
+
+export function backupVerdict(cluster: string, bundle: string | undefined, backup: string | undefined): Verdict {
+  if (bundle === undefined) return verdict('Unknown', 'BundleUnavailable', 'the bundle has not been read');
+  if (bundle === backup) return verdict('False', 'BackupCurrent', 'the bundle is the one that was registered or last exported');
+  return verdict('True', 'BundleChanged', `the bundle has changed. Run: ichor cluster bundle-export ${cluster} --to FILE`);
+}
+
+export function readyVerdict({ machinesIncomplete }: Nodes, notReady: readonly string[]): Verdict {
+  if (machinesIncomplete !== undefined) return verdict('False', 'Unreachable', machinesIncomplete);
+  if (notReady.length > 0) return verdict('False', 'MachinesNotReady', `not ready: ${firstFew(notReady)}`);
+  return verdict('True', 'Healthy', 'all nodes are ready');
+}
+
+export function driftVerdict(nodes: Nodes): Verdict {
+  const drift = driftOf(nodes);
+  if (drift.length > 0) return verdict('True', 'ConfigurationDrift', firstFew(drift));
+  if (nodes.machinesIncomplete !== undefined || nodes.machines.some(({ talos }) => !talos.known)) {
+    return verdict('Unknown', 'Unreachable', 'not every node could be read');
+  }
+  return verdict('False', 'InSync', 'every node uses the CAs in the bundle');
+}
+
+function firstFew(items: readonly string[], count = 5): string {
+  return items.slice(0, count).join('; ') + (items.length > count ? ` and ${items.length - count} more` : '');
+}

@@ -1,0 +1,91 @@
+import { setMaxListeners } from 'node:events';
+import { Registry } from 'prom-client';
+import { TALOS_CLUSTER, TALOS_MACHINE, TALOS_OPERATION } from '../../api/v1alpha1/resources/index.ts';
+import { isKubeError } from '../../pkg/kube/index.ts';
+import { StaleOperationError } from '../store/index.ts';
+import { clusterReconciler } from './cluster/reconciler.ts';
+import type { ControllerContext, ControllerOptions, Reconciler } from './context.ts';
+import { createEventRecorder } from './events.ts';
+import { startInformer } from './informer.ts';
+import { createLeases } from './leases.ts';
+import { registerMetrics } from './metrics.ts';
+import { pendingReconciler } from './operation/pending.ts';
+import { operationReconciler } from './operation/reconciler.ts';
+import { trustReconciler } from './operation/trust.ts';
+import { createQueue, keyOf, type WorkQueue } from './queue.ts';
+
+const RECONCILERS: readonly ((context: ControllerContext) => Reconciler)[] = [
+  clusterReconciler,
+  operationReconciler,
+  pendingReconciler,
+  trustReconciler,
+];
+
+/** How soon to reconcile again after another writer came first. */
+const AFTER_CONFLICT_MS = 500;
+
+/** One running replica. Disposing of it lets the current steps finish and releases the Leases. */
+export interface Controller extends AsyncDisposable {
+  readonly context: ControllerContext;
+  /** Whether the caches have been filled. It stays true while the API server restarts. */
+  isReady(): boolean;
+}
+
+export function startController(options: ControllerOptions): Controller {
+  const { management, clock, log } = options;
+  const { client } = management;
+  const stopping = new AbortController();
+  const { signal } = stopping;
+  setMaxListeners(0, signal);
+  const shared = { ...options, client, signal };
+  const context: ControllerContext = {
+    ...shared,
+    clusters: startInformer(TALOS_CLUSTER, shared),
+    machines: startInformer(TALOS_MACHINE, shared),
+    operations: startInformer(TALOS_OPERATION, shared),
+    leases: createLeases(client, clock, options.identity),
+    events: createEventRecorder(client, options),
+    registry: new Registry(),
+  };
+  const queues = new Map<string, WorkQueue>();
+  const reconciles = registerMetrics(context, queues);
+  let isSynced = false;
+  const synced = Promise.all([context.clusters.synced, context.machines.synced, context.operations.synced]).then(() => {
+    isSynced = true;
+    log.info('controller ready', { identity: options.identity, clusters: context.clusters.list().length });
+  });
+
+  for (const reconciler of RECONCILERS.map((create) => create(context))) {
+    const { name: controller, concurrency } = reconciler;
+    const queue = createQueue({
+      ...{ clock, signal, concurrency },
+      async reconcile(object) {
+        try {
+          const next = await reconciler.reconcile(object);
+          reconciles.inc({ controller, result: 'success' });
+          return next;
+        } catch (error) {
+          if (signal.aborted || isConflict(error)) return AFTER_CONFLICT_MS;
+          reconciles.inc({ controller, result: 'error' });
+          log.warn('reconcile failed; retrying', { controller, object: keyOf(object), error: String(error) });
+          throw error;
+        }
+      },
+    });
+    queues.set(controller, queue);
+    reconciler.watch((object) => void synced.then(() => queue.add(object)));
+  }
+
+  return {
+    context,
+    isReady: () => isSynced && !signal.aborted,
+    async [Symbol.asyncDispose]() {
+      stopping.abort();
+      await Promise.all([...queues.values()].map((queue) => queue.drained()));
+    },
+  };
+}
+
+function isConflict(error: unknown): boolean {
+  return error instanceof StaleOperationError || isKubeError(error, 'conflict', 'already-exists');
+}

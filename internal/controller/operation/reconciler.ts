@@ -1,0 +1,93 @@
+import { ROTATION_FINALIZER } from '../../../api/v1alpha1/index.ts';
+import { CLUSTER_FINALIZER, type OperationResource, TALOS_CLUSTER, TALOS_OPERATION, type TalosCluster } from '../../../api/v1alpha1/resources/index.ts';
+import { isKubeError } from '../../../pkg/kube/index.ts';
+import { StaleOperationError, StoreError } from '../../store/index.ts';
+import { clusterLease, listForCluster, type ObjectName, objectsOf, openKubernetesStore, parseOperation } from '../../store/kubernetes/index.ts';
+import { isBundleProblem } from '../bundle-problem.ts';
+import type { ControllerContext, Reconciler } from '../context.ts';
+import { setFinalizer } from '../finalizers.ts';
+import { clusterOf } from '../informer.ts';
+import type { HeldLease } from '../leases.ts';
+import { keyOf, pause } from '../queue.ts';
+import { reportObstacle } from './obstacle.ts';
+import { isPending, nextOperation, type Obstacle } from './order.ts';
+import { runEngine } from './run.ts';
+
+/** How often a standby replica reads the Lease. */
+const STANDBY_MS = 2_000;
+const BLOCKED_MS = 5_000;
+
+/** A replica waits this long per Lease that it holds before it asks for another, so the least busy one wins. */
+const YIELD_MS = 100;
+const LONGEST_YIELD_MS = 2_000;
+
+/** Runs the operations of a cluster one after the other, under the cluster's Lease. Clusters never wait for each other. */
+export function operationReconciler(context: ControllerContext): Reconciler {
+  const { clusters, operations, leases, clock, signal } = context;
+  return {
+    name: 'operation',
+    concurrency: Number.POSITIVE_INFINITY,
+    watch(enqueue) {
+      clusters.onChange(({ metadata }) => enqueue(metadata));
+      operations.onChange((operation) => enqueue(clusterOf(operation)));
+    },
+    async reconcile(name) {
+      const cluster = clusters.get(name);
+      const next = nextOperation(operations.ofCluster(name), cluster, context.allowedHooks);
+      if (next === undefined && !cluster?.metadata.finalizers?.includes(CLUSTER_FINALIZER)) return undefined;
+      await pause(clock, Math.min((leases.held() + Math.random()) * YIELD_MS, LONGEST_YIELD_MS), signal);
+      if (signal.aborted) return undefined;
+      await using lease = await leases.tryAcquire(clusterLease(name));
+      if (lease === undefined) return STANDBY_MS;
+      const stop = AbortSignal.any([signal, lease.lost]);
+      while (!stop.aborted) {
+        if (!(await runNext({ ...context, signal: stop }, name, lease))) return undefined;
+      }
+      context.log.info(signal.aborted ? 'releasing the Lease' : 'lost the Lease', { cluster: keyOf(name) });
+      return 0;
+    },
+  };
+}
+
+/** Returns false if there is nothing left to run. Reads from the API server: the cache may predate the last holder's writes. */
+async function runNext(context: ControllerContext, name: ObjectName, lease: HeldLease): Promise<boolean> {
+  const { client, clock, signal } = context;
+  const clusters = objectsOf<TalosCluster>(client, TALOS_CLUSTER, name.namespace);
+  const operations = objectsOf<OperationResource>(client, TALOS_OPERATION, name.namespace);
+  const cluster = await clusters.get(name.name);
+  const next = nextOperation(await listForCluster(operations, name.name), cluster, context.allowedHooks);
+  if (cluster) await setFinalizer(clusters, cluster, CLUSTER_FINALIZER, next !== undefined);
+  if (next === undefined) return false;
+
+  const store = openKubernetesStore(context.management, { ...name, lock: lease, retry: { clock, signal, windowMs: 15_000 } });
+  try {
+    // An operation without a usable bundle stays pending, so that it can simply be deleted.
+    await store.readState();
+    const operation = parseOperation(await setFinalizer(operations, next, ROTATION_FINALIZER, true));
+    if (isPending(next)) {
+      const started = { phase: 'InProgress', reason: 'Starting', message: 'running preflight checks' } as const;
+      await store.updateOperation(operation, { status: { ...operation.status, ...started, conditions: [] } });
+    }
+    await runEngine(context, store, next);
+  } catch (error) {
+    if (signal.aborted) return true;
+    const obstacle = obstacleFrom(error, name);
+    const current = obstacle && (await operations.get(next.metadata.name));
+    if (!obstacle || !current) throw error;
+    await reportObstacle(context, current, obstacle);
+    await pause(clock, BLOCKED_MS, signal);
+  }
+  return true;
+}
+
+/** Nothing for errors that a retry resolves. */
+function obstacleFrom(error: unknown, cluster: ObjectName): Obstacle | undefined {
+  if (error instanceof StaleOperationError) return undefined;
+  if (isKubeError(error) && !isKubeError(error, 'forbidden', 'invalid')) return undefined;
+  const message = error instanceof Error ? error.message : String(error);
+  if (error instanceof StoreError && error.path === `TalosCluster ${keyOf(cluster)}` && error.kind === 'missing') {
+    return { reason: 'ClusterNotFound', message };
+  }
+  if (error instanceof StoreError && error.kind === 'locked') return { reason: 'ForeignOperation', message };
+  return { reason: isBundleProblem(error) ? 'BundleUnavailable' : 'CallFailed', message };
+}
