@@ -5,6 +5,7 @@ import { clusterImport } from './cluster-import.ts';
 import { clusterRotateCa } from './cluster-rotate-ca.ts';
 import { clusterStatus } from './cluster-status.ts';
 import { completion } from './completion.ts';
+import { controller } from './controller.ts';
 import { exitCodes } from './exit-codes.ts';
 import { LAB_COMMANDS } from './lab/commands.ts';
 import { operationContinue } from './operation-continue.ts';
@@ -35,6 +36,7 @@ export const COMMANDS: readonly Command[] = [
   operationPause,
   operationContinue,
   operationDelete,
+  controller,
   ...LAB_COMMANDS,
   version,
   completion,

@@ -1,0 +1,111 @@
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
+import { type OperationResource, TALOS_OPERATION } from '../../../api/v1alpha1/resources/index.ts';
+import { connectManagement, type Objects, objectsOf, openKubernetesStore, parseOperation, registerCluster, withRetry } from '../../../internal/store/kubernetes/index.ts';
+import { createRotationRecord } from '../../../pkg/bundle/index.ts';
+import { createSystemClock } from '../../../pkg/clock/index.ts';
+import { whoAmI } from '../../../pkg/kube/index.ts';
+import { aBundleDocument, aNewCa } from '../../builders/bundle.ts';
+import { kubeconfigOf } from '../../integration/kube/control-plane.ts';
+import { describeReal } from '../../support/real.ts';
+import { storeContract } from '../../support/store-contract.ts';
+import { MANAGEMENT_TOOLS, type ManagementCluster, startManagementCluster } from './management.ts';
+
+describeReal("Ichor's API on a real API server", { tools: MANAGEMENT_TOOLS }, () => {
+  let server: ManagementCluster;
+  let operations: Objects<OperationResource>;
+  beforeAll(async () => {
+    server = await startManagementCluster();
+    operations = objectsOf(server.client, TALOS_OPERATION, await server.newNamespace());
+  });
+  afterAll(() => server?.[Symbol.asyncDispose]());
+  const minimal = { clusterRef: { name: 'prod' }, type: 'ca-rotation' };
+  const newCluster = async () => ({ namespace: await server.newNamespace(), name: 'prod', endpoints: ['127.0.0.1:1'] });
+
+  describe('store contract', () => {
+    storeContract(async (bundle) => {
+      const cluster = await newCluster();
+      await registerCluster(server.client, { ...cluster, bundle });
+      let isHeld = true;
+      return {
+        holder: openKubernetesStore(server, { ...cluster, lock: { isHeld: () => isHeld } }),
+        other: openKubernetesStore(server, cluster),
+        async loseLock() {
+          isHeld = false;
+        },
+      };
+    });
+  });
+
+  it('registers a cluster again, but never over different keys', async () => {
+    const cluster = await newCluster();
+    const document = await aBundleDocument();
+    const registration = { ...cluster, bundle: await document.write() };
+    expect(await registerCluster(server.client, registration)).toEqual(await registerCluster(server.client, registration));
+    const bundle = await document.replace({ etcd: await aNewCa('etcd') }).write();
+    await expect(registerCluster(server.client, { ...cluster, bundle })).rejects.toMatchObject({ kind: 'exists' });
+  });
+
+  it("fills in defaults, ignores other tools' metadata and hides other clusters' operations", async () => {
+    const metadata = { labels: { 'kustomize.toolkit.fluxcd.io/name': 'infra' }, finalizers: ['example.com/keep'] };
+    const created = await operations.create('minimal', { metadata, spec: minimal });
+    expect(parseOperation(created)).toMatchObject({ metadata: { finalizers: [] }, spec: { type: 'CARotation', paused: false, previousBundle: 'Archive' } });
+    const store = openKubernetesStore(server, { namespace: created.metadata.namespace, name: 'staging' });
+    expect([await store.listOperations(), await store.deleteOperation('minimal')]).toEqual([[], undefined]);
+  });
+
+  it('accepts the example', async () => {
+    const example = parse(await readFile('docs/examples/ca-rotation.yaml', 'utf8'));
+    expect((await operations.create(example.metadata.name, example)).spec.caRotation?.targets).toHaveLength(4);
+  });
+
+  it.each([
+    ['spec.type', { type: 'reboot' }],
+    ['spec.clusterRef', { clusterRef: undefined }],
+    ['spec.clusterRef.namespace', { clusterRef: { name: 'prod', namespace: 'other' } }],
+    ['spec.caRotation.targets[0]', { caRotation: { targets: ['kubelet'] } }],
+    ['spec.caRotation.targets[1]', { caRotation: { targets: ['etcd', 'etcd'] } }],
+    ['spec.keyRotation', { keyRotation: {} }],
+    ['spec.evacuationHook', { evacuationHook: 'hook.sh' }],
+  ])('rejects a bad %s by name', async (field, spec) => {
+    await expect(operations.create('bad', { spec: { ...minimal, ...spec } })).rejects.toThrow(field);
+  });
+
+  it.each([
+    ['type', { type: 'key-rotation' }],
+    ['clusterRef', { clusterRef: { name: 'staging' } }],
+    ['caRotation.targets', { caRotation: { targets: ['etcd'] } }],
+  ])('rejects a change to spec.%s', async (field, spec) => {
+    const created = await operations.create(field.toLowerCase().replace('.', '-'), { spec: minimal });
+    await expect(operations.patch(created, { spec })).rejects.toThrow(new RegExp(`spec.${field}: .*is immutable`));
+  });
+
+  describe('when the API server has moved to a new CA', () => {
+    async function connectWithOldCa() {
+      const { bundle } = await aBundleDocument();
+      const kubeconfig = join(server.plane.directory, 'old.kubeconfig');
+      await writeFile(kubeconfig, kubeconfigOf(server.client.server, bundle.kubernetes, server.plane.admin));
+      return { bundle, kubeconfig, management: await connectManagement({ kubeconfig, env: {} }) };
+    }
+
+    it("trusts it from the management cluster's own record, and from no other", async () => {
+      const { bundle, management } = await connectWithOldCa();
+      using _ = management;
+      const record = createRotationRecord(bundle, { kubernetes: server.plane.kubernetesCa });
+      management.followRotation('other', { bundle: { ...bundle, kubernetes: await aNewCa('kubernetes') }, record, previous: undefined });
+      await expect(whoAmI(management.client)).rejects.toMatchObject({ kind: 'untrusted-server' });
+      management.followRotation('own', { bundle, record, previous: undefined });
+      expect((await whoAmI(management.client)).groups).toContain('system:masters');
+    });
+
+    it('reads its files again', async () => {
+      const { kubeconfig, management } = await connectWithOldCa();
+      using _ = management;
+      await writeFile(kubeconfig, await readFile(server.kubeconfig));
+      const client = withRetry(management.client, { clock: createSystemClock(), windowMs: 0 });
+      expect((await whoAmI(client)).groups).toContain('system:masters');
+    });
+  });
+});

@@ -1,0 +1,131 @@
+import { beforeEach, expect, it } from 'vitest';
+import { HANDOFF_ANNOTATION, pendingStatus, ROTATION_FINALIZER } from '../../api/v1alpha1/index.ts';
+import { type ClusterStore, StaleOperationError } from '../../internal/store/index.ts';
+import { bundleFingerprint, createRotationRecord, type RotationRecord, writeRotationRecord } from '../../pkg/bundle/index.ts';
+import { createServiceAccountKey } from '../../pkg/pki/index.ts';
+import { aNewCa, bundleFixture } from '../builders/bundle.ts';
+
+/** Two stores of the same new cluster. Only `holder` has the lock. */
+export interface StorePair {
+  readonly holder: ClusterStore;
+  readonly other: ClusterStore;
+  loseLock(): Promise<void>;
+}
+
+const BUNDLE = bundleFixture('secrets-v1.14.txt');
+const spec = { type: 'CARotation', paused: false, restartWorkloads: 'Never', previousBundle: 'Archive' } as const;
+const entry = { time: 't', operation: 'a', stage: 'Accepting', effect: 'reboot', phase: 'before', message: 'm' } as const;
+
+/** What every ClusterStore must do. */
+export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>): void {
+  let holder: ClusterStore;
+  let other: ClusterStore;
+  let loseLock: () => Promise<void>;
+  beforeEach(async () => {
+    ({ holder, other, loseLock } = await open(BUNDLE));
+  });
+  const newRecord = async (): Promise<RotationRecord> => createRotationRecord((await other.readState()).bundle, { talos: await aNewCa('talos') });
+
+  it('returns the bundle byte for byte', async () => {
+    expect(Buffer.from(await (await other.readBundle()).write())).toEqual(BUNDLE);
+  });
+
+  it('keeps the first record and refuses a second set of keys', async () => {
+    const first = await newRecord();
+    await holder.writeRecord(first);
+    await holder.writeRecord(first);
+    await expect(holder.writeRecord(await newRecord())).rejects.toMatchObject({ kind: 'exists' });
+    const { record } = await other.readState();
+    expect(record && writeRotationRecord(record)).toBe(writeRotationRecord(first));
+  });
+
+  it('changes keys only with the lock, and nothing after losing it', async () => {
+    const record = await newRecord();
+    await expect(other.writeRecord(record)).rejects.toMatchObject({ kind: 'not-locked' });
+    await loseLock();
+    await expect(holder.writeRecord(record)).rejects.toMatchObject({ kind: 'lock-lost' });
+    await expect(holder.appendAudit(entry)).rejects.toMatchObject({ kind: 'lock-lost' });
+    expect((await other.readState()).record).toBeUndefined();
+  });
+
+  it.each(['Archive', 'Remove'] as const)('keeps the replaced bundle until it is settled (%s)', async (choice) => {
+    const record = await newRecord();
+    const expected = bundleFingerprint((await other.readState()).bundle);
+    await holder.writeRecord(record);
+    await expect(holder.replaceBundle('other', record.targets)).rejects.toMatchObject({ kind: 'conflict' });
+    await holder.replaceBundle(expected, record.targets);
+    await holder.replaceBundle(expected, record.targets);
+    const { bundle, previous } = await other.readState();
+    expect(bundle.talos.certificate.fingerprint).toBe(record.targets.talos?.certificate.fingerprint);
+    expect(previous && bundleFingerprint(previous)).toBe(expected);
+    await holder.settlePrevious(choice);
+    expect((await other.readState()).previous).toBeUndefined();
+    await holder.removeRecord();
+    await holder.removeRecord();
+    expect((await other.readState()).record).toBeUndefined();
+  });
+
+  it('replaces the service-account key', async () => {
+    const key = await createServiceAccountKey();
+    await holder.replaceBundle(bundleFingerprint((await other.readState()).bundle), { 'service-account': key });
+    expect((await other.readState()).bundle.serviceAccount.fingerprint).toBe(key.fingerprint);
+  });
+
+  it.each(['keyrotation.yaml', 'retired-keys.yaml'])('stores the document %s', async (name) => {
+    await holder.writeDocument(name, 'a: 1\n', { create: true });
+    await expect(holder.writeDocument(name, 'a: 2\n', { create: true })).rejects.toMatchObject({ kind: 'exists' });
+    await holder.writeDocument(name, 'a: 3\n');
+    expect([await other.listDocuments(), await other.readDocument(name)]).toEqual([[name], 'a: 3\n']);
+    await holder.removeDocument(name);
+    await holder.removeDocument(name);
+    expect([await other.listDocuments(), await other.readDocument(name)]).toEqual([[], undefined]);
+    await expect(holder.writeDocument('secrets.yaml', '')).rejects.toMatchObject({ kind: 'malformed' });
+  });
+
+  it('creates pending operations with valid, unique names and lists them in order', async () => {
+    expect(await other.createOperation({ name: 'b', spec })).toMatchObject({ spec, status: pendingStatus() });
+    await other.createOperation({ name: 'a', spec });
+    await expect(other.createOperation({ name: 'a', spec })).rejects.toMatchObject({ kind: 'exists' });
+    await expect(other.createOperation({ name: 'a.b', spec })).rejects.toMatchObject({ kind: 'malformed' });
+    expect((await holder.listOperations()).map(({ metadata }) => metadata.name)).toEqual(['a', 'b']);
+  });
+
+  it('updates only the version that was read', async () => {
+    const seen = await other.createOperation({ name: 'a', spec, annotations: { [HANDOFF_ANNOTATION]: 'x', kept: 'y' } });
+    const paused = await other.updateOperation(seen, { spec: { paused: true } });
+    const status = { ...pendingStatus(), stage: 'AwaitingCredentials' as const };
+    await expect(holder.updateOperation(seen, { status })).rejects.toThrow(StaleOperationError);
+    const updated = await holder.updateOperation(paused, { status, dropHandoff: true });
+    expect([updated.metadata.generation, updated.metadata.annotations, updated.status]).toEqual([2, { kept: 'y' }, status]);
+    expect(await other.readOperation('a')).toEqual(updated);
+  });
+
+  it('replaces a nested part of the spec as a whole', async () => {
+    const created = await other.createOperation({ name: 'a', spec: { ...spec, type: 'KeyRotation', keyRotation: { awaitApproval: true } } });
+    const updated = await other.updateOperation(created, { spec: { keyRotation: { retainKeys: 1 } } });
+    expect(updated.spec.keyRotation).toEqual({ retainKeys: 1 });
+  });
+
+  it('keeps a deleted operation until its finalizer is removed', async () => {
+    const created = await other.createOperation({ name: 'a', spec, finalizers: [ROTATION_FINALIZER] });
+    const deleted = (await other.deleteOperation('a')) ?? created;
+    expect(deleted.metadata.deletionTimestamp).toBeDefined();
+    await holder.updateOperation(deleted, { status: pendingStatus(), finalizers: [] });
+    expect([await other.readOperation('a'), await other.deleteOperation('a')]).toEqual([undefined, undefined]);
+    await expect(holder.updateOperation(deleted, { status: pendingStatus() })).rejects.toThrow(StaleOperationError);
+  });
+
+  it('keeps the audit trail of several writers in order', async () => {
+    const entries = [...'abcdefg'].map((letter) => ({ ...entry, message: letter.repeat(12_000) }));
+    for (const [index, each] of entries.entries()) await (index % 2 ? holder : other).appendAudit(each);
+    expect(await other.readAudit()).toEqual({ entries, torn: 0 });
+  });
+
+  it('stores credentials', async () => {
+    await expect(other.readTalosconfig()).rejects.toMatchObject({ kind: 'missing' });
+    await holder.writeTalosconfig('text');
+    expect(await other.readTalosconfig()).toBe('text');
+    await holder.removeCredential('talosconfig');
+    expect(await other.readCredential('talosconfig')).toBeUndefined();
+  });
+}
