@@ -43,8 +43,12 @@ function structural(source: Schema, path: string, descriptions: Readonly<Record<
 
 /** The rule is on the spec: on the field itself it would not run when the field is added or removed. */
 function immutable(path: string): ValidationRule {
-  const optional = path.replaceAll('.', '.?');
-  return { rule: `self.?${optional} == oldSelf.?${optional}`, message: 'is immutable', fieldPath: `.${path}` };
+  const parts = path.split('.');
+  // CEL's optional syntax would be shorter, but the API server cannot bound its cost.
+  const has = (root: string): string =>
+    parts.map((_, index) => `has(${root}.${parts.slice(0, index + 1).join('.')})`).join(' && ');
+  const rule = `${has('self')} ? ${has('oldSelf')} && self.${path} == oldSelf.${path} : !(${has('oldSelf')})`;
+  return { rule, message: 'is immutable', fieldPath: `.${path}` };
 }
 
 /** The CustomResourceDefinition of a resource. */

@@ -8,7 +8,10 @@ export interface EventRecorder {
   record(about: Resource, event: Pick<KubeEvent, 'type' | 'reason' | 'note'> & { readonly action?: string }): void;
 }
 
-export function createEventRecorder(client: KubeClient, { clock, log, identity }: { clock: Clock; log: Logger; identity: string }): EventRecorder {
+export function createEventRecorder(
+  client: KubeClient,
+  { clock, log, identity }: { clock: Clock; log: Logger; identity: string },
+): EventRecorder {
   return {
     record({ apiVersion, kind, metadata: { name, namespace, uid } }, { type, reason, note, action = 'Reconcile' }) {
       const regarding = { apiVersion, kind, name, namespace, uid };

@@ -9,7 +9,10 @@ export interface ProbeServer extends Disposable {
 }
 
 /** Serves `/metrics`, `/healthz` and `/readyz`. Liveness ignores the API server, which a rotation restarts. */
-export async function serveProbes(controller: Controller, address: { readonly host: string | undefined; readonly port: number }): Promise<ProbeServer> {
+export async function serveProbes(
+  controller: Controller,
+  address: { readonly host: string | undefined; readonly port: number },
+): Promise<ProbeServer> {
   const { registry } = controller.context;
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: 100 });
   const server = createServer((request, response) => {
@@ -22,7 +25,10 @@ export async function serveProbes(controller: Controller, address: { readonly ho
       case '/readyz':
         return controller.isReady() ? send(200, 'ok\n') : send(503, 'starting or stopping\n');
       case '/metrics':
-        return void registry.metrics().then((text) => send(200, text, registry.contentType), (error: unknown) => send(500, `${String(error)}\n`));
+        return void registry.metrics().then(
+          (text) => send(200, text, registry.contentType),
+          (error: unknown) => send(500, `${String(error)}\n`),
+        );
       default:
         return send(404, 'not found\n');
     }

@@ -47,7 +47,9 @@ export function startInformer<T extends Resource>(type: ObjectType, options: Inf
     return { metadata: { resourceVersion: listed.resourceVersion }, items: listed.items.map(trimmed) };
   };
   const watch = new ManagedWatch(options, synced.resolve);
-  const cache = new ListWatch(path, watch, list, false, undefined, undefined, { delayFn: () => pause(clock, 250, signal) });
+  const cache = new ListWatch(path, watch, list, false, undefined, undefined, {
+    delayFn: () => pause(clock, 250, signal),
+  });
 
   function index(object: T): void {
     const key = keyOf(clusterOf(object));
@@ -74,7 +76,9 @@ export function startInformer<T extends Resource>(type: ObjectType, options: Inf
     list: () => cache.list(),
     // After a new list, an object that was recreated for another cluster arrives as an update, with no delete.
     ofCluster: (cluster) =>
-      [...(byCluster.get(keyOf(cluster))?.values() ?? [])].filter(({ metadata }) => get(metadata)?.metadata.uid === metadata.uid),
+      [...(byCluster.get(keyOf(cluster))?.values() ?? [])].filter(
+        ({ metadata }) => get(metadata)?.metadata.uid === metadata.uid,
+      ),
     onChange: (listener) => cache.on('change', listener),
     synced: synced.promise,
   };

@@ -1,5 +1,13 @@
 import type { Clock } from '../../pkg/clock/index.ts';
-import { createLease, deleteLease, isKubeError, type KubeClient, type Lease, readLease, updateLease } from '../../pkg/kube/index.ts';
+import {
+  createLease,
+  deleteLease,
+  isKubeError,
+  type KubeClient,
+  type Lease,
+  readLease,
+  updateLease,
+} from '../../pkg/kube/index.ts';
 import type { ObjectName } from '../store/kubernetes/index.ts';
 import { keyOf, pause } from './queue.ts';
 
@@ -34,7 +42,8 @@ export function createLeases(client: KubeClient, clock: Clock, identity: string)
   function isFree(lease: Lease): boolean {
     if (lease.holder === '' || lease.holder === identity) return true;
     const last = seen.get(keyOf(lease));
-    if (last?.version === lease.resourceVersion) return clock.monotonic() - last.since >= (lease.durationMs ?? LEASE_MS);
+    if (last?.version === lease.resourceVersion)
+      return clock.monotonic() - last.since >= (lease.durationMs ?? LEASE_MS);
     seen.set(keyOf(lease), { version: lease.resourceVersion, since: clock.monotonic() });
     return false;
   }
@@ -69,7 +78,15 @@ export function createLeases(client: KubeClient, clock: Clock, identity: string)
 
     async function keep(): Promise<void> {
       await pause(clock, RENEW_MS, lost.signal);
-      while (isHeld()) await pause(clock, await renew().then(() => RENEW_MS, () => RETRY_MS), lost.signal);
+      while (isHeld())
+        await pause(
+          clock,
+          await renew().then(
+            () => RENEW_MS,
+            () => RETRY_MS,
+          ),
+          lost.signal,
+        );
     }
 
     held += 1;

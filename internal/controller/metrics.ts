@@ -12,7 +12,10 @@ const CLUSTER = ['cluster_namespace', 'cluster'];
 const OPERATION = [...CLUSTER, 'operation'];
 
 /** Gauges are computed from the caches at each scrape, so a deleted object leaves no series. Returns the reconcile counter. */
-export function registerMetrics({ registry, clusters, operations, leases }: ControllerContext, queues: ReadonlyMap<string, WorkQueue>): Counter {
+export function registerMetrics(
+  { registry, clusters, operations, leases }: ControllerContext,
+  queues: ReadonlyMap<string, WorkQueue>,
+): Counter {
   function gauge(name: string, help: string, labelNames: readonly string[], samples: () => readonly Sample[]): void {
     registry.registerMetric(
       new Gauge({
@@ -25,33 +28,71 @@ export function registerMetrics({ registry, clusters, operations, leases }: Cont
     );
   }
 
-  const perOperation = (sample: (status: OperationResourceStatus, operation: OperationResource) => Sample) => (): Sample[] =>
-    operations.list().flatMap((operation): Sample[] => {
-      if (operation.status === undefined || operation.status.phase === 'Completed') return [];
-      const [labels, value] = sample(operation.status, operation);
-      return [[{ ...labelsOf(operation), operation: operation.metadata.name, ...labels }, value]];
-    });
+  const perOperation =
+    (sample: (status: OperationResourceStatus, operation: OperationResource) => Sample) => (): Sample[] =>
+      operations.list().flatMap((operation): Sample[] => {
+        if (operation.status === undefined || operation.status.phase === 'Completed') return [];
+        const [labels, value] = sample(operation.status, operation);
+        return [[{ ...labelsOf(operation), operation: operation.metadata.name, ...labels }, value]];
+      });
 
-  gauge('ichor_cluster_certificate_expiry_timestamp_seconds', 'When a CA in the bundle expires.', [...CLUSTER, 'ca'], () =>
-    clusters.list().flatMap((cluster) => (cluster.status?.certificates ?? []).map(({ name, notAfter }): Sample => [{ ...labelsOf(cluster), ca: name }, seconds(notAfter)])),
+  gauge(
+    'ichor_cluster_certificate_expiry_timestamp_seconds',
+    'When a CA in the bundle expires.',
+    [...CLUSTER, 'ca'],
+    () =>
+      clusters
+        .list()
+        .flatMap((cluster) =>
+          (cluster.status?.certificates ?? []).map(
+            ({ name, notAfter }): Sample => [{ ...labelsOf(cluster), ca: name }, seconds(notAfter)],
+          ),
+        ),
   );
-  gauge('ichor_cluster_condition', 'Whether a condition is true. Absent while it is unknown.', [...CLUSTER, 'condition'], () =>
-    clusters.list().flatMap((cluster) => (cluster.status?.conditions ?? []).filter(({ status }) => status !== 'Unknown').map(({ type, status }): Sample => [{ ...labelsOf(cluster), condition: type }, Number(status === 'True')])),
+  gauge(
+    'ichor_cluster_condition',
+    'Whether a condition is true. Absent while it is unknown.',
+    [...CLUSTER, 'condition'],
+    () =>
+      clusters
+        .list()
+        .flatMap((cluster) =>
+          (cluster.status?.conditions ?? [])
+            .filter(({ status }) => status !== 'Unknown')
+            .map(({ type, status }): Sample => [{ ...labelsOf(cluster), condition: type }, Number(status === 'True')]),
+        ),
   );
-  gauge('ichor_operation_info', 'What an unfinished operation is doing.', [...OPERATION, 'type', 'stage', 'phase', 'reason'],
-    perOperation(({ stage, phase, reason }, { spec }) => [{ type: TYPE_ALIASES[spec.type] ?? spec.type, stage, phase, reason }, 1]),
+  gauge(
+    'ichor_operation_info',
+    'What an unfinished operation is doing.',
+    [...OPERATION, 'type', 'stage', 'phase', 'reason'],
+    perOperation(({ stage, phase, reason }, { spec }) => [
+      { type: TYPE_ALIASES[spec.type] ?? spec.type, stage, phase, reason },
+      1,
+    ]),
   );
-  gauge('ichor_operation_needs_somebody', 'Whether the operation waits for a person.', OPERATION,
+  gauge(
+    'ichor_operation_needs_somebody',
+    'Whether the operation waits for a person.',
+    OPERATION,
     perOperation((status) => [{}, Number(needsSomebody(status))]),
   );
-  gauge('ichor_operation_stage_start_time_seconds', 'When the current stage started.', OPERATION,
+  gauge(
+    'ichor_operation_stage_start_time_seconds',
+    'When the current stage started.',
+    OPERATION,
     perOperation(({ keyRotation, caRotation }) => [{}, seconds((keyRotation ?? caRotation).stageStartedAt)]),
   );
   gauge('ichor_controller_leases_held', 'Clusters that this replica is working on.', [], () => [[{}, leases.held()]]);
   gauge('ichor_controller_queue_depth', 'Objects that wait for a reconcile.', ['controller'], () =>
     [...queues].map(([controller, queue]) => [{ controller }, queue.depth()]),
   );
-  return new Counter({ name: 'ichor_controller_reconcile_total', help: 'Reconciles by result.', labelNames: ['controller', 'result'], registers: [registry] });
+  return new Counter({
+    name: 'ichor_controller_reconcile_total',
+    help: 'Reconciles by result.',
+    labelNames: ['controller', 'result'],
+    registers: [registry],
+  });
 }
 
 function needsSomebody({ phase, reason }: OperationResourceStatus): boolean {

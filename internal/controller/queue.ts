@@ -56,7 +56,10 @@ export function createQueue(options: QueueOptions): WorkQueue {
       waiting.delete(key);
       free -= 1;
       const finished = new AbortController();
-      running.set(key, run(key, object).finally(() => finished.abort()));
+      running.set(
+        key,
+        run(key, object).finally(() => finished.abort()),
+      );
       void pause(clock, SLOT_MS, finished.signal).then(() => {
         free += 1;
         dispatch();
@@ -77,7 +80,10 @@ export function createQueue(options: QueueOptions): WorkQueue {
     if (delayMs === undefined || signal.aborted) return;
     const timer = new AbortController();
     timers.set(key, timer);
-    clock.sleep(delayMs, timer.signal).then(() => add(object), () => undefined);
+    clock.sleep(delayMs, timer.signal).then(
+      () => add(object),
+      () => undefined,
+    );
   }
 
   signal.addEventListener('abort', () => {

@@ -1,7 +1,12 @@
 import { beforeEach, expect, it } from 'vitest';
 import { HANDOFF_ANNOTATION, pendingStatus, ROTATION_FINALIZER } from '../../api/v1alpha1/index.ts';
 import { type ClusterStore, StaleOperationError } from '../../internal/store/index.ts';
-import { bundleFingerprint, createRotationRecord, type RotationRecord, writeRotationRecord } from '../../pkg/bundle/index.ts';
+import {
+  bundleFingerprint,
+  createRotationRecord,
+  type RotationRecord,
+  writeRotationRecord,
+} from '../../pkg/bundle/index.ts';
 import { createServiceAccountKey } from '../../pkg/pki/index.ts';
 import { aNewCa, bundleFixture } from '../builders/bundle.ts';
 
@@ -14,7 +19,14 @@ export interface StorePair {
 
 const BUNDLE = bundleFixture('secrets-v1.14.txt');
 const spec = { type: 'CARotation', paused: false, restartWorkloads: 'Never', previousBundle: 'Archive' } as const;
-const entry = { time: 't', operation: 'a', stage: 'Accepting', effect: 'reboot', phase: 'before', message: 'm' } as const;
+const entry = {
+  time: 't',
+  operation: 'a',
+  stage: 'Accepting',
+  effect: 'reboot',
+  phase: 'before',
+  message: 'm',
+} as const;
 
 /** What every ClusterStore must do. */
 export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>): void {
@@ -24,7 +36,8 @@ export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>):
   beforeEach(async () => {
     ({ holder, other, loseLock } = await open(BUNDLE));
   });
-  const newRecord = async (): Promise<RotationRecord> => createRotationRecord((await other.readState()).bundle, { talos: await aNewCa('talos') });
+  const newRecord = async (): Promise<RotationRecord> =>
+    createRotationRecord((await other.readState()).bundle, { talos: await aNewCa('talos') });
 
   it('returns the bundle byte for byte', async () => {
     expect(Buffer.from(await (await other.readBundle()).write())).toEqual(BUNDLE);
@@ -91,17 +104,28 @@ export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>):
   });
 
   it('updates only the version that was read', async () => {
-    const seen = await other.createOperation({ name: 'a', spec, annotations: { [HANDOFF_ANNOTATION]: 'x', kept: 'y' } });
+    const seen = await other.createOperation({
+      name: 'a',
+      spec,
+      annotations: { [HANDOFF_ANNOTATION]: 'x', kept: 'y' },
+    });
     const paused = await other.updateOperation(seen, { spec: { paused: true } });
     const status = { ...pendingStatus(), stage: 'AwaitingCredentials' as const };
     await expect(holder.updateOperation(seen, { status })).rejects.toThrow(StaleOperationError);
     const updated = await holder.updateOperation(paused, { status, dropHandoff: true });
-    expect([updated.metadata.generation, updated.metadata.annotations, updated.status]).toEqual([2, { kept: 'y' }, status]);
+    expect([updated.metadata.generation, updated.metadata.annotations, updated.status]).toEqual([
+      2,
+      { kept: 'y' },
+      status,
+    ]);
     expect(await other.readOperation('a')).toEqual(updated);
   });
 
   it('replaces a nested part of the spec as a whole', async () => {
-    const created = await other.createOperation({ name: 'a', spec: { ...spec, type: 'KeyRotation', keyRotation: { awaitApproval: true } } });
+    const created = await other.createOperation({
+      name: 'a',
+      spec: { ...spec, type: 'KeyRotation', keyRotation: { awaitApproval: true } },
+    });
     const updated = await other.updateOperation(created, { spec: { keyRotation: { retainKeys: 1 } } });
     expect(updated.spec.keyRotation).toEqual({ retainKeys: 1 });
   });

@@ -36,8 +36,8 @@ export const TalosClusterStatus = z.object({
   observedGeneration: z.int().describe('The generation that this status describes.'),
   observedAt: Time.describe('When the controller last read the bundle and the nodes.'),
   /** A digest of the resources that this status was computed from, so that other replicas do not repeat the work. */
-observedInputs: z.string().optional(),
-certificates: z
+  observedInputs: z.string().optional(),
+  certificates: z
     .array(
       z.object({
         name: z.enum(CA_TARGETS).describe('Which CA this is.'),

@@ -94,7 +94,7 @@ spec:
                       maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
               x-kubernetes-validations:
-                - rule: self.?bundleSecretRef == oldSelf.?bundleSecretRef
+                - rule: "has(self.bundleSecretRef) ? has(oldSelf.bundleSecretRef) && self.bundleSecretRef == oldSelf.bundleSecretRef : !(has(oldSelf.bundleSecretRef))"
                   message: is immutable
                   fieldPath: .bundleSecretRef
             status:
@@ -112,6 +112,8 @@ spec:
                   description: When the controller last read the bundle and the nodes.
                   type: string
                   format: date-time
+                observedInputs:
+                  type: string
                 certificates:
                   description: The CAs in the bundle.
                   type: array
@@ -150,7 +152,7 @@ spec:
                   description: Number of nodes.
                   type: integer
                 activeOperation:
-                  description: The TalosOperation that is running or next in line.
+                  description: The TalosOperation that is running.
                   type: string
                 bundleFingerprint:
                   description: Identifies the CAs and keys in the bundle.

@@ -88,10 +88,10 @@ spec:
                   maxLength: 253
                   pattern: ^(([A-Za-z0-9][-A-Za-z0-9.]*|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?|[0-9A-Fa-f]*:[0-9A-Fa-f]*:[0-9A-Fa-f:.]*)$
               x-kubernetes-validations:
-                - rule: self.?clusterRef == oldSelf.?clusterRef
+                - rule: "has(self.clusterRef) ? has(oldSelf.clusterRef) && self.clusterRef == oldSelf.clusterRef : !(has(oldSelf.clusterRef))"
                   message: is immutable
                   fieldPath: .clusterRef
-                - rule: self.?hostname == oldSelf.?hostname
+                - rule: "has(self.hostname) ? has(oldSelf.hostname) && self.hostname == oldSelf.hostname : !(has(oldSelf.hostname))"
                   message: is immutable
                   fieldPath: .hostname
             status:

@@ -237,16 +237,16 @@ spec:
                   maxLength: 4096
                   pattern: ^\/\P{C}*$
               x-kubernetes-validations:
-                - rule: self.?clusterRef == oldSelf.?clusterRef
+                - rule: "has(self.clusterRef) ? has(oldSelf.clusterRef) && self.clusterRef == oldSelf.clusterRef : !(has(oldSelf.clusterRef))"
                   message: is immutable
                   fieldPath: .clusterRef
-                - rule: self.?type == oldSelf.?type
+                - rule: "has(self.type) ? has(oldSelf.type) && self.type == oldSelf.type : !(has(oldSelf.type))"
                   message: is immutable
                   fieldPath: .type
-                - rule: self.?caRotation.?targets == oldSelf.?caRotation.?targets
+                - rule: "has(self.caRotation) && has(self.caRotation.targets) ? has(oldSelf.caRotation) && has(oldSelf.caRotation.targets) && self.caRotation.targets == oldSelf.caRotation.targets : !(has(oldSelf.caRotation) && has(oldSelf.caRotation.targets))"
                   message: is immutable
                   fieldPath: .caRotation.targets
-                - rule: self.?keyRotation.?targets == oldSelf.?keyRotation.?targets
+                - rule: "has(self.keyRotation) && has(self.keyRotation.targets) ? has(oldSelf.keyRotation) && has(oldSelf.keyRotation.targets) && self.keyRotation.targets == oldSelf.keyRotation.targets : !(has(oldSelf.keyRotation) && has(oldSelf.keyRotation.targets))"
                   message: is immutable
                   fieldPath: .keyRotation.targets
                 - rule: "!has(self.caRotation) || self.type in ['CARotation', 'ca-rotation']"

@@ -6,15 +6,31 @@ export const controller: Command = {
   summary: 'run the Kubernetes controller',
   details: 'The Helm chart runs this command. Outside a pod it uses your kubeconfig; install the CRDs first.',
   options: [
-    { flags: '--kubeconfig <file>', summary: "kubeconfig of the management cluster (default: as kubectl, then the pod's service account)", completes: 'file' },
+    {
+      flags: '--kubeconfig <file>',
+      summary: "kubeconfig of the management cluster (default: as kubectl, then the pod's service account)",
+      completes: 'file',
+    },
     { flags: '--context <name>', summary: 'kubeconfig context to use' },
     { flags: '-n, --namespace <name>', summary: 'watch only this namespace (default: all)' },
     { flags: '--listen <address>', summary: 'address for /metrics, /healthz and /readyz', default: ':8080' },
-    { flags: '--log-level <level>', summary: 'least severe level to log', choices: ['debug', 'info', 'warn'], default: 'info' },
-    { flags: '--allow-evacuation-hook <programs>', summary: 'absolute paths that spec.evacuationHook may name (default: none)', isList: true },
+    {
+      flags: '--log-level <level>',
+      summary: 'least severe level to log',
+      choices: ['debug', 'info', 'warn'],
+      default: 'info',
+    },
+    {
+      flags: '--allow-evacuation-hook <programs>',
+      summary: 'absolute paths that spec.evacuationHook may name (default: none)',
+      isList: true,
+    },
     { flags: '--resync <duration>', summary: 'how often to read the nodes of an idle cluster', default: '5m' },
     { flags: '--settle <duration>', summary: 'settle time, 1s to 120s (default 120s); test clusters only' },
-    { flags: '--reboot-retry <duration>', summary: 'when to repeat a reboot that did not happen, 1s to 5m (default 5m); test clusters only' },
+    {
+      flags: '--reboot-retry <duration>',
+      summary: 'when to repeat a reboot that did not happen, 1s to 5m (default 5m); test clusters only',
+    },
   ],
   async run(invocation) {
     const { runController } = await import('../controller/run-controller.ts');

@@ -4,7 +4,8 @@ import { DEFAULT_SETTINGS } from '../../rotation/context.ts';
 import { CliError } from '../cli-error.ts';
 import { list, type OptionValues, text } from '../command.ts';
 
-export interface ControllerFlags extends Pick<ControllerOptions, 'namespace' | 'settings' | 'resyncMs' | 'allowedHooks'> {
+export interface ControllerFlags
+  extends Pick<ControllerOptions, 'namespace' | 'settings' | 'resyncMs' | 'allowedHooks'> {
   readonly listen: { readonly host: string | undefined; readonly port: number };
 }
 
@@ -12,7 +13,8 @@ export interface ControllerFlags extends Pick<ControllerOptions, 'namespace' | '
 export function controllerFlags(options: OptionValues): ControllerFlags {
   const allowedHooks = list(options, 'allowEvacuationHook') ?? [];
   const relative = allowedHooks.find((path) => !path.startsWith('/'));
-  if (relative !== undefined) throw new CliError('usage', `--allow-evacuation-hook: "${relative}" is not an absolute path`);
+  if (relative !== undefined)
+    throw new CliError('usage', `--allow-evacuation-hook: "${relative}" is not an absolute path`);
   const { aggregatorSettleMs, rebootRetryMs } = DEFAULT_SETTINGS;
   const settleMs = duration('--settle', text(options, 'settle'), aggregatorSettleMs);
   return {

@@ -16,7 +16,13 @@ export async function runController({ options, environment }: Invocation): Promi
   const { env, clock, workingDirectory, interrupted, version } = environment;
   const { listen, ...flags } = controllerFlags(options);
   const log = createStreamLogger(environment.stderr, text(options, 'logLevel') ?? 'info');
-  using management = await connectManagement({ kubeconfig: text(options, 'kubeconfig'), context: text(options, 'context'), env, workingDirectory, clock });
+  using management = await connectManagement({
+    kubeconfig: text(options, 'kubeconfig'),
+    context: text(options, 'context'),
+    env,
+    workingDirectory,
+    clock,
+  });
   await using controller = startController({
     ...flags,
     ...{ management, clock, log, env },
@@ -28,7 +34,12 @@ export async function runController({ options, environment }: Invocation): Promi
   using probes = await serveProbes(controller, listen).catch((error: Error) => {
     throw new CliError('usage', `--listen: ${error.message}`, 'Choose a free address.', error);
   });
-  log.info('controller started', { version, server: management.client.server, namespace: flags.namespace, port: probes.port });
+  log.info('controller started', {
+    version,
+    server: management.client.server,
+    namespace: flags.namespace,
+    port: probes.port,
+  });
   if (!interrupted.aborted) await once(interrupted, 'abort');
   log.info('shutting down');
   // The probes keep answering until the current steps have finished.

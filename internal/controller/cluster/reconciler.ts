@@ -1,6 +1,12 @@
 import { hash } from 'node:crypto';
 import { CA_TARGETS } from '../../../api/v1alpha1/index.ts';
-import { BUNDLE_EXPORTED_ANNOTATION, stampConditions, TALOS_CLUSTER, type TalosCluster, type TalosClusterStatus } from '../../../api/v1alpha1/resources/index.ts';
+import {
+  BUNDLE_EXPORTED_ANNOTATION,
+  stampConditions,
+  TALOS_CLUSTER,
+  type TalosCluster,
+  type TalosClusterStatus,
+} from '../../../api/v1alpha1/resources/index.ts';
 import { isKubeError } from '../../../pkg/kube/index.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { draftOperation } from '../../operations/operations.ts';
@@ -25,7 +31,8 @@ export function clusterReconciler(context: ControllerContext): Reconciler {
     name: 'cluster',
     concurrency: 4,
     watch(enqueue) {
-      for (const informer of [clusters, machines, operations]) informer.onChange((object) => enqueue(clusterOf(object)));
+      for (const informer of [clusters, machines, operations])
+        informer.onChange((object) => enqueue(clusterOf(object)));
     },
     async reconcile(name) {
       const cluster = clusters.get(name);
@@ -46,20 +53,35 @@ export function clusterReconciler(context: ControllerContext): Reconciler {
 }
 
 function inputsOf({ machines, operations }: ControllerContext, { metadata }: TalosCluster): string {
-  const addresses = machines.ofCluster(metadata).flatMap(({ spec }) => (spec.address ? [`${spec.hostname}=${spec.address}`] : []));
-  const stages = operations.ofCluster(metadata).map((each) => `${each.metadata.uid} ${each.status?.stage} ${isRunning(each)}`);
-  const parts = [metadata.generation, metadata.annotations?.[BUNDLE_EXPORTED_ANNOTATION], addresses.sort(), stages.sort()];
+  const addresses = machines
+    .ofCluster(metadata)
+    .flatMap(({ spec }) => (spec.address ? [`${spec.hostname}=${spec.address}`] : []));
+  const stages = operations
+    .ofCluster(metadata)
+    .map((each) => `${each.metadata.uid} ${each.status?.stage} ${isRunning(each)}`);
+  const parts = [
+    metadata.generation,
+    metadata.annotations?.[BUNDLE_EXPORTED_ANNOTATION],
+    addresses.sort(),
+    stages.sort(),
+  ];
   return hash('sha256', JSON.stringify(parts)).slice(0, 16);
 }
 
-async function refresh(context: ControllerContext, store: KubernetesStore, cluster: TalosCluster, observedInputs: string): Promise<void> {
+async function refresh(
+  context: ControllerContext,
+  store: KubernetesStore,
+  cluster: TalosCluster,
+  observedInputs: string,
+): Promise<void> {
   const { metadata, status: before } = cluster;
   const running = context.operations.ofCluster(metadata).find(isRunning);
   const inProgress = running && running.status?.stage !== 'Pending' ? rotating(parseOperation(running)) : undefined;
   const { certificates, bundleFingerprint, problem } = await readBundle(store, before);
   const nodes = problem ? { machines: [], machinesIncomplete: problem.message } : await readNodes(context, store);
   const notReady = await syncMachines(context, cluster, nodes, inProgress);
-  const backupFingerprint = metadata.annotations?.[BUNDLE_EXPORTED_ANNOTATION] ?? before?.backupFingerprint ?? bundleFingerprint;
+  const backupFingerprint =
+    metadata.annotations?.[BUNDLE_EXPORTED_ANNOTATION] ?? before?.backupFingerprint ?? bundleFingerprint;
   const now = context.clock.now();
   const conditions = [
     { type: 'Ready', ...(problem ?? inProgress ?? readyVerdict(nodes, notReady)) },
@@ -79,12 +101,16 @@ async function refresh(context: ControllerContext, store: KubernetesStore, clust
   await objectsOf(context.client, TALOS_CLUSTER, metadata.namespace).replaceStatus(cluster, status);
   for (const { type, status: value, reason, message } of conditions) {
     const isNew = !before?.conditions.some((each) => each.type === type && each.reason === reason);
-    if (isNew && value === (type === 'Ready' ? 'False' : 'True')) context.events.record(cluster, { type: 'Warning', reason, note: message });
+    if (isNew && value === (type === 'Ready' ? 'False' : 'True'))
+      context.events.record(cluster, { type: 'Warning', reason, note: message });
   }
 }
 
 /** Without a readable bundle, the last known certificates stay, so that expiry alerts keep working. */
-async function readBundle(store: KubernetesStore, before: TalosClusterStatus | undefined): Promise<Pick<TalosClusterStatus, 'certificates' | 'bundleFingerprint'> & { problem?: Verdict }> {
+async function readBundle(
+  store: KubernetesStore,
+  before: TalosClusterStatus | undefined,
+): Promise<Pick<TalosClusterStatus, 'certificates' | 'bundleFingerprint'> & { problem?: Verdict }> {
   try {
     const { bundle } = await store.readState();
     return { certificates: certificatesOf(bundle), bundleFingerprint: await store.backupFingerprint(bundle) };
@@ -97,7 +123,16 @@ async function readBundle(store: KubernetesStore, before: TalosClusterStatus | u
 
 async function readNodes({ connections, clock }: ControllerContext, store: KubernetesStore): Promise<Nodes> {
   using view = createClusterView({ store, connections, clock });
-  const draft = draftOperation({ type: 'CARotation', caRotation: { targets: [...CA_TARGETS] }, paused: false, restartWorkloads: 'Never', previousBundle: 'Archive' }, clock.now());
+  const draft = draftOperation(
+    {
+      type: 'CARotation',
+      caRotation: { targets: [...CA_TARGETS] },
+      paused: false,
+      restartWorkloads: 'Never',
+      previousBundle: 'Archive',
+    },
+    clock.now(),
+  );
   try {
     // In the stage Done, an observation reads the nodes and no pods or namespaces.
     return await view.observe({ ...draft, status: { ...draft.status, stage: 'Done' } });

@@ -15,14 +15,22 @@ const WARNING_DAYS = 90;
 export function certificatesOf(bundle: SecretsBundle): Certificates {
   return CA_TARGETS.map((name) => {
     const { fingerprint, notBefore, notAfter } = caOf(bundle, name).certificate;
-    return { name, fingerprint, notBefore: new Date(notBefore).toISOString(), notAfter: new Date(notAfter).toISOString() };
+    return {
+      name,
+      fingerprint,
+      notBefore: new Date(notBefore).toISOString(),
+      notAfter: new Date(notAfter).toISOString(),
+    };
   });
 }
 
 export function expiryVerdict(certificates: Certificates, now: number): Verdict {
   if (certificates.length === 0) return verdict('Unknown', 'BundleUnavailable', 'the bundle has not been read');
   const endingBy = (time: number): string =>
-    certificates.filter(({ notAfter }) => Date.parse(notAfter) <= time).map(({ name, notAfter }) => `${name} (${notAfter})`).join(', ');
+    certificates
+      .filter(({ notAfter }) => Date.parse(notAfter) <= time)
+      .map(({ name, notAfter }) => `${name} (${notAfter})`)
+      .join(', ');
   const expired = endingBy(now);
   if (expired) return verdict('True', 'Expired', `expired CAs: ${expired}`);
   const soon = endingBy(now + WARNING_DAYS * 86_400_000);
@@ -32,8 +40,13 @@ export function expiryVerdict(certificates: Certificates, now: number): Verdict 
 
 export function backupVerdict(cluster: string, bundle: string | undefined, backup: string | undefined): Verdict {
   if (bundle === undefined) return verdict('Unknown', 'BundleUnavailable', 'the bundle has not been read');
-  if (bundle === backup) return verdict('False', 'BackupCurrent', 'the bundle is the one that was registered or last exported');
-  return verdict('True', 'BundleChanged', `the bundle has changed. Run: ichor cluster bundle-export ${cluster} --to FILE`);
+  if (bundle === backup)
+    return verdict('False', 'BackupCurrent', 'the bundle is the one that was registered or last exported');
+  return verdict(
+    'True',
+    'BundleChanged',
+    `the bundle has changed. Run: ichor cluster bundle-export ${cluster} --to FILE`,
+  );
 }
 
 export function readyVerdict({ machinesIncomplete }: Nodes, notReady: readonly string[]): Verdict {

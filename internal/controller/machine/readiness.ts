@@ -14,6 +14,7 @@ export function machineReadiness(machine: MachineObservation, staleBoot: string 
     return verdict('False', 'RebootRequired', 'etcd trusts the CA of an abandoned rotation until this node reboots');
   }
   if (!node.known) return verdict('False', 'Unreachable', node.message);
-  if (!node.value?.ready) return verdict('False', 'NodeNotReady', node.value?.readyMessage ?? 'the Node does not exist');
+  if (!node.value?.ready)
+    return verdict('False', 'NodeNotReady', node.value?.readyMessage ?? 'the Node does not exist');
   return verdict('True', 'Healthy', 'the node is healthy and uses the CAs in the bundle');
 }

@@ -10,7 +10,11 @@ export const STALE_BOOT_ANNOTATION = 'ichor.maesh.dev/reboot-required';
  * etcd reads its trusted CAs only at start, so reverting the config does not make a rebooted member forget the new CA.
  * The operation is about to disappear; the TalosMachine remembers instead.
  */
-export async function noteRebootRequired({ client, machines }: ControllerContext, cluster: ObjectName, { decision, operation, observation }: Reconciled): Promise<void> {
+export async function noteRebootRequired(
+  { client, machines }: ControllerContext,
+  cluster: ObjectName,
+  { decision, operation, observation }: Reconciled,
+): Promise<void> {
   if (decision.kind !== 'act' || decision.effect.kind !== 'revert-config') return;
   const { machine: node } = decision.effect;
   const { stage, caRotation } = operation.status;

@@ -1,5 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
-import { stampConditions, TALOS_MACHINE, type TalosCluster, type TalosMachine, type TalosMachineStatus } from '../../../api/v1alpha1/resources/index.ts';
+import {
+  stampConditions,
+  TALOS_MACHINE,
+  type TalosCluster,
+  type TalosMachine,
+  type TalosMachineStatus,
+} from '../../../api/v1alpha1/resources/index.ts';
 import type { MachineObservation, Observation } from '../../rotation/observation.ts';
 import { labelsFor, listForCluster, objectsOf, ownedBy, retryOnConflict } from '../../store/kubernetes/index.ts';
 import { type Verdict, verdict } from '../conditions.ts';
@@ -28,7 +34,11 @@ export function syncMachines(
     });
 
   async function update(machine: TalosMachine, facts: Partial<TalosMachineStatus>, ready: Verdict): Promise<void> {
-    const conditions = stampConditions(machine.status?.conditions, [{ type: 'Ready', ...(override ?? ready) }], clock.now());
+    const conditions = stampConditions(
+      machine.status?.conditions,
+      [{ type: 'Ready', ...(override ?? ready) }],
+      clock.now(),
+    );
     const status = { ...machine.status, ...facts, observedGeneration: machine.metadata.generation, conditions };
     if (!isDeepStrictEqual(status, machine.status)) await objects.replaceStatus(machine, status);
   }
@@ -36,7 +46,8 @@ export function syncMachines(
   async function unlisted(machine: TalosMachine): Promise<void> {
     const why = observation.machinesIncomplete;
     if (why === undefined && machine.spec.address === undefined) await objects.delete(machine.metadata.name);
-    else if (machine.status) await update(machine, {}, verdict('Unknown', 'Unreachable', why ?? 'the Node does not exist'));
+    else if (machine.status)
+      await update(machine, {}, verdict('Unknown', 'Unreachable', why ?? 'the Node does not exist'));
   }
 
   return retryOnConflict(async () => {
@@ -54,6 +65,14 @@ export function syncMachines(
   });
 }
 
-function factsOf({ name, role, address, talos }: MachineObservation, { spec }: TalosMachine): Partial<TalosMachineStatus> {
-  return { nodeName: name, role, address: spec.address ?? address, ...(talos.known && { talosVersion: talos.value.version }) };
+function factsOf(
+  { name, role, address, talos }: MachineObservation,
+  { spec }: TalosMachine,
+): Partial<TalosMachineStatus> {
+  return {
+    nodeName: name,
+    role,
+    address: spec.address ?? address,
+    ...(talos.known && { talosVersion: talos.value.version }),
+  };
 }

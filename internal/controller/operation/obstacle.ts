@@ -1,13 +1,23 @@
 import { pendingStatus } from '../../../api/v1alpha1/index.ts';
-import { type OperationResource, stampConditions, TALOS_OPERATION, TYPE_ALIASES } from '../../../api/v1alpha1/resources/index.ts';
+import {
+  type OperationResource,
+  stampConditions,
+  TALOS_OPERATION,
+  TYPE_ALIASES,
+} from '../../../api/v1alpha1/resources/index.ts';
 import { objectsOf } from '../../store/kubernetes/index.ts';
 import type { ControllerContext } from '../context.ts';
 import type { Obstacle } from './order.ts';
 
 /** Shows why the engine cannot run in the operation's status and as an Event. The recorded progress is left alone. */
-export async function reportObstacle({ client, clock, events }: ControllerContext, operation: OperationResource, { reason, message }: Obstacle): Promise<void> {
+export async function reportObstacle(
+  { client, clock, events }: ControllerContext,
+  operation: OperationResource,
+  { reason, message }: Obstacle,
+): Promise<void> {
   const { metadata, spec, status = pendingStatus() } = operation;
-  if (status.reason === reason && status.message === message && status.observedGeneration === metadata.generation) return;
+  if (status.reason === reason && status.message === message && status.observedGeneration === metadata.generation)
+    return;
   const types = [TYPE_ALIASES[spec.type] ?? spec.type, 'Complete'];
   const blocked = types.map((type) => ({ type, status: 'False' as const, reason, message }));
   const others = status.conditions.filter(({ type }) => !types.includes(type));

@@ -1,5 +1,9 @@
 import { type Reason, ROTATION_FINALIZER } from '../../../api/v1alpha1/index.ts';
-import { COMPLETED_ANNOTATION, type OperationResource, type TalosCluster } from '../../../api/v1alpha1/resources/index.ts';
+import {
+  COMPLETED_ANNOTATION,
+  type OperationResource,
+  type TalosCluster,
+} from '../../../api/v1alpha1/resources/index.ts';
 import { parseOperation } from '../../store/kubernetes/index.ts';
 
 /** Why the controller does not run an operation. */
@@ -17,7 +21,7 @@ export function isPending({ status }: OperationResource): boolean {
 export function isRunning(operation: OperationResource): boolean {
   if (isPending(operation)) return false;
   const { finalizers = [], deletionTimestamp } = operation.metadata;
-return finalizers.includes(ROTATION_FINALIZER) || (operation.status?.phase !== 'Completed' && !deletionTimestamp);
+  return finalizers.includes(ROTATION_FINALIZER) || (operation.status?.phase !== 'Completed' && !deletionTimestamp);
 }
 
 /** A completed operation that was recreated without its status, as backup tools do. */
@@ -26,7 +30,11 @@ export function isRestored({ status, metadata }: OperationResource): boolean {
 }
 
 /** What keeps a pending operation from starting, apart from other operations. */
-export function obstacleOf(operation: OperationResource, cluster: TalosCluster | undefined, allowedHooks: readonly string[]): Obstacle | undefined {
+export function obstacleOf(
+  operation: OperationResource,
+  cluster: TalosCluster | undefined,
+  allowedHooks: readonly string[],
+): Obstacle | undefined {
   try {
     parseOperation(operation);
   } catch (error) {
@@ -38,7 +46,10 @@ export function obstacleOf(operation: OperationResource, cluster: TalosCluster |
   }
   if (cluster !== undefined && cluster.metadata.deletionTimestamp === undefined) return undefined;
   const state = cluster === undefined ? 'does not exist' : 'is being deleted';
-  return { reason: 'ClusterNotFound', message: `TalosCluster ${operation.metadata.namespace}/${clusterRef.name} ${state}` };
+  return {
+    reason: 'ClusterNotFound',
+    message: `TalosCluster ${operation.metadata.namespace}/${clusterRef.name} ${state}`,
+  };
 }
 
 export function hookRefusal(allowedHooks: readonly string[]): string {
@@ -46,10 +57,17 @@ export function hookRefusal(allowedHooks: readonly string[]): string {
 }
 
 /** The operation that is running or, if none is, the oldest that can start. */
-export function nextOperation(operations: readonly OperationResource[], cluster: TalosCluster | undefined, allowedHooks: readonly string[]): OperationResource | undefined {
+export function nextOperation(
+  operations: readonly OperationResource[],
+  cluster: TalosCluster | undefined,
+  allowedHooks: readonly string[],
+): OperationResource | undefined {
   const rank = ({ metadata }: OperationResource): string => `${metadata.creationTimestamp} ${metadata.name}`;
   const ordered = operations.toSorted((a, b) => (rank(a) < rank(b) ? -1 : 1));
   const canStart = (each: OperationResource): boolean =>
-    isPending(each) && !isRestored(each) && !each.metadata.deletionTimestamp && !obstacleOf(each, cluster, allowedHooks);
+    isPending(each) &&
+    !isRestored(each) &&
+    !each.metadata.deletionTimestamp &&
+    !obstacleOf(each, cluster, allowedHooks);
   return ordered.find(isRunning) ?? ordered.find(canStart);
 }

@@ -1,5 +1,10 @@
 import { ROTATION_FINALIZER } from '../../../api/v1alpha1/index.ts';
-import { type OperationResource, type Resource, statusForResource, TALOS_OPERATION } from '../../../api/v1alpha1/resources/index.ts';
+import {
+  type OperationResource,
+  type Resource,
+  statusForResource,
+  TALOS_OPERATION,
+} from '../../../api/v1alpha1/resources/index.ts';
 import { objectsOf, parseOperation } from '../../store/kubernetes/index.ts';
 import type { ControllerContext, Reconciler } from '../context.ts';
 import { setFinalizer } from '../finalizers.ts';

@@ -1,8 +1,21 @@
 import { ROTATION_FINALIZER } from '../../../api/v1alpha1/index.ts';
-import { CLUSTER_FINALIZER, type OperationResource, TALOS_CLUSTER, TALOS_OPERATION, type TalosCluster } from '../../../api/v1alpha1/resources/index.ts';
+import {
+  CLUSTER_FINALIZER,
+  type OperationResource,
+  TALOS_CLUSTER,
+  TALOS_OPERATION,
+  type TalosCluster,
+} from '../../../api/v1alpha1/resources/index.ts';
 import { isKubeError } from '../../../pkg/kube/index.ts';
 import { StaleOperationError, StoreError } from '../../store/index.ts';
-import { clusterLease, listForCluster, type ObjectName, objectsOf, openKubernetesStore, parseOperation } from '../../store/kubernetes/index.ts';
+import {
+  clusterLease,
+  listForCluster,
+  type ObjectName,
+  objectsOf,
+  openKubernetesStore,
+  parseOperation,
+} from '../../store/kubernetes/index.ts';
 import { isBundleProblem } from '../bundle-problem.ts';
 import type { ControllerContext, Reconciler } from '../context.ts';
 import { setFinalizer } from '../finalizers.ts';
@@ -59,7 +72,11 @@ async function runNext(context: ControllerContext, name: ObjectName, lease: Held
   if (cluster) await setFinalizer(clusters, cluster, CLUSTER_FINALIZER, next !== undefined);
   if (next === undefined) return false;
 
-  const store = openKubernetesStore(context.management, { ...name, lock: lease, retry: { clock, signal, windowMs: 15_000 } });
+  const store = openKubernetesStore(context.management, {
+    ...name,
+    lock: lease,
+    retry: { clock, signal, windowMs: 15_000 },
+  });
   try {
     // An operation without a usable bundle stays pending, so that it can simply be deleted.
     await store.readState();

@@ -11,7 +11,11 @@ import { keyOf } from '../queue.ts';
 import { hookRefusal } from './order.ts';
 
 /** Runs the engine on one operation until it ends or the context's signal aborts. */
-export async function runEngine(context: ControllerContext, store: KubernetesStore, resource: OperationResource): Promise<void> {
+export async function runEngine(
+  context: ControllerContext,
+  store: KubernetesStore,
+  resource: OperationResource,
+): Promise<void> {
   const { clock, connections, settings, signal, log } = context;
   const { name, uid } = resource.metadata;
   const report = progressReporter(context, store, resource);
@@ -32,7 +36,8 @@ export async function runEngine(context: ControllerContext, store: KubernetesSto
       await store.appendAudit(entry);
       if (context.beforeFirstReboot === undefined || entry.effect !== 'reboot') return;
       const { entries } = await store.readAudit();
-      if (entries.filter((each) => each.operation === name && each.effect === 'reboot').length === 1) context.beforeFirstReboot();
+      if (entries.filter((each) => each.operation === name && each.effect === 'reboot').length === 1)
+        context.beforeFirstReboot();
     },
   };
   await driveOperation(
@@ -57,12 +62,17 @@ export async function runEngine(context: ControllerContext, store: KubernetesSto
 function allowedHooksOnly({ allowedHooks, env, signal }: ControllerContext): EvacuationHook {
   const hook = createEvacuationHook({ env, directory: tmpdir(), signal });
   return {
-    ask: async (call) => allowedHooks.includes(call.program) ? hook.ask(call) : { outcome: 'Refused', found: hookRefusal(allowedHooks) },
+    ask: async (call) =>
+      allowedHooks.includes(call.program) ? hook.ask(call) : { outcome: 'Refused', found: hookRefusal(allowedHooks) },
   };
 }
 
 /** Logs each change. Steps, blocks and the hand-off also become Events; the end is recorded on the cluster too. */
-function progressReporter({ log, events, clusters }: ControllerContext, store: KubernetesStore, resource: OperationResource): (reconciled: Reconciled) => void {
+function progressReporter(
+  { log, events, clusters }: ControllerContext,
+  store: KubernetesStore,
+  resource: OperationResource,
+): (reconciled: Reconciled) => void {
   const { name } = resource.metadata;
   let last = '';
   let lastEvent = '';
@@ -82,7 +92,8 @@ function progressReporter({ log, events, clusters }: ControllerContext, store: K
     if (!isWarning && effect === undefined && reason !== 'AwaitingCredentials') return;
     // Counters change with every batch of a long step, which is still one Event.
     const event = text.replaceAll(/(?<=\s)\d+/g, '');
-    if (event !== lastEvent) events.record(resource, { type: isWarning ? 'Warning' : 'Normal', reason, note: `${stage}: ${message}` });
+    if (event !== lastEvent)
+      events.record(resource, { type: isWarning ? 'Warning' : 'Normal', reason, note: `${stage}: ${message}` });
     lastEvent = event;
   };
 }

@@ -29,16 +29,16 @@ export function bundleSecret(
   const uniqueName = (): string => randomBytes(8).toString('hex');
 
   /** A GitOps tool or a person may revert or delete the bundle Secret, so it must not hold the only copy of a new key. */
-async function keepCopy(wanted: ReadonlyMap<string, string | null>): Promise<void> {
-  const name = `${cluster.name}.recovery`;
-  const data = Object.fromEntries([...wanted].filter(([key, value]) => KEY_MATERIAL.test(key) && value !== null));
-  const present = await secrets.get(name);
-  const cleared = Object.fromEntries(Object.keys(present?.data ?? {}).map((key) => [key, null]));
-  if (present) await secrets.patch(present, { data: { ...cleared, ...data } });
-  else await secrets.create(name, { metadata: { labels: labelsFor(cluster.name, 'recovery') }, data });
-}
+  async function keepCopy(wanted: ReadonlyMap<string, string | null>): Promise<void> {
+    const name = `${cluster.name}.recovery`;
+    const data = Object.fromEntries([...wanted].filter(([key, value]) => KEY_MATERIAL.test(key) && value !== null));
+    const present = await secrets.get(name);
+    const cleared = Object.fromEntries(Object.keys(present?.data ?? {}).map((key) => [key, null]));
+    if (present) await secrets.patch(present, { data: { ...cleared, ...data } });
+    else await secrets.create(name, { metadata: { labels: labelsFor(cluster.name, 'recovery') }, data });
+  }
 
-async function commit(secret: SecretObject, directory: string, contents: Map<string, Uint8Array>): Promise<void> {
+  async function commit(secret: SecretObject, directory: string, contents: Map<string, Uint8Array>): Promise<void> {
     const wanted = new Map<string, string | null>(Object.keys(secret.data ?? {}).map((key) => [key, null]));
     for (const [path, bytes] of contents) {
       if (dirname(path) === directory) wanted.set(basename(path), Buffer.from(bytes).toString('base64'));
@@ -50,7 +50,7 @@ async function commit(secret: SecretObject, directory: string, contents: Map<str
     if (secret.immutable)
       throw new StoreError('read-only', directory, 'is immutable. Recreate it without "immutable: true"');
     if (changes.some(([key]) => KEY_MATERIAL.test(key))) await keepCopy(wanted);
-await secrets.patch(secret, { data: Object.fromEntries(changes) });
+    await secrets.patch(secret, { data: Object.fromEntries(changes) });
     checkStored(directory, await secrets.get(secret.metadata.name), Object.fromEntries(changes));
   }
 

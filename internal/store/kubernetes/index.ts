@@ -1,5 +1,4 @@
 export {
-  
   clusterLease,
   getCluster,
   listClusters,
@@ -11,7 +10,8 @@ export type { SecretObject } from './file-secrets.ts';
 export { kubeconfigFiles } from './kubeconfig.ts';
 export {
   collectionPath,
-  labelsFor, listForCluster,
+  labelsFor,
+  listForCluster,
   type ObjectName,
   type Objects,
   type ObjectType,

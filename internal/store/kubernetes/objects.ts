@@ -58,7 +58,7 @@ export function objectsOf<T>(client: KubeClient, type: ObjectType, namespace?: s
   const path = collectionPath(type, namespace);
   const about = (verb: string, name: string): Pick<KubeRequest, 'path' | 'doing'> => ({
     path: path + pathOf(name),
-    doing: `${verb} ${kind} ${namespace}/${name}`,
+    doing: `${verb} ${kind} ${namespace === undefined ? name : `${namespace}/${name}`}`,
   });
   // Without strict validation an outdated CRD would silently drop fields, such as a marker that must survive a crash.
   const write = (request: KubeRequest): Promise<T> =>

@@ -36,7 +36,8 @@ export function operationStore(client: KubeClient, cluster: ObjectName): Operati
 
   return {
     readOperation,
-    listOperations: async () => (await listForCluster(objects, cluster.name)).flatMap(parseUnlessRejected).filter((each) => !isReleased(each)),
+    listOperations: async () =>
+      (await listForCluster(objects, cluster.name)).flatMap(parseUnlessRejected).filter((each) => !isReleased(each)),
     async createOperation({ name, spec, finalizers, annotations }) {
       const metadata = { finalizers, annotations, labels: { [CLUSTER_LABEL]: cluster.name } };
       try {

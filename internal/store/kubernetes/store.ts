@@ -44,8 +44,8 @@ export interface KubernetesStore extends ClusterStore, ObjectName {
   /** The controller replica that the cluster's Lease names. */
   leaseHolder(): Promise<string | undefined>;
   /** Identifies what a backup must hold: this bundle and the documents with further keys. */
-backupFingerprint(bundle: SecretsBundle): Promise<string>;
-/** Records that this bundle was exported, which clears `BundleBackupStale` if it is the current one. */
+  backupFingerprint(bundle: SecretsBundle): Promise<string>;
+  /** Records that this bundle was exported, which clears `BundleBackupStale` if it is the current one. */
   markExported(bundle: SecretsBundle): Promise<void>;
 }
 
@@ -80,8 +80,9 @@ export function openKubernetesStore(
       ? secret(work)
       : Promise.reject(new StoreError('not-locked', where, 'only the holder of its Lease may change its keys'));
   const documents = documentStore(client, options, secret);
-const fingerprint = async (bundle: SecretsBundle): Promise<string> => backupFingerprint(bundle, await Promise.all(KEY_DOCUMENTS.map((each) => documents.readDocument(each))));
-const listMachines = (): Promise<readonly TalosMachine[]> =>
+  const fingerprint = async (bundle: SecretsBundle): Promise<string> =>
+    backupFingerprint(bundle, await Promise.all(KEY_DOCUMENTS.map((each) => documents.readDocument(each))));
+  const listMachines = (): Promise<readonly TalosMachine[]> =>
     listForCluster(objectsOf<TalosMachine>(client, TALOS_MACHINE, namespace), name);
   const writeCredential = (key: CredentialName, text: string): Promise<void> =>
     secret((at) => at.files.create(join(at.directory, key), Buffer.from(text)));
@@ -97,7 +98,7 @@ const listMachines = (): Promise<readonly TalosMachine[]> =>
     ...operationStore(client, options),
     ...auditStore(client, options),
     ...documents,
-backupFingerprint: fingerprint,
+    backupFingerprint: fingerprint,
     readCluster,
     endpoints: async () => (await readCluster()).spec.endpoints,
     listMachines,

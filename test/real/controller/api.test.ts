@@ -3,7 +3,15 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { type OperationResource, TALOS_OPERATION } from '../../../api/v1alpha1/resources/index.ts';
-import { connectManagement, type Objects, objectsOf, openKubernetesStore, parseOperation, registerCluster, withRetry } from '../../../internal/store/kubernetes/index.ts';
+import {
+  connectManagement,
+  type Objects,
+  objectsOf,
+  openKubernetesStore,
+  parseOperation,
+  registerCluster,
+  withRetry,
+} from '../../../internal/store/kubernetes/index.ts';
 import { createRotationRecord } from '../../../pkg/bundle/index.ts';
 import { createSystemClock } from '../../../pkg/clock/index.ts';
 import { whoAmI } from '../../../pkg/kube/index.ts';
@@ -43,7 +51,9 @@ describeReal("Ichor's API on a real API server", { tools: MANAGEMENT_TOOLS }, ()
     const cluster = await newCluster();
     const document = await aBundleDocument();
     const registration = { ...cluster, bundle: await document.write() };
-    expect(await registerCluster(server.client, registration)).toEqual(await registerCluster(server.client, registration));
+    expect(await registerCluster(server.client, registration)).toEqual(
+      await registerCluster(server.client, registration),
+    );
     const bundle = await document.replace({ etcd: await aNewCa('etcd') }).write();
     await expect(registerCluster(server.client, { ...cluster, bundle })).rejects.toMatchObject({ kind: 'exists' });
   });
@@ -51,7 +61,10 @@ describeReal("Ichor's API on a real API server", { tools: MANAGEMENT_TOOLS }, ()
   it("fills in defaults, ignores other tools' metadata and hides other clusters' operations", async () => {
     const metadata = { labels: { 'kustomize.toolkit.fluxcd.io/name': 'infra' }, finalizers: ['example.com/keep'] };
     const created = await operations.create('minimal', { metadata, spec: minimal });
-    expect(parseOperation(created)).toMatchObject({ metadata: { finalizers: [] }, spec: { type: 'CARotation', paused: false, previousBundle: 'Archive' } });
+    expect(parseOperation(created)).toMatchObject({
+      metadata: { finalizers: [] },
+      spec: { type: 'CARotation', paused: false, previousBundle: 'Archive' },
+    });
     const store = openKubernetesStore(server, { namespace: created.metadata.namespace, name: 'staging' });
     expect([await store.listOperations(), await store.deleteOperation('minimal')]).toEqual([[], undefined]);
   });
@@ -94,7 +107,11 @@ describeReal("Ichor's API on a real API server", { tools: MANAGEMENT_TOOLS }, ()
       const { bundle, management } = await connectWithOldCa();
       using _ = management;
       const record = createRotationRecord(bundle, { kubernetes: server.plane.kubernetesCa });
-      management.followRotation('other', { bundle: { ...bundle, kubernetes: await aNewCa('kubernetes') }, record, previous: undefined });
+      management.followRotation('other', {
+        bundle: { ...bundle, kubernetes: await aNewCa('kubernetes') },
+        record,
+        previous: undefined,
+      });
       await expect(whoAmI(management.client)).rejects.toMatchObject({ kind: 'untrusted-server' });
       management.followRotation('own', { bundle, record, previous: undefined });
       expect((await whoAmI(management.client)).groups).toContain('system:masters');

@@ -2,9 +2,21 @@ import { mkdtemp, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
 import { HANDOFF_ANNOTATION, handoffToken, type TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { type OperationResource, type ResourceCondition, TALOS_OPERATION } from '../../../api/v1alpha1/resources/index.ts';
+import {
+  type OperationResource,
+  type ResourceCondition,
+  TALOS_OPERATION,
+} from '../../../api/v1alpha1/resources/index.ts';
 import { type Lab, startLab } from '../../../internal/lab/index.ts';
-import { type KubernetesStore, type Objects, objectsOf, openKubernetesStore, registerCluster, SECRET, type SecretObject } from '../../../internal/store/kubernetes/index.ts';
+import {
+  type KubernetesStore,
+  type Objects,
+  objectsOf,
+  openKubernetesStore,
+  registerCluster,
+  SECRET,
+  type SecretObject,
+} from '../../../internal/store/kubernetes/index.ts';
 import type { ManagementCluster } from './management.ts';
 
 /** A lab that is registered as the TalosCluster `lab` in a namespace of its own. */
@@ -27,11 +39,17 @@ export function eventually<T>(check: () => T | Promise<T>): Promise<T> {
   return vi.waitFor(check, { timeout: 240_000, interval: 300 });
 }
 
-export function conditionOf(resource: { status?: { conditions: ResourceCondition[] } | undefined } | undefined, type: string): ResourceCondition | undefined {
+export function conditionOf(
+  resource: { status?: { conditions: ResourceCondition[] } | undefined } | undefined,
+  type: string,
+): ResourceCondition | undefined {
   return resource?.status?.conditions.find((each) => each.type === type);
 }
 
-export async function startManagedLab(server: ManagementCluster, size = { controlPlanes: 1, workers: 1 }): Promise<ManagedLab> {
+export async function startManagedLab(
+  server: ManagementCluster,
+  size = { controlPlanes: 1, workers: 1 },
+): Promise<ManagedLab> {
   const { client } = server;
   const directory = await mkdtemp(join(server.plane.directory, 'lab-'));
   const lab = await startLab({ directory, ...size, talosVersion: '1.14.1', bootSeconds: 0.5 });
@@ -51,7 +69,10 @@ export async function startManagedLab(server: ManagementCluster, size = { contro
     ...{ lab, store, operations, until },
     secrets: objectsOf(client, SECRET, cluster.namespace),
     apply: (name, spec, metadata = {}) =>
-      operations.create(name, { metadata, spec: { clusterRef: { name: 'lab' }, type: 'ca-rotation', caRotation: { targets: ['talos'] }, ...spec } }),
+      operations.create(name, {
+        metadata,
+        spec: { clusterRef: { name: 'lab' }, type: 'ca-rotation', caRotation: { targets: ['talos'] }, ...spec },
+      }),
     untilGone: (name) => eventually(async () => expect(await operations.get(name)).toBeUndefined()),
     untilCondition: (type, reason) =>
       eventually(async () => {
@@ -60,7 +81,9 @@ export async function startManagedLab(server: ManagementCluster, size = { contro
       }),
     async acknowledge(name) {
       const { status } = await until(name, { stage: 'AwaitingCredentials' });
-      await operations.patch(name, { metadata: { annotations: { [HANDOFF_ANNOTATION]: handoffToken(status.caRotation) } } });
+      await operations.patch(name, {
+        metadata: { annotations: { [HANDOFF_ANNOTATION]: handoffToken(status.caRotation) } },
+      });
     },
     [Symbol.asyncDispose]: () => lab.close(),
   };

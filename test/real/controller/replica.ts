@@ -11,7 +11,11 @@ export interface Replica extends AsyncDisposable {
 }
 
 /** Resolves when the replica's caches are filled. */
-export async function startReplica(kubeconfig: string, flags: readonly string[] = [], env: Readonly<Record<string, string>> = {}): Promise<Replica> {
+export async function startReplica(
+  kubeconfig: string,
+  flags: readonly string[] = [],
+  env: Readonly<Record<string, string>> = {},
+): Promise<Replica> {
   const args = [await builtIchor(), 'controller', '--kubeconfig', kubeconfig, '--listen', '127.0.0.1:0', ...flags];
   const child = spawn(process.execPath, args, { env: { ...process.env, ...env }, stdio: ['ignore', 'ignore', 'pipe'] });
   const kill = (): boolean => child.kill('SIGKILL');

@@ -39,7 +39,9 @@ describeReal('the controller on a separate API server', { tools: MANAGEMENT_TOOL
       const metrics = await (await first.get('/metrics')).text();
       expect(metrics).toContain('ichor_controller_leases_held 2');
       expect(metrics.match(/^ichor_operation_needs_somebody\{.*\} 1$/gm)).toHaveLength(2);
-      expect((await two.store.listMachines()).map((each) => conditionOf(each, 'Ready')?.reason)).toEqual(Array(4).fill('CARotationInProgress'));
+      expect((await two.store.listMachines()).map((each) => conditionOf(each, 'Ready')?.reason)).toEqual(
+        Array(4).fill('CARotationInProgress'),
+      );
     });
     await using second = await startReplica(server.kubeconfig, ['--settle', '1s']);
     onTestFailed(() => console.log(second.log()));
