@@ -32,4 +32,6 @@ export const InFlight = z.strictObject({
   bootID: z.string(),
   /** From here on the caller has given up; the machine may still act on it until it is seen alive after this. */
   deadline: Timestamp,
+  /** The control plane or endpoint that forwarded the call. Such a call can take effect a minute later. */
+  via: z.string().optional(),
 });

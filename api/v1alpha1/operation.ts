@@ -109,11 +109,12 @@ export const TalosOperation = z.strictObject({
     /** What becomes of the replaced bundle when the rotation is done. */
     previousBundle: z.enum(['Archive', 'Remove']),
     /**
-     * What becomes of endpoints that cannot be reached at the end, so that nobody knows
-     * whether they refuse old credentials: `Hold` (also where absent) waits for them,
-     * `Report` names them and lets the rotation end.
+     * How to treat ports that Ichor cannot reach to try the old credentials. By default it uses what the node
+     * reports. `Hold` waits for a direct check. `Report` also completes if the node reports nothing.
      */
     unreachableEndpoints: z.enum(['Hold', 'Report']).optional(),
+    /** Workers to update at once after the canary. Default: a tenth of the workers, and at least 5. */
+    workerBatchSize: z.int().min(1).max(500).optional(),
     /**
      * Program that moves what a control plane stores away before it is cordoned for its reboot, and lets it back
      * afterwards: an absolute path on the host that runs the rotation. Absent: nothing is asked.

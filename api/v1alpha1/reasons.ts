@@ -26,7 +26,8 @@ export const REASONS = {
     'The bundle Secret is missing or invalid. Restore it, including the rotation record if there was one. Ichor changes no node until then.',
   InvalidSpec: 'The controller does not accept this operation. Fix the field that the message names.',
   // Reading.
-  MachineUnknown: 'The machine does not answer. Power it on, mend its network, or remove it from Kubernetes and etcd.',
+  MachineUnknown:
+    'Check that the node is running and that TCP port 50000 is open to this host or to a control plane. If the node has another address, pass --node-address.',
   MachineUntrusted:
     'The machine refuses our certificate, or shows one that no known CA signed. Compare the fingerprints.',
   MachineInMaintenance:
@@ -81,7 +82,7 @@ export const REASONS = {
   ResettingAuthentication:
     'extension-apiserver-authentication is reset, so that the old CAs leave it. Where it does not come back, look at the kube-apiservers.',
   ProvingRefusal:
-    'The old credentials are tried everywhere; each must be refused. An endpoint that cannot be reached proves nothing: open the port that the message names to this host, or go on without this proof: ichor operation continue --unreachable-endpoints report.',
+    'Ichor checks that every service rejects the old credentials. Check the service in the message, or open its port to this host. To skip an unreachable port, run: ichor operation continue --unreachable-endpoints report.',
   OldCredentialAccepted: 'An endpoint still accepts a certificate of the old CA. The message names it.',
   PausedByUser: 'The operation is paused. Go on with ichor operation continue.',
   PastPointOfNoReturn: 'It is too late to go back: the operation is deleted once it is done.',

@@ -1,19 +1,26 @@
 import { request } from 'node:https';
+import type { Socket } from 'node:net';
+import { connect } from 'node:tls';
 import { createKubeClient } from '../../pkg/kube/index.ts';
+import { type Address, type Destination, dial, proxyFromEnvironment, splitAddress } from '../../pkg/net/index.ts';
 import { toPkcs8 } from '../../pkg/pki/index.ts';
-import { createTalosMachine, probeTls } from '../../pkg/talos/index.ts';
+import { APID_PORT, createTalosMachine, probeTls } from '../../pkg/talos/index.ts';
 import type { Connections, HttpsOutcome, HttpsProbe } from './ports.ts';
 
 /** How long one HTTPS probe may take. */
 const PROBE_MS = 5_000;
 
-/** Real sockets. */
-export function createConnections(): Connections {
+/** Real sockets. A connection without a proxy of its own follows `HTTPS_PROXY` and `NO_PROXY`. */
+export function createConnections(env: NodeJS.ProcessEnv = process.env): Connections {
+  const proxied = <T extends Pick<Destination, 'proxy'>>(options: T, target: Address): T => ({
+    ...options,
+    proxy: options.proxy ?? proxyFromEnvironment(target, env),
+  });
   return {
-    talos: ({ name, address, trust, credentials }) => createTalosMachine({ name, address, trust, credentials }),
-    kube: createKubeClient,
-    probeTls,
-    probeHttps,
+    talos: (options) => createTalosMachine(proxied(options, splitAddress(options.address, APID_PORT))),
+    kube: (options) => createKubeClient(proxied(options, splitAddress(URL.parse(options.server)?.host ?? '', 443))),
+    probeTls: (options) => probeTls(proxied(options, options)),
+    probeHttps: (probe) => probeHttps(proxied(probe, { host: probe.address, port: probe.port })),
   };
 }
 
@@ -23,6 +30,18 @@ export function createConnections(): Connections {
  * kubelets serve self-signed ones. Nothing secret is sent.
  */
 function probeHttps(probe: HttpsProbe): Promise<HttpsOutcome> {
+  const signal = AbortSignal.timeout(PROBE_MS);
+  return dial({ host: probe.address, port: probe.port, proxy: probe.proxy }, signal).then(
+    (socket) => get(socket, probe, signal).finally(() => socket.destroy()),
+    (error: Error) => (signal.aborted ? TIMED_OUT : endOf(error)),
+  );
+}
+
+const TIMED_OUT: HttpsOutcome = { kind: 'unreachable', message: `no answer within ${PROBE_MS / 1000} s` };
+
+async function get(socket: Socket, probe: HttpsProbe, signal: AbortSignal): Promise<HttpsOutcome> {
+  const { certificate, key } = probe.credentials;
+  const tls = connect({ socket, cert: certificate.pem, key: toPkcs8(key).expose(), rejectUnauthorized: false });
   return new Promise((resolve) => {
     const sent = request(
       {
@@ -31,19 +50,15 @@ function probeHttps(probe: HttpsProbe): Promise<HttpsOutcome> {
         path: probe.path,
         method: 'GET',
         headers: probe.headers,
-        cert: probe.credentials.certificate.pem,
-        key: toPkcs8(probe.credentials.key).expose(),
-        rejectUnauthorized: false,
-        agent: false,
-        timeout: PROBE_MS,
+        createConnection: () => tls,
+        signal,
       },
       (reply) => {
         resolve({ kind: 'answered', status: reply.statusCode ?? 0 });
         reply.destroy();
       },
     );
-    sent.on('timeout', () => sent.destroy(new Error(`no answer within ${PROBE_MS / 1000} s`)));
-    sent.on('error', (error) => resolve(endOf(error)));
+    sent.on('error', (error) => resolve(signal.aborted ? TIMED_OUT : endOf(error)));
     sent.end();
   });
 }

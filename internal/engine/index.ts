@@ -23,8 +23,9 @@ export type {
   OperationChange,
   Ports,
 } from './ports.ts';
+export { isNoRoute, type KubeAddress, userEndpoint } from './reach/kube-clients.ts';
 export { createEngine, type Engine, type EngineOptions, type Reconciled } from './reconcile.ts';
 export { type Announcer, createAnnouncer } from './report/announcer.ts';
 export { saysTheSame } from './report/report.ts';
 export { type RunEnd, type RunOptions, runOperation } from './run.ts';
-export { createSession, type Readers, type Session } from './session.ts';
+export { createSession, type MachineRef, type Readers, type Session } from './session.ts';

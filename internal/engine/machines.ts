@@ -1,11 +1,12 @@
 import { listNodes, type NodeView } from '../../pkg/kube/index.ts';
-import type { Reading } from '../rotation/observation.ts';
+import { splitAddress } from '../../pkg/net/index.ts';
+import { APID_PORT, MEMBER } from '../../pkg/talos/index.ts';
+import { explicitAddress, type NetworkNode } from './reach/network.ts';
 import type { MachineRef, Session } from './session.ts';
 import { readingOf } from './unknown.ts';
 
 /** One machine of the live list. */
-export interface ListedMachine extends MachineRef {
-  readonly role: 'controlplane' | 'worker';
+export interface ListedMachine extends NetworkNode {
   readonly node: NodeView | undefined;
 }
 
@@ -27,32 +28,52 @@ export async function listMachines(
   known: readonly ListedMachine[],
   endpoints: readonly string[],
 ): Promise<MachineList> {
-  const reading = await firstAnswer(session, candidates(known, endpoints));
+  const { network } = session;
+  network.givenEndpoints = endpoints;
+  const asked = candidates(known, endpoints);
+  const reading = await readingOf(() => session.anyKube(asked, (client) => listNodes(client)));
   if (!reading.known) return { machines: known, incomplete: `no API server listed the Nodes: ${reading.message}` };
-  const machines = reading.value.flatMap((node): ListedMachine[] => {
-    const [address] = node.internalIps;
-    if (address === undefined) return [];
-    return [{ name: node.name, address, role: node.isControlPlane ? 'controlplane' : 'worker', node }];
+  const nodes = reading.value;
+  const discovered = nodes.every((node) => addressesOf(node).length > 0) ? undefined : await discover(session, asked);
+  const homeless: string[] = [];
+  const machines = nodes.flatMap((node): ListedMachine[] => {
+    const { name } = node;
+    const explicit = explicitAddress(network.access, name);
+    const reported = addressesOf(node);
+    const [address = explicit && splitAddress(explicit, APID_PORT).host, ...otherAddresses] =
+      reported.length > 0 ? reported : (discovered?.get(name) ?? []);
+    const role = node.isControlPlane ? 'controlplane' : 'worker';
+    if (address) return [{ name, address, otherAddresses, role, node, mayBeShared: node.internalIps.length === 0 }];
+    homeless.push(name);
+    return [];
   });
-  const homeless = reading.value.filter((node) => node.internalIps.length === 0).map((node) => node.name);
+  network.nodes = new Map(machines.map((machine) => [machine.name, machine]));
   return {
     machines: sortMachines(machines),
     incomplete: homeless.length > 0 ? `Nodes without an address: ${homeless.join(', ')}` : undefined,
   };
 }
 
-async function firstAnswer(session: Session, asked: readonly MachineRef[]): Promise<Reading<readonly NodeView[]>> {
-  let last: Reading<readonly NodeView[]> = { known: false, why: 'failed', message: 'no control plane is known' };
+/** Some cloud providers report only an ExternalIP. */
+function addressesOf({ internalIps, externalIps = [] }: NodeView): string[] {
+  return [...new Set([...internalIps, ...externalIps])];
+}
+
+/** Addresses by node name from Talos discovery, for Nodes that have none. */
+async function discover(
+  session: Session,
+  asked: readonly MachineRef[],
+): Promise<ReadonlyMap<string, readonly string[]> | undefined> {
   for (const machine of asked) {
-    last = await readingOf(() => session.kube(machine, (client) => listNodes(client)));
-    if (last.known) return last;
+    const members = await readingOf(() => session.talos(machine, (it) => it.list(MEMBER, { deadlineMs: 10_000 })));
+    if (members.known) return new Map(members.value.map(({ metadata, spec }) => [metadata.id, spec.addresses]));
   }
-  return last;
+  return undefined;
 }
 
 function candidates(known: readonly ListedMachine[], endpoints: readonly string[]): MachineRef[] {
   const planes: MachineRef[] = known.filter((machine) => machine.role === 'controlplane');
-  const seen = new Set(planes.map((machine) => machine.address));
+  const seen = new Set(known.map((machine) => machine.address));
   return [
     ...planes,
     ...endpoints.filter((address) => !seen.has(address)).map((address) => ({ name: address, address })),

@@ -3,7 +3,7 @@ import type { BundleReplacements, RotationRecord } from '../../pkg/bundle/index.
 import type { Clock } from '../../pkg/clock/index.ts';
 import type { KubeClient, KubeClientOptions } from '../../pkg/kube/index.ts';
 import type { CertificateAndKey, Fingerprint } from '../../pkg/pki/index.ts';
-import type { Identity, TalosMachine, TlsProbe, TlsProbeOptions } from '../../pkg/talos/index.ts';
+import type { Identity, TalosMachine, TalosMachineOptions, TlsProbe, TlsProbeOptions } from '../../pkg/talos/index.ts';
 import type { AuditEntry, ClusterAccess, ClusterState, DocumentStore } from '../store/index.ts';
 
 /** What the evacuation hook answered, as the status keeps it. */
@@ -15,6 +15,7 @@ export type { AuditEntry, ClusterState };
 export interface HttpsProbe {
   readonly address: string;
   readonly port: number;
+  readonly proxy?: string | undefined;
   readonly path: string;
   readonly credentials: CertificateAndKey;
   readonly headers?: Readonly<Record<string, string>>;
@@ -28,10 +29,13 @@ export type HttpsOutcome =
   | { readonly kind: 'failed'; readonly message: string }
   | { readonly kind: 'unreachable'; readonly message: string };
 
+/** How to dial a node's Talos API. */
+export type TalosRoute = Pick<TalosMachineOptions, 'address' | 'servername' | 'node' | 'verifyName' | 'proxy'>;
+
 /** Every connection that the engine opens. Real sockets in the product, machines in memory in the simulator. */
 export interface Connections {
   /** The Talos API of one machine. */
-  talos(machine: { readonly name: string; readonly address: string } & Identity): TalosMachine;
+  talos(machine: { readonly name: string } & TalosRoute & Identity): TalosMachine;
   /** The Kubernetes API of one control plane. */
   kube(options: KubeClientOptions): KubeClient;
   /** One raw TLS handshake, read to its end. */

@@ -237,6 +237,7 @@ function callsOf(observation: Observation, effect: Effect, until: number): Rollo
       call: isReboot ? 'reboot' : 'apply',
       bootID: machine?.talos.known ? machine.talos.value.bootId : '',
       deadline,
+      ...(machine?.via !== undefined && { via: machine.via }),
     };
   });
 }

@@ -69,8 +69,8 @@ describe('an API server that asks for patience', () => {
 
     await clock.advance(4_000);
     expect(await ask(CP1)).toBe(
-      'not-done: server-error: could not ask again so soon on https://10.0.0.1:6443: ' +
-        'status 503 ServiceUnavailable: apiserver is shutting down; it asked for 1 s more of patience',
+      'not-done: server-error: could not send a request on https://10.0.0.1:6443: ' +
+        'status 503 ServiceUnavailable: apiserver is shutting down; retrying in 1 s',
     );
     expect(await ask(CP2)).toBe('answered');
     expect(asked).toEqual({ cp1: 1, cp2: 1 });

@@ -14,6 +14,7 @@ import {
   type ListedMachine,
   type Located,
   listMachines,
+  type MachineRef,
   observe,
   type Session,
   type UnreachableEndpoint,
@@ -38,7 +39,7 @@ export interface ClusterView extends Disposable {
   /** The Talos CA in the bundle. */
   talosCa(): Promise<Certificate>;
   /** An admin kubeconfig, issued by the first of these control planes that answers. */
-  issueKubeconfig(planes: readonly ListedMachine[]): Promise<KubeconfigText>;
+  issueKubeconfig(planes: readonly MachineRef[]): Promise<KubeconfigText>;
   /** Where old credentials could not be tried from this host, with why; for the plan. */
   unreachableEndpoints(
     machines: readonly Located[],
@@ -99,7 +100,7 @@ export function createClusterView({ store, connections, clock, endpoints: given 
       memory.machines = list.machines;
       if (list.machines.length > 0) return list.machines;
       // Asked once more for the error itself: callers decide on its kind whether to wait.
-      await session.kube({ name: address, address }, (client) => listNodes(client));
+      await session.anyKube([{ name: address, address }], (client) => listNodes(client));
       // It answers now.
       if (attempt === LISTINGS) throw new OperationError('unreachable', list.incomplete ?? 'Kubernetes lists no Node');
     }
@@ -127,10 +128,11 @@ export function createClusterView({ store, connections, clock, endpoints: given 
     talosCa: async () => (await store.readState()).bundle.talos.certificate,
     issueKubeconfig: (planes) =>
       firstAnswer(planes, (machine) => session.talos(machine, (client) => client.kubeconfig())),
-    unreachableEndpoints: (machines, targets) => unreachableEndpoints({ connections, machines, targets }),
+    unreachableEndpoints: (machines, targets) =>
+      unreachableEndpoints({ connections: session.connections, machines, targets }),
     async kubeletsOfCa(machines) {
       const { bundle } = await store.readState();
-      return kubeletsSignedBy(bundle.kubernetes.certificate, { connections, machines });
+      return kubeletsSignedBy(bundle.kubernetes.certificate, { connections: session.connections, machines });
     },
     async observe(operation) {
       return (await observe({ ports, session, identities, memory, operation })).observation;

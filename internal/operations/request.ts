@@ -9,7 +9,7 @@ export interface CaRotationRequest {
   readonly isChosen: boolean;
   readonly restartWorkloads: OperationSpec['restartWorkloads'];
   readonly previousBundle: OperationSpec['previousBundle'];
-  /** What becomes of endpoints that cannot be tried at the end; absent: they are held for. */
+  readonly workerBatchSize?: OperationSpec['workerBatchSize'];
   readonly unreachableEndpoints?: OperationSpec['unreachableEndpoints'];
   /** Absolute path of the program that is asked around each reboot; absent: none, or the one of the operation that is gone on with. */
   readonly evacuationHook?: OperationSpec['evacuationHook'];
@@ -49,6 +49,7 @@ export function specOf(request: CaRotationRequest): OperationSpec {
     restartWorkloads: request.restartWorkloads,
     previousBundle: request.previousBundle,
     ...(request.unreachableEndpoints !== undefined && { unreachableEndpoints: request.unreachableEndpoints }),
+    ...(request.workerBatchSize !== undefined && { workerBatchSize: request.workerBatchSize }),
     ...(request.evacuationHook !== undefined && { evacuationHook: request.evacuationHook }),
   };
 }

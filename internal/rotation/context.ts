@@ -25,7 +25,7 @@ export interface Settings {
   readonly abandonPatienceMs: number;
   /** How long the restart of a workload may take before it counts as held. */
   readonly rolloutDeadlineMs: number;
-  /** How many workers are told at once, after the canary. */
+  /** The smallest default batch of workers; see `workerBatchSize`. */
   readonly workersAtOnce: number;
   /** How many workloads are restarted at once. */
   readonly restartsAtOnce: number;

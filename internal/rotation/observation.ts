@@ -51,6 +51,8 @@ export interface PkiReading {
 /** etcd as one machine sees it. Member IDs are sixteen hexadecimal digits. */
 export interface EtcdReading {
   readonly memberId: string;
+  /** The addresses that this member advertises. With `advertisedSubnets` it listens only there. */
+  readonly addresses?: readonly string[];
   /** `undefined` where no leader is seen. */
   readonly leaderId: string | undefined;
   readonly members: readonly { readonly id: string; readonly name: string; readonly learner: boolean }[];
@@ -109,15 +111,25 @@ export interface NodeReading {
   readonly cordonedByUs: boolean;
 }
 
+/** Health of the kube-apiserver on one node. */
+export interface ApiServerReading {
+  readonly ready: boolean;
+  readonly message: string;
+  /** This host has no route to it, so this is what the node and the cluster report. */
+  readonly indirect?: boolean;
+}
+
 /** One machine of the cluster. */
 export interface MachineObservation {
   /** Name of its Node, or its host name where it has none. */
   readonly name: string;
   readonly address: string;
   readonly role: 'controlplane' | 'worker';
+  /** The control plane or endpoint that forwards its Talos API calls; absent on a direct route. */
+  readonly via?: string;
   readonly talos: Reading<TalosReading>;
   /** `/readyz` of the kube-apiserver on this machine, over a new connection; control planes only. */
-  readonly apiServer?: Reading<{ readonly ready: boolean; readonly message: string }>;
+  readonly apiServer?: Reading<ApiServerReading>;
   /** `value` is absent where Kubernetes has no Node for it. */
   readonly node: Reading<NodeReading | undefined>;
   /** CA fingerprints of the leaves served on 2379 and 2380 over new connections; read when it decides about a roll. */
@@ -195,8 +207,8 @@ export interface RolloutReading {
 export interface RefusalProof {
   /** For example `talos client certificate at 10.0.0.1:50000`. */
   readonly what: string;
-  /** `unreachable`: no connection came about, so nothing was tried. */
-  readonly outcome: 'refused' | 'accepted' | 'unreachable' | 'unknown';
+  /** `unreachable`: there was no connection. `indirect`: the same, but the node reports that the old material is gone. */
+  readonly outcome: 'refused' | 'accepted' | 'unreachable' | 'indirect' | 'unknown';
   readonly message: string;
 }
 

@@ -1,4 +1,5 @@
 import type { CaRotationStatus } from '../../api/v1alpha1/index.ts';
+import { workerBatchSize } from './batch-size.ts';
 import { isBehind, isLeftBehind, restartsApiServer, restartsKubelet, withoutLeftBehind } from './ca/behind.ts';
 import {
   type Context,
@@ -82,7 +83,7 @@ function passWorkers(context: Context, targets = context.targets): Decision | un
   if (gate !== undefined) return hold(context, gate);
   if (left !== undefined) return tell(context, [left], targets);
   const isCanary = behind.length === all.length;
-  return tell(context, behind.slice(0, isCanary ? 1 : context.settings.workersAtOnce), targets);
+  return tell(context, behind.slice(0, isCanary ? 1 : workerBatchSize(context)), targets);
 }
 
 /** What is in the way of telling this machine. */

@@ -8,6 +8,9 @@ type InFlight = CaRotationStatus['inFlight'][number];
 /** Longest time that a call which changes a machine may take, ms; its caller gives up then. */
 export const CALL_DEADLINE_MS = 30_000;
 
+/** A proxying apid retransmits a request for this long after we have given up (its TCP_USER_TIMEOUT). */
+const PROXY_MARGIN_MS = 60_000;
+
 /**
  * After a call whose reply was lost, nothing further is sent until it can no
  * longer take effect: its deadline and a margin are past and the machine has
@@ -47,10 +50,10 @@ function settle(context: Context, call: InFlight): Decision | undefined {
  * Whether nobody can say yet that the call has ended. Its deadline is a time of its maker's clock: where another
  * process made it, this one waits once more as long as a call may take.
  */
-export function mayStillLand({ observation, settings }: Context, { deadline }: InFlight): boolean {
+export function mayStillLand({ observation, settings }: Context, { deadline, via }: InFlight): boolean {
   const { now, watchedSince } = observation;
   const end = Math.max(Date.parse(deadline), watchedSince + CALL_DEADLINE_MS);
-  return now - end < settings.quiescenceMarginMs;
+  return now - end < settings.quiescenceMarginMs + (via === undefined ? 0 : PROXY_MARGIN_MS);
 }
 
 function forget(context: Context, call: InFlight, message: string): Decision {

@@ -12,8 +12,8 @@ import type { World } from './world.ts';
 /** The connections of one process of ours into a simulated world. */
 export function createSimConnections(world: World<Mint>, process: SimProcess, faults: FaultPlan): Connections {
   return {
-    talos: ({ name, address, trust, credentials }) =>
-      createSimTalos({ world, process, faults, name, address, identity: { trust, credentials } }),
+    talos: ({ trust, credentials, ...route }) =>
+      createSimTalos({ world, process, faults, ...route, identity: { trust, credentials } }),
     kube: (options) => createSimKube({ world, process, faults, options }),
     probeTls: async (options) => (process.isDead ? never() : probeTls(world, options)),
     probeHttps: async (probe) => (process.isDead ? never() : probeHttps(world, probe)),
@@ -27,9 +27,14 @@ interface Endpoint {
   readonly accepts: readonly string[] | undefined;
 }
 
-function isReachable(world: Pick<World, 'at' | 'closedPorts'>, host: string, port: number): boolean {
+function isReachable(world: Pick<World, 'at' | 'closedPorts' | 'firewalled'>, host: string, port: number): boolean {
   const machine = world.at(host);
-  return machine?.isUp === true && !machine.isCutOff && !world.closedPorts.includes(port);
+  return (
+    machine?.isUp === true &&
+    !machine.isCutOff &&
+    !world.closedPorts.includes(port) &&
+    !world.firewalled.includes(machine.name)
+  );
 }
 
 function endpointOf(world: World, host: string, port: number): Endpoint | undefined {

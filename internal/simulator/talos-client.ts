@@ -44,6 +44,9 @@ export interface TalosClientOptions {
   readonly faults: FaultPlan;
   readonly name: string;
   readonly address: string;
+  /** The machine that the apid at `address` forwards to. */
+  readonly node?: string | undefined;
+  readonly verifyName?: boolean | undefined;
   readonly identity: Identity;
 }
 
@@ -53,11 +56,14 @@ const CONFIGURATION_FILE = '/system/state/config.yaml';
 /** Where a kubelet keeps what it shows API servers; the simulated one has no key in it, as nobody would use it. */
 const KUBELET_CLIENT_FILE = '/var/lib/kubelet/pki/kubelet-client-current.pem';
 
+const ETCD_LEAF_FILE = /^\/system\/secrets\/etcd\/(server|peer)\.crt$/;
+
 const CHANGE_MS = 30_000;
 
 /** The Talos API of one simulated machine, with the handshake, the permissions and the refusals of the real one. */
 export function createSimTalos(options: TalosClientOptions): TalosMachine {
-  const { world, process, faults, name, address } = options;
+  const { world, process, faults, name, address: dialed, node, verifyName } = options;
+  const address = node ?? dialed;
   const { texts } = stockOf(world.mint);
   let { identity } = options;
   /** Boot in which a connection was made; such a connection is not verified again. */
@@ -67,12 +73,23 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
     return withoutStack(() => new TalosError({ kind, machine: name, call, outcome: 'not-done', detail }));
   }
 
-  /** The machine, if it lets us in. */
+  /** The machine that answers the call. */
   function enter(call: string, fresh = false): SimMachine {
-    const machine = world.at(address);
-    if (machine === undefined || !machine.isUp || machine.isCutOff) {
+    const first = connect(call, fresh);
+    const machine = node === undefined ? first : world.at(node);
+    if (machine === undefined || (node !== undefined && !forwards(first, machine))) {
+      throw fail(call, 'unreachable', `${first.name} cannot connect to ${address}:50000`);
+    }
+    if (verifyName === true && machine.name !== name) throw fail(call, 'unreachable', `${machine.name} answered`);
+    return machine;
+  }
+
+  /** The machine, if it lets us in. */
+  function connect(call: string, fresh: boolean): SimMachine {
+    const machine = world.at(dialed);
+    if (machine === undefined || !machine.isUp || machine.isCutOff || world.firewalled.includes(machine.name)) {
       connection = undefined;
-      throw fail(call, 'unreachable', `connect ECONNREFUSED ${address}:50000`);
+      throw fail(call, 'unreachable', `connect ECONNREFUSED ${dialed}:50000`);
     }
     if (!fresh && connection === machine.bootId) return machine;
     if (!holds(identity.trust, machine.api.issuer)) {
@@ -241,6 +258,9 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
     readFile: (path, call) =>
       read('Read', call, (machine) => {
         if (path === CONFIGURATION_FILE) return texts.bytes(machine.persistent);
+        if (ETCD_LEAF_FILE.test(path) && machine.plane !== undefined) {
+          return Buffer.from(writeCertificates(world.mint.pair(machine.plane.etcdLeaf).certificates));
+        }
         const { clientIssuer } = machine.kubelet;
         if (path === KUBELET_CLIENT_FILE && clientIssuer !== undefined) {
           return Buffer.from(writeCertificates(world.mint.pair(clientIssuer).certificates));
@@ -259,6 +279,12 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
       connection = undefined;
     },
   };
+}
+
+/** Only control planes forward, and the two apids must accept each other's CA. */
+function forwards(from: SimMachine, to: SimMachine): boolean {
+  const isTrusted = holds(from.api.accepted, to.api.issuer) && holds(to.api.accepted, from.api.issuer);
+  return from.plane !== undefined && to.isUp && !to.isCutOff && isTrusted;
 }
 
 function holds(certificates: readonly Certificate[], fingerprint: Fingerprint): boolean {

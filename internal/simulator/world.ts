@@ -22,6 +22,8 @@ export interface WorldOptions {
   readonly timing?: Partial<Timing>;
   /** Ports of every machine that this host cannot reach, as behind a firewall. */
   readonly closedPorts?: readonly number[];
+  /** Workers that only the other nodes can reach. */
+  readonly firewalled?: readonly string[];
   /** Machines whose kubelets do not register (`skipNodeRegistration`). */
   readonly standalone?: readonly string[];
   /** Where the API servers of the control planes listen, in their order; 6443 where none is given. */
@@ -51,6 +53,8 @@ export interface Foundation<M extends Issuer> {
   readonly timing: Timing;
   /** See {@link WorldOptions}. */
   readonly closedPorts?: readonly number[];
+  /** Workers that only the other nodes can reach. */
+  readonly firewalled?: readonly string[];
   /** Gets every line of the trace, which is then not kept: for worlds that live long. */
   readonly onTrace?: (line: TraceLine) => void;
 }
@@ -68,6 +72,8 @@ export interface World<M extends Issuer = Issuer> {
   readonly mint: M;
   readonly timing: Timing;
   readonly closedPorts: readonly number[];
+  /** Workers that only the other nodes can reach. */
+  readonly firewalled: readonly string[];
   readonly bundle: SecretsBundle;
   readonly etcd: SimEtcd;
   readonly kubernetes: SimKubernetes;
@@ -117,6 +123,7 @@ export function createWorld(options: WorldOptions): World<Mint> {
     version: options.talosVersion ?? '1.14.1',
     timing: { ...MEASURED, ...options.timing },
     closedPorts: options.closedPorts ?? [],
+    firewalled: options.firewalled ?? [],
   });
 }
 
@@ -169,6 +176,7 @@ export function foundWorld<M extends Issuer>(foundation: Foundation<M>): World<M
     mint,
     timing: foundation.timing,
     closedPorts: foundation.closedPorts ?? [],
+    firewalled: foundation.firewalled ?? [],
     bundle,
     etcd: createEtcd({ clock, random: random('etcd'), planes }),
     kubernetes: createKubernetes(),

@@ -26,6 +26,8 @@ export interface NodeView {
   readonly cordonedBy: string | undefined;
   readonly isControlPlane: boolean;
   readonly internalIps: readonly string[];
+  /** Absent if it has none. */
+  readonly externalIps?: readonly string[];
   readonly kubeletVersion: string;
   readonly osImage: string;
   readonly createdAt: number | undefined;
@@ -109,6 +111,9 @@ const STALE_PART = 0.625;
 export function toNodeView(node: NodeObject, leaseRenewedAt?: number, leaseDurationMs?: number): NodeView {
   const { metadata, spec, status } = node;
   const ready = status?.conditions?.find((condition) => condition.type === 'Ready');
+  const addresses = (type: string): string[] =>
+    (status?.addresses ?? []).filter((each) => each.type === type).map((each) => each.address);
+  const externalIps = addresses('ExternalIP');
   return {
     name: metadata.name,
     uid: metadata.uid,
@@ -123,9 +128,8 @@ export function toNodeView(node: NodeObject, leaseRenewedAt?: number, leaseDurat
     unschedulable: spec.unschedulable === true,
     cordonedBy: metadata.annotations?.[CORDONED_BY],
     isControlPlane: metadata.labels?.['node-role.kubernetes.io/control-plane'] !== undefined,
-    internalIps: (status?.addresses ?? [])
-      .filter((address) => address.type === 'InternalIP')
-      .map((address) => address.address),
+    internalIps: addresses('InternalIP'),
+    ...(externalIps.length > 0 && { externalIps }),
     kubeletVersion: status?.nodeInfo?.kubeletVersion ?? '',
     osImage: status?.nodeInfo?.osImage ?? '',
     createdAt: parseTime(metadata.creationTimestamp),

@@ -1,7 +1,7 @@
 /** Lets a limited number of calls go at once; the others wait in the order in which they came. */
 export interface Turns {
   /** Resolves with the function that gives the turn back. Rejects with the signal's reason when it aborts first. */
-  take(signal: AbortSignal): Promise<() => void>;
+  take(signal?: AbortSignal): Promise<() => void>;
 }
 
 /** `count` turns. */
@@ -18,7 +18,7 @@ export function createTurns(count: number): Turns {
   return {
     take(signal) {
       return new Promise((resolve, reject) => {
-        if (signal.aborted) {
+        if (signal?.aborted) {
           reject(signal.reason);
           return;
         }
@@ -29,15 +29,15 @@ export function createTurns(count: number): Turns {
         }
         const onAbort = (): void => {
           waiting.delete(go);
-          reject(signal.reason);
+          reject(signal?.reason);
         };
         const go = (): void => {
           waiting.delete(go);
-          signal.removeEventListener('abort', onAbort);
+          signal?.removeEventListener('abort', onAbort);
           resolve(giveBack);
         };
         waiting.add(go);
-        signal.addEventListener('abort', onAbort, { once: true });
+        signal?.addEventListener('abort', onAbort, { once: true });
       });
     },
   };

@@ -53,6 +53,8 @@ export class TalosError extends Error {
   /** The call, for example `ApplyConfiguration` or `Get OSRootSecrets/os`. */
   readonly call: string;
   readonly outcome: CallOutcome;
+  /** The message without kind, call and machine. */
+  readonly detail: string;
 
   constructor(options: {
     kind: TalosErrorKind;
@@ -66,6 +68,7 @@ export class TalosError extends Error {
     this.name = 'TalosError';
     this.kind = options.kind;
     this.machine = options.machine;
+    this.detail = options.detail;
     this.call = options.call;
     this.outcome = options.outcome;
   }

@@ -31,7 +31,12 @@ describe('API servers on other ports than 6443', () => {
   });
 
   it('are tried with old credentials where they listen: the rotation is held where that port is closed', async () => {
-    const result = await simulate({ ...all, targets: ['kubernetes'], closedPorts: [7443] });
+    const result = await simulate({
+      ...all,
+      targets: ['kubernetes'],
+      closedPorts: [7443],
+      spec: { unreachableEndpoints: 'Hold' },
+    });
     const { status } = result.operation ?? {};
 
     expect([result.end, status?.stage, status?.reason]).toEqual(['blocked', 'Finalizing', 'ProvingRefusal']);

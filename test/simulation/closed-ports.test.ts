@@ -1,6 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { unreachableEndpoints } from '../../internal/engine/index.ts';
-import { createFaultPlan, createProcess, createSimConnections, createWorld } from '../../internal/simulator/index.ts';
+import {
+  createFaultPlan,
+  createProcess,
+  createSimConnections,
+  createWorld,
+  OUTCOMES,
+} from '../../internal/simulator/index.ts';
 import { simulations } from './one-world.ts';
 import { plain } from './scenarios.ts';
 import { failuresOf } from './verdict.ts';
@@ -33,28 +39,38 @@ describe('a firewall that lets operators reach the Talos and the Kubernetes API 
     expect(open).toEqual([]);
   });
 
-  it('holds the rotation at its end, with the port named, and nothing but the proof left to do', async () => {
-    const result = await simulate(everything);
+  it('blocks in Finalizing, after nine reboots, if the user demands direct checks', async () => {
+    const result = await simulate({ ...everything, spec: { unreachableEndpoints: 'Hold' } });
     const { status } = result.operation ?? {};
 
     expect([result.end, status?.stage, status?.reason]).toEqual(['blocked', 'Finalizing', 'ProvingRefusal']);
     expect(status?.message).toContain('trustd of cp1 (10.5.0.1:50001)');
     expect(result.violations).toEqual([]);
-  });
-
-  it('lets it end where somebody said so, and names what was not tried', async () => {
-    const scenario = { ...everything, spec: { unreachableEndpoints: 'Report' as const } };
-    const result = await simulate(scenario);
-
-    expect(failuresOf(scenario, result)).toEqual([]);
-    expect(result.end).toBe('done');
-    const { message = '' } = result.operation?.status ?? {};
-    expect(message).toContain(
-      'nothing is left on the old certificate authorities; not tried, because it could not be reached: ',
-    );
-    expect(message.match(/etcd of cp\d \(/g)).toEqual(['etcd of cp1 (', 'etcd of cp2 (', 'etcd of cp3 (']);
-    expect(message).not.toContain('apid');
-    // What etcd serves cannot be seen: nobody skips a reboot for it.
     expect(result.calls.filter((call) => call.startsWith('Reboot'))).toHaveLength(9);
   });
+
+  it.each([undefined, 'Report'] as const)(
+    'completes with six reboots and names the indirect checks (%s)',
+    async (choice) => {
+      const scenario = { ...everything, firewalled: ['w1'], spec: choice ? { unreachableEndpoints: choice } : {} };
+      const result = await simulate(scenario);
+
+      expect(failuresOf(scenario, result)).toEqual([]);
+      expect(result.end).toBe('done');
+      const { message = '' } = result.operation?.status ?? {};
+      expect(message).toContain('verified indirectly, from what the nodes report: apid of w1, trustd of cp1');
+      expect(message.match(/etcd of cp\d/g)).toEqual(['etcd of cp1', 'etcd of cp2', 'etcd of cp3']);
+      expect(message).not.toContain('apid of cp');
+      expect(result.calls.filter((call) => call.startsWith('Reboot'))).toHaveLength(6);
+    },
+  );
+
+  it.each([1, 2, 3, 4, 5, 6])(
+    'keeps every invariant with a proxied worker and failing calls, seed %i',
+    async (seed) => {
+      const scenario = { ...everything, seed, firewalled: ['w1'], faultRate: 0.05, outcomes: OUTCOMES };
+
+      expect(failuresOf(scenario, await simulate(scenario))).toEqual([]);
+    },
+  );
 });

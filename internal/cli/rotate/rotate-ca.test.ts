@@ -308,15 +308,15 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     using folder = aClusterFolder();
     const { run, store, machine } = await aCluster(folder);
     machine.closePorts([50_001]);
-    const where = `trustd of cp1 (${ONE_ADDRESS}:50001): ECONNREFUSED`;
+    const where = `trustd of cp1 (${ONE_ADDRESS}:50001)`;
 
-    const held = await run(ROTATE, { answers: [false] });
+    const held = await run([...ROTATE, '--unreachable-endpoints', 'hold'], { answers: [false] });
     const done = await run([...ROTATE, '--yes', '--follow', '--unreachable-endpoints', 'report']);
 
-    assert.ok(held.stdout.includes(`cannot be tried from this host at ${where}. The rotation will hold`), held.stdout);
-    assert.ok(done.stdout.includes(`${where}. They are reported at the end as not tried.`), done.stdout);
+    assert.ok(held.stdout.includes(`cannot reach ${where}. With --unreachable-endpoints hold`), held.stdout);
+    assert.ok(done.stdout.includes(`${where}. These are verified indirectly`), done.stdout);
     assert.equal(done.code, 0, done.stderr);
-    assert.match(done.stdout, /not tried, because it could not be reached: trust in the old CA alone at trustd of cp1/);
+    assert.match(done.stdout, /verified indirectly, from what the nodes report: trustd of cp1/);
     assert.equal((await store.listOperations())[0]?.spec.unreachableEndpoints, 'Report');
   });
 

@@ -4,6 +4,7 @@ import { TalosError } from '../../../pkg/talos/index.ts';
 import { aPod } from '../../../test/builders/kube-objects.ts';
 import { anOperation } from '../../../test/builders/rotation.ts';
 import { digestOf } from '../observe/standing.ts';
+import { firstSuccess } from '../reach/kube-clients.ts';
 import { act } from './act.ts';
 import type { Actor } from './actor.ts';
 import { outcomeOf } from './effect-error.ts';
@@ -199,7 +200,7 @@ describe('the evacuation of storage around a reboot', () => {
   it('is no business of the cordon and the uncordon', async () => {
     const { actor, asked } = evacuating({ evacuationHook: '/opt/hook' });
     const kube = async () => undefined;
-    const session = { kube } as unknown as Actor['session'];
+    const session = { anyKube: kube } as unknown as Actor['session'];
     const state = { bundle: {}, record: undefined } as unknown as Actor['observed']['state'];
 
     await act({ ...actor, session }, { kind: 'cordon', machine: 'cp1' });
@@ -231,7 +232,13 @@ describe('a drain or a cordon', () => {
       actor: {
         ...actor,
         observed: { ...actor.observed, machines },
-        session: { kube },
+        session: {
+          anyKube: (ask: { name: string }[], work: () => unknown) =>
+            firstSuccess(
+              ask.map((each) => () => kube(each, work)),
+              undefined,
+            ),
+        },
         time,
         ports,
       } as unknown as Actor,
@@ -266,7 +273,7 @@ describe('a drain', () => {
     };
     const actor = anActor({ cp1: 'ok' });
     const session = {
-      kube: async (_machine: unknown, work: (client: unknown) => unknown) => work({ request }),
+      anyKube: async (_machine: unknown, work: (client: unknown) => unknown) => work({ request }),
       drainHeld: new Map(),
     };
     const machines = actor.observed.machines.map((each) => ({ ...each, role: 'controlplane' as const }));

@@ -15,7 +15,7 @@ async function staleWith(restartedAt: string | undefined, updatedReplicas = 3, m
   const request = async ({ path }: { readonly path: string }) =>
     path.endsWith('/statefulsets/db') ? db : { metadata: {}, items: path.endsWith('/pods') ? [pod] : [] };
   const { stalePods } = await observeKubernetes({
-    session: { kube: async (_machine: unknown, work: (client: object) => unknown) => work({ request }) },
+    session: { anyKube: async (_machine: unknown, work: (client: object) => unknown) => work({ request }) },
     ask: [{ name: 'cp1', address: '10.0.0.1' }],
     machines: ['cp1'],
     needs: { stalePods: true },
@@ -73,7 +73,7 @@ describe('pods that are still to be moved', () => {
     const items = [pod('before', '2026-11-05T11:59:29Z'), pod('after', '2026-11-05T11:59:30Z')];
     const input = {
       session: {
-        kube: async (_machine: unknown, work: (client: object) => unknown) =>
+        anyKube: async (_machine: unknown, work: (client: object) => unknown) =>
           work({ request: async () => ({ metadata: {}, items }) }),
         drainHeld: new Map(),
       },
@@ -103,7 +103,7 @@ describe('control plane pods', () => {
       return { metadata: {}, items: [pod('kube-scheduler', 'False'), pod('kube-apiserver', 'True')] };
     };
     const input = {
-      session: { kube: async (_machine: unknown, work: (client: object) => unknown) => work({ request }) },
+      session: { anyKube: async (_machine: unknown, work: (client: object) => unknown) => work({ request }) },
       ask: [{ name: 'cp1', address: '10.0.0.1' }],
       machines: ['cp1'],
       needs: { controlPlanePods: true },

@@ -86,12 +86,7 @@ export async function viaAny<T>(
   input: Pick<KubernetesInput, 'session' | 'ask'>,
   work: (client: KubeClient) => Promise<T>,
 ): Promise<Reading<T>> {
-  let last: Reading<T> = { known: false, why: 'failed', message: 'no control plane is ready' };
-  for (const machine of input.ask) {
-    last = await readingOf(() => input.session.kube(machine, work));
-    if (last.known) return last;
-  }
-  return last;
+  return readingOf(() => input.session.anyKube(input.ask, work));
 }
 
 /** Who signed what programs in the cluster present to the Talos API; the keys beside it stay where they are. */

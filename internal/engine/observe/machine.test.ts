@@ -75,6 +75,8 @@ async function lookAt(
     session: {
       talos: (_machine: unknown, work: (machine: unknown) => unknown) =>
         talos === 'answers' ? work(client) : Promise.reject(away),
+      via: () => undefined,
+      mayBeFirewalled: () => false,
       listensOn: (_machine: unknown, port: number) => ports.push(port),
       kube: (_machine: unknown, work: (kube: unknown) => unknown) => work({ request }),
     },

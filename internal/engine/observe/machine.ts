@@ -1,4 +1,6 @@
-import { type NodeView, readApiServerHealth, whyNotReady } from '../../../pkg/kube/index.ts';
+import { isIP } from 'node:net';
+import { type NodeView, whyNotReady } from '../../../pkg/kube/index.ts';
+import { splitAddress } from '../../../pkg/net/index.ts';
 import { type Certificate, type Fingerprint, verifyChain } from '../../../pkg/pki/index.ts';
 import {
   API_CERTIFICATES,
@@ -26,6 +28,7 @@ import type { ListedMachine } from '../machines.ts';
 import type { ClusterState } from '../ports.ts';
 import type { Session } from '../session.ts';
 import { readingOf } from '../unknown.ts';
+import { readApiServer } from './api-server.ts';
 import { clockAheadMs, type Heartbeats } from './heartbeats.ts';
 import { type ConfigReader, digestOf, type ReplacedCas } from './standing.ts';
 
@@ -51,22 +54,22 @@ export async function observeMachine(input: MachineInput): Promise<MachineObserv
   const node = machine.node === undefined ? undefined : toNode(machine.node, input);
   const talos = await readingOf(() => session.talos(machine, (client) => readTalos(client, input)));
   if (talos.known && talos.value.apiServerPort !== undefined) session.listensOn(machine, talos.value.apiServerPort);
+  const via = session.via(machine);
   return {
+    ...(via !== undefined && { via }),
     name: machine.name,
     address: machine.address,
     role: machine.role,
     talos,
     // Asked after it was seen which one runs: before, the one that is about to end would answer for the new one.
-    ...(isPlane ? { apiServer: talos.known ? await readingOf(() => session.kube(machine, readHealth)) : talos } : {}),
+    ...(isPlane
+      ? {
+          apiServer: talos.known
+            ? await readingOf(() => readApiServer({ ...input, running: talos.value.apiServers ?? [] }))
+            : talos,
+        }
+      : {}),
     node: { known: true, value: node },
-  };
-}
-
-async function readHealth(client: Parameters<typeof readApiServerHealth>[0]) {
-  const health = await readApiServerHealth(client, { fresh: true, deadlineMs: 5_000 });
-  return {
-    ready: health.ready,
-    message: health.ready ? 'ok' : `failing: ${health.failing.join(', ') || 'unnamed checks'}`,
   };
 }
 
@@ -188,7 +191,12 @@ async function readEtcd(client: TalosMachine): Promise<EtcdReading> {
     client.etcd.members(),
     client.etcd.alarms(),
   ]);
+  const urls = members.find(({ id }) => id === status.memberId)?.peerUrls ?? [];
+  const addresses = urls
+    .map((url) => splitAddress(URL.parse(url)?.host ?? '', 0).host)
+    .filter((host) => isIP(host) !== 0);
   return {
+    ...(addresses.length > 0 && { addresses }),
     memberId: status.memberId,
     leaderId: status.leader,
     members: members.map(({ id, name, learner }) => ({ id, name, learner })),

@@ -1,18 +1,18 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { isAtLeast } from '../../../api/v1alpha1/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
-import type { Certificate, Fingerprint } from '../../../pkg/pki/index.ts';
 import { needsOf } from '../../rotation/ca/decide.ts';
-import type { MachineObservation, Observation, Reading } from '../../rotation/observation.ts';
+import type { MachineObservation, Observation } from '../../rotation/observation.ts';
 import { authoritiesOf, type Identities } from '../identities.ts';
 import { type ListedMachine, listMachines } from '../machines.ts';
 import { changesOf, observeStore, ownersOf } from '../material.ts';
 import { createOperationTime, type OperationTime } from '../operation-time.ts';
 import type { ClusterState, Ports } from '../ports.ts';
 import type { Session } from '../session.ts';
+import { observeEtcdServed } from './etcd-served.ts';
 import { createHeartbeats, type Heartbeats } from './heartbeats.ts';
 import { observeKubernetes } from './kubernetes.ts';
-import { observeMachine, signedBy } from './machine.ts';
+import { observeMachine } from './machine.ts';
 import { locate, observeRefusals } from './refusals.ts';
 import { type ConfigReader, createConfigReader, replacedBy } from './standing.ts';
 import { lookForUnlisted, type Members } from './unlisted.ts';
@@ -80,10 +80,12 @@ export async function observe(input: ObserveInput): Promise<Observed> {
     ? lookForUnlisted({ session, clock: ports.clock, members: memory.members, machines: list.machines })
     : undefined;
   const { configs, heartbeats } = memory;
+  const allowIndirect = operation.spec.unreachableEndpoints !== 'Hold';
   async function lookAt(machine: ListedMachine): Promise<MachineObservation> {
     const seen = await observeMachine({ session, state, machine, configs, replaced, heartbeats, now, owners });
     if (!needs.etcdServed || machine.role !== 'controlplane') return seen;
-    return { ...seen, etcdServed: await observeServed(ports, state, machine) };
+    const authorities = authoritiesOf(state, 'etcd');
+    return { ...seen, etcdServed: await observeEtcdServed({ session, machine: seen, authorities, allowIndirect }) };
   }
   const machines = await Promise.all(list.machines.map(lookAt));
   const ready = machines.filter((machine) => machine.apiServer?.known === true && machine.apiServer.value.ready);
@@ -102,10 +104,11 @@ export async function observe(input: ObserveInput): Promise<Observed> {
   const refusals =
     needs.refusals && isSettled(operation, needs)
       ? await observeRefusals({
-          connections: ports.connections,
+          connections: session.connections,
           clock: ports.clock,
           state,
           machines: machines.map(locate),
+          reported: allowIndirect ? machines : [],
           issueLeaf: input.identities.issue,
         })
       : undefined;
@@ -142,30 +145,4 @@ function isOther(each: TalosOperation, operation: TalosOperation): boolean {
   return (
     each.metadata.uid !== operation.metadata.uid && each.status.phase !== 'Completed' && each.status.phase !== 'Pending'
   );
-}
-
-/** Who signed the leaves that etcd serves on 2379 and 2380 now, over new connections. */
-async function observeServed(ports: Ports, state: ClusterState, machine: ListedMachine) {
-  const authorities = authoritiesOf(state, 'etcd');
-  const [client, peer] = await Promise.all([2379, 2380].map((port) => servedIssuer(ports, machine, port, authorities)));
-  if (client?.known !== true) return client ?? unread();
-  if (peer?.known !== true) return peer ?? unread();
-  return { known: true as const, value: { client: client.value, peer: peer.value } };
-}
-
-function unread(): Extract<Reading<never>, { known: false }> {
-  return { known: false, why: 'failed', message: 'not read' };
-}
-
-async function servedIssuer(
-  ports: Ports,
-  { address }: ListedMachine,
-  port: number,
-  authorities: readonly Certificate[],
-): Promise<Reading<Fingerprint | undefined>> {
-  // Which certificate is served is all that is asked: etcd refuses a connection that shows none, after showing its own.
-  const { chain, verdict, detail } = await ports.connections.probeTls({ host: address, port, trust: authorities });
-  const [leaf] = chain;
-  if (leaf === undefined) return { known: false, why: 'unreachable', message: `${verdict}: ${detail}` };
-  return { known: true, value: authorities.find((authority) => signedBy(leaf, authority))?.fingerprint };
 }

@@ -1,5 +1,6 @@
 import type { CaTarget } from '../../../api/v1alpha1/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
+import { joinAddress } from '../../../pkg/net/index.ts';
 import {
   type CertificateAndKey,
   etcdClientProfile,
@@ -14,6 +15,7 @@ import type { IssueLeaf } from '../identities.ts';
 import type { ListedMachine } from '../machines.ts';
 import { type CaChange, changesOf } from '../material.ts';
 import type { ClusterState, Connections } from '../ports.ts';
+import { REPORTS, type Report, reportsOnlyNew } from './reported.ts';
 
 /** What the proofs are made with. */
 export interface RefusalInput {
@@ -21,6 +23,8 @@ export interface RefusalInput {
   readonly clock: Clock;
   readonly state: ClusterState;
   readonly machines: readonly Located[];
+  /** What the nodes report. It stands in for a port that this host cannot reach. */
+  readonly reported?: readonly MachineObservation[];
   readonly issueLeaf: IssueLeaf;
 }
 
@@ -40,6 +44,7 @@ interface Endpoint {
   /** `configured`: that of kube-apiserver in the machine's configuration. */
   readonly port: number | 'configured';
   readonly alpn: readonly string[];
+  readonly report: Report;
   readonly trial: (attempt: Attempt) => Promise<RefusalProof>;
 }
 
@@ -75,12 +80,18 @@ async function tryEverywhere(input: RefusalInput, change: CaChange): Promise<Ref
     anySigner: true,
   });
   const { connections, clock } = input;
+  const ca = { old: change.old.certificate.fingerprint, new: change.new.certificate.fingerprint };
   const runs = trials.where.flatMap((endpoint) =>
-    machinesWith(endpoint, input.machines).map(async (machine) => {
+    machinesWith(endpoint, input.machines).map(async (machine): Promise<RefusalProof> => {
       const place = placeOn(endpoint, machine);
-      return place === undefined
-        ? unlocated(endpoint, machine)
-        : endpoint.trial({ connections, clock, change, old, place });
+      if (place === undefined) return unlocated(endpoint, machine);
+      const proof = await endpoint.trial({ connections, clock, change, old, place });
+      const seen = input.reported?.find(({ name }) => name === machine.name);
+      // Without a direct route to the node, whatever answered at its address may be another machine.
+      const isOutOfReach = proof.outcome === 'unreachable' || (proof.outcome === 'unknown' && seen?.via !== undefined);
+      if (!isOutOfReach || !reportsOnlyNew(endpoint.report, seen, ca)) return proof;
+      const message = `not reachable from this host; the node's ${endpoint.report.source} has the new CA and not the old one`;
+      return { what: proof.what, outcome: 'indirect', message };
     }),
   );
   return Promise.all(runs);
@@ -100,7 +111,8 @@ function machinesWith<M extends Located>({ on }: Endpoint, machines: readonly M[
 }
 
 /** Where the endpoint is on this machine; undefined where its configuration was not read. */
-function placeOn({ what, alpn, port: given }: Endpoint, machine: Located): Place | undefined {
+function placeOn({ what, alpn, port: given, report }: Endpoint, node: Located): Place | undefined {
+  const machine = report === REPORTS.etcd ? { ...node, address: node.etcdAddress ?? node.address } : node;
   const port = given === 'configured' ? machine.apiServerPort : given;
   return port === undefined ? undefined : { what, alpn, port, machine };
 }
@@ -109,11 +121,16 @@ function placeOn({ what, alpn, port: given }: Endpoint, machine: Located): Place
 export interface Located extends Pick<ListedMachine, 'name' | 'address' | 'role'> {
   /** Where its kube-apiserver listens; undefined where its configuration was not read. */
   readonly apiServerPort: number | undefined;
+  /** Where its etcd listens, if not on `address`. */
+  readonly etcdAddress?: string;
 }
 
 /** Where a machine is, as far as it was seen. */
 export function locate({ name, address, role, talos }: MachineObservation): Located {
-  return { name, address, role, apiServerPort: talos.known ? talos.value.apiServerPort : undefined };
+  const { apiServerPort, etcd } = talos.known ? talos.value : {};
+  const advertised = (etcd?.known === true && etcd.value.addresses) || [];
+  const etcdAddress = advertised.includes(address) ? undefined : advertised[0];
+  return { name, address, role, apiServerPort, ...(etcdAddress !== undefined && { etcdAddress }) };
 }
 
 /** What the reachability of endpoints is asked with; a machine whose configuration was not read is not asked on the port that it sets. */
@@ -145,7 +162,7 @@ export async function unreachableEndpoints({
     for (const machine of machinesWith(endpoint, machines)) {
       const place = placeOn(endpoint, machine);
       if (place === undefined) continue;
-      const { address: host } = machine;
+      const { address: host } = place.machine;
       const { port, alpn } = place;
       // Two targets may ask at the same port.
       if (asked.has(`${host} ${port}`)) continue;
@@ -166,15 +183,15 @@ function isUnreachable({ verdict, chain }: TlsProbe): boolean {
 }
 
 function textOf({ what, port, machine: { name, address } }: Place): string {
-  return `${what} of ${name} (${address}:${port})`;
+  return `${what} of ${name} (${joinAddress({ host: address, port })})`;
 }
 
 const TRIALS: Readonly<Record<CaTarget, Trials>> = {
   talos: {
     profile: talosAdminProfile,
     where: [
-      { what: 'apid', on: 'all', port: 50_000, alpn: ['h2'], trial: clientRefused },
-      { what: 'trustd', on: 'controlplane', port: 50_001, alpn: ['h2'], trial: serverRefused },
+      { what: 'apid', report: REPORTS.apid, on: 'all', port: 50_000, alpn: ['h2'], trial: clientRefused },
+      { what: 'trustd', report: REPORTS.trustd, on: 'controlplane', port: 50_001, alpn: ['h2'], trial: serverRefused },
     ],
   },
   kubernetes: {
@@ -182,12 +199,13 @@ const TRIALS: Readonly<Record<CaTarget, Trials>> = {
     where: [
       {
         what: 'kube-apiserver',
+        report: REPORTS.apiServer,
         on: 'controlplane',
         port: 'configured',
         alpn: [],
         trial: requestRefused('/api/v1/namespaces/default'),
       },
-      { what: 'kubelet', on: 'all', port: 10_250, alpn: [], trial: requestRefused('/pods') },
+      { what: 'kubelet', report: REPORTS.kubelet, on: 'all', port: 10_250, alpn: [], trial: requestRefused('/pods') },
     ],
   },
   etcd: {
@@ -195,8 +213,8 @@ const TRIALS: Readonly<Record<CaTarget, Trials>> = {
     where: [
       // gRPC alone: Talos gives HTTP/1.1 a port of its own (`--listen-client-http-urls`), and a client that offers no
       // HTTP/2 is hung up on here, whoever it is.
-      { what: 'etcd', on: 'controlplane', port: 2379, alpn: ['h2'], trial: clientRefused },
-      { what: 'etcd peers', on: 'controlplane', port: 2380, alpn: [], trial: clientRefused },
+      { what: 'etcd', report: REPORTS.etcd, on: 'controlplane', port: 2379, alpn: ['h2'], trial: clientRefused },
+      { what: 'etcd peers', report: REPORTS.etcd, on: 'controlplane', port: 2380, alpn: [], trial: clientRefused },
     ],
   },
   'kubernetes-aggregator': {
@@ -204,6 +222,7 @@ const TRIALS: Readonly<Record<CaTarget, Trials>> = {
     where: [
       {
         what: 'kube-apiserver as front proxy',
+        report: REPORTS.frontProxy,
         on: 'controlplane',
         port: 'configured',
         alpn: [],

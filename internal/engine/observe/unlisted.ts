@@ -89,8 +89,8 @@ async function candidatesOf(input: UnlistedInput): Promise<Reading<readonly Cand
 }
 
 function isListed({ metadata, spec }: Resource<Member>, machines: readonly ListedMachine[]): boolean {
-  return machines.some(({ name, address, node }) => {
-    const addresses = node?.internalIps ?? [address];
+  return machines.some(({ name, address, otherAddresses = [], node }) => {
+    const addresses = [address, ...otherAddresses, ...(node?.internalIps ?? [])];
     return name === metadata.id || spec.addresses.some((each) => addresses.includes(each));
   });
 }

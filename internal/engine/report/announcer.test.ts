@@ -32,7 +32,7 @@ async function setUp(): Promise<Setup> {
   const lost: string[] = [];
   const servers: Record<string, () => Promise<void>> = {};
   const { bundle } = await aBundleDocument();
-  const store = { readState: async () => ({ bundle }) } as unknown as EngineStore;
+  const store = { endpoints: async () => [], readState: async () => ({ bundle }) } as unknown as EngineStore;
   const connections = {
     talos: ({ name }: { name: string }) => ({
       name,
@@ -168,7 +168,10 @@ describe('createAnnouncer', () => {
 
   it('never throws, whatever the store says', async () => {
     const { clock } = await setUp();
-    const store = { readState: () => Promise.reject(new Error('gone')) } as unknown as EngineStore;
+    const store = {
+      endpoints: async () => [],
+      readState: () => Promise.reject(new Error('gone')),
+    } as unknown as EngineStore;
     const announcer = createAnnouncer({
       ports: { clock, connections: {} as Connections, store },
       host: 'bastion',

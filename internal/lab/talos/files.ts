@@ -11,6 +11,11 @@ const etcdTrust: Content = ({ machine }) => {
   return bundle === undefined ? undefined : writeCertificates(bundle);
 };
 
+function etcdLeaf(use: 'etcd-server' | 'etcd-peer'): Content {
+  return ({ lab, machine }) =>
+    machine.plane && lab.certificates.leaf(machine, use, machine.plane.etcdLeaf).certificate.pem;
+}
+
 /** Files that a machine of a lab has, by path. */
 const FILES: Readonly<Record<string, Content>> = {
   '/proc/sys/kernel/random/boot_id': ({ id }) => `${id}\n`,
@@ -22,6 +27,8 @@ const FILES: Readonly<Record<string, Content>> = {
   '/etc/hosts': ({ machine }) => `127.0.0.1 localhost\n${machine.address} ${machine.name}\n`,
   '/etc/os-release': ({ machine }) => `NAME="Talos"\nID=talos\nVERSION_ID=v${machine.version}\n`,
   '/system/secrets/etcd/ca.crt': etcdTrust,
+  '/system/secrets/etcd/server.crt': etcdLeaf('etcd-server'),
+  '/system/secrets/etcd/peer.crt': etcdLeaf('etcd-peer'),
   '/system/secrets/kubernetes/kube-apiserver/etcd-client-ca.crt': etcdTrust,
   '/etc/kubernetes/pki/ca.crt': ({ machine }) => writeCertificates(machine.taken.kubelet),
   '/etc/kubernetes/bootstrap-kubeconfig': (boot) => bootstrapKubeconfig(boot),

@@ -10,7 +10,7 @@ import { issuedAccess, updateKubeconfig } from './kubeconfig-text.ts';
 import { newContext } from './new-context.ts';
 import { retryHandoff } from './retry.ts';
 import { adminContextOf, updateTalosconfig } from './talosconfig-text.ts';
-import { verifyCredentials } from './verify.ts';
+import { routesOf, verifyCredentials } from './verify.ts';
 
 /** What a hand-off needs. */
 export interface HandoffOptions {
@@ -75,7 +75,7 @@ export async function issueCredentials(
   });
   const tried = await verifyCredentials(credentials, {
     ...retry,
-    connections: options.connections,
+    ...routesOf(view.session),
     controlPlanes: planes,
   });
   const texts = {

@@ -83,9 +83,9 @@ describe('verifyCredentials', () => {
     assert.deepEqual(tried, [
       'talosconfig: cp1 (10.0.0.1) answered, Talos v1.14.1',
       'talosconfig: cp2 (fd00::2) answered, Talos v1.14.1',
-      'kubeconfig: cp1 (https://10.0.0.1:6443) answered, we are admin',
-      'kubeconfig: cp2 (https://[fd00::2]:7443) answered, we are admin',
-      'kubeconfig: the server in the kubeconfig (https://api.home:6443) answered, we are admin',
+      'kubeconfig: cp1 (https://10.0.0.1:6443) accepted it as admin',
+      'kubeconfig: cp2 (https://[fd00::2]:7443) accepted it as admin',
+      'kubeconfig: the Kubernetes endpoint (https://api.home:6443) accepted it as admin',
     ]);
     assert.deepEqual(closed, opened);
   });
@@ -135,7 +135,7 @@ describe('verifyCredentials', () => {
       }),
       {
         message:
-          'https://10.0.0.1:6443 takes the new kubeconfig for admin in system:authenticated; expected the group system:masters',
+          'https://10.0.0.1:6443 authenticated the new kubeconfig as admin in system:authenticated; expected the group system:masters',
       },
     );
   });

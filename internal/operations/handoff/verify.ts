@@ -1,6 +1,23 @@
-import { fromKubeconfig, whoAmI } from '../../../pkg/kube/index.ts';
+import {
+  type CallOptions,
+  fromKubeconfig,
+  isKubeError,
+  type KubeClient,
+  mayI,
+  readApiServerHealth,
+  whoAmI,
+} from '../../../pkg/kube/index.ts';
 import { readApiServerPort } from '../../../pkg/machineconfig/index.ts';
-import type { Connections, ListedMachine } from '../../engine/index.ts';
+import { joinAddress } from '../../../pkg/net/index.ts';
+import {
+  type Connections,
+  isNoRoute,
+  type KubeAddress,
+  type ListedMachine,
+  type MachineRef,
+  type Session,
+  userEndpoint,
+} from '../../engine/index.ts';
 import { OperationError } from '../error.ts';
 import type { AdminCredentials } from './credentials.ts';
 import { type RetryOptions, retryHandoff } from './retry.ts';
@@ -9,6 +26,10 @@ import { type RetryOptions, retryHandoff } from './retry.ts';
 export interface VerifyOptions extends RetryOptions {
   readonly connections: Connections;
   readonly controlPlanes: readonly Pick<ListedMachine, 'name' | 'address'>[];
+  /** Where the user reaches the API. Default: the server in the new kubeconfig. */
+  readonly endpoint?: KubeAddress | undefined;
+  /** Another address of the API, if `error` may mean that this host has no route to the node's own server. */
+  detour?(machine: MachineRef, error: unknown): Promise<KubeAddress | undefined>;
 }
 
 /**
@@ -21,19 +42,43 @@ export interface VerifyOptions extends RetryOptions {
  */
 export async function verifyCredentials(credentials: AdminCredentials, options: VerifyOptions): Promise<string[]> {
   const tried: string[] = [];
-  const servers: { readonly name: string; readonly server: string | undefined }[] = [];
+  const servers = new Map<MachineRef, string>();
   for (const machine of options.controlPlanes) {
     const { name, address } = machine;
     const { tag, port } = await retryHandoff(() => askTalos(credentials, machine, options), options);
     tried.push(`talosconfig: ${name} (${address}) answered, Talos ${tag}`);
-    servers.push({ name, server: `https://${hostOf(address)}:${port}` });
+    servers.set(machine, `https://${joinAddress({ host: address, port })}`);
   }
-  servers.push({ name: 'the server in the kubeconfig', server: undefined });
-  for (const { name, server } of servers) {
-    const found = await retryHandoff(() => askKubernetes(credentials, server, options), options);
-    tried.push(`kubeconfig: ${name} (${found.server}) answered, we are ${found.user}`);
+  for (const [machine, server] of servers) {
+    const found = await retryHandoff(() => askNode(credentials, { machine, server }, options), options);
+    tried.push(`kubeconfig: ${machine.name} ${found}`);
   }
-  return tried;
+  const found = await retryHandoff(() => askEndpoint(credentials, options), options);
+  return [...tried, `kubeconfig: the Kubernetes endpoint ${found}`];
+}
+
+async function askNode(
+  credentials: AdminCredentials,
+  { machine, server }: { readonly machine: MachineRef; readonly server: string },
+  options: VerifyOptions,
+): Promise<string> {
+  try {
+    return await askKubernetes(credentials, { server }, options);
+  } catch (error) {
+    const detour = await options.detour?.(machine, error);
+    if (detour === undefined) throw error;
+    return `did not answer directly; the API ${await askKubernetes(credentials, detour, options)}`;
+  }
+}
+
+/** The control planes have accepted the kubeconfig by now, so an endpoint without a route doesn't block the hand-off. */
+async function askEndpoint(credentials: AdminCredentials, options: VerifyOptions): Promise<string> {
+  try {
+    return await askKubernetes(credentials, options.endpoint, options);
+  } catch (error) {
+    if (!isKubeError(error) || !isNoRoute(error)) throw error;
+    return `(${error.server}) was not verified: ${error.found}`;
+  }
 }
 
 async function askTalos(
@@ -60,26 +105,52 @@ async function askTalos(
 
 async function askKubernetes(
   { kubeconfig }: AdminCredentials,
-  server: string | undefined,
+  address: KubeAddress | undefined,
   { connections, clock, signal }: VerifyOptions,
-): Promise<{ readonly server: string; readonly user: string }> {
-  const options = await fromKubeconfig(kubeconfig.expose(), { server, where: 'the new kubeconfig' });
+): Promise<string> {
+  const options = { ...(await fromKubeconfig(kubeconfig.expose(), { where: 'the new kubeconfig' })), ...address };
   const client = connections.kube({ ...options, clock });
   try {
-    const { user, groups } = await whoAmI(client, { fresh: true, signal });
-    if (!groups.includes('system:masters')) {
-      throw new OperationError(
-        'unreachable',
-        `${options.server} takes the new kubeconfig for ${user} in ${groups.join(', ') || 'no group'}; expected the group system:masters`,
-        'The rotation goes on waiting. Nothing was handed over.',
-      );
-    }
-    return { server: options.server, user };
+    return `(${options.server}) accepted it as ${await administrator(client, { fresh: true, signal })}`;
   } finally {
     client.close();
   }
 }
 
-function hostOf(address: string): string {
-  return address.includes(':') ? `[${address}]` : address;
+/** Who the API server takes the client for. Errors: `unreachable` if that is not an administrator. */
+async function administrator(client: KubeClient, options: CallOptions): Promise<string> {
+  const refusal = (found: string): OperationError =>
+    new OperationError(
+      'unreachable',
+      `${client.server} ${found}`,
+      'The rotation keeps waiting. Your credentials were not changed.',
+    );
+  try {
+    const { user, groups } = await whoAmI(client, options);
+    if (groups.includes('system:masters')) return user;
+    throw refusal(
+      `authenticated the new kubeconfig as ${user} in ${groups.join(', ') || 'no group'}; expected the group system:masters`,
+    );
+  } catch (error) {
+    if (!isKubeError(error, 'discovery', 'not-found')) throw error;
+    // SelfSubjectReview needs Kubernetes 1.28.
+    if ((await mayI(client, { verb: '*', group: '*', resource: '*' }, options)).allowed) return 'an administrator';
+    throw refusal('does not give the new kubeconfig administrator rights');
+  }
+}
+
+/** Options that verify over the routes that `session` uses. */
+export function routesOf(session: Session): Pick<VerifyOptions, 'connections' | 'endpoint' | 'detour'> {
+  const endpoint = userEndpoint(session.network.access);
+  return {
+    connections: session.connections,
+    endpoint,
+    async detour(machine, error) {
+      if (!session.mayBeFirewalled(machine, error)) return undefined;
+      return session.anyKube(session.network.controlPlanes(), async (client) => {
+        await readApiServerHealth(client);
+        return client.server === endpoint?.server ? endpoint : { server: client.server, serverName: 'kubernetes' };
+      });
+    },
+  };
 }

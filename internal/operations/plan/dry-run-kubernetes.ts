@@ -11,7 +11,7 @@ import {
 import { type ListedMachine, parseOwner } from '../../engine/index.ts';
 import { authenticationReset } from '../../rotation/ca/stages/authentication-reset.ts';
 import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
-import { type ClusterView, firstAnswer } from '../cluster-view.ts';
+import type { ClusterView } from '../cluster-view.ts';
 import type { CaRotationRequest } from '../request.ts';
 import type { NamedPlan } from './plan.ts';
 
@@ -38,9 +38,7 @@ const AUTHENTICATION = 'kube-system/extension-apiserver-authentication';
 /** Has an API server check every kind of change that this rotation will ask Kubernetes for; nothing is stored. Errors: those of a server that does not answer. */
 export async function checkKubernetes(options: KubeDryRunOptions): Promise<KubeDryRunResult[]> {
   const planes = await options.view.controlPlanes();
-  return firstAnswer(planes, (plane) =>
-    options.view.session.kube(plane, (client) => checkAll(withDryRun(client), planes, options)),
-  );
+  return options.view.session.anyKube(planes, (client) => checkAll(withDryRun(client), planes, options));
 }
 
 async function checkAll(

@@ -7,7 +7,6 @@ import {
   type TalosAccessSecret,
 } from '../../../pkg/kube/index.ts';
 import { type Certificate, verifyChain } from '../../../pkg/pki/index.ts';
-import { locate } from '../../engine/index.ts';
 import { targetsOf } from '../../rotation/ca/decide.ts';
 import { type Plan, planOf } from '../../rotation/ca/plan.ts';
 import { passesByItself } from '../../rotation/hold.ts';
@@ -18,6 +17,7 @@ import { draftOperation } from '../operations.ts';
 import { type CaRotationRequest, settingsOf, specOf } from '../request.ts';
 import { expiryWarnings } from './expiry-warnings.ts';
 import { measuredDurations } from './measured.ts';
+import { reachabilityWarnings } from './reachability.ts';
 
 /** Pods that trust the Kubernetes CA of now, and what keeps them alive. */
 export interface PodsToRestart {
@@ -60,7 +60,7 @@ export async function planCaRotation(
   const plan = planOf(observation, settingsOf(request), measuredDurations((await store.readAudit()).entries));
   const [{ warnings, podsToRestart }, closed, kubelets] = await Promise.all([
     clientsOf(view, request.targets),
-    closedPorts(view, observation.machines, request),
+    reachabilityWarnings(view, observation.machines, request),
     kubeletsOfCa(view, observation.machines, request),
   ]);
   const value = {
@@ -139,42 +139,14 @@ async function kubeletsOfCa(
   ];
 }
 
-/** Where etcd serves its clients and its peers. */
-const ETCD_PORTS: readonly number[] = [2379, 2380];
-
-/** Where the proof of the end cannot be made from here: better known before the point of no return. */
-async function closedPorts(
-  view: ClusterView,
-  machines: Observation['machines'],
-  { targets, unreachableEndpoints }: CaRotationRequest,
-): Promise<string[]> {
-  // A machine that is away as a whole is said by the gates.
-  const found = await view.unreachableEndpoints(machines.filter(({ talos }) => talos.known).map(locate), targets);
-  if (found.length === 0) return [];
-  const then =
-    unreachableEndpoints === 'Report'
-      ? 'They are reported at the end as not tried.'
-      : 'The rotation will hold for them in Finalizing: open these ports to this host, or give --unreachable-endpoints report.';
-  const isEtcdHidden = targets.includes('etcd') && found.some(({ port }) => ETCD_PORTS.includes(port));
-  return [
-    `That old credentials are refused cannot be tried from this host at ${found.map(({ text }) => text).join('; ')}. ${then}`,
-    ...(isEtcdHidden
-      ? [
-          'This host cannot see what etcd serves: control planes are rebooted after Issuing as well, three times in all.',
-        ]
-      : []),
-  ];
-}
-
 /** Programs in the cluster that hold one of the CAs, by name: some are only their owner's to restart. */
 async function clientsOf(view: ClusterView, targets: readonly CaTarget[]): Promise<Clients> {
   const none: Clients = { warnings: [], podsToRestart: [] };
   if (!targets.some((target) => target !== 'etcd')) return none;
   try {
-    const [plane] = await view.controlPlanes();
-    if (plane === undefined) throw new OperationError('unreachable', 'the cluster has no control plane');
+    const planes = await view.controlPlanes();
     const ca = await view.talosCa();
-    return await view.session.kube(plane, async (client) => ({
+    return await view.session.anyKube(planes, async (client) => ({
       warnings: [
         ...(targets.includes('kubernetes-aggregator') ? extensionServers(await listApiServices(client)) : []),
         ...(targets.includes('talos') ? talosClients(await readTalosAccess(client), ca) : []),

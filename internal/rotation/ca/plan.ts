@@ -6,6 +6,7 @@ import {
   type Reason,
   rotationAbandonable,
 } from '../../../api/v1alpha1/index.ts';
+import { workerBatchSize } from '../batch-size.ts';
 import {
   anyTarget,
   type Context,
@@ -171,7 +172,7 @@ function orderOf(context: Context, stage: CaStage): Pick<PlanStage, 'toldFirst' 
 
 function batchesOf(context: Context): string[][] {
   const [canary, ...others] = workers(context).map((machine) => machine.name);
-  const size = context.settings.workersAtOnce;
+  const size = workerBatchSize(context);
   const batches = Array.from({ length: Math.ceil(others.length / size) }, (_, index) =>
     others.slice(index * size, (index + 1) * size),
   );

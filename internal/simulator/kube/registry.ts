@@ -1,5 +1,6 @@
 import { BUDGETS } from './budgets.ts';
 import { CONFIG_MAPS, SECRETS } from './config-maps.ts';
+import { ENDPOINT_SLICES } from './endpoint-slices.ts';
 import { LEASES } from './leases.ts';
 import { NAMESPACES, SERVICE_ACCOUNTS, SERVICES } from './namespaces.ts';
 import { NODES } from './nodes.ts';
@@ -22,6 +23,7 @@ export const RESOURCES: readonly Resource[] = [
   DAEMON_SETS,
   REPLICA_SETS,
   LEASES,
+  ENDPOINT_SLICES,
   BUDGETS,
   SIGNING_REQUESTS,
   NEW_EVENTS,

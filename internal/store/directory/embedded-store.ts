@@ -3,10 +3,12 @@ import { join } from 'node:path';
 import { type BundleCredentials, openBundle } from '../../../pkg/bundle/index.ts';
 import { type Clock, createSystemClock } from '../../../pkg/clock/index.ts';
 import { addressOfEndpoint, parseTalosconfig } from '../../../pkg/talos/index.ts';
+import type { ClusterAccess } from '../access.ts';
 import type { DocumentStore } from '../documents.ts';
 import { fromFileSystem, StoreError } from '../error.ts';
 import { knownCas } from '../known-cas.ts';
 import type { ClusterStore } from '../store.ts';
+import { readAccess } from './access-files.ts';
 import { clearTemporaries, removeFile, replaceUserFile } from './atomic-file.ts';
 import { appendAuditEntry, parseAudit } from './audit.ts';
 import {
@@ -45,6 +47,8 @@ export interface EmbeddedStoreOptions {
   readonly credentials?: BundleCredentials;
   /** The talosconfig that talosctl would use. Read only if the directory has none. */
   readonly defaultTalosconfig?: string;
+  /** Addresses from the command line. */
+  readonly access?: ClusterAccess;
   readonly clock?: Clock;
   /** For tests: the file system, the processes of the host, the user that we are, and how bundles are opened. */
   readonly files?: StoreFileSystem;
@@ -86,6 +90,7 @@ export async function openEmbeddedStore(options: EmbeddedStoreOptions): Promise<
 class DirectoryStore implements EmbeddedStore {
   readonly directory: string;
   readonly repairs: readonly string[];
+  readonly #access: ClusterAccess | undefined;
   readonly #files: StoreFileSystem;
   readonly #means: LockMeans;
   readonly #writeLock: WriteLock;
@@ -104,6 +109,7 @@ class DirectoryStore implements EmbeddedStore {
     const uniqueName = () => Buffer.from(random(8)).toString('hex');
     this.directory = directory;
     this.repairs = repairs;
+    this.#access = options.access;
     this.#files = files;
     this.#means = { files, processes, uniqueName, now };
     this.#writeLock = createWriteLock({ ...this.#means, clock }, join(directory, 'lock', 'write'));
@@ -154,6 +160,10 @@ class DirectoryStore implements EmbeddedStore {
     if (context === undefined)
       throw new StoreError('malformed', path, `selects the context "${config.context}", which it does not have`);
     return [...new Set([...context.endpoints, ...context.nodes].map(addressOfEndpoint))];
+  }
+
+  async access(): Promise<ClusterAccess> {
+    return { ...(await readAccess(this)), ...this.#access };
   }
 
   readBundle() {

@@ -5,8 +5,8 @@ import { MachineServiceService, ReadRequest } from '../../../proto/generated/tal
 import { Secret } from '../../pki/index.ts';
 import type { CallKind } from '../invoke.ts';
 import type { TalosMachine } from '../machine.ts';
-import { MAX_MESSAGE_BYTES } from '../transport/grpc-channel.ts';
 import { TransportFailure } from '../transport/failure.ts';
+import { MAX_MESSAGE_BYTES } from '../transport/grpc-channel.ts';
 import { type CallContext, refuseError } from './context.ts';
 import { readTarEntry } from './tar.ts';
 

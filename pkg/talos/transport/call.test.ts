@@ -89,7 +89,11 @@ describe('a request that the machine says it never looked at', () => {
 });
 
 describe('a request that the machine may have looked at', () => {
-  it.each([constants.NGHTTP2_INTERNAL_ERROR, constants.NGHTTP2_ENHANCE_YOUR_CALM, constants.NGHTTP2_INADEQUATE_SECURITY])('is unknown when its stream was reset with code %i', async (code) => {
+  it.each([
+    constants.NGHTTP2_INTERNAL_ERROR,
+    constants.NGHTTP2_ENHANCE_YOUR_CALM,
+    constants.NGHTTP2_INADEQUATE_SECURITY,
+  ])('is unknown when its stream was reset with code %i', async (code) => {
     const machine = await aMachine((stream) => stream.close(code));
 
     expect(await failureOf(machine)).toMatchObject({ kind: 'interrupted', outcome: 'unknown' });

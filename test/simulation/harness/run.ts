@@ -46,6 +46,8 @@ export interface Scenario extends Circumstances {
   readonly timing?: Partial<Timing>;
   /** Ports of every machine that our program cannot reach, as behind a firewall. */
   readonly closedPorts?: readonly number[];
+  /** Workers that only the other nodes can reach. */
+  readonly firewalled?: readonly string[];
   /** Machines whose kubelets do not register (`skipNodeRegistration`). */
   readonly standalone?: readonly string[];
   /** Where the API servers of the control planes listen, in their order; 6443 where none is given. */

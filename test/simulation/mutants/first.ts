@@ -274,7 +274,7 @@ export const PROTOCOL: readonly Mutant[] = [
     row: 'L1 identities',
     edits: [
       edit(
-        'internal/engine/session.ts',
+        'internal/engine/reach/talos-clients.ts',
         "const next = isTalosError(error, 'untrusted-client') ? others.shift() : undefined;",
         'const next = others.length > 9 ? others.shift() : undefined;',
       ),

@@ -63,8 +63,8 @@ export const MORE_MUTANTS: readonly Mutant[] = [
     edits: [
       edit(
         MACHINES,
-        '  const reading = await firstAnswer(session, candidates(known, endpoints));',
-        '  if (known.length > 0) return { machines: known, incomplete: undefined };\n  const reading = await firstAnswer(session, candidates(known, endpoints));',
+        '  const asked = candidates(known, endpoints);',
+        '  if (known.length > 0) return { machines: known, incomplete: undefined };\n  const asked = candidates(known, endpoints);',
       ),
     ],
     scenarios: [1_000, 3_000, 6_000].map((at) =>
@@ -86,7 +86,7 @@ export const MORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'Nodes are listed through the first control plane alone',
     row: 'F7',
-    edits: [edit(MACHINES, '  for (const machine of asked) {', '  for (const machine of asked.slice(0, 1)) {')],
+    edits: [edit(MACHINES, 'session.anyKube(asked,', 'session.anyKube(asked.slice(0, 1),')],
     scenarios: [
       brisk('3+1', ['talos'], {
         happenings: [{ at: 2_000, what: 'leave', machine: 'cp1', how: 'lost', forMs: 10_000 }],
@@ -186,7 +186,7 @@ export const MORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'every API server is on port 6443',
     row: 'L1 port',
-    edits: [edit('internal/engine/session.ts', 'hostOf(machine.address)}:${port}`', 'hostOf(machine.address)}:6443`')],
+    edits: [edit('internal/engine/reach/kube-clients.ts', '{ host, port }', '{ host, port: 6443 }')],
     scenarios: [brisk('1+0', ['talos'], { apiServerPorts: [7443] })],
   },
   {
@@ -204,7 +204,7 @@ export const MORE_MUTANTS: readonly Mutant[] = [
   {
     name: 'new credentials are tried on port 6443, wherever the API server is',
     row: 'L1 port',
-    edits: [edit('internal/operations/handoff/verify.ts', 'hostOf(address)}:${port}`', 'hostOf(address)}:6443`')],
+    edits: [edit('internal/operations/handoff/verify.ts', 'host: address, port }', 'host: address, port: 6443 }')],
     tests: ['internal/operations/handoff/verify.test.ts'],
   },
 ];

@@ -52,7 +52,7 @@ export const TRUST_MUTANTS: readonly Mutant[] = [
     row: 'D5 P17 P46',
     edits: [
       edit(
-        'internal/engine/session.ts',
+        'internal/engine/reach/kube-server.ts',
         "if (!isKubeError(error, 'untrusted-server', 'untrusted-client', 'unauthorized')) throw error;",
         "if (!isKubeError(error, 'not-found')) throw error;",
       ),

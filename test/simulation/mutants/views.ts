@@ -5,7 +5,6 @@ import { brisk, edit, type Mutant } from './mutant.ts';
 const LISTS = 'pkg/kube/lists.ts';
 const CORDON = 'pkg/kube/cordon.ts';
 const MACHINE = 'internal/engine/observe/machine.ts';
-const SESSION = 'internal/engine/session.ts';
 
 const A_WHILE = { at: 0, forMs: 120_000 } as const;
 /** Longer than any run: what a server is like, not what it suffers from. */
@@ -57,7 +56,7 @@ export const VIEW_MUTANTS: readonly Mutant[] = [
   {
     name: 'Retry-After is not heard',
     row: 'D2',
-    edits: [edit(SESSION, '      remember(machine, error);\n', '')],
+    edits: [edit('internal/engine/reach/kube-server.ts', 'this.#remember(error);', '')],
     scenarios: roll(kube('throttled', { at: 5_000 })),
   },
   {
@@ -141,7 +140,7 @@ export const VIEW_MUTANTS: readonly Mutant[] = [
   {
     name: 'the API server is wherever the kubeconfig of a machine says',
     row: 'J8',
-    edits: [edit(SESSION, '      server: `https://${hostOf(machine.address)}:${port}`,\n', '')],
+    edits: [edit('internal/engine/reach/kube-clients.ts', '{ server, where:', '{ where:')],
     scenarios: roll(),
   },
   {

@@ -1,6 +1,7 @@
 import type { Context } from '../../context.ts';
 import { blockedBy, type Decision, waitFor } from '../../decision.ts';
 import { hold } from '../../hold.ts';
+import { indirectChecks } from '../../indirect.ts';
 import type { RefusalProof } from '../../observation.ts';
 import { pass } from '../../pass.ts';
 import { roll } from '../roll.ts';
@@ -70,6 +71,6 @@ function complete(context: Context): Decision {
     reason: 'Completed',
     message: `${names}: nothing is left on the old certificate authorities${
       left.length === 0 ? '' : `; not tried, because it could not be reached: ${left.join('; ')}`
-    }`,
+    }${indirectChecks(context.observation.refusals)}`,
   };
 }

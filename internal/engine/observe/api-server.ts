@@ -1,0 +1,60 @@
+import { type KubeClient, readApiServerHealth } from '../../../pkg/kube/index.ts';
+import { STATIC_POD_STATUS } from '../../../pkg/talos/index.ts';
+import type { ApiServerReading } from '../../rotation/observation.ts';
+import type { MachineRef, Session } from '../session.ts';
+
+/** An API server that crashes stays in the `kubernetes` Service until its lease of this length expires. */
+const ENDPOINT_LEASE_MS = 15_000;
+
+/** A control plane, with the IDs of the kube-apiserver containers that run on it now. */
+export interface ApiServerInput {
+  readonly session: Session;
+  readonly machine: MachineRef;
+  readonly running: readonly string[];
+  readonly now: number;
+}
+
+/** Whether a node's API server is ready: by its `/readyz`, or indirectly if this host has never had a route to it. */
+export async function readApiServer(input: ApiServerInput): Promise<ApiServerReading> {
+  const { session, machine } = input;
+  try {
+    return await session.kube(machine, readHealth);
+  } catch (error) {
+    if (!session.mayBeFirewalled(machine, error) || !(await isReportedReady(input).catch(() => false))) throw error;
+    return { ready: true, message: 'ok', indirect: true };
+  }
+}
+
+async function readHealth(client: KubeClient): Promise<ApiServerReading> {
+  const health = await readApiServerHealth(client, { fresh: true, deadlineMs: 5_000 });
+  return {
+    ready: health.ready,
+    message: health.ready ? 'ok' : `failing: ${health.failing.join(', ') || 'unnamed checks'}`,
+  };
+}
+
+async function isReportedReady({ session, machine, running, now }: ApiServerInput): Promise<boolean> {
+  const id = `kube-system/kube-apiserver-${machine.name}`;
+  const pod = (await session.talos(machine, (client) => client.get(STATIC_POD_STATUS, { id })))?.spec;
+  const [container, ...others] = running;
+  // The status lags, and may still describe the previous container.
+  if (pod?.ready !== true || container === undefined || others.length > 0) return false;
+  if (!pod.containerId.includes(container) || now - (pod.startedAt ?? now) < ENDPOINT_LEASE_MS) return false;
+  // A pod without a readiness probe is Ready at once. An API server joins the Service only when it is ready.
+  const planes = session.network.controlPlanes();
+  const serving = await session.anyKube(planes, readServiceAddresses);
+  const listed = planes.filter(({ address, otherAddresses = [] }) =>
+    [address, ...otherAddresses].some((each) => serving.includes(each)),
+  );
+  // With a custom --advertise-address, the Service names no node.
+  return (listed.length === 0 && serving.length > 0) || listed.some(({ name }) => name === machine.name);
+}
+
+async function readServiceAddresses(client: KubeClient): Promise<readonly string[]> {
+  const slice = await client.request<{ endpoints?: readonly { addresses: readonly string[] }[] | null }>({
+    method: 'GET',
+    path: '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes',
+    doing: 'read the endpoints of the kubernetes Service',
+  });
+  return slice.endpoints?.flatMap(({ addresses }) => addresses) ?? [];
+}

@@ -1,0 +1,179 @@
+import { isIP } from 'node:net';
+import { type fromKubeconfig, isKubeError, type KubeClient } from '../../../pkg/kube/index.ts';
+import type { readApiServerPort } from '../../../pkg/machineconfig/index.ts';
+import { joinAddress, splitAddress } from '../../../pkg/net/index.ts';
+import type { ClusterAccess } from '../../store/index.ts';
+import type { Ports } from '../ports.ts';
+import { KubeServer } from './kube-server.ts';
+import { isEndpoint, keyOf, type MachineRef, type Network } from './network.ts';
+import { SKIP_FILTERED_MS } from './routed-connections.ts';
+import type { TalosClients } from './talos-clients.ts';
+
+/** Reads what machines hand out. */
+export interface Readers {
+  readonly kubeconfig: typeof fromKubeconfig;
+  /** Where a machine's configuration lets kube-apiserver listen. */
+  readonly apiServerPort: typeof readApiServerPort;
+}
+
+/** A Kubernetes API address, and the name to verify if that is not its host. */
+export type KubeAddress = NonNullable<ClusterAccess['kubeconfigServer']>;
+
+/** In every API server's certificate, unlike the address of a tunnel or of a Talos endpoint. */
+const SERVICE_NAME = 'kubernetes';
+
+/** The address that the user gave for the Kubernetes API. */
+export function userEndpoint({ kubernetesEndpoint, kubeconfigServer }: ClusterAccess): KubeAddress | undefined {
+  if (kubernetesEndpoint === undefined) return kubeconfigServer;
+  const { host } = splitAddress(URL.parse(kubernetesEndpoint)?.host ?? '', 443);
+  // A DNS name stays: a load balancer may route by it.
+  return { server: kubernetesEndpoint, serverName: isIP(host) === 0 ? undefined : SERVICE_NAME };
+}
+
+type Work<T> = (client: KubeClient) => Promise<T>;
+
+interface Dependencies extends Pick<Ports, 'connections' | 'clock'> {
+  readonly network: Network;
+  readonly talos: TalosClients;
+  readonly readers: Readers;
+}
+
+/** Kubernetes clients with kubeconfigs that the control planes issue: one per API server, and one for the user's endpoint. */
+export class KubeClients {
+  readonly #with: Dependencies;
+  readonly #servers = new Map<string, KubeServer>();
+  readonly #ports = new Map<string, number>();
+  /** Whether the API has answered at an address that belongs to no node. */
+  #hasFallback = false;
+
+  constructor(dependencies: Dependencies) {
+    this.#with = dependencies;
+  }
+
+  /** Runs `work` against the API server on this control plane. */
+  async own<T>(machine: MachineRef, work: Work<T>): Promise<T> {
+    try {
+      return await this.#direct(machine, work);
+    } catch (error) {
+      const [only, ...others] = this.#with.network.controlPlanes();
+      if (only?.name !== machine.name || others.length > 0 || !this.mayBeFirewalled(machine, error)) throw error;
+      // With one control plane, every endpoint leads to it.
+      return firstSuccess(await this.#fallbacks([machine], work), error);
+    }
+  }
+
+  /** Runs `work` against each of these API servers in turn, and then through the endpoints, until it succeeds. */
+  async any<T>(ask: readonly MachineRef[], work: Work<T>): Promise<T> {
+    const { network } = this.#with;
+    await network.load();
+    const direct = ask.map((machine) => () => this.#direct(machine, work));
+    const none = new Error('no control plane is ready');
+    const unheard = ask.filter((machine) => !this.#serverOf(machine).hasAnswered);
+    if (unheard.length === 0) return firstSuccess(direct, none);
+    const fallbacks = await this.#fallbacks(ask, work);
+    const isPreferred = this.#hasFallback || network.access.kubernetesEndpoint !== undefined;
+    const goesFirst = isPreferred && unheard.length === ask.length;
+    return firstSuccess(goesFirst ? [...fallbacks, ...direct] : [...direct, ...fallbacks], none);
+  }
+
+  /** Whether this failure may mean that there is no route, as opposed to a server that is down. */
+  mayBeFirewalled(machine: MachineRef, error: unknown): boolean {
+    return !this.#serverOf(machine).hasAnswered && isNoRoute(error);
+  }
+
+  listensOn(machine: MachineRef, port: number): void {
+    if (this.#ports.get(keyOf(machine)) === port) return;
+    this.#serverOf(machine).close();
+    this.#ports.set(keyOf(machine), port);
+  }
+
+  forget(machine: MachineRef): void {
+    this.#serverOf(machine).forget();
+  }
+
+  close(): void {
+    for (const server of this.#servers.values()) server.close();
+  }
+
+  #serverOf(machine: MachineRef): KubeServer {
+    const { via, address } = this.#with.talos.routeOf(machine);
+    return this.#server(via === undefined ? address : machine.address);
+  }
+
+  #server(address: string): KubeServer {
+    const key = `${address} ${this.#with.network.access.kubernetesProxy}`;
+    const server = this.#servers.get(key) ?? new KubeServer(this.#with.clock);
+    this.#servers.set(key, server);
+    return server;
+  }
+
+  async #direct<T>(machine: MachineRef, work: Work<T>): Promise<T> {
+    const { clock, network } = this.#with;
+    await network.load();
+    const server = this.#serverOf(machine);
+    const { timedOut } = server;
+    const isFiltered = this.#hasFallback && !server.hasAnswered && timedOut !== undefined;
+    if (isFiltered && clock.monotonic() - timedOut.at < SKIP_FILTERED_MS) throw timedOut.error;
+    return server.run(() => this.#open(machine), work);
+  }
+
+  /** Only addresses that the user gave: the server in a kubeconfig that a node issues is never dialled. */
+  async #fallbacks<T>(issuers: readonly MachineRef[], work: Work<T>): Promise<(() => Promise<T>)[]> {
+    const { network } = this.#with;
+    const covered = new Set([...issuers, ...network.nodes.values()].map(({ address }) => address));
+    const attempts = (await network.endpoints())
+      .filter((address) => !covered.has(address))
+      .map((address) => () => this.#direct({ name: address, address }, work));
+    const given = userEndpoint(network.access);
+    if (given !== undefined) {
+      const opens = issuers.map((issuer) => () => this.#open(issuer, given));
+      attempts.unshift(() => this.#server(given.server).run(() => firstSuccess(opens, undefined), work));
+    }
+    return attempts.map((attempt) => async () => {
+      const result = await attempt();
+      this.#hasFallback = true;
+      return result;
+    });
+  }
+
+  async #open(machine: MachineRef, given?: KubeAddress): Promise<KubeClient> {
+    const { talos, readers, connections, clock } = this.#with;
+    const text = await talos.run(machine, (client) => client.kubeconfig());
+    const { server, serverName } = given ?? (await this.#addressOf(machine));
+    const options = await readers.kubeconfig(text.expose(), { server, where: `the kubeconfig of ${machine.name}` });
+    return connections.kube({ ...options, serverName, clock });
+  }
+
+  async #addressOf(machine: MachineRef): Promise<KubeAddress> {
+    const port = this.#ports.get(keyOf(machine)) ?? (await this.#readPort(machine));
+    const { host } = splitAddress(machine.address, port);
+    const serverName = isEndpoint(machine, this.#with.network) ? SERVICE_NAME : undefined;
+    return { server: `https://${joinAddress({ host, port })}`, serverName };
+  }
+
+  async #readPort(machine: MachineRef): Promise<number> {
+    const { config } = await this.#with.talos.run(machine, (client) => client.configuration('active'));
+    const port = this.#with.readers.apiServerPort(config.expose(), `the configuration of ${machine.name}`);
+    this.#ports.set(keyOf(machine), port);
+    return port;
+  }
+}
+
+/** Whether no API server of this cluster received the request. */
+export function isNoRoute(error: unknown): boolean {
+  if (!isKubeError(error, 'unreachable', 'timeout', 'untrusted-server', 'unexpected-reply')) return false;
+  return error.status === undefined && error.outcome === 'not-done';
+}
+
+/** Throws the last failure, but never hides an API server's answer behind an address that has no route. */
+export async function firstSuccess<T>(attempts: readonly (() => Promise<T>)[], otherwise: unknown): Promise<T> {
+  let last = otherwise;
+  for (const attempt of attempts) {
+    try {
+      return await attempt();
+    } catch (error) {
+      if (!isNoRoute(error) || !isKubeError(last) || isNoRoute(last)) last = error;
+    }
+  }
+  throw last;
+}

@@ -1,0 +1,64 @@
+import { joinAddress, splitAddress } from '../../../pkg/net/index.ts';
+import { APID_PORT, type TlsProbe, type TlsProbeOptions } from '../../../pkg/talos/index.ts';
+import type { Connections, Ports } from '../ports.ts';
+import { createLimiter } from './limit.ts';
+import type { MachineRef, Network } from './network.ts';
+import type { Route } from './routes.ts';
+
+/** Probes that are open at once. */
+export const MAX_PROBES = 64;
+
+/** How long a port that has only ever dropped packets is skipped. Each try costs a timeout. */
+export const SKIP_FILTERED_MS = 60_000;
+
+/**
+ * Connections that take a node's address inside the cluster, and dial it the way the session does:
+ * at the address that answered, and through the configured proxy.
+ */
+export function createRoutedConnections(
+  { connections, clock }: Pick<Ports, 'connections' | 'clock'>,
+  network: Network,
+  routeOf: (machine: MachineRef) => Route,
+): Connections {
+  const inTurn = createLimiter(MAX_PROBES);
+  const ports = new Map<string, 'open' | { readonly probe: TlsProbe; readonly until: number }>();
+
+  function translate(host: string, port: number): { readonly host: string; readonly port: number } {
+    const node = [...network.nodes.values()].find(({ address }) => address === host);
+    const route = node && routeOf(node);
+    if (route === undefined || route.via !== undefined) return { host, port };
+    const apid = splitAddress(route.address, APID_PORT);
+    if (port === APID_PORT) return apid;
+    // The other ports of a host that forwards one port may lead anywhere.
+    return { host: apid.port === APID_PORT ? apid.host : host, port };
+  }
+
+  async function probeTls(options: TlsProbeOptions): Promise<TlsProbe> {
+    const target = translate(options.host, options.port);
+    const key = joinAddress(target);
+    const known = ports.get(key);
+    if (typeof known === 'object' && clock.monotonic() < known.until) return known.probe;
+    const { talosProxy: proxy } = network.access;
+    const probe = await inTurn(() => connections.probeTls({ servername: options.host, proxy, ...options, ...target }));
+    const isFiltered = probe.verdict === 'timeout' && probe.chain.length === 0;
+    if (probe.chain.length > 0) ports.set(key, 'open');
+    else if (isFiltered && known !== 'open') ports.set(key, { probe, until: clock.monotonic() + SKIP_FILTERED_MS });
+    return probe;
+  }
+
+  return {
+    ...connections,
+    talos: (options) => connections.talos({ proxy: network.access.talosProxy, ...options, ...routeOf(options) }),
+    kube(options) {
+      const { host, port } = splitAddress(URL.parse(options.server)?.host ?? '', 443);
+      const target = translate(host, port);
+      const moved = target.host === host ? {} : { server: `https://${joinAddress(target)}`, serverName: host };
+      return connections.kube({ proxy: network.access.kubernetesProxy, ...options, ...moved });
+    },
+    probeTls,
+    probeHttps(probe) {
+      const { host: address, port } = translate(probe.address, probe.port);
+      return inTurn(() => connections.probeHttps({ proxy: network.access.kubernetesProxy, ...probe, address, port }));
+    },
+  };
+}
