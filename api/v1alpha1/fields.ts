@@ -20,6 +20,8 @@ export const Applied = z.strictObject({
   apiServerInstance: z.string().optional(),
   /** When its kubelet had started, by the machine's clock; only where it restarts for what it was given. */
   kubeletStartedAt: Timestamp.optional(),
+  /** Ichor requested a kubelet restart after this apply. */
+  kubeletRestarted: z.boolean().optional(),
   /** It stood two stages behind: what its etcd read at the start of this boot is of neither stage. */
   leftBehind: z.boolean().optional(),
   appliedAt: Timestamp,

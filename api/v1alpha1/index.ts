@@ -38,3 +38,4 @@ export {
   type OperationStage,
 } from './stages.ts';
 export { CA_TARGETS, type CaTarget, DEFAULT_CA_TARGETS, isCaTarget, sortCaTargets } from './targets.ts';
+export { MAX_NAMED_WORKLOADS } from './workloads.ts';

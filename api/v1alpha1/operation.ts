@@ -3,6 +3,7 @@ import { Applied, Fingerprint, InFlight, Stage, Timestamp } from './fields.ts';
 import { KeyRotationSpec, KeyRotationStatus } from './key-rotation.ts';
 import { REASONS, type Reason } from './reasons.ts';
 import { CA_TARGETS } from './targets.ts';
+import { RootCaBundleStatus, StaleWorkloadsStatus } from './workloads.ts';
 
 /** Group and version of every Ichor object. */
 export const API_VERSION = 'ichor.maesh.dev/v1alpha1';
@@ -80,6 +81,8 @@ const CaRotationStatus = z.strictObject({
   /** The control plane that was asked to give up etcd's leadership in this step; asked once, best effort. */
   etcdForfeited: z.string().optional(),
   evacuation: Evacuation.optional(),
+  rootCaBundle: RootCaBundleStatus.optional(),
+  staleWorkloads: StaleWorkloadsStatus.optional(),
 });
 
 const HistoryEntry = z.strictObject({ time: Timestamp, stage: Stage, reason: ReasonName, message: z.string() });
@@ -104,8 +107,15 @@ export const TalosOperation = z.strictObject({
     caRotation: z.strictObject({ targets: z.array(Target).optional() }).optional(),
     keyRotation: KeyRotationSpec.optional(),
     paused: z.boolean(),
-    /** `Rolling` restarts the owners of pods that started before the new root CA was published. */
-    restartWorkloads: z.enum(['Never', 'Rolling']),
+    /**
+     * Which workloads are restarted to load the new Kubernetes CA: `System` (kube-proxy, CNI, DNS and CSR approvers),
+     * `Rolling` (all), `Never`, or `Wait` until their owners have restarted them.
+     */
+    restartWorkloads: z.enum(['Never', 'Rolling', 'System', 'Wait']),
+    /** `Publish` (the default) keeps both Kubernetes CAs in every kube-root-ca.crt during the rotation. */
+    rootCaBundle: z.enum(['Publish', 'Skip']).optional(),
+    /** Whether a control plane is cordoned and drained before its reboot. `Auto` (the default) skips a single-node cluster. */
+    drain: z.enum(['Auto', 'Always', 'Never']).optional(),
     /** What becomes of the replaced bundle when the rotation is done. */
     previousBundle: z.enum(['Archive', 'Remove']),
     /**

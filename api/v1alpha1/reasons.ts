@@ -1,4 +1,5 @@
 import { KEY_REASONS } from './key-reasons.ts';
+import { WORKLOAD_REASONS } from './workloads.ts';
 
 /**
  * Why an operation stands where it stands: a closed union, so that an unknown
@@ -77,7 +78,8 @@ export const REASONS = {
   PublishingRootCA: 'Namespaces still hold the old kube-root-ca.crt. Look at kube-controller-manager if this stays.',
   RenewingTalosAccess:
     'Secrets of talos.dev ServiceAccounts still hold a certificate of the old Talos CA. Talos renews them by itself; where it does not, delete the Secret that the message names, and Talos makes it anew.',
-  RestartingWorkloads: 'Workloads that started with the old CA are being restarted, a few at a time.',
+  RestartingWorkloads:
+    'Workloads that started with the old CA are being restarted, a few at a time. If one is blocked, fix its rollout or replace its pods. To proceed without it, run ichor operation continue --restart-policy never.',
   ReplacingBundle: 'secrets.yaml is replaced in one step.',
   ResettingAuthentication:
     'extension-apiserver-authentication is reset, so that the old CAs leave it. Where it does not come back, look at the kube-apiservers.',
@@ -89,8 +91,9 @@ export const REASONS = {
   Abandoning: 'The rotation is being abandoned; the old certificate authorities stay.',
   Reverting: 'The new certificate authorities are taken back from the machines, one at a time.',
   CallFailed: 'A call did not succeed. It is tried again; the message says which and why.',
-  Completed: 'Nothing is left on the old certificate authorities.',
+  Completed: 'The rotation is complete. Restart any workloads that the message names.',
   ...KEY_REASONS,
+  ...WORKLOAD_REASONS,
 } as const satisfies Record<string, string>;
 
 /** One reason of the closed union. */

@@ -6,11 +6,11 @@ export { createConnections } from './connections.ts';
 export { createIdentities } from './identities.ts';
 export { type ListedMachine, listMachines } from './machines.ts';
 export { kubeletsSignedBy } from './observe/kubelet-serving.ts';
-export { parseOwner } from './observe/kubernetes.ts';
 export { runningApiServers } from './observe/machine.ts';
 export { createMemory, observe } from './observe/observe.ts';
 export { type Located, locate, type UnreachableEndpoint, unreachableEndpoints } from './observe/refusals.ts';
 export { type ConfigReader, createConfigReader, digestOf } from './observe/standing.ts';
+export { parseOwner } from './observe/workloads.ts';
 export type {
   AuditEntry,
   ClusterState,

@@ -41,6 +41,7 @@ export function serveKubernetes(lab: LabWorld, machine: SimMachine): Served {
   selfIssued(machine, now()).then(
     (issued) => {
       serving = issued;
+      machine.kubelet.servingCertificate = issued.certificate.pem;
       lab.changed();
     },
     (error: Error) => onFailure(error),

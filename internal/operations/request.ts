@@ -8,6 +8,8 @@ export interface CaRotationRequest {
   /** Whether the targets were named, and not the default pair. */
   readonly isChosen: boolean;
   readonly restartWorkloads: OperationSpec['restartWorkloads'];
+  readonly rootCaBundle?: OperationSpec['rootCaBundle'];
+  readonly drain?: OperationSpec['drain'];
   readonly previousBundle: OperationSpec['previousBundle'];
   readonly workerBatchSize?: OperationSpec['workerBatchSize'];
   readonly unreachableEndpoints?: OperationSpec['unreachableEndpoints'];
@@ -27,7 +29,7 @@ export function caRotationRequest(
   return {
     targets: sortCaTargets(targets ?? DEFAULT_CA_TARGETS),
     isChosen: targets !== undefined,
-    restartWorkloads: 'Never',
+    restartWorkloads: 'System',
     previousBundle: 'Archive',
     ...given,
     given,
@@ -47,6 +49,8 @@ export function specOf(request: CaRotationRequest): OperationSpec {
     caRotation: { targets: [...request.targets] },
     paused: false,
     restartWorkloads: request.restartWorkloads,
+    ...(request.rootCaBundle !== undefined && { rootCaBundle: request.rootCaBundle }),
+    ...(request.drain !== undefined && { drain: request.drain }),
     previousBundle: request.previousBundle,
     ...(request.unreachableEndpoints !== undefined && { unreachableEndpoints: request.unreachableEndpoints }),
     ...(request.workerBatchSize !== undefined && { workerBatchSize: request.workerBatchSize }),

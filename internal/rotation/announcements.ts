@@ -39,6 +39,8 @@ export function announcementsOf(decision: Decision, stage: OperationStage): Anno
     case 'complete':
     case 'abandon':
     case 'reset-authentication':
+    case 'publish-root-ca-bundle':
+    case 'remove-root-ca-bundle':
     case 'restart-workload':
       return [about(CLUSTER, message)];
     default:

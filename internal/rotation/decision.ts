@@ -40,6 +40,9 @@ export type Effect =
   | { readonly kind: 'uncordon'; readonly machine: string }
   | { readonly kind: 'replace-bundle' }
   | { readonly kind: 'reset-authentication'; readonly uid: string }
+  | { readonly kind: 'restart-kubelet'; readonly machine: string }
+  | { readonly kind: 'publish-root-ca-bundle' }
+  | { readonly kind: 'remove-root-ca-bundle' }
   | { readonly kind: 'restart-workload'; readonly owner: string }
   /** Remove the record, settle the replaced bundle, release the finalizer. */
   | { readonly kind: 'complete' }

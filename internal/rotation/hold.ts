@@ -18,6 +18,8 @@ const PASSES: ReadonlySet<Reason> = new Set<Reason>([
   'RenewingTalosAccess',
   'SettlingAggregator',
   'PublishingRootCA',
+  'PublishingRootCABundle',
+  'KubeletCertificatePending',
   'ResettingAuthentication',
   'ProvingRefusal',
 ]);

@@ -76,6 +76,8 @@ export interface TalosReading {
   readonly configDigest: string;
   /** SHA-256 of the configuration that the next boot will start with; absent where the machine does not show it. */
   readonly keptDigest?: string;
+  /** The STATE partition cannot be read, so `keptDigest` shows what Talos means to write, not what it wrote. */
+  readonly hidesState?: true;
   readonly standing: Readonly<Record<CaTarget, ConfigStanding>>;
   /** Why its configuration cannot be rendered, with field and line; absent where nothing is wrong with it. */
   readonly unfit?: string;
@@ -83,6 +85,8 @@ export interface TalosReading {
   readonly apiServerPort?: number;
   readonly pki: PkiReading;
   readonly kubelet: ServiceReading;
+  /** The kubelet uses serverTLSBootstrap, has dropped the old CA, and has no serving certificate from the new one. */
+  readonly lacksServingCertificate?: true;
   /** Control planes only. */
   readonly etcdService?: ServiceReading;
   readonly etcd?: Reading<EtcdReading>;
@@ -149,8 +153,13 @@ export interface UnlistedMachine {
 export interface KubernetesObservation {
   /** The ConfigMap from which extension API servers learn whom to trust. */
   readonly authentication?: Reading<AuthenticationReading>;
-  /** Namespaces whose kube-root-ca.crt is not exactly the new CA. */
+  /** Namespaces whose kube-root-ca.crt is neither the new CA nor the bundle that starts with it. */
   readonly rootCa?: Reading<{ readonly total: number; readonly stale: readonly string[] }>;
+  readonly rootCaBundle?: Reading<RootCaBundleReading>;
+  /** Unsigned requests for kubelet serving certificates; read only while a kubelet lacks one. */
+  readonly servingRequests?: Reading<
+    readonly { readonly node: string; readonly name: string; readonly state: string }[]
+  >;
   /** Owners of pods that started before the new root CA was published, e.g. `default/Deployment/web`. */
   readonly stalePods?: Reading<readonly StaleWorkload[]>;
   /** Secrets with which programs in the cluster call the Talos API. */
@@ -161,6 +170,18 @@ export interface KubernetesObservation {
   readonly draining?: Reading<readonly { readonly pod: string; readonly heldBy?: string }[]>;
   /** Control plane pods that are not Ready, e.g. `kube-scheduler-cp1`. */
   readonly unreadyControlPlanePods?: Reading<readonly string[]>;
+}
+
+/** The state of the root CA bundle in the cluster. */
+export interface RootCaBundleReading {
+  /** The admission policy that keeps kube-controller-manager from reverting the bundle. */
+  readonly policy: 'present' | 'partial' | 'absent' | 'unsupported';
+  /** Namespaces without this stage's bundle. */
+  readonly missing: readonly string[];
+  /** Namespaces whose ConfigMap is marked as a bundle, by this rotation or an earlier one. */
+  readonly marked: readonly string[];
+  /** Since when each namespace has held both CAs, ms since the epoch. */
+  readonly since: ReadonlyMap<string, number>;
 }
 
 /** One `talos.dev` ServiceAccount: who signed the certificate in its Secret. */
@@ -189,6 +210,8 @@ export interface StaleWorkload {
   readonly pods: number;
   /** Whether a rollout can restart it (Deployment, StatefulSet, DaemonSet). */
   readonly restartable: boolean;
+  /** Set for services that other pods or kubelets depend on. */
+  readonly system?: 'network' | 'dns' | 'csr-approver';
   /** The restart of it that is under way; absent where none is. */
   readonly restart?: RolloutReading;
   /** Why a restart asked for now would replace nothing, in one clause; absent where it would. */
@@ -253,6 +276,7 @@ export interface Needs {
   readonly etcdServed: boolean;
   readonly authentication: boolean;
   readonly rootCa: boolean;
+  readonly rootCaBundle: boolean;
   readonly stalePods: boolean;
   readonly talosAccess: boolean;
   readonly controllerManager: boolean;

@@ -1,6 +1,7 @@
 import type { CaRotationStatus } from '../../api/v1alpha1/index.ts';
 import { workerBatchSize } from './batch-size.ts';
 import { isBehind, isLeftBehind, restartsApiServer, restartsKubelet, withoutLeftBehind } from './ca/behind.ts';
+import { kubeletRestart } from './ca/kubelet-restart.ts';
 import {
   type Context,
   controlPlanes,
@@ -41,6 +42,8 @@ function passControlPlanes(context: Context): Decision | undefined {
   // One that had been left behind is named first: until its etcd has started anew, others cannot join.
   const wasLeft = (machine: KnownMachine): number => Number(appliedTo(context, machine)?.leftBehind === true);
   told.sort((a, b) => wasLeft(b) - wasLeft(a));
+  const restart = told.map((machine) => kubeletRestart(context, machine)).find((each) => each !== undefined);
+  if (restart !== undefined) return restart;
   const blocker = told.map((machine) => unproved(context, machine)).find((each) => each !== undefined);
   if (blocker !== undefined) return hold(context, blocker);
   const behind = all.filter((machine) => isBehind(context, machine));

@@ -33,7 +33,22 @@ export function unproved(context: Context, machine: KnownMachine): Blocker | und
       `its kubelet is still the one that started at ${before?.kubeletStartedAt}; expected a new one`,
     );
   }
+  if (machine.talos.value.lacksServingCertificate) return servingCertificatePending(context, machine);
   return machine.role === 'controlplane' ? apiServerUnproved(context, machine) : undefined;
+}
+
+/** Without a serving certificate, logs, exec and metrics fail on the node, so no other node may follow. */
+function servingCertificatePending({ observation }: Context, { name }: KnownMachine): Blocker {
+  const reading = observation.kubernetes.servingRequests;
+  const requests = reading?.known ? reading.value.filter(({ node }) => node === name) : [];
+  const found = requests
+    .slice(-3)
+    .map((request) => `; CSR ${request.name} is ${request.state}`)
+    .join('');
+  return {
+    reason: 'KubeletCertificatePending',
+    message: `${name}: the kubelet has no serving certificate from the new CA${found}`,
+  };
 }
 
 function isSameKubelet(machine: KnownMachine, before: ReturnType<typeof appliedTo>): boolean {

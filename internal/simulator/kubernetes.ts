@@ -1,5 +1,6 @@
 import type { Certificate } from '../../pkg/pki/index.ts';
 import { type StorageKey, writeSecret } from './encryption.ts';
+import { isRootCaProtected } from './kube/admission.ts';
 import type { History } from './kube/history.ts';
 import { BORN_NAMESPACES, type NamespaceState } from './kube/namespaces.ts';
 import { createStorage, type Storage } from './kube/storage.ts';
@@ -30,6 +31,8 @@ export interface SimKubernetes {
   readonly workloads: Workloads;
   /** `kube-root-ca.crt` by namespace, in PEM. */
   readonly rootCas: Map<string, string>;
+  /** The root CA bundle annotation of that ConfigMap, by namespace. */
+  readonly bundledAt: Map<string, string>;
   authentication: AuthenticationMap | undefined;
   /** What was said about namespaces; one that is not there is as old as the cluster. */
   readonly namespaces: Map<string, NamespaceState>;
@@ -103,6 +106,7 @@ export function createKubernetes(): SimKubernetes {
   const kubernetes: SimKubernetes = {
     workloads: createWorkloads(),
     rootCas: new Map(),
+    bundledAt: new Map(),
     authentication: undefined,
     namespaces: new Map(),
     storage: createStorage(),
@@ -149,7 +153,9 @@ export function createKubernetes(): SimKubernetes {
       if (machine === undefined || lead === undefined) return;
       const root = machine.plane?.controllerManager.rootCa;
       if (root !== undefined && world.clock.monotonic() - lead.since >= PUBLISH_MS * world.timing.pace) {
-        for (const name of kubernetes.rootCas.keys()) kubernetes.rootCas.set(name, root.pem);
+        for (const name of kubernetes.rootCas.keys()) {
+          if (!isRootCaProtected(world, name)) kubernetes.rootCas.set(name, root.pem);
+        }
       }
       for (const { node } of world.machines()) {
         if (node !== undefined && world.clock.now() - node.leaseAt > NODE_GRACE_MS) tellReady(world, node, 'Unknown');

@@ -18,6 +18,8 @@ export interface Kubelet extends Running {
   trust: readonly Fingerprint[];
   /** CA of its client certificate, which it keeps over restarts and boots; undefined while it asks for one. */
   clientIssuer: Fingerprint | undefined;
+  /** Its self-signed serving certificate in PEM; only a lab makes one. */
+  servingCertificate?: string;
   /** The API server that KubePrism gave it; kept until that process ends, even if it refuses every request. */
   upstream: { readonly name: string; readonly instance: number } | undefined;
 }

@@ -32,7 +32,7 @@ import {
   type ServiceFact,
   serviceFacts,
 } from './talos-answers.ts';
-import { beginReboot } from './transitions.ts';
+import { beginReboot, restartKubelet } from './transitions.ts';
 import { refusalForTime } from './validity.ts';
 import { withoutStack } from './without-stack.ts';
 import type { World } from './world.ts';
@@ -215,7 +215,10 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
       return (request.dryRun === true ? read : change)('ApplyConfiguration', call, apply);
     },
     services: (call) => read('ServiceList', call, (machine) => servicesOf(world, machine)),
-    restartService: async () => unsupported('ServiceRestart')(),
+    restartService: async (id, call) =>
+      id === 'kubelet'
+        ? change('ServiceRestart', call, (machine) => restartKubelet(world, machine))
+        : unsupported('ServiceRestart')(),
     etcd: {
       members: (call) => read('EtcdMemberList', call, (machine) => etcdMembers(world, machine)),
       status: (call) => read('EtcdStatus', call, (machine) => etcdStatus(world, machine)),

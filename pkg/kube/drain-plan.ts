@@ -20,7 +20,7 @@ export interface StayingPod {
   readonly namespace: string;
   readonly name: string;
   /**
-   * A DaemonSet would put it back at once; the kubelet runs mirror pods from files; `returned`: it tolerates the cordon,
+   * A DaemonSet would put it back at once; the kubelet runs mirror pods from files; `returned`: the cordon does not stop it,
    * and was made here after the drain began, as it would be again after every eviction.
    */
   readonly why: 'daemon-set' | 'mirror' | 'returned';
@@ -50,7 +50,7 @@ export function planDrain(pods: readonly PodObject[], { since }: DrainOptions = 
     const at = { namespace: pod.metadata.namespace ?? '', name: pod.metadata.name };
     if (isMirrorPod(pod)) stay.push({ ...at, why: 'mirror' });
     else if (controllerOf(pod)?.kind === 'DaemonSet' && !isFinished(pod)) stay.push({ ...at, why: 'daemon-set' });
-    else if (toleratesCordon(pod) && isMadeAfter(pod, since)) stay.push({ ...at, why: 'returned' });
+    else if (hasReturned(pod, since)) stay.push({ ...at, why: 'returned' });
     else {
       evict.push({
         ...at,
@@ -64,6 +64,24 @@ export function planDrain(pods: readonly PodObject[], { since }: DrainOptions = 
   return { evict, stay };
 }
 
+/** How far the clock of an API server may be ahead of the one that timed the drain. */
+const CLOCK_SKEW_MS = 120_000;
+
+/** A pod that certainly arrived after the cordon has bypassed it, even if nothing in the pod says how. */
+function hasReturned(pod: PodObject, since = Number.POSITIVE_INFINITY): boolean {
+  return isMadeAfter(pod, toleratesCordon(pod) || isPinned(pod) ? since : since + CLOCK_SKEW_MS);
+}
+
+interface ManagedPodFields {
+  readonly managedFields?: readonly { readonly fieldsV1?: { readonly 'f:spec'?: object } }[];
+}
+
+/** Whether the pod was created with `spec.nodeName`. The scheduler's binding leaves no owner on that field. */
+function isPinned({ metadata }: PodObject): boolean {
+  const { managedFields = [] } = metadata as ManagedPodFields;
+  return managedFields.some(({ fieldsV1 }) => 'f:nodeName' in (fieldsV1?.['f:spec'] ?? {}));
+}
+
 /** The taint of a Node that is cordoned; the scheduler looks at it in place of the field. */
 const CORDONED = 'node.kubernetes.io/unschedulable';
 
@@ -75,7 +93,7 @@ function toleratesCordon({ spec }: PodObject): boolean {
 }
 
 /** By the clock of the API servers, in whole seconds: of the second in which it began, it is asked to go once more. */
-function isMadeAfter({ metadata }: PodObject, since = Number.POSITIVE_INFINITY): boolean {
+function isMadeAfter({ metadata }: PodObject, since: number): boolean {
   const madeAt = parseTime(metadata.creationTimestamp);
   return madeAt !== undefined && madeAt >= since;
 }

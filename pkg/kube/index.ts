@@ -21,6 +21,7 @@ export { type CordonRequest, type CordonResult, cordonNode, type UncordonResult,
 export { listSigningRequests, type SigningRequest } from './csrs.ts';
 export { drainRound, type HeldPod } from './drain.ts';
 export { type DrainOptions, type DrainPlan, type EvictedPod, planDrain, type StayingPod } from './drain-plan.ts';
+export { type DrainRisks, readDrainRisks } from './drain-risks.ts';
 export { withDryRun } from './dry-run.ts';
 export {
   isKubeError,
@@ -69,14 +70,32 @@ export type {
   PodObject,
   WorkloadObject,
 } from './objects.ts';
-export { listStalePods, type OwnerKind, type StalePods, type StaleQuery } from './owners.ts';
+export {
+  groupPodOwners,
+  isRestartAfter,
+  listPodOwners,
+  listStalePods,
+  mayPredate,
+  type OwnerKind,
+  type StalePods,
+  type StaleQuery,
+} from './owners.ts';
 export { listPods, podsOnNode } from './pods.ts';
 export { type RewriteOptions, rewriteSlice } from './rewrite.ts';
 export type { RewriteFailure, RewriteProgress } from './rewrite-progress.ts';
-export { listRootCas, type NamespaceRootCa } from './root-ca.ts';
+export { listRootCas, type NamespaceRootCa, type RootCaWrite, writeRootCa } from './root-ca.ts';
+export {
+  createRootCaPolicy,
+  deleteRootCaPolicy,
+  ROOT_CA_BUNDLE_ANNOTATION,
+  ROOT_CA_POLICY,
+  type RootCaPolicyState,
+  readRootCaPolicy,
+} from './root-ca-policy.ts';
 export { selects } from './selectors.ts';
 export { type MigrateOptions, migrateSlice, storageMigrationApi } from './storage-migration.ts';
 export { coversResource, resolveResources, type StoredResource } from './stored-resources.ts';
+export { SYSTEM_ROLES, type SystemRole } from './system-role.ts';
 export { listTalosAccess, readTalosAccess, type TalosAccess, type TalosAccessSecret } from './talos-access.ts';
 export { parseTime, toMicroTime, toTime } from './times.ts';
 export { createTurns, type Turns } from './turns.ts';

@@ -33,21 +33,34 @@ const STARTS = 3;
  * snapshot (410 on a continue token) the list starts over. Throws the KubeError of the page that failed.
  */
 export async function listAll<T>(client: KubeClient, request: ListRequest): Promise<CompleteList<T>> {
+  return await listSome<T, T>(client, request, (item) => item);
+}
+
+/** Like `listAll`, but keeps only what `pick` returns, so that one page of whole objects is in memory at a time. */
+export async function listSome<T, Kept>(
+  client: KubeClient,
+  request: ListRequest,
+  pick: (item: T) => Kept | undefined,
+): Promise<CompleteList<Kept>> {
   for (let start = 1; ; start += 1) {
     try {
-      return await listOnce<T>(client, request);
+      return await listOnce(client, request, pick);
     } catch (error) {
       if (!isKubeError(error, 'expired') || start === STARTS) throw error;
     }
   }
 }
 
-async function listOnce<T>(client: KubeClient, request: ListRequest): Promise<CompleteList<T>> {
-  const items: T[] = [];
+async function listOnce<T, Kept>(
+  client: KubeClient,
+  request: ListRequest,
+  pick: (item: T) => Kept | undefined,
+): Promise<CompleteList<Kept>> {
+  const items: Kept[] = [];
   let next: string | undefined;
   for (;;) {
     const page: ListPage<T> = await client.request<ListPage<T>>(pageRequest(request, next));
-    items.push(...(page.items ?? []));
+    items.push(...(page.items ?? []).map(pick).filter((item) => item !== undefined));
     next = page.metadata?.continue;
     if (next === undefined || next === '') return { items, resourceVersion: page.metadata?.resourceVersion ?? '' };
   }

@@ -63,12 +63,14 @@ export interface LeaseObject extends KubeObject {
 export interface Volume {
   readonly name: string;
   readonly emptyDir?: object;
+  readonly hostPath?: { readonly path: string };
   readonly configMap?: { readonly name?: string };
   readonly secret?: { readonly secretName?: string };
   readonly projected?: {
     readonly sources?: readonly {
       readonly configMap?: { readonly name?: string };
       readonly secret?: { readonly name?: string };
+      readonly serviceAccountToken?: { readonly expirationSeconds?: number };
     }[];
   };
 }
@@ -116,6 +118,7 @@ export interface DisruptionBudgetObject extends KubeObject {
     readonly disruptionsAllowed: number;
     readonly currentHealthy: number;
     readonly desiredHealthy: number;
+    readonly expectedPods?: number;
     readonly observedGeneration?: number;
   };
 }

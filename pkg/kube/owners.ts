@@ -1,8 +1,10 @@
 import { type CallOptions, type KubeClient, pathOf } from './client.ts';
-import { listAll } from './lists.ts';
-import type { KubeObject, PodObject } from './objects.ts';
-import { controllerOf, isFinished, isMirrorPod, listPods, mountsRootCa } from './pods.ts';
+import { listSome } from './lists.ts';
+import type { KubeObject, OwnerReference, PodObject } from './objects.ts';
+import { controllerOf, isFinished, isMirrorPod, mountsRootCa, scanPods } from './pods.ts';
+import { type SystemRole, systemRoleOf } from './system-role.ts';
 import { parseTime } from './times.ts';
+import { restartTimeIn } from './workloads.ts';
 
 /** What keeps a group of pods alive. `Pod` is a pod without owner; `Other` any owner that we do not know how to restart. */
 export type OwnerKind = 'Deployment' | 'StatefulSet' | 'DaemonSet' | 'ReplicaSet' | 'Job' | 'Pod' | 'Other';
@@ -19,6 +21,8 @@ export interface StalePods {
   readonly oldestStartAt: number;
   /** `restartWorkload` can bring new pods: a Deployment, StatefulSet or DaemonSet. The others are their owner's to restart. */
   readonly restartable: boolean;
+  /** Set for networking, DNS and CSR approvers. */
+  readonly system?: SystemRole;
 }
 
 /** Which pods count. */
@@ -34,15 +38,62 @@ export interface StaleQuery extends CallOptions {
  * the file again has the new one a minute or so after it changed, and is listed all the same because nobody can tell.
  */
 export async function listStalePods(client: KubeClient, query: StaleQuery): Promise<readonly StalePods[]> {
-  const { startedBefore, namespace, ...options } = query;
-  const pods = await listPods(client, { ...options, namespace });
-  const stale = pods.filter(
-    (pod) => usesRootCa(pod) && madeAt(pod) < startedBefore && startOf(pod) < startedBefore + REWRITTEN_WITHIN_MS,
+  const { startedBefore, ...rest } = query;
+  return await listPodOwners(client, rest, (pod) => predates(pod, startedBefore));
+}
+
+/** Groups the running pods that mount `kube-root-ca.crt` and match `isStale` by owner. Sorted like `listStalePods`. */
+export async function listPodOwners(
+  client: KubeClient,
+  query: Omit<StaleQuery, 'startedBefore'>,
+  isStale: (pod: PodObject) => boolean,
+): Promise<readonly StalePods[]> {
+  return await groupPodOwners(client, query, (pod) => isStale(pod) && mountsRootCa(pod));
+}
+
+/** The same for all running pods that match, whatever they mount. Static pods are left out. */
+export async function groupPodOwners(
+  client: KubeClient,
+  query: Omit<StaleQuery, 'startedBefore'>,
+  matches: (pod: PodObject) => boolean,
+): Promise<readonly StalePods[]> {
+  const stale = await scanPods(client, query, (pod) =>
+    matches(pod) && isLiveWorkload(pod) ? summaryOf(pod) : undefined,
   );
-  const replicaSets = stale.some((pod) => controllerOf(pod)?.kind === 'ReplicaSet')
-    ? await deploymentsByReplicaSet(client, options)
+  const replicaSets = stale.some((pod) => pod.owner?.kind === 'ReplicaSet')
+    ? await deploymentsByReplicaSet(client, query)
     : new Map<string, string>();
   return group(stale, replicaSets);
+}
+
+/**
+ * Whether a pod may have read `ca.crt` before it changed at `changedAt`. Pod times come from clocks that may be `skewMs`
+ * ahead. A pod from a rollout that was requested after the change is newer, whatever those clocks say.
+ */
+export function mayPredate(pod: PodObject, changedAt: number, skewMs: number): boolean {
+  return !isRestartAfter(restartTimeIn(pod.metadata.annotations), changedAt) && predates(pod, changedAt + skewMs);
+}
+
+/** Whether a restart was requested at or after `moment`. Restart times are written in whole seconds. */
+export function isRestartAfter(requestedAt: number | undefined, moment: number): boolean {
+  return requestedAt !== undefined && requestedAt >= Math.floor(moment / 1_000) * 1_000;
+}
+
+function predates(pod: PodObject, moment: number): boolean {
+  return madeAt(pod) < moment && startOf(pod) < moment + REWRITTEN_WITHIN_MS;
+}
+
+interface PodSummary {
+  readonly namespace: string;
+  readonly name: string;
+  readonly owner: OwnerReference | undefined;
+  readonly startedAt: number;
+  readonly system: SystemRole | undefined;
+}
+
+function summaryOf(pod: PodObject): PodSummary {
+  const { namespace = '', name } = pod.metadata;
+  return { namespace, name, owner: controllerOf(pod), startedAt: startOf(pod), system: systemRoleOf(pod) };
 }
 
 /**
@@ -56,8 +107,8 @@ function madeAt(pod: PodObject): number {
   return parseTime(pod.metadata.creationTimestamp) ?? Number.NEGATIVE_INFINITY;
 }
 
-function usesRootCa(pod: PodObject): boolean {
-  return !isMirrorPod(pod) && !isFinished(pod) && pod.metadata.deletionTimestamp === undefined && mountsRootCa(pod);
+function isLiveWorkload(pod: PodObject): boolean {
+  return !isMirrorPod(pod) && !isFinished(pod) && pod.metadata.deletionTimestamp === undefined;
 }
 
 /** The oldest running container counts: each reads its files at its own start. A pod that has none yet starts later. */
@@ -68,46 +119,52 @@ function startOf(pod: PodObject): number {
   return Math.min(...starts);
 }
 
-async function deploymentsByReplicaSet(client: KubeClient, options: CallOptions): Promise<ReadonlyMap<string, string>> {
-  const { items } = await listAll<KubeObject>(client, {
-    path: pathOf('apis', 'apps', 'v1', 'replicasets'),
-    metadataOnly: true,
-    doing: 'list the ReplicaSets',
-    ...options,
-  });
-  const found = new Map<string, string>();
-  for (const set of items) {
+async function deploymentsByReplicaSet(
+  client: KubeClient,
+  { namespace, ...options }: Omit<StaleQuery, 'startedBefore'>,
+): Promise<ReadonlyMap<string, string>> {
+  const path = pathOf(
+    'apis',
+    'apps',
+    'v1',
+    ...(namespace === undefined ? [] : ['namespaces', namespace]),
+    'replicasets',
+  );
+  const request = { path, metadataOnly: true, doing: 'list the ReplicaSets', ...options };
+  const { items } = await listSome(client, request, (set: KubeObject) => {
     const owner = controllerOf(set);
-    if (owner?.kind === 'Deployment' && isApps(owner.apiVersion)) found.set(set.metadata.uid, owner.name);
-  }
-  return found;
+    return owner?.kind === 'Deployment' && isApps(owner.apiVersion)
+      ? ([set.metadata.uid, owner.name] as const)
+      : undefined;
+  });
+  return new Map(items);
 }
 
-function group(pods: readonly PodObject[], replicaSets: ReadonlyMap<string, string>): StalePods[] {
-  const groups = new Map<string, PodObject[]>();
-  for (const pod of pods) {
+function group(pods: readonly PodSummary[], replicaSets: ReadonlyMap<string, string>): StalePods[] {
+  const groups = Map.groupBy(pods, (pod) => {
     const { owner, name } = ownerOf(pod, replicaSets);
-    const key = JSON.stringify([pod.metadata.namespace ?? '', owner, name]);
-    groups.set(key, [...(groups.get(key) ?? []), pod]);
-  }
+    return JSON.stringify([pod.namespace, owner, name]);
+  });
   return [...groups.entries()]
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([key, members]) => {
       const [namespace, owner, name] = JSON.parse(key) as [string, OwnerKind, string];
+      const system = members[0]?.system;
       return {
         owner,
         namespace,
         name,
-        pods: members.map((pod) => pod.metadata.name).sort(),
-        oldestStartAt: Math.min(...members.map(startOf)),
+        pods: members.map((pod) => pod.name).sort(),
+        oldestStartAt: Math.min(...members.map((pod) => pod.startedAt)),
         restartable: owner === 'Deployment' || owner === 'StatefulSet' || owner === 'DaemonSet',
+        ...(system !== undefined && { system }),
       };
     });
 }
 
-function ownerOf(pod: PodObject, replicaSets: ReadonlyMap<string, string>): { owner: OwnerKind; name: string } {
-  const owner = controllerOf(pod);
-  if (owner === undefined) return { owner: 'Pod', name: pod.metadata.name };
+function ownerOf(pod: PodSummary, replicaSets: ReadonlyMap<string, string>): { owner: OwnerKind; name: string } {
+  const { owner } = pod;
+  if (owner === undefined) return { owner: 'Pod', name: pod.name };
   if (owner.kind === 'ReplicaSet' && isApps(owner.apiVersion)) {
     const deployment = replicaSets.get(owner.uid);
     return deployment === undefined

@@ -1,5 +1,5 @@
 import { type CallOptions, type KubeClient, pathOf } from './client.ts';
-import { listAll } from './lists.ts';
+import { listAll, listSome } from './lists.ts';
 import type { OwnerReference, PodObject } from './objects.ts';
 
 const PODS = pathOf('api', 'v1', 'pods');
@@ -28,13 +28,26 @@ export interface PodQuery extends CallOptions {
 
 /** Every pod of the cluster, or some. */
 export async function listPods(client: KubeClient, options: PodQuery = {}): Promise<readonly PodObject[]> {
+  return await scanPods(client, options, (pod) => pod);
+}
+
+/** Lists pods and keeps only what `pick` returns for each. Use it for a whole cluster: pod objects are large. */
+export async function scanPods<Kept>(
+  client: KubeClient,
+  options: PodQuery,
+  pick: (pod: PodObject) => Kept | undefined,
+): Promise<readonly Kept[]> {
   const { namespace, labelSelector, ...call } = options;
-  const { items } = await listAll<PodObject>(client, {
-    query: { labelSelector },
-    path: namespace === undefined ? PODS : pathOf('api', 'v1', 'namespaces', namespace, 'pods'),
-    doing: namespace === undefined ? 'list all pods' : `list the pods of ${namespace}`,
-    ...call,
-  });
+  const { items } = await listSome(
+    client,
+    {
+      query: { labelSelector },
+      path: namespace === undefined ? PODS : pathOf('api', 'v1', 'namespaces', namespace, 'pods'),
+      doing: namespace === undefined ? 'list all pods' : `list the pods of ${namespace}`,
+      ...call,
+    },
+    pick,
+  );
   return items;
 }
 

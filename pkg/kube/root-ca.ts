@@ -1,7 +1,9 @@
 import { type Fingerprint, scanCertificates } from '../pki/index.ts';
 import { type CallOptions, type KubeClient, pathOf } from './client.ts';
+import { isKubeError } from './errors.ts';
 import { listAll } from './lists.ts';
 import type { ConfigMapObject, KubeObject } from './objects.ts';
+import { ROOT_CA_BUNDLE_ANNOTATION } from './root-ca-policy.ts';
 
 /** `kube-root-ca.crt` of one namespace: what its pods trust API servers by. */
 export interface NamespaceRootCa {
@@ -12,6 +14,8 @@ export interface NamespaceRootCa {
   readonly fingerprints: readonly Fingerprint[];
   /** What is wrong with the ConfigMap, in one clause; `undefined` when nothing is. */
   readonly problem: string | undefined;
+  /** Value of the annotation that marks a root CA bundle; absent without it. */
+  readonly bundledAt?: string;
 }
 
 /**
@@ -32,19 +36,56 @@ export async function listRootCas(client: KubeClient, options: CallOptions = {})
     ...options,
   });
   const byNamespace = new Map(maps.items.map((map) => [map.metadata.namespace, map]));
+  // Nearly all namespaces hold the same text, so each text is parsed once.
+  const parsed = new Map<string, Contents>();
   return namespaces.items
-    .map(({ metadata }) => ({
-      namespace: metadata.name,
-      leaving: metadata.deletionTimestamp !== undefined,
-      ...read(byNamespace.get(metadata.name)),
-    }))
+    .map(({ metadata }) => {
+      const map = byNamespace.get(metadata.name);
+      const bundledAt = map?.metadata.annotations?.[ROOT_CA_BUNDLE_ANNOTATION];
+      return {
+        namespace: metadata.name,
+        leaving: metadata.deletionTimestamp !== undefined,
+        ...read(map, parsed),
+        ...(bundledAt !== undefined && { bundledAt }),
+      };
+    })
     .sort((a, b) => (a.namespace < b.namespace ? -1 : 1));
 }
 
-function read(map: ConfigMapObject | undefined): Pick<NamespaceRootCa, 'fingerprints' | 'problem'> {
+type Contents = Pick<NamespaceRootCa, 'fingerprints' | 'problem'>;
+
+function read(map: ConfigMapObject | undefined, parsed: Map<string, Contents>): Contents {
   if (map === undefined) return { fingerprints: [], problem: 'there is no ConfigMap kube-root-ca.crt' };
   const pem = map.data?.['ca.crt'];
   if (pem === undefined) return { fingerprints: [], problem: 'the ConfigMap has no key ca.crt' };
+  const known = parsed.get(pem);
+  if (known !== undefined) return known;
   const { certificates, problems } = scanCertificates(pem);
-  return { fingerprints: certificates.map(({ fingerprint }) => fingerprint), problem: problems[0]?.message };
+  const contents = { fingerprints: certificates.map(({ fingerprint }) => fingerprint), problem: problems[0]?.message };
+  parsed.set(pem, contents);
+  return contents;
+}
+
+/** New contents for `kube-root-ca.crt` in one namespace. */
+export interface RootCaWrite {
+  readonly namespace: string;
+  /** Absent leaves `ca.crt` as it is. */
+  readonly pem?: string;
+  /** Marks the ConfigMap as a bundle. `undefined` removes the mark and hands it back to kube-controller-manager. */
+  readonly bundledAt: string | undefined;
+}
+
+/** Updates `kube-root-ca.crt`. A missing one is skipped: its namespace is gone, or too new to have one. */
+export async function writeRootCa(client: KubeClient, { namespace, pem, bundledAt }: RootCaWrite): Promise<void> {
+  try {
+    await client.request({
+      method: 'PATCH',
+      path: pathOf('api', 'v1', 'namespaces', namespace, 'configmaps', 'kube-root-ca.crt'),
+      body: { metadata: { annotations: { [ROOT_CA_BUNDLE_ANNOTATION]: bundledAt ?? null } }, data: { 'ca.crt': pem } },
+      contentType: 'application/merge-patch+json',
+      doing: `update kube-root-ca.crt in ${namespace}`,
+    });
+  } catch (error) {
+    if (!isKubeError(error, 'not-found')) throw error;
+  }
 }

@@ -4,7 +4,7 @@ import { type CallOptions, type KubeClient, pathOf } from './client.ts';
 import { isKubeError } from './errors.ts';
 import { listAll } from './lists.ts';
 import type { KubeObject } from './objects.ts';
-import { listPods, mountedSecrets } from './pods.ts';
+import { mountedSecrets, scanPods } from './pods.ts';
 
 /**
  * Programs in the cluster that call the Talos API: a `talos.dev` ServiceAccount, the Secret of the same name that Talos
@@ -19,21 +19,34 @@ export interface TalosAccess {
   readonly pods: readonly string[];
 }
 
+/** Options for listing Talos accesses. */
+export interface TalosAccessQuery extends CallOptions {
+  /** Leaves `pods` empty, which saves listing them. */
+  readonly withoutPods?: boolean;
+}
+
 /**
  * Every Talos access of the cluster, sorted; empty where Talos's own ServiceAccount type is not installed. Names alone are
  * read, never a Secret.
  */
-export async function listTalosAccess(client: KubeClient, options: CallOptions = {}): Promise<readonly TalosAccess[]> {
+export async function listTalosAccess(
+  client: KubeClient,
+  { withoutPods, ...options }: TalosAccessQuery = {},
+): Promise<readonly TalosAccess[]> {
   const accounts = await listAccounts(client, options);
   if (accounts.length === 0) return [];
-  const pods = await listPods(client, options);
+  const pods = withoutPods
+    ? []
+    : await scanPods(client, options, (pod) => {
+        const { namespace, name } = pod.metadata;
+        const isNear = accounts.some(({ metadata }) => metadata.namespace === namespace);
+        return isNear ? { namespace, name, secrets: mountedSecrets(pod) } : undefined;
+      });
   return accounts
     .map(({ metadata }) => {
       const namespace = metadata.namespace ?? '';
-      const holders = pods.filter(
-        (pod) => pod.metadata.namespace === namespace && mountedSecrets(pod).includes(metadata.name),
-      );
-      return { namespace, name: metadata.name, pods: holders.map((pod) => pod.metadata.name).sort() };
+      const holders = pods.filter((pod) => pod.namespace === namespace && pod.secrets.includes(metadata.name));
+      return { namespace, name: metadata.name, pods: holders.map((pod) => pod.name).sort() };
     })
     .sort((a, b) => (`${a.namespace}/${a.name}` < `${b.namespace}/${b.name}` ? -1 : 1));
 }
@@ -49,7 +62,7 @@ export interface TalosAccessSecret extends TalosAccess {
 /** As {@link listTalosAccess}, with the client certificate out of each Secret. The key beside it is not looked at and not kept. */
 export async function readTalosAccess(
   client: KubeClient,
-  options: CallOptions = {},
+  options: TalosAccessQuery = {},
 ): Promise<readonly TalosAccessSecret[]> {
   const accesses = await listTalosAccess(client, options);
   return Promise.all(

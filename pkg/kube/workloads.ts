@@ -66,7 +66,12 @@ export async function restartWorkload(
  * or where somebody has written there what is no time.
  */
 export function restartAskedAt({ spec }: WorkloadObject): number | undefined {
-  const text = spec.template.metadata?.annotations?.[RESTARTED_AT];
+  return restartTimeIn(spec.template.metadata?.annotations);
+}
+
+/** The same for the annotations of a template, or of a pod created from it. */
+export function restartTimeIn(annotations: Readonly<Record<string, string>> | undefined): number | undefined {
+  const text = annotations?.[RESTARTED_AT];
   try {
     return parseTime(text);
   } catch {

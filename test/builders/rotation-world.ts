@@ -68,7 +68,7 @@ export class World {
     this.cluster = new WorldCluster(options);
     this.begunAt = this.cluster.now;
     this.operation = {
-      ...anOperation({ stage: 'Pending', targets: options.targets, conditions: [] }),
+      ...anOperation({ stage: 'Pending', targets: options.targets, conditions: [], spec: { drain: 'Always' } }),
       status: pendingStatus(),
     };
   }

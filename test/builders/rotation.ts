@@ -29,7 +29,8 @@ export interface OperationOptions {
   readonly targets?: readonly CaTarget[];
   readonly paused?: boolean;
   readonly deleted?: boolean;
-  readonly restartWorkloads?: 'Never' | 'Rolling';
+  readonly restartWorkloads?: OperationSpec['restartWorkloads'];
+  readonly spec?: Partial<OperationSpec>;
   readonly unreachableEndpoints?: OperationSpec['unreachableEndpoints'];
   readonly evacuationHook?: string;
   readonly annotations?: Readonly<Record<string, string>>;
@@ -71,6 +72,7 @@ export function anOperation(options: OperationOptions = {}): TalosOperation {
       previousBundle: 'Archive',
       ...(options.unreachableEndpoints && { unreachableEndpoints: options.unreachableEndpoints }),
       ...(options.evacuationHook && { evacuationHook: options.evacuationHook }),
+      ...options.spec,
     },
     status: {
       ...pendingStatus(),

@@ -180,6 +180,7 @@ export class WorldCluster {
     this.inThisBoot(machine, 2_000, () => {
       machine.runs = machine.stands;
       machine.aheadRuns = machine.ahead;
+      if (machine.role === 'worker' && targets.includes('kubernetes')) machine.kubeletFrom = this.now;
       if (!this.restartsServer() || machine.role === 'worker') return;
       if (this.shape.targets.includes('kubernetes')) machine.kubeletFrom = this.now + 2_000;
       this.inThisBoot(machine, 5_000, () => {
@@ -327,7 +328,11 @@ export class WorldCluster {
       ...(machine.role === 'worker' || this.isServing(machine) ? {} : { apiServer: 'failing: etcd' }),
       ...(healthy ? {} : { etcd: { leaderId: undefined } }),
       talos: {
-        kubelet: { running: kubelet, healthy: kubelet },
+        kubelet: {
+          running: kubelet,
+          healthy: kubelet,
+          ...(machine.role === 'worker' && { startedAt: machine.kubeletFrom }),
+        },
         ...(machine.role === 'worker' ? {} : { etcdService: { running: this.isStarted(machine), healthy } }),
       },
       node: hasApi

@@ -19,6 +19,9 @@ import type { Facts, RecordedEnd, RecordedStep, Recording, WatchedRecording } fr
  * - whether and how often a control plane is drained: it depends on the pods on it, which no recording holds;
  * - whether it is asked to give up etcd's leadership: who leads is chance. Both come, where they come, after the cordon
  *   and before the reboot of their machine;
+ * - the order of the reboots within one stage: the etcd leader goes last;
+ * - how often the root CA bundle is written and which workloads restart: that depends on namespaces and pods;
+ * - whether extension-apiserver-authentication is reset before the last reboots or after them;
  * - the engine's notes in its own status (`update-status`): they change nothing in the cluster;
  * - which control plane is told last in Dropping of the Kubernetes CA: the one whose kube-controller-manager leads, which is chance;
  * - how long a kubelet waits for a client certificate of the new CA (nobody signs while that leader restarts): what it shows is
@@ -82,10 +85,11 @@ function clusterOf({ talosVersion, shape, machines, options }: Recording): Facts
 
 /** Effects that depend on what no recording holds. */
 const BY_CHANCE: readonly string[] = ['drain', 'forfeit-leadership', 'update-status'];
+const BY_WORKLOADS: readonly string[] = ['publish-root-ca-bundle', 'restart-workload'];
 
 function isCompared({ effect, outcome }: RecordedStep): boolean {
   // A refused effect was not done.
-  return !BY_CHANCE.includes(effect) && outcome !== 'refused';
+  return !BY_CHANCE.includes(effect) && !BY_WORKLOADS.includes(effect) && outcome !== 'refused';
 }
 
 function nameOf({ stage, effect, machine }: RecordedStep): string {
@@ -95,13 +99,41 @@ function nameOf({ stage, effect, machine }: RecordedStep): string {
 /** The first place where the order is another one: what follows from there is told by it. */
 function orderDifferences(recorded: Recording, replayed: Recording): string[] {
   const names = ({ steps, machines }: Recording): string[] =>
-    whoeverLeads(steps.filter(isCompared), planesOf(machines)).map(nameOf);
+    whoeverLeads(rollsByName(resetInFinalizing(steps.filter(isCompared))), planesOf(machines)).map(nameOf);
   const [before, now] = [names(recorded), names(replayed)];
   const at = before.findIndex((name, index) => name !== now[index]);
   if (at < 0 && before.length === now.length) return [];
   const index = at < 0 ? before.length : at;
   const after = index === 0 ? 'first' : `after ${before[index - 1]}`;
   return [`${after}: recorded ${before[index] ?? 'the end'}, replayed ${now[index] ?? 'the end'}`];
+}
+
+/** Moves a reset that overlapped with the reboots of Dropping to its place in Finalizing. */
+function resetInFinalizing(steps: readonly RecordedStep[]): readonly RecordedStep[] {
+  const early = steps.find(({ effect, stage }) => effect === 'reset-authentication' && stage === 'Dropping');
+  if (early === undefined) return steps;
+  const moved: RecordedStep = { ...early, stage: 'Finalizing' };
+  return steps
+    .filter((step) => step !== early)
+    .flatMap((step) => (step.effect === 'replace-bundle' ? [step, moved] : [step]));
+}
+
+/** Sorts adjacent, complete sequences of cordon, reboot and uncordon by node. Interleaved ones stay as they are. */
+function rollsByName(steps: readonly RecordedStep[]): readonly RecordedStep[] {
+  const rolledAt = (at: number): string | undefined => {
+    const machine = steps[at]?.machine;
+    const isRoll = ['cordon', 'reboot', 'uncordon'].every(
+      (effect, index) => steps[at + index]?.effect === effect && steps[at + index]?.machine === machine,
+    );
+    return isRoll ? machine : undefined;
+  };
+  const at = steps.findIndex((_step, index) => {
+    const [first, second] = [rolledAt(index), rolledAt(index + 3)];
+    return first !== undefined && second !== undefined && first > second;
+  });
+  return at < 0
+    ? steps
+    : rollsByName(steps.toSpliced(at, 6, ...steps.slice(at + 3, at + 6), ...steps.slice(at, at + 3)));
 }
 
 function planesOf(machines: Recording['machines']): string[] {

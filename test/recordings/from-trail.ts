@@ -42,6 +42,7 @@ export async function recordingFromTrail(directory: string, known: OfTheCluster)
     options: {
       targets: status.caRotation.targets,
       restartWorkloads: spec.restartWorkloads,
+      rootCaBundle: spec.rootCaBundle ?? 'Publish',
       previousBundle: spec.previousBundle,
     },
     steps: stepsOf(entries, metadata.name).map(({ begunAt: _, ...step }) => step),

@@ -56,6 +56,7 @@ export async function startRecorder(options: RecorderOptions): Promise<Recorder>
         options: {
           targets: targetsOf({ operation, store: NOTHING }),
           restartWorkloads: spec.restartWorkloads,
+          rootCaBundle: spec.rootCaBundle ?? 'Publish',
           previousBundle: spec.previousBundle,
         },
         ...told,

@@ -59,7 +59,9 @@ const Recording_ = z.strictObject({
   machines: z.array(z.strictObject({ name: z.string(), role: z.enum(['controlplane', 'worker']) })),
   options: z.strictObject({
     targets: z.array(z.enum(CA_TARGETS)),
-    restartWorkloads: z.enum(['Never', 'Rolling']),
+    restartWorkloads: z.enum(['Never', 'Rolling', 'System', 'Wait']),
+    /** Absent in recordings of a release without the bundle; they are replayed with `Skip`. */
+    rootCaBundle: z.enum(['Publish', 'Skip']).optional(),
     previousBundle: z.enum(['Archive', 'Remove']),
   }),
   /** Facts that its recorder could not find out, by name, and why: they stand as `?` in it and are not compared. */

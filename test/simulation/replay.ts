@@ -25,7 +25,11 @@ export function scenarioOf({ machines, options, talosVersion, shape }: Recording
     targets: options.targets,
     talosVersion,
     shape,
-    spec: { restartWorkloads: options.restartWorkloads, previousBundle: options.previousBundle },
+    spec: {
+      restartWorkloads: options.restartWorkloads,
+      previousBundle: options.previousBundle,
+      rootCaBundle: options.rootCaBundle ?? 'Skip',
+    },
   };
 }
 

@@ -20,7 +20,12 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
     '`Invalidate` drops the old service-account key even if its tokens may be in use. Defaults to `Wait`.',
   'spec.keyRotation.retiredNodes': 'Permanently lost control planes to remove from etcd and Kubernetes.',
   'spec.paused': 'Stops the rotation after the current step.',
-  'spec.restartWorkloads': 'Whether Ichor restarts workloads whose pods may have cached the old Kubernetes CA.',
+  'spec.restartWorkloads':
+    'Which workloads are restarted to load the new Kubernetes CA: System (kube-proxy, CNI, DNS and CSR approvers), Rolling (all), Never, or Wait until their owners have restarted them.',
+  'spec.rootCaBundle':
+    'Publish (the default) keeps both Kubernetes CAs in every kube-root-ca.crt during the rotation. Skip leaves the ConfigMaps alone.',
+  'spec.drain':
+    'Whether a control plane is cordoned and drained before its reboot. Auto (the default) skips a single-node cluster.',
   'spec.previousBundle': 'Whether the replaced bundle is kept, encrypted, in a Secret of its own.',
   'spec.unreachableEndpoints':
     'What to do if the final check cannot reach an endpoint: wait (`Hold`, the default), or name it and finish (`Report`).',
@@ -48,6 +53,9 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'status.caRotation.drainStartedAt': 'When the drain started.',
   'status.caRotation.drainTriedAt': 'When evictions were last requested.',
   'status.caRotation.etcdForfeited': 'The control plane that was asked to give up etcd leadership.',
+  'status.caRotation.rootCaBundle': 'Whether both Kubernetes CAs are published in kube-root-ca.crt.',
+  'status.caRotation.staleWorkloads':
+    'Workloads that may not have loaded the new Kubernetes CA, as namespace/Kind/name. Restart them with kubectl rollout restart.',
   'status.caRotation.evacuation': 'The current call to the evacuation hook and its last answer.',
   'status.caRotation.apiServerInstances':
     "By control plane, the kube-apiserver container that ran before this stage's config was applied.",

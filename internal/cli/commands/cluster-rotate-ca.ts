@@ -9,6 +9,7 @@ import {
   TAKE_OVER_OPTION,
   UNREACHABLE_OPTION,
 } from '../command.ts';
+import { WORKLOAD_OPTIONS } from '../workload-options.ts';
 
 /** Written out: to import them would load the whole API to print a help. A test holds the two together. */
 const TARGETS: readonly CaTarget[] = ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'];
@@ -44,8 +45,9 @@ Take an etcd snapshot first (talosctl etcd snapshot).`,
     },
     {
       flags: '--restart-workloads',
-      summary: 'restart workloads that started with the old Kubernetes CA, a few at a time',
+      summary: 'restart all workloads so that they load the new Kubernetes CA (same as --restart-policy rolling)',
     },
+    ...WORKLOAD_OPTIONS,
     {
       flags: '--previous-bundle <choice>',
       summary: 'what becomes of the old secrets.yaml at the end (default: archive)',

@@ -12,6 +12,7 @@ import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { holderOf, type OpenCluster, openCluster } from '../open-cluster.ts';
+import { workloadLines } from '../workloads-text.ts';
 
 /** `ichor cluster credentials` */
 export async function showCredentials(invocation: Invocation): Promise<ExitName> {
@@ -31,6 +32,7 @@ export async function showCredentials(invocation: Invocation): Promise<ExitName>
     throw mergeTooEarly(operation);
   const { record } = await cluster.store.readState();
   if (operation?.status.stage === 'AwaitingCredentials') {
+    for (const line of workloadLines(operation)) output.say(line);
     await handOver(invocation, { cluster, view }, acknowledging ? operation.metadata.name : undefined);
   } else if (acknowledging) {
     const where =

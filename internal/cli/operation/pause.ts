@@ -5,6 +5,7 @@ import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { holderOf, openCluster } from '../open-cluster.ts';
 import { evacuationHookOf, unreachableOf } from '../rotate/request.ts';
+import { workloadOptionsOf } from '../workload-options.ts';
 
 /** `ichor operation pause` and `ichor operation continue`: both may be said twice. */
 export async function setPaused(invocation: Invocation, paused: boolean): Promise<ExitName> {
@@ -15,6 +16,7 @@ export async function setPaused(invocation: Invocation, paused: boolean): Promis
   const changed = await setOperationPaused(cluster.store, invocation.argument, {
     paused,
     ...unreachableOf(options),
+    ...workloadOptionsOf(options),
     ...hook,
   });
   const { name } = changed.metadata;

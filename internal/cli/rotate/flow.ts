@@ -139,7 +139,10 @@ async function start(
   // Beside a record they may have been issued by its CAs, which secrets.yaml does not hold yet.
   const renewed = record === undefined ? await refreshTalosconfig({ files, bundle, now }) : undefined;
   if (renewed?.said !== undefined) output.say(`note: ${renewed.said}`);
-  const created = await plan.start(operationName(now, rotation.command));
+  const { recommendation } = plan;
+  const isAccepted =
+    recommendation !== undefined && !rotation.request.yes && (await environment.ask?.confirm(recommendation.question));
+  const created = await (isAccepted ? recommendation : plan).start(operationName(now, rotation.command));
   output.say(`operation ${created.metadata.name} (uid ${created.metadata.uid})`);
   return { operation: created, plan: plan.value };
 }

@@ -33,7 +33,7 @@ describe('planText', () => {
     assert.ok(text.includes('\n6 to 9 reboots of control planes; workers are not rebooted.\n'), text);
     assert.ok(
       text.includes(
-        '    then rebooted one at a time: cp1, cp2, cp3 (each only where it does not serve the new certificate by itself)\n',
+        '    then rebooted one at a time: cp1, cp2, cp3; the etcd leader last (each only where it does not serve the new certificate by itself)\n',
       ),
       text,
     );
@@ -82,7 +82,7 @@ describe('planText', () => {
 
     assert.equal(new Set(checks).size, checks.length);
     assert.ok(
-      checks.includes('  - the number of control planes is odd (before the start, each reboot)'),
+      checks.includes('  - the number of control planes is odd, if they are rebooted (before the start, each reboot)'),
       checks.join('\n'),
     );
     assert.ok(
@@ -103,13 +103,10 @@ describe('planText', () => {
       ],
     });
 
-    assert.deepEqual(
-      section(text, 'Pods that have read the Kubernetes CA of now, to be restarted between Issuing and Dropping:'),
-      [
-        '  - default/Deployment/web: a, b, c, d, e and 2 more',
-        '  - default/Pod/alone: alone (no rollout reaches them: replace them yourself)',
-      ],
-    );
+    assert.deepEqual(section(text, 'Pods that have loaded the current Kubernetes CA and may need a restart:'), [
+      '  - default/Deployment/web: a, b, c, d, e and 2 more',
+      '  - default/Pod/alone: alone (no rollout reaches them: replace them yourself)',
+    ]);
   });
 
   it('says until when one can go back', () => {

@@ -28,7 +28,7 @@ export function planText(plan: NamedPlan): string {
     ),
     ...section('Know before:', plan.warnings),
     ...section(
-      'Pods that have read the Kubernetes CA of now, to be restarted between Issuing and Dropping:',
+      'Pods that have loaded the current Kubernetes CA and may need a restart:',
       plan.podsToRestart.map(podsLine),
     ),
     ...section('Checked, and waited for, each time:', checkLines(plan.checks)),
@@ -54,7 +54,7 @@ function stageLines(stage: PlanStage): string[] {
     ...(stage.reboots.length === 0
       ? []
       : [
-          `    then rebooted one at a time: ${stage.reboots.join(', ')}${stage.rebootsSkippable ? ' (each only where it does not serve the new certificate by itself)' : ''}`,
+          `    then rebooted one at a time: ${stage.reboots.join(', ')}${stage.reboots.length > 1 ? '; the etcd leader last' : ''}${stage.rebootsSkippable ? ' (each only where it does not serve the new certificate by itself)' : ''}`,
         ]),
     ...(stage.aroundReboot === undefined ? [] : [`    each: ${stage.aroundReboot.join(', ')}`]),
     ...stage.waits.map((wait) => `    waits until ${wait}`),
@@ -91,10 +91,10 @@ function checkLines(checks: Plan['checks']): string[] {
 /** As many pods of one owner as people read; programs get all of them. */
 const NAMED_PODS = 5;
 
-function podsLine({ owner, pods, restartable }: NamedPlan['podsToRestart'][number]): string {
+function podsLine({ owner, pods, restartable, system }: NamedPlan['podsToRestart'][number]): string {
   const more = pods.length - NAMED_PODS;
   const names = `${pods.slice(0, NAMED_PODS).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
-  return `${owner}: ${names}${restartable ? '' : ' (no rollout reaches them: replace them yourself)'}`;
+  return `${owner}: ${names}${system === undefined ? '' : ` (system: ${system})`}${restartable ? '' : ' (no rollout reaches them: replace them yourself)'}`;
 }
 
 function section(title: string, lines: readonly string[]): string[] {

@@ -13,7 +13,7 @@ describe('readRequest', () => {
       yes: false,
       follow: false,
       dryRun: false,
-      restartWorkloads: 'Never',
+      restartWorkloads: 'System',
       previousBundle: 'Archive',
       given: { previousBundle: 'Archive' },
     });
@@ -28,7 +28,7 @@ describe('readRequest', () => {
       evacuationHook: '/h',
     };
 
-    assert.deepEqual([given, restartWorkloads, previousBundle], [{}, 'Never', 'Archive']);
+    assert.deepEqual([given, restartWorkloads, previousBundle], [{}, 'System', 'Archive']);
     assert.deepEqual(readRequest(all, '/home/me').given, {
       restartWorkloads: 'Rolling',
       previousBundle: 'Remove',

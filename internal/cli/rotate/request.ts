@@ -4,6 +4,7 @@ import { type CaRotationRequest, caRotationRequest } from '../../operations/requ
 import { DEFAULT_SETTINGS } from '../../rotation/context.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, list, type OptionValues, text } from '../command.ts';
+import { workloadOptionsOf } from '../workload-options.ts';
 
 /** The flags that every rotate command has. */
 export interface RotateFlags {
@@ -35,7 +36,7 @@ export function readRequest(options: OptionValues, workingDirectory: string): Ro
   const chosen = all ? CA_TARGETS : named?.filter(isCaTarget);
   const previousBundle = text(options, 'previousBundle');
   const given: RotateRequest['given'] = {
-    ...(flag(options, 'restartWorkloads') && { restartWorkloads: 'Rolling' }),
+    ...workloadOptionsOf(options),
     ...(previousBundle !== undefined && { previousBundle: previousBundle === 'remove' ? 'Remove' : 'Archive' }),
     ...unreachableOf(options),
     ...evacuationHookOf(options, workingDirectory),

@@ -323,7 +323,8 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
   it('says in the plan whose kubelets programs will refuse between Issuing and Dropping', async () => {
     using folder = aClusterFolder();
     const { run } = await aCluster(folder);
-    const warned = 'Kubelets serve certificates of the Kubernetes CA (rotate-server-certificates): cp1. From Issuing';
+    const warned =
+      'Kubelets serve certificates of the Kubernetes CA (rotate-server-certificates): cp1. In Dropping each kubelet requests a new one, so the CSR approver must be running';
 
     const kubernetes = await run(['cluster', 'rotate-ca', '--ca', 'kubernetes'], { answers: [false] });
     const talos = await run(ROTATE, { answers: [false] });

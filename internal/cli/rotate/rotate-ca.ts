@@ -1,11 +1,12 @@
 import type { ClusterContext } from '../../operations/cluster-view.ts';
 import { completionOf } from '../../operations/completion.ts';
 import { dryRunCaRotation } from '../../operations/plan/dry-run.ts';
-import { planCaRotation } from '../../operations/plan/plan.ts';
+import { type CaRotationPlan, planCaRotation } from '../../operations/plan/plan.ts';
 import { settingsOf } from '../../operations/request.ts';
 import { checkResumable, startCaRotation } from '../../operations/start.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
+import { workloadLines } from '../workloads-text.ts';
 import { completionText } from './completion.ts';
 import { dryRunText } from './dry-run-text.ts';
 import { rotate } from './flow.ts';
@@ -25,7 +26,7 @@ export function rotateCa(invocation: Invocation): Promise<ExitName> {
     checkResumable: (operation) => checkResumable(operation, request),
     summary({ operation, observation }) {
       const value = completionOf(operation, observation);
-      return { value, text: completionText(value) };
+      return { value, text: [completionText(value), ...workloadLines(operation)].join('\n') };
     },
   });
 }
@@ -37,6 +38,7 @@ async function shownPlan(context: ClusterContext, request: RotateRequest): Promi
     text: planText(plan.value),
     blocked: plan.blocked,
     start: (name) => startCaRotation(context.store, plan, name),
+    recommendation: rollingRestart(context, request, plan),
     async dryRun() {
       const found = await dryRunCaRotation(context, plan);
       return {
@@ -44,5 +46,20 @@ async function shownPlan(context: ClusterContext, request: RotateRequest): Promi
         text: dryRunText(plan, found),
       };
     },
+  };
+}
+
+/** Offers `Rolling` if the user chose no policy and the default would leave workloads on the old CA. */
+function rollingRestart(
+  context: ClusterContext,
+  request: RotateRequest,
+  plan: CaRotationPlan,
+): ShownPlan['recommendation'] {
+  const others = plan.value.podsToRestart.filter(({ restartable, system }) => restartable && system === undefined);
+  if (request.given.restartWorkloads !== undefined || others.length === 0) return undefined;
+  const rolling: CaRotationPlan = { ...plan, request: { ...plan.request, restartWorkloads: 'Rolling' } };
+  return {
+    question: `Also restart the other workloads (${others.length}), so that none loses API access? Recommended.`,
+    start: (...args) => startCaRotation(context.store, rolling, ...args),
   };
 }

@@ -13,6 +13,7 @@ import type { OpenCluster } from '../open-cluster.ts';
 import type { Output } from '../output.ts';
 import { createProgress, type Progress } from '../progress/follow.ts';
 import type { MetricsFile } from '../progress/metrics-file.ts';
+import { workloadLines } from '../workloads-text.ts';
 
 /** Everything that a run of an operation needs. */
 export interface RunContext {
@@ -79,6 +80,7 @@ async function handOff(context: RunContext, progress: Progress, name: string): P
   const where = `${files.path('talosconfig')}.new and ${files.path('kubeconfig')}.new`;
   say(`new credentials are in ${where}; each control plane answered to them:`);
   for (const line of tried) say(`  ${line}`);
+  for (const line of workloadLines(await store.readOperation(name))) say(line);
   if (!(follow && yes)) {
     if (ask === undefined || yes) return stayOrStop(say, follow);
     const question = 'Take them into use? The old ones stop working in the next stages.';

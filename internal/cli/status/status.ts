@@ -8,6 +8,7 @@ import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { openCluster } from '../open-cluster.ts';
 import { textTable } from '../text-table.ts';
+import { staleWorkloadLines } from '../workloads-text.ts';
 
 /** `ichor cluster status` */
 export async function showStatus(invocation: Invocation): Promise<ExitName> {
@@ -62,6 +63,7 @@ function statusText(status: Status): string {
     operation === null
       ? 'no operation is under way'
       : `operation ${operation.name}: ${operation.paused ? 'Paused' : operation.phase} in ${operation.stage}, ${operation.reason}: ${operation.message}`,
+    ...staleWorkloadLines(status.staleWorkloads),
     ...credentials.map(({ file, standing }) => `${file}: ${standing}`),
   ].join('\n');
 }

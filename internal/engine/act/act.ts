@@ -5,8 +5,10 @@ import type { Actor } from './actor.ts';
 import { applyConfig, revertConfig } from './apply.ts';
 import { EffectRefusedError, outcomeOf } from './effect-error.ts';
 import { askHook } from './evacuation.ts';
+import { restartKubelet } from './kubelet.ts';
 import { resetAuthentication, restartOwner } from './kubernetes.ts';
 import { cordon, drain, forfeitLeadership, reboot, uncordon } from './roll.ts';
+import { publishRootCaBundle, removeRootCaBundle } from './root-ca.ts';
 import { complete, replaceBundle, writeRecord } from './store.ts';
 
 /**
@@ -48,6 +50,12 @@ async function change(actor: Actor, effect: Exclude<Effect, { readonly kind: 'ev
       return replaceBundle(actor);
     case 'reset-authentication':
       return resetAuthentication(actor, effect.uid);
+    case 'restart-kubelet':
+      return restartKubelet(actor, machineOf(actor, effect.machine));
+    case 'publish-root-ca-bundle':
+      return publishRootCaBundle(actor);
+    case 'remove-root-ca-bundle':
+      return removeRootCaBundle(actor);
     case 'restart-workload':
       return restartOwner(actor, effect.owner);
     case 'complete':

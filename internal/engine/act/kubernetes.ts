@@ -5,7 +5,8 @@ import {
   restartWorkload,
   whyNotRestartable,
 } from '../../../pkg/kube/index.ts';
-import { parseOwner, viaAny } from '../observe/kubernetes.ts';
+import { viaAny } from '../observe/kubernetes.ts';
+import { parseOwner } from '../observe/workloads.ts';
 import type { Actor } from './actor.ts';
 import { EffectRefusedError } from './effect-error.ts';
 
@@ -31,7 +32,8 @@ export async function restartOwner(actor: Actor, owner: string): Promise<void> {
   });
 }
 
-async function viaPlanes<T>(actor: Actor, work: Parameters<typeof viaAny<T>>[1]): Promise<T> {
+/** Runs `work` through the first API server that answers. */
+export async function viaPlanes<T>(actor: Actor, work: Parameters<typeof viaAny<T>>[1]): Promise<T> {
   const ask = actor.observed.machines.filter((each) => each.role === 'controlplane');
   const reading = await viaAny({ session: actor.session, ask }, work);
   if (!reading.known) throw new EffectRefusedError(reading.message);

@@ -1,36 +1,31 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import {
-  exhaustedBudget,
   type KubeClient,
   listPods,
   listRootCas,
-  listStalePods,
   type PodObject,
   planDrain,
   podsOnNode,
   readAggregatorAuth,
   readLease,
   readTalosAccess,
-  readWorkload,
-  restartAskedAt,
-  rolloutState,
-  type StalePods,
-  type WorkloadName,
-  whyNotRestartable,
 } from '../../../pkg/kube/index.ts';
-import type { Certificate, Fingerprint } from '../../../pkg/pki/index.ts';
-import { CLOCKS_APART_MS } from '../../rotation/gates/clocks-agree.ts';
+import type { Certificate } from '../../../pkg/pki/index.ts';
+import { bundleInUse } from '../../rotation/ca/stages/root-ca-bundle.ts';
 import type {
   AuthenticationReading,
   KubernetesObservation,
   Needs,
   Reading,
-  StaleWorkload,
   TalosAccessReading,
+  TargetMaterial,
 } from '../../rotation/observation.ts';
 import type { MachineRef, Session } from '../session.ts';
 import { readingOf } from '../unknown.ts';
 import { signedBy } from './machine.ts';
+import { bundleOf, readRootCaBundle } from './root-ca.ts';
+import { readServingRequests } from './serving-certificate.ts';
+import { readStaleWorkloads, type WorkloadMemory } from './workloads.ts';
 
 /** What the cluster-wide reading is made from. */
 export interface KubernetesInput {
@@ -43,37 +38,46 @@ export interface KubernetesInput {
   readonly operation: TalosOperation;
   /** How much the wall clock is ahead of the operation's time, milliseconds; 0 where it is behind. */
   readonly aheadMs: number;
-  /** The Kubernetes CA that namespaces should hold. */
-  readonly rootCa: Fingerprint | undefined;
+  /** The operation's time. */
+  readonly now: number;
+  readonly workloads?: WorkloadMemory;
+  /** Whether a kubelet lacks its serving certificate. */
+  readonly awaitsServingCertificate?: boolean;
+  /** The old and the new Kubernetes CA. */
+  readonly rootCa: TargetMaterial | undefined;
   /** The old and the new Talos CA. */
   readonly talosCas: readonly Certificate[];
 }
 
 /** Reads what the next decision needs of the cluster as a whole, through one API server that answers. */
 export async function observeKubernetes(input: KubernetesInput): Promise<KubernetesObservation> {
-  const { needs, operation, rootCa, talosCas } = input;
+  const { needs, rootCa } = input;
   const read = <T>(wanted: boolean, work: (client: KubeClient) => Promise<T>) =>
     wanted ? viaAny(input, work) : undefined;
-  const published = operation.status.conditions.find(
-    (each) => each.type === 'RootCaPublished' && each.status === 'True',
-  );
-  const [authentication, roots, stalePods, talosAccess, draining, unreadyControlPlanePods, controllerManager] =
-    await Promise.all([
-      read(needs.authentication, readAuthentication),
-      read(needs.rootCa && rootCa !== undefined, (client) => readRootCas(client, rootCa)),
-      read(needs.stalePods && published !== undefined, (client) =>
-        // Pods tell the wall clock's time.
-        readStale(client, operation, { at: Date.parse(published?.lastTransitionTime ?? ''), aheadMs: input.aheadMs }),
-      ),
-      read(needs.talosAccess, (client) => readAccess(client, talosCas)),
-      read(needs.draining !== undefined, (client) => readDraining(client, needs.draining ?? '', input)),
-      read(needs.controlPlanePods, readUnready),
-      read(needs.controllerManager, (client) => readControllerManager(client, input.machines)),
-    ]);
+  const [
+    authentication,
+    roots,
+    pods,
+    talosAccess,
+    draining,
+    unreadyControlPlanePods,
+    controllerManager,
+    servingRequests,
+  ] = await Promise.all([
+    read(needs.authentication, readAuthentication),
+    read(needs.rootCa && rootCa !== undefined, (client) => readRootCas(client, rootCa)),
+    observePods(input),
+    read(needs.talosAccess, (client) => readAccess(client, input)),
+    read(needs.draining !== undefined, (client) => readDraining(client, needs.draining ?? '', input)),
+    read(needs.controlPlanePods, readUnready),
+    read(needs.controllerManager, (client) => readControllerManager(client, input.machines)),
+    read(input.awaitsServingCertificate === true, readServingRequests),
+  ]);
   return {
     ...(authentication === undefined ? {} : { authentication }),
     ...(roots === undefined ? {} : { rootCa: roots }),
-    ...(stalePods === undefined ? {} : { stalePods }),
+    ...pods,
+    ...(servingRequests === undefined ? {} : { servingRequests }),
     ...(talosAccess === undefined ? {} : { talosAccess }),
     ...(draining === undefined ? {} : { draining }),
     ...(unreadyControlPlanePods === undefined ? {} : { unreadyControlPlanePods }),
@@ -90,8 +94,13 @@ export async function viaAny<T>(
 }
 
 /** Who signed what programs in the cluster present to the Talos API; the keys beside it stay where they are. */
-async function readAccess(client: KubeClient, authorities: readonly Certificate[]): Promise<TalosAccessReading[]> {
-  return (await readTalosAccess(client)).map(({ namespace, name, pods, certificate }) => {
+async function readAccess(
+  client: KubeClient,
+  { operation, talosCas: authorities }: KubernetesInput,
+): Promise<TalosAccessReading[]> {
+  // Pod names only improve the message of a blocked rotation.
+  const withoutPods = operation.status.reason !== 'RenewingTalosAccess' || operation.status.phase !== 'Paused';
+  return (await readTalosAccess(client, { withoutPods })).map(({ namespace, name, pods, certificate }) => {
     const issuer = authorities.find((each) => certificate !== undefined && signedBy(certificate, each));
     return { name: `${namespace}/${name}`, pods, ...(issuer === undefined ? {} : { issuer: issuer.fingerprint }) };
   });
@@ -110,82 +119,31 @@ async function readAuthentication(client: KubeClient): Promise<AuthenticationRea
   return { present: true, uid: found.uid, requestheader: found.requestHeaderCas, client: found.clientCas };
 }
 
-async function readRootCas(client: KubeClient, expected: Fingerprint | undefined) {
+async function readRootCas(client: KubeClient, material: TargetMaterial | undefined) {
+  const expected = [material?.new.fingerprint, `${material?.new.fingerprint},${material?.old.fingerprint}`];
   const all = (await listRootCas(client)).filter((each) => !each.leaving);
-  const stale = all.filter(({ fingerprints }) => fingerprints.length !== 1 || fingerprints[0] !== expected);
+  const stale = all.filter(({ fingerprints }) => !expected.includes(fingerprints.join()));
   return { total: all.length, stale: stale.map((each) => each.namespace) };
 }
 
-/**
- * Pods tell the time of an API server: by one that is ahead, as far as it may be when a rotation begins, those that were
- * made just before the new root CA would be new. One too many is listed rather than one too few.
- */
-async function readStale(
-  client: KubeClient,
-  operation: TalosOperation,
-  /** When the new root CA was published by the operation's time, and how far the wall clock is ahead of that. */
-  published: { readonly at: number; readonly aheadMs: number },
-): Promise<StaleWorkload[]> {
-  const stale = await listStalePods(client, { startedBefore: published.at + published.aheadMs + CLOCKS_APART_MS });
-  const asks = operation.spec.restartWorkloads === 'Rolling';
-  const workloads = await Promise.all(
-    stale.map(async (each): Promise<StaleWorkload | undefined> => {
-      const workload = asks ? workloadOf(each) : undefined;
-      const common = { owner: ownerText(each), pods: each.pods.length, restartable: each.restartable };
-      if (workload === undefined) return common;
-      const rollout = await readRollout(client, workload, published.at);
-      return rollout === 'replaced' ? undefined : { ...common, ...rollout };
-    }),
-  );
-  return workloads.filter((each) => each !== undefined);
-}
-
-/**
- * Whether a rollout is under way; where none is, what would keep a new one from replacing pods. `replaced` where one that was
- * asked for after the root CA was published is over: its pods are new, whatever a clock that was put back makes of their age.
- */
-async function readRollout(
-  client: KubeClient,
-  workload: WorkloadName,
-  publishedAt: number,
-): Promise<Pick<StaleWorkload, 'restart' | 'heldBy'> | 'replaced'> {
-  const object = await readWorkload(client, workload);
-  const why = whyNotRestartable(object);
-  if (why !== undefined) return { heldBy: why };
-  const rollout = rolloutState(workload.kind, object);
-  const since = restartAskedAt(object);
-  if (!rollout.done) {
-    return { restart: { message: rollout.message, ...(since !== undefined && { since }) } };
-  }
-  // What is asked for is written in whole seconds.
-  if (since !== undefined && since >= publishedAt - (publishedAt % 1_000)) return 'replaced';
-  const budget = await exhaustedBudget(client, workload.namespace, object);
-  if (budget === undefined) return {};
-  return { heldBy: `PodDisruptionBudget ${budget.name}: ${budget.message}` };
-}
-
-function workloadOf({ owner, namespace, name }: StalePods): WorkloadName | undefined {
-  return owner === 'Deployment' || owner === 'StatefulSet' || owner === 'DaemonSet'
-    ? { kind: owner, namespace, name }
+/** The root CA bundle, and then the workloads that started before it. */
+async function observePods(input: KubernetesInput): Promise<Pick<KubernetesObservation, 'rootCaBundle' | 'stalePods'>> {
+  const { needs, operation, rootCa, now, aheadMs, workloads = {} } = input;
+  const expected = rootCa === undefined ? [] : bundleOf(operation, rootCa);
+  const rootCaBundle = needs.rootCaBundle
+    ? await viaAny(input, (client) => readRootCaBundle(client, expected))
     : undefined;
-}
-
-/** How messages name a workload; `parseOwner` reads it back. */
-export function ownerText({ namespace, owner, name }: Pick<StalePods, 'namespace' | 'owner' | 'name'>): string {
-  return `${namespace}/${owner}/${name}`;
-}
-
-/** The workload behind such a text. Throws for one that no rollout can restart. */
-export function parseOwner(text: string): WorkloadName {
-  const [namespace, kind, name] = text.split('/');
-  if (
-    namespace === undefined ||
-    name === undefined ||
-    (kind !== 'Deployment' && kind !== 'StatefulSet' && kind !== 'DaemonSet')
-  ) {
-    throw new Error(`${text} is no workload that can be restarted`);
-  }
-  return { kind, namespace, name };
+  const kubernetes = rootCaBundle === undefined ? {} : { rootCaBundle };
+  if (!needs.stalePods || rootCaBundle?.known === false) return kubernetes;
+  const { stage, conditions } = operation.status;
+  const bundle = bundleInUse({ operation, kubernetes });
+  const published = conditions.find((each) => each.type === 'RootCaPublished' && each.status === 'True');
+  // A scan is of no use until new pods get the new CA.
+  if (stage === 'Accepting' ? bundle?.missing.length !== 0 : stage === 'Issuing' && published === undefined)
+    return kubernetes;
+  const publishedAt = published === undefined ? Number.POSITIVE_INFINITY : Date.parse(published.lastTransitionTime);
+  const query = { operation, now, aheadMs, publishedAt, bundledAt: bundle?.since ?? new Map<string, number>() };
+  return { ...kubernetes, stalePods: await viaAny(input, (client) => readStaleWorkloads(client, query, workloads)) };
 }
 
 /** When the drain under way began, by the wall clock, which pods tell too. */

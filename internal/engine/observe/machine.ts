@@ -30,6 +30,7 @@ import type { Session } from '../session.ts';
 import { readingOf } from '../unknown.ts';
 import { readApiServer } from './api-server.ts';
 import { clockAheadMs, type Heartbeats } from './heartbeats.ts';
+import { lacksServingCertificate } from './serving-certificate.ts';
 import { type ConfigReader, digestOf, type ReplacedCas } from './standing.ts';
 
 /** Everything that the observation of one machine is made from. */
@@ -93,7 +94,7 @@ async function readTalos(
   { machine, state, configs, replaced }: MachineInput,
 ): Promise<TalosReading> {
   const isPlane = machine.role === 'controlplane';
-  const [version, bootId, active, kept, services, pki, plane] = await Promise.all([
+  const [version, bootId, active, { kept, isFromDisk }, services, pki, plane] = await Promise.all([
     client.version(),
     client.bootId(),
     client.configuration('active'),
@@ -105,14 +106,19 @@ async function readTalos(
   const text = active.config.expose();
   const read = configs.read(text, { state, replaced }, `the configuration of ${machine.name}`);
   const { digest, standing, unfit, apiServerPort } = read;
+  const newCa = standing.kubernetes.stage === 'Dropping' ? state.record?.targets.kubernetes?.certificate : undefined;
+  const lacksCertificate =
+    newCa !== undefined && (await lacksServingCertificate(client, text, (leaf) => signedBy(leaf, newCa)));
   return {
     version: version.tag.replace(/^v/, ''),
     bootId,
     configDigest: digest,
     ...(kept === undefined ? {} : { keptDigest: kept === text ? digest : digestOf(kept) }),
+    ...(!isFromDisk && { hidesState: true }),
     standing,
     ...(unfit === undefined ? {} : { unfit }),
     ...(apiServerPort === undefined ? {} : { apiServerPort }),
+    ...(lacksCertificate && { lacksServingCertificate: true }),
     pki,
     kubelet: toService(services.find((service) => service.id === 'kubelet')),
     ...(plane === undefined
@@ -123,15 +129,17 @@ async function readTalos(
 
 /**
  * The configuration that the next boot starts with: the file on the STATE partition, and where the machine does not show
- * that file (Talos 1.14 on metal mounts STATE detached, for itself alone: `blockautomaton.WithDetached`) what was stored
+ * that file (Talos 1.12 and later on metal mounts STATE detached, for itself alone: `blockautomaton.WithDetached`) what was stored
  * last. `undefined` where nothing was stored in this boot: the disk then holds what was active at its start.
  */
-async function readKept(client: TalosMachine): Promise<string | undefined> {
+async function readKept(client: TalosMachine): Promise<{ kept: string | undefined; isFromDisk: boolean }> {
   const options = { deadlineMs: KEPT_DEADLINE_MS };
   const file = await shown(NO_FILE, async () =>
     (await client.readFile('/system/state/config.yaml', options)).toString('utf8'),
   );
-  return file ?? shown(['not-found'], async () => (await client.configuration('persistent')).config.expose());
+  const kept =
+    file ?? (await shown(['not-found'], async () => (await client.configuration('persistent')).config.expose()));
+  return { kept, isFromDisk: file !== undefined };
 }
 
 /** As long as for other readings: files have two minutes of their own, in which everything else in the picture grows old. */

@@ -16,6 +16,7 @@ import { observeMachine } from './machine.ts';
 import { locate, observeRefusals } from './refusals.ts';
 import { type ConfigReader, createConfigReader, replacedBy } from './standing.ts';
 import { lookForUnlisted, type Members } from './unlisted.ts';
+import type { WorkloadMemory } from './workloads.ts';
 
 /** What one run remembers between observations; all of it can be read again. */
 export interface Memory {
@@ -24,6 +25,7 @@ export interface Memory {
   readonly heartbeats: Heartbeats;
   readonly time: OperationTime;
   readonly members: Members;
+  readonly workloads: WorkloadMemory;
 }
 
 /** Nothing remembered yet. */
@@ -33,6 +35,7 @@ export function createMemory(clock: Clock, configs: ConfigReader = createConfigR
     configs,
     heartbeats: createHeartbeats(clock),
     time: createOperationTime(clock),
+    workloads: {},
     members: { asked: new Map(), listed: new Set() },
   };
 }
@@ -96,7 +99,10 @@ export async function observe(input: ObserveInput): Promise<Observed> {
     needs,
     operation,
     aheadMs: Math.max(0, ports.clock.now() - memory.time.now(operation)),
-    rootCa: changesOf(state).find((change) => change.target === 'kubernetes')?.new.certificate.fingerprint,
+    now: memory.time.now(operation),
+    workloads: memory.workloads,
+    awaitsServingCertificate: machines.some(({ talos }) => talos.known && talos.value.lacksServingCertificate),
+    rootCa: store.material?.kubernetes,
     talosCas: changesOf(state)
       .filter((change) => change.target === 'talos')
       .flatMap((change) => [change.old.certificate, change.new.certificate]),

@@ -32,6 +32,7 @@ const FILES: Readonly<Record<string, Content>> = {
   '/system/secrets/kubernetes/kube-apiserver/etcd-client-ca.crt': etcdTrust,
   '/etc/kubernetes/pki/ca.crt': ({ machine }) => writeCertificates(machine.taken.kubelet),
   '/etc/kubernetes/bootstrap-kubeconfig': (boot) => bootstrapKubeconfig(boot),
+  '/var/lib/kubelet/pki/kubelet.crt': ({ machine }) => machine.kubelet.servingCertificate,
   '/var/lib/kubelet/pki/kubelet-client-current.pem': ({ lab, machine }) => {
     const issuer = machine.kubelet.clientIssuer;
     if (issuer === undefined) return undefined;

@@ -1,15 +1,19 @@
 import {
   cordonNode,
+  createRootCaPolicy,
   deleteAggregatorAuth,
   drainRound,
   isKubeError,
   type KubeClient,
+  ROOT_CA_POLICY,
   readAggregatorAuth,
   restartWorkload,
   withDryRun,
+  writeRootCa,
 } from '../../../pkg/kube/index.ts';
 import { type ListedMachine, parseOwner } from '../../engine/index.ts';
 import { authenticationReset } from '../../rotation/ca/stages/authentication-reset.ts';
+import { isRestartedBy } from '../../rotation/ca/stages/workloads-restarted.ts';
 import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import type { CaRotationRequest } from '../request.ts';
@@ -17,7 +21,7 @@ import type { NamedPlan } from './plan.ts';
 
 /** What an API server said to a change that it was asked to check and not to make. */
 export interface KubeDryRunResult {
-  readonly change: 'cordon' | 'drain' | 'reset-authentication' | 'restart-workload';
+  readonly change: 'cordon' | 'drain' | 'reset-authentication' | 'restart-workload' | 'publish-root-ca-bundle';
   /** The Node, the ConfigMap or the workload. */
   readonly object: string;
   /** What would be in the way now, or is to be known; empty where it would simply be done. */
@@ -28,7 +32,7 @@ export interface KubeDryRunResult {
 export interface KubeDryRunOptions {
   readonly view: Pick<ClusterView, 'session' | 'controlPlanes'>;
   readonly request: Pick<CaRotationRequest, 'targets' | 'restartWorkloads'>;
-  readonly plan: Pick<NamedPlan, 'podsToRestart'>;
+  readonly plan: Pick<NamedPlan, 'podsToRestart' | 'skipsDrain' | 'publishesRootCaBundle'>;
   /** Written where a rollout would be asked for, ms since the epoch. */
   readonly now: number;
 }
@@ -48,7 +52,7 @@ async function checkAll(
 ): Promise<KubeDryRunResult[]> {
   const targets = descriptorsOf(request.targets);
   const results: KubeDryRunResult[] = [];
-  for (const { name, node } of targets.some(({ rolled }) => rolled) ? planes : []) {
+  for (const { name, node } of targets.some(({ rolled }) => rolled) && !plan.skipsDrain ? planes : []) {
     const object = node?.name ?? name;
     results.push({ change: 'cordon', object, found: await answered(() => cordon(client, object)) });
     results.push({ change: 'drain', object, found: await answered(() => drain(client, object)) });
@@ -57,8 +61,14 @@ async function checkAll(
     const found = await answered(() => reset(client));
     results.push({ change: 'reset-authentication', object: AUTHENTICATION, found });
   }
-  const workloads = request.restartWorkloads === 'Rolling' ? plan.podsToRestart : [];
-  for (const { owner } of workloads.filter(({ restartable }) => restartable)) {
+  if (plan.publishesRootCaBundle) {
+    results.push({
+      change: 'publish-root-ca-bundle',
+      object: ROOT_CA_POLICY,
+      found: await answered(() => publish(client, now)),
+    });
+  }
+  for (const { owner } of plan.podsToRestart.filter((each) => isRestartedBy(request.restartWorkloads, each))) {
     const found = await answered(() => restart(client, owner, now));
     results.push({ change: 'restart-workload', object: owner, found });
   }
@@ -98,6 +108,12 @@ async function reset(client: KubeClient): Promise<string[]> {
   return [];
 }
 
+async function publish(client: KubeClient, now: number): Promise<string[]> {
+  await createRootCaPolicy(client);
+  await writeRootCa(client, { namespace: 'kube-system', bundledAt: new Date(now).toISOString() });
+  return [];
+}
+
 async function restart(client: KubeClient, owner: string, now: number): Promise<string[]> {
   await restartWorkload(client, parseOwner(owner), now);
   return [];
@@ -107,6 +123,7 @@ const WOULD: Readonly<Record<KubeDryRunResult['change'], string>> = {
   cordon: 'may be cordoned',
   drain: 'may be drained',
   'reset-authentication': 'may be reset',
+  'publish-root-ca-bundle': 'may be created',
   'restart-workload': 'may be restarted',
 };
 

@@ -5,6 +5,7 @@ import type { ListedMachine } from '../../engine/index.ts';
 import type { ClusterContext, ClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { checkKubernetes, type KubeDryRunResult } from './dry-run-kubernetes.ts';
+import { mayCancelTry } from './pending-try.ts';
 import type { CaRotationPlan } from './plan.ts';
 
 /** What one machine said to the configuration of one stage. */
@@ -59,6 +60,13 @@ async function checkMachine(
 ): Promise<DryRunResult[]> {
   return view.session.talos(machine, async (client) => {
     const { tag } = await client.version();
+    if (await mayCancelTry(client, tag)) {
+      throw new OperationError(
+        'refused',
+        `${machine.name} may be running a config applied with --mode try; on Talos ${tag} a dry run would cancel its rollback`,
+        'Let the trial end, apply the config that you want with talosctl apply-config, and run the dry run again.',
+      );
+    }
     let config = (await client.configuration('active')).config.expose();
     const results: DryRunResult[] = [];
     const options = { talosVersion: tag.replace(/^v/, ''), where: `the configuration of ${machine.name}` };

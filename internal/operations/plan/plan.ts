@@ -15,6 +15,7 @@ import type { ClusterContext, ClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { draftOperation } from '../operations.ts';
 import { type CaRotationRequest, settingsOf, specOf } from '../request.ts';
+import { drainWarnings } from './drain-warnings.ts';
 import { expiryWarnings } from './expiry-warnings.ts';
 import { measuredDurations } from './measured.ts';
 import { reachabilityWarnings } from './reachability.ts';
@@ -26,6 +27,8 @@ export interface PodsToRestart {
   readonly pods: readonly string[];
   /** Whether `--restart-workloads` can restart them; others are their owner's to replace. */
   readonly restartable: boolean;
+  /** Set for the workloads that the `System` policy restarts. */
+  readonly system?: NonNullable<StalePods['system']>;
 }
 
 /** What the plan of a rotation says of the programs in the cluster. */
@@ -70,6 +73,7 @@ export async function planCaRotation(
       ...leftRecord(observation, request),
       ...settleWarning(request),
       ...plan.warnings,
+      ...(plan.reboots.atMost === 0 ? [] : await drainWarnings(view, observation)),
       ...closed,
       ...warnings,
       ...kubelets,
@@ -135,7 +139,7 @@ async function kubeletsOfCa(
   if (found.length === 0) return [];
   const names = `${found.slice(0, NAMED).join(', ')}${found.length > NAMED ? ` and ${found.length - NAMED} more` : ''}`;
   return [
-    `Kubelets serve certificates of the Kubernetes CA (rotate-server-certificates): ${names}. From Issuing, when kube-root-ca.crt is the new CA, until a machine has dropped the old one, programs that verify kubelets with it (metrics-server) refuse them. In Dropping each kubelet asks for a new one, and whoever approves that must be running.`,
+    `Kubelets serve certificates of the Kubernetes CA (rotate-server-certificates): ${names}. In Dropping each kubelet requests a new one, so the CSR approver must be running: Ichor waits for each certificate. Without the root CA bundle, clients that verify kubelets (metrics-server) reject them from Issuing until then.`,
   ];
 }
 
@@ -195,9 +199,10 @@ function accessText({ pods, certificate, problem }: TalosAccessSecret, ca: Certi
 }
 
 function podsOf(stale: readonly StalePods[]): PodsToRestart[] {
-  return stale.map(({ namespace, owner, name, pods, restartable }) => ({
+  return stale.map(({ namespace, owner, name, pods, restartable, system }) => ({
     owner: `${namespace}/${owner}/${name}`,
     pods,
     restartable,
+    ...(system !== undefined && { system }),
   }));
 }

@@ -4,6 +4,7 @@ import type { MachineObservation } from '../../rotation/observation.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { trustedBy } from '../completion.ts';
 import { draftOperation, operationUnderWay } from '../operations.ts';
+import { currentStaleWorkloads, type StaleWorkloads } from '../stale-workloads.ts';
 import { driftOf } from './drift.ts';
 
 /** The live state of a cluster. */
@@ -14,6 +15,8 @@ export interface ClusterStatus {
   readonly machines: readonly MachineStatus[];
   /** Why the list of nodes may be incomplete. */
   readonly incomplete: string | null;
+  /** Absent if no workload needs a restart. */
+  readonly staleWorkloads?: StaleWorkloads | undefined;
   readonly drift: readonly string[];
   readonly operation: OperationSummary | null;
 }
@@ -34,6 +37,7 @@ export async function clusterStatus({ store, view, clock }: ClusterContext): Pro
     certificates: certificatesOf(bundle, now),
     machines: observation.machines.map(machineStatus),
     incomplete: observation.machinesIncomplete ?? null,
+    staleWorkloads: await currentStaleWorkloads({ store, view }, observation),
     drift: driftOf(observation),
     operation: underWay === undefined ? null : operationStatus(underWay),
   };

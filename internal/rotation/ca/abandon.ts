@@ -10,6 +10,7 @@ import { apiServerUnclear } from '../proof.ts';
 import { mayStillLand } from '../quiescence.ts';
 import { readmit } from './evacuation.ts';
 import { conditionOf } from './stages/condition.ts';
+import { mayHoldBundle, rootCaBundleRemoved } from './stages/root-ca-bundle.ts';
 
 /**
  * A deleted rotation is abandoned while it can be: the new certificate
@@ -30,8 +31,20 @@ export function abandoned(context: Context): Decision | undefined {
     // Time alone ends it: not even another boot does.
     return waitFor({ reason: 'NotQuiescent', message, machines: [] });
   }
-  return takeBack(context) ?? readmit(context) ?? letGo(context, why);
+  return takeBack(context) ?? readmit(context) ?? restoreRootCa(context) ?? letGo(context, why);
 }
+
+/** Removes the root CA bundle. If the Kubernetes API stays unavailable, the last message says how to do it by hand. */
+function restoreRootCa(context: Context): Decision | undefined {
+  const reading = context.observation.kubernetes.rootCaBundle;
+  if (context.stage === 'Pending' || reading === undefined) return undefined;
+  if (reading.known) return rootCaBundleRemoved(context);
+  if (!mayHoldBundle(context) || !isPatient(context)) return undefined;
+  return waitFor({ reason: 'RemovingRootCABundle', message: `kube-root-ca.crt: ${reading.message}` });
+}
+
+const BUNDLE_LEFT =
+  '; the root CA bundle could not be removed: run kubectl delete validatingadmissionpolicybinding,validatingadmissionpolicy ichor-root-ca-bundle';
 
 /**
  * Before it has gone on with another operation's record it has told nobody anything: what that
@@ -238,6 +251,6 @@ function letGo(context: Context, why: string): Decision {
     kind: 'act',
     effect: { kind: 'abandon', uncordon: [...names].filter((name) => name !== undefined).sort() },
     reason: 'Abandoning',
-    message: `abandoned in ${context.stage}: ${why}${kept.length === 0 ? '' : `; ${kept.join(', ')} may still trust the new ones`}${leftWithoutRecord(context)}`,
+    message: `abandoned in ${context.stage}: ${why}${kept.length === 0 ? '' : `; ${kept.join(', ')} may still trust the new ones`}${leftWithoutRecord(context)}${mayHoldBundle(context) ? BUNDLE_LEFT : ''}`,
   };
 }

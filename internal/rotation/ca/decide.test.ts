@@ -124,7 +124,7 @@ describe('a stage in a situation', () => {
     ],
     [
       'there are two control planes',
-      { controlPlanes: 2 },
+      { controlPlanes: 2, targets: ['talos', 'etcd'] },
       { Pending: ['blocked', 'ClusterTransitioning'], Finalizing: ['act', 'Completed'] },
       ['act', 'StageProved'],
     ],
@@ -363,18 +363,26 @@ describe('what the next observation must hold', () => {
   }
 
   it.each([
-    ['Pending', ALL, ['unlisted', 'controlPlanePods']],
-    ['Accepting', ALL, ['authentication', 'unlisted', 'controlPlanePods']],
-    ['AwaitingCredentials', ALL, ['authentication', 'unlisted', 'controlPlanePods']],
-    ['Issuing', ALL, ['etcdServed', 'rootCa', 'stalePods', 'talosAccess', 'unlisted', 'controlPlanePods']],
-    ['Dropping', ALL, ['controllerManager', 'unlisted', 'controlPlanePods']],
+    ['Pending', ALL, ['rootCaBundle', 'unlisted', 'controlPlanePods']],
+    ['Accepting', ALL, ['authentication', 'rootCaBundle', 'stalePods', 'unlisted', 'controlPlanePods']],
+    ['AwaitingCredentials', ALL, ['authentication', 'rootCaBundle', 'stalePods', 'unlisted', 'controlPlanePods']],
+    [
+      'Issuing',
+      ALL,
+      ['etcdServed', 'rootCa', 'rootCaBundle', 'stalePods', 'talosAccess', 'unlisted', 'controlPlanePods'],
+    ],
+    ['Dropping', ALL, ['authentication', 'controllerManager', 'unlisted', 'controlPlanePods']],
     ['Dropping', ['etcd'], ['controlPlanePods']],
-    ['Finalizing', ALL, ['authentication', 'unlisted', 'controlPlanePods', 'refusals']],
+    ['Finalizing', ALL, ['authentication', 'rootCaBundle', 'stalePods', 'unlisted', 'controlPlanePods', 'refusals']],
     ['Done', ALL, []],
     ['Accepting', ['talos'], ['unlisted', 'controlPlanePods']],
     ['Issuing', ['talos'], ['talosAccess', 'unlisted', 'controlPlanePods']],
     ['Finalizing', ['etcd'], ['controlPlanePods', 'refusals']],
-    ['Finalizing', ['kubernetes'], ['authentication', 'unlisted', 'controlPlanePods', 'refusals']],
+    [
+      'Finalizing',
+      ['kubernetes'],
+      ['authentication', 'rootCaBundle', 'stalePods', 'unlisted', 'controlPlanePods', 'refusals'],
+    ],
     ['Finalizing', ['kubernetes-aggregator'], ['authentication', 'controlPlanePods', 'refusals']],
   ] as const)('%s of %j', (stage, targets, expected) => {
     expect(needs(stage, targets)).toEqual(expected);

@@ -94,12 +94,15 @@ function paused({ observation }: Context): Decision | undefined {
 export function needsOf({ operation, store }: Pick<Observation, 'operation' | 'store'>): Needs {
   const { stage, caRotation } = operation.status;
   const targets = descriptorsOf(targetsOf({ operation, store }));
+  const isBundleGone = caRotation.rootCaBundle?.state === 'Removing' || caRotation.rootCaBundle?.state === 'Removed';
   const isAsked = (part: ReadingName) => targets.some(({ needs }) => needs[caStageOf(stage)]?.includes(part));
   return {
     etcdServed: isAsked('etcdServed'),
     authentication: isAsked('authentication'),
     rootCa: isAsked('rootCa'),
-    stalePods: isAsked('stalePods'),
+    rootCaBundle: isAsked('rootCaBundle'),
+    // Removing the bundle also removes the times that pods are compared with.
+    stalePods: isAsked('stalePods') && !(stage === 'Finalizing' && isBundleGone),
     talosAccess: isAsked('talosAccess'),
     controllerManager: isAsked('controllerManager'),
     // Asked of discovery in every stage: what has no Node is cut off with the old CA, and may join at any time.

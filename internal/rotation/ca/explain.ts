@@ -121,6 +121,12 @@ export function wordsFor(effect: Effect): string {
       return 'replace secrets.yaml';
     case 'reset-authentication':
       return 'delete extension-apiserver-authentication, so that the API servers write it anew';
+    case 'restart-kubelet':
+      return `restart the kubelet on ${effect.machine}`;
+    case 'publish-root-ca-bundle':
+      return 'write both Kubernetes CAs to every kube-root-ca.crt';
+    case 'remove-root-ca-bundle':
+      return 'restore kube-root-ca.crt and delete its admission policy';
     case 'restart-workload':
       return `restart ${effect.owner}`;
     case 'complete':

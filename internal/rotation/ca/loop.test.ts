@@ -67,14 +67,14 @@ describe('a rotation that nothing disturbs', () => {
   );
 
   it('reboots three control planes six times, each twice, where the new leaf is seen to be served', () => {
-    expect(reboots(rotate({ targets: ['etcd'] }))).toEqual(['cp1', 'cp2', 'cp3', 'cp1', 'cp2', 'cp3']);
+    expect(reboots(rotate({ targets: ['etcd'] }))).toEqual(['cp2', 'cp3', 'cp1', 'cp2', 'cp3', 'cp1']);
   });
 
   it('reboots them nine times where no probe reaches etcd', () => {
     const world = rotate({ targets: ['etcd'], probes: false });
 
     expect(wrong(world)).toEqual([]);
-    expect(reboots(world)).toEqual(['cp1', 'cp2', 'cp3', 'cp1', 'cp2', 'cp3', 'cp1', 'cp2', 'cp3']);
+    expect(reboots(world)).toEqual(['cp2', 'cp3', 'cp1', 'cp2', 'cp3', 'cp1', 'cp2', 'cp3', 'cp1']);
   });
 
   it('tells control planes one at a time, then the canary, then the other workers; workers first of the Kubernetes CA that goes', () => {
@@ -169,7 +169,7 @@ function once(when: (world: World) => boolean, at: (world: World) => void, optio
 
 /** In this stage, once this many effects of it have happened. */
 const during =
-  (stage: CaStage, effects = 2) =>
+  (stage: CaStage, effects = stage === 'Finalizing' ? 1 : 2) =>
   (world: World) =>
     world.stage === stage && world.happened.filter((each) => each.stage === stage).length >= effects;
 
@@ -293,7 +293,7 @@ describe('a rotation in a cluster in which other things happen', () => {
     });
 
     expect(wrong(world)).toEqual([]);
-    expect(reboots(world).slice(0, 2)).toEqual(['cp1', 'cp1']);
+    expect(reboots(world).slice(0, 4)).toEqual(['cp2', 'cp3', 'cp1', 'cp1']);
   });
 
   it('a reboot that is always swallowed stops the rotation after twenty minutes, with four requests', () => {
@@ -302,7 +302,7 @@ describe('a rotation in a cluster in which other things happen', () => {
     world.run(1_000);
 
     expect(world.operation.status).toMatchObject({ stage: 'Accepting', reason: 'RebootOverdue' });
-    expect(reboots(world)).toEqual(['cp1', 'cp1', 'cp1', 'cp1']);
+    expect(reboots(world)).toEqual(['cp2', 'cp3', 'cp1', 'cp1', 'cp1', 'cp1']);
     expect(world.cluster.broken).toEqual([]);
   });
 });

@@ -11,12 +11,6 @@ export interface Durations {
   readonly apiServerRestartMs: number;
   /** How much of that the kube-apiserver of that machine does not answer. */
   readonly apiServerPauseMs: number;
-  /**
-   * The same two where the kubelet goes on: it ends the static pods before it starts new ones, and starts them
-   * at one of its next looks. A kubelet that restarts with them starts them at once.
-   */
-  readonly apiServerSlowRestartMs: number;
-  readonly apiServerSlowPauseMs: number;
   /** From an apply that restarts nothing to its proof. */
   readonly applyMs: number;
   /** One batch of workers. */
@@ -36,8 +30,6 @@ const SEEN: Durations = {
   apiServerAwayMs: 40_000,
   apiServerRestartMs: 23_000,
   apiServerPauseMs: 5_000,
-  apiServerSlowRestartMs: 60_000,
-  apiServerSlowPauseMs: 45_000,
   applyMs: 3_000,
   workerMs: 5_000,
 };
@@ -52,11 +44,7 @@ export function durationsOf(measured: Partial<Durations>): Durations {
 /** From an apply to the proof of a control plane, ms. */
 export function tellMs(context: Context, durations: Durations): number {
   if (!anyTarget(context, (target) => target.restartsApiServer)) return durations.applyMs;
-  return restartsKubelet(context) ? durations.apiServerRestartMs : durations.apiServerSlowRestartMs;
-}
-
-function restartsKubelet(context: Context): boolean {
-  return anyTarget(context, (target) => target.restartsKubelet);
+  return durations.apiServerRestartMs;
 }
 
 /** What will not answer, how often and for how long. */
@@ -71,7 +59,7 @@ export function outagesOf(context: Context, stages: readonly PlanStage[], durati
     outages.push({
       what: `${server}, while it restarts`,
       times: passes * planes,
-      aboutMsEach: restartsKubelet(context) ? durations.apiServerPauseMs : durations.apiServerSlowPauseMs,
+      aboutMsEach: durations.apiServerPauseMs,
     });
   }
   if (reboots > 0) {

@@ -1,8 +1,17 @@
-import type { Settings, Step } from '../context.ts';
+import type { CaStage } from '../../../api/v1alpha1/index.ts';
+import type { Context, Settings, Step } from '../context.ts';
 import { aggregatorSettled } from './stages/aggregator-settled.ts';
 import { authenticationReset } from './stages/authentication-reset.ts';
+import {
+  bundleInUse,
+  projectionMs,
+  rootCaBundled,
+  rootCaBundleRemoved,
+  rootCaProjected,
+} from './stages/root-ca-bundle.ts';
 import { rootCaPublished } from './stages/root-ca-published.ts';
 import { talosAccessRenewed } from './stages/talos-access-renewed.ts';
+import { workloadsListed } from './stages/workloads-listed.ts';
 import { workloadsRestarted } from './stages/workloads-restarted.ts';
 
 /** What a settle waits for, and about how long. */
@@ -14,6 +23,15 @@ export interface SettleText {
 /** Publication took 7 to 20 s after a restart of kube-controller-manager (`measured`). */
 const PUBLICATION_MS = 20_000;
 
+/** Whether a settle step waits for anything in this stage of this rotation. */
+export function isPlanned({ observation }: Context, stage: CaStage, step: Step): boolean {
+  const hasBundle = bundleInUse(observation) !== undefined;
+  if (step === rootCaBundled || step === rootCaProjected || step === rootCaBundleRemoved) return hasBundle;
+  if (step === rootCaPublished) return !hasBundle;
+  if (step === workloadsRestarted) return hasBundle || stage === 'Issuing';
+  return step !== workloadsListed;
+}
+
 /** How the plan words a settle of a target. */
 export function settleText(step: Step, settings: Settings): SettleText {
   switch (step) {
@@ -22,6 +40,15 @@ export function settleText(step: Step, settings: Settings): SettleText {
         text: `extension-apiserver-authentication holds the new aggregator CA, and extension API servers had ${inSeconds(settings.aggregatorSettleMs)} to read it`,
         ms: settings.aggregatorSettleMs,
       };
+    case rootCaBundled:
+      return { text: 'kube-root-ca.crt holds both Kubernetes CAs in every namespace', ms: 0 };
+    case rootCaProjected:
+      return {
+        text: `kubelets have had ${inSeconds(projectionMs(settings))} since then to update running pods`,
+        ms: 0,
+      };
+    case rootCaBundleRemoved:
+      return { text: 'kube-root-ca.crt holds the new CA alone, and its admission policy is deleted', ms: 0 };
     case rootCaPublished:
       return { text: 'kube-root-ca.crt is the new CA in every namespace', ms: PUBLICATION_MS };
     case talosAccessRenewed:

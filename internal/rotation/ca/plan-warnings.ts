@@ -1,5 +1,8 @@
 import type { Fingerprint } from '../../../pkg/pki/index.ts';
 import { anyTarget, type Context, controlPlanes, isKnown } from '../context.ts';
+import { drainsNodes } from './drain-policy.ts';
+import { nodeWarnings } from './plan-nodes.ts';
+import { podWarnings } from './plan-pods.ts';
 import { short, type TargetDescriptor } from './targets/descriptor.ts';
 
 /** What whoever starts the rotation should know before, the most important first. */
@@ -7,8 +10,10 @@ export function warningsOf(context: Context): string[] {
   return [
     ...singleControlPlane(context),
     ...withoutNode(context),
+    ...podWarnings(context),
     ...context.targets.flatMap((target) => target.warnings),
     ...context.targets.flatMap((target) => ownersCas(context, target)),
+    ...nodeWarnings(context),
     ...idleHook(context),
     ...context.observation.store.problems,
   ];
@@ -25,7 +30,7 @@ function singleControlPlane(context: Context): string[] {
   if (machine === undefined || others.length > 0) return [];
   if (anyTarget(context, (target) => target.rolled)) {
     return [
-      `${machine.name} is the only control plane: the Kubernetes API is away while it reboots, and its drain evicts what runs on it.`,
+      `${machine.name} is the only control plane: the Kubernetes API is away while it reboots${drainsNodes(context.observation) ? ', and its drain evicts what runs on it' : ''}.`,
     ];
   }
   if (!anyTarget(context, (target) => target.restartsApiServer)) return [];

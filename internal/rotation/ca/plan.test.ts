@@ -94,14 +94,14 @@ describe('the plan', () => {
       ],
       warnings: [
         'Take a snapshot of etcd before you start.',
-        'Control planes are drained and rebooted one at a time; a PodDisruptionBudget that allows no disruption holds the rotation.',
+        'Control planes are rebooted one at a time; a PodDisruptionBudget that allows no disruption blocks their drain.',
       ],
       checks: {
         start: [
           'no other operation is under way on this cluster',
           'every machine answers, and the list of machines is complete',
           'no machine that discovery names is without a Node',
-          'the number of control planes is odd',
+          'the number of control planes is odd, if they are rebooted',
           'every machine runs a Talos that can do it',
           'old and new certificate authorities pass every check',
           'every machine carries what secrets.yaml holds',
@@ -127,7 +127,7 @@ describe('the plan', () => {
           'every kube-apiserver is ready on its own machine',
           'every Node is Ready in the boot that its machine reports',
           'nobody else has cordoned another control plane',
-          'the number of control planes is odd',
+          'the number of control planes is odd, if they are rebooted',
           "every control plane holds the stage's etcd certificates",
         ],
         stage: [
@@ -266,7 +266,7 @@ describe('the plan', () => {
   });
 
   it('says what is in the way of the start', () => {
-    expect(plan(['talos'], { controlPlanes: 2 }).blocker).toEqual({
+    expect(plan(['etcd'], { controlPlanes: 2 }).blocker).toEqual({
       reason: 'ClusterTransitioning',
       message: 'there are 2 control planes; expected an odd number',
     });
@@ -319,9 +319,9 @@ describe('what will not answer', () => {
     ]);
   });
 
-  it('is longer where the kubelet goes on, which ends a static pod before it starts the next', () => {
+  it('is no longer for the aggregator CA alone, because Ichor restarts the kubelet', () => {
     expect(plan(['kubernetes-aggregator']).unavailable).toEqual([
-      { what: 'one of 3 kube-apiservers, while it restarts', times: 9, aboutMsEach: 45_000 },
+      { what: 'one of 3 kube-apiservers, while it restarts', times: 9, aboutMsEach: 5_000 },
     ]);
     expect(plan(['kubernetes', 'kubernetes-aggregator']).unavailable).toEqual([
       { what: 'one of 3 kube-apiservers, while it restarts', times: 9, aboutMsEach: 5_000 },
@@ -374,7 +374,7 @@ describe('the warnings', () => {
   it('say first what a single control plane costs', () => {
     const alone = { controlPlanes: 1, workers: 0 };
 
-    expect(plan(['etcd'], alone).warnings[0]).toBe(
+    expect(plan(['etcd'], { ...alone, spec: { drain: 'Always' } }).warnings[0]).toBe(
       'cp1 is the only control plane: the Kubernetes API is away while it reboots, and its drain evicts what runs on it.',
     );
     expect(plan(['kubernetes'], alone).warnings[0]).toBe(
@@ -387,14 +387,16 @@ describe('the warnings', () => {
   });
 
   it('are said of a cluster whose control planes were not found, too', () => {
-    expect(plan(['etcd'], { controlPlanes: 0 }).warnings[0]).toBe('Take a snapshot of etcd before you start.');
+    expect(plan(['etcd'], { controlPlanes: 0, workers: 2 }).warnings[0]).toBe(
+      'Take a snapshot of etcd before you start.',
+    );
   });
 
   it('name what each target costs its users', () => {
     const all = plan(ALL).warnings.join('\n');
 
     expect(all).toContain('Take a snapshot of etcd before you start.');
-    expect(all).toContain('Pods that read the root CA once');
+    expect(all).toContain('A pod that reads ca.crt only at startup');
     expect(all).toContain('Extension API servers that read extension-apiserver-authentication once');
     expect(all).toContain('The Secrets of talos.dev ServiceAccounts hold one CA');
   });

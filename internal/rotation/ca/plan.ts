@@ -22,10 +22,12 @@ import { BEFORE_CHANGE, BEFORE_REBOOT, GATE_TEXTS, gatesOfStart, STAGE_PROVED } 
 import type { Observation } from '../observation.ts';
 import { droppedFirstByWorkers } from '../pass.ts';
 import { contextOf } from './decide.ts';
+import { drainsNodes } from './drain-policy.ts';
 import { type Durations, durationsOf, outagesOf, type PlanOutage, tellMs } from './plan-durations.ts';
-import { settleText } from './plan-settles.ts';
+import { isPlanned, settleText } from './plan-settles.ts';
 import { warningsOf } from './plan-warnings.ts';
 import { STAGES } from './stages/index.ts';
+import { bundleInUse } from './stages/root-ca-bundle.ts';
 
 /** One stage as it is going to be. */
 export interface PlanStage {
@@ -39,7 +41,7 @@ export interface PlanStage {
   readonly told: readonly (readonly string[])[];
   /** Of the control planes, which comes last whatever the order says; absent where none does. */
   readonly last?: string;
-  /** Control planes that are rebooted, in order. */
+  /** Control planes that are rebooted, in order, except that the etcd leader of the moment goes last. */
   readonly reboots: readonly string[];
   /** Whether each of those reboots is skipped where a probe proves that it is not needed. */
   readonly rebootsSkippable: boolean;
@@ -59,6 +61,10 @@ export interface Plan {
   readonly stages: readonly PlanStage[];
   /** Reboots that are certain, and as many as there may be. */
   readonly reboots: { readonly atLeast: number; readonly atMost: number };
+  /** Set if control planes reboot without a drain. */
+  readonly skipsDrain?: true;
+  /** Set if pods are given both Kubernetes CAs before Issuing. */
+  readonly publishesRootCaBundle?: true;
   readonly unavailable: readonly PlanOutage[];
   readonly warnings: readonly string[];
   /** Asked before anything is written; before each machine is told; before each reboot; before a stage is left. */
@@ -88,6 +94,8 @@ export function planOf(
     workers: workers(context).map((machine) => machine.name),
     stages,
     reboots: { atLeast: countReboots(certain), atMost: countReboots(stages) },
+    ...(countReboots(stages) > 0 && !drainsNodes(observation) && { skipsDrain: true }),
+    ...(bundleInUse(observation) !== undefined && { publishesRootCaBundle: true }),
     unavailable: outagesOf(context, stages, durations),
     warnings: warningsOf(context),
     checks: {
@@ -141,13 +149,16 @@ function planStage(context: Context, name: Exclude<CaStage, 'Done'>, durations: 
 function aroundReboot({ observation }: Context): Pick<PlanStage, 'aroundReboot'> {
   const { evacuationHook } = observation.operation.spec;
   if (evacuationHook === undefined) return {};
+  if (!drainsNodes(observation))
+    return { aroundReboot: [`${evacuationHook} evacuate NODE`, 'reboot', `${evacuationHook} readmit NODE`] };
   const before = [`${evacuationHook} evacuate NODE`, 'cordon', 'drain', 'reboot'];
   return { aroundReboot: [...before, `${evacuationHook} readmit NODE`, 'uncordon'] };
 }
 
 /** What a stage waits for first. A later stage asks for it again, and finds it there: its time is not counted twice. */
 function newSettles(context: Context, name: CaStage): readonly Step[] {
-  const settlesOf = (stage: CaStage) => context.targets.flatMap((target) => target.settle[stage] ?? []);
+  const settlesOf = (stage: CaStage) =>
+    context.targets.flatMap((target) => target.settle[stage] ?? []).filter((step) => isPlanned(context, stage, step));
   const earlier = new Set(
     CA_STAGES.slice(0, CA_STAGES.indexOf(name))
       .filter((stage) => concerns(context, stage))

@@ -259,6 +259,7 @@ describe('whatever is observed', () => {
       'reboot',
       'replace-bundle',
       'reset-authentication',
+      'restart-kubelet',
       'restart-workload',
       'revert-config',
       'uncordon',

@@ -4,6 +4,7 @@ import { whyUnknown } from '../gates/every-machine-known.ts';
 import { AFTER_REBOOT, BEFORE_REBOOT } from '../gates/index.ts';
 import { hold, passesByItself } from '../hold.ts';
 import { isBehind, withoutLeftBehind } from './behind.ts';
+import { drainsNodes } from './drain-policy.ts';
 import { readmit } from './evacuation.ts';
 
 /** What the marker leaves when the machine is back. */
@@ -85,7 +86,8 @@ function sameBoot(context: Context, machine: KnownMachine): Decision {
     const isForOthersAlone = firstBlocker(BEFORE_REBOOT, withoutLeftBehind(asked)) === undefined;
     return isForOthersAlone ? takenBack(found) : hold(context, { reason: blocker.reason, message: found });
   }
-  if (machine.node.known && machine.node.value?.cordoned === false) return drainAgain(machine, message);
+  const isUncordoned = machine.node.known && machine.node.value?.cordoned === false;
+  if (isUncordoned && drainsNodes(context.observation)) return drainAgain(machine, message);
   return {
     kind: 'act',
     effect: { kind: 'reboot', machine: machine.name },

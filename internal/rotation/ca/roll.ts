@@ -14,6 +14,7 @@ import { hold } from '../hold.ts';
 import type { MachineObservation } from '../observation.ts';
 import { remember } from '../pass.ts';
 import { appliedTo } from '../proof.ts';
+import { drainsNodes } from './drain-policy.ts';
 import { evacuate, readmit } from './evacuation.ts';
 
 /** How soon pods that have not gone are asked again. */
@@ -44,6 +45,9 @@ export function rollOf(context: Context, among: readonly MachineObservation[]): 
     waiting.find((machine) => machine.name === etcdDraining) ??
     // Not all of the others can connect to its etcd: none of them goes while it counts.
     waiting.find((machine) => startedTooEarly(context, machine)) ??
+    waiting.find((machine) => machine.name === context.status.evacuation?.machine) ??
+    // The leader goes last, so that a roll costs one election.
+    waiting.find((machine) => !leadsEtcd(machine)) ??
     waiting[0];
   if (next === undefined) return undefined;
   const blocker = firstBlocker(BEFORE_REBOOT, { ...context, rebooted: next.name });
@@ -108,6 +112,8 @@ function prepare(context: Context, machine: KnownMachine): Decision | undefined 
   // Whoever cordoned it: what it stores is away before its pods are asked to go.
   const storage = evacuate(context, name);
   if (storage !== undefined) return storage;
+  // No cordon either: it would keep a self-hosted controller from being scheduled after the reboot.
+  if (!drainsNodes(context.observation)) return forfeit(context, machine);
   const node = machine.node.known ? machine.node.value : undefined;
   if (node !== undefined && !node.cordoned) {
     return {
@@ -154,9 +160,13 @@ function drain(context: Context, name: string): Decision | undefined {
   };
 }
 
-function forfeit(context: Context, machine: KnownMachine): Decision | undefined {
+function leadsEtcd(machine: KnownMachine): boolean {
   const { etcd } = machine.talos.value;
-  const leads = etcd?.known === true && etcd.value.leaderId === etcd.value.memberId && etcd.value.members.length > 1;
+  return etcd?.known === true && etcd.value.leaderId === etcd.value.memberId && etcd.value.members.length > 1;
+}
+
+function forfeit(context: Context, machine: KnownMachine): Decision | undefined {
+  const leads = leadsEtcd(machine);
   if (!leads || context.status.etcdForfeited === machine.name) return undefined;
   return {
     kind: 'act',

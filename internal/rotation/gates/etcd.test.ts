@@ -186,8 +186,12 @@ describe('etcdKeepsQuorum', () => {
     expect(etcdKeepsQuorum(contextOf(anObservation({ controlPlanes })))).toBeUndefined();
   });
 
+  it.each([2, 4])('accepts %i control planes if none is rebooted', (controlPlanes) => {
+    expect(etcdKeepsQuorum(contextOf(anObservation({ controlPlanes })))).toBeUndefined();
+  });
+
   it.each([2, 4])('refuses %i control planes, which tolerate no loss of half of them', (controlPlanes) => {
-    expect(etcdKeepsQuorum(contextOf(anObservation({ controlPlanes })))).toEqual({
+    expect(etcdKeepsQuorum(contextOf(anObservation({ controlPlanes, targets: ['etcd'] })))).toEqual({
       reason: 'ClusterTransitioning',
       message: `there are ${controlPlanes} control planes; expected an odd number`,
     });

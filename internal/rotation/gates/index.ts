@@ -69,7 +69,7 @@ export const GATE_TEXTS: ReadonlyMap<Gate, string> = new Map([
   [noOtherOperation, 'no other operation is under way on this cluster'],
   [everyMachineKnown, 'every machine answers, and the list of machines is complete'],
   [everyMachineListed, 'no machine that discovery names is without a Node'],
-  [etcdKeepsQuorum, 'the number of control planes is odd'],
+  [etcdKeepsQuorum, 'the number of control planes is odd, if they are rebooted'],
   [versionsSupported, 'every machine runs a Talos that can do it'],
   [certificatesPass, 'old and new certificate authorities pass every check'],
   [bundleIsThisClusters, 'every machine carries what secrets.yaml holds'],

@@ -1,4 +1,4 @@
-import { type ConfigMapObject, type KubeObject, toTime } from '../../../pkg/kube/index.ts';
+import { type ConfigMapObject, type KubeObject, ROOT_CA_BUNDLE_ANNOTATION, toTime } from '../../../pkg/kube/index.ts';
 import { writeCertificates } from '../../../pkg/pki/index.ts';
 import type { AuthenticationMap } from '../kubernetes.ts';
 import type { World } from '../world.ts';
@@ -20,21 +20,28 @@ function own(world: World): ConfigMapObject[] {
 
 function rootCaObject(world: World, namespace: string, pem: string): ConfigMapObject {
   const state = namespaceOf(world, namespace);
-  return rootCaOf(state, { namespace, pem, createdAt: state.createdAt });
+  return rootCaOf(state, {
+    namespace,
+    pem,
+    createdAt: state.createdAt,
+    bundledAt: world.kubernetes.bundledAt.get(namespace),
+  });
 }
 
 interface RootCaFacts {
   readonly namespace: string;
   readonly pem: string;
+  readonly bundledAt: string | undefined;
   readonly createdAt: number;
 }
 
 const rootCaOf = shared(
-  ({ namespace, pem, createdAt }: RootCaFacts): ConfigMapObject => ({
+  ({ namespace, pem, createdAt, bundledAt }: RootCaFacts): ConfigMapObject => ({
     metadata: {
       name: 'kube-root-ca.crt',
       namespace,
       uid: `root-${namespace}`,
+      ...(bundledAt !== undefined && { annotations: { [ROOT_CA_BUNDLE_ANNOTATION]: bundledAt } }),
       resourceVersion: '1',
       creationTimestamp: toTime(createdAt),
     },
@@ -81,6 +88,13 @@ export const CONFIG_MAPS = stored({
   shortNames: ['cm'],
   columns: [NAME_COLUMN, column('Data', sizeOf), AGE_COLUMN],
   own,
+  updateOwn({ kubernetes }, { metadata: { name, namespace = '', annotations }, data }: ConfigMapObject) {
+    if (name !== 'kube-root-ca.crt') return;
+    kubernetes.rootCas.set(namespace, data?.['ca.crt'] ?? '');
+    const bundledAt = annotations?.[ROOT_CA_BUNDLE_ANNOTATION];
+    if (bundledAt === undefined) kubernetes.bundledAt.delete(namespace);
+    else kubernetes.bundledAt.set(namespace, bundledAt);
+  },
   removeOwn(world, { object }) {
     if (object.metadata.name === AUTHENTICATION) world.kubernetes.deleteAuthentication(world);
     return undefined;

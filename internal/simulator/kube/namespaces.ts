@@ -73,7 +73,7 @@ export const NAMESPACES: Resource = {
     const { name, uid, labels = {}, annotations = {} } = metadata;
     const { rootCas, namespaces } = world.kubernetes;
     namespaces.set(name, { uid, createdAt: world.clock.now(), labels, annotations });
-    rootCas.set(name, rootCas.get('default') ?? '');
+    rootCas.set(name, world.kubernetes.leader(world)?.plane?.controllerManager.rootCa?.pem ?? '');
     return undefined;
   },
   update(world, { after }) {
@@ -88,6 +88,7 @@ export const NAMESPACES: Resource = {
       return failure(403, 'Forbidden', message, { name, kind: 'namespaces' });
     }
     world.kubernetes.rootCas.delete(name);
+    world.kubernetes.bundledAt.delete(name);
     world.kubernetes.namespaces.delete(name);
     world.kubernetes.storage.clear(name);
     return undefined;

@@ -1,3 +1,4 @@
+import { ADMISSION } from './admission.ts';
 import { BUDGETS } from './budgets.ts';
 import { CONFIG_MAPS, SECRETS } from './config-maps.ts';
 import { ENDPOINT_SLICES } from './endpoint-slices.ts';
@@ -27,6 +28,7 @@ export const RESOURCES: readonly Resource[] = [
   BUDGETS,
   SIGNING_REQUESTS,
   NEW_EVENTS,
+  ...ADMISSION,
   apiServices(groupVersions),
 ];
 

@@ -9,13 +9,15 @@ export type StoredOptions = Omit<Resource, 'list' | 'find' | 'create' | 'update'
   readonly own?: (world: World) => readonly KubeObject[];
   /** What becomes of the deletion of one of those. Without it that does nothing: the cluster writes it again. */
   readonly removeOwn?: (world: World, removal: Removal) => ApiReply | undefined;
+  /** What becomes of an update of one of those. Without it the update is lost. */
+  readonly updateOwn?: (world: World, after: KubeObject) => undefined;
   /** Completes or refuses what is about to be stored. */
   readonly admit?: (object: KubeObject) => { readonly object: KubeObject } | { readonly refusal: ApiReply };
 };
 
 /** A resource that is kept as it is written, beside what the cluster itself keeps there. */
 export function stored(options: StoredOptions): Resource {
-  const { own = () => [], removeOwn, admit = (object) => ({ object }), ...described } = options;
+  const { own = () => [], removeOwn, updateOwn, admit = (object) => ({ object }), ...described } = options;
   const put = (world: World, object: KubeObject): ApiReply | undefined => {
     const admitted = admit(object);
     if ('refusal' in admitted) return admitted.refusal;
@@ -33,7 +35,7 @@ export function stored(options: StoredOptions): Resource {
     create: put,
     update(world, { before, after }: Write) {
       // What the cluster keeps itself it writes over within seconds.
-      return isStored(world, before) ? put(world, after) : undefined;
+      return isStored(world, before) ? put(world, after) : updateOwn?.(world, after);
     },
     remove(world, removal) {
       if (!isStored(world, removal.object)) return removeOwn?.(world, removal);

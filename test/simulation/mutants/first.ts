@@ -154,9 +154,13 @@ export const PROTOCOL: readonly Mutant[] = [
     name: 'the root CA need not be published',
     row: 'K1 S5 pods',
     edits: [
-      edit('internal/rotation/ca/targets/kubernetes.ts', '    Issuing: [rootCaPublished, workloadsRestarted],\n', ''),
+      edit(
+        'internal/rotation/ca/targets/kubernetes.ts',
+        '    Issuing: [rootCaBundled, rootCaPublished, workloadsRestarted, workloadsListed],\n',
+        '',
+      ),
     ],
-    scenarios: [1, 2, 3].map((seed) => plain('1+0', ['kubernetes'], seed)),
+    scenarios: [1, 2, 3].map((seed) => ({ ...plain('1+0', ['kubernetes'], seed), spec: { rootCaBundle: 'Skip' } })),
   },
   {
     name: 'workers are forgotten',
@@ -199,7 +203,7 @@ export const PROTOCOL: readonly Mutant[] = [
     row: 'S6 orphan anchor',
     edits: [
       edit('internal/rotation/ca/targets/aggregator.ts', '    Finalizing: [authenticationReset],\n', ''),
-      edit('internal/rotation/ca/targets/aggregator.ts', ", Finalizing: ['authentication'] }", ' }'),
+      edit('internal/rotation/ca/targets/aggregator.ts', "    Finalizing: ['authentication'],\n", ''),
     ],
     scenarios: [plain('1+0', ['kubernetes-aggregator'])],
   },
@@ -260,7 +264,9 @@ export const PROTOCOL: readonly Mutant[] = [
   {
     name: 'the hand-off is not waited for',
     row: 'L11 people',
-    edits: [edit('internal/rotation/ca/stages/awaiting-credentials.ts', 'steps: [acknowledged, pass', 'steps: [pass')],
+    edits: [
+      edit('internal/rotation/ca/stages/awaiting-credentials.ts', 'repaired, acknowledged, pass', 'repaired, pass'),
+    ],
     scenarios: [plain('1+0', ['talos'])],
   },
   {

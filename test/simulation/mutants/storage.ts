@@ -46,7 +46,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'an abandoned rotation leaves storage away',
     row: 'S25',
-    edits: [edit('internal/rotation/ca/abandon.ts', 'readmit(context) ?? letGo', 'letGo')],
+    edits: [edit('internal/rotation/ca/abandon.ts', 'readmit(context) ?? restoreRootCa', 'restoreRootCa')],
     scenarios: deleted,
   },
   {

@@ -139,7 +139,7 @@ export const ABANDON_MUTANTS: readonly Mutant[] = [
     edits: [
       edit(
         'internal/rotation/ca/abandon.ts',
-        'return takeBack(context) ?? readmit(context) ?? letGo(context, why);',
+        'return takeBack(context) ?? readmit(context) ?? restoreRootCa(context) ?? letGo(context, why);',
         'return letGo(context, why);',
       ),
     ],

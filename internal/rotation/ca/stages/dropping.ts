@@ -1,9 +1,10 @@
 import { pass } from '../../pass.ts';
 import { roll } from '../roll.ts';
+import { alongside } from './alongside.ts';
 import { enter, proved, type Stage, settled } from './stage.ts';
 
 /** No machine trusts the old certificate authorities any more. */
 export const dropping: Stage = {
   summary: 'no machine trusts the old CA any more',
-  steps: [pass, roll, proved, settled, enter(() => 'Finalizing')],
+  steps: [alongside, pass, roll, proved, settled, enter(() => 'Finalizing')],
 };

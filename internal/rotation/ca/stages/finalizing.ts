@@ -2,6 +2,7 @@ import type { Context } from '../../context.ts';
 import { blockedBy, type Decision, waitFor } from '../../decision.ts';
 import { hold } from '../../hold.ts';
 import { indirectChecks } from '../../indirect.ts';
+import { someNames } from '../../names.ts';
 import type { RefusalProof } from '../../observation.ts';
 import { pass } from '../../pass.ts';
 import { roll } from '../roll.ts';
@@ -69,8 +70,16 @@ function complete(context: Context): Decision {
     kind: 'act',
     effect: { kind: 'enter-stage', stage: 'Done' },
     reason: 'Completed',
-    message: `${names}: nothing is left on the old certificate authorities${
+    message: `${names}: ${outcomeOf(context)}${
       left.length === 0 ? '' : `; not tried, because it could not be reached: ${left.join('; ')}`
     }${indirectChecks(context.observation.refusals)}`,
   };
+}
+
+/** Nodes are verified. What a running pod has loaded is not, so the message claims nothing about it. */
+function outcomeOf({ status }: Context): string {
+  const { total = 0, owners = [] } = status.staleWorkloads ?? {};
+  if (total === 0 && status.rootCaBundle === undefined) return 'nothing is left on the old certificate authorities';
+  const stale = total === 0 ? '' : `; workloads that were not restarted: ${someNames(owners, 5, total)}`;
+  return `no node is left on the old certificate authorities${stale}`;
 }

@@ -115,7 +115,7 @@ describe('Pending', () => {
   const refused: [string, ObservationOptions, string, string][] = [
     [
       'two control planes',
-      { controlPlanes: 2 },
+      { controlPlanes: 2, targets: ['etcd'] },
       'ClusterTransitioning',
       'there are 2 control planes; expected an odd number',
     ],

@@ -1,7 +1,9 @@
 import type { Context } from '../../context.ts';
 import { type Decision, waitFor } from '../../decision.ts';
 import { hold } from '../../hold.ts';
+import { someNames } from '../../names.ts';
 import { conditionOf } from './condition.ts';
+import { bundleInUse } from './root-ca-bundle.ts';
 
 /** As old as the cluster: where its kube-root-ca.crt is stale again, the old CA was published again. */
 const OLDEST_NAMESPACE = 'kube-system';
@@ -15,10 +17,10 @@ export function rootCaPublished(context: Context): Decision | undefined {
     return hold(context, { reason: 'KubernetesUnknown', message: `kube-root-ca.crt: ${reading.message}` });
   const { stale, total } = reading.value;
   const published = stale.length === 0;
-  const names = stale.length > 5 ? `${stale.slice(0, 5).join(', ')} and ${stale.length - 5} more` : stale.join(', ');
+  const expected = bundleInUse(context.observation) === undefined ? 'the new CA' : 'the bundle of both CAs';
   const message = published
-    ? `kube-root-ca.crt is the new CA in all ${total} namespaces`
-    : `kube-root-ca.crt is not the new CA in ${stale.length} of ${total} namespaces: ${names}`;
+    ? `kube-root-ca.crt is ${expected} in all ${total} namespaces`
+    : `kube-root-ca.crt is not ${expected} in ${stale.length} of ${total} namespaces: ${someNames(stale)}`;
   // The condition keeps the moment: pods that started before it have read the old CA.
   const wasPublished = conditionOf(context, 'RootCaPublished')?.status === 'True';
   // A namespace that was made this moment does not undo it, or its workloads would be restarted again and again.

@@ -244,10 +244,13 @@ describe('before the old Kubernetes CA is dropped', () => {
   const web: StaleWorkload = { owner: 'default/Deployment/web', pods: 3, restartable: true };
   const db: StaleWorkload = { owner: 'default/StatefulSet/db', pods: 1, restartable: true };
   const bare: StaleWorkload = { owner: 'default/Pod/debug', pods: 1, restartable: false };
+  const listed = ({ owner }: StaleWorkload) => ({ status: { staleWorkloads: { total: 1, owners: [owner] } } });
   const stale = (...value: StaleWorkload[]) => ({ stalePods: { known: true as const, value } });
 
   it('workloads of before are left alone unless asked for', () => {
-    expect(decide(issuing(stale(web)))).toMatchObject({ effect: { kind: 'enter-stage', stage: 'Dropping' } });
+    expect(decide(issuing(stale(web), listed(web)))).toMatchObject({
+      effect: { kind: 'enter-stage', stage: 'Dropping' },
+    });
   });
 
   it('workloads of before are restarted one after the other when asked for', () => {
@@ -331,7 +334,7 @@ describe('before the old Kubernetes CA is dropped', () => {
   });
 
   it('pods that nobody can restart do not hold the rotation', () => {
-    expect(decide(issuing(stale(bare), { restartWorkloads: 'Rolling' }))).toMatchObject({
+    expect(decide(issuing(stale(bare), { ...listed(bare), restartWorkloads: 'Rolling' }))).toMatchObject({
       effect: { kind: 'enter-stage', stage: 'Dropping' },
     });
   });

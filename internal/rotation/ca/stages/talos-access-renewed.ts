@@ -1,6 +1,7 @@
 import type { Context } from '../../context.ts';
 import { type Decision, waitFor } from '../../decision.ts';
 import { hold } from '../../hold.ts';
+import { someNames } from '../../names.ts';
 
 /** As many pods as a message names. */
 const NAMED_PODS = 3;
@@ -21,14 +22,11 @@ export function talosAccessRenewed(context: Context): Decision | undefined {
   const old = context.material.talos?.old.fingerprint;
   const stale = reading.value.filter((access) => access.issuer !== undefined && access.issuer === old);
   if (stale.length === 0) return undefined;
-  const names = stale.map(({ name, pods }) => (pods.length === 0 ? name : `${name} (used by ${podsText(pods)})`));
+  const names = stale.map(({ name, pods }) =>
+    pods.length === 0 ? name : `${name} (used by ${someNames(pods, NAMED_PODS)})`,
+  );
   return hold(context, {
     reason: 'RenewingTalosAccess',
     message: `Secrets with a certificate of the old Talos CA: ${names.join(', ')}; expected ones of the new CA`,
   });
-}
-
-function podsText(pods: readonly string[]): string {
-  const more = pods.length - NAMED_PODS;
-  return `${pods.slice(0, NAMED_PODS).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
 }

@@ -1,27 +1,56 @@
+import type { OperationSpec } from '../../../../api/v1alpha1/index.ts';
 import { type Context, elapsedSince } from '../../context.ts';
 import { type Blocker, blockedBy, type Decision, waitFor } from '../../decision.ts';
 import { hold } from '../../hold.ts';
+import { someNames } from '../../names.ts';
 import type { StaleWorkload } from '../../observation.ts';
 import { conditionOf } from './condition.ts';
+import { bundleInUse } from './root-ca-bundle.ts';
+import { workloadsListed } from './workloads-listed.ts';
+
+/** Whether Ichor restarts this workload under the given policy. */
+export function isRestartedBy(
+  policy: OperationSpec['restartWorkloads'],
+  { restartable, system }: Pick<StaleWorkload, 'restartable' | 'system'>,
+): boolean {
+  return restartable && (policy === 'Rolling' || (policy === 'System' && system !== undefined));
+}
 
 /**
- * With `restartWorkloads: Rolling`, the owners of pods that started before the
- * new root CA was published are restarted a few at a time. One that cannot be
- * restarted now does not keep the others; when they are done it is named, and held
- * for. Without it they are only listed: restarting other people's workloads is their owners' decision.
+ * Restarts the workloads that the policy selects, a few at a time, once new pods get the new CA: before Issuing with the
+ * root CA bundle, in Issuing without it. A workload that cannot be restarted blocks only after the others are done.
  */
 export function workloadsRestarted(context: Context): Decision | undefined {
-  if (context.observation.operation.spec.restartWorkloads === 'Never') return undefined;
+  const policy = context.observation.operation.spec.restartWorkloads;
+  if (policy === 'Never' || (context.stage !== 'Issuing' && bundleInUse(context.observation) === undefined))
+    return undefined;
+  // Owners get the list of workloads at the hand-off, so that comes first.
+  if (policy === 'Wait' && context.stage === 'Accepting') return undefined;
   const reading = context.observation.kubernetes.stalePods;
   if (reading === undefined)
     return waitFor({ reason: 'RestartingWorkloads', message: 'listing pods that started with the old root CA' });
   if (!reading.known) return hold(context, { reason: 'KubernetesUnknown', message: `pods: ${reading.message}` });
-  const stale = reading.value.filter((workload) => workload.restartable).map((each) => heldWhenOverdue(context, each));
+  if (policy === 'Wait') return workloadsListed(context) ?? awaitOwners(reading.value);
+  return restartNext(
+    context,
+    reading.value.filter((each) => isRestartedBy(policy, each)).map((each) => heldWhenOverdue(context, each)),
+  );
+}
+
+function awaitOwners(stale: readonly StaleWorkload[]): Decision | undefined {
+  if (stale.length === 0) return undefined;
+  const message = `waiting for their owners to restart ${someNames(stale.map(({ owner }) => owner))}`;
+  return blockedBy({ reason: 'AwaitingWorkloadRestarts', message });
+}
+
+function restartNext(context: Context, stale: readonly StaleWorkload[]): Decision | undefined {
   if (stale.length === 0) return undefined;
   const restarting = stale.filter(({ restart }) => restart !== undefined);
   const next = stale.find(({ restart, heldBy }) => restart === undefined && heldBy === undefined);
   if (next === undefined && restarting.length === 0) return blockedBy(held(stale));
-  if (next === undefined || restarting.length >= context.settings.restartsAtOnce) {
+  // Each system role finishes before the next begins: new pods need the network and DNS.
+  const isEarly = restarting.some(({ system }) => system !== undefined && system !== next?.system);
+  if (next === undefined || isEarly || restarting.length >= context.settings.restartsAtOnce) {
     return waitFor({
       reason: 'RestartingWorkloads',
       message: `restarting ${restarting.map((workload) => workload.owner).join(', ')}; ${stale.length} workloads left`,
@@ -44,11 +73,8 @@ function heldWhenOverdue(context: Context, { restart, ...workload }: StaleWorklo
   if (restart === undefined) return workload;
   const asked = restart.since === undefined ? Number.POSITIVE_INFINITY : context.observation.now - restart.since;
   const { rolloutDeadlineMs } = context.settings;
-  if (
-    Math.min(asked, elapsedSince(context, conditionOf(context, 'RootCaPublished')?.lastTransitionTime)) <
-    rolloutDeadlineMs
-  )
-    return { ...workload, restart };
+  const publishedAt = conditionOf(context, 'RootCaPublished')?.lastTransitionTime ?? context.status.stageStartedAt;
+  if (Math.min(asked, elapsedSince(context, publishedAt)) < rolloutDeadlineMs) return { ...workload, restart };
   return {
     ...workload,
     heldBy: `its restart has not ended after ${rolloutDeadlineMs / 60_000} minutes: ${restart.message}`,
@@ -57,7 +83,10 @@ function heldWhenOverdue(context: Context, { restart, ...workload }: StaleWorklo
 
 /** Everything that is left is held by something that is not ours to change. */
 function held(stale: readonly StaleWorkload[]): Blocker {
-  const names = stale.map(({ owner, heldBy }) => `${owner} (${heldBy})`).join(', ');
+  const names = someNames(
+    stale.map(({ owner, heldBy }) => `${owner} (${heldBy})`),
+    20,
+  );
   return {
     reason: 'RestartingWorkloads',
     message: `pods that started with the old root CA cannot be restarted: ${names}; expected their owners to replace these pods`,

@@ -1,4 +1,5 @@
 import { aggregatorSettled } from '../stages/aggregator-settled.ts';
+import { afterControlPlanes, duringReboots } from '../stages/alongside.ts';
 import { authenticationReset } from '../stages/authentication-reset.ts';
 import { proveAccepted, proveIssuing, type TargetDescriptor } from './descriptor.ts';
 
@@ -24,10 +25,16 @@ export const aggregator: TargetDescriptor = {
   warnings: [
     'Extension API servers that read extension-apiserver-authentication once, at their start, must be restarted by their owners.',
   ],
-  needs: { Accepting: ['authentication'], AwaitingCredentials: ['authentication'], Finalizing: ['authentication'] },
+  needs: {
+    Accepting: ['authentication'],
+    AwaitingCredentials: ['authentication'],
+    Dropping: ['authentication'],
+    Finalizing: ['authentication'],
+  },
   settle: {
     Accepting: [aggregatorSettled],
     AwaitingCredentials: [aggregatorSettled],
     Finalizing: [authenticationReset],
   },
+  alongside: { Accepting: [afterControlPlanes(aggregatorSettled)], Dropping: [duringReboots(authenticationReset)] },
 };

@@ -6,7 +6,7 @@ import type { Needs, PkiReading, TargetMaterial } from '../../observation.ts';
 /** A reading that is made only when a target asks for it. */
 export type ReadingName = keyof Pick<
   Needs,
-  'etcdServed' | 'authentication' | 'rootCa' | 'stalePods' | 'talosAccess' | 'controllerManager'
+  'etcdServed' | 'authentication' | 'rootCa' | 'rootCaBundle' | 'stalePods' | 'talosAccess' | 'controllerManager'
 >;
 
 /** Stages in which machines carry a configuration of their own. */
@@ -59,6 +59,8 @@ export interface TargetDescriptor {
   readonly prove: (input: ProofInput) => string | undefined;
   /** What else must come true in a stage once every machine is proved. */
   readonly settle: Readonly<Partial<Record<CaStage, readonly Step[]>>>;
+  /** Settle steps that may start before that, to overlap with the pass and the reboots. */
+  readonly alongside?: Readonly<Partial<Record<CaStage, readonly Step[]>>>;
 }
 
 /** The first twelve digits, which is what messages show. */

@@ -23,7 +23,7 @@ export const etcd: TargetDescriptor = {
   issuing: (pki) => pki.etcdLeafIssuer,
   warnings: [
     'Take a snapshot of etcd before you start.',
-    'Control planes are drained and rebooted one at a time; a PodDisruptionBudget that allows no disruption holds the rotation.',
+    'Control planes are rebooted one at a time; a PodDisruptionBudget that allows no disruption blocks their drain.',
   ],
   needs: { Issuing: ['etcdServed'] },
   settle: {},

@@ -1,5 +1,8 @@
+import { afterControlPlanes, duringReboots } from '../stages/alongside.ts';
 import { authenticationReset } from '../stages/authentication-reset.ts';
+import { rootCaBundled, rootCaBundledEarly, rootCaBundleRemoved, rootCaProjected } from '../stages/root-ca-bundle.ts';
 import { rootCaPublished } from '../stages/root-ca-published.ts';
+import { workloadsListed } from '../stages/workloads-listed.ts';
 import { workloadsRestarted } from '../stages/workloads-restarted.ts';
 import { proveAccepted, proveIssuing, type TargetDescriptor } from './descriptor.ts';
 
@@ -29,12 +32,28 @@ export const kubernetes: TargetDescriptor = {
   issuing: (pki) => pki.kubernetesIssuing,
   published: 'client',
   warnings: [
-    'Pods that read the root CA once, at their start, must be restarted before Dropping: they are listed in Issuing, or restarted for you with --restart-workloads.',
     'Every kubeconfig with a certificate of the old CA stops working in Dropping; the new one is handed over before.',
   ],
-  needs: { Issuing: ['rootCa', 'stalePods'], Dropping: ['controllerManager'], Finalizing: ['authentication'] },
+  needs: {
+    Pending: ['rootCaBundle'],
+    Accepting: ['rootCaBundle', 'stalePods'],
+    AwaitingCredentials: ['rootCaBundle', 'stalePods'],
+    Issuing: ['rootCaBundle', 'rootCa', 'stalePods'],
+    Dropping: ['controllerManager', 'authentication'],
+    Finalizing: ['rootCaBundle', 'stalePods', 'authentication'],
+  },
   settle: {
-    Issuing: [rootCaPublished, workloadsRestarted],
-    Finalizing: [authenticationReset],
+    Accepting: [rootCaBundled, workloadsRestarted],
+    AwaitingCredentials: [rootCaBundled, workloadsRestarted, rootCaProjected],
+    Issuing: [rootCaBundled, rootCaPublished, workloadsRestarted, workloadsListed],
+    // The bundle stays through Dropping: until then kubelets may serve certificates from the old CA.
+    Finalizing: [workloadsListed, rootCaBundleRemoved, authenticationReset],
+  },
+  alongside: {
+    Accepting: [rootCaBundledEarly],
+    AwaitingCredentials: [rootCaBundledEarly, workloadsListed],
+    // Without the bundle, pods are cut off from here on, so restarts don't wait for the workers.
+    Issuing: [rootCaBundledEarly, afterControlPlanes(rootCaPublished), afterControlPlanes(workloadsRestarted)],
+    Dropping: [duringReboots(authenticationReset)],
   },
 };

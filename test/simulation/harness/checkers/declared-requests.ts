@@ -15,6 +15,10 @@ const DECLARED: readonly RegExp[] = [
   /^(GET|PATCH) \/apis\/apps\/v1\/namespaces\/[^/]+\/(deployments|daemonsets|statefulsets)\/[^/]+$/,
   /^GET \/apis\/talos\.dev\/v1alpha1\/serviceaccounts$/,
   /^GET \/apis\/policy\/v1\/namespaces\/[^/]+\/poddisruptionbudgets$/,
+  /^GET \/apis\/apps\/v1\/namespaces\/[^/]+\/replicasets$/,
+  /^PATCH \/api\/v1\/namespaces\/[^/]+\/configmaps\/kube-root-ca\.crt$/,
+  /^POST \/apis\/admissionregistration\.k8s\.io\/v1\/validatingadmissionpolic(ies|ybindings)$/,
+  /^(GET|DELETE) \/apis\/admissionregistration\.k8s\.io\/v1\/validatingadmissionpolic(ies|ybindings)\/ichor-root-ca-bundle$/,
 ];
 
 /** S22: nothing outside the declared set is read or written; no Secret of the cluster, above all: only one that a talos.dev ServiceAccount names, and there is none here. */

@@ -38,13 +38,12 @@ function unmarked({ operation }: Moment, machine: SimMachine, rebooting: Readonl
 }
 
 /** What is asked before a reboot, seen from outside: pods are gone, the configuration is kept, everybody else is well. */
-function unprepared({ world }: Moment, { machine: name }: AskedReboot): string | undefined {
+function unprepared({ world, scenario }: Moment, { machine: name }: AskedReboot): string | undefined {
   const machine = world.find(name);
   if (machine === undefined) return undefined;
   const why = (what: string): string => `${name} is to reboot ${what}`;
-  if (machine.node?.unschedulable !== true) return why('and was not cordoned');
-  const pod = world.kubernetes.workloads.pods.find((each) => each.owner === 'Deployment' && each.node === name);
-  if (pod !== undefined) return why(`while ${pod.name} runs on it`);
+  const undrained = whyUndrained({ world, scenario }, machine);
+  if (undrained !== undefined) return why(undrained);
   if (machine.persistent !== machine.config) return why('and keeps another configuration than it runs');
   if (world.etcd.alarms.length > 0) return why(`while etcd raises ${world.etcd.alarms.join()}`);
   if (world.etcd.members.some((member) => member.learner)) return why('while etcd has a learner');
@@ -57,4 +56,16 @@ function unprepared({ world }: Moment, { machine: name }: AskedReboot): string |
   if (stale !== undefined) return why(`while the Node of ${stale.name} tells of the boot before`);
   const lost = others.find((each) => each.node?.ready === 'Unknown');
   return lost === undefined ? undefined : why(`while the Node of ${lost.name} is lost`);
+}
+
+/** A node must be drained unless the spec says otherwise, or it is the only one and the spec does not insist. */
+function whyUndrained(
+  { world, scenario }: Pick<Moment, 'world' | 'scenario'>,
+  { name, node }: SimMachine,
+): string | undefined {
+  const drain = scenario.spec?.drain;
+  if (drain === 'Never' || (drain !== 'Always' && registered(world).length === 1)) return undefined;
+  if (node?.unschedulable !== true) return 'and was not cordoned';
+  const pod = world.kubernetes.workloads.pods.find((each) => each.owner === 'Deployment' && each.node === name);
+  return pod === undefined ? undefined : `while ${pod.name} runs on it`;
 }

@@ -1,0 +1,38 @@
+import { z } from 'zod';
+import { Timestamp } from './fields.ts';
+
+/** How many workloads the status names. `total` counts all of them. */
+export const MAX_NAMED_WORKLOADS = 200;
+
+/** Progress of the root CA bundle: the old and the new Kubernetes CA in every `kube-root-ca.crt`. */
+export const RootCaBundleStatus = z.strictObject({
+  /** `Publishing` and `Removing` are written before the change, `Published` and `Removed` after it. */
+  state: z.enum(['Publishing', 'Published', 'Removing', 'Removed']),
+  /** When the last change was sent. */
+  changedAt: Timestamp,
+  /** When the wait for kubelets began. Namespaces created later don't extend it. */
+  projectingSince: Timestamp.optional(),
+});
+
+/** Workloads with pods that may have started without the new Kubernetes CA. */
+export const StaleWorkloadsStatus = z.strictObject({
+  total: z.int().nonnegative(),
+  /** Each as `namespace/Kind/name`, networking and DNS first. */
+  owners: z.array(z.string()).max(MAX_NAMED_WORKLOADS),
+});
+
+/** Reasons that concern pods and kubelets, with their advice. */
+export const WORKLOAD_REASONS = {
+  PublishingRootCABundle:
+    'Ichor writes both Kubernetes CAs to kube-root-ca.crt in every namespace. If a webhook or another controller rejects or reverts the change, exempt that ConfigMap, or resume with --root-ca-bundle skip.',
+  ProjectingRootCABundle: 'Kubelets are updating ca.crt in running pods. No action is needed.',
+  RemovingRootCABundle:
+    'Ichor restores kube-root-ca.crt and deletes the admission policy ichor-root-ca-bundle. This needs a working Kubernetes API.',
+  AwaitingWorkloadRestarts:
+    'Restart the workloads that ichor cluster status lists. To proceed without them, or to let Ichor restart them, run ichor operation continue --restart-policy with system, rolling or never.',
+  WorkloadsListed: 'Ichor recorded which workloads still need a restart. ichor cluster status lists them.',
+  KubeletCertificatePending:
+    'A kubelet with serverTLSBootstrap has no serving certificate from the new CA. Check that the CSR approver is running, or review the request and run kubectl certificate approve.',
+  RestartingKubelet:
+    'Ichor restarts a kubelet so that it starts the new kube-apiserver sooner. Workloads keep running.',
+} as const satisfies Record<string, string>;

@@ -1,0 +1,46 @@
+import type { OperationSpec } from '../../api/v1alpha1/index.ts';
+import { CliError } from './cli-error.ts';
+import { type Command, flag, type OptionValues, text } from './command.ts';
+
+const RESTART_POLICIES = { system: 'System', rolling: 'Rolling', wait: 'Wait', never: 'Never' } as const;
+const BUNDLE_CHOICES = { publish: 'Publish', skip: 'Skip' } as const;
+const DRAIN_CHOICES = { auto: 'Auto', always: 'Always', never: 'Never' } as const;
+
+/** Options that decide what a CA rotation does to pods. They can be changed while it runs. */
+export const WORKLOAD_OPTIONS: NonNullable<Command['options']> = [
+  {
+    flags: '--restart-policy <policy>',
+    summary: 'which workloads to restart for a new Kubernetes CA; a new rotation uses system (networking and DNS)',
+    choices: Object.keys(RESTART_POLICIES),
+  },
+  {
+    flags: '--root-ca-bundle <choice>',
+    summary: 'keep both Kubernetes CAs in every kube-root-ca.crt during the rotation; a new rotation uses publish',
+    choices: Object.keys(BUNDLE_CHOICES),
+  },
+  {
+    flags: '--drain <when>',
+    summary: 'drain a control plane before its reboot; a new rotation uses auto (not on a single node)',
+    choices: Object.keys(DRAIN_CHOICES),
+  },
+];
+
+/** The spec fields set by `WORKLOAD_OPTIONS` and `--restart-workloads`. Errors: `usage`. */
+export function workloadOptionsOf(
+  options: OptionValues,
+): Partial<Pick<OperationSpec, 'restartWorkloads' | 'rootCaBundle' | 'drain'>> {
+  const choice = <T>(name: string, choices: Readonly<Record<string, T>>): T | undefined =>
+    choices[text(options, name) ?? ''];
+  const isRolling = flag(options, 'restartWorkloads');
+  const restartWorkloads = choice('restartPolicy', RESTART_POLICIES) ?? (isRolling ? 'Rolling' : undefined);
+  if (isRolling && restartWorkloads !== 'Rolling') {
+    throw new CliError('usage', '--restart-workloads means --restart-policy rolling; give only one of them');
+  }
+  const rootCaBundle = choice('rootCaBundle', BUNDLE_CHOICES);
+  const drain = choice('drain', DRAIN_CHOICES);
+  return {
+    ...(restartWorkloads && { restartWorkloads }),
+    ...(rootCaBundle && { rootCaBundle }),
+    ...(drain && { drain }),
+  };
+}

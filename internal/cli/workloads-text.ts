@@ -1,0 +1,23 @@
+import type { TalosOperation } from '../../api/v1alpha1/index.ts';
+import { type StaleWorkloads, staleWorkloadsOf } from '../operations/stale-workloads.ts';
+
+/** Names each stale workload with the command that restarts it. */
+export function staleWorkloadLines(stale: StaleWorkloads | undefined): string[] {
+  if (stale === undefined) return [];
+  const more = stale.total - stale.items.length;
+  return [
+    `These workloads may not have loaded the new Kubernetes CA. ${stale.advice}`,
+    ...stale.items.map(
+      ({ owner, command }) => `  ${command ?? `# ${owner.replaceAll(/\p{C}/gu, '?')}: recreate its pods`}`,
+    ),
+    ...(more > 0 ? [`  # and ${more} more: ichor cluster status lists all of them`] : []),
+  ];
+}
+
+/** What the hand-off and the summary say about pods. */
+export function workloadLines(operation: TalosOperation | undefined): string[] {
+  if (operation === undefined) return [];
+  const lines = staleWorkloadLines(staleWorkloadsOf(operation));
+  if (operation.status.caRotation.rootCaBundle === undefined) return lines;
+  return [...lines, 'A pod that loaded both CAs during the rotation may trust the old one until it next starts.'];
+}

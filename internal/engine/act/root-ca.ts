@@ -1,0 +1,80 @@
+import { caOf } from '../../../pkg/bundle/index.ts';
+import {
+  createRootCaPolicy,
+  deleteRootCaPolicy,
+  type KubeClient,
+  type RootCaWrite,
+  writeRootCa,
+} from '../../../pkg/kube/index.ts';
+import { writeCertificates } from '../../../pkg/pki/index.ts';
+import type { RootCaBundleReading } from '../../rotation/observation.ts';
+import { bundleOf } from '../observe/root-ca.ts';
+import type { Actor } from './actor.ts';
+import { timeLeft } from './apply.ts';
+import { EffectRefusedError } from './effect-error.ts';
+import { viaPlanes } from './kubernetes.ts';
+
+/** Namespaces written in one effect, so that it ends well within its deadline. The next reconcile continues. */
+const PER_EFFECT = 500;
+const AT_ONCE = 8;
+
+/** Creates the admission policy and writes the bundle to the namespaces that lack it. */
+export async function publishRootCaBundle(actor: Actor): Promise<void> {
+  const { operation, store } = actor.observed.observation;
+  const material = store.material?.kubernetes;
+  if (material === undefined) throw new EffectRefusedError('the rotation record holds no Kubernetes CA');
+  const { policy, missing, since } = observedBundle(actor);
+  const pem = writeCertificates(bundleOf(operation, material));
+  await viaPlanes(actor, async (client) => {
+    timeLeft(actor, 'the Kubernetes API');
+    if (policy !== 'present') await createRootCaPolicy(client);
+    await writeAll(actor, client, missing, (namespace) => ({
+      namespace,
+      pem,
+      // Reordering keeps the time: pods that started since then already have both CAs.
+      bundledAt: new Date(since.get(namespace) ?? actor.time.now(operation)).toISOString(),
+    }));
+  });
+}
+
+/**
+ * Deletes the policy and writes the issuing CA alone. kube-controller-manager would write it too, but after many denied
+ * updates its back-off is up to 1,000 s.
+ */
+export async function removeRootCaBundle(actor: Actor): Promise<void> {
+  const { observation, state } = actor.observed;
+  const material = observation.store.material?.kubernetes;
+  const { pem } =
+    material === undefined
+      ? caOf(state.bundle, 'kubernetes').certificate
+      : bundleOf(observation.operation, material)[0];
+  const { marked } = observedBundle(actor);
+  await viaPlanes(actor, async (client) => {
+    timeLeft(actor, 'the Kubernetes API');
+    await deleteRootCaPolicy(client);
+    await writeAll(actor, client, marked, (namespace) => ({ namespace, pem, bundledAt: undefined }));
+  });
+}
+
+function observedBundle({ observed }: Actor): RootCaBundleReading {
+  const reading = observed.observation.kubernetes.rootCaBundle;
+  if (!reading?.known) throw new EffectRefusedError('kube-root-ca.crt was not read; nothing was sent');
+  return reading.value;
+}
+
+async function writeAll(
+  actor: Actor,
+  client: KubeClient,
+  namespaces: readonly string[],
+  writeFor: (namespace: string) => RootCaWrite,
+): Promise<void> {
+  const queue = namespaces.slice(0, PER_EFFECT);
+  while (queue.length > 0) {
+    timeLeft(actor, 'the Kubernetes API');
+    const results = await Promise.allSettled(
+      queue.splice(0, AT_ONCE).map((each) => writeRootCa(client, writeFor(each))),
+    );
+    const failed = results.find((result) => result.status === 'rejected');
+    if (failed !== undefined) throw failed.reason;
+  }
+}

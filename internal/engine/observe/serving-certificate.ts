@@ -1,0 +1,43 @@
+import { type KubeClient, listSigningRequests } from '../../../pkg/kube/index.ts';
+import { type Certificate, scanCertificates } from '../../../pkg/pki/index.ts';
+import { isTalosError, type TalosMachine } from '../../../pkg/talos/index.ts';
+
+/** Spares other nodes two reads. A false match is harmless: such a kubelet has a self-signed certificate. */
+const MAY_BOOTSTRAP = /serverTLSBootstrap|rotate-server-certificates/;
+
+const CERTIFICATE_BLOCK = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----\r?\n/;
+
+/**
+ * Whether a kubelet still waits for a serving certificate from the new CA. Talos empties the kubelet's PKI directory when
+ * the old CA is dropped. The files are read over the Talos API, because port 10250 is often firewalled.
+ */
+export async function lacksServingCertificate(
+  client: Pick<TalosMachine, 'readFile'>,
+  config: string,
+  isFromNewCa: (certificate: Certificate) => boolean,
+): Promise<boolean> {
+  if (!MAY_BOOTSTRAP.test(config)) return false;
+  const issued = await readCertificate(client, 'kubelet-server-current.pem');
+  if (issued !== undefined) return !isFromNewCa(issued);
+  return (await readCertificate(client, 'kubelet.crt')) === undefined;
+}
+
+async function readCertificate(client: Pick<TalosMachine, 'readFile'>, file: string): Promise<Certificate | undefined> {
+  try {
+    const bytes = await client.readFile(`/var/lib/kubelet/pki/${file}`, { deadlineMs: 10_000 });
+    // The file may hold the private key too, which is not parsed or kept.
+    return scanCertificates(CERTIFICATE_BLOCK.exec(bytes.toString('utf8'))?.[0] ?? '').certificates[0];
+  } catch (error) {
+    if (isTalosError(error, 'not-found', 'refused')) return undefined;
+    throw error;
+  }
+}
+
+/** Requests for kubelet serving certificates that were not signed, oldest first. */
+export async function readServingRequests(
+  client: KubeClient,
+): Promise<{ node: string; name: string; state: string }[]> {
+  return (await listSigningRequests(client))
+    .filter(({ signer, state }) => signer === 'kubernetes.io/kubelet-serving' && state !== 'issued')
+    .map(({ requester, name, state }) => ({ node: requester.replace(/^system:node:/, ''), name, state }));
+}

@@ -1,0 +1,38 @@
+import { anyTarget, type Context, controlPlanes, firstBlocker, isKnown, type Step } from '../../context.ts';
+import type { Decision } from '../../decision.ts';
+import { BEFORE_CHANGE } from '../../gates/index.ts';
+import { unproved } from '../../proof.ts';
+import { isBehind } from '../behind.ts';
+
+/**
+ * Starts the targets' settle steps early, so that their waits overlap with the rest of the stage. Only actions are
+ * taken here, and only in a healthy cluster. The same steps run again, with their waits, before the stage ends.
+ */
+export function alongside(context: Context): Decision | undefined {
+  for (const target of context.targets) {
+    for (const step of target.alongside?.[context.stage] ?? []) {
+      const decision = step(context);
+      if (decision === undefined) continue;
+      // A target's later steps depend on its earlier ones.
+      if (decision.kind !== 'act') break;
+      return firstBlocker(BEFORE_CHANGE, context) === undefined ? decision : undefined;
+    }
+  }
+  return undefined;
+}
+
+/** Runs `step` only when every control plane is verified at this stage and none is being prepared for a reboot. */
+export function afterControlPlanes(step: Step): Step {
+  return (context) => {
+    if (context.status.etcdDraining !== undefined || context.status.evacuation !== undefined) return undefined;
+    const isVerified = controlPlanes(context).every(
+      (machine) => isKnown(machine) && !isBehind(context, machine) && unproved(context, machine) === undefined,
+    );
+    return isVerified ? step(context) : undefined;
+  };
+}
+
+/** Like `afterControlPlanes`, in rotations that have reboots to overlap with. */
+export function duringReboots(step: Step): Step {
+  return afterControlPlanes((context) => (anyTarget(context, (target) => target.rolled) ? step(context) : undefined));
+}

@@ -1,0 +1,118 @@
+import { isAtLeast } from '../../../../api/v1alpha1/index.ts';
+import { type Context, elapsedSince, type Settings, timestamp } from '../../context.ts';
+import { type Decision, waitFor, waitOut } from '../../decision.ts';
+import { hold } from '../../hold.ts';
+import { someNames } from '../../names.ts';
+import type { Observation, RootCaBundleReading } from '../../observation.ts';
+import { CALL_DEADLINE_MS } from '../../quiescence.ts';
+
+/** Time between two writes. Until API servers enforce a new policy, kube-controller-manager reverts each one. */
+const REPUBLISH_MS = 2_000;
+
+/** Time between two writes for new namespaces while nodes are being changed. */
+const CATCH_UP_MS = 20_000;
+
+/** A kubelet syncs each pod's volumes once a minute, with up to 50% jitter. */
+const KUBELET_SYNC_MS = 90_000;
+
+/** How long kubelets get to update `ca.crt` in running pods. A rehearsal shortens it with the other settle times. */
+export function projectionMs(settings: Settings): number {
+  return Math.min(KUBELET_SYNC_MS, settings.aggregatorSettleMs);
+}
+
+/** The bundle, if this rotation uses one. A rotation that reached Issuing without it does not start one. */
+export function bundleInUse({
+  operation,
+  kubernetes,
+}: Pick<Observation, 'operation' | 'kubernetes'>): RootCaBundleReading | undefined {
+  const reading = kubernetes.rootCaBundle;
+  if (operation.spec.rootCaBundle === 'Skip' || !reading?.known || reading.value.policy === 'unsupported')
+    return undefined;
+  return isAtLeast(operation.status.stage, 'Issuing') && reading.value.marked.length === 0 ? undefined : reading.value;
+}
+
+/** Keeps both Kubernetes CAs in every `kube-root-ca.crt`, so that pods trust the new CA before an API server uses it. */
+export function rootCaBundled(context: Context): Decision | undefined {
+  const bundle = bundleInUse(context.observation);
+  if (bundle === undefined) return rootCaBundleRemoved(context);
+  const { policy, missing } = bundle;
+  const status = context.status.rootCaBundle;
+  if (policy === 'present' && missing.length === 0 && status?.state === 'Published') return undefined;
+  const reason = 'PublishingRootCABundle';
+  const where = missing.length === 0 ? 'every namespace' : someNames(missing);
+  const message = `writing both Kubernetes CAs to kube-root-ca.crt in ${where}`;
+  if (Math.abs(elapsedSince(context, status?.changedAt)) < REPUBLISH_MS) return hold(context, { reason, message });
+  const next = { ...status, changedAt: timestamp(context) };
+  return {
+    kind: 'act',
+    effect: { kind: 'publish-root-ca-bundle' },
+    reason,
+    message,
+    mark: { rootCaBundle: { ...next, state: 'Publishing' } },
+    after: { rootCaBundle: { ...next, state: 'Published' } },
+  };
+}
+
+/** The same ahead of the stage's other work, which a steady flow of new namespaces must not starve. */
+export function rootCaBundledEarly(context: Context): Decision | undefined {
+  const bundle = bundleInUse(context.observation);
+  const isCatchingUp = bundle !== undefined && bundle.missing.length < bundle.since.size;
+  if (isCatchingUp && elapsedSince(context, context.status.rootCaBundle?.changedAt) < CATCH_UP_MS) return undefined;
+  return rootCaBundled(context);
+}
+
+/** Waits until kubelets have had time to write the bundle into running pods. */
+export function rootCaProjected(context: Context): Decision | undefined {
+  const bundle = bundleInUse(context.observation);
+  const status = context.status.rootCaBundle;
+  if (bundle === undefined || status === undefined) return undefined;
+  const waitMs = projectionMs(context.settings);
+  const latest = [...bundle.since.values()].reduce((a, b) => Math.max(a, b), 0);
+  const ageMs = context.observation.now - latest;
+  if (ageMs >= waitMs) return undefined;
+  const reason = 'ProjectingRootCABundle';
+  const message = 'waiting for kubelets to update ca.crt in running pods';
+  // The wait is bounded, or a cluster that keeps creating namespaces would never reach Issuing.
+  const waitedMs = elapsedSince(context, status.projectingSince);
+  if (waitedMs > waitMs + context.settings.graceMs) {
+    const mark = { rootCaBundle: { ...status, projectingSince: timestamp(context) } };
+    return { kind: 'act', effect: { kind: 'update-status' }, reason, message, mark };
+  }
+  const leftMs = waitMs - Math.max(ageMs, waitedMs);
+  if (leftMs <= 0) return undefined;
+  return waitOut({ reason, message: `${message}: ${Math.ceil(leftMs / 1000)} s left` }, leftMs);
+}
+
+/** Restores `kube-root-ca.crt` and deletes the policy, including what an earlier operation left behind. */
+export function rootCaBundleRemoved(context: Context): Decision | undefined {
+  const reading = context.observation.kubernetes.rootCaBundle;
+  if (reading === undefined) return undefined;
+  if (!reading.known)
+    return hold(context, { reason: 'KubernetesUnknown', message: `kube-root-ca.crt: ${reading.message}` });
+  const { policy, marked } = reading.value;
+  const status = context.status.rootCaBundle;
+  if ((policy === 'absent' || policy === 'unsupported') && marked.length === 0 && !mayHoldBundle(context))
+    return undefined;
+  const reason = 'RemovingRootCABundle';
+  const quietMs = CALL_DEADLINE_MS + context.settings.quiescenceMarginMs;
+  if (status?.state === 'Publishing' && elapsedSince(context, status.changedAt) < quietMs) {
+    return waitFor({
+      reason,
+      message: 'waiting until an interrupted write of the root CA bundle can no longer take effect',
+    });
+  }
+  const changedAt = timestamp(context);
+  return {
+    kind: 'act',
+    effect: { kind: 'remove-root-ca-bundle' },
+    reason,
+    message: 'restoring kube-root-ca.crt to a single CA and deleting its admission policy',
+    mark: { rootCaBundle: { state: 'Removing', changedAt } },
+    after: { rootCaBundle: { state: 'Removed', changedAt } },
+  };
+}
+
+/** Whether the status says that the bundle or its policy may be in the cluster. */
+export function mayHoldBundle({ status }: Context): boolean {
+  return status.rootCaBundle !== undefined && status.rootCaBundle.state !== 'Removed';
+}
