@@ -48,6 +48,8 @@ export interface Invocation {
 export interface Command {
   /** `['cluster', 'rotate-ca']`, or `['version']`. */
   readonly path: readonly string[];
+  /** Another name for the last word of the path. */
+  readonly alias?: string;
   readonly summary: string;
   /** Printed below the options. */
   readonly details?: string;
@@ -64,6 +66,35 @@ export const DIRECTORY_OPTION: OptionSpec = {
   flags: '--dir <directory>',
   summary: 'the cluster directory, which holds secrets.yaml and talosconfig (default: this directory, or ./NAME)',
   completes: 'directory',
+};
+
+/** Options that select the cluster in which the controller runs, as kubectl's do. */
+export const KUBERNETES_OPTIONS: readonly OptionSpec[] = [
+  {
+    flags: '--kubeconfig <file>',
+    summary: 'kubeconfig of the cluster that runs the controller (default: $KUBECONFIG or ~/.kube/config)',
+    completes: 'file',
+  },
+  { flags: '--context <name>', summary: 'kubeconfig context (default: the current context)' },
+  { flags: '-n, --namespace <name>', summary: "namespace of the TalosCluster (default: the context's namespace)" },
+];
+
+/** Options that select a cluster: in a directory, or registered with the controller. */
+export const TARGET_OPTIONS: readonly OptionSpec[] = [
+  DIRECTORY_OPTION,
+  ...KUBERNETES_OPTIONS,
+  { flags: '--cluster <name>', summary: 'name of the TalosCluster (default: the only one in the namespace)' },
+  {
+    flags: '--credentials-dir <dir>',
+    summary: "where to keep a TalosCluster's talosconfig and kubeconfig (default: under ~/.ichor/clusters)",
+    completes: 'directory',
+  },
+];
+
+/** The option that adds detail to plans and progress. */
+export const VERBOSE_OPTION: OptionSpec = {
+  flags: '-v, --verbose',
+  summary: 'show every safety check, status change and connection error',
 };
 
 /** The option that takes the lock from a process of which nobody here can tell whether it lives. */

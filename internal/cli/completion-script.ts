@@ -4,7 +4,10 @@ import type { ArgumentSpec, Command, OptionSpec } from './command.ts';
 export type Shell = 'bash' | 'zsh' | 'fish';
 
 /** A script that completes commands, options and their values; made from the commands themselves. */
-export function completionScript(shell: Shell, commands: readonly Command[]): string {
+export function completionScript(shell: Shell, table: readonly Command[]): string {
+  const commands = table.flatMap((command) =>
+    command.alias === undefined ? [command] : [command, { ...command, path: command.path.with(-1, command.alias) }],
+  );
   switch (shell) {
     case 'bash':
       return bashScript(commands);

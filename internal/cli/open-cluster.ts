@@ -12,6 +12,7 @@ import type { CliEnvironment } from './environment.ts';
 
 /** A cluster directory that was opened for one command. */
 export interface OpenCluster extends AsyncDisposable {
+  readonly kind: 'directory';
   readonly directory: string;
   readonly store: EmbeddedStore;
   /** The user's talosconfig and kubeconfig for this cluster. */
@@ -68,6 +69,7 @@ export async function openCluster(invocation: Invocation, { purpose, bundle }: O
   if (purpose !== undefined) await lockCluster(store, invocation, purpose);
   const opened = store;
   return {
+    kind: 'directory',
     directory,
     store: opened,
     files: credentialFiles(directory),

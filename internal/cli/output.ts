@@ -13,6 +13,8 @@ export interface Output {
   readonly people: TextSink;
   /** Whether colours may be used there. */
   readonly color: boolean;
+  /** Whether `--verbose` is set. */
+  readonly verbose: boolean;
   /** One line for people. */
   say(line: string): void;
   /** The result: `text` for people, or `value` as a document. Called once. */
@@ -23,12 +25,14 @@ export interface Output {
 export function createOutput(
   environment: Pick<CliEnvironment, 'stdout' | 'stderr' | 'env'>,
   format: OutputFormat,
+  verbose: boolean = false,
 ): Output {
   const { stdout, stderr, env } = environment;
   const people = format === 'text' ? stdout : stderr;
   return {
     format,
     people,
+    verbose,
     color: mayColor(people, env),
     say: (line) => people.write(`${line}\n`),
     async result(value, text) {

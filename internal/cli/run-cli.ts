@@ -1,7 +1,7 @@
 import { styleText } from 'node:util';
 import { Argument, Command as CommanderCommand, CommanderError, Option } from 'commander';
 import { CliError, explain } from './cli-error.ts';
-import { type Command, text } from './command.ts';
+import { type Command, flag, text } from './command.ts';
 import { COMMANDS, NOUNS } from './commands/index.ts';
 import type { CliEnvironment } from './environment.ts';
 import { type ExitName, exitCode } from './exit-codes.ts';
@@ -57,7 +57,7 @@ function helpAsOption(program: CommanderCommand, argv: readonly string[]): strin
   // Its output is all the help that there is to it.
   if (words[0] === 'exit-codes') return words;
   let command: CommanderCommand | undefined = program;
-  for (const word of words) command = command?.commands.find((each) => each.name() === word);
+  for (const word of words) command = command?.commands.find((each) => each.name() === word || each.alias() === word);
   if (command === undefined) throw new CliError('usage', `unknown command '${words.join(' ')}'`, WHERE_HELP_IS);
   return [...words, '--help'];
 }
@@ -132,6 +132,7 @@ function addCommand(parent: CommanderCommand, command: Command, { environment, e
   const added = inherit(parent, parent.command(command.path.at(-1) ?? ''))
     .summary(command.summary)
     .description(command.summary);
+  if (command.alias !== undefined) added.alias(command.alias);
   if (command.details !== undefined) added.addHelpText('after', `\n${command.details}`);
   for (const spec of [command.argument, command.secondArgument]) {
     if (spec === undefined) continue;
@@ -150,7 +151,7 @@ function addCommand(parent: CommanderCommand, command: Command, { environment, e
     refuseEmpty(added);
     const options = added.opts();
     const format = (text(options, 'output') ?? 'text') as OutputFormat;
-    const output = createOutput(environment, format);
+    const output = createOutput(environment, format, flag(options, 'verbose'));
     const [argument, secondArgument] = added.args;
     ended(await command.run({ argument, secondArgument, options, environment, output }));
   });

@@ -1,4 +1,4 @@
-import { rotationAbandonable, type TalosOperation } from '../../api/v1alpha1/index.ts';
+import { operationAbandonable, type TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { ClusterStore } from '../store/index.ts';
 import { OperationError } from './error.ts';
 import { findOperation, isUnderWay, targetsAskedFor } from './operations.ts';
@@ -6,7 +6,7 @@ import { findOperation, isUnderWay, targetsAskedFor } from './operations.ts';
 /** Errors: `refused` if the operation is past its point of no return. */
 export function checkDeletable(operation: TalosOperation): void {
   const { metadata, status } = operation;
-  const { abandonable, why } = rotationAbandonable(status.stage, targetsAskedFor(operation));
+  const { abandonable, why } = operationAbandonable(operation);
   if (!isUnderWay(operation) || abandonable || status.stage === 'Done') return;
   throw new OperationError(
     'refused',

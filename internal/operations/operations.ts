@@ -93,10 +93,19 @@ export function draftOperation(spec: OperationSpec, now: number): TalosOperation
   };
 }
 
+/** The command that runs an operation of this type. */
+export function resumeCommand({ spec }: Pick<TalosOperation, 'spec'>): string {
+  return spec.type === 'KeyRotation' ? 'ichor cluster rotate-key' : 'ichor cluster rotate-ca';
+}
+
+/** Who runs a cluster's operations: a process that locked its directory, or the controller replica that holds its Lease. */
+export type Runner = LockOwner | { readonly controller: string | null };
+
 /** Who takes an operation further that nothing else holds, in words. */
-export function nextOf({ metadata, spec }: TalosOperation, holder: LockOwner | undefined): string {
+export function nextOf({ metadata, spec }: TalosOperation, holder: Runner | undefined): string {
   if (spec.paused) return `it is paused; let it go on with ichor operation continue ${metadata.name}`;
+  if (holder !== undefined && 'controller' in holder) return 'the controller continues it';
   return holder === undefined
-    ? 'no process runs it now; ichor cluster rotate-ca takes it up'
+    ? `no process runs it now; ${resumeCommand({ spec })} takes it up`
     : `process ${holder.pid} on ${holder.host} runs it and goes on`;
 }

@@ -1,5 +1,5 @@
 import {
-  type CaTarget,
+  type CaTarget, type OperationSpec,
   ROTATION_FINALIZER,
   rotationAbandonable,
   sortCaTargets,
@@ -8,15 +8,16 @@ import {
 import { targetsOf } from '../rotation/ca/decide.ts';
 import type { ClusterStore } from '../store/index.ts';
 import { OperationError } from './error.ts';
-import { operationUnderWay } from './operations.ts';
+import { operationUnderWay, resumeCommand } from './operations.ts';
 import type { CaRotationPlan } from './plan/plan.ts';
 import { type CaRotationRequest, specOf } from './request.ts';
 
 /** Stores the operation for a plan. Errors: `refused` if the plan is blocked or another operation is active. */
-export async function startCaRotation(
+export async function startOperation(
   store: ClusterStore,
-  plan: Pick<CaRotationPlan, 'request' | 'blocked'>,
+  plan: Pick<CaRotationPlan, 'blocked'> & { readonly spec: OperationSpec },
   name: string,
+  annotations: Readonly<Record<string, string>> = {},
 ): Promise<TalosOperation> {
   if (plan.blocked !== undefined) throw new OperationError('refused', plan.blocked.message, plan.blocked.advice);
   const active = await operationUnderWay(store);
@@ -27,7 +28,12 @@ export async function startCaRotation(
       'Finish or abort it first.',
     );
   }
-  return store.createOperation({ name, spec: specOf(plan.request), finalizers: [ROTATION_FINALIZER] });
+  return store.createOperation({ name, annotations, spec: plan.spec, finalizers: [ROTATION_FINALIZER] });
+}
+
+/** Stores the operation for a CA rotation plan. See {@link startOperation}. */
+export function startCaRotation(store: ClusterStore, { request, blocked }: Pick<CaRotationPlan, 'request' | 'blocked'>, name: string, annotations?: Readonly<Record<string, string>>): Promise<TalosOperation> {
+  return startOperation(store, { spec: specOf(request), blocked }, name, annotations);
 }
 
 const NO_RECORD = { material: undefined, bundleReplaced: false, problems: [], otherOperations: [] };
@@ -35,6 +41,9 @@ const NO_RECORD = { material: undefined, bundleReplaced: false, problems: [], ot
 /** Returns the targets of the operation to resume. Errors: `refused` if the request names different ones. */
 export function checkResumable(operation: TalosOperation, request: CaRotationRequest): readonly CaTarget[] {
   const { name } = operation.metadata;
+  if (operation.spec.type !== 'CARotation') {
+    throw new OperationError('refused', `operation ${name} is in progress and is not a CA rotation`, `Finish it first with ${resumeCommand(operation)}.`);
+  }
   const { stage, caRotation } = operation.status;
   const targets =
     caRotation.targets.length > 0 ? sortCaTargets(caRotation.targets) : targetsOf({ operation, store: NO_RECORD });

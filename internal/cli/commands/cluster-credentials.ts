@@ -1,4 +1,4 @@
-import { BUNDLE_OPTIONS, type Command, DIRECTORY_OPTION, OUTPUT_OPTION } from '../command.ts';
+import { BUNDLE_OPTIONS, type Command, OUTPUT_OPTION, TARGET_OPTIONS } from '../command.ts';
 
 /** `ichor cluster credentials` */
 export const clusterCredentials: Command = {
@@ -10,7 +10,7 @@ Otherwise: makes what is missing, renews what expires within 30 days from the CA
 secrets.yaml. No certificate authority changes by it.`,
   argument: { name: '[NAME]', summary: 'the name of the cluster; checked against what the machines say' },
   options: [
-    DIRECTORY_OPTION,
+    ...TARGET_OPTIONS,
     { flags: '--acknowledge', summary: 'take the new credentials into use and let the rotation go on' },
     { flags: '--merge', summary: 'also put them into ~/.talos/config and ~/.kube/config' },
     {

@@ -2,12 +2,13 @@ import type { CaTarget } from '../../../api/v1alpha1/index.ts';
 import {
   BUNDLE_OPTIONS,
   type Command,
-  DIRECTORY_OPTION,
   EVACUATION_HOOK_OPTION,
   OUTPUT_OPTION,
   RECIPIENT_OPTION,
   TAKE_OVER_OPTION,
+  TARGET_OPTIONS,
   UNREACHABLE_OPTION,
+  VERBOSE_OPTION,
 } from '../command.ts';
 import { WORKLOAD_OPTIONS } from '../workload-options.ts';
 
@@ -35,7 +36,8 @@ Take an etcd snapshot first (talosctl etcd snapshot).`,
       listOf: TARGETS,
     },
     { flags: '--all', summary: 'replace all four' },
-    DIRECTORY_OPTION,
+    ...TARGET_OPTIONS,
+    VERBOSE_OPTION,
     { flags: '-y, --yes', summary: 'do not ask before starting' },
     { flags: '--follow', summary: 'stay until the end; with --yes the new credentials are taken without asking' },
     {

@@ -1,3 +1,4 @@
+import { clusterRegister } from './cluster-register.ts';
 import type { Command } from '../command.ts';
 import { clusterBundleExport } from './cluster-bundle-export.ts';
 import { clusterCredentials } from './cluster-credentials.ts';
@@ -29,6 +30,7 @@ export const COMMANDS: readonly Command[] = [
   clusterStatus,
   clusterCredentials,
   clusterImport,
+  clusterRegister,
   clusterBundleExport,
   operationList,
   operationGet,

@@ -1,4 +1,4 @@
-import { BUNDLE_OPTIONS, type Command, DIRECTORY_OPTION, OUTPUT_OPTION } from '../command.ts';
+import { BUNDLE_OPTIONS, type Command, OUTPUT_OPTION, TARGET_OPTIONS } from '../command.ts';
 
 /** `ichor operation explain` */
 export const operationExplain: Command = {
@@ -6,7 +6,7 @@ export const operationExplain: Command = {
   summary: 'say why an operation stands where it stands, and what to do about it',
   argument: { name: '[NAME]', summary: 'the operation; by default the one under way, else the newest' },
   options: [
-    DIRECTORY_OPTION,
+    ...TARGET_OPTIONS,
     { flags: '--stored', summary: 'show what is stored alone; do not look at the cluster' },
     ...BUNDLE_OPTIONS,
     OUTPUT_OPTION,

@@ -1,11 +1,11 @@
-import { BUNDLE_OPTIONS, type Command, DIRECTORY_OPTION, OUTPUT_OPTION } from '../command.ts';
+import { BUNDLE_OPTIONS, type Command, OUTPUT_OPTION, TARGET_OPTIONS } from '../command.ts';
 
 /** `ichor operation get` */
 export const operationGet: Command = {
   path: ['operation', 'get'],
   summary: 'show one operation',
   argument: { name: '[NAME]', summary: 'the operation; by default the one under way, else the newest' },
-  options: [DIRECTORY_OPTION, ...BUNDLE_OPTIONS, OUTPUT_OPTION],
+  options: [...TARGET_OPTIONS, ...BUNDLE_OPTIONS, OUTPUT_OPTION],
   async run(invocation) {
     const { getOperation } = await import('../operation/get.ts');
     return getOperation(invocation);

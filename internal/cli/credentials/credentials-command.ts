@@ -10,14 +10,23 @@ import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
 import { knownCas } from '../../store/index.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list } from '../command.ts';
+import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { holderOf, type OpenCluster, openCluster } from '../open-cluster.ts';
-import { workloadLines } from '../workloads-text.ts';
+import {
+  commandFor,
+  expectedName,
+  locationOf,
+  openTarget,
+  refuseOptions,
+  runnerOf,
+  type Target,
+} from '../open-target.ts';
+import { switchedLines } from './switched.ts';
 
 /** `ichor cluster credentials` */
 export async function showCredentials(invocation: Invocation): Promise<ExitName> {
-  const { argument, options, environment, output } = invocation;
-  await using cluster = await openCluster(invocation, { bundle: true });
+  const { options, environment, output } = invocation;
+  await using cluster = await openTarget(invocation, { bundle: true });
   const connections = await environment.connections();
   using view = createClusterView({
     store: cluster.store,
@@ -25,7 +34,7 @@ export async function showCredentials(invocation: Invocation): Promise<ExitName>
     clock: environment.clock,
     endpoints: list(options, 'endpoint'),
   });
-  await checkLiveName(argument, view);
+  await checkLiveName(expectedName(cluster, invocation), view);
   const operation = await operationUnderWay(cluster.store);
   const acknowledging = flag(options, 'acknowledge');
   if (flag(options, 'merge') && !acknowledging && operation !== undefined && isBeforeHandOff(operation))
@@ -60,6 +69,7 @@ export async function showCredentials(invocation: Invocation): Promise<ExitName>
 
 /** Whether the credentials of people are yet to be replaced. */
 function isBeforeHandOff(operation: TalosOperation): boolean {
+  if (operation.spec.type !== 'CARotation') return false;
   const targets = targetsAskedFor(operation);
   const isHandedOff = targets.length === 0 || descriptorsOf(targets).some(({ handOff }) => handOff);
   return isHandedOff && !isAtLeast(operation.status.stage, 'Issuing');
@@ -79,7 +89,7 @@ function mergeTooEarly({ metadata, status }: TalosOperation): CliError {
 }
 
 interface Opened {
-  readonly cluster: OpenCluster;
+  readonly cluster: Target;
   readonly view: ClusterView;
 }
 
@@ -99,11 +109,13 @@ async function handOver(
   for (const line of tried) say(line);
   if (acknowledged === undefined) {
     say(`written: ${cluster.files.path('talosconfig')}.new and ${cluster.files.path('kubeconfig')}.new`);
-    say('take them into use and let the rotation go on: ichor cluster credentials --acknowledge');
+    say(`To switch to them and continue, run: ${commandFor(invocation, cluster, 'cluster credentials --acknowledge')}`);
     return;
   }
+  const lines = await switchedLines(cluster);
   const operation = await acknowledge(cluster.store, cluster.files, acknowledged);
-  const next = nextOf(operation, await holderOf(cluster.store));
+  for (const line of lines) say(line);
+  const next = nextOf(operation, await runnerOf(cluster));
   say(`acknowledged: ${next}; the old files are kept as *.old until it is over`);
 }
 
@@ -124,7 +136,7 @@ async function bringUpToDate({ environment, output }: Invocation, { cluster, vie
 }
 
 /** Merges where that was asked for, and says how the files stand. */
-async function report({ options, environment, output }: Invocation, cluster: OpenCluster): Promise<void> {
+async function report({ options, environment, output }: Invocation, cluster: Target): Promise<void> {
   const { files } = cluster;
   const state = await cluster.store.readState();
   const { talosconfig, kubeconfig } = await files.read();

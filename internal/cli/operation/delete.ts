@@ -6,40 +6,57 @@ import { DEFAULT_SETTINGS } from '../../rotation/context.ts';
 import { createSilentLogger } from '../../telemetry/index.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation } from '../command.ts';
+import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { holderOf, lockCluster, openCluster } from '../open-cluster.ts';
+import { holderOf, lockCluster } from '../open-cluster.ts';
+import {
+  commandFor,
+  expectedName,
+  locationOf,
+  openTarget,
+  refuseOptions,
+  runnerOf,
+  type Target,
+} from '../open-target.ts';
+import { checkRunOptions } from '../rotate/check-options.ts';
 import { runRotation } from '../rotate/run.ts';
 import { checkRecipients } from '../rotate/sealing.ts';
 
 /** `ichor operation delete`: refuses what cannot be gone back from, abandons the rest. */
 export async function deleteOperation(invocation: Invocation): Promise<ExitName> {
-  const { output, environment } = invocation;
-  await using cluster = await openCluster(invocation, { bundle: true });
+  const { output } = invocation;
+  await using cluster = await openTarget(invocation, { names: 'operation', bundle: true });
   const { store } = cluster;
-  await checkRecipients(invocation.options, store);
+  await checkRunOptions(invocation, cluster);
   const operation = await findOperation(store, invocation.argument);
   const { name } = operation.metadata;
-  const underWay = isUnderWay(operation);
   checkDeletable(operation);
-  const what = underWay
-    ? `abandon the rotation ${name} (stage ${operation.status.stage})`
-    : `remove the finished operation ${name}`;
-  if (!(await isConfirmed(invocation, what))) return 'declined';
+  const question = isUnderWay(operation)
+    ? `Abort ${name} (stage ${operation.status.stage}) and roll it back?`
+    : `Delete the completed operation ${name}?`;
+  if (!(await confirm(invocation, await clusterHeading(cluster), question))) return 'declined';
   if ((await requestDeletion(store, name)) === 'deleted') {
     await output.result({ operation: name, deleted: true }, `${name} was removed`);
     return 'ok';
   }
-  const holder = await holderOf(store);
+  if (cluster.kind === 'controller') return rollBack(invocation, cluster, name);
+  const holder = await holderOf(cluster.store);
   if (holder !== undefined && !flag(invocation.options, 'takeOver')) {
     const text = `${name} is marked for deletion; process ${holder.pid} on ${holder.host}, which runs it, abandons it`;
     await output.result({ operation: name, deleted: false, abandonedBy: holder }, text);
     return 'ok';
   }
-  await lockCluster(store, invocation, `abandoning ${name}`);
+  await lockCluster(cluster.store, invocation, `abandoning ${name}`);
+  return rollBack(invocation, cluster, name);
+}
+
+async function rollBack(invocation: Invocation, cluster: Target, name: string): Promise<ExitName> {
+  const { output, environment, options } = invocation;
+  const { store } = cluster;
   using view = createClusterView({ store, connections: await environment.connections(), clock: environment.clock });
   const log = createSilentLogger();
   const { end, operation: last } = await runRotation(
-    { environment, output, cluster, view, log, follow: true, yes: false, settings: DEFAULT_SETTINGS },
+    { environment, output, options, cluster, view, log, follow: true, yes: false, settings: DEFAULT_SETTINGS },
     name,
   );
   if (end === 'detached') return 'detached';
@@ -64,18 +81,4 @@ export async function deleteOperation(invocation: Invocation): Promise<ExitName>
     `${name} was abandoned; the old certificate authorities stay`,
   );
   return 'ok';
-}
-
-async function isConfirmed({ options, environment, output }: Invocation, what: string): Promise<boolean> {
-  if (flag(options, 'yes')) return true;
-  if (environment.ask === undefined) {
-    throw new CliError(
-      'declined',
-      `nobody is there to confirm: ${what}`,
-      'Give --yes to do it without a question. Nothing was changed.',
-    );
-  }
-  if (await environment.ask.confirm(`${what}?`)) return true;
-  output.say('nothing was changed');
-  return false;
 }

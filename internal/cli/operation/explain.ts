@@ -1,12 +1,21 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { type Diagnosis, diagnoseOperation } from '../../operations/explain.ts';
-import { findOperation, isUnderWay } from '../../operations/operations.ts';
+import { findOperation, isUnderWay, type Runner, resumeCommand } from '../../operations/operations.ts';
 import type { Explanation } from '../../rotation/ca/explain.ts';
 import type { LockOwner } from '../../store/index.ts';
 import { flag, type Invocation } from '../command.ts';
+import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { holderOf, openCluster } from '../open-cluster.ts';
+import {
+  commandFor,
+  expectedName,
+  locationOf,
+  openTarget,
+  refuseOptions,
+  runnerOf,
+  type Target,
+} from '../open-target.ts';
 import { textTable } from '../text-table.ts';
 import { factsOf } from './get.ts';
 
@@ -16,9 +25,9 @@ const SHOWN_CHANGES = 15;
 /** `ichor operation explain`: what the engine would decide now, as `explain` of the engine words it; nothing is done. */
 export async function explainOperation(invocation: Invocation): Promise<ExitName> {
   const isStored = flag(invocation.options, 'stored');
-  await using cluster = await openCluster(invocation, { bundle: !isStored });
+  await using cluster = await openTarget(invocation, { names: 'operation', readOnly: true, bundle: !isStored });
   const operation = await findOperation(cluster.store, invocation.argument);
-  const holder = (await holderOf(cluster.store)) ?? null;
+  const holder = (await runnerOf(cluster)) ?? null;
   const { clock, connections } = invocation.environment;
   using view = isStored
     ? undefined
@@ -51,9 +60,11 @@ function whyText(explanation: Explanation, source: Diagnosis['source']): string[
   ];
 }
 
-function runnerText(holder: LockOwner | null, operation: TalosOperation): string {
+function runnerText(holder: Runner | null, operation: TalosOperation): string {
+  if (holder !== null && 'controller' in holder)
+    return `runner      controller ${holder.controller ?? '(no replica holds the Lease)'}`;
   // What is over does not go on: the same command would begin another rotation.
-  const next = isUnderWay(operation) && !operation.spec.paused ? '; ichor cluster rotate-ca goes on' : '';
+  const next = isUnderWay(operation) && !operation.spec.paused ? `; ${resumeCommand(operation)} goes on` : '';
   return holder === null
     ? `runner      no process works on this cluster${next}`
     : `runner      process ${holder.pid} on ${holder.host} works on this cluster since ${holder.since} (${holder.purpose})`;

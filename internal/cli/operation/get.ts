@@ -1,12 +1,21 @@
-import type { EvacuationStatus, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { type EvacuationStatus, rolloutOf, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { findOperation } from '../../operations/operations.ts';
 import type { Invocation } from '../command.ts';
+import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { openCluster } from '../open-cluster.ts';
+import {
+  commandFor,
+  expectedName,
+  locationOf,
+  openTarget,
+  refuseOptions,
+  runnerOf,
+  type Target,
+} from '../open-target.ts';
 
 /** `ichor operation get` */
 export async function getOperation(invocation: Invocation): Promise<ExitName> {
-  await using cluster = await openCluster(invocation, { bundle: false });
+  await using cluster = await openTarget(invocation, { names: 'operation', readOnly: true, bundle: false });
   const operation = await findOperation(cluster.store, invocation.argument);
   const { reason, message } = operation.status;
   const text = [...factsOf(operation), `reason      ${reason}`, `message     ${message}`];
@@ -17,10 +26,11 @@ export async function getOperation(invocation: Invocation): Promise<ExitName> {
 /** The facts of an operation, one line each; why it stands where it stands is not among them. */
 export function factsOf({ metadata, spec, status }: TalosOperation): string[] {
   const { caRotation } = status;
+  const { stageStartedAt } = rolloutOf(status);
   return [
     `operation   ${metadata.name} (uid ${metadata.uid})`,
     `phase       ${status.phase}${spec.paused && status.phase !== 'Paused' ? ', paused' : ''}${metadata.deletionTimestamp === undefined ? '' : ', being deleted'}`,
-    `stage       ${status.stage}${caRotation.stageStartedAt === undefined ? '' : ` since ${caRotation.stageStartedAt}`}`,
+    `stage       ${status.stage}${stageStartedAt === undefined ? '' : ` since ${stageStartedAt}`}`,
     ...caRotation.certificates.map(
       (each) => `CA          ${each.name}: ${each.old.slice(0, 16)} -> ${each.new.slice(0, 16)}`,
     ),

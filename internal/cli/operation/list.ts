@@ -1,25 +1,34 @@
-import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import { targetsAskedFor } from '../../operations/operations.ts';
 import type { Invocation } from '../command.ts';
+import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { openCluster } from '../open-cluster.ts';
+import {
+  commandFor,
+  expectedName,
+  locationOf,
+  openTarget,
+  refuseOptions,
+  runnerOf,
+  type Target,
+} from '../open-target.ts';
 import { textTable } from '../text-table.ts';
 
 /** `ichor operation list` */
 export async function listOperations(invocation: Invocation): Promise<ExitName> {
-  await using cluster = await openCluster(invocation, { bundle: false });
+  await using cluster = await openTarget(invocation, { names: 'operation', readOnly: true, bundle: false });
   const operations = await cluster.store.listOperations();
   const rows = operations.map(({ metadata, spec, status }) => [
     metadata.name,
     phaseOf({ metadata, spec, status }),
     status.stage,
     status.reason,
-    targetsAskedFor({ spec, status }).join(','),
+    targetsOfOperation({ spec, status }).join(','),
     metadata.creationTimestamp,
   ]);
   const text =
     rows.length === 0
-      ? `no operations in ${cluster.directory}`
+      ? `no operations in ${locationOf(cluster)}`
       : textTable([['NAME', 'PHASE', 'STAGE', 'REASON', 'TARGETS', 'CREATED'], ...rows]);
   await invocation.output.result({ items: operations }, text);
   return 'ok';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { describe, it } from 'vitest';
 import { type CaStage, type CaTarget, ROTATION_FINALIZER } from '../../../api/v1alpha1/index.ts';
 import { aClusterFolder, runInProcess } from '../../../test/builders/cli.ts';
@@ -172,7 +172,7 @@ describe('ichor operation pause and continue', () => {
     const first = await runInProcess(['operation', 'pause', '--dir', folder.path]);
     const again = await runInProcess(['operation', 'pause', '--dir', folder.path]);
     const paused = await opened.readOperation('rotate-1');
-    const on = await runInProcess(['operation', 'continue', '--dir', folder.path]);
+    const on = await runInProcess(['operation', 'resume', '--dir', folder.path]);
 
     assert.deepEqual([first.code, again.code, on.code], [0, 0, 0]);
     assert.equal(
@@ -307,7 +307,10 @@ describe('ichor operation delete', () => {
 
     const run = await runInProcess(['operation', 'delete', '--dir', folder.path], { answers: [true] });
 
-    assert.deepEqual([run.code, run.questions], [0, ['remove the finished operation rotate-1?']]);
+    assert.deepEqual(
+      [run.code, run.questions],
+      [0, [`Cluster ${basename(folder.path)} (endpoint unknown): Delete the completed operation rotate-1?`]],
+    );
     assert.deepEqual(await opened.listOperations(), []);
   });
 
@@ -315,7 +318,7 @@ describe('ichor operation delete', () => {
     using folder = aClusterFolder();
     const opened = await store(folder.path, 'Accepting');
 
-    const no = await runInProcess(['operation', 'delete', '--dir', folder.path], { answers: [false] });
+    const no = await runInProcess(['operation', 'abort', '--dir', folder.path], { answers: [false] });
     const nobody = await runInProcess(['operation', 'delete', '--dir', folder.path]);
 
     assert.deepEqual([no.code, nobody.code], [3, 3]);

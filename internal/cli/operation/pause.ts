@@ -2,8 +2,18 @@ import { checkHook } from '../../operations/hook/evacuation-hook.ts';
 import { nextOf } from '../../operations/operations.ts';
 import { setOperationPaused } from '../../operations/pause.ts';
 import type { Invocation } from '../command.ts';
+import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { holderOf, openCluster } from '../open-cluster.ts';
+import {
+  commandFor,
+  expectedName,
+  locationOf,
+  openTarget,
+  refuseOptions,
+  runnerOf,
+  type Target,
+} from '../open-target.ts';
+import { checkRunOptions } from '../rotate/check-options.ts';
 import { evacuationHookOf, unreachableOf } from '../rotate/request.ts';
 import { workloadOptionsOf } from '../workload-options.ts';
 
@@ -11,8 +21,8 @@ import { workloadOptionsOf } from '../workload-options.ts';
 export async function setPaused(invocation: Invocation, paused: boolean): Promise<ExitName> {
   const { options, environment } = invocation;
   const hook = evacuationHookOf(options, environment.workingDirectory);
-  if (hook.evacuationHook !== undefined) await checkHook(hook.evacuationHook);
-  await using cluster = await openCluster(invocation, { bundle: false });
+  await using cluster = await openTarget(invocation, { names: 'operation', bundle: false });
+  await checkRunOptions(invocation, cluster);
   const changed = await setOperationPaused(cluster.store, invocation.argument, {
     paused,
     ...unreachableOf(options),
@@ -20,7 +30,7 @@ export async function setPaused(invocation: Invocation, paused: boolean): Promis
     ...hook,
   });
   const { name } = changed.metadata;
-  const next = nextOf(changed, await holderOf(cluster.store));
+  const next = nextOf(changed, await runnerOf(cluster));
   const text = paused
     ? `${name} is paused in stage ${changed.status.stage}; let it go on with ichor operation continue ${name}`
     : `${name} may go on; ${next}`;

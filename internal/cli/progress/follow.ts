@@ -5,6 +5,7 @@ import type { Output } from '../output.ts';
 import { createEstimator, type Estimator, type KnownDurations } from './estimate.ts';
 import { type Look, type Picture, pictureOf } from './picture.ts';
 import { duration, renderPicture } from './render.ts';
+import { createStepPrinter } from './steps.ts';
 
 /** Shows people how a rotation goes. */
 export interface Progress {
@@ -62,22 +63,12 @@ function livePicture(output: Output, clock: Clock, estimator: Estimator): Progre
 }
 
 function plainLines(output: Output, clock: Clock, estimator: Estimator): Progress {
-  let said = '';
-  let stage: TalosOperation['status']['stage'] | undefined;
+  const printStep = createStepPrinter(output, clock);
   return {
     look(look) {
       const picture = pictureOf(look);
       const leftMs = estimator.look(picture, clock.monotonic());
-      const time = new Date(clock.now()).toISOString().slice(11, 19);
-      if (look.operation.status.stage !== stage) {
-        stage = look.operation.status.stage;
-        const left = stage === 'Done' ? '' : `, about ${duration(leftMs)} left`;
-        output.say(`${time} stage ${stage}${left}`);
-      }
-      const news = `${picture.isBlocked ? 'blocked, ' : ''}${picture.reason}: ${picture.message}`;
-      if (saysTheSame(news, said)) return;
-      said = news;
-      output.say(`${time}   ${news}${picture.isBlocked ? ` (${adviceFor(picture.reason)})` : ''}`);
+      printStep({ ...picture, stage: look.operation.status.stage, leftMs });
     },
     say: (line) => output.say(line),
     end: () => undefined,

@@ -1,5 +1,7 @@
+import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { whoAmI } from '../../../pkg/kube/index.ts';
 import { checkLiveName } from '../../operations/cluster-name.ts';
 import { type ClusterView, createClusterView } from '../../operations/cluster-view.ts';
 import { type FinishOptions, finishCredentials, settleLeftovers } from '../../operations/handoff/finish.ts';
@@ -11,10 +13,20 @@ import type { RunOutcome } from '../../operations/run.ts';
 import { createSilentLogger, type Logger } from '../../telemetry/index.ts';
 import { CliError } from '../cli-error.ts';
 import { type Invocation, text } from '../command.ts';
+import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { type OpenCluster, openCluster } from '../open-cluster.ts';
+import {
+  commandFor,
+  expectedName,
+  locationOf,
+  openTarget,
+  refuseOptions,
+  runnerOf,
+  type Target,
+} from '../open-target.ts';
 import { refuseOwnFile } from '../own-files.ts';
 import { type MetricsFile, openMetricsFile } from '../progress/metrics-file.ts';
+import { checkRunOptions } from './check-options.ts';
 import type { Rotation, ShownPlan } from './rotation.ts';
 import { runRotation } from './run.ts';
 import { checkRecipients, checkSealing } from './sealing.ts';
@@ -23,17 +35,16 @@ import { checkRecipients, checkSealing } from './sealing.ts';
 export async function rotate(invocation: Invocation, rotation: Rotation): Promise<ExitName> {
   const { options, environment, output } = invocation;
   const { request, settings } = rotation;
-  if (request.given.evacuationHook !== undefined) await checkHook(request.given.evacuationHook);
   const purpose = request.dryRun ? {} : { purpose: rotation.purpose };
-  await using cluster = await openCluster(invocation, { ...purpose, bundle: true });
-  await checkRecipients(options, cluster.store);
+  await using cluster = await openTarget(invocation, { ...purpose, bundle: true });
+  await checkRunOptions(invocation, cluster);
   await checkSealing(cluster.store);
   const connections = await environment.connections();
   using view = createClusterView({ store: cluster.store, connections, clock: environment.clock });
   const underWay = await operationUnderWay(cluster.store);
   if (request.dryRun) {
     if (underWay !== undefined) throw underWayError(underWay);
-    await checkLiveName(invocation.argument, view);
+    await checkLiveName(expectedName(cluster, invocation), view);
     const plan = await showPlan(invocation, { cluster, view, rotation });
     const { value, text } = await plan.dryRun();
     await output.result({ plan: plan.value, blocked: plan.blocked ?? null, ...value }, text);
@@ -52,7 +63,7 @@ export async function rotate(invocation: Invocation, rotation: Rotation): Promis
     if (begun === undefined) return 'declined';
     const { operation, plan } = begun;
     const { yes, follow } = request;
-    const context = { environment, output, cluster, view, log, metrics, yes, follow, settings };
+    const context = { environment, output, options, cluster, view, log, metrics, yes, follow, settings };
     return await conclude(
       invocation,
       { cluster, view, rotation, plan },
@@ -95,7 +106,7 @@ function underWayError({ metadata, status }: TalosOperation): CliError {
 }
 
 interface Starting {
-  readonly cluster: OpenCluster;
+  readonly cluster: Target;
   readonly view: ClusterView;
   readonly rotation: Rotation;
 }
@@ -103,10 +114,11 @@ interface Starting {
 async function showPlan(
   { environment, output }: Invocation,
   { cluster, view, rotation }: Starting,
-): Promise<ShownPlan> {
+): Promise<ShownPlan & { readonly heading: string }> {
   const plan = await rotation.plan({ store: cluster.store, view, clock: environment.clock });
-  output.say(plan.text);
-  return plan;
+  const heading = await clusterHeading(cluster, view);
+  output.say(`${heading}\n${plan.text}`);
+  return { ...plan, heading };
 }
 
 /** Shows the plan, asks, and stores the operation; nothing where the answer is no. */
@@ -116,35 +128,28 @@ async function start(
 ): Promise<{ readonly operation: TalosOperation; readonly plan: unknown } | undefined> {
   const { environment, output } = invocation;
   const { store, files } = cluster;
-  await checkLiveName(invocation.argument, view);
+  await checkLiveName(expectedName(cluster, invocation), view);
   const now = environment.clock.now();
   const settled = await settleLeftovers(cluster, now);
   if (settled !== undefined) output.say(`note: ${settled}`);
   const plan = await showPlan(invocation, { cluster, view, rotation });
   if (plan.blocked !== undefined) throw new CliError('refused', plan.blocked.message, plan.blocked.advice);
-  if (!rotation.request.yes) {
-    if (environment.ask === undefined) {
-      throw new CliError(
-        'declined',
-        'nobody is there to confirm the plan',
-        'Give --yes to start without a question. Nothing was changed.',
-      );
-    }
-    if (!(await environment.ask.confirm('Start?'))) {
-      output.say('nothing was changed');
-      return undefined;
-    }
-  }
+  if (!(await confirm(invocation, plan.heading, 'Start the rotation?'))) return undefined;
   const { bundle, record } = await store.readState();
   // Beside a record they may have been issued by its CAs, which secrets.yaml does not hold yet.
   const renewed = record === undefined ? await refreshTalosconfig({ files, bundle, now }) : undefined;
   if (renewed?.said !== undefined) output.say(`note: ${renewed.said}`);
-  const { recommendation } = plan;
-  const isAccepted =
-    recommendation !== undefined && !rotation.request.yes && (await environment.ask?.confirm(recommendation.question));
-  const created = await (isAccepted ? recommendation : plan).start(operationName(now, rotation.command));
+  const created = await plan.start(operationName(now, rotation.command), {
+    'ichor.maesh.dev/requested-by': await requester(invocation, cluster),
+  });
   output.say(`operation ${created.metadata.name} (uid ${created.metadata.uid})`);
   return { operation: created, plan: plan.value };
+}
+
+/** The Kubernetes user for a TalosCluster, otherwise `user@host`. The report of the operation shows it. */
+async function requester({ environment: { env } }: Invocation, cluster: Target): Promise<string> {
+  const known = cluster.kind === 'controller' ? await whoAmI(cluster.client).catch(() => undefined) : undefined;
+  return known?.user ?? `${env.USER ?? env.LOGNAME ?? 'unknown'}@${hostname()}`;
 }
 
 /** Goes on with an operation that was interrupted; its targets were frozen when it began. */
@@ -166,9 +171,10 @@ async function resume(
   const { clock, interrupted: signal } = environment;
   // A machine that restarts in the middle of the rotation is waited for, as the rotation itself would.
   const onWaiting = (error: Error): void => output.say(`waiting for the name of the cluster: ${error.message}`);
-  await checkLiveName(invocation.argument, {
+  await checkLiveName(expectedName(cluster, invocation), {
     clusterName: () => retryHandoff(() => view.clusterName(), { clock, signal, onWaiting }),
   });
+  output.say(await clusterHeading(cluster));
   const changed = await changeSpec(cluster.store, name, rotation.request.given);
   output.say(`going on with the operation ${name} (uid ${uid}), stage ${stage}: ${targets.join(', ')}`);
   if (changed.spec.evacuationHook !== undefined) output.say(`evacuation hook: ${changed.spec.evacuationHook}`);
@@ -177,14 +183,18 @@ async function resume(
 
 /** Says how it ended, and brings the credentials in the directory in line with that. */
 async function conclude(
-  { output, environment }: Invocation,
+  { output, environment, options }: Invocation,
   { cluster, view, rotation, plan }: Starting & { readonly plan: unknown },
   outcome: RunOutcome,
 ): Promise<ExitName> {
   const { end, operation } = outcome;
   const { clock, interrupted } = environment;
   if (end === 'detached') {
-    output.say('interrupted between two steps; the rotation stands safely. Run the same command again to go on');
+    output.say(
+      cluster.kind === 'controller'
+        ? `Detached. The controller continues the rotation. To check on it, run: ${commandFor({ options }, cluster, 'operation get')}`
+        : 'Stopped safely. Run the same command to resume.',
+    );
     await output.result({ end, operation, plan }, '');
     return 'detached';
   }
@@ -198,15 +208,19 @@ async function conclude(
     await output.result({ end }, '');
     return 'abandoned';
   }
-  await tidyCredentials({
-    files: cluster.files,
-    store: cluster.store,
-    view,
-    clock,
-    signal: interrupted,
-    makeKubeconfig: false,
-    say: (line) => output.say(line),
-  });
+  const { files, store } = cluster;
+  // A user of the controller who never took credentials should not be left with admin keys on disk.
+  if (cluster.kind === 'directory' || (await files.read()).talosconfig !== undefined) {
+    await tidyCredentials({
+      files,
+      store,
+      view,
+      clock,
+      signal: interrupted,
+      makeKubeconfig: false,
+      say: (line) => output.say(line),
+    });
+  }
   const summary = rotation.summary(outcome);
   await output.result({ end, operation, plan, ...summary.value }, summary.text);
   return 'ok';

@@ -139,7 +139,10 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     // Taken twice: a kubeconfig that there was not before is not kept as one from before.
     assert.deepEqual(kept, { 'kubeconfig.old': 0, 'talosconfig.old': size });
     assert.equal(done.code, 0, done.stderr);
-    assert.match(done.stdout, new RegExp(`^going on with the operation ${waiting?.metadata.name} \\(uid `));
+    assert.match(
+      done.stdout,
+      new RegExp(`^Cluster home .*\ngoing on with the operation ${waiting?.metadata.name} \\(uid `),
+    );
     assert.equal((await store.listOperations()).length, 1);
   });
 
@@ -224,9 +227,11 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     const stopped = await run(ROTATE, { answers: [true, false] });
 
     assert.equal(stopped.code, 5, stopped.stderr);
+    const [heading] = stopped.stdout.split('\n');
+    assert.match(heading ?? '', /^Cluster seed \(https:\S+\)$/);
     assert.deepEqual(stopped.questions, [
-      'Start?',
-      'Take them into use? The old ones stop working in the next stages.',
+      `${heading}: Start the rotation?`,
+      `${heading}: Switch to the new credentials and continue? The old ones will stop working.`,
     ]);
   });
 
@@ -238,7 +243,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     const nobody = await run(ROTATE);
 
     assert.deepEqual([no.code, nobody.code], [3, 3]);
-    assert.match(no.stdout, /^Plan: replace the Talos API CA\n {2}control planes {2}cp1\n/);
+    assert.match(no.stdout, /^Cluster seed .*\nPlan: replace the Talos API CA\n {2}control planes {2}cp1\n/);
     assert.deepEqual([await store.listOperations(), machine.applied], [[], []]);
   });
 
@@ -433,10 +438,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     const goneOn = await run([...ROTATE, '--yes']);
 
     assert.equal(left.code, 130);
-    assert.match(
-      left.stdout,
-      /interrupted between two steps; the rotation stands safely. Run the same command again to go on\n/,
-    );
+    assert.match(left.stdout, /Stopped safely\. Run the same command to resume\.\n/);
     assert.equal(goneOn.code, 5, goneOn.stderr);
     assert.deepEqual(
       (await store.listOperations()).map((each) => each.metadata.uid),

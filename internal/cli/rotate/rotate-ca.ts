@@ -37,8 +37,7 @@ async function shownPlan(context: ClusterContext, request: RotateRequest): Promi
     value: plan.value,
     text: planText(plan.value),
     blocked: plan.blocked,
-    start: (name) => startCaRotation(context.store, plan, name),
-    recommendation: rollingRestart(context, request, plan),
+    start: (name, annotations) => startCaRotation(context.store, plan, name, annotations),
     async dryRun() {
       const found = await dryRunCaRotation(context, plan);
       return {

@@ -19,7 +19,7 @@ export interface ShownPlan extends Shown {
   readonly recommendation?: (Pick<ShownPlan, 'start'> & { readonly question: string }) | undefined;
   dryRun(): Promise<Shown>;
   /** Stores the operation under this name. */
-  start(name: string): Promise<TalosOperation>;
+  start(name: string, annotations: Readonly<Record<string, string>>): Promise<TalosOperation>;
 }
 
 /** What one rotate command supplies to the flow that they all share. */

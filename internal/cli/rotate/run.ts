@@ -1,25 +1,44 @@
-import { adviceFor } from '../../../api/v1alpha1/index.ts';
+import {
+  HANDOFF_ANNOTATION,
+  handoffToken,
+  rotationAbandonable,
+  type TalosOperation,
+} from '../../../api/v1alpha1/index.ts';
 import type { Reconciled } from '../../engine/index.ts';
 import type { ClusterView } from '../../operations/cluster-view.ts';
+import { followOperation } from '../../operations/follow.ts';
 import { acknowledge, offerCredentials } from '../../operations/handoff/handoff.ts';
 import { createEvacuationHook } from '../../operations/hook/evacuation-hook.ts';
+import { findOperation } from '../../operations/operations.ts';
 import { measuredDurations } from '../../operations/plan/measured.ts';
 import { driveOperation, type RunOutcome } from '../../operations/run.ts';
 import type { Settings } from '../../rotation/context.ts';
 import { metricsOf } from '../../rotation/metrics.ts';
 import type { Logger } from '../../telemetry/index.ts';
+import type { OptionValues } from '../command.ts';
+import { clusterHeading, confirm } from '../confirm.ts';
+import { switchedLines } from '../credentials/switched.ts';
 import type { CliEnvironment } from '../environment.ts';
-import type { OpenCluster } from '../open-cluster.ts';
+import {
+  commandFor,
+  expectedName,
+  locationOf,
+  openTarget,
+  refuseOptions,
+  runnerOf,
+  type Target,
+} from '../open-target.ts';
 import type { Output } from '../output.ts';
 import { createProgress, type Progress } from '../progress/follow.ts';
 import type { MetricsFile } from '../progress/metrics-file.ts';
-import { workloadLines } from '../workloads-text.ts';
+import { createStepPrinter } from '../progress/steps.ts';
 
 /** Everything that a run of an operation needs. */
 export interface RunContext {
   readonly environment: CliEnvironment;
   readonly output: Output;
-  readonly cluster: OpenCluster;
+  readonly options: OptionValues;
+  readonly cluster: Target;
   readonly view: ClusterView;
   readonly log: Logger;
   /** Keeps what each look came to as metrics; absent where nobody asked for it. */
@@ -31,11 +50,40 @@ export interface RunContext {
   readonly settings: Settings;
 }
 
-/**
- * Runs the engine on one operation in this process, shows how it goes, and takes
- * care of the hand-off when its stage comes. Ctrl-C ends it between two effects.
- */
-export async function runRotation(context: RunContext, name: string): Promise<RunOutcome> {
+/** Runs an operation, or follows it if the controller runs it. Shows its progress and performs the hand-off. */
+export function runRotation(context: RunContext, name: string): Promise<RunOutcome> {
+  return context.cluster.kind === 'controller' ? followController(context, name) : runHere(context, name);
+}
+
+/** How long a new operation may go unnoticed before the user is told to check the controller. */
+const PICKUP_MS = 20_000;
+
+function followController(context: RunContext, name: string): Promise<RunOutcome> {
+  const { environment, output, cluster } = context;
+  const { clock, interrupted: signal } = environment;
+  const printStep = createStepPrinter(output, clock);
+  let warnAt = clock.monotonic() + PICKUP_MS;
+  let isOffered = false;
+  async function onStatus({ metadata, status }: TalosOperation): Promise<boolean> {
+    printStep({ ...status, isBlocked: status.phase === 'Paused' });
+    if (status.observedGeneration === 0 && clock.monotonic() >= warnAt) {
+      warnAt = Number.POSITIVE_INFINITY;
+      output.say(
+        'No controller has picked up this operation yet. Check that one is running and watches this namespace.',
+      );
+    }
+    const isAcknowledged = metadata.annotations[HANDOFF_ANNOTATION] === handoffToken(status.caRotation);
+    const isWaiting =
+      status.stage === 'AwaitingCredentials' && !isAcknowledged && metadata.deletionTimestamp === undefined;
+    if (!isWaiting || isOffered) return false;
+    isOffered = true;
+    return handOff(context, (line) => output.say(line), name);
+  }
+  return followOperation({ store: cluster.store, clock, signal, onStatus }, name);
+}
+
+/** Runs the engine in this process. Ctrl-C ends it between two effects. */
+async function runHere(context: RunContext, name: string): Promise<RunOutcome> {
   const { environment, output, settings, log } = context;
   const { store, directory } = context.cluster;
   const { clock, interrupted } = environment;
@@ -58,7 +106,9 @@ export async function runRotation(context: RunContext, name: string): Promise<Ru
     const isWaiting = decision.kind === 'wait' && decision.reason === 'AwaitingCredentials';
     if (!isWaiting || isOffered) return false;
     isOffered = true;
-    return handOff(context, progress, name);
+    // The live picture must not be redrawn over a prompt.
+    progress.end();
+    return handOff(context, (line) => progress.say(line), name);
   }
   try {
     const ports = { clock, connections, store, evacuation };
@@ -70,30 +120,36 @@ export async function runRotation(context: RunContext, name: string): Promise<Ru
 }
 
 /** Offers the new credentials, and takes them where that was asked for; `true` ends the run. */
-async function handOff(context: RunContext, progress: Progress, name: string): Promise<boolean> {
-  const { environment, view, follow, yes } = context;
-  const { store, files } = context.cluster;
+async function handOff(context: RunContext, say: (line: string) => void, name: string): Promise<boolean> {
+  const { environment, view, cluster, output } = context;
+  const { store, files } = cluster;
   const connections = await environment.connections();
-  const { clock, interrupted, ask } = environment;
-  const say = (line: string): void => progress.say(line);
-  const tried = await offerCredentials({ store, view, connections, clock, signal: interrupted, say }, files);
-  const where = `${files.path('talosconfig')}.new and ${files.path('kubeconfig')}.new`;
-  say(`new credentials are in ${where}; each control plane answered to them:`);
-  for (const line of tried) say(`  ${line}`);
-  for (const line of workloadLines(await store.readOperation(name))) say(line);
-  if (!(follow && yes)) {
-    if (ask === undefined || yes) return stayOrStop(say, follow);
-    const question = 'Take them into use? The old ones stop working in the next stages.';
-    if (!(await ask.confirm(question))) return stayOrStop(say, follow);
+  const { clock, interrupted: signal } = environment;
+  const tried = await offerCredentials({ store, view, connections, clock, signal, say }, files);
+  say(`New credentials verified and written to ${files.path('talosconfig')}.new and ${files.path('kubeconfig')}.new`);
+  if (output.verbose) for (const line of tried) say(`  ${line}`);
+  if (!(await wantsToSwitch(context, name))) {
+    say(`To switch to them and continue, run: ${commandFor(context, cluster, 'cluster credentials --acknowledge')}`);
+    return !context.follow;
   }
+  const lines = await switchedLines(cluster);
   await acknowledge(store, files, name);
-  say(
-    `the new credentials are in use: ${files.path('talosconfig')} and ${files.path('kubeconfig')}; the old ones are kept as *.old until the end`,
-  );
+  for (const line of lines) say(line);
   return false;
 }
 
-function stayOrStop(say: (line: string) => void, follow: boolean): boolean {
-  say(adviceFor('AwaitingCredentials'));
-  return !follow;
+async function wantsToSwitch(
+  { environment: { ask }, cluster, view, follow, yes }: RunContext,
+  name: string,
+): Promise<boolean> {
+  if (yes) return follow;
+  if (ask === undefined) return false;
+  const { abandonable } = rotationAbandonable(
+    'Issuing',
+    (await findOperation(cluster.store, name)).status.caRotation.targets,
+  );
+  const consequence = abandonable ? 'The old ones will stop working.' : 'You cannot roll back after this.';
+  return ask.confirm(
+    `${await clusterHeading(cluster, view)}: Switch to the new credentials and continue? ${consequence}`,
+  );
 }

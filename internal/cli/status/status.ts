@@ -5,20 +5,30 @@ import { credentialStanding } from '../../operations/handoff/standing.ts';
 import { driftLines } from '../../operations/status/drift.ts';
 import { type ClusterStatus, clusterStatus } from '../../operations/status/status.ts';
 import type { Invocation } from '../command.ts';
+import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { openCluster } from '../open-cluster.ts';
+import {
+  commandFor,
+  expectedName,
+  locationOf,
+  openTarget,
+  refuseOptions,
+  runnerOf,
+  type Target,
+} from '../open-target.ts';
 import { textTable } from '../text-table.ts';
 import { staleWorkloadLines } from '../workloads-text.ts';
 
 /** `ichor cluster status` */
 export async function showStatus(invocation: Invocation): Promise<ExitName> {
-  const { argument, environment, output } = invocation;
+  const { environment, output } = invocation;
   const { clock } = environment;
-  await using cluster = await openCluster(invocation, { bundle: true });
+  await using cluster = await openTarget(invocation, { readOnly: true, bundle: true });
   const { store } = cluster;
   using view = createClusterView({ store, connections: await environment.connections(), clock });
   const live = await clusterStatus({ store, view, clock });
-  if (live.cluster !== null) checkClusterName(argument, [{ name: live.cluster, by: 'its control planes' }]);
+  if (live.cluster !== null)
+    checkClusterName(expectedName(cluster, invocation), [{ name: live.cluster, by: 'its control planes' }]);
   const status = {
     ...live,
     directory: cluster.directory,

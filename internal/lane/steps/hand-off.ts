@@ -16,7 +16,7 @@ export const handOff: Step = {
       const rotated = await rotate(context, ['talos', 'kubernetes']);
       checks.that(
         'the hand-off completes by itself, after whatever refused a connection meanwhile',
-        rotated.code === 0 && rotated.output.includes('the new credentials are in use'),
+        rotated.code === 0 && rotated.output.includes('Switched to the new credentials'),
         rotated.output.includes('waiting for the Kubernetes API')
           ? 'it had to wait, and said so'
           : 'nothing refused it',

@@ -285,7 +285,7 @@ describe('the step hand-off', () => {
         if (args[0] === 'cluster' && args[1] === 'rotate-ca') {
           const { context: name, contexts } = parseTalosconfig(await readFile(path, 'utf8'), path);
           during = contexts[name]?.endpoints ?? [];
-          run.print('the new credentials are in use: talosconfig and kubeconfig');
+          run.print('Switched to the new credentials: talosconfig and kubeconfig');
         }
         return 0;
       },

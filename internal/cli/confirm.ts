@@ -1,0 +1,46 @@
+import { basename } from 'node:path';
+import { parseTalosconfig } from '../../pkg/talos/index.ts';
+import type { ClusterIdentity, ClusterView } from '../operations/cluster-view.ts';
+import { CliError } from './cli-error.ts';
+import { flag, type Invocation } from './command.ts';
+import type { Target } from './open-target.ts';
+
+/**
+ * `Cluster prod (https://192.0.2.1:6443)`: how every plan and prompt starts. Without a view, or if no control plane
+ * responds, it shows the stored name and Talos endpoints.
+ */
+export async function clusterHeading(target: Target, view?: ClusterView): Promise<string> {
+  const { name, endpoint } = (await view?.identity().catch(() => undefined)) ?? (await storedIdentity(target));
+  return `Cluster ${name} (${endpoint ?? 'endpoint unknown'})${target.kind === 'controller' ? `, ${target.location}` : ''}`;
+}
+
+async function storedIdentity(target: Target): Promise<ClusterIdentity> {
+  if (target.kind === 'controller')
+    return { name: target.store.name, endpoint: target.resource.spec.endpoints.join(', ') };
+  try {
+    const { context } = parseTalosconfig(await target.store.readTalosconfig(), 'talosconfig');
+    return { name: context, endpoint: (await target.store.endpoints()).join(', ') };
+  } catch {
+    // Not every command needs a talosconfig, and those that do report its faults themselves.
+    return { name: basename(target.directory), endpoint: undefined };
+  }
+}
+
+/** Asks a yes-or-no question unless `--yes` is set. Errors: `declined` if there is no terminal. */
+export async function confirm(
+  { options, environment, output }: Invocation,
+  heading: string,
+  question: string,
+): Promise<boolean> {
+  if (flag(options, 'yes')) return true;
+  if (environment.ask === undefined) {
+    throw new CliError(
+      'declined',
+      'cannot ask for confirmation without a terminal',
+      'Use --yes to skip the prompt. Nothing was changed.',
+    );
+  }
+  if (await environment.ask.confirm(`${heading}: ${question}`)) return true;
+  output.say('Nothing was changed.');
+  return false;
+}

@@ -1,0 +1,13 @@
+import { shellQuote } from '../../../pkg/files/shell-quote.ts';
+import type { Target } from '../open-target.ts';
+
+/** What to tell a user who has switched to the new credentials. */
+export async function switchedLines(target: Target): Promise<string[]> {
+  const kubeconfig = target.files.path('kubeconfig');
+  const switched = `Switched to the new credentials: ${target.files.path('talosconfig')} and ${kubeconfig}`;
+  if (target.kind === 'directory' || !(await target.isSelfHosted())) return [switched];
+  return [
+    switched,
+    `The controller runs in this cluster, so use the new kubeconfig from now on: export KUBECONFIG=${shellQuote(kubeconfig)}`,
+  ];
+}

@@ -1,0 +1,140 @@
+import { join, resolve } from 'node:path';
+import type { TalosCluster } from '../../../api/v1alpha1/resources/index.ts';
+import type { KubeClient, KubeClientOptions } from '../../../pkg/kube/index.ts';
+import { type CredentialFiles, credentialFiles } from '../../operations/handoff/credential-files.ts';
+import { authoritiesFor } from '../../operations/handoff/credentials.ts';
+import {
+  connectManagement,
+  type KubernetesStore,
+  kubeconfigFiles,
+  type Management,
+  openKubernetesStore,
+  type RetryPolicy,
+  withRetry,
+} from '../../store/kubernetes/index.ts';
+import { loadKubeconfig } from '../../store/kubernetes/kubeconfig.ts';
+import { CliError, explain } from '../cli-error.ts';
+import { flag, type Invocation, text } from '../command.ts';
+import { managementOptions, selectCluster, withAdvice } from './select-cluster.ts';
+import { withHandoffFallback } from './self-hosted.ts';
+
+/** A TalosCluster that was opened for one command. The controller runs its operations. */
+export interface RegisteredCluster extends AsyncDisposable {
+  readonly kind: 'controller';
+  readonly store: KubernetesStore;
+  /** Connects to the cluster that runs the controller. */
+  readonly client: KubeClient;
+  /** The TalosCluster as it was when the command started. */
+  readonly resource: TalosCluster;
+  readonly location: string;
+  /** The command-line options that select this cluster. */
+  readonly selection: readonly string[];
+  /** The local directory for the user's credentials. It holds no bundle and may not exist yet. */
+  readonly directory: string;
+  readonly files: CredentialFiles;
+  /** Whether the controller runs inside this same cluster. */
+  isSelfHosted(): Promise<boolean>;
+}
+
+/** Long enough for the only control plane of a self-hosted cluster to reboot. */
+const RETRY_WINDOW_MS = 600_000;
+
+/** A wrong address or a missing CRD looks like a restart, so most commands give up quickly on their first call. */
+const FIRST_CALL_WINDOW_MS = 5_000;
+
+/** Opens the TalosCluster that the command line selects. Errors: `not-found`, `usage`, `unreachable`. */
+export async function openRegistered(
+  invocation: Invocation,
+  names: 'cluster' | 'operation',
+): Promise<RegisteredCluster> {
+  const { options } = invocation;
+  const management = await connectManagement(managementOptions(invocation));
+  const { options: route } = await loadKubeconfig(managementOptions(invocation));
+  let directory = givenDirectory(invocation);
+  const base = withHandoffFallback(management.client, route, () => directory === undefined ? undefined : credentialFiles(directory));
+  const within = (windowMs: number): KubeClient => withRetry(base, retryPolicy(invocation, windowMs));
+  try {
+    const first = within(flag(options, 'acknowledge') || flag(options, 'follow') ? RETRY_WINDOW_MS : FIRST_CALL_WINDOW_MS);
+    const resource = await selectCluster({ client: first, namespace: management.namespace }, invocation, names);
+    directory ??= defaultDirectory(invocation, resource);
+    return registered(invocation, management, { resource, directory, client: within(RETRY_WINDOW_MS) }, route);
+  } catch (error) {
+    base.close();
+    throw withAdvice(error, management.context);
+  }
+}
+
+/** Tries the controller after no cluster directory was found. If that fails too, reports both. */
+export async function fallBackToController(
+  invocation: Invocation,
+  names: 'cluster' | 'operation',
+  noDirectory: Error,
+): Promise<RegisteredCluster> {
+  if (kubeconfigFiles(managementOptions(invocation)).length === 0) throw noDirectory;
+  try {
+    return await openRegistered(invocation, names);
+  } catch (error) {
+    const { exit, message, advice } = explain(error);
+    if (exit === 'usage' || exit === 'detached' || exit === 'internal') throw error;
+    const lines = [explain(noDirectory).advice, `Also tried the controller: ${message}`, advice];
+    throw new CliError('directory', noDirectory.message, lines.filter((line) => line !== undefined).join('\n'), error);
+  }
+}
+
+function givenDirectory({ options, environment }: Invocation): string | undefined {
+  const given = text(options, 'credentialsDir');
+  return given === undefined ? undefined : resolve(environment.workingDirectory, given);
+}
+
+/** The uid keeps clusters of the same name in different namespaces or contexts apart. */
+function defaultDirectory({ environment }: Invocation, { metadata }: TalosCluster): string {
+  return join(environment.homeDirectory, '.ichor', 'clusters', `${metadata.name}-${metadata.uid.slice(0, 8)}`);
+}
+
+function registered({ options }: Invocation, management: Management, { resource, directory, client }: Pick<RegisteredCluster, 'resource' | 'directory' | 'client'>, route: KubeClientOptions): RegisteredCluster {
+  const { namespace, context } = management;
+  const { name } = resource.metadata;
+  const store = openKubernetesStore(
+    { client, followRotation: (key, state) => management.followRotation(key, state) },
+    { namespace, name },
+  );
+  const flags = {
+    '--kubeconfig': text(options, 'kubeconfig'),
+    '--context': text(options, 'context'),
+    '-n': namespace,
+    '--cluster': name,
+    '--credentials-dir': text(options, 'credentialsDir'),
+  };
+  return {
+    kind: 'controller',
+    store,
+    client,
+    resource,
+    location: `TalosCluster ${namespace}/${name} (context ${context})`,
+    selection: Object.entries(flags).flatMap(([option, value]) => (value === undefined ? [] : [option, value])),
+    directory,
+    files: credentialFiles(directory),
+    async isSelfHosted() {
+      const { trust } = authoritiesFor(await store.readState(), 'kubernetes');
+      return trust.some((ca) => route.trust.some(({ fingerprint }) => fingerprint === ca.fingerprint));
+    },
+    [Symbol.asyncDispose]: async () => client.close(),
+  };
+}
+
+/** Retries closer together than this belong to one outage, which is reported once. */
+const SAME_OUTAGE_MS = 45_000;
+
+function retryPolicy({ environment, output }: Invocation, windowMs: number): RetryPolicy {
+  const { clock, interrupted } = environment;
+  let lastAt = Number.NEGATIVE_INFINITY;
+  return {
+    clock,
+    windowMs,
+    signal: interrupted,
+    onWaiting(error) {
+      if (clock.monotonic() - lastAt > SAME_OUTAGE_MS) output.say(`waiting for the Kubernetes API: ${error.message}`);
+      lastAt = clock.monotonic();
+    },
+  };
+}

@@ -1,0 +1,79 @@
+import { shellQuote } from '../../pkg/files/shell-quote.ts';
+import type { Runner } from '../operations/operations.ts';
+import { StoreError } from '../store/index.ts';
+import { CliError } from './cli-error.ts';
+import { type Invocation, type OptionValues, text } from './command.ts';
+import type { RegisteredCluster } from './kubernetes/open-registered.ts';
+import { holderOf, type OpenCluster, type OpenOptions, openCluster } from './open-cluster.ts';
+
+/** The cluster that a command works on: in a directory, or registered with the controller. */
+export type Target = OpenCluster | RegisteredCluster;
+
+/** How a command finds its cluster. */
+export interface TargetOptions extends OpenOptions {
+  /** What the command's NAME argument names. Default: the cluster. */
+  readonly names?: 'cluster' | 'operation';
+  /** The command changes nothing, so it may use the controller even if the user named nothing. */
+  readonly readOnly?: boolean;
+}
+
+const CONTROLLER_OPTIONS = ['kubeconfig', 'context', 'namespace', 'cluster', 'credentialsDir'];
+
+/**
+ * Opens the cluster of a command. `--dir` selects a directory, and any Kubernetes option selects the controller.
+ * With neither, a cluster directory is tried first and the current kubeconfig context second.
+ */
+export async function openTarget(invocation: Invocation, how: TargetOptions): Promise<Target> {
+  const { options, argument } = invocation;
+  if (text(options, 'dir') !== undefined) {
+    refuseOptions(options, CONTROLLER_OPTIONS, 'cannot be combined with --dir');
+    return openCluster(invocation, how);
+  }
+  const names = how.names ?? 'cluster';
+  if (CONTROLLER_OPTIONS.some((name) => options[name] !== undefined)) {
+    const { openRegistered } = await import('./kubernetes/open-registered.ts');
+    return openRegistered(invocation, names);
+  }
+  try {
+    return await openCluster(invocation, how);
+  } catch (error) {
+    if (!(error instanceof StoreError) || error.kind !== 'missing') throw error;
+    // `rotate-ca --yes` in the wrong directory must not rotate whichever cluster kubectl points to.
+    if (argument === undefined && how.readOnly !== true) throw error;
+    const { fallBackToController } = await import('./kubernetes/open-registered.ts');
+    return fallBackToController(invocation, names, error);
+  }
+}
+
+/** Errors: `usage` if any of these options is set. `why` completes the sentence that starts with its flag. */
+export function refuseOptions(options: OptionValues, names: readonly string[], why: string): void {
+  const given = names.find((name) => options[name] !== undefined);
+  if (given === undefined) return;
+  const flag = given.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+  throw new CliError('usage', `--${flag} ${why}`, 'Nothing was changed.');
+}
+
+/** The name that the nodes must report. A TalosCluster is looked up by its own name, which may differ from theirs. */
+export function expectedName(target: Target, { argument }: Invocation): string | undefined {
+  return target.kind === 'directory' ? argument : undefined;
+}
+
+/** Where the cluster's state is kept, for messages. */
+export function locationOf(target: Target): string {
+  return target.kind === 'directory' ? target.directory : target.location;
+}
+
+/** Who is working on the cluster now. */
+export async function runnerOf(target: Target): Promise<Runner | undefined> {
+  return target.kind === 'directory'
+    ? holderOf(target.store)
+    : { controller: (await target.store.leaseHolder()) ?? null };
+}
+
+/** A command to suggest, with the options that select the same cluster again. */
+export function commandFor({ options }: Pick<Invocation, 'options'>, target: Target, words: string): string {
+  const selection = target.kind === 'directory' ? ['--dir', target.directory] : target.selection;
+  const identity = text(options, 'identity');
+  const all = [...selection, ...(identity === undefined ? [] : ['--identity', identity])];
+  return `ichor ${words} ${all.map(shellQuote).join(' ')}`;
+}
