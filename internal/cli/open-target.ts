@@ -1,4 +1,4 @@
-import { shellQuote } from '../../pkg/files/shell-quote.ts';
+import { shellQuote } from '../../pkg/files/index.ts';
 import type { Runner } from '../operations/operations.ts';
 import { StoreError } from '../store/index.ts';
 import { CliError } from './cli-error.ts';

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { realpath, stat } from 'node:fs/promises';
 import { dirname, join, relative, sep } from 'node:path';
 import { isStoreName, RENDERED_DIRECTORY } from '../store/index.ts';
@@ -20,6 +21,8 @@ export async function refuseOwnFile(path: string, directory: string): Promise<vo
 }
 
 async function ownNameOf(path: string, directory: string): Promise<string | undefined> {
+  // The credentials directory of a TalosCluster is only created when it is needed.
+  if (!existsSync(directory)) return undefined;
   const { dev, ino } = await stat(directory, { bigint: true });
   const place = await withoutLinks(path);
   for (let folder = dirname(place); ; folder = dirname(folder)) {

@@ -6,7 +6,12 @@ export type Host = Pick<NodeJS.Process, 'argv' | 'env' | 'execArgv' | 'execPath'
 };
 
 /** Commands that run for as long as a rotation does. */
-const LONG: ReadonlySet<string> = new Set(['cluster rotate-ca', 'cluster rotate-key', 'operation delete', 'operation abort']);
+const LONG: ReadonlySet<string> = new Set([
+  'cluster rotate-ca',
+  'cluster rotate-key',
+  'operation delete',
+  'operation abort',
+]);
 
 /**
  * The young generation of V8 grows to 67 MB under a rotation's garbage, more than

@@ -1,7 +1,7 @@
 import { operationAbandonable, type TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { ClusterStore } from '../store/index.ts';
 import { OperationError } from './error.ts';
-import { findOperation, isUnderWay, targetsAskedFor } from './operations.ts';
+import { findOperation, isUnderWay } from './operations.ts';
 
 /** Errors: `refused` if the operation is past its point of no return. */
 export function checkDeletable(operation: TalosOperation): void {

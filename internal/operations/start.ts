@@ -1,5 +1,6 @@
 import {
-  type CaTarget, type OperationSpec,
+  type CaTarget,
+  type OperationSpec,
   ROTATION_FINALIZER,
   rotationAbandonable,
   sortCaTargets,
@@ -32,7 +33,12 @@ export async function startOperation(
 }
 
 /** Stores the operation for a CA rotation plan. See {@link startOperation}. */
-export function startCaRotation(store: ClusterStore, { request, blocked }: Pick<CaRotationPlan, 'request' | 'blocked'>, name: string, annotations?: Readonly<Record<string, string>>): Promise<TalosOperation> {
+export function startCaRotation(
+  store: ClusterStore,
+  { request, blocked }: Pick<CaRotationPlan, 'request' | 'blocked'>,
+  name: string,
+  annotations?: Readonly<Record<string, string>>,
+): Promise<TalosOperation> {
   return startOperation(store, { spec: specOf(request), blocked }, name, annotations);
 }
 
@@ -42,7 +48,11 @@ const NO_RECORD = { material: undefined, bundleReplaced: false, problems: [], ot
 export function checkResumable(operation: TalosOperation, request: CaRotationRequest): readonly CaTarget[] {
   const { name } = operation.metadata;
   if (operation.spec.type !== 'CARotation') {
-    throw new OperationError('refused', `operation ${name} is in progress and is not a CA rotation`, `Finish it first with ${resumeCommand(operation)}.`);
+    throw new OperationError(
+      'refused',
+      `operation ${name} is in progress and is not a CA rotation`,
+      `Finish it first with ${resumeCommand(operation)}.`,
+    );
   }
   const { stage, caRotation } = operation.status;
   const targets =

@@ -1,4 +1,4 @@
-import { BUNDLE_OPTIONS, type Command, DIRECTORY_OPTION, OUTPUT_OPTION } from '../command.ts';
+import { BUNDLE_OPTIONS, type Command, OUTPUT_OPTION, TARGET_OPTIONS } from '../command.ts';
 
 /** `ichor cluster bundle-export` */
 export const clusterBundleExport: Command = {
@@ -10,10 +10,13 @@ export const clusterBundleExport: Command = {
   terraform       the same file, and the commands that load it into a Terraform state
   changed-fields  decrypted JSON of the fields that rotations changed, for a password manager
 
+For a TalosCluster, the original format also includes the keys of a rotation in progress,
+and clears the BundleBackupStale condition.
+
 The file gets mode 0600. Keys are never printed to a terminal.`,
-  argument: { name: '[NAME]', summary: 'the cluster, where it is a directory below this one' },
+  argument: { name: '[NAME]', summary: 'the TalosCluster, or a cluster directory below this one' },
   options: [
-    DIRECTORY_OPTION,
+    ...TARGET_OPTIONS,
     { flags: '--to <file>', summary: 'File to write, or - for a pipe (required)', completes: 'file' },
     {
       flags: '--format <format>',

@@ -1,8 +1,8 @@
-import { clusterRegister } from './cluster-register.ts';
 import type { Command } from '../command.ts';
 import { clusterBundleExport } from './cluster-bundle-export.ts';
 import { clusterCredentials } from './cluster-credentials.ts';
 import { clusterImport } from './cluster-import.ts';
+import { clusterRegister } from './cluster-register.ts';
 import { clusterRotateCa } from './cluster-rotate-ca.ts';
 import { clusterStatus } from './cluster-status.ts';
 import { completion } from './completion.ts';

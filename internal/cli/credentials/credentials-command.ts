@@ -10,17 +10,8 @@ import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
 import { knownCas } from '../../store/index.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list } from '../command.ts';
-import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
-import {
-  commandFor,
-  expectedName,
-  locationOf,
-  openTarget,
-  refuseOptions,
-  runnerOf,
-  type Target,
-} from '../open-target.ts';
+import { commandFor, expectedName, openTarget, runnerOf, type Target } from '../open-target.ts';
 import { switchedLines } from './switched.ts';
 
 /** `ichor cluster credentials` */

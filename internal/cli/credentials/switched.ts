@@ -1,4 +1,4 @@
-import { shellQuote } from '../../../pkg/files/shell-quote.ts';
+import { shellQuote } from '../../../pkg/files/index.ts';
 import type { Target } from '../open-target.ts';
 
 /** What to tell a user who has switched to the new credentials. */

@@ -2,13 +2,15 @@ import { basename, join, resolve } from 'node:path';
 import { parseTalosconfig } from '../../../pkg/talos/index.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
 import { type ExportFormat, exportBundle, writeExport } from '../../operations/export/export-bundle.ts';
+import { backUpRegistered } from '../../operations/export/registered.ts';
 import { terraformSteps } from '../../operations/export/terraform-steps.ts';
 import { isPlainFileThere } from '../../operations/handoff/private-file.ts';
 import { readOrigin } from '../../operations/import/origin.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { type OpenCluster, openCluster } from '../open-cluster.ts';
+import type { OpenCluster } from '../open-cluster.ts';
+import { openTarget } from '../open-target.ts';
 import { refuseOwnFile } from '../own-files.ts';
 
 const FORMATS: Readonly<Record<string, ExportFormat>> = {
@@ -21,20 +23,21 @@ const FORMATS: Readonly<Record<string, ExportFormat>> = {
 export async function runExport(invocation: Invocation): Promise<ExitName> {
   const { argument, options, environment, output } = invocation;
   const path = destinationOf(invocation);
-  await using cluster = await openCluster(invocation, { bundle: true });
-  if (argument !== undefined) await checkName(argument, cluster);
+  await using cluster = await openTarget(invocation, { bundle: true });
+  if (argument !== undefined && cluster.kind === 'directory') await checkName(argument, cluster);
   if (path !== undefined) await checkDestination(path, cluster.directory, flag(options, 'force'));
-  const exported = await exportBundle(cluster.store, {
-    path: path ?? 'standard output',
-    format: FORMATS[text(options, 'format') ?? ''] ?? 'original',
-    recipients: list(options, 'recipient'),
-  });
+  const format = FORMATS[text(options, 'format') ?? ''] ?? 'original';
+  const how = { path: path ?? 'standard output', format, recipients: list(options, 'recipient') };
+  const backup =
+    cluster.kind === 'controller' && format === 'original' ? await backUpRegistered(cluster, how) : undefined;
+  const exported = backup ?? (await exportBundle(cluster.store, how));
   const { bytes, encrypted, fingerprint, certificates } = exported;
   if (path === undefined) {
     environment.stdout.write(Buffer.from(bytes).toString('utf8'));
     return 'ok';
   }
   await writeExport(path, exported);
+  for (const note of (await backup?.recordSaved()) ?? []) output.say(`note: ${note}`);
   const steps = text(options, 'format') === 'terraform' ? await stepsFor(path, cluster.directory) : [];
   await output.result(
     { path, encrypted, fingerprint, certificates, ...(steps.length > 0 && { steps }) },

@@ -3,6 +3,7 @@ import { type BundleDocument, encryptionOf, extractBundle, STATE_LIMITS } from '
 import { readLimited, readProblem } from '../../../pkg/files/index.ts';
 import type { Certificate } from '../../../pkg/pki/index.ts';
 import { readTalosconfigFile, selectContext, writeTalosconfig } from '../../../pkg/talos/index.ts';
+import { hasPendingRotation, splitAttachments } from '../../operations/export/attachments.ts';
 import type { NewDirectory } from '../../operations/import/create-directory.ts';
 import type { Origin } from '../../operations/import/origin.ts';
 import { bundleFromCluster, type VerifiedBundle, verifyBundle } from '../../operations/import/read-cluster.ts';
@@ -28,7 +29,13 @@ export async function readImportSource(invocation: Invocation): Promise<ImportSo
   const talosconfig = writeTalosconfig({ context: context.name, contexts: { [context.name]: context } });
   const file = secrets === undefined ? undefined : await readBundleInput(invocation, secrets, context.trust);
   const source = { talosconfig, talosconfigPath, context: context.name, origin: file?.origin };
-  if (file !== undefined && flag(options, 'offline')) {
+  // During a rotation the nodes match neither the old keys nor the new ones. The resumed rotation checks every node.
+  const isPending = file !== undefined && hasPendingRotation(splitAttachments(file.document).attachments);
+  if (isPending)
+    output.say(
+      'note: this export holds an unfinished rotation. Stop the controller, then finish it with rotate-ca or rotate-key',
+    );
+  if (file !== undefined && (isPending || flag(options, 'offline'))) {
     return { ...source, ...file, cluster: { name: context.name, endpoint: context.endpoints.join(', ') } };
   }
   const target = { connections: await environment.connections(), context, name: argument };

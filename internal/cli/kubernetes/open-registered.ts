@@ -51,10 +51,14 @@ export async function openRegistered(
   const management = await connectManagement(managementOptions(invocation));
   const { options: route } = await loadKubeconfig(managementOptions(invocation));
   let directory = givenDirectory(invocation);
-  const base = withHandoffFallback(management.client, route, () => directory === undefined ? undefined : credentialFiles(directory));
+  const base = withHandoffFallback(management.client, route, () =>
+    directory === undefined ? undefined : credentialFiles(directory),
+  );
   const within = (windowMs: number): KubeClient => withRetry(base, retryPolicy(invocation, windowMs));
   try {
-    const first = within(flag(options, 'acknowledge') || flag(options, 'follow') ? RETRY_WINDOW_MS : FIRST_CALL_WINDOW_MS);
+    const first = within(
+      flag(options, 'acknowledge') || flag(options, 'follow') ? RETRY_WINDOW_MS : FIRST_CALL_WINDOW_MS,
+    );
     const resource = await selectCluster({ client: first, namespace: management.namespace }, invocation, names);
     directory ??= defaultDirectory(invocation, resource);
     return registered(invocation, management, { resource, directory, client: within(RETRY_WINDOW_MS) }, route);
@@ -91,7 +95,12 @@ function defaultDirectory({ environment }: Invocation, { metadata }: TalosCluste
   return join(environment.homeDirectory, '.ichor', 'clusters', `${metadata.name}-${metadata.uid.slice(0, 8)}`);
 }
 
-function registered({ options }: Invocation, management: Management, { resource, directory, client }: Pick<RegisteredCluster, 'resource' | 'directory' | 'client'>, route: KubeClientOptions): RegisteredCluster {
+function registered(
+  { options }: Invocation,
+  management: Management,
+  { resource, directory, client }: Pick<RegisteredCluster, 'resource' | 'directory' | 'client'>,
+  route: KubeClientOptions,
+): RegisteredCluster {
   const { namespace, context } = management;
   const { name } = resource.metadata;
   const store = openKubernetesStore(

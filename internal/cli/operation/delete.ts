@@ -9,18 +9,9 @@ import { flag, type Invocation } from '../command.ts';
 import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { holderOf, lockCluster } from '../open-cluster.ts';
-import {
-  commandFor,
-  expectedName,
-  locationOf,
-  openTarget,
-  refuseOptions,
-  runnerOf,
-  type Target,
-} from '../open-target.ts';
+import { openTarget, type Target } from '../open-target.ts';
 import { checkRunOptions } from '../rotate/check-options.ts';
 import { runRotation } from '../rotate/run.ts';
-import { checkRecipients } from '../rotate/sealing.ts';
 
 /** `ichor operation delete`: refuses what cannot be gone back from, abandons the rest. */
 export async function deleteOperation(invocation: Invocation): Promise<ExitName> {

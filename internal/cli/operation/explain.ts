@@ -3,19 +3,9 @@ import { createClusterView } from '../../operations/cluster-view.ts';
 import { type Diagnosis, diagnoseOperation } from '../../operations/explain.ts';
 import { findOperation, isUnderWay, type Runner, resumeCommand } from '../../operations/operations.ts';
 import type { Explanation } from '../../rotation/ca/explain.ts';
-import type { LockOwner } from '../../store/index.ts';
 import { flag, type Invocation } from '../command.ts';
-import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
-import {
-  commandFor,
-  expectedName,
-  locationOf,
-  openTarget,
-  refuseOptions,
-  runnerOf,
-  type Target,
-} from '../open-target.ts';
+import { openTarget, runnerOf } from '../open-target.ts';
 import { textTable } from '../text-table.ts';
 import { factsOf } from './get.ts';
 

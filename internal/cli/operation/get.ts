@@ -1,17 +1,8 @@
 import { type EvacuationStatus, rolloutOf, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { findOperation } from '../../operations/operations.ts';
 import type { Invocation } from '../command.ts';
-import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
-import {
-  commandFor,
-  expectedName,
-  locationOf,
-  openTarget,
-  refuseOptions,
-  runnerOf,
-  type Target,
-} from '../open-target.ts';
+import { openTarget } from '../open-target.ts';
 
 /** `ichor operation get` */
 export async function getOperation(invocation: Invocation): Promise<ExitName> {

@@ -1,17 +1,7 @@
 import { type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
-import { targetsAskedFor } from '../../operations/operations.ts';
 import type { Invocation } from '../command.ts';
-import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
-import {
-  commandFor,
-  expectedName,
-  locationOf,
-  openTarget,
-  refuseOptions,
-  runnerOf,
-  type Target,
-} from '../open-target.ts';
+import { locationOf, openTarget } from '../open-target.ts';
 import { textTable } from '../text-table.ts';
 
 /** `ichor operation list` */

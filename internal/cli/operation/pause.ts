@@ -1,18 +1,8 @@
-import { checkHook } from '../../operations/hook/evacuation-hook.ts';
 import { nextOf } from '../../operations/operations.ts';
 import { setOperationPaused } from '../../operations/pause.ts';
 import type { Invocation } from '../command.ts';
-import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
-import {
-  commandFor,
-  expectedName,
-  locationOf,
-  openTarget,
-  refuseOptions,
-  runnerOf,
-  type Target,
-} from '../open-target.ts';
+import { openTarget, runnerOf } from '../open-target.ts';
 import { checkRunOptions } from '../rotate/check-options.ts';
 import { evacuationHookOf, unreachableOf } from '../rotate/request.ts';
 import { workloadOptionsOf } from '../workload-options.ts';

@@ -1,10 +1,8 @@
-import { adviceFor, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
-import { saysTheSame } from '../../engine/index.ts';
 import type { Output } from '../output.ts';
 import { createEstimator, type Estimator, type KnownDurations } from './estimate.ts';
 import { type Look, type Picture, pictureOf } from './picture.ts';
-import { duration, renderPicture } from './render.ts';
+import { renderPicture } from './render.ts';
 import { createStepPrinter } from './steps.ts';
 
 /** Shows people how a rotation goes. */

@@ -7,7 +7,6 @@ import { type ClusterView, createClusterView } from '../../operations/cluster-vi
 import { type FinishOptions, finishCredentials, settleLeftovers } from '../../operations/handoff/finish.ts';
 import { refreshTalosconfig } from '../../operations/handoff/refresh.ts';
 import { retryHandoff } from '../../operations/handoff/retry.ts';
-import { checkHook } from '../../operations/hook/evacuation-hook.ts';
 import { changeSpec, operationName, operationUnderWay } from '../../operations/operations.ts';
 import type { RunOutcome } from '../../operations/run.ts';
 import { createSilentLogger, type Logger } from '../../telemetry/index.ts';
@@ -15,21 +14,13 @@ import { CliError } from '../cli-error.ts';
 import { type Invocation, text } from '../command.ts';
 import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
-import {
-  commandFor,
-  expectedName,
-  locationOf,
-  openTarget,
-  refuseOptions,
-  runnerOf,
-  type Target,
-} from '../open-target.ts';
+import { commandFor, expectedName, openTarget, type Target } from '../open-target.ts';
 import { refuseOwnFile } from '../own-files.ts';
 import { type MetricsFile, openMetricsFile } from '../progress/metrics-file.ts';
 import { checkRunOptions } from './check-options.ts';
 import type { Rotation, ShownPlan } from './rotation.ts';
 import { runRotation } from './run.ts';
-import { checkRecipients, checkSealing } from './sealing.ts';
+import { checkSealing } from './sealing.ts';
 
 /** Plans a rotation, asks for confirmation and runs it, or resumes the one in progress. */
 export async function rotate(invocation: Invocation, rotation: Rotation): Promise<ExitName> {
@@ -139,7 +130,9 @@ async function start(
   // Beside a record they may have been issued by its CAs, which secrets.yaml does not hold yet.
   const renewed = record === undefined ? await refreshTalosconfig({ files, bundle, now }) : undefined;
   if (renewed?.said !== undefined) output.say(`note: ${renewed.said}`);
-  const created = await plan.start(operationName(now, rotation.command), {
+  // TalosOperations share a namespace with those of other clusters, and a name has at most 63 characters.
+  const prefix = cluster.kind === 'controller' ? `${cluster.store.name.slice(0, 36)}-` : '';
+  const created = await plan.start(operationName(now, prefix + rotation.command), {
     'ichor.maesh.dev/requested-by': await requester(invocation, cluster),
   });
   output.say(`operation ${created.metadata.name} (uid ${created.metadata.uid})`);

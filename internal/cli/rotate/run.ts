@@ -16,20 +16,12 @@ import type { Settings } from '../../rotation/context.ts';
 import { metricsOf } from '../../rotation/metrics.ts';
 import type { Logger } from '../../telemetry/index.ts';
 import type { OptionValues } from '../command.ts';
-import { clusterHeading, confirm } from '../confirm.ts';
+import { clusterHeading } from '../confirm.ts';
 import { switchedLines } from '../credentials/switched.ts';
 import type { CliEnvironment } from '../environment.ts';
-import {
-  commandFor,
-  expectedName,
-  locationOf,
-  openTarget,
-  refuseOptions,
-  runnerOf,
-  type Target,
-} from '../open-target.ts';
+import { commandFor, type Target } from '../open-target.ts';
 import type { Output } from '../output.ts';
-import { createProgress, type Progress } from '../progress/follow.ts';
+import { createProgress } from '../progress/follow.ts';
 import type { MetricsFile } from '../progress/metrics-file.ts';
 import { createStepPrinter } from '../progress/steps.ts';
 

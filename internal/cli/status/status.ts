@@ -5,17 +5,8 @@ import { credentialStanding } from '../../operations/handoff/standing.ts';
 import { driftLines } from '../../operations/status/drift.ts';
 import { type ClusterStatus, clusterStatus } from '../../operations/status/status.ts';
 import type { Invocation } from '../command.ts';
-import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
-import {
-  commandFor,
-  expectedName,
-  locationOf,
-  openTarget,
-  refuseOptions,
-  runnerOf,
-  type Target,
-} from '../open-target.ts';
+import { expectedName, openTarget } from '../open-target.ts';
 import { textTable } from '../text-table.ts';
 import { staleWorkloadLines } from '../workloads-text.ts';
 

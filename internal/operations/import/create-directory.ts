@@ -5,6 +5,7 @@ import { OperationError } from '../error.ts';
 import { type ExportedBundle, exportDocument, writeExport } from '../export/export-bundle.ts';
 import { readPrivateFile, writeKeyFile } from '../handoff/private-file.ts';
 import { type Origin, writeOrigin } from './origin.ts';
+import { restoreAttachments } from './restore-attachments.ts';
 
 /** The content of a new cluster directory. */
 export interface NewDirectory {
@@ -35,9 +36,10 @@ export async function createClusterDirectory(directory: string, content: NewDire
     throw alreadyExists(talosconfigPath);
   }
   const exported = await exportDocument(document, { path, recipients });
+  const bytes = (await restoreAttachments(directory, document, recipients)) ?? exported.bytes;
   if (present === undefined) await writeKeyFile(talosconfigPath, talosconfig);
   if (origin !== undefined) await writeOrigin(directory, origin);
-  await writeExport(path, exported);
+  await writeExport(path, { ...exported, bytes });
   return exported;
 }
 

@@ -1,0 +1,92 @@
+import type { BundleDocument } from '../../../pkg/bundle/index.ts';
+import { parseTalosconfig, selectContext } from '../../../pkg/talos/index.ts';
+import { type VerifiedBundle, verifyBundle } from '../../operations/import/read-cluster.ts';
+import { checkIdle, registerWithController } from '../../operations/register.ts';
+import { findBundle } from '../../store/index.ts';
+import { connectManagement, listClusters } from '../../store/kubernetes/index.ts';
+import { flag, type Invocation, list, text } from '../command.ts';
+import { confirm } from '../confirm.ts';
+import type { ExitName } from '../exit-codes.ts';
+import { readImportSource } from '../import/read-source.ts';
+import { directoryOf, type OpenCluster, openCluster } from '../open-cluster.ts';
+import { refuseOptions } from '../open-target.ts';
+import { managementOptions, withAdvice } from './select-cluster.ts';
+
+interface Source {
+  readonly document: BundleDocument;
+  readonly cluster: VerifiedBundle['cluster'];
+  readonly talosconfig: string;
+}
+
+const FILE_OPTIONS = ['talosconfig', 'talosContext', 'secrets'];
+
+/** `ichor cluster register` */
+export async function register(invocation: Invocation): Promise<ExitName> {
+  const { argument, options, output } = invocation;
+  // The lock keeps a rotation from starting in the directory while its keys are copied.
+  await using directory = usesDirectory(invocation)
+    ? await openCluster(invocation, { bundle: true, purpose: 'registering with the controller' })
+    : undefined;
+  using management = await connectManagement(managementOptions(invocation));
+  const { client, namespace, context } = management;
+  await listClusters(client, namespace).catch((error: unknown) => {
+    throw withAdvice(error, context);
+  });
+  const { document, cluster, talosconfig } = await (directory === undefined
+    ? fromFiles(invocation)
+    : fromDirectory(invocation, directory));
+  const name = argument ?? cluster.name;
+  const heading = `Cluster ${cluster.name} (${cluster.endpoint})`;
+  const question = `Store its private keys in namespace ${namespace} of context ${context} (${client.server})?`;
+  if (!(await confirm(invocation, heading, question))) return 'declined';
+  const endpoints = list(options, 'endpoint') ?? contextIn(talosconfig).endpoints;
+  const resource = await registerWithController(client, {
+    namespace,
+    name,
+    endpoints,
+    document,
+    from: directory?.store,
+  });
+  await output.result(
+    resource,
+    [
+      `${heading} is registered as TalosCluster ${namespace}/${name} (context ${context}).`,
+      `Its bundle is in the Secret ${resource.spec.bundleSecretRef.name}. The controller updates only that copy.`,
+      `To work through the controller, run commands with: -n ${namespace} --cluster ${name}`,
+    ].join('\n'),
+  );
+  return 'ok';
+}
+
+function usesDirectory(invocation: Invocation): boolean {
+  const { options } = invocation;
+  if (text(options, 'dir') === undefined) {
+    return (
+      FILE_OPTIONS.every((name) => options[name] === undefined) && findBundle(directoryOf(invocation)) !== undefined
+    );
+  }
+  refuseOptions(options, FILE_OPTIONS, 'cannot be combined with --dir');
+  return true;
+}
+
+/** Here `--context` is kubectl's, and NAME is the user's choice rather than a name to check. */
+function fromFiles(invocation: Invocation): Promise<Source> {
+  const options = { ...invocation.options, context: invocation.options.talosContext };
+  return readImportSource({ ...invocation, argument: undefined, options });
+}
+
+async function fromDirectory({ options, environment, output }: Invocation, { store }: OpenCluster): Promise<Source> {
+  await checkIdle(store);
+  const [document, talosconfig] = [await store.readBundle(), await store.readTalosconfig()];
+  const context = contextIn(talosconfig);
+  if (flag(options, 'offline'))
+    return { document, talosconfig, cluster: { name: context.name, endpoint: context.endpoints.join(', ') } };
+  const target = { connections: await environment.connections(), context };
+  const { cluster, warnings } = await verifyBundle(document, target, environment.clock.now());
+  for (const warning of warnings) output.say(`note: ${warning}`);
+  return { document, talosconfig, cluster };
+}
+
+function contextIn(talosconfig: string): ReturnType<typeof selectContext> {
+  return selectContext(parseTalosconfig(talosconfig, 'talosconfig'), 'talosconfig', undefined);
+}

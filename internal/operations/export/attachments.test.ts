@@ -1,0 +1,37 @@
+import { expect, it } from 'vitest';
+import { exportFingerprint, openBundle } from '../../../pkg/bundle/index.ts';
+import { aBundleDocument, bundleFixture } from '../../../test/builders/bundle.ts';
+import { attach, hasPendingRotation, splitAttachments } from './attachments.ts';
+
+const BUNDLE = String(bundleFixture('secrets-v1.14.txt'));
+const RECORD = new Map([['rotation.yaml', `talos: ${'k'.repeat(300)}\n`]]);
+const split = (text: string) => splitAttachments({ path: 'export.yaml', expose: () => Buffer.from(text) });
+
+it('keeps an export a valid bundle, and restores both parts exactly', async () => {
+  const document = await openBundle(Buffer.from(attach(BUNDLE, RECORD)), { path: 'export.yaml' });
+
+  const { bundle, attachments } = splitAttachments(document);
+
+  expect(exportFingerprint(document.bundle)).toBe(exportFingerprint((await aBundleDocument()).bundle));
+  expect([String(bundle), attachments, hasPendingRotation(attachments)]).toEqual([BUNDLE, RECORD, true]);
+});
+
+it('leaves a bundle without attachments unchanged', () => {
+  expect(attach(BUNDLE, new Map())).toBe(BUNDLE);
+  expect(split(BUNDLE).attachments.size).toBe(0);
+});
+
+it.each([
+  ['CRLF line endings', attach(BUNDLE, RECORD).replaceAll('\n', '\r\n')],
+  ['no final newline', attach(BUNDLE.trimEnd(), RECORD).trimEnd()],
+  ['indented comments', attach(BUNDLE, RECORD).replaceAll('\n#', '\n    #')],
+])('reads an export with %s', (_name, text) => {
+  expect(split(text).attachments).toEqual(RECORD);
+});
+
+it.each([
+  ['is truncated', attach(BUNDLE, RECORD).slice(0, -100)],
+  ['names an unknown file', attach(BUNDLE, new Map([['../rotation.yaml', 'x']]))],
+])('rejects a block that %s', (_name, text) => {
+  expect(() => split(text)).toThrow('export.yaml: the ICHOR PRIVATE KEY ATTACHMENTS block is damaged');
+});
