@@ -1,5 +1,8 @@
 import { fileURLToPath } from 'node:url';
-import { LANE_EXIT, laneOn } from '../../internal/lane/lane.ts';
+import { createOutput } from '../../internal/cli/output.ts';
+import { createProcessEnvironment } from '../../internal/cli/process-environment.ts';
+import { runVerification } from '../../internal/cli/verify/verify.ts';
+import { LANE_EXIT } from '../../internal/lane/lane.ts';
 import { LANE_USAGE, readOptions, UsageError } from '../../internal/lane/options.ts';
 
 process.exitCode = await main();
@@ -12,13 +15,20 @@ async function main(): Promise<number> {
       return 0;
     }
     const source = fileURLToPath(new URL('../ichor/main.ts', import.meta.url));
-    const { report, files } = await laneOn(options, [process.execPath, options.ichor ?? source]);
-    process.stdout.write(`${report.outcome}: ${files.join(', ')}\n`);
+    const environment = Object.assign(createProcessEnvironment(), {
+      program: [process.execPath, options.ichor ?? source],
+    });
+    const report = await runVerification({
+      argument: undefined,
+      options: { ...options, dir: options.directory, only: options.only?.join() },
+      environment,
+      output: createOutput(environment, 'text'),
+    });
     return LANE_EXIT[report.outcome];
   } catch (error) {
     process.stderr.write(`error: ${error instanceof Error ? error.message : String(error)}\n`);
     if (!(error instanceof UsageError)) return 1;
-    process.stderr.write('npm run lane -- --help says more.\n');
+    process.stderr.write('For usage, run: npm run lane -- --help\n');
     return 2;
   }
 }

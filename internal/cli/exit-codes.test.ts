@@ -19,6 +19,8 @@ describe('exit codes', () => {
       locked: 8,
       'not-found': 9,
       abandoned: 10,
+      'check-failed': 11,
+      incomplete: 12,
       detached: 130,
     });
   });

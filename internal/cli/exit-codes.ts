@@ -24,6 +24,8 @@ export const EXIT_CODES = {
     meaning:
       'somebody deleted the operation that was followed: the rotation was abandoned, the old certificate authorities stay',
   },
+  'check-failed': { code: 11, meaning: 'a check found a problem with the cluster' },
+  incomplete: { code: 12, meaning: 'no check failed, but some verification steps were skipped' },
   detached: { code: 130, meaning: 'interrupted (Ctrl-C); the rotation stands safely, run the command again to go on' },
 } as const satisfies Record<string, { readonly code: number; readonly meaning: string }>;
 

@@ -70,10 +70,14 @@ export async function runnerOf(target: Target): Promise<Runner | undefined> {
     : { controller: (await target.store.leaseHolder()) ?? null };
 }
 
-/** A command to suggest, with the options that select the same cluster again. */
-export function commandFor({ options }: Pick<Invocation, 'options'>, target: Target, words: string): string {
+/** The options that select the same cluster again. */
+export function selectionOf({ options }: Pick<Invocation, 'options'>, target: Target): string[] {
   const selection = target.kind === 'directory' ? ['--dir', target.directory] : target.selection;
   const identity = text(options, 'identity');
-  const all = [...selection, ...(identity === undefined ? [] : ['--identity', identity])];
-  return `ichor ${words} ${all.map(shellQuote).join(' ')}`;
+  return [...selection, ...(identity === undefined ? [] : ['--identity', identity])];
+}
+
+/** A command to suggest for this cluster, safe to paste. */
+export function commandFor(invocation: Pick<Invocation, 'options'>, target: Target, words: string): string {
+  return `ichor ${words} ${selectionOf(invocation, target).map(shellQuote).join(' ')}`;
 }

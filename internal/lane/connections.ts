@@ -1,15 +1,7 @@
-import { join } from 'node:path';
 import type { Clock } from '../../pkg/clock/index.ts';
 import { createKubeClient, fromKubeconfig, isKubeError, type KubeClient } from '../../pkg/kube/index.ts';
 import { readApiServerPort } from '../../pkg/machineconfig/index.ts';
-import {
-  createTalosMachine,
-  type Identity,
-  isTalosError,
-  readTalosconfigFile,
-  selectContext,
-  type TalosMachine,
-} from '../../pkg/talos/index.ts';
+import { createTalosMachine, type Identity, isTalosError, type TalosMachine } from '../../pkg/talos/index.ts';
 
 /** Where a machine is. */
 export interface Place {
@@ -27,22 +19,18 @@ export interface Connections extends Disposable {
   kube<T>(machine: Place, work: (client: KubeClient) => Promise<T>): Promise<T>;
 }
 
-/** The context of a cluster directory: where to ask first, and with what. */
-export async function contextOf(directory: string): Promise<{ endpoints: readonly string[]; identity: Identity }> {
-  const path = join(directory, 'talosconfig');
-  const context = selectContext(await readTalosconfigFile(path), path, undefined);
-  return { endpoints: context.endpoints, identity: context };
-}
+/** Reads the cluster's current talosconfig context, which changes at every hand-off. */
+export type ReadContext = () => Promise<Identity & { readonly endpoints: readonly string[] }>;
 
 /** Opens nothing before the first call. */
-export function createConnections(directory: string, clock: Clock): Connections {
+export function createConnections(readContext: ReadContext, clock: Clock): Connections {
   const machines = new Map<string, TalosMachine>();
   const servers = new Map<string, KubeClient>();
 
   async function talosOf({ name, address }: Place): Promise<TalosMachine> {
     const known = machines.get(address);
     if (known !== undefined) return known;
-    const client = createTalosMachine({ name, address, ...(await contextOf(directory)).identity });
+    const client = createTalosMachine({ name, address, ...(await identityOf(readContext)) });
     machines.set(address, client);
     return client;
   }
@@ -54,7 +42,7 @@ export function createConnections(directory: string, clock: Clock): Connections 
     } catch (error) {
       if (isTalosError(error, 'unreachable', 'timeout', 'interrupted')) client.reconnect();
       if (!isTalosError(error, 'untrusted-server', 'untrusted-client')) throw error;
-      client.use((await contextOf(directory)).identity);
+      client.use(await identityOf(readContext));
       return work(client);
     }
   }
@@ -94,4 +82,9 @@ export function createConnections(directory: string, clock: Clock): Connections 
       for (const client of servers.values()) client.close();
     },
   };
+}
+
+async function identityOf(readContext: ReadContext): Promise<Identity> {
+  const { trust, credentials } = await readContext();
+  return { trust, credentials };
 }

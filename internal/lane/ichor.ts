@@ -20,7 +20,7 @@ export interface IchorRun {
 
 /** The program under test, as people run it: a process of its own. */
 export interface Ichor {
-  /** Starts `ichor ARGS --dir DIRECTORY`. */
+  /** Starts `ichor ARGS` on the cluster under test. */
   start(args: readonly string[]): IchorRun;
   /** The same, to its end. */
   run(args: readonly string[]): Promise<IchorEnd>;
@@ -30,16 +30,15 @@ export interface Ichor {
 export interface IchorOptions {
   /** Program and first arguments: `['ichor']`, or Node and the file of the command. */
   readonly command: readonly [string, ...string[]];
-  readonly directory: string;
-  /** Arguments for every call, such as `--identity FILE`. */
-  readonly also?: readonly string[];
+  /** The arguments that select the cluster, such as `--dir DIRECTORY`. */
+  readonly selection: readonly string[];
 }
 
 /** Starts `ichor` with the environment of this process, without a terminal. */
-export function createIchor({ command, directory, also = [] }: IchorOptions): Ichor {
+export function createIchor({ command, selection }: IchorOptions): Ichor {
   const [program, ...first] = command;
   const start = (args: readonly string[]): IchorRun => {
-    const child = spawn(program, [...first, ...args, '--dir', directory, ...also], {
+    const child = spawn(program, [...first, ...args, ...selection], {
       stdio: ['ignore', 'pipe', 'pipe'],
       env: { ...process.env, NO_COLOR: '1' },
     });

@@ -1,13 +1,9 @@
 import { spawn } from 'node:child_process';
-import { readFile, writeFile } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
-import { createInterface } from 'node:readline/promises';
-import { openBundle, type SecretsBundle } from '../../pkg/bundle/index.ts';
-import { createSystemClock } from '../../pkg/clock/index.ts';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { SecretsBundle } from '../../pkg/bundle/index.ts';
 import { makeFolder } from '../../pkg/files/index.ts';
-import { Secret } from '../../pkg/pki/index.ts';
-import { readAudit } from './audit.ts';
-import { createConnections } from './connections.ts';
+import { createConnections, type ReadContext } from './connections.ts';
 import { createIchor } from './ichor.ts';
 import type { LaneContext, LaneReport, Power, Step } from './model.ts';
 import type { LaneOptions } from './options.ts';
@@ -22,74 +18,59 @@ export const LANE_EXIT = { passed: 0, failed: 1, incomplete: 3 } as const satisf
   number
 >;
 
-/**
- * Runs the lane on the cluster of a directory and writes its report there.
- *
- * @param command how `ichor` is started
- * @returns the report, and the files that it was written to
- */
+/** The cluster to verify, wherever its state is stored. */
+export interface LaneTarget extends Pick<LaneContext, 'audit' | 'bundle' | 'changeEndpoints'> {
+  readonly kind: 'directory' | 'controller';
+  /** The arguments that make `ichor` work on this cluster. */
+  readonly selection: readonly string[];
+  readonly readContext: ReadContext;
+}
+
+/** One run of the lane. */
+export interface LaneRun
+  extends Pick<LaneContext, 'reports' | 'ask' | 'say' | 'clock'>,
+    Pick<LaneOptions, 'yes' | 'only' | 'powerOff' | 'powerOn'> {
+  /** How the `ichor` under test is started. */
+  readonly command: readonly [string, ...string[]];
+  /** A shell command that kills the controller. */
+  readonly killController: string | undefined;
+}
+
+/** Runs the lane on a cluster. Returns the report and the files that it was written to. */
 export async function laneOn(
-  options: LaneOptions,
-  command: readonly [string, ...string[]],
+  target: LaneTarget,
+  run: LaneRun,
 ): Promise<{ readonly report: LaneReport; readonly files: readonly string[] }> {
-  const clock = createSystemClock();
-  const directory = resolve(options.directory);
-  const stamp = new Date(clock.now()).toISOString().replaceAll(/[-:]/g, '').slice(0, 15);
-  const reports = resolve(options.reports ?? join(directory, `lane-${stamp}`));
-  const openFile = bundleReader(options);
-  const bundle = (path = join(directory, 'secrets.yaml')): Promise<SecretsBundle> => openFile(path);
-  // Before anything is made: a directory that cannot be opened is said at once.
+  const { audit, bundle, changeEndpoints, selection, readContext } = target;
+  const { reports, ask, say, clock, command, killController } = run;
   const secrets = [await bundle()];
   await makeFolder(reports);
-  const also = options.identity === undefined ? [] : ['--identity', resolve(options.identity)];
-  const ichor = createIchor({ command, directory, also });
-  using connections = createConnections(directory, clock);
-  const machines = await listMachines(directory, connections);
-  const ask = process.stdin.isTTY ? askPerson : undefined;
+  using connections = createConnections(readContext, clock);
+  const machines = await listMachines((await readContext()).endpoints, connections);
+  const kill = killController === undefined ? undefined : () => shell(killController, 'controller');
   const context: LaneContext = {
-    directory,
     reports,
     machines,
     readings: createReadings(machines, connections, clock),
-    ichor,
+    ichor: createIchor({ command, selection }),
+    controller: target.kind === 'controller' ? { kill } : undefined,
     clock,
-    audit: () => readAudit(directory),
+    audit,
     bundle,
-    power: powerOf(options),
+    changeEndpoints,
+    power: powerOf(run),
     ask,
-    say: (line) => process.stdout.write(`${line}\n`),
+    say,
     memory: {},
   };
   const report = await runLane({
     context,
-    steps: STEPS.filter((step) => options.only?.includes(step.id) ?? true),
+    steps: STEPS.filter((step) => run.only?.includes(step.id) ?? true),
     ichorVersion: await versionOf(command),
-    consent: async (step) => options.yes || (ask !== undefined && (await ask(questionFor(step)))),
+    consent: async (step) => run.yes || (ask !== undefined && (await ask(questionFor(step)))),
   });
   secrets.push(await bundle());
-  const files = await writeReport(report, reports, secrets);
-  return { report, files };
-}
-
-/** Opens bundles with what the command line gives; asks nothing. */
-function bundleReader(options: LaneOptions): (path: string) => Promise<SecretsBundle> {
-  return async (path) => {
-    const passphrase = process.env.ICHOR_PASSPHRASE;
-    const bytes = await readFile(path).catch((cause: NodeJS.ErrnoException) => {
-      const found = cause.code === 'ENOENT' ? 'is not there' : `cannot be read (${cause.code})`;
-      throw new Error(`${path} ${found}; --dir names a cluster directory, which holds secrets.yaml and talosconfig`, {
-        cause,
-      });
-    });
-    const { bundle } = await openBundle(bytes, {
-      path,
-      ...(passphrase === undefined ? {} : { passphrase: Secret.of('passphrase', passphrase) }),
-      ...(options.identity === undefined
-        ? {}
-        : { identity: Secret.of('age-identity', await readFile(options.identity, 'utf8')) }),
-    });
-    return bundle;
-  };
+  return { report, files: await writeReport(report, reports, secrets) };
 }
 
 async function writeReport(
@@ -113,19 +94,10 @@ async function writeReport(
 }
 
 function questionFor(step: Step): string {
-  return `${step.id}: ${step.title}. It ${step.disturbs}. Go on?`;
+  return `${step.id}: ${step.title}. It ${step.disturbs}. Continue?`;
 }
 
-async function askPerson(question: string): Promise<boolean> {
-  const lines = createInterface({ input: process.stdin, output: process.stderr });
-  try {
-    return /^y(es)?$/i.test((await lines.question(`${question} [y/N] `)).trim());
-  } finally {
-    lines.close();
-  }
-}
-
-function powerOf({ powerOff, powerOn }: LaneOptions): Power | undefined {
+function powerOf({ powerOff, powerOn }: LaneRun): Power | undefined {
   if (powerOff === undefined || powerOn === undefined) return undefined;
   return { off: (machine) => shell(powerOff, machine), on: (machine) => shell(powerOn, machine) };
 }
@@ -133,10 +105,10 @@ function powerOf({ powerOff, powerOn }: LaneOptions): Power | undefined {
 /** Its output goes to ours, so that whoever watches sees what it says. */
 function shell(command: string, machine: string): Promise<void> {
   return new Promise((done, failed) => {
-    const child = spawn('sh', ['-c', command, 'lane', machine], { stdio: ['ignore', 'inherit', 'inherit'] });
+    const child = spawn('sh', ['-c', command, 'lane', machine], { stdio: ['ignore', process.stderr, 'inherit'] });
     child.on('error', failed);
     child.on('close', (code) =>
-      code === 0 ? done() : failed(new Error(`"${command}" for ${machine} ended with ${code}`)),
+      code === 0 ? done() : failed(new Error(`"${command}" for ${machine} exited with code ${code}`)),
     );
   });
 }

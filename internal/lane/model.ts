@@ -52,10 +52,16 @@ export interface Power {
   on(machine: string): Promise<void>;
 }
 
+/** Replaces the cluster's Talos endpoints and returns the previous ones. */
+export type ChangeEndpoints = (
+  change: (endpoints: readonly string[]) => readonly string[],
+) => Promise<readonly string[]>;
+
 /** What a step works with. */
 export interface LaneContext {
-  /** The cluster directory. */
-  readonly directory: string;
+  readonly changeEndpoints: ChangeEndpoints;
+  /** Present if a controller runs the rotations. `kill` is absent if the user gave no command for it. */
+  readonly controller?: { readonly kill: (() => Promise<void>) | undefined } | undefined;
   /** Where the report and the snapshots go. */
   readonly reports: string;
   readonly machines: readonly Machine[];

@@ -6,7 +6,7 @@ import type { LaneContext } from './model.ts';
 export async function checkNoneUnderWay({ ichor }: Pick<LaneContext, 'ichor'>, checks: Checks): Promise<void> {
   const { code, output } = await ichor.run(['operation', 'list', '-o', 'json']);
   const left = code === 0 ? underWay(output) : [lastLine(output)];
-  checks.that('no operation is left', left.length === 0, left.join(', ') || 'every one has ended');
+  checks.that('no operation is left', left.length === 0, left.join(', ') || 'all have finished');
 }
 
 /** Their names; what was printed if that is no list. */

@@ -12,12 +12,12 @@ import { STEPS } from './steps/index.ts';
 
 describe('readOptions', () => {
   it('refuses what it does not know, and says what there is', () => {
-    assert.throws(() => readOptions([]), { message: '--dir names no cluster directory' });
+    assert.throws(() => readOptions([]), { message: '--dir is required' });
     assert.throws(() => readOptions(['--dir', '.', '--only', 'etcd,nothing']), {
-      message: `there is no step "nothing"; there are: ${STEPS.map((step) => step.id).join(', ')}`,
+      message: `unknown step "nothing"; valid steps: ${STEPS.map((step) => step.id).join(', ')}`,
     });
     assert.throws(() => readOptions(['--dir', '.', '--power-off', 'x']), {
-      message: '--power-off and --power-on are given together or not at all',
+      message: '--power-off and --power-on must be used together',
     });
     assert.throws(() => readOptions(['--dri', '.']), /Unknown option '--dri'/);
   });

@@ -17,23 +17,22 @@ export interface LaneOptions {
 /** The help text. */
 export const LANE_USAGE = `usage: npm run lane -- --dir DIR [OPTIONS]
 
-Proves on a real cluster that its CAs can be rotated: rotates each of them, kills ichor meanwhile, abandons a
-rotation, and writes a report (Markdown and JSON, without keys). DIR is a cluster directory with secrets.yaml and
-talosconfig; the cluster needs an odd number of control planes. Use a cluster that you can spare: it is rebooted.
+Runs "ichor cluster verify" from source on a cluster directory. It rotates every CA, kills ichor during a
+rotation, aborts one, and writes a report. It reboots the control planes, so use a cluster that you can spare.
 
   --dir DIR            the cluster directory
-  --yes                do not ask before each step that disturbs the cluster
-  --only STEP,STEP     these steps alone; \`before\` is needed by most
-  --reports DIR        where the report and an encrypted etcd snapshot go; DIR/lane-TIME unless given
-  --identity FILE      age identity that opens an encrypted secrets.yaml (a passphrase: ICHOR_PASSPHRASE)
-  --ichor FILE         the ichor to try; the one of this source unless given
-  --power-off COMMAND  switches a machine off: run by sh, with the machine's name as $1
-  --power-on COMMAND   switches it on again; without these two a person is asked
+  --yes                do not ask before each disruptive step
+  --only STEP,STEP     run only these steps; most need "before"
+  --reports DIR        directory for the report and an encrypted etcd snapshot (default: DIR/lane-TIME)
+  --identity FILE      age identity that decrypts the bundle (for a passphrase, set ICHOR_PASSPHRASE)
+  --ichor FILE         the ichor to test (default: this source tree)
+  --power-off COMMAND  shell command that powers off the node named in $1 (default: ask you)
+  --power-on COMMAND   shell command that powers it on again
 
 Steps:
 ${STEPS.map(({ id, title, disturbs }) => `  ${id.padEnd(12)} ${title}${disturbs === undefined ? '' : `\n${' '.repeat(15)}${disturbs}`}`).join('\n')}
 
-Exit codes: 0 passed, 1 a check failed, 2 the command line is wrong, 3 some steps were not done.
+Exit codes: 0 passed, 1 a check failed, 2 invalid command line, 3 some steps were skipped.
 `;
 
 /** A command line that is wrong, with what is wrong about it. */
@@ -44,15 +43,8 @@ export function readOptions(argv: readonly string[]): LaneOptions | 'help' {
   const values = parsed(argv);
   if (values.help === true) return 'help';
   const only = values.only?.split(',').map((id) => id.trim());
-  const unknown = only?.find((id) => !STEPS.some((step) => step.id === id));
-  if (unknown !== undefined) {
-    throw new UsageError(`there is no step "${unknown}"; there are: ${STEPS.map((step) => step.id).join(', ')}`);
-  }
-  if (values.dir === undefined) throw new UsageError('--dir names no cluster directory');
-  if ((values['power-off'] === undefined) !== (values['power-on'] === undefined)) {
-    throw new UsageError('--power-off and --power-on are given together or not at all');
-  }
-  return {
+  if (values.dir === undefined) throw new UsageError('--dir is required');
+  const options = {
     directory: values.dir,
     yes: values.yes === true,
     only,
@@ -62,6 +54,23 @@ export function readOptions(argv: readonly string[]): LaneOptions | 'help' {
     powerOff: values['power-off'],
     powerOn: values['power-on'],
   };
+  const problem = problemWith(options);
+  if (problem !== undefined) throw new UsageError(problem);
+  return options;
+}
+
+/** Why these options are invalid, if they are. */
+export function problemWith({
+  only,
+  powerOff,
+  powerOn,
+}: Pick<LaneOptions, 'only' | 'powerOff' | 'powerOn'>): string | undefined {
+  const ids = STEPS.map((step) => step.id);
+  const unknown = only?.find((id) => !ids.includes(id));
+  if (unknown !== undefined) return `unknown step "${unknown}"; valid steps: ${ids.join(', ')}`;
+  return (powerOff === undefined) === (powerOn === undefined)
+    ? undefined
+    : '--power-off and --power-on must be used together';
 }
 
 function parsed(argv: readonly string[]) {

@@ -11,7 +11,7 @@ import {
 } from '../../pkg/kube/index.ts';
 import { parseCertificates, verifyChain } from '../../pkg/pki/index.ts';
 import { ETCD_CERTIFICATES, ETCD_ROOT, type TalosMachine } from '../../pkg/talos/index.ts';
-import { type Connections, contextOf, type Place } from './connections.ts';
+import type { Connections, Place } from './connections.ts';
 import type { EtcdPki, Machine, Readings } from './readings.ts';
 
 /** Namespace of the ConfigMap that is written before and read after. */
@@ -21,8 +21,10 @@ const NAMESPACE = 'default';
 const DEADLINE_MS = 5_000;
 
 /** The machines as Kubernetes lists them now, control planes first; asked through the first endpoint that answers. */
-export async function listMachines(directory: string, connections: Connections): Promise<readonly Machine[]> {
-  const { endpoints } = await contextOf(directory);
+export async function listMachines(
+  endpoints: readonly string[],
+  connections: Connections,
+): Promise<readonly Machine[]> {
   const nodes = await firstAnswer(
     endpoints.map((address) => ({ name: address, address })),
     (place) => connections.kube(place, (client) => listNodes(client)),
@@ -107,7 +109,7 @@ export function createReadings(machines: readonly Machine[], connections: Connec
 
 /** The first answer of any place, in their order; throws what the last one said where none answers. */
 async function firstAnswer<P extends Place, T>(places: readonly P[], ask: (place: P) => Promise<T>): Promise<T> {
-  let last: unknown = new Error('the talosconfig names no endpoint');
+  let last: unknown = new Error('the talosconfig has no endpoints');
   for (const place of places) {
     try {
       return await ask(place);

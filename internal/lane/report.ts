@@ -1,6 +1,6 @@
 import type { LaneReport, StepReport } from './model.ts';
 
-const WORDS = { passed: 'passed', failed: 'FAILED', 'not-done': 'not done', incomplete: 'incomplete' } as const;
+const WORDS = { passed: 'passed', failed: 'FAILED', 'not-done': 'skipped', incomplete: 'incomplete' } as const;
 
 /** A report for people, in Markdown. */
 export function reportText(report: LaneReport): string {
@@ -10,15 +10,14 @@ export function reportText(report: LaneReport): string {
     '',
     `ichor ${report.ichor}, ${report.startedAt} to ${report.endedAt}.`,
     '',
-    '| machine | role | Talos | kubelet |',
+    '| node | role | Talos | kubelet |',
     '|---|---|---|---|',
     ...machines.map((each) => `| ${each.name} | ${each.role} | ${each.talos} | ${each.kubelet} |`),
     '',
-    '| step | stands for | outcome | took |',
+    '| step | description | outcome | duration |',
     '|---|---|---|---|',
     ...steps.map(
-      (step) =>
-        `| [${step.id}](#${step.id}) | ${step.stands.join('; ')} | ${WORDS[step.outcome]} | ${seconds(step.tookMs)} |`,
+      (step) => `| [${step.id}](#${step.id}) | ${step.title} | ${WORDS[step.outcome]} | ${seconds(step.tookMs)} |`,
     ),
     ...steps.flatMap(stepText),
     '',

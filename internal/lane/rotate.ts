@@ -43,16 +43,16 @@ export async function rotate(
 /** Every rotation: it ends well, and the cluster is whole after it. */
 export async function checkEnd(context: LaneContext, checks: Checks, rotated: Rotated): Promise<void> {
   const { code, output, trail, watched } = rotated;
-  checks.that('ichor ends with exit code 0', code === 0, code === 0 ? 'exit code 0' : `${code}: ${lastLine(output)}`);
+  checks.that('ichor exits with code 0', code === 0, code === 0 ? 'exit code 0' : `${code}: ${lastLine(output)}`);
   checks.that(
-    'at no moment every API server was silent',
+    'at least one API server was ready at all times',
     planesOf(context).length < 2 || watched.allUnready === 0,
     `${watched.allUnready} times`,
   );
   for (const [name, ms] of Object.entries(watched.longestUnreadyMs)) {
-    checks.figure(`${name}: /readyz did not answer for at most`, `${(ms / 1000).toFixed(0)} s`);
+    checks.figure(`${name}: longest /readyz outage`, `${(ms / 1000).toFixed(0)} s`);
   }
-  checks.figure('reboots that ichor asked for', trail.filter((line) => isSent(line, 'reboot')).length);
+  checks.figure('reboots requested', trail.filter((line) => isSent(line, 'reboot')).length);
   await checkWhole(context, checks);
 }
 
@@ -73,9 +73,9 @@ export async function checkWhole(context: LaneContext, checks: Checks): Promise<
     if (missing.length === 0 || clock.monotonic() >= deadline) {
       const isWhole = missing.length === 0;
       checks.that(
-        'every Node is Ready and not cordoned, every API server ready, every etcd healthy with every member',
+        'every Node is Ready and not cordoned, every API server is ready, and etcd is healthy with all members',
         isWhole,
-        isWhole ? 'so it is' : missing.join('; '),
+        isWhole ? 'yes' : missing.join('; '),
       );
       return isWhole;
     }
@@ -104,9 +104,9 @@ async function planeProblem(machine: Machine, members: number, readings: LaneCon
       readings.etcdMembers(machine),
     ]);
     return [
-      ...(isReady ? [] : [`the API server of ${name} is not ready`]),
-      ...(isHealthy ? [] : [`the etcd of ${name} is not healthy`]),
-      ...(list.length === members ? [] : [`the etcd of ${name} lists ${list.length} members, expected ${members}`]),
+      ...(isReady ? [] : [`kube-apiserver on ${name} is not ready`]),
+      ...(isHealthy ? [] : [`etcd on ${name} is not healthy`]),
+      ...(list.length === members ? [] : [`etcd on ${name} lists ${list.length} members, expected ${members}`]),
     ];
   } catch (error) {
     return [`${name}: ${messageOf(error)}`];

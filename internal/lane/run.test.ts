@@ -49,7 +49,7 @@ describe('runLane', () => {
     assert.deepEqual(outcomes(report), [
       'reads passed',
       'rotates failed',
-      'again not-done: the step rotates failed; the cluster is left as it is',
+      'again not-done: the step rotates failed; the cluster is left as it is for inspection',
       'tidies passed',
     ]);
   });
@@ -73,8 +73,8 @@ describe('runLane', () => {
 
     assert.deepEqual(outcomes(report), [
       'reads passed',
-      'rotates not-done: it was not wanted',
-      'looks not-done: the step rotates was not done',
+      'rotates not-done: not confirmed',
+      'looks not-done: the step rotates was skipped',
     ]);
   });
 });
@@ -94,7 +94,7 @@ describe('reportText', () => {
     for (const line of [
       '# Verification on a cluster: FAILED',
       '| cp1 | controlplane | v1.14.1 | v1.36.3 |',
-      '| [reads](#reads) | first list, 1 | FAILED | 0 s |',
+      '| [reads](#reads) | Read something | FAILED | 0 s |',
       '| **no** | no etcd loses a member | cp2: b \\| c |',
       '- reboots: 6',
     ]) {

@@ -25,7 +25,7 @@ export async function runLane(options: RunOptions): Promise<LaneReport> {
     const reason = whyNot(step, reports);
     const isWanted = reason === undefined && (step.disturbs === undefined || (await options.consent(step)));
     if (reason !== undefined || !isWanted) {
-      reports.push(notDone(step, iso(context), reason ?? 'it was not wanted'));
+      reports.push(notDone(step, iso(context), reason ?? 'not confirmed'));
       continue;
     }
     reports.push(await runStep(step, context));
@@ -50,11 +50,11 @@ function whyNot(step: Step, reports: readonly StepReport[]): string | undefined 
   const outcomes = new Map<string, Outcome>(reports.map((report) => [report.id, report.outcome]));
   const failed = reports.find((report) => report.outcome === 'failed');
   if (step.disturbs !== undefined && failed !== undefined) {
-    return `the step ${failed.id} failed; the cluster is left as it is`;
+    return `the step ${failed.id} failed; the cluster is left as it is for inspection`;
   }
   // What a failed step left is still there to be looked at.
   const missing = (step.needs ?? []).find((id) => (outcomes.get(id) ?? 'not-done') === 'not-done');
-  return missing === undefined ? undefined : `the step ${missing} was not done`;
+  return missing === undefined ? undefined : `the step ${missing} was skipped`;
 }
 
 function notDone(step: Step, at: string, why: string): StepReport {

@@ -6,6 +6,7 @@ import {
   pendingStatus,
   type TalosOperation,
 } from '../../api/v1alpha1/index.ts';
+import { KEY_RECORD_DOCUMENT } from '../store/documents.ts';
 import {
   type ClusterStore,
   isOperationName,
@@ -24,6 +25,15 @@ export function isUnderWay(operation: TalosOperation): boolean {
 export async function operationUnderWay(store: ClusterStore): Promise<TalosOperation | undefined> {
   const open = (await store.listOperations()).filter(isUnderWay);
   return open.find((each) => each.status.stage !== 'Pending') ?? open[0];
+}
+
+/** Whether an operation is in progress, or a deleted one left its record behind. */
+export async function hasUnfinishedRotation(store: ClusterStore): Promise<boolean> {
+  const found =
+    (await operationUnderWay(store)) ??
+    (await store.readState()).record ??
+    (await store.readDocument(KEY_RECORD_DOCUMENT));
+  return found !== undefined;
 }
 
 /** The operation of that name; without a name the one under way, else the newest. Errors: `not-found`. */

@@ -1,12 +1,11 @@
 import type { TalosCluster } from '../../api/v1alpha1/resources/index.ts';
 import type { BundleDocument } from '../../pkg/bundle/index.ts';
 import type { KubeClient } from '../../pkg/kube/index.ts';
-import { KEY_RECORD_DOCUMENT } from '../store/documents.ts';
 import type { ClusterStore } from '../store/index.ts';
 import { openKubernetesStore, type Registration, registerCluster } from '../store/kubernetes/index.ts';
 import { OperationError } from './error.ts';
 import { hasPendingRotation, readKeyDocuments, splitAttachments } from './export/attachments.ts';
-import { operationUnderWay } from './operations.ts';
+import { hasUnfinishedRotation } from './operations.ts';
 
 /** A cluster to hand to the controller. */
 export interface NewRegistration extends Omit<Registration, 'bundle'> {
@@ -32,11 +31,7 @@ export async function registerWithController(
 
 /** Errors: `refused` during a rotation, when the bundle alone does not hold every key that the nodes use. */
 export async function checkIdle(store: ClusterStore): Promise<void> {
-  const pending =
-    (await operationUnderWay(store)) ??
-    (await store.readState()).record ??
-    (await store.readDocument(KEY_RECORD_DOCUMENT));
-  if (pending !== undefined) throw unfinishedRotation();
+  if (await hasUnfinishedRotation(store)) throw unfinishedRotation();
 }
 
 function unfinishedRotation(): OperationError {

@@ -46,7 +46,7 @@ export function aLane(
   const world = aWorld();
   const clock = eagerClock();
   const context: LaneContext = {
-    directory: '/nowhere',
+    changeEndpoints: async () => [],
     reports: '/nowhere',
     machines: world.machines,
     readings: readingsOf(world),

@@ -5,6 +5,7 @@ import { clusterImport } from './cluster-import.ts';
 import { clusterRegister } from './cluster-register.ts';
 import { clusterRotateCa } from './cluster-rotate-ca.ts';
 import { clusterStatus } from './cluster-status.ts';
+import { clusterVerify } from './cluster-verify.ts';
 import { completion } from './completion.ts';
 import { controller } from './controller.ts';
 import { exitCodes } from './exit-codes.ts';
@@ -32,6 +33,7 @@ export const COMMANDS: readonly Command[] = [
   clusterImport,
   clusterRegister,
   clusterBundleExport,
+  clusterVerify,
   operationList,
   operationGet,
   operationExplain,

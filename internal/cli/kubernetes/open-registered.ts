@@ -26,6 +26,7 @@ export interface RegisteredCluster extends AsyncDisposable {
   readonly client: KubeClient;
   /** The TalosCluster as it was when the command started. */
   readonly resource: TalosCluster;
+  readonly context: string;
   readonly location: string;
   /** The command-line options that select this cluster. */
   readonly selection: readonly string[];
@@ -119,6 +120,7 @@ function registered(
     store,
     client,
     resource,
+    context,
     location: `TalosCluster ${namespace}/${name} (context ${context})`,
     selection: Object.entries(flags).flatMap(([option, value]) => (value === undefined ? [] : [option, value])),
     directory,

@@ -1,4 +1,4 @@
-import { CA_TARGETS } from '../../../api/v1alpha1/index.ts';
+import type { ResourceCondition } from '../../../api/v1alpha1/resources/index.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { credentialStanding } from '../../operations/handoff/standing.ts';
@@ -6,9 +6,9 @@ import { driftLines } from '../../operations/status/drift.ts';
 import { type ClusterStatus, clusterStatus } from '../../operations/status/status.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { expectedName, openTarget } from '../open-target.ts';
+import { expectedName, locationOf, openTarget } from '../open-target.ts';
 import { textTable } from '../text-table.ts';
-import { staleWorkloadLines } from '../workloads-text.ts';
+import { conditionTable, nodeTable } from './tables.ts';
 
 /** `ichor cluster status` */
 export async function showStatus(invocation: Invocation): Promise<ExitName> {
@@ -23,38 +23,39 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
   const status = {
     ...live,
     directory: cluster.directory,
+    ...(cluster.kind === 'controller' && {
+      talosCluster: {
+        name: cluster.store.name,
+        namespace: cluster.store.namespace,
+        conditions: cluster.resource.status?.conditions ?? [],
+      },
+    }),
     credentials: await credentialStanding(cluster.files, await store.readState(), clock.now()),
   };
-  await output.result(status, statusText(status));
+  await output.result(status, statusText(status, locationOf(cluster)));
   return live.cluster === null ? 'unreachable' : 'ok';
 }
 
 interface Status extends ClusterStatus {
-  readonly directory: string;
+  readonly talosCluster?: { readonly conditions: readonly ResourceCondition[] };
   readonly credentials: readonly { readonly file: string; readonly standing: string }[];
 }
 
-function statusText(status: Status): string {
-  const { cluster, directory, certificates, machines, incomplete, drift, operation, credentials } = status;
+function statusText(status: Status, location: string): string {
+  const { cluster, certificates, machines, incomplete, drift, operation, credentials } = status;
   const authorities = certificates.map((each) => [
     each.name,
     each.fingerprint.slice(0, 16),
     each.expires.slice(0, 10),
     `${each.daysLeft}`,
   ]);
-  const rows = machines.map((each) => [
-    each.name,
-    each.role,
-    each.version ?? '?',
-    each.node,
-    each.problem ?? CA_TARGETS.map((target) => each.standing[target] ?? '-').join(' '),
-  ]);
   return [
-    `cluster ${cluster ?? '(no control plane answered)'} in ${directory}`,
+    `cluster ${cluster ?? '(no control plane answered)'} in ${location}`,
+    ...(status.talosCluster === undefined ? [] : ['', conditionTable(status.talosCluster.conditions)]),
     '',
     textTable([['CA', 'FINGERPRINT', 'EXPIRES', 'DAYS'], ...authorities]),
     '',
-    textTable([['MACHINE', 'ROLE', 'TALOS', 'NODE', `STANDING (${CA_TARGETS.join(' ')})`], ...rows]),
+    nodeTable(machines),
     ...(incomplete === null ? [] : [`the list of machines may be incomplete: ${incomplete}`]),
     '',
     ...driftLines(

@@ -4,7 +4,7 @@ import { checkWhole } from '../rotate.ts';
 /** What the lane itself wrote into the cluster is taken out again. */
 export const after: Step = {
   id: 'after',
-  title: 'Remove the ConfigMap again',
+  title: 'Delete the test ConfigMap',
   stands: ['first list, 1'],
   needs: ['before'],
   async run(context, checks) {

@@ -7,7 +7,7 @@ const UNAVAILABLE_AT_MOST_MS = 60_000;
 /** The aggregator CA alone: APIs of other servers go on, and the old CA leaves the ConfigMap that they trust by. */
 export const aggregator: Step = {
   id: 'aggregator',
-  title: 'Rotate the aggregator CA alone',
+  title: 'Rotate only the aggregator CA',
   stands: ['first list, 4', 'second list, 3'],
   disturbs: 'restarts every kube-apiserver three times, one at a time',
   async run(context, checks) {
@@ -26,7 +26,7 @@ export const aggregator: Step = {
     );
     const last = await readings.requestHeaderCas();
     checks.that(
-      'it holds the new CA alone when ichor says that it is done',
+      'it holds only the new CA when the rotation completes',
       last.length === 1 && last[0] !== requestHeader[0]?.[0],
       last.map((each) => each.slice(0, 16)).join(', '),
     );
@@ -35,7 +35,7 @@ export const aggregator: Step = {
       checks.that(
         `the API ${name} stays available while API servers restart`,
         ms <= UNAVAILABLE_AT_MOST_MS,
-        ms === 0 ? 'at every look' : `not for at most ${(ms / 1000).toFixed(0)} s`,
+        ms === 0 ? 'always available' : `longest outage: ${(ms / 1000).toFixed(0)} s`,
       );
     }
     if (before.length === 0) checks.figure('extension APIs', 'none is installed');
@@ -43,9 +43,9 @@ export const aggregator: Step = {
       checks.figure('node metrics (kubectl top nodes)', 'metrics-server is not installed');
     } else {
       const { asked, failed } = watched.metrics;
-      checks.figure('node metrics (kubectl top nodes)', `asked ${asked} times, no answer ${failed} times`);
+      checks.figure('node metrics (kubectl top nodes)', `${failed} of ${asked} requests failed`);
       const now = await readings.nodeMetrics().catch(() => undefined);
-      checks.that('the metrics of the nodes are there afterwards', now === metricsBefore, `${now ?? 0} nodes`);
+      checks.that('node metrics are available afterwards', now === metricsBefore, `${now ?? 0} nodes`);
     }
     await checkEnd(context, checks, { ...rotated, watched });
   },

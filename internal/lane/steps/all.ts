@@ -12,7 +12,7 @@ import { checkRoll, checkSnapshotOfBefore, checkTrustFiles } from './etcd.ts';
 /** All four at once, a deletion that comes too late, and the export that a completed rotation asks for. */
 export const all: Step = {
   id: 'all',
-  title: 'Rotate all four CAs at once, try to delete the rotation too late, and export the bundle',
+  title: 'Rotate all four CAs at once, try to abort past the point of no return, and export the bundle',
   stands: ['first list, 5', 'second list, 2', 'second list, 3'],
   disturbs: 'reboots every control plane twice, one at a time, restarts every kubelet, and replaces all credentials',
   needs: ['before'],
@@ -38,10 +38,10 @@ export const all: Step = {
     checks.that('requestheader-client-ca-file holds one CA', headers.length === 1, `${headers.length}`);
     await checkExport(context, checks);
     const after = await context.bundle();
-    checks.that('the identity of the cluster is what it was', after.clusterId === identity, 'cluster ID and secret');
+    checks.that('the cluster identity is unchanged', after.clusterId === identity, 'cluster ID and secret');
     await checkSnapshotOfBefore(context, checks);
     const value = await context.readings.readConfigMap(context.memory.configMap ?? '');
-    checks.that('the ConfigMap of before is readable', value === context.memory.configMap, value ?? 'it is not there');
+    checks.that('the test ConfigMap is still readable', value === context.memory.configMap, value ?? 'not found');
   },
 };
 
@@ -54,7 +54,7 @@ async function checkExport(context: LaneContext, checks: Checks): Promise<void> 
     if (code !== 0) return;
     const exported = exportFingerprint(await context.bundle(path));
     const isCurrent = exported === exportFingerprint(await context.bundle());
-    checks.that('the export is the bundle of after the rotation', isCurrent, exported.slice(0, 16));
+    checks.that('the export matches the rotated bundle', isCurrent, exported.slice(0, 16));
   } finally {
     await rm(path, { force: true });
   }

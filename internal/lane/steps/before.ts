@@ -6,7 +6,7 @@ import { collectSnapshot, sealSnapshot } from '../snapshot.ts';
 /** What is taken down before anything is disturbed: a snapshot, the members, a ConfigMap to be read afterwards. */
 export const before: Step = {
   id: 'before',
-  title: 'Take an etcd snapshot, note the members, and write a ConfigMap',
+  title: 'Take an etcd snapshot, record the members, and write a ConfigMap',
   stands: ['first list, 1'],
   async run(context, checks) {
     const { readings, memory, clock, reports } = context;
@@ -16,7 +16,7 @@ export const before: Step = {
     checks.figure('etcd members', (await readings.etcdMembers(plane)).join(', '));
     const taken = await readings.etcdSnapshot(plane, collectSnapshot);
     checks.that(
-      `a snapshot of the etcd of ${plane.name} is whole`,
+      `a snapshot of etcd on ${plane.name} is intact`,
       taken.ok,
       taken.ok ? sizeOf(taken.bytes) : taken.problem,
     );
@@ -34,5 +34,5 @@ export const before: Step = {
 };
 
 function sizeOf(bytes: Uint8Array): string {
-  return `${(bytes.length / 1024 ** 2).toFixed(1)} MiB, ends in its SHA-256`;
+  return `${(bytes.length / 1024 ** 2).toFixed(1)} MiB, checksum verified`;
 }

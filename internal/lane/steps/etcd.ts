@@ -7,14 +7,14 @@ import type { Watched } from '../tally.ts';
 /** The etcd CA alone: nothing is handed over, one control plane reboots at a time, and every trust file goes through its three contents. */
 export const etcd: Step = {
   id: 'etcd',
-  title: 'Rotate the etcd CA alone',
+  title: 'Rotate only the etcd CA',
   stands: ['first list, 2', 'first list, 7', 'second list, 1'],
   disturbs: 'reboots every control plane twice, one at a time, each after a drain',
   needs: ['before'],
   async run(context, checks) {
     const rotated = await rotate(context, ['etcd']);
     checks.that(
-      'no credentials are handed over (the stage AwaitingCredentials does not come)',
+      'no credentials are handed over (AwaitingCredentials is skipped)',
       !rotated.trail.some((line) => line.stage === 'AwaitingCredentials'),
       stagesOf(rotated),
     );
@@ -23,7 +23,7 @@ export const etcd: Step = {
     await checkEnd(context, checks, rotated);
     for (const machine of planesOf(context)) {
       checks.that(
-        `the etcd of ${machine.name} trusts a certificate that the other CA signed (the assumption that the rotation stands on)`,
+        `etcd on ${machine.name} trusts a certificate that the other CA signed (the rotation depends on this)`,
         await context.readings.etcdHealthy(machine).catch(() => false),
         `Talos ${machine.talos}`,
       );
@@ -39,22 +39,22 @@ export function checkRoll(context: LaneContext, checks: Checks, { watched, trail
     `${watched.cordonedAtOnce} at once`,
   );
   checks.that(
-    'at most one control plane is away at a time',
+    'at most one control plane is unreachable at a time',
     watched.silentAtOnce <= 1,
     `${watched.silentAtOnce} at once`,
   );
   checks.that(
     'no etcd loses a member',
     watched.lostMembers.length === 0,
-    watched.lostMembers.join(', ') || `${watched.looks} looks, none lost`,
+    watched.lostMembers.join(', ') || `${watched.looks} samples, none lost`,
   );
   for (const { name } of planesOf(context)) {
     const asked = trail.filter((line) => line.machine === name && isSent(line, 'reboot')).length;
     const seen = watched.boots[name] ?? 0;
     checks.that(
-      `${name} rebooted as often as it was asked to, after Accepting and after Dropping at least`,
+      `${name} rebooted exactly as often as requested, two or three times`,
       seen === asked && asked >= 2 && asked <= 3,
-      `asked ${asked} times, seen ${seen} times`,
+      `${asked} requested, ${seen} observed`,
     );
   }
   const workers = context.machines.filter(({ role }) => role === 'worker').map(({ name }) => name);
@@ -69,7 +69,7 @@ export function checkTrustFiles(context: LaneContext, checks: Checks, { trustFil
     const [old = '', incoming = ''] = [found[0]?.[0], found.at(-1)?.[0]];
     const wanted = [[old], [old, incoming], [incoming, old], [incoming]];
     checks.that(
-      `ca.crt of ${name} holds the old CA, then old and new, then new and old, then the new one alone`,
+      `ca.crt of ${name} holds the old CA, then old and new, then new and old, then only the new one`,
       JSON.stringify(found) === JSON.stringify(wanted) && old !== incoming,
       found.map((each) => each.map((fingerprint) => fingerprint.slice(0, 8)).join('+')).join(' → ') ||
         'nothing was read',
@@ -84,7 +84,7 @@ function stagesOf({ trail }: Rotated): string {
 /** What is left of the old etcd CA, and whether everything of before can still be read. */
 export const etcdAfter: Step = {
   id: 'etcd-after',
-  title: 'Read what was written before, through the new etcd CA',
+  title: 'Check that earlier data is readable with the new etcd CA',
   stands: ['first list, 3'],
   needs: ['etcd'],
   async run(context, checks) {
@@ -96,15 +96,19 @@ export const etcdAfter: Step = {
         trusted.length === 1 && trusted[0] !== memory.etcdCa,
         trusted.map((each) => each.slice(0, 16)).join(', '),
       );
-      checks.that(`the new CA signed what the etcd of ${machine.name} serves`, leafByFirst, leafByFirst ? 'yes' : 'no');
-      checks.that(`the etcd of ${machine.name} is healthy`, await readings.etcdHealthy(machine), 'status and alarms');
+      checks.that(
+        `the new CA signed the certificate that etcd on ${machine.name} serves`,
+        leafByFirst,
+        leafByFirst ? 'yes' : 'no',
+      );
+      checks.that(`etcd on ${machine.name} is healthy`, await readings.etcdHealthy(machine), 'status and alarms');
     }
     const value = await readings.readConfigMap(memory.configMap ?? '');
-    checks.that('the ConfigMap of before is readable', value === memory.configMap, value ?? 'it is not there');
+    checks.that('the test ConfigMap is still readable', value === memory.configMap, value ?? 'not found');
     const [plane] = planesOf(context);
     if (plane !== undefined) {
       const taken = await readings.etcdSnapshot(plane, collectSnapshot);
-      checks.that('a snapshot taken now is whole', taken.ok, taken.ok ? `${taken.bytes.length} bytes` : taken.problem);
+      checks.that('a new snapshot is intact', taken.ok, taken.ok ? `${taken.bytes.length} bytes` : taken.problem);
     }
     await checkSnapshotOfBefore(context, checks);
   },
@@ -114,14 +118,10 @@ export const etcdAfter: Step = {
 export async function checkSnapshotOfBefore(context: LaneContext, checks: Checks): Promise<void> {
   const { snapshot } = context.memory;
   if (snapshot === undefined) return;
-  const what = 'the bundle as it is now opens the snapshot of before';
+  const what = 'the current bundle decrypts the earlier snapshot';
   try {
     const { whole, sha256 } = await openSnapshot(snapshot.path, await context.bundle());
-    checks.that(
-      what,
-      whole && sha256 === snapshot.sha256,
-      whole ? 'it opens and is whole' : 'it opens and is not whole',
-    );
+    checks.that(what, whole && sha256 === snapshot.sha256, whole ? 'intact' : 'checksum mismatch');
   } catch (error) {
     checks.that(what, false, error instanceof Error ? error.message : String(error));
   }

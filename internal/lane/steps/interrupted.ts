@@ -1,7 +1,7 @@
 import { type AuditLine, untilAudit } from '../audit.ts';
 import type { Checks } from '../checks.ts';
 import { type IchorRun, lastLine } from '../ichor.ts';
-import type { LaneContext, Step } from '../model.ts';
+import { type LaneContext, NotDone, type Step } from '../model.ts';
 import { checkNoneUnderWay } from '../operations.ts';
 import { checkWhole, isSent, planesOf, rotateArgs } from '../rotate.ts';
 import type { Watched } from '../tally.ts';
@@ -10,11 +10,14 @@ import { watchCluster } from '../watch.ts';
 /** Kills between the marker and the reboot and during the reboot, then a deletion before the point of no return. */
 export const interrupted: Step = {
   id: 'interrupted',
-  title: 'Kill ichor twice in the first reboot of an etcd rotation, then abandon the rotation',
+  title: 'Kill ichor twice during the first reboot of an etcd rotation, then abort the rotation',
   stands: ['second list, 2'],
   disturbs: 'reboots one or two control planes, and kills ichor with SIGKILL meanwhile',
   needs: ['before'],
   async run(context, checks) {
+    if (context.controller !== undefined && context.controller.kill === undefined) {
+      throw new NotDone('needs --kill-controller');
+    }
     const before = await trustFiles(context);
     const watch = watchCluster(context);
     const machine = await killTwice(context, checks);
@@ -25,27 +28,31 @@ export const interrupted: Step = {
 
 /** @returns the control plane whose reboot was interrupted */
 async function killTwice(context: LaneContext, checks: Checks): Promise<string | undefined> {
-  const first = await startAndAwait(context, (line) => line.effect === 'reboot' && line.phase === 'before');
+  // The controller keeps working between two CLI runs, so no part of its trail may be skipped.
+  const from = context.controller === undefined ? undefined : (await context.audit()).length;
+  const first = await startAndAwait(context, from, (line) => line.effect === 'reboot' && line.phase === 'before');
   first.run.kill();
+  await context.controller?.kill?.();
   await first.run.ended;
   const machine = first.line?.machine;
   checks.that(
-    'ichor was killed after it had noted a reboot and before it had its answer',
+    'ichor was killed just after it recorded a reboot',
     machine !== undefined,
     machine ?? lastLine(first.run.output()),
   );
   if (machine === undefined) return undefined;
-  const second = await startAndAwait(context, (line) => isSent(line, 'reboot') || line.effect === 'uncordon');
+  const second = await startAndAwait(context, from, (line) => isSent(line, 'reboot') || line.effect === 'uncordon');
   second.run.kill();
+  await context.controller?.kill?.();
   await second.run.ended;
   checks.that(
-    'it was started again, went on with the same machine, and was killed while that rebooted',
+    'it resumed with the same node and was killed during the reboot',
     second.line?.machine === machine,
     second.line === undefined ? lastLine(second.run.output()) : `${second.line.effect} ${second.line.machine}`,
   );
-  const third = await startAndAwait(context, (line) => line.effect === 'uncordon' && line.phase === 'after');
+  const third = await startAndAwait(context, from, (line) => line.effect === 'uncordon' && line.phase === 'after');
   checks.that(
-    'it was started again and brought that machine back to work',
+    'it resumed again and uncordoned that node',
     third.line?.machine === machine,
     third.line === undefined ? lastLine(third.run.output()) : `uncordoned ${third.line.machine}`,
   );
@@ -61,8 +68,12 @@ interface Awaited {
   readonly line: AuditLine | undefined;
 }
 
-async function startAndAwait(context: LaneContext, fits: (line: AuditLine) => boolean): Promise<Awaited> {
-  const seen = (await context.audit()).length;
+async function startAndAwait(
+  context: LaneContext,
+  from: number | undefined,
+  fits: (line: AuditLine) => boolean,
+): Promise<Awaited> {
+  const seen = from ?? (await context.audit()).length;
   const run = context.ichor.start(rotateArgs(['etcd']));
   const { audit, clock } = context;
   return { run, line: await untilAudit({ audit, clock, seen, fits, over: () => run.isOver() }) };
@@ -70,12 +81,12 @@ async function startAndAwait(context: LaneContext, fits: (line: AuditLine) => bo
 
 function checkOneAtATime(checks: Checks, watched: Watched, machine: string | undefined): void {
   checks.that(
-    'no second control plane went away while the first was rebooting',
+    'no second control plane went down while the first was rebooting',
     watched.silentAtOnce <= 1,
     `${watched.silentAtOnce} at once`,
   );
   checks.that(
-    'the interrupted machine rebooted once, or twice where the first request had arrived after all',
+    'the node rebooted once, or twice if the first request did arrive',
     machine !== undefined && [1, 2].includes(watched.boots[machine] ?? 0),
     Object.entries(watched.boots)
       .map(([name, times]) => `${name} ${times}`)
@@ -96,7 +107,7 @@ async function abandon(context: LaneContext, checks: Checks, before: Record<stri
   await checkNoneUnderWay(context, checks);
   const status = await ichor.run(['cluster', 'status']);
   checks.that(
-    'the configurations are free of it (no drift, no operation)',
+    'the rollback is complete (no drift, no operation)',
     status.output.includes('no drift') && status.output.includes('no operation is under way'),
     `exit code ${status.code}`,
   );
@@ -107,7 +118,7 @@ async function abandon(context: LaneContext, checks: Checks, before: Record<stri
     now = await trustFiles(context);
   }
   for (const [name, trusted] of Object.entries(now)) {
-    checks.that(`ca.crt of ${name} is what it was`, trusted === before[name], trusted.slice(0, 40));
+    checks.that(`ca.crt of ${name} is restored`, trusted === before[name], trusted.slice(0, 40));
   }
   await checkWhole(context, checks);
 }

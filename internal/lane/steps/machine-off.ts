@@ -9,26 +9,26 @@ const OFF_WITHIN_MS = 5 * 60_000;
 /** With one control plane off, an etcd rotation does not start, and leaves nothing behind. */
 export const machineOff: Step = {
   id: 'machine-off',
-  title: 'Switch one control plane off: the rotation refuses to start',
+  title: 'Power off one control plane and check that a rotation refuses to start',
   stands: ['first list, 6'],
-  disturbs: 'needs one control plane to be switched off, and on again',
+  disturbs: 'needs one control plane to be powered off and on again',
   async run(context, checks) {
     const planes = planesOf(context);
     const machine = planes.at(-1);
     if (machine === undefined || planes.length < 3) {
-      throw new NotDone(`with ${planes.length} control planes nothing would answer`);
+      throw new NotDone(`needs three control planes, found ${planes.length}`);
     }
     const power = context.power ?? powerByHand(context);
     await power.off(machine.name);
     try {
-      checks.that(`${machine.name} is off`, await isGone(context, machine), 'its Talos API does not answer');
+      checks.that(`${machine.name} is off`, await isGone(context, machine), 'its Talos API is unreachable');
       const started = await context.ichor.run(['cluster', 'rotate-ca', '--ca', 'etcd', '--yes']);
       checks.that(
         'ichor refuses to start',
         started.code === 4,
         `exit code ${started.code}: ${lastLine(started.output)}`,
       );
-      checks.that('its message names the machine', started.output.includes(machine.name), lastLine(started.output));
+      checks.that('the error names the node', started.output.includes(machine.name), lastLine(started.output));
       await checkNoneUnderWay(context, checks);
     } finally {
       await power.on(machine.name);
@@ -39,16 +39,14 @@ export const machineOff: Step = {
 
 function powerByHand({ ask }: LaneContext): Power {
   if (ask === undefined) {
-    throw new NotDone(
-      'nobody is there to switch a machine off, and no command for it was given (--power-off, --power-on)',
-    );
+    throw new NotDone('needs a terminal, or --power-off and --power-on');
   }
   const wait = async (question: string): Promise<void> => {
-    if (!(await ask(question))) throw new NotDone('it was not switched off');
+    if (!(await ask(question))) throw new NotDone('the power change was not confirmed');
   };
   return {
-    off: (machine) => wait(`Switch ${machine} off now. Is it off?`),
-    on: (machine) => wait(`Switch ${machine} on again. Is it on?`),
+    off: (machine) => wait(`Power off ${machine} now. Is it off?`),
+    on: (machine) => wait(`Power on ${machine} again. Is it on?`),
   };
 }
 

@@ -10,6 +10,7 @@ import { aCa } from '../../../test/builders/certificates.ts';
 import { aLane, type LaneWorld, rebootWell, rotateEtcdWell, type Script } from '../../../test/builders/lane.ts';
 import { aTalosconfig } from '../../../test/builders/talosconfig.ts';
 import { createChecks } from '../checks.ts';
+import { endpointsInTalosconfig } from '../endpoints.ts';
 import { type LaneContext, NotDone, type Step } from '../model.ts';
 import { aggregator } from './aggregator.ts';
 import { all } from './all.ts';
@@ -54,7 +55,11 @@ describe('the step etcd', () => {
 
   const wrong: readonly [string, (world: LaneWorld) => void, RegExp][] = [
     ['a second Node that is cordoned', (world) => world.cordoned.push('cp1', 'w1'), /^at most one Node is cordoned/],
-    ['a second machine that is away', (world) => world.silent.push('cp2', 'cp3'), /^at most one control plane is away/],
+    [
+      'a second machine that is away',
+      (world) => world.silent.push('cp2', 'cp3'),
+      /^at most one control plane is unreachable/,
+    ],
     [
       'a stage of handing over',
       (world) =>
@@ -80,12 +85,12 @@ describe('the step etcd', () => {
       (world) => {
         world.boots.cp3 = 9;
       },
-      /^cp3 rebooted as often as it was asked to/,
+      /^cp3 rebooted exactly as often as requested/,
     ],
     [
       'a moment without any API server',
       (world) => world.unready.push('cp1', 'cp2', 'cp3'),
-      /^at no moment every API server was silent/,
+      /^at least one API server was ready at all times/,
     ],
     [
       'an old CA behind the new one at first',
@@ -130,7 +135,7 @@ describe('the step etcd', () => {
 
     const [failed] = checks.list.filter((check) => !check.ok);
     assert.deepEqual(failed, {
-      what: 'ichor ends with exit code 0',
+      what: 'ichor exits with code 0',
       ok: false,
       found: '7: error: cp2 does not answer',
     });
@@ -169,9 +174,9 @@ describe('the steps before and etcd-after', () => {
 
     for (const expected of [
       'etcdrootsecret of cp1 holds one CA, which is not the old one',
-      'the new CA signed what the etcd of cp1 serves',
-      'the ConfigMap of before is readable',
-      'the bundle as it is now opens the snapshot of before',
+      'the new CA signed the certificate that etcd on cp1 serves',
+      'the test ConfigMap is still readable',
+      'the current bundle decrypts the earlier snapshot',
     ]) {
       assert.ok(failed.includes(expected), failed.join('\n'));
     }
@@ -204,7 +209,7 @@ describe('the step aggregator', () => {
 
     assert.deepEqual(await failures(aggregator, context), [
       'requestheader-client-ca-file held both CAs, and then one',
-      'it holds the new CA alone when ichor says that it is done',
+      'it holds only the new CA when the rotation completes',
     ]);
   });
 
@@ -256,6 +261,19 @@ describe('the step interrupted', () => {
     assert.deepEqual(await failures(interrupted, context), []);
   });
 
+  it('kills the controller twice if a controller runs the rotation', async () => {
+    let kills = 0;
+    const { context } = aLane(resuming(), { controller: { kill: async () => void kills++ } });
+
+    assert.deepEqual([await failures(interrupted, context), kills], [[], 2]);
+  });
+
+  it('is skipped if there is no command to kill the controller', async () => {
+    const { context } = aLane(resuming(), { controller: { kill: undefined } });
+
+    await assert.rejects(interrupted.run(context, createChecks()), NotDone);
+  });
+
   it('sees an operation that the deletion left', async () => {
     const { context } = aLane(resuming({ left: 'InProgress' }));
 
@@ -267,7 +285,7 @@ describe('the step interrupted', () => {
 
     const found = await failures(interrupted, context);
 
-    assert.ok(found.includes('ca.crt of cp2 is what it was'), found.join('\n'));
+    assert.ok(found.includes('ca.crt of cp2 is restored'), found.join('\n'));
   });
 });
 
@@ -289,7 +307,7 @@ describe('the step hand-off', () => {
         }
         return 0;
       },
-      { directory: folder.path },
+      { changeEndpoints: endpointsInTalosconfig(path, 'home') },
     );
 
     const failed = await failures(handOff, context);

@@ -1,0 +1,37 @@
+import { expect, it } from 'vitest';
+import { aCa } from '../../../test/builders/certificates.ts';
+import { type KubeServer, startKubeServer } from '../../../test/builders/kube-server.ts';
+import { aKubeconfig } from '../../../test/builders/kubeconfig.ts';
+import { withHandoffFallback } from './self-hosted.ts';
+
+const now = Date.now();
+const [oldCa, newCa] = [await aCa('talos', { now }), await aCa('kubernetes', { now })];
+const answer = () => ({ json: { ok: true } });
+
+/** Calls the server with a kubeconfig that trusts only the old CA, and with a hand-off signed by `ca`. */
+async function call(server: KubeServer, ca: typeof newCa | undefined) {
+  const kubeconfig = ca && (await aKubeconfig(ca, now, { server: 'https://127.0.0.1:1' })).expose();
+  const files = { read: async () => ({ kubeconfig, talosconfig: undefined }), path: String };
+  const client = withHandoffFallback(
+    server.client({ trust: [oldCa.certificate] }),
+    { server: server.url },
+    () => files,
+  );
+  return client.request({ method: 'GET', path: '/version', doing: 'read the version' }).finally(() => client.close());
+}
+
+it("uses the new credentials at the user's server address once the old CA is gone", async () => {
+  await using server = await startKubeServer({ answer, ca: newCa, onlyClientsOf: newCa });
+
+  expect(await call(server, newCa)).toEqual({ ok: true });
+});
+
+it.each([
+  ['there was no hand-off', undefined],
+  ['the server belongs to another cluster', oldCa],
+])('sends nothing if %s', async (_name, ca) => {
+  await using server = await startKubeServer({ answer, ca: newCa });
+
+  await expect(call(server, ca)).rejects.toMatchObject({ kind: 'untrusted-server' });
+  expect(server.seen).toEqual([]);
+});

@@ -1,0 +1,66 @@
+import { readFile } from 'node:fs/promises';
+import { TALOS_CLUSTER } from '../../../api/v1alpha1/resources/index.ts';
+import { openBundle } from '../../../pkg/bundle/index.ts';
+import { parseTalosconfig, selectContext } from '../../../pkg/talos/index.ts';
+import { readAudit } from '../../lane/audit.ts';
+import { endpointsInTalosconfig } from '../../lane/endpoints.ts';
+import type { LaneTarget } from '../../lane/lane.ts';
+import { objectsOf } from '../../store/kubernetes/index.ts';
+import { type Invocation, text } from '../command.ts';
+import type { RegisteredCluster } from '../kubernetes/open-registered.ts';
+import { credentialsOf } from '../open-cluster.ts';
+import { selectionOf, type Target } from '../open-target.ts';
+
+/** The lane polls the audit trail as fast as it can, which suits a file but not an API server. */
+const AUDIT_POLL_MS = 250;
+
+/** Gives the lane access to a cluster in either store. */
+export function laneTarget(invocation: Invocation, target: Target): LaneTarget {
+  const { kind, store, files, directory } = target;
+  const path = files.path('talosconfig');
+  async function readContext(): Promise<ReturnType<typeof selectContext>> {
+    const talosconfig = await (kind === 'directory' ? store.readTalosconfig() : readFile(path, 'utf8'));
+    return selectContext(parseTalosconfig(talosconfig, path), path, undefined);
+  }
+  const common: Pick<LaneTarget, 'kind' | 'readContext' | 'bundle'> = {
+    kind,
+    readContext,
+    async bundle(file) {
+      if (file === undefined) return (await store.readBundle()).bundle;
+      return (await openBundle(await readFile(file), { path: file, ...(await credentialsOf(invocation)) })).bundle;
+    },
+  };
+  if (target.kind === 'controller') return { ...common, ...throughController(invocation, target) };
+  return {
+    ...common,
+    selection: selectionOf(invocation, target),
+    audit: () => readAudit(directory),
+    changeEndpoints: async (change) => endpointsInTalosconfig(path, (await readContext()).name)(change),
+  };
+}
+
+function throughController(
+  { options, environment }: Invocation,
+  { store, client, selection, directory, context }: RegisteredCluster,
+): Pick<LaneTarget, 'selection' | 'audit' | 'changeEndpoints'> {
+  return {
+    selection: [
+      ...selection,
+      // Pinned, so that `kubectl config use-context` cannot point a later step at another cluster.
+      ...(text(options, 'context') === undefined ? ['--context', context] : []),
+      // Lets later steps find the new kubeconfig of a cluster that hosts its own controller.
+      ...(text(options, 'credentialsDir') === undefined ? ['--credentials-dir', directory] : []),
+    ],
+    async audit() {
+      await environment.clock.sleep(AUDIT_POLL_MS);
+      return (await store.readAudit()).entries;
+    },
+    async changeEndpoints(change) {
+      const { endpoints } = (await store.readCluster()).spec;
+      await objectsOf(client, TALOS_CLUSTER, store.namespace).patch(store.name, {
+        spec: { endpoints: change(endpoints) },
+      });
+      return endpoints;
+    },
+  };
+}

@@ -1,0 +1,163 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { mkdtemp } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { runCli } from '../../../internal/cli/run-cli.ts';
+import { createConnections } from '../../../internal/engine/index.ts';
+import { startLab } from '../../../internal/lab/index.ts';
+import { openKubernetesStore } from '../../../internal/store/kubernetes/index.ts';
+import { createSystemClock } from '../../../pkg/clock/index.ts';
+import { aCliEnvironment, type CliOptions } from '../../builders/cli.ts';
+import { builtIchor } from '../../support/built-ichor.ts';
+import { describeReal } from '../../support/real.ts';
+import { conditionOf, eventually } from './managed-lab.ts';
+import { MANAGEMENT_TOOLS, type ManagementCluster, startManagementCluster } from './management.ts';
+import { startReplica } from './replica.ts';
+
+let server: ManagementCluster;
+
+/** A user with a lab in `~/nodes`, KUBECONFIG set, and a namespace of their own. */
+async function aUser() {
+  const home = await mkdtemp(join(server.plane.directory, 'home-'));
+  const lab = await startLab({
+    directory: join(home, 'nodes'),
+    controlPlanes: 1,
+    workers: 1,
+    talosVersion: '1.14.1',
+    bootSeconds: 0.5,
+  });
+  const namespace = await server.newNamespace();
+  const program = [process.execPath, await builtIchor()];
+
+  async function ichor(line: string, exitCode = 0, options: CliOptions = {}) {
+    const env = { KUBECONFIG: server.kubeconfig };
+    const { environment, printed, questions } = aCliEnvironment({
+      directory: home,
+      home,
+      env,
+      connections: createConnections(),
+      ...options,
+    });
+    const argv = [...line.replace('$NS', namespace).split(' '), '-o', 'json'];
+    const code = await runCli(argv, { ...environment, program, clock: createSystemClock() });
+    expect(code, `${line}\n${printed.stderr}`).toBe(exitCode);
+    expect(printed.stdout + printed.stderr).not.toMatch(/PRIVATE KEY|LS0tLS1CRUdJTi/);
+    return { json: JSON.parse(printed.stdout || '{}'), text: printed.stderr, questions };
+  }
+
+  return {
+    home,
+    ichor,
+    store: openKubernetesStore(server, { namespace, name: 'prod' }),
+    startController: () => startReplica(server.kubeconfig, ['--settle', '1s', '-n', namespace]),
+    [Symbol.asyncDispose]: () => lab.close(),
+  };
+}
+
+describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () => {
+  beforeAll(async () => {
+    server = await startManagementCluster();
+  });
+
+  afterAll(() => server?.[Symbol.asyncDispose]());
+
+  it.concurrent('selects a cluster as kubectl would, and never guesses one to change', async () => {
+    await using user = await aUser();
+    const { ichor, home } = user;
+
+    const declined = await ichor('cluster register prod --dir nodes', 3, { answers: [false] });
+    expect(declined.questions[0]).toMatch(/^Cluster \S+ \(https:\S+\): Store its private keys in namespace default/);
+    expect((await ichor('cluster status', 6)).text).toContain('no TalosCluster found in namespace default');
+
+    await ichor('cluster register prod --dir nodes --yes');
+    await ichor('cluster register prod --talosconfig nodes/talosconfig --yes');
+    expect((await ichor('cluster status')).json).toMatchObject({ talosCluster: { name: 'prod' }, drift: [] });
+    expect((await ichor('cluster status', 0, { directory: join(home, 'nodes') })).json.talosCluster).toBeUndefined();
+    expect((await ichor('cluster rotate-ca prod --dry-run')).json.blocked).toBeNull();
+    await ichor('cluster rotate-ca --yes', 6);
+    await ichor('cluster rotate-ca prod --yes --settle 1s', 2);
+    await ichor('cluster status --dir nodes -n default', 2);
+    await ichor('cluster status prod -n $NS', 9);
+    await ichor('cluster status --context missing', 6);
+    await ichor('operation get missing -n default', 9);
+
+    await ichor('cluster register other --dir nodes --offline --yes');
+    expect((await ichor('operation list', 2)).text).toContain('2 clusters: other, prod');
+    expect((await ichor('operation list --cluster prod')).json).toEqual({ items: [] });
+    expect(existsSync(join(home, '.ichor'))).toBe(false);
+  });
+
+  it.concurrent('pauses, aborts and completes a rotation, and clears BundleBackupStale', async () => {
+    await using user = await aUser();
+    const { ichor, store } = user;
+    await using _controller = await user.startController();
+    await ichor('cluster register prod --dir nodes -n $NS --yes');
+
+    const { name } = (await ichor('cluster rotate-ca -n $NS --ca talos --yes', 5)).json.operation.metadata;
+    expect((await ichor(`operation pause ${name} -n $NS`)).json.spec.paused).toBe(true);
+    expect((await ichor('operation resume -n $NS')).json.spec.paused).toBe(false);
+    expect((await ichor('operation explain -n $NS')).json).toMatchObject({
+      reason: 'AwaitingCredentials',
+      runner: { controller: expect.any(String) },
+    });
+    expect((await ichor('operation abort -n $NS --yes')).json).toEqual({ operation: name, deleted: true });
+
+    expect((await ichor('cluster rotate-ca prod -n $NS --yes --follow')).json.end).toBe('done');
+    const { json: status } = await ichor('cluster status -n $NS');
+    expect(status).toMatchObject({
+      drift: [],
+      credentials: Array(2).fill({ standing: expect.stringMatching(/^valid/) }),
+    });
+
+    const stale = async () => conditionOf(await store.readCluster(), 'BundleBackupStale')?.status;
+    await eventually(async () => expect(await stale()).toBe('True'));
+    await ichor('cluster bundle-export prod -n $NS --to backup.yaml');
+    await eventually(async () => expect(await stale()).toBe('False'));
+    expect((await ichor('cluster register prod --dir nodes --offline -n $NS --yes', 6)).text).toContain(
+      'different keys',
+    );
+  }, 600_000);
+
+  it.concurrent('finishes a rotation from a directory, with an export taken before the controller was lost', async () => {
+    await using user = await aUser();
+    const { ichor, store, home } = user;
+    await using controller = await user.startController();
+    await ichor('cluster register prod --talosconfig nodes/talosconfig -n $NS --yes');
+    const { operation } = (await ichor('cluster rotate-ca -n $NS --all --yes', 5)).json;
+    await ichor('cluster bundle-export -n $NS --to export.yaml');
+    await ichor('cluster credentials -n $NS --acknowledge');
+    await eventually(async () =>
+      expect((await store.readAudit()).entries).toContainEqual(
+        expect.objectContaining({ stage: 'Issuing', effect: 'apply-config', phase: 'after' }),
+      ),
+    );
+    await controller[Symbol.asyncDispose]();
+
+    await ichor('cluster register copy --secrets export.yaml --talosconfig nodes/talosconfig -n $NS --yes', 4);
+    await ichor('cluster import --secrets export.yaml --talosconfig nodes/talosconfig --dir recovered');
+    // The plan is refused while the nodes restart or the controller's lock is still valid.
+    const { json } = await eventually(() => ichor('cluster rotate-ca --dir recovered --yes --follow --settle 1s'));
+
+    expect(json.certificates).toEqual(operation.status.caRotation.certificates);
+    expect((await ichor('cluster status --dir recovered')).json.drift).toEqual([]);
+    expect(readFileSync(join(home, 'recovered', 'secrets.yaml'), 'utf8')).not.toContain('ATTACHMENTS');
+  }, 600_000);
+
+  it.concurrent('verifies a cluster in either store', async () => {
+    await using user = await aUser();
+    const { ichor } = user;
+    await using _controller = await user.startController();
+
+    expect((await ichor('cluster verify --dir nodes --only before,etcd,after', 12)).json.steps).toMatchObject([
+      { outcome: 'passed' },
+      { outcome: 'not-done' },
+      { outcome: 'passed' },
+    ]);
+    await ichor('cluster register prod --dir nodes -n $NS --yes');
+    const { json } = await ichor(
+      `cluster verify --kubeconfig ${server.kubeconfig} -n $NS --only before,hand-off,after --yes`,
+    );
+
+    expect(json.outcome).toBe('passed');
+  }, 600_000);
+});
