@@ -30,7 +30,7 @@ export async function deleteOperation(invocation: Invocation): Promise<ExitName>
     await output.result({ operation: name, deleted: true }, `${name} was removed`);
     return 'ok';
   }
-  if (cluster.kind === 'controller') return rollBack(invocation, cluster, name);
+  if (cluster.kind === 'controller') return await rollBack(invocation, cluster, name);
   const holder = await holderOf(cluster.store);
   if (holder !== undefined && !flag(invocation.options, 'takeOver')) {
     const text = `${name} is marked for deletion; process ${holder.pid} on ${holder.host}, which runs it, abandons it`;
@@ -38,7 +38,7 @@ export async function deleteOperation(invocation: Invocation): Promise<ExitName>
     return 'ok';
   }
   await lockCluster(cluster.store, invocation, `abandoning ${name}`);
-  return rollBack(invocation, cluster, name);
+  return await rollBack(invocation, cluster, name);
 }
 
 async function rollBack(invocation: Invocation, cluster: Target, name: string): Promise<ExitName> {
