@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { stripVTControlCharacters } from 'node:util';
 import { describe, it } from 'vitest';
+import { adviceFor } from '../../../api/v1alpha1/index.ts';
 import { aCliEnvironment } from '../../../test/builders/cli.ts';
 import { createManualClock } from '../../../test/builders/manual-clock.ts';
 import { anObservation } from '../../../test/builders/rotation.ts';
@@ -34,9 +35,10 @@ describe('progress in plain lines', () => {
     assert.equal(
       printed.stdout,
       `12:00:00 stage Accepting, about 4 min 43 s left
-12:00:00   ProvingMachine: cp1: waiting for its kube-apiserver, 3 s so far
+12:00:00   waiting for kube-apiserver on cp1
 12:00:00 stage Issuing, about 3 min 29 s left
-12:00:00   blocked, ProvingMachine: cp2 does not answer (A machine was given the configuration of this stage and is being proved. Where it stays so, look at what the message names on that machine, or reboot it: etcd and kube-apiserver start with this configuration then.)
+12:00:00   blocked, ProvingMachine: cp2 does not answer
+12:00:00     ${adviceFor('ProvingMachine')}
 `,
     );
   });

@@ -3,7 +3,7 @@ import type { Output } from '../output.ts';
 import { createEstimator, type Estimator, type KnownDurations } from './estimate.ts';
 import { type Look, type Picture, pictureOf } from './picture.ts';
 import { renderPicture } from './render.ts';
-import { createStepPrinter } from './steps.ts';
+import { briefly, createStepPrinter } from './steps.ts';
 
 /** Shows people how a rotation goes. */
 export interface Progress {
@@ -18,7 +18,7 @@ export interface Progress {
 export function createProgress(output: Output, clock: Clock, known?: KnownDurations): Progress {
   const estimator = createEstimator(known);
   // NO_COLOR asks for plain text; a picture that is drawn over and over is not that.
-  return output.color ? livePicture(output, clock, estimator) : plainLines(output, clock, estimator);
+  return output.color && !output.verbose ? livePicture(output, clock, estimator) : plainLines(output, clock, estimator);
 }
 
 function livePicture(output: Output, clock: Clock, estimator: Estimator): Progress {
@@ -35,13 +35,16 @@ function livePicture(output: Output, clock: Clock, estimator: Estimator): Progre
       people.write(before);
       return;
     }
-    const lines = renderPicture(last, {
-      columns: people.columns,
-      rows: people.rows,
-      color: output.color,
-      elapsedMs: clock.monotonic() - started,
-      leftMs,
-    });
+    const lines = renderPicture(
+      { ...last, message: briefly({ ...last, nodes: nodesIn(last) }) },
+      {
+        columns: people.columns,
+        rows: people.rows,
+        color: output.color,
+        elapsedMs: clock.monotonic() - started,
+        leftMs,
+      },
+    );
     people.write(`${erase()}${before}${lines.join('\n')}\n`);
     drawn = lines.length;
   }
@@ -66,9 +69,13 @@ function plainLines(output: Output, clock: Clock, estimator: Estimator): Progres
     look(look) {
       const picture = pictureOf(look);
       const leftMs = estimator.look(picture, clock.monotonic());
-      printStep({ ...picture, stage: look.operation.status.stage, leftMs });
+      printStep({ ...picture, nodes: nodesIn(picture), stage: look.operation.status.stage, leftMs });
     },
     say: (line) => output.say(line),
     end: () => undefined,
   };
+}
+
+function nodesIn({ rows }: Picture): string[] {
+  return rows.map(({ machine }) => machine);
 }

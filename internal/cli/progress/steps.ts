@@ -1,4 +1,4 @@
-import { adviceFor, type OperationStatus } from '../../../api/v1alpha1/index.ts';
+import { adviceFor, type OperationStatus, type Reason, rolloutOf } from '../../../api/v1alpha1/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { saysTheSame } from '../../engine/index.ts';
 import type { Output } from '../output.ts';
@@ -7,24 +7,88 @@ import { duration } from './render.ts';
 /** What an operation is doing at one moment. */
 export interface Step extends Pick<OperationStatus, 'stage' | 'reason' | 'message'> {
   readonly isBlocked: boolean;
+  /** The node names that the message may mention. */
+  readonly nodes: readonly string[];
   /** The estimated time to completion, if known. */
   readonly leftMs?: number;
 }
 
-/** Returns a function that prints a line whenever the step changes. */
+/** The step that a stored status describes. */
+export function stepOf(status: OperationStatus): Step {
+  return {
+    ...status,
+    isBlocked: status.phase === 'Paused',
+    nodes: rolloutOf(status).applied.map(({ machine }) => machine),
+  };
+}
+
+/** Waits that every healthy rotation goes through. Their details only matter if they block. */
+const EXPECTED: Readonly<Partial<Record<Reason, (node: string) => string>>> = {
+  ProvingMachine: (node) => `verifying ${node}`,
+  ApiServerNotReady: (node) => `waiting for kube-apiserver on ${node}`,
+  ControlPlanePodNotReady: (node) => `waiting for the control plane pods on ${node}`,
+  EtcdNotWhole: (node) => `waiting for etcd on ${node}`,
+  EtcdPkiNotLoaded: (node) => `waiting for etcd on ${node}`,
+  NodeNotReady: (node) => `waiting for ${node} to be Ready`,
+  MachineUnknown: (node) => `waiting for the Talos API on ${node}`,
+  MachineUntrusted: (node) => `waiting for the Talos API on ${node}`,
+  RebootingEtcd: (node) => `rebooting ${node}`,
+};
+
+/** The errors of the Talos and Kubernetes clients start with their kind. */
+const CONNECTION_ERROR = /[:;] (unreachable|timeout|interrupted|untrusted-\w+|unauthorized|server-error): .*/s;
+
+/** A step without the connection errors and container IDs of an expected wait. A blocked step keeps every detail. */
+export function briefly({ reason, message, nodes, isBlocked }: Omit<Step, 'stage'>): string {
+  if (isBlocked) return message;
+  if (reason === 'KubernetesUnknown') return 'waiting for the Kubernetes API';
+  if (reason === 'MachineListIncomplete') return 'waiting for a complete list of nodes';
+  const node = message.split(/[\s:;,()']+/).find((word) => nodes.includes(word));
+  const describe =
+    EXPECTED[reason === 'ProvingMachine' && message.includes('kube-apiserver') ? 'ApiServerNotReady' : reason];
+  return node !== undefined && describe !== undefined ? describe(node) : message.replace(CONNECTION_ERROR, '');
+}
+
+/** A step whose counter advances is printed again, but at most this often. */
+const COUNTER_INTERVAL_MS = 30_000;
+
+const COUNTER = /(?<=^|[\s(/])\d[\d,]*(?=$|[\s/%)])/g;
+
+/** Returns a function that prints each step of a stage once, or every status change with `--verbose`. */
 export function createStepPrinter(output: Output, clock: Clock): (step: Step) => void {
-  let said = '';
+  const printed = new Map<string, { readonly line: string; readonly at: number }>();
+  let lastLine = '';
   let stage: Step['stage'] | undefined;
+  const print = (line: string): void => output.say(`${new Date(clock.now()).toISOString().slice(11, 19)} ${line}`);
+
+  function printInFull({ isBlocked, reason, message }: Step): void {
+    const line = `${isBlocked ? 'blocked, ' : ''}${reason}: ${message}`;
+    if (saysTheSame(line, lastLine)) return;
+    lastLine = line;
+    // The step after a block is news, even if it was printed before.
+    printed.clear();
+    print(`  ${line}`);
+    if (isBlocked) print(`    ${adviceFor(reason)}`);
+  }
+
+  function printOnce(line: string): void {
+    const key = line.replaceAll(COUNTER, '#');
+    const [before, at] = [printed.get(key), clock.monotonic()];
+    if (before !== undefined && (saysTheSame(before.line, line) || at - before.at < COUNTER_INTERVAL_MS)) return;
+    printed.set(key, { line, at });
+    lastLine = line;
+    print(`  ${line}`);
+  }
+
   return (step) => {
-    const time = new Date(clock.now()).toISOString().slice(11, 19);
     if (step.stage !== stage) {
       stage = step.stage;
-      const left = stage === 'Done' || step.leftMs === undefined ? '' : `, about ${duration(step.leftMs)} left`;
-      output.say(`${time} stage ${stage}${left}`);
+      printed.clear();
+      print(
+        `stage ${stage}${stage === 'Done' || step.leftMs === undefined ? '' : `, about ${duration(step.leftMs)} left`}`,
+      );
     }
-    const news = `${step.isBlocked ? 'blocked, ' : ''}${step.reason}: ${step.message}`;
-    if (saysTheSame(news, said)) return;
-    said = news;
-    output.say(`${time}   ${news}${step.isBlocked ? ` (${adviceFor(step.reason)})` : ''}`);
+    if (step.isBlocked || output.verbose) printInFull(step);
+    else printOnce(briefly(step));
   };
 }

@@ -8,7 +8,7 @@ export function completionText(completion: Completion): string {
     `rotated: operation ${name} (uid ${uid})${tookMs === undefined ? '' : `, ${duration(tookMs)}`}`,
     ...(message === '' ? [] : [message]),
     ...certificates.map((each) => `  ${each.name}: ${short(each.old)} -> ${short(each.new)}`),
-    'each machine says that it trusts:',
+    ...(machines.length === 0 ? [] : ['each machine says that it trusts:']),
     ...machines.map(({ machine, fingerprints }) => {
       const texts = Object.entries(fingerprints).map(([target, found]) => `${target} ${found.map(short).join(' ')}`);
       return `  ${machine}: ${texts.join(', ') || 'none of them (not concerned)'}`;

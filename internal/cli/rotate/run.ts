@@ -23,7 +23,7 @@ import { commandFor, type Target } from '../open-target.ts';
 import type { Output } from '../output.ts';
 import { createProgress } from '../progress/follow.ts';
 import type { MetricsFile } from '../progress/metrics-file.ts';
-import { createStepPrinter } from '../progress/steps.ts';
+import { createStepPrinter, stepOf } from '../progress/steps.ts';
 
 /** Everything that a run of an operation needs. */
 export interface RunContext {
@@ -57,7 +57,7 @@ function followController(context: RunContext, name: string): Promise<RunOutcome
   let warnAt = clock.monotonic() + PICKUP_MS;
   let isOffered = false;
   async function onStatus({ metadata, status }: TalosOperation): Promise<boolean> {
-    printStep({ ...status, isBlocked: status.phase === 'Paused' });
+    printStep(stepOf(status));
     if (status.observedGeneration === 0 && clock.monotonic() >= warnAt) {
       warnAt = Number.POSITIVE_INFINITY;
       output.say(

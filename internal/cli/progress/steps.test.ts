@@ -1,0 +1,41 @@
+import { expect, it } from 'vitest';
+import { aCliEnvironment } from '../../../test/builders/cli.ts';
+import { createOutput } from '../output.ts';
+import { createStepPrinter, type Step } from './steps.ts';
+
+/** Prints the steps ten seconds apart. Returns the lines after the stage heading, without their times. */
+function linesFor(steps: readonly Partial<Step>[], verbose = false): string[] {
+  const { environment, printed, clock } = aCliEnvironment();
+  let elapsed = 0;
+  const print = createStepPrinter(createOutput(environment, 'text', verbose), { ...clock, monotonic: () => elapsed });
+  for (const step of steps) {
+    print({ stage: 'Issuing', reason: 'ProvingMachine', message: '', isBlocked: false, nodes: ['cp3'], ...step });
+    elapsed += 10_000;
+  }
+  return printed.stdout
+    .split('\n')
+    .slice(1, -1)
+    .map((line) => line.slice(8).trim());
+}
+
+const REFUSED = { message: 'cp3: kube-apiserver is not ready: unreachable: ECONNREFUSED' };
+const RESTART = [{ message: 'cp3: kube-apiserver is still container 0123' }, REFUSED];
+
+it('prints an expected wait once, and its details only with --verbose', () => {
+  expect(linesFor(RESTART)).toEqual(['waiting for kube-apiserver on cp3']);
+  expect(linesFor(RESTART, true)).toEqual(RESTART.map(({ message }) => `ProvingMachine: ${message}`));
+});
+
+it('prints the cause of a block, and shows when the rotation moves again', () => {
+  const lines = linesFor([REFUSED, { ...REFUSED, isBlocked: true }, REFUSED]);
+
+  expect(lines[1]).toBe(`blocked, ProvingMachine: ${REFUSED.message}`);
+  expect(lines[3]).toBe('waiting for kube-apiserver on cp3');
+});
+
+it('limits how often a counter is printed, but never merges numbered nodes', () => {
+  const counts = [1, 2, 3, 4].map((done) => ({ message: `${done} of 9 objects` }));
+
+  expect(linesFor(counts)).toEqual(['1 of 9 objects', '4 of 9 objects']);
+  expect(linesFor([{ message: 'applied to w-1' }, { message: 'applied to w-2' }])).toHaveLength(2);
+});
