@@ -91,10 +91,10 @@ export const TARGET_OPTIONS: readonly OptionSpec[] = [
   },
 ];
 
-/** The option that adds detail to plans and progress. */
+/** The option that adds detail to the progress output. */
 export const VERBOSE_OPTION: OptionSpec = {
   flags: '-v, --verbose',
-  summary: 'show every safety check, status change and connection error',
+  summary: 'print every status change, including connection errors',
 };
 
 /** The option that takes the lock from a process of which nobody here can tell whether it lives. */
@@ -127,7 +127,7 @@ export const UNREACHABLE_OPTION: OptionSpec = {
   choices: ['hold', 'report'],
 };
 
-/** The option that names the program which moves storage away around a reboot; `docs/reference/cli.md` has its contract. */
+/** The option that names the program which moves storage away around a reboot; `docs/reference/evacuation-hook.md` has its contract. */
 export const EVACUATION_HOOK_OPTION: OptionSpec = {
   flags: '--evacuation-hook <program>',
   summary:
@@ -138,7 +138,7 @@ export const EVACUATION_HOOK_OPTION: OptionSpec = {
 /** The option for the format of the result; the same everywhere. */
 export const OUTPUT_OPTION: OptionSpec = {
   flags: '-o, --output <format>',
-  summary: 'how to print the result',
+  summary: 'output format',
   choices: ['text', 'json', 'yaml'],
   default: 'text',
 };

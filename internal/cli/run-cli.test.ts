@@ -129,10 +129,10 @@ describe('runCli', () => {
   it('has an option for the format wherever something is printed', async () => {
     const without = COMMANDS.filter(({ options }) => !options.some(({ flags }) => flags === '-o, --output <format>'));
 
-    // It prints nothing of its own.
+    // These print no result.
     assert.deepEqual(
       without.map(({ path }) => path.join(' ')),
-      ['lab shell'],
+      ['controller', 'lab shell'],
     );
   });
 

@@ -39,7 +39,7 @@ export interface HookOptions {
 
 type Answer = Awaited<ReturnType<EvacuationHook['ask']>>;
 
-/** Runs evacuation hooks as programs of this host; `docs/reference/cli.md` has their contract. */
+/** Runs evacuation hooks as programs of this host; `docs/reference/evacuation-hook.md` has their contract. */
 export function createEvacuationHook(options: HookOptions): EvacuationHook {
   return {
     async ask(call) {
