@@ -16,7 +16,14 @@ export const operationContinue: Command = {
     'let an operation go on that is paused, or that holds for endpoints nobody here can reach or for its evacuation hook',
   details: 'The process that runs it goes on by itself; where none runs, ichor cluster rotate-ca takes it up.',
   argument: { name: '[NAME]', summary: 'the operation; by default the one under way' },
-  options: [...TARGET_OPTIONS, UNREACHABLE_OPTION, EVACUATION_HOOK_OPTION, ...BUNDLE_OPTIONS, OUTPUT_OPTION],
+  options: [
+    ...TARGET_OPTIONS,
+    UNREACHABLE_OPTION,
+    EVACUATION_HOOK_OPTION,
+    ...WORKLOAD_OPTIONS,
+    ...BUNDLE_OPTIONS,
+    OUTPUT_OPTION,
+  ],
   async run(invocation) {
     const { setPaused } = await import('../operation/pause.ts');
     return setPaused(invocation, false);

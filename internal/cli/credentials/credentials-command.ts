@@ -12,6 +12,7 @@ import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { commandFor, expectedName, openTarget, runnerOf, type Target } from '../open-target.ts';
+import { workloadLines } from '../workloads-text.ts';
 import { switchedLines } from './switched.ts';
 
 /** `ichor cluster credentials` */

@@ -132,7 +132,12 @@ async function start(
   if (renewed?.said !== undefined) output.say(`note: ${renewed.said}`);
   // TalosOperations share a namespace with those of other clusters, and a name has at most 63 characters.
   const prefix = cluster.kind === 'controller' ? `${cluster.store.name.slice(0, 36)}-` : '';
-  const created = await plan.start(operationName(now, prefix + rotation.command), {
+  const { recommendation } = plan;
+  const isAccepted =
+    recommendation !== undefined &&
+    !rotation.request.yes &&
+    (await environment.ask?.confirm(`${plan.heading}: ${recommendation.question}`));
+  const created = await (isAccepted ? recommendation : plan).start(operationName(now, prefix + rotation.command), {
     'ichor.maesh.dev/requested-by': await requester(invocation, cluster),
   });
   output.say(`operation ${created.metadata.name} (uid ${created.metadata.uid})`);

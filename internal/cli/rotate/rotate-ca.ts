@@ -38,6 +38,7 @@ async function shownPlan(context: ClusterContext, request: RotateRequest): Promi
     text: planText(plan.value),
     blocked: plan.blocked,
     start: (name, annotations) => startCaRotation(context.store, plan, name, annotations),
+    recommendation: rollingRestart(context, request, plan),
     async dryRun() {
       const found = await dryRunCaRotation(context, plan);
       return {

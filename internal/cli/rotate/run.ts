@@ -24,6 +24,7 @@ import type { Output } from '../output.ts';
 import { createProgress } from '../progress/follow.ts';
 import type { MetricsFile } from '../progress/metrics-file.ts';
 import { createStepPrinter, stepOf } from '../progress/steps.ts';
+import { workloadLines } from '../workloads-text.ts';
 
 /** Everything that a run of an operation needs. */
 export interface RunContext {
@@ -120,6 +121,7 @@ async function handOff(context: RunContext, say: (line: string) => void, name: s
   const tried = await offerCredentials({ store, view, connections, clock, signal, say }, files);
   say(`New credentials verified and written to ${files.path('talosconfig')}.new and ${files.path('kubeconfig')}.new`);
   if (output.verbose) for (const line of tried) say(`  ${line}`);
+  for (const line of workloadLines(await store.readOperation(name))) say(line);
   if (!(await wantsToSwitch(context, name))) {
     say(`To switch to them and continue, run: ${commandFor(context, cluster, 'cluster credentials --acknowledge')}`);
     return !context.follow;

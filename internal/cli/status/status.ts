@@ -8,6 +8,7 @@ import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { expectedName, locationOf, openTarget } from '../open-target.ts';
 import { textTable } from '../text-table.ts';
+import { staleWorkloadLines } from '../workloads-text.ts';
 import { conditionTable, nodeTable } from './tables.ts';
 
 /** `ichor cluster status` */
