@@ -36,6 +36,8 @@ async function kubeProxyImage(debian: string): Promise<Image> {
   const files: Record<string, string> = {
     'usr/local/bin/kube-proxy': toolPath('kube-proxy'),
     'usr/sbin/nft': join(debian, 'usr/sbin/nft'),
+    // Without it nft lists protocols by number, and a restarted kube-proxy deletes its own rules as unknown.
+    'etc/protocols': join(CONFIG, 'protocols'),
     [`lib64/${basename(loader)}`]: loader,
   };
   for (const name of 'c nftables nftnl mnl xtables jansson gmp edit tinfo bsd md'.split(' ')) {
