@@ -212,12 +212,27 @@ spec:
                   default: false
                   type: boolean
                 restartWorkloads:
-                  description: Whether Ichor restarts workloads whose pods may have cached the old Kubernetes CA.
-                  default: Never
+                  description: "Which workloads are restarted to load the new Kubernetes CA: System (kube-proxy, CNI, DNS and CSR approvers), Rolling (all), Never, or Wait until their owners have restarted them."
+                  default: System
                   type: string
                   enum:
                     - Never
                     - Rolling
+                    - System
+                    - Wait
+                rootCaBundle:
+                  description: Publish (the default) keeps both Kubernetes CAs in every kube-root-ca.crt during the rotation. Skip leaves the ConfigMaps alone.
+                  type: string
+                  enum:
+                    - Publish
+                    - Skip
+                drain:
+                  description: Whether a control plane is cordoned and drained before its reboot. Auto (the default) skips a single-node cluster.
+                  type: string
+                  enum:
+                    - Auto
+                    - Always
+                    - Never
                 previousBundle:
                   description: Whether the replaced bundle is kept, encrypted, in a Secret of its own.
                   default: Archive
@@ -231,6 +246,10 @@ spec:
                   enum:
                     - Hold
                     - Report
+                workerBatchSize:
+                  type: integer
+                  minimum: 1
+                  maximum: 500
                 evacuationHook:
                   description: Absolute path of a program that moves storage off a control plane before its reboot. The controller runs only programs that its administrator allowed.
                   type: string
@@ -405,6 +424,8 @@ spec:
                           kubeletStartedAt:
                             type: string
                             format: date-time
+                          kubeletRestarted:
+                            type: boolean
                           leftBehind:
                             type: boolean
                           appliedAt:
@@ -433,6 +454,8 @@ spec:
                           deadline:
                             type: string
                             format: date-time
+                          via:
+                            type: string
                     etcdRestarted:
                       description: Control planes rebooted in this stage.
                       type: array
@@ -502,6 +525,41 @@ spec:
                             at:
                               type: string
                               format: date-time
+                    rootCaBundle:
+                      description: Whether both Kubernetes CAs are published in kube-root-ca.crt.
+                      type: object
+                      required:
+                        - state
+                        - changedAt
+                      properties:
+                        state:
+                          type: string
+                          enum:
+                            - Publishing
+                            - Published
+                            - Removing
+                            - Removed
+                        changedAt:
+                          type: string
+                          format: date-time
+                        projectingSince:
+                          type: string
+                          format: date-time
+                    staleWorkloads:
+                      description: Workloads that may not have loaded the new Kubernetes CA, as namespace/Kind/name. Restart them with kubectl rollout restart.
+                      type: object
+                      required:
+                        - total
+                        - owners
+                      properties:
+                        total:
+                          type: integer
+                          minimum: 0
+                        owners:
+                          maxItems: 200
+                          type: array
+                          items:
+                            type: string
                     apiServerInstances:
                       description: By control plane, the kube-apiserver container that ran before this stage's config was applied.
                       type: object
@@ -560,6 +618,8 @@ spec:
                           kubeletStartedAt:
                             type: string
                             format: date-time
+                          kubeletRestarted:
+                            type: boolean
                           leftBehind:
                             type: boolean
                           appliedAt:
@@ -587,6 +647,8 @@ spec:
                           deadline:
                             type: string
                             format: date-time
+                          via:
+                            type: string
                     step:
                       description: The config that is being rolled out.
                       type: string
