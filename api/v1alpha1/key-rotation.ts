@@ -51,6 +51,8 @@ export const KeyRotationSpec = z.strictObject({
   keyName: KeyName.optional(),
   /** How many previous keys stay on the nodes as read keys. Defaults to 0. */
   retainKeys: z.int().min(0).max(32).optional(),
+  /** How many retired keys the store keeps for older etcd snapshots. Defaults to 8. */
+  keepRetiredKeys: z.int().min(1).max(32).optional(),
   /** The secret document in the cluster's store that supplies the new key. Defaults to a random key. */
   keyFrom: z.strictObject({ document: z.string().max(128) }).optional(),
   /** While true, the rotation waits at the end of Accepting. */
@@ -111,6 +113,8 @@ const Rewrite = z.strictObject({
   /** The first objects that this round could not rewrite. */
   failed: z.array(z.strictObject({ object: z.string(), message: z.string() })),
   finishedAt: Timestamp.optional(),
+  /** What etcd still held under an old key after this round. */
+  remaining: z.string().optional(),
 });
 
 /** The key-specific part of an operation's status. */
@@ -141,7 +145,23 @@ export const KeyRotationStatus = z.strictObject({
   nodes: z
     .array(z.strictObject({ name: z.string(), state: z.enum(['Pending', 'Deploying', 'Success', 'Unknown']) }))
     .optional(),
+  /** The API server that must restart, with a digest of its keys and its start time before the apply. */
+  restart: z
+    .strictObject({ machine: z.string(), keys: Fingerprint, processStartedAt: z.int(), kubeletRestarted: z.boolean() })
+    .optional(),
   rewrite: Rewrite.optional(),
+  /** When etcd showed every object under the write key of `step`. */
+  storageVerifiedAt: Timestamp.optional(),
+  /** When etcd last showed no object under the keys that `step` removes. */
+  scannedAt: Timestamp.optional(),
+  /** The ID of the KMS key that every object was verified under. */
+  kmsKeyID: z.string().optional(),
+  /** The API servers' count of requests with stale tokens, and when it was taken. */
+  staleTokens: z.strictObject({ count: z.int(), since: Timestamp }).optional(),
+  /** When the final config passed its checks. */
+  verifiedAt: Timestamp.optional(),
+  /** Whether the bundle, the retired keys and the config patch are up to date. */
+  saved: z.boolean().optional(),
   /** When the fixture Secret was written under the old key. */
   fixtureWrittenAt: Timestamp.optional(),
   /** When every API server was verified to sign with the new service-account key. */

@@ -12,6 +12,7 @@ const say = (line: string): void => {
 try {
   const result = await runDemo({
     program: [process.execPath, join(fileURLToPath(import.meta.url), '..', '..', 'ichor', 'main.ts')],
+    keys: process.argv.includes('--keys'),
     controlPlanes: 3,
     workers: 1,
     bootSeconds: 1,

@@ -225,7 +225,10 @@ function callsOf(observation: Observation, effect: Effect, until: number): Rollo
   const machines =
     effect.kind === 'apply-configs'
       ? effect.machines
-      : effect.kind === 'apply-config' || effect.kind === 'revert-config' || effect.kind === 'reboot'
+      : effect.kind === 'apply-config' ||
+          effect.kind === 'apply-keys' ||
+          effect.kind === 'revert-config' ||
+          effect.kind === 'reboot'
         ? [effect.machine]
         : [];
   const isReboot = effect.kind === 'reboot';

@@ -31,6 +31,7 @@ export function watchedFor(decision: Decision): readonly string[] | undefined {
     case 'apply-configs':
       return effect.machines;
     case 'apply-config':
+    case 'apply-keys':
     case 'revert-config':
       return [effect.machine];
     default:

@@ -37,11 +37,7 @@ describe('announcementsOf', () => {
   });
 
   it.each([
-    [
-      { kind: 'enter-stage', stage: 'Issuing' },
-      'EnterStage',
-      'the rotation of certificate authorities is in Issuing: said',
-    ],
+    [{ kind: 'enter-stage', stage: 'Issuing' }, 'EnterStage', 'the rotation is in Issuing: said'],
     [{ kind: 'complete' }, 'Complete', 'said'],
     [{ kind: 'abandon', uncordon: [] }, 'Abandon', 'said'],
     [{ kind: 'restart-workload', owner: 'default/Deployment/web' }, 'RestartWorkload', 'said'],

@@ -35,7 +35,7 @@ export function announcementsOf(decision: Decision, stage: OperationStage): Anno
   });
   switch (effect.kind) {
     case 'enter-stage':
-      return [about(CLUSTER, `the rotation of certificate authorities is in ${stage}: ${message}`)];
+      return [about(CLUSTER, `the rotation is in ${stage}: ${message}`)];
     case 'complete':
     case 'abandon':
     case 'reset-authentication':

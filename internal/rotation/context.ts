@@ -29,6 +29,8 @@ export interface Settings {
   readonly workersAtOnce: number;
   /** How many workloads are restarted at once. */
   readonly restartsAtOnce: number;
+  /** The longest wait for projected tokens to be renewed. Only a rehearsal sets it. */
+  readonly tokenWaitLimitMs?: number;
 }
 
 /** The durations of the design. */

@@ -1,13 +1,16 @@
 import type {
   CaRotationStatus,
   CaTarget,
+  KeyRotationStatus,
   OperationCondition,
   OperationStage,
   Reason,
 } from '../../api/v1alpha1/index.ts';
+import type { KeyEffect } from './keys/effects.ts';
 
 /** One change of the world; at most one is in flight per cluster. */
 export type Effect =
+  | KeyEffect
   /** Make the new certificate authorities and store them durably, before any machine is told. */
   | { readonly kind: 'write-record'; readonly targets: readonly CaTarget[] }
   /** Change only our own status. */
@@ -49,8 +52,10 @@ export type Effect =
   /** Remove the record, unless it is another operation's, and the finalizer; the old certificate authorities stay. */
   | { readonly kind: 'abandon'; readonly uncordon: readonly string[]; readonly keepsRecord?: true };
 
+type Progress = CaRotationStatus & Omit<KeyRotationStatus, keyof CaRotationStatus>;
+
 /** Changes to the status; `undefined` removes a field. */
-export type StatusPatch = { readonly [K in keyof CaRotationStatus]?: CaRotationStatus[K] | undefined };
+export type StatusPatch = { readonly [K in keyof Progress]?: Progress[K] | undefined };
 
 /** What `decide` says. Status, events, metrics and the CLI all render this one value. */
 export type Decision =

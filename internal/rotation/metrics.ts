@@ -1,6 +1,7 @@
 import { rolloutOf, stagesOf, type TalosOperation } from '../../api/v1alpha1/index.ts';
 import { explain } from './ca/explain.ts';
 import type { Decision } from './decision.ts';
+import { keyMetricsOf } from './keys/metrics.ts';
 import type { Observation } from './observation.ts';
 
 /** What one look came to. */
@@ -27,6 +28,7 @@ export function metricsOf({ operation, decision, observation }: Look): string {
   const { stageStartedAt } = rolloutOf(status);
   const { etcdRebooting } = status.caRotation;
   const unknown = observation.machines.filter((machine) => !machine.talos.known).length;
+  const keyMetrics = status.keyRotation ? keyMetricsOf(metadata.name, status.keyRotation, observation.now) : [];
   return [
     gauge('info', 'What the operation is doing.', [
       { labels: { ...labels, stage: status.stage, phase: status.phase, state, reason }, value: 1 },
@@ -52,6 +54,13 @@ export function metricsOf({ operation, decision, observation }: Look): string {
     gauge('last_look_time_seconds', 'When the cluster was looked at last, seconds since the epoch.', [
       { labels, value: observation.now / 1_000 },
     ]),
+    ...keyMetrics.map(({ name, help, samples }) =>
+      gauge(
+        name,
+        help,
+        samples.map((sample) => ({ ...sample, labels: { ...labels, ...sample.labels } })),
+      ),
+    ),
   ].join('');
 }
 

@@ -287,6 +287,21 @@ export interface Needs {
   readonly refusals: boolean;
 }
 
+/** None of the expensive parts. */
+export const NO_NEEDS: Needs = {
+  etcdServed: false,
+  authentication: false,
+  rootCa: false,
+  rootCaBundle: false,
+  stalePods: false,
+  talosAccess: false,
+  controllerManager: false,
+  unlisted: false,
+  draining: undefined,
+  controlPlanePods: false,
+  refusals: false,
+};
+
 /** The configuration stages in their order, for comparing where machines stand. */
 export const CONFIG_STAGES = ['Before', 'Accepting', 'Issuing', 'Dropping'] as const;
 

@@ -1,4 +1,5 @@
 import { HANDOFF_ANNOTATION, handoffToken, type TalosOperation } from '../../api/v1alpha1/index.ts';
+import { createServiceAccountKey } from '../../pkg/pki/index.ts';
 import { createEngine, type Engine } from '../engine/index.ts';
 import { DEFAULT_SETTINGS, type Settings } from '../rotation/context.ts';
 import { createSimConnections } from './connections.ts';
@@ -35,6 +36,7 @@ export function createSimEngine({ world, store, faults, process, views, settings
       clock,
       connections: views === undefined ? connections : withViews({ world, process, faults, views }, connections),
       store: store.open(process, faults),
+      newSigner: () => clock.hold(createServiceAccountKey({ algorithm: 'ecdsa-p256' })),
       evacuation: createSimHook(world, store.storage, { process, faults }),
     },
     settings: { ...DEFAULT_SETTINGS, ...settings },

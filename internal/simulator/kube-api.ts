@@ -7,6 +7,7 @@ import { create, list, read, remove } from './kube/verbs.ts';
 import { plainView, type View } from './kube/view.ts';
 import { patch, replace } from './kube/writes.ts';
 import type { SimMachine } from './machine.ts';
+import { answerWithKeys } from './server-keys.ts';
 import { isApiServerReady, reachesEtcd } from './transitions.ts';
 import type { World } from './world.ts';
 
@@ -23,6 +24,8 @@ export function answer(
   // Nearly every path is one of the API's own.
   if (!request.path.startsWith('/api') && HEALTH.test(request.path)) return health(world, machine, request);
   if (!reachesEtcd(world, machine)) return failure(500, 'InternalError', 'etcdserver: request timed out');
+  const keyed = answerWithKeys(world, machine, request);
+  if (keyed !== undefined) return keyed;
   const route = routeOf(request.path);
   if (route === undefined) return (request.method === 'GET' ? discover(request.path) : undefined) ?? notServed();
   const refusal = request.method === 'POST' ? undefined : refuseUnreadable(world, machine, route);

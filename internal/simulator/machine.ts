@@ -33,6 +33,8 @@ export interface ApiServer extends Running {
   storageKeys: readonly StorageKey[];
   /** The same keys, by the resources that they encrypt. */
   storageRules: readonly StorageRule[];
+  /** The machine config that it started with. */
+  config: string;
   /** What it signs and verifies service-account tokens with. */
   tokenKeys: MachineConfigView['serviceAccount'];
   /** Where it listens. */
@@ -220,6 +222,7 @@ export function createMachine(seed: MachineSeed): SimMachine {
               etcdLink: 1,
               storageKeys: storageKeysOf(config),
               storageRules: storageRulesOf(config),
+              config,
               tokenKeys: view.serviceAccount,
               port: taken.apiServerPort ?? 0,
               isFrozen: false,

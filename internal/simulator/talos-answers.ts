@@ -267,3 +267,10 @@ function containerOf(machine: string, container: string, instance: number): Cont
 export function containerId(instance: number): string {
   return instance.toString(16).padStart(12, '0');
 }
+
+/** Removes a member, unless the others would have no quorum. */
+export function removeEtcdMember(world: World, id: string): void {
+  const member = world.etcd.members.find((each) => each.id === id);
+  if (member === undefined) throw new Refusal('not-found', 'etcdserver: member not found');
+  if (!world.etcd.remove(member.id)) throw new Refusal('refused', 'etcdserver: unhealthy cluster');
+}

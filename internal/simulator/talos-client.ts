@@ -19,6 +19,7 @@ import { shared, sharedByAll } from './kube/shared.ts';
 import { issueKubeconfig } from './kubeconfig.ts';
 import type { SimMachine } from './machine.ts';
 import type { Mint } from './mint.ts';
+import { ENCRYPTION_FILE, encryptionFileOf } from './server-keys.ts';
 import { stockOf } from './stock.ts';
 import {
   applyConfiguration,
@@ -29,6 +30,7 @@ import {
   etcdStatus,
   planeOf,
   Refusal,
+  removeEtcdMember,
   type ServiceFact,
   serviceFacts,
 } from './talos-answers.ts';
@@ -224,6 +226,7 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
       status: (call) => read('EtcdStatus', call, (machine) => etcdStatus(world, machine)),
       alarms: (call) => read('EtcdAlarmList', call, (machine) => etcdAlarms(world, machine)),
       forfeitLeadership: (call) => change('EtcdForfeitLeadership', call, (machine) => world.etcd.forfeit(machine)),
+      removeMember: (id, call) => change('EtcdRemoveMemberByID', call, () => removeEtcdMember(world, id)),
       async *snapshot(call) {
         yield await read('EtcdSnapshot', call, (machine) =>
           etcdSnapshot(world, etcdStatus(world, machine).storageVersion),
@@ -264,6 +267,7 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
         if (ETCD_LEAF_FILE.test(path) && machine.plane !== undefined) {
           return Buffer.from(writeCertificates(world.mint.pair(machine.plane.etcdLeaf).certificates));
         }
+        if (path === ENCRYPTION_FILE && machine.plane) return Buffer.from(encryptionFileOf(machine.config));
         const { clientIssuer } = machine.kubelet;
         if (path === KUBELET_CLIENT_FILE && clientIssuer !== undefined) {
           return Buffer.from(writeCertificates(world.mint.pair(clientIssuer).certificates));

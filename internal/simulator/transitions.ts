@@ -86,7 +86,9 @@ export function takeUp(world: World, machine: SimMachine): void {
   }
   const { plane } = machine;
   if (plane === undefined) return;
-  if (others.has('kubernetes') || before.kubernetesKey !== next.kubernetesKey) {
+  // The view names the encryption keys but lacks their bytes.
+  const hasOtherKeys = JSON.stringify(storageKeysOf(machine.config)) !== JSON.stringify(plane.apiServer.storageKeys);
+  if (hasOtherKeys || others.has('kubernetes') || before.kubernetesKey !== next.kubernetesKey) {
     bump(machine, 'KubernetesRoot', 'KubernetesSecrets', 'KubernetesDynamicCerts', 'SecretStatus');
     restartStaticPods(world, machine);
   }
@@ -252,6 +254,7 @@ function startPods(world: World, machine: SimMachine): void {
   plane.apiServer.isFrozen = false;
   plane.apiServer.storageRules = storageRulesOf(machine.config);
   plane.apiServer.storageKeys = storageKeysOf(machine.config);
+  plane.apiServer.config = machine.config;
   plane.apiServer.tokenKeys = machine.view.serviceAccount;
   plane.controllerManager.rootCa = machine.taken.kubernetes?.issuing;
   world.trace(`${machine.name} static pods started`);

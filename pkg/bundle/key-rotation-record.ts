@@ -4,7 +4,7 @@ import {
   type Fingerprint,
   PkiError,
   parseEncryptionKey,
-  type Secret,
+  Secret,
   type ServiceAccountKey,
 } from '../pki/index.ts';
 import type { KeyTarget, SecretsBundle } from './bundle.ts';
@@ -31,13 +31,18 @@ export interface KeyRotationRecord {
   readonly targets: { readonly 'etcd-encryption'?: EncryptionKey; readonly 'service-account'?: ServiceAccountKey };
   /** What each new key takes the place of: SHA-256 of the old key (encryption) or of the old public key (service account). */
   readonly replaces: Readonly<Partial<Record<KeyTarget, Fingerprint>>>;
+  /** The encryption configs that the nodes pass through, old keys included. The engine defines the format. */
+  readonly plan?: Secret<'encryption-plan'>;
 }
 
 const KEY_TARGETS: readonly KeyTarget[] = ['etcd-encryption', 'service-account'];
 
 const FRAME: RecordFrame = {
   about: 'Written by Ichor: the new keys of a rotation under way.',
-  entries: { 'etcd-encryption': ['provider', 'name', 'secret', 'replaces'], 'service-account': ['key', 'replaces'] },
+  entries: {
+    'etcd-encryption': ['provider', 'name', 'secret', 'replaces', 'plan'],
+    'service-account': ['key', 'replaces'],
+  },
 };
 
 /**
@@ -47,7 +52,7 @@ const FRAME: RecordFrame = {
 export function createKeyRotationRecord(
   bundle: SecretsBundle,
   targets: KeyRotationRecord['targets'],
-  options: { readonly operation?: string } = {},
+  options: Pick<KeyRotationRecord, 'operation' | 'plan'> = {},
 ): KeyRotationRecord {
   const path = 'keyrotation.yaml';
   const replaces: Partial<Record<KeyTarget, Fingerprint>> = {};
@@ -68,7 +73,11 @@ export function writeKeyRotationRecord(record: KeyRotationRecord): string {
   if (encryption !== undefined) {
     const { provider, name, secret } = encryption;
     const replaces = replacedBy(record, 'etcd-encryption');
-    entries.push(['etcd-encryption', { provider, name: JSON.stringify(name), secret: secret.expose(), replaces }]);
+    const plan = record.plan && { plan: Buffer.from(record.plan.expose()).toString('base64') };
+    entries.push([
+      'etcd-encryption',
+      { provider, name: JSON.stringify(name), secret: secret.expose(), replaces, ...plan },
+    ]);
   }
   if (serviceAccount !== undefined) {
     const replaces = replacedBy(record, 'service-account');
@@ -93,6 +102,9 @@ export function parseKeyRotationRecord(text: string, where: string, bundle: Secr
     ...(operation === undefined ? {} : { operation }),
     targets,
     replaces,
+    ...(file.entries.get('etcd-encryption')?.has('plan') && {
+      plan: Secret.of('encryption-plan', pemField(file, 'etcd-encryption', 'plan').pem),
+    }),
   };
   checkKeyRecord(record, bundle, (target) =>
     placeOfValue(file, entryField(file, target, target === 'service-account' ? 'key' : 'secret')),
@@ -120,6 +132,8 @@ function checkKeyRecord(record: KeyRotationRecord, bundle: SecretsBundle, placeO
     if (fresh === undefined) continue;
     const replaced = replacedBy(record, target);
     const held = heldBy(bundle, target);
+    // A plan can change the provider or the resources and keep the key.
+    if (target === 'etcd-encryption' && record.plan !== undefined && held.includes(fresh)) continue;
     if (fresh === replaced)
       throw new BundleError('unchanged', placeOf(target), `the new ${target} key equals the one that it replaces`);
     const isReplaced = held.includes(fresh) && !held.includes(replaced);
@@ -156,10 +170,11 @@ function replacedBy(record: KeyRotationRecord, target: KeyTarget): Fingerprint {
 
 function checksumLines(record: KeyRotationRecord): string[] {
   const key = record.targets['etcd-encryption'];
+  const plan = record.plan === undefined ? '' : ` ${createHash('sha256').update(record.plan.expose()).digest('hex')}`;
   return KEY_TARGETS.flatMap((target) => {
     const fresh = fingerprintOfNew(record, target);
     if (fresh === undefined) return [];
-    const identity = target === 'etcd-encryption' ? ` ${key?.provider} ${key?.name}` : '';
+    const identity = target === 'etcd-encryption' ? ` ${key?.provider} ${key?.name}${plan}` : '';
     return [`${target}${identity} ${fresh} ${replacedBy(record, target)}`];
   });
 }

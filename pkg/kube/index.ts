@@ -93,11 +93,13 @@ export {
   readRootCaPolicy,
 } from './root-ca-policy.ts';
 export { selects } from './selectors.ts';
+export { readServerMetrics, type ServerMetrics } from './server-metrics.ts';
 export { type MigrateOptions, migrateSlice, storageMigrationApi } from './storage-migration.ts';
 export { coversResource, resolveResources, type StoredResource } from './stored-resources.ts';
 export { SYSTEM_ROLES, type SystemRole } from './system-role.ts';
 export { listTalosAccess, readTalosAccess, type TalosAccess, type TalosAccessSecret } from './talos-access.ts';
 export { parseTime, toMicroTime, toTime } from './times.ts';
+export { acceptsToken, listTokenSecrets, readTokenKeys, requestToken, tokenLifetimes } from './tokens.ts';
 export { createTurns, type Turns } from './turns.ts';
 export {
   type ExhaustedBudget,

@@ -135,6 +135,8 @@ export interface TalosEtcd {
   alarms(options?: CallOptions): Promise<readonly EtcdAlarm[]>;
   /** Moves the leadership away; name of the new leader, `undefined` when this machine was not the leader. */
   forfeitLeadership(options?: CallOptions): Promise<string | undefined>;
+  /** Removes another member that is lost. etcd refuses if the rest would have no quorum. */
+  removeMember(id: EtcdMemberId, options?: CallOptions): Promise<void>;
   /** A consistent snapshot, in chunks. It holds every Secret of the cluster. */
   snapshot(options?: CallOptions): AsyncIterable<Uint8Array>;
 }

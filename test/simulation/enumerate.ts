@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { createMint } from '../../internal/simulator/index.ts';
 import { enumeration, type Part, partsOf, type Shard, shareOf } from './enumeration.ts';
-import { CHECKERS, run } from './harness/index.ts';
+import { checkersFor, run } from './harness/index.ts';
 import { failuresOf } from './verdict.ts';
 
 /** What came of an enumeration, or of one process's share of it. */
@@ -51,7 +51,7 @@ export async function enumerateShard(options: EnumerateOptions, shard: Shard): P
       const isEnough = part.mayEndEarly === true && secondsForTheRest !== undefined && isAfter(secondsForTheRest);
       if (isEnough) score.endedEarly = true;
       if (score.isCut || isEnough) break;
-      const result = await run(scenario, { mint, checkers: CHECKERS });
+      const result = await run(scenario, { mint, checkers: checkersFor(scenario) });
       const failures = failuresOf(scenario, result);
       score.plans += 1;
       score.fired += result.fired.length;

@@ -1,6 +1,7 @@
 import type { CaTarget } from '../../api/v1alpha1/index.ts';
 import { BRISK, createRandom, type Fault, type Mint } from '../../internal/simulator/index.ts';
 import { pairsOfFaults, recoveryFaults, run, type Scenario, singleFaults } from './harness/index.ts';
+import { keyRotation } from './key-scenarios.ts';
 import { OTHER_TARGET_SETS, plain, TARGET_SETS } from './scenarios.ts';
 
 /** A part of everything that can be enumerated. */
@@ -8,8 +9,8 @@ export interface Part {
   readonly topology: string;
   /** Share of the plans that is run, drawn by the seed; 1 is all of them. */
   readonly share: number;
-  /** `calls`: every outcome of every call, and crashes during the recovery. `reboots`: two faults at two reboots. */
-  readonly of: 'calls' | 'reboots';
+  /** `calls`: every outcome of every call, and crashes during the recovery. `reboots`: two faults at two reboots. `keys`: every outcome of every call of a key rotation. */
+  readonly of: 'calls' | 'reboots' | 'keys';
   readonly targets?: readonly (readonly CaTarget[])[];
   /** Whether the rest of it may be left out where a computer has no time for it. */
   readonly mayEndEarly?: true;
@@ -20,6 +21,8 @@ export const COMPLETE: readonly Part[] = [
   { topology: '1+0', share: 1, of: 'calls' },
   { topology: '3+0', share: 1, of: 'calls' },
   { topology: '3+0', share: 1, of: 'reboots', targets: [['etcd']] },
+  { topology: '1+0', share: 1, of: 'keys' },
+  { topology: '3+0', share: 1, of: 'keys' },
   { topology: '3+2', share: 0.5, of: 'calls', mayEndEarly: true },
 ];
 
@@ -75,9 +78,8 @@ export async function* enumeration(
   const { mint, seed, shard } = options;
   let count = 0;
   for (const part of parts) {
-    for (const targets of part.targets ?? TARGET_SETS) {
-      const random = createRandom(seed, `share/${part.topology}/${targets.join()}/${part.of}`);
-      const short = { ...plain(part.topology, targets, seed), ...SHORT };
+    for (const short of scenariosOf(part, seed)) {
+      const random = createRandom(seed, `share/${part.topology}/${short.targets.join()}/${part.of}`);
       const { calls } = await run(short, { mint, checkers: [] });
       for (const faults of plansOf(part, calls)) {
         if (!random.chance(part.share)) continue;
@@ -88,7 +90,13 @@ export async function* enumeration(
   }
 }
 
+function scenariosOf({ topology, of, targets = TARGET_SETS }: Part, seed: number): Scenario[] {
+  if (of === 'keys') return [{ ...keyRotation(topology), seed }];
+  return targets.map((each) => ({ ...plain(topology, each, seed), ...SHORT }));
+}
+
 function plansOf(part: Part, calls: readonly string[]): Fault[][] {
+  if (part.of === 'keys') return singleFaults(calls);
   if (part.of === 'reboots') return pairsOfFaults(calls, (call) => call.startsWith('Reboot '));
   return [...singleFaults(calls), ...recoveryFaults(calls)];
 }

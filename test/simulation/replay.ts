@@ -10,7 +10,7 @@ import {
 import { differences } from '../recordings/compare.ts';
 import { type Recorder, type RecorderOptions, startRecorder, UnfinishedError } from '../recordings/recorder.ts';
 import type { Recording, WatchedRecording } from '../recordings/recording.ts';
-import { CHECKERS, type RunOptions, type RunResult, run, type Scenario } from './harness/index.ts';
+import { checkersFor, type RunOptions, type RunResult, run, type Scenario } from './harness/index.ts';
 
 /** Virtual time, and looks that take none: often enough to come between any two effects on one machine. */
 const TICK_MS = 250;
@@ -52,7 +52,7 @@ export async function replay(recording: Recording, seed: number, mint?: Mint): P
 export async function record(
   scenario: Scenario,
   mint: Mint,
-  checkers: RunOptions['checkers'] = CHECKERS,
+  checkers: RunOptions['checkers'] = checkersFor(scenario),
 ): Promise<{ readonly recording: WatchedRecording; readonly result: RunResult }> {
   let recorder: Recorder | undefined;
   const result = await run(scenario, {

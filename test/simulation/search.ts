@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import type { CaTarget } from '../../api/v1alpha1/index.ts';
 import { createMint, type Mint } from '../../internal/simulator/index.ts';
-import { CHECKERS, type RunResult, recoveryFaults, run, type Scenario, singleFaults } from './harness/index.ts';
+import { checkersFor, type RunResult, recoveryFaults, run, type Scenario, singleFaults } from './harness/index.ts';
 import { plain, shortened, swarm, TARGET_SETS, TOPOLOGIES } from './scenarios.ts';
 import { shrink } from './shrink.ts';
 import { storyOf } from './story.ts';
@@ -87,7 +87,7 @@ async function judge(scenario: Scenario): Promise<void> {
 }
 
 function attempt(scenario: Scenario): Promise<RunResult> {
-  return run(scenario, { mint, checkers: CHECKERS });
+  return run(scenario, { mint, checkers: checkersFor(scenario) });
 }
 
 function briefly({ end, looks, calls, took, hash, helped }: RunResult): string {

@@ -34,19 +34,28 @@ export async function writeConfiguration(
 
   // All images come from our registry, whatever host their names have. The
   // install disk is only there because a configuration must name one.
-  await talosctl([
+  const generate = [
     ...['gen', 'config', record.name, `https://${record.endpoint}`],
     ...['--with-secrets', secretsFile, '--with-docs=false', '--with-examples=false'],
     ...['--talos-version', contract],
     ...['--kubernetes-version', pinnedVersion(ROOT, 'test/tools/kubernetes', 'k8s.io/kubernetes').slice(1)],
     ...['--install-disk', '/dev/null', '--registry-mirror', `*=http://${gatewayOf(network)}:${PORTS.registry}`],
     ...(await patchOptions(record, patches)),
-    ...['-o', directory],
-  ]);
+  ];
+  await talosctl([...generate, '-o', directory]);
+  await writeFile(join(directory, 'gen-config.json'), JSON.stringify(generate));
   const addresses = Array.from({ length: record.controlPlanes }, (_, index) => addressOf(network, index + 1));
   const talosconfig = ['--talosconfig', join(directory, 'talosconfig')];
   await talosctl([...talosconfig, 'config', 'endpoint', ...addresses]);
   await talosctl([...talosconfig, 'config', 'node', addresses[0] ?? '']);
+}
+
+/** Generates the control plane config again, from the cluster's current secrets.yaml. Returns the file. */
+export async function regenerateConfiguration(directory: string): Promise<string> {
+  const generate: string[] = JSON.parse(await readFile(join(directory, 'gen-config.json'), 'utf8'));
+  const file = join(directory, 'controlplane.yaml');
+  await talosctl([...generate, '--output-types', 'controlplane', '--force', '-o', file]);
+  return file;
 }
 
 async function patchOptions(record: ClusterRecord, patches: ConfigPatches): Promise<string[]> {

@@ -4,6 +4,7 @@ import { clusterCredentials } from './cluster-credentials.ts';
 import { clusterImport } from './cluster-import.ts';
 import { clusterRegister } from './cluster-register.ts';
 import { clusterRotateCa } from './cluster-rotate-ca.ts';
+import { clusterRotateKey } from './cluster-rotate-key.ts';
 import { clusterStatus } from './cluster-status.ts';
 import { clusterVerify } from './cluster-verify.ts';
 import { completion } from './completion.ts';
@@ -16,6 +17,7 @@ import { operationExplain } from './operation-explain.ts';
 import { operationGet } from './operation-get.ts';
 import { operationList } from './operation-list.ts';
 import { operationPause } from './operation-pause.ts';
+import { operationRetireNode } from './operation-retire-node.ts';
 import { version } from './version.ts';
 
 /** The nouns that group commands. */
@@ -28,6 +30,7 @@ export const NOUNS: readonly { readonly noun: string; readonly summary: string }
 /** Every command, in the order of the help. A new command is one file and one line here. */
 export const COMMANDS: readonly Command[] = [
   clusterRotateCa,
+  clusterRotateKey,
   clusterStatus,
   clusterCredentials,
   clusterImport,
@@ -40,6 +43,7 @@ export const COMMANDS: readonly Command[] = [
   operationPause,
   operationContinue,
   operationDelete,
+  operationRetireNode,
   controller,
   ...LAB_COMMANDS,
   version,

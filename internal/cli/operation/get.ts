@@ -2,6 +2,7 @@ import { type EvacuationStatus, rolloutOf, type TalosOperation } from '../../../
 import { findOperation } from '../../operations/operations.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
+import { keyFacts } from '../keys/text.ts';
 import { openTarget } from '../open-target.ts';
 
 /** `ichor operation get` */
@@ -24,6 +25,9 @@ export function factsOf({ metadata, spec, status }: TalosOperation): string[] {
     `stage       ${status.stage}${stageStartedAt === undefined ? '' : ` since ${stageStartedAt}`}`,
     ...caRotation.certificates.map(
       (each) => `CA          ${each.name}: ${each.old.slice(0, 16)} -> ${each.new.slice(0, 16)}`,
+    ),
+    ...(status.keyRotation ? keyFacts(status.keyRotation) : []).map(
+      ([label, value]) => label.toLowerCase().padEnd(12) + value,
     ),
     ...(caRotation.etcdRebooting === undefined ? [] : [`rebooting   ${caRotation.etcdRebooting}`]),
     ...(caRotation.etcdDraining === undefined ? [] : [`draining    ${caRotation.etcdDraining}`]),

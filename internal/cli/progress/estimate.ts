@@ -61,6 +61,7 @@ export function createEstimator({
   let isWaitingForPeople = false;
   return {
     look(picture, now) {
+      if (picture.leftMs !== undefined) return picture.leftMs;
       const counts = remaining(picture);
       measure(counts, now);
       isWaitingForPeople =

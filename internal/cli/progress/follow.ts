@@ -1,9 +1,12 @@
 import type { Clock } from '../../../pkg/clock/index.ts';
+import { keyPictureOf } from '../keys/picture.ts';
 import type { Output } from '../output.ts';
 import { createEstimator, type Estimator, type KnownDurations } from './estimate.ts';
 import { type Look, type Picture, pictureOf } from './picture.ts';
 import { renderPicture } from './render.ts';
 import { briefly, createStepPrinter } from './steps.ts';
+
+const PICTURES = { CARotation: pictureOf, KeyRotation: keyPictureOf };
 
 /** Shows people how a rotation goes. */
 export interface Progress {
@@ -51,7 +54,7 @@ function livePicture(output: Output, clock: Clock, estimator: Estimator): Progre
 
   return {
     look(look) {
-      last = pictureOf(look);
+      last = PICTURES[look.operation.spec.type](look);
       leftMs = estimator.look(last, clock.monotonic());
       draw('');
     },
@@ -67,7 +70,7 @@ function plainLines(output: Output, clock: Clock, estimator: Estimator): Progres
   const printStep = createStepPrinter(output, clock);
   return {
     look(look) {
-      const picture = pictureOf(look);
+      const picture = PICTURES[look.operation.spec.type](look);
       const leftMs = estimator.look(picture, clock.monotonic());
       printStep({ ...picture, nodes: nodesIn(picture), stage: look.operation.status.stage, leftMs });
     },

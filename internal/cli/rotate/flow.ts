@@ -33,6 +33,13 @@ export async function rotate(invocation: Invocation, rotation: Rotation): Promis
   const connections = await environment.connections();
   using view = createClusterView({ store: cluster.store, connections, clock: environment.clock });
   const underWay = await operationUnderWay(cluster.store);
+  const notDue = underWay
+    ? undefined
+    : await rotation.notDue?.({ store: cluster.store, view, clock: environment.clock });
+  if (notDue !== undefined) {
+    await output.result(notDue.value, notDue.text);
+    return 'ok';
+  }
   if (request.dryRun) {
     if (underWay !== undefined) throw underWayError(underWay);
     await checkLiveName(expectedName(cluster, invocation), view);
@@ -173,7 +180,7 @@ async function resume(
     clusterName: () => retryHandoff(() => view.clusterName(), { clock, signal, onWaiting }),
   });
   output.say(await clusterHeading(cluster));
-  const changed = await changeSpec(cluster.store, name, rotation.request.given);
+  const changed = await changeSpec(cluster.store, name, rotation.resumed?.(operation) ?? rotation.request.given);
   output.say(`going on with the operation ${name} (uid ${uid}), stage ${stage}: ${targets.join(', ')}`);
   if (changed.spec.evacuationHook !== undefined) output.say(`evacuation hook: ${changed.spec.evacuationHook}`);
   return changed;

@@ -31,9 +31,13 @@ export interface Rotation {
   /** `given` holds the spec fields set on the command line, which also apply to a resumed operation. */
   readonly request: RotateFlags & { readonly given: SpecChange };
   readonly settings: Settings;
+  /** Returns a result if there is no need to start a rotation. */
+  notDue?(context: ClusterContext): Promise<Shown | undefined>;
   plan(context: ClusterContext): Promise<ShownPlan>;
   /** Returns the targets of the active operation. Errors: `refused` if this command cannot resume it. */
   checkResumable(operation: TalosOperation): readonly string[];
+  /** The change to a resumed operation, if it is more than `request.given`. */
+  resumed?(operation: TalosOperation): SpecChange;
   /** Describes the completed rotation. The outcome has no observation if a controller ran it. */
   summary(outcome: RunOutcome): Shown;
 }

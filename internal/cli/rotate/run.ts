@@ -57,7 +57,7 @@ function followController(context: RunContext, name: string): Promise<RunOutcome
   const printStep = createStepPrinter(output, clock);
   let warnAt = clock.monotonic() + PICKUP_MS;
   let isOffered = false;
-  async function onStatus({ metadata, status }: TalosOperation): Promise<boolean> {
+  async function onStatus({ metadata, spec, status }: TalosOperation): Promise<boolean> {
     printStep(stepOf(status));
     if (status.observedGeneration === 0 && clock.monotonic() >= warnAt) {
       warnAt = Number.POSITIVE_INFINITY;
@@ -65,6 +65,7 @@ function followController(context: RunContext, name: string): Promise<RunOutcome
         'No controller has picked up this operation yet. Check that one is running and watches this namespace.',
       );
     }
+    if (stopsForApproval(context, { spec, status }, (line) => output.say(line))) return true;
     const isAcknowledged = metadata.annotations[HANDOFF_ANNOTATION] === handoffToken(status.caRotation);
     const isWaiting =
       status.stage === 'AwaitingCredentials' && !isAcknowledged && metadata.deletionTimestamp === undefined;
@@ -95,6 +96,7 @@ async function runHere(context: RunContext, name: string): Promise<RunOutcome> {
   async function onLook(reconciled: Reconciled): Promise<boolean> {
     await context.metrics?.write(metricsOf(reconciled));
     progress.look(reconciled);
+    if (stopsForApproval(context, reconciled.operation, (line) => progress.say(line))) return true;
     const { decision } = reconciled;
     const isWaiting = decision.kind === 'wait' && decision.reason === 'AwaitingCredentials';
     if (!isWaiting || isOffered) return false;
@@ -146,4 +148,15 @@ async function wantsToSwitch(
   return ask.confirm(
     `${await clusterHeading(cluster, view)}: Switch to the new credentials and continue? ${consequence}`,
   );
+}
+
+/** Without `--follow`, a key rotation that waits for approval ends the run, as a hand-off does. */
+function stopsForApproval(
+  context: RunContext,
+  { spec, status }: Pick<TalosOperation, 'spec' | 'status'>,
+  say: (line: string) => void,
+): boolean {
+  if (context.follow || status.reason !== 'WaitingApproval' || spec.keyRotation?.awaitApproval === false) return false;
+  say(`To start using the new keys, run: ${commandFor(context, context.cluster, 'cluster rotate-key --approve')}`);
+  return true;
 }

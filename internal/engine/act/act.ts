@@ -62,6 +62,8 @@ async function change(actor: Actor, effect: Exclude<Effect, { readonly kind: 'ev
       return complete(actor);
     case 'abandon':
       return abandon(actor, effect);
+    default:
+      throw new EffectRefusedError(`${effect.kind} belongs to another operation type`);
   }
 }
 
@@ -95,7 +97,8 @@ async function abandon(
   if (keepsRecord !== true) await actor.ports.store.removeRecord();
 }
 
-function machineOf(actor: Actor, name: string): ListedMachine {
+/** The listed machine of that name. Refuses the effect if it has left the cluster. */
+export function machineOf(actor: Actor, name: string): ListedMachine {
   const machine = actor.observed.machines.find((each) => each.name === name);
   if (machine === undefined)
     throw new EffectRefusedError(`${name} is not in the list of machines any more; nothing was sent`);

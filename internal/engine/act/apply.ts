@@ -27,7 +27,7 @@ export async function applyConfig(
  * A configuration that was staged, or the one to which a machine goes back after a trial, is the only
  * copy of somebody's edit: an apply writes over the one, and makes the tried one last (docs/reference/talos-observed.md).
  */
-function refuseOtherKept(actor: Actor, machine: ListedMachine): void {
+export function refuseOtherKept(actor: Actor, machine: ListedMachine): void {
   const seen = actor.observed.observation.machines.find((each) => each.name === machine.name);
   if (seen?.talos.known !== true) return;
   const { keptDigest, configDigest } = seen.talos.value;
@@ -57,7 +57,8 @@ export async function revertConfig(actor: Actor, machine: ListedMachine, to: 'Ac
   return changeConfig(actor, machine, (before, options) => actor.render(before, opposite, 'Dropping', options));
 }
 
-async function changeConfig(
+/** Applies what `render` makes of the observed config, and reads it back. */
+export async function changeConfig(
   actor: Actor,
   machine: ListedMachine,
   render: (before: string, options: RenderOptions) => string,

@@ -2,7 +2,7 @@ import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { isAtLeast } from '../../../api/v1alpha1/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { needsOf } from '../../rotation/ca/decide.ts';
-import type { MachineObservation, Observation } from '../../rotation/observation.ts';
+import type { MachineObservation, Needs, Observation } from '../../rotation/observation.ts';
 import { authoritiesOf, type Identities } from '../identities.ts';
 import { type ListedMachine, listMachines } from '../machines.ts';
 import { changesOf, observeStore, ownersOf } from '../material.ts';
@@ -62,8 +62,14 @@ export interface Observed {
   readonly lookAgain: (machine: string) => Promise<MachineObservation | undefined>;
 }
 
+/** Narrows an observation, which by default covers what a CA rotation needs. */
+export interface Scope {
+  readonly role: ListedMachine['role'];
+  readonly needs: Needs;
+}
+
 /** Looks at the store and at every machine, each over its own APIs, and at what the next decision needs beyond that. */
-export async function observe(input: ObserveInput): Promise<Observed> {
+export async function observe(input: ObserveInput, scope?: Scope): Promise<Observed> {
   const { ports, session, memory, operation } = input;
   const startedAt = memory.time.now(operation);
   const aheadMs = ports.clock.now() - startedAt;
@@ -77,7 +83,7 @@ export async function observe(input: ObserveInput): Promise<Observed> {
   const others = operations.filter((each) => isOther(each, operation)).map((each) => each.metadata.name);
   const replaced = replacedBy(operations);
   const store = observeStore(state, { now, operation, otherOperations: others });
-  const needs = needsOf({ operation, store });
+  const needs = scope?.needs ?? needsOf({ operation, store });
   const owners = ownersOf(state, operation);
   const unlistedBeside = needs.unlisted
     ? lookForUnlisted({ session, clock: ports.clock, members: memory.members, machines: list.machines })
@@ -90,7 +96,8 @@ export async function observe(input: ObserveInput): Promise<Observed> {
     const authorities = authoritiesOf(state, 'etcd');
     return { ...seen, etcdServed: await observeEtcdServed({ session, machine: seen, authorities, allowIndirect }) };
   }
-  const machines = await Promise.all(list.machines.map(lookAt));
+  const inScope = list.machines.filter(({ role }) => role === (scope?.role ?? role));
+  const machines = await Promise.all(inScope.map(lookAt));
   const ready = machines.filter((machine) => machine.apiServer?.known === true && machine.apiServer.value.ready);
   const kubernetes = await observeKubernetes({
     session,
@@ -148,6 +155,8 @@ function isSettled({ status }: TalosOperation, needs: { readonly authentication:
 }
 
 function isOther(each: TalosOperation, operation: TalosOperation): boolean {
+  // A key rotation that fails its preflight has changed no node, and repeats the preflight before it does.
+  if (each.spec.type === 'KeyRotation' && each.status.stage === 'Pending') return false;
   return (
     each.metadata.uid !== operation.metadata.uid && each.status.phase !== 'Completed' && each.status.phase !== 'Pending'
   );

@@ -6,6 +6,7 @@ import { openBundle, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { createSystemClock } from '../../../pkg/clock/index.ts';
 import { openLab } from '../run-lab.ts';
 import type { LabStatus } from '../status.ts';
+import { prepareKeyProofs } from './key-proofs.ts';
 import { clientsOf, type Proof, proveRotation } from './proofs.ts';
 import { type StageTime, watchStages } from './stage-watch.ts';
 import { kubeconfigCredentials, startTraffic, type Traffic, type TrafficReport } from './traffic.ts';
@@ -14,6 +15,8 @@ import { kubeconfigCredentials, startTraffic, type Traffic, type TrafficReport }
 export interface DemoOptions {
   /** How ichor is started. */
   readonly program: readonly string[];
+  /** Rotates both keys instead of the CAs. */
+  readonly keys?: boolean;
   readonly controlPlanes: number;
   readonly workers: number;
   readonly bootSeconds: number;
@@ -28,6 +31,7 @@ export interface DemoOptions {
 
 /** How it went. */
 export interface DemoResult {
+  readonly keys?: boolean | undefined;
   /** Of `ichor cluster rotate-ca`. */
   readonly exitCode: number;
   /** What `ichor` said on standard error, where its output went nowhere. */
@@ -60,10 +64,12 @@ export async function runDemo(options: DemoOptions): Promise<DemoResult> {
 }
 
 async function rotate(options: DemoOptions, directory: string, status: () => LabStatus): Promise<DemoResult> {
-  const now = createSystemClock().now();
-  const old = await clientsOf(await bundleIn(directory), now);
+  const old = await bundleIn(directory);
   const kubeconfig = join(directory, 'kubeconfig');
   const planes = status().machines.filter((machine) => machine.role === 'controlplane');
+  const prove = options.keys
+    ? await prepareKeyProofs(planes, await readFile(kubeconfig, 'utf8'), old)
+    : await prepareCaProofs(status, old);
   await using traffic = startTraffic({
     servers: planes.map(({ address, apiServerPort }) => `https://${address}:${apiServerPort}`),
     credentials: kubeconfigCredentials(await readFile(kubeconfig, 'utf8')),
@@ -83,17 +89,10 @@ async function rotate(options: DemoOptions, directory: string, status: () => Lab
   traffic.use(kubeconfigCredentials(await readFile(kubeconfig, 'utf8')));
   const bundle = await bundleIn(directory);
   // Nothing is proved of a rotation that did not end.
-  const proofs =
-    exitCode === 0
-      ? await proveRotation({
-          machines: status().machines,
-          bundle,
-          old,
-          new: await clientsOf(bundle, createSystemClock().now()),
-        })
-      : [];
+  const proofs = exitCode === 0 ? await prove(bundle) : [];
   const report = await traffic.stop();
   return {
+    keys: options.keys,
     exitCode,
     said,
     rotationMs,
@@ -103,6 +102,20 @@ async function rotate(options: DemoOptions, directory: string, status: () => Lab
     proofs,
     isWhole: exitCode === 0 && proofs.every(({ holds }) => holds) && report.failed === 0 && report.lostWrites === 0,
   };
+}
+
+async function prepareCaProofs(
+  status: () => LabStatus,
+  before: SecretsBundle,
+): Promise<(bundle: SecretsBundle) => Promise<Proof[]>> {
+  const clock = createSystemClock();
+  const old = await clientsOf(before, clock.now());
+  return async (bundle) =>
+    proveRotation({ machines: status().machines, bundle, old, new: await clientsOf(bundle, clock.now()) });
+}
+
+function argumentsOf({ keys, settle }: DemoOptions): string[] {
+  return ['cluster', keys ? 'rotate-key' : 'rotate-ca', '--all', '--yes', '--follow', '--settle', settle];
 }
 
 async function bundleIn(directory: string): Promise<SecretsBundle> {
@@ -126,15 +139,14 @@ function followKubeconfig(file: string, traffic: Traffic): NodeJS.Timeout {
 
 /** Resolves when it has ended; a signal is handed on, and `ichor` ends between two steps. */
 function runIchor(
-  { program, settle, stdio, signal }: DemoOptions,
+  options: DemoOptions,
   directory: string,
 ): Promise<{ readonly exitCode: number; readonly said: string }> {
+  const { program, stdio, signal } = options;
   const [command = '', ...first] = program;
-  const child = spawn(
-    command,
-    [...first, 'cluster', 'rotate-ca', '--all', '--yes', '--follow', '--settle', settle, '--dir', directory],
-    { stdio: ['ignore', stdio, stdio === 'inherit' ? 'inherit' : 'pipe'] },
-  );
+  const child = spawn(command, [...first, ...argumentsOf(options), '--dir', directory], {
+    stdio: ['ignore', stdio, stdio === 'inherit' ? 'inherit' : 'pipe'],
+  });
   let said = '';
   child.stderr?.on('data', (chunk: Buffer) => {
     said += chunk.toString();
@@ -152,16 +164,17 @@ function runIchor(
   });
 }
 
-function introduction({ settle, bootSeconds }: DemoOptions, { machines, directory }: LabStatus): string {
+function introduction(options: DemoOptions, { machines, directory }: LabStatus): string {
+  const { settle, bootSeconds, keys } = options;
   const count = (role: string): number => machines.filter((machine) => machine.role === role).length;
   return [
     `A lab of ${count('controlplane')} control planes and ${count('worker')} worker runs in ${directory}.`,
     'Its machines are simulated; their APIs, certificates and handshakes are real.',
-    `To be quick, machines boot in ${bootSeconds} s and settles take ${settle.replace(/s$/, ' s')} (--settle); in production they take 120 s.`,
-    'npm run rotate:real does the same on real Talos Linux (it needs Linux, root and Go).',
+    `To be quick, machines boot in ${bootSeconds} s and settles take ${settle.replace(/s$/, ' s')} (--settle); in production they take ${keys ? 'up to 65 minutes' : '120 s'}.`,
+    `npm run ${keys ? 'test:real' : 'rotate:real'} does the same on real Talos Linux (it needs Linux, root and Go).`,
     '',
-    'Steady clients read and write through all API servers while ichor replaces the four certificate authorities:',
-    `  ichor cluster rotate-ca --all --yes --follow --settle ${settle}`,
+    `Steady clients read and write through all API servers while ichor replaces ${keys ? 'both keys' : 'the four certificate authorities'}:`,
+    `  ichor ${argumentsOf(options).join(' ')}`,
     '',
   ].join('\n');
 }

@@ -2,6 +2,7 @@ import type { Empty } from '../../../proto/generated/google/protobuf/empty.ts';
 import { EtcdMemberAlarm_AlarmType, MachineServiceService } from '../../../proto/generated/talos/machine.ts';
 import { etcdAlarms, etcdMembers, etcdSnapshot, etcdStatus, planeOf } from '../../simulator/index.ts';
 import { historyOf } from '../../simulator/kube/index.ts';
+import { removeEtcdMember } from '../../simulator/talos-answers.ts';
 import { type Call, CODE, GrpcError, type Route, streaming, unary } from './grpc.ts';
 import { answering, type Session } from './session.ts';
 
@@ -77,6 +78,12 @@ export const ETCD_ROUTES: readonly Route<Session>[] = [
     const member = lab.world.etcd.forfeit(machine) ?? '';
     lab.changed();
     return { messages: [{ metadata: undefined, member }] };
+  }),
+  unary(MachineServiceService.etcdRemoveMemberById, async (session: Session, { memberId }, call) => {
+    const { lab } = session.boot;
+    await served(session, call, () => removeEtcdMember(lab.world, memberId.toString(16).padStart(16, '0')));
+    lab.changed();
+    return { messages: [{ metadata: undefined }] };
   }),
   streaming(MachineServiceService.etcdSnapshot, async function* (session: Session, _request, call) {
     const { lab, machine } = session.boot;

@@ -1,4 +1,5 @@
 import { writeCertificates } from '../../../pkg/pki/index.ts';
+import { ENCRYPTION_FILE, encryptionFileOf } from '../../simulator/server-keys.ts';
 import { asText } from '../configuration.ts';
 import { kubePrismPort } from '../other-inputs.ts';
 import type { Boot } from './boot.ts';
@@ -30,6 +31,7 @@ const FILES: Readonly<Record<string, Content>> = {
   '/system/secrets/etcd/server.crt': etcdLeaf('etcd-server'),
   '/system/secrets/etcd/peer.crt': etcdLeaf('etcd-peer'),
   '/system/secrets/kubernetes/kube-apiserver/etcd-client-ca.crt': etcdTrust,
+  [ENCRYPTION_FILE]: ({ machine }) => machine.plane && encryptionFileOf(machine.config),
   '/etc/kubernetes/pki/ca.crt': ({ machine }) => writeCertificates(machine.taken.kubelet),
   '/etc/kubernetes/bootstrap-kubeconfig': (boot) => bootstrapKubeconfig(boot),
   '/var/lib/kubelet/pki/kubelet.crt': ({ machine }) => machine.kubelet.servingCertificate,

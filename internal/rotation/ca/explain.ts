@@ -9,6 +9,8 @@ import {
   type TalosOperation,
 } from '../../../api/v1alpha1/index.ts';
 import type { Decision, Effect } from '../decision.ts';
+import { wordsForKeyEffect } from '../keys/effects.ts';
+import { keyStagesAfter } from '../keys/plan.ts';
 import { STAGES } from './stages/index.ts';
 import { descriptorsOf } from './targets/index.ts';
 
@@ -36,7 +38,7 @@ export interface Explanation {
 }
 
 /** Reasons that wait for a person although nothing is wrong. */
-const FOR_SOMEBODY: ReadonlySet<Reason> = new Set<Reason>(['AwaitingCredentials', 'PausedByUser']);
+const FOR_SOMEBODY: ReadonlySet<Reason> = new Set<Reason>(['AwaitingCredentials', 'WaitingApproval', 'PausedByUser']);
 
 /** Explains an operation by what was decided about it, or by its status alone where nobody looked just now. */
 export function explain(operation: TalosOperation, decision?: Decision): Explanation {
@@ -55,7 +57,7 @@ export function explain(operation: TalosOperation, decision?: Decision): Explana
     ...(since === undefined ? {} : { since }),
     ...(decision?.kind === 'act' ? { effect: wordsFor(decision.effect) } : {}),
     ...(decision !== undefined && 'recheckAfterMs' in decision ? { recheckAfterMs: decision.recheckAfterMs } : {}),
-    next: reason === 'Abandoning' || reason === 'Reverting' ? [] : nextOf(status),
+    next: reason === 'Abandoning' || reason === 'Reverting' ? [] : nextOf(operation),
     history: status.history,
   };
 }
@@ -80,7 +82,8 @@ function sinceOf({ history, stage }: OperationStatus, reason: Reason): string | 
   return history[others + 1]?.time;
 }
 
-function nextOf({ stage, caRotation }: OperationStatus): Explanation['next'] {
+function nextOf({ spec, status: { stage, caRotation } }: TalosOperation): Explanation['next'] {
+  if (spec.type === 'KeyRotation') return keyStagesAfter(stage);
   const handOff = descriptorsOf(caRotation.targets).some((target) => target.handOff);
   return CA_STAGES.filter((name) => name !== 'Done')
     .filter((name) => name !== stage && isAtLeast(name, stage))
@@ -136,6 +139,8 @@ export function wordsFor(effect: Effect): string {
       return effect.uncordon.length === 0
         ? 'remove the rotation record and release the operation'
         : `uncordon ${effect.uncordon.join(', ')}, remove the rotation record and release the operation`;
+    default:
+      return wordsForKeyEffect(effect);
   }
 }
 

@@ -95,7 +95,7 @@ export const NAMESPACES: Resource = {
   },
 };
 
-/** ServiceAccounts: one called `default` in every namespace. Tokens are not issued. */
+/** ServiceAccounts: one called `default` in every namespace. */
 export const SERVICE_ACCOUNTS = stored({
   group: '',
   version: 'v1',

@@ -222,4 +222,9 @@ export const NODES: Resource = {
     return machine === undefined ? undefined : nodeObject(machine);
   },
   update,
+  remove(world, { object }) {
+    const machine = world.find(object.metadata.name);
+    if (machine !== undefined) machine.node = undefined;
+    return undefined;
+  },
 };

@@ -191,7 +191,14 @@ function addressesOf({ uid, owner, network }: PodFacts, hostIP: string): object 
   return { hostIP, podIP, podIPs: [{ ip: podIP }] };
 }
 
-const VOLUMES = frozen([{ name: 'token', projected: { sources: [{ configMap: { name: 'kube-root-ca.crt' } }] } }]);
+const VOLUMES = frozen([
+  {
+    name: 'token',
+    projected: {
+      sources: [{ serviceAccountToken: { expirationSeconds: 3_607 } }, { configMap: { name: 'kube-root-ca.crt' } }],
+    },
+  },
+]);
 
 /** Labels of the pods of a workload, those of Talos where it is one of its own. */
 export function podLabels(app: string): Record<string, string> {

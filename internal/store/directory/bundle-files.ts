@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { join } from 'node:path';
 import {
   type BundleCredentials,
@@ -137,20 +138,22 @@ export async function settlePreviousFiles(at: BundleFiles, choice: 'Archive' | '
     const path = join(at.directory, name);
     const kept = await openAt(at, path);
     // A bundle that was kept and never replaced: the crash fell between the two writes, and there is nothing to settle.
-    const isCurrent = kept !== undefined && exportFingerprint(kept.bundle) === exportFingerprint(bundle);
-    if (kept !== undefined && !isCurrent && choice === 'Archive') await archive(at, kept);
+    const isCurrent =
+      kept !== undefined &&
+      exportFingerprint(kept.bundle) === exportFingerprint(bundle) &&
+      keysName(kept.bundle) === keysName(bundle);
+    if (kept !== undefined && !isCurrent && choice === 'Archive') await archive(at, kept, bundle);
     await removeFile(at.files, path);
     at.cache.documents.delete(path);
   }
 }
 
 /** An encrypted bundle stays so for the same people; a plain one can be opened by whoever holds the bundle of now. */
-async function archive(at: BundleFiles, kept: BundleDocument): Promise<void> {
+async function archive(at: BundleFiles, kept: BundleDocument, current: SecretsBundle): Promise<void> {
+  // Key rotations leave the CAs as they are, so their archives are named by the keys.
+  const name = shortName(kept.bundle) === shortName(current) ? keysName(kept.bundle) : shortName(kept.bundle);
   const directory = join(at.directory, 'archive');
-  const path = join(
-    directory,
-    `secrets-${shortName(kept.bundle)}.${kept.encryption === 'sops' ? 'sops.yaml' : 'yaml.age'}`,
-  );
+  const path = join(directory, `secrets-${name}.${kept.encryption === 'sops' ? 'sops.yaml' : 'yaml.age'}`);
   await ensureDirectory(at.files, directory);
   const bytes = await kept.write();
   if (kept.encrypted) return replaceFile(at, path, bytes);
@@ -213,6 +216,12 @@ function holdsAll(bundle: SecretsBundle, replacements: BundleReplacements): bool
 /** Names a bundle by its CAs. */
 function shortName(bundle: SecretsBundle): string {
   return exportFingerprint(bundle).slice(0, 12);
+}
+
+/** Names a bundle by its encryption and service-account keys. */
+function keysName({ secretboxEncryptionSecret, aescbcEncryptionSecret, serviceAccount }: SecretsBundle): string {
+  const keys = [secretboxEncryptionSecret?.expose(), aescbcEncryptionSecret?.expose(), serviceAccount.fingerprint];
+  return hash('sha256', keys.join()).slice(0, 12);
 }
 
 function nameOf(record: RotationRecord): string {

@@ -76,6 +76,13 @@ export function createEtcdCalls({ invoker, deadlines }: CallContext): TalosEtcd 
       return member === '' ? undefined : member;
     },
 
+    async removeMember(id, options) {
+      const kind = { call: 'EtcdRemoveMemberByID', deadlineMs: deadlines.changeMs, change: true };
+      const request = { memberId: BigInt(`0x${id}`) };
+      const reply = await invoker.unary(MachineServiceService.etcdRemoveMemberById, request, kind, options);
+      only(invoker, kind, reply.messages);
+    },
+
     async *snapshot(options) {
       const kind = { call: 'EtcdSnapshot', deadlineMs: deadlines.streamMs };
       const request = EtcdSnapshotRequest.create();

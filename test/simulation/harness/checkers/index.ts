@@ -1,4 +1,4 @@
-import type { Checker } from '../run.ts';
+import type { Checker, Scenario } from '../run.ts';
 import { abort } from './abort.ts';
 import { apiAvailable } from './api-available.ts';
 import { authenticatedPeer } from './authenticated-peer.ts';
@@ -14,6 +14,7 @@ import { foreignCordonKept } from './foreign-cordon-kept.ts';
 import { gateReleased } from './gate-released.ts';
 import { handOff } from './hand-off.ts';
 import { issuance } from './issuance.ts';
+import { KEY_CHECKERS } from './keys.ts';
 import { keysDurable } from './keys-durable.ts';
 import { kubeletsServed } from './kubelets-served.ts';
 import { leastSpread } from './least-spread.ts';
@@ -74,3 +75,8 @@ export const CHECKERS: readonly (() => Checker)[] = [
   quiet,
   gateReleased,
 ];
+
+/** The properties of a scenario's operation type. */
+export function checkersFor({ spec }: Scenario): readonly (() => Checker)[] {
+  return spec?.type === 'KeyRotation' ? KEY_CHECKERS : CHECKERS;
+}

@@ -1,0 +1,47 @@
+import { isAtLeast, KEY_STAGES, type KeyStep } from '../../../api/v1alpha1/index.ts';
+import { keyContextOf, keyStatusOf } from '../../rotation/keys/context.ts';
+import { RESTART_MS } from '../../rotation/keys/plan.ts';
+import { positionsOf } from '../../rotation/keys/position.ts';
+import { POSITIONS } from '../../rotation/keys/route.ts';
+import type { Cell, Look, Picture } from '../progress/picture.ts';
+
+const CELLS = { Pending: 'todo', Deploying: 'told', Success: 'done', Unknown: 'unknown' } as const;
+
+/** The live picture of a key rotation. Its time estimate covers the API server restarts. */
+export function keyPictureOf({ operation, observation, decision }: Look): Picture {
+  const { stage } = operation.status;
+  const { targets, step = 'Add', nodes = [], rewrite } = keyStatusOf(operation);
+  const at = POSITIONS.indexOf(step);
+  const stepsLeft = Math.max(0, positionsOf(keyContextOf(observation).record).length - 1 - at);
+  const cellOf = (column: KeyStep, state: keyof typeof CELLS): Cell => {
+    if (column === step) return CELLS[state];
+    return POSITIONS.indexOf(column) < at ? 'done' : 'todo';
+  };
+  return {
+    operation: operation.metadata.name,
+    targets,
+    stages: KEY_STAGES.filter((each) => each !== 'Pending' && each !== 'Done').map((each) => ({
+      stage: each,
+      state: each === stage ? 'current' : isAtLeast(stage, each) ? 'done' : 'todo',
+    })),
+    rows: nodes.map(({ name, state }) => ({
+      machine: name,
+      role: 'controlplane',
+      cells: { Accepting: cellOf('Add', state), Issuing: cellOf('Promote', state), Dropping: cellOf('Remove', state) },
+    })),
+    reason: decision.reason,
+    message:
+      decision.reason === 'Migrating' && rewrite !== undefined
+        ? progressBar(rewrite.done, rewrite.total)
+        : decision.message,
+    isBlocked: decision.kind === 'blocked',
+    leftMs: (stepsLeft * nodes.length + nodes.filter(({ state }) => state !== 'Success').length) * RESTART_MS,
+  };
+}
+
+const BAR_WIDTH = 30;
+
+function progressBar(done: number, total: number): string {
+  const filled = done >= total ? BAR_WIDTH : Math.floor((done / total) * BAR_WIDTH);
+  return `[${'#'.repeat(filled).padEnd(BAR_WIDTH, '-')}] ${done} of ${total} objects rewritten`;
+}

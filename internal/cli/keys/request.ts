@@ -1,0 +1,81 @@
+import { KEY_TARGETS, KeyRotationSpec, type KeyTarget, keyTargetsOf } from '../../../api/v1alpha1/index.ts';
+import { CliError } from '../cli-error.ts';
+import { flag, list, type OptionValues, text } from '../command.ts';
+
+/** The flag behind each field of the spec, what it takes, and the key that it concerns. */
+const FLAGS: Readonly<Record<string, readonly [flag: string, expected: string, target?: KeyTarget]>> = {
+  targets: ['--key', KEY_TARGETS.join(' or ')],
+  provider: ['--provider', 'secretbox, aescbc, aesgcm or kms', 'etcd-encryption'],
+  kms: ['--kms', 'NAME=unix:///PATH', 'etcd-encryption'],
+  resources: [
+    '--resources',
+    'at most 64 lower-case plural names, such as configmaps, widgets.example.com, *.apps or *.*',
+    'etcd-encryption',
+  ],
+  keyName: ['--key-name', 'at most 63 letters, digits, dots, dashes and underscores', 'etcd-encryption'],
+  retainKeys: ['--retain-keys', 'a number from 0 to 32', 'etcd-encryption'],
+  rewrite: ['--rewrite-rate', 'a whole number above 0'],
+  tokenOverlapSeconds: ['--token-overlap', 'at most a year', 'service-account'],
+  oldTokens: ['--old-tokens', 'wait or invalidate', 'service-account'],
+};
+
+const UNIT_SECONDS: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3_600, d: 86_400 };
+
+/** Reads a duration such as `90s`, `168h` or `1d12h`. Errors: `usage`. */
+export function secondsOf(name: string, given: string): number {
+  if (!/^(\d{1,9}[smhd]){1,4}$/.test(given))
+    throw new CliError('usage', `${name}: expected a duration such as 30m, 168h or 7d, got "${given}"`);
+  return [...given.matchAll(/(\d+)(\w)/g)].reduce(
+    (sum, [, count, unit = '']) => sum + Number(count) * (UNIT_SECONDS[unit] ?? 0),
+    0,
+  );
+}
+
+/** The fields of the key spec that were set on the command line. Errors: `usage`. */
+export function readKeySpec(options: OptionValues): KeyRotationSpec {
+  const named = list(options, 'key');
+  if (flag(options, 'all') && named !== undefined) throw new CliError('usage', '--all cannot be combined with --key');
+  const read = <T>(name: string, convert: (given: string) => T): T | undefined => {
+    const given = text(options, name);
+    return given === undefined ? undefined : convert(given);
+  };
+  const rewrite = defined({
+    backend: read('rewriter', (given) => (given === 'direct' ? 'Direct' : 'StorageVersionMigration')),
+    perSecond: read('rewriteRate', Number),
+  });
+  const parsed = KeyRotationSpec.safeParse(
+    defined({
+      targets: flag(options, 'all') ? KEY_TARGETS : named && [...new Set(named)],
+      provider: text(options, 'provider') ?? read('kms', () => 'kms'),
+      kms: read('kms', (given) => ({ name: given.split('=')[0], endpoint: given.slice(given.indexOf('=') + 1) })),
+      resources: list(options, 'resources'),
+      keyName: text(options, 'keyName'),
+      retainKeys: read('retainKeys', Number),
+      awaitApproval: flag(options, 'approve') ? false : flag(options, 'awaitApproval') || undefined,
+      rewrite: Object.keys(rewrite).length > 0 ? rewrite : undefined,
+      tokenOverlapSeconds: read('tokenOverlap', (given) => secondsOf('--token-overlap', given)),
+      oldTokens: read('oldTokens', (given) => (given === 'wait' ? 'Wait' : 'Invalidate')),
+    }),
+  );
+  if (parsed.success) return parsed.data;
+  const [name, expected] = FLAGS[String(parsed.error.issues[0]?.path[0])] ?? [];
+  throw new CliError('usage', `${name}: expected ${expected}`);
+}
+
+/** Errors: `usage` for a flag that would have no effect on a new rotation. */
+export function checkNewRotation(spec: KeyRotationSpec): void {
+  if (spec.awaitApproval === false) throw new CliError('usage', '--approve: no key rotation is in progress');
+  for (const [field, [name, , target]] of Object.entries(FLAGS)) {
+    if (field in spec && target !== undefined && !keyTargetsOf(spec).includes(target)) {
+      throw new CliError(
+        'usage',
+        `${name} applies to the ${target} key, which is not selected`,
+        `Add --key ${target} or --all.`,
+      );
+    }
+  }
+}
+
+function defined(fields: Readonly<Record<string, unknown>>): object {
+  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
+}

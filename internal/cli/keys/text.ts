@@ -1,0 +1,98 @@
+import type { KeyIdentity, KeyRotationStatus, KeyTarget } from '../../../api/v1alpha1/index.ts';
+import { cipherLabel } from '../../../pkg/machineconfig/index.ts';
+import type { KeyDryRunResult, KeyRotationPlan } from '../../operations/keys/plan.ts';
+import { type KeyPlan, NOT_ROTATED } from '../../rotation/keys/plan.ts';
+import { duration } from '../progress/render.ts';
+
+const TITLES: Readonly<Record<KeyTarget, string>> = {
+  'etcd-encryption': 'the etcd encryption key',
+  'service-account': 'the service-account key',
+};
+
+function titleOf(targets: readonly KeyTarget[]): string {
+  return targets.map((target) => TITLES[target]).join(' and ');
+}
+
+function textOf(lines: readonly (string | false | undefined)[]): string {
+  return lines.filter((line) => typeof line === 'string').join('\n');
+}
+
+/** The plan of a key rotation, for a terminal. */
+export function keyPlanText({ value: plan, spec }: KeyRotationPlan): string {
+  const { encryption } = plan;
+  const head = `Plan: rotate ${titleOf(plan.targets)}`;
+  if (plan.refusal !== undefined) return head;
+  const shorter =
+    spec.restartWorkloads === 'Rolling'
+      ? 'less once their pods have restarted'
+      : '--restart-workloads shortens the wait for pods';
+  return textOf([
+    head,
+    `  Control planes  ${plan.controlPlanes.join(', ')}`,
+    encryption && `  Encryption      ${encryption.from} to ${encryption.to}, for ${encryption.resources.join(', ')}`,
+    encryption && `  Keys removed    ${encryption.removes.join(', ') || 'none'}`,
+    '',
+    ...plan.stages.filter(({ name }) => name !== 'Pending').map(stageLine),
+    '',
+    `${plan.apiServerRestarts} API server restarts, one at a time, and no reboot: about ${duration(plan.aboutMs)}${encryption ? ', plus the rewriting' : ''}.`,
+    plan.tokenWaitMs > 0 && `Old tokens add up to ${duration(plan.tokenWaitMs)}; ${shorter}.`,
+    'You can abandon the rotation until Issuing starts.',
+    '',
+    ...plan.warnings.map((warning) => `Warning: ${warning}`),
+  ]);
+}
+
+function stageLine({ name, summary, steps }: KeyPlan['stages'][number]): string {
+  const renaming = steps.includes('PromoteFinalName') ? "rewrite again under the key's final name, " : '';
+  return `  ${name.padEnd(12)}${renaming}${summary}`;
+}
+
+/** The result of a dry run, for a terminal. */
+export function keyDryRunText({ blocked }: KeyRotationPlan, results: readonly KeyDryRunResult[]): string {
+  return textOf([
+    blocked && `The rotation cannot start: ${blocked.message}\n${blocked.advice}`,
+    ...[...Map.groupBy(results, ({ machine }) => machine)].flatMap(([machine, own]) => [
+      `${machine} accepts all ${own.length} configs.`,
+      ...new Set(own.flatMap(({ warnings }) => warnings.map((warning) => `  Warning: ${warning}`))),
+    ]),
+    'Dry run: nothing was changed.',
+  ]);
+}
+
+/** The keys and the progress in a status, as labels and values. */
+export function keyFacts({
+  activeKey,
+  targetKey,
+  serviceAccount,
+  rewrite,
+}: KeyRotationStatus): (readonly [string, string])[] {
+  const facts = [
+    activeKey && (['Active key', identityText(activeKey)] as const),
+    targetKey && (['Target key', identityText(targetKey)] as const),
+    serviceAccount &&
+      (['Token key', `${serviceAccount.old.slice(0, 12)} to ${serviceAccount.new.slice(0, 12)}`] as const),
+    rewrite && (['Rewritten', `${rewrite.done} of ${rewrite.total} objects`] as const),
+  ];
+  return facts.filter((fact) => fact !== undefined);
+}
+
+function identityText(key: KeyIdentity): string {
+  return key.provider === 'identity' ? 'none' : `${cipherLabel(key)} (${key.fingerprint.slice(0, 12)})`;
+}
+
+/** The summary of a completed key rotation. */
+export function keySummaryText(status: KeyRotationStatus): string {
+  return textOf([
+    `Rotated ${titleOf(status.targets)}.`,
+    ...keyFacts(status).map(([label, value]) => `  ${label.padEnd(12)}${value}`),
+    `Not rotated: ${NOT_ROTATED.join(', ')}.`,
+    '',
+    'Next steps:',
+    '  - Replace every copy of the bundle, and regenerate saved machine configs. An old config would restore the old keys.',
+    status.needsPatch &&
+      '  - Add encryption-patch.yaml to every control plane config that you generate. It is in documents/, or in the bundle Secret.',
+    '  - Back up the new bundle with ichor cluster bundle-export.',
+    status.activeKey &&
+      '  - Run ichor etcd backup now. Older snapshots need the retired key, which the export includes.',
+  ]);
+}

@@ -1,0 +1,49 @@
+import type { KubeClient } from '../../../pkg/kube/index.ts';
+import type { StatusPatch } from '../../rotation/decision.ts';
+import type { KeyContext } from '../../rotation/keys/context.ts';
+import type { Route } from '../../rotation/keys/route.ts';
+import { readKeyRecord, type StoredKeyRecord } from '../../store/key-record.ts';
+import type { Actor } from '../act/actor.ts';
+import { EffectRefusedError } from '../act/effect-error.ts';
+import { viaAny } from '../observe/kubernetes.ts';
+import type { EffectResult } from '../operation-type.ts';
+
+/** An actor, with the context that its key decision was made from. */
+export interface KeyActor extends Actor {
+  readonly context: KeyContext;
+}
+
+/** The record with its keys, read again just before they are used. */
+export async function storedRecord({ ports, observed }: KeyActor): Promise<StoredKeyRecord> {
+  const record = await readKeyRecord(ports.store, observed.state.bundle);
+  if (record === undefined) throw new EffectRefusedError('keyrotation.yaml is missing; nothing was changed');
+  return record;
+}
+
+/** The route of a rotation that has the encryption key among its targets. */
+export function routeOf({ context }: KeyActor): Route {
+  const route = context.record?.encryption?.route;
+  if (route === undefined) throw new EffectRefusedError('this rotation does not change the encryption key');
+  return route;
+}
+
+/** Runs work that is safe to repeat through the first API server that completes it. */
+export async function viaAnyServer<T>(
+  { session, context }: KeyActor,
+  work: (client: KubeClient) => Promise<T>,
+): Promise<T> {
+  const reading = await viaAny({ session, ask: context.nodes }, work);
+  if (!reading.known) throw new Error(reading.message);
+  return reading.value;
+}
+
+/** The operation's time, as the status writes it. */
+export function nowOf({ time, observed }: KeyActor): string {
+  return new Date(time.now(observed.observation.operation)).toISOString();
+}
+
+/** The result of a check that passed, for the audit log and the report. */
+export function passed(actor: KeyActor, check: string, message: string, patch: StatusPatch): EffectResult {
+  const others = (actor.context.status.evidence ?? []).filter((each) => each.check !== check);
+  return { found: message, patch: { ...patch, evidence: [...others, { check, time: nowOf(actor), message }] } };
+}

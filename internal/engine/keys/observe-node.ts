@@ -1,0 +1,93 @@
+import { hash } from 'node:crypto';
+import type { Clock } from '../../../pkg/clock/index.ts';
+import { readServerMetrics, readTokenKeys } from '../../../pkg/kube/index.ts';
+import { layoutDigest, parseEncryptionFile, readLayout, readMachineConfig } from '../../../pkg/machineconfig/index.ts';
+import type { TalosMachine } from '../../../pkg/talos/index.ts';
+import type { ConfigKeys, KeyMachine, NodeKeys, ServerKeys } from '../../rotation/keys/observation.ts';
+import type { MachineObservation, TalosReading } from '../../rotation/observation.ts';
+import { digestOf } from '../observe/standing.ts';
+import type { Session } from '../session.ts';
+import { readingOf } from '../unknown.ts';
+
+const ENCRYPTION_FILE = '/system/secrets/kubernetes/kube-apiserver/encryptionconfig.yaml';
+const FILE_DEADLINE_MS = 10_000;
+
+/** `/metrics` is megabytes long, and what it says of keys changes only with the process or its file. */
+const SERVER_REUSE_MS = 15_000;
+
+/** The last costly readings of one node, each with what it depends on. */
+export interface NodeCache {
+  config?: { readonly of: string; readonly value: ConfigKeys };
+  file?: { readonly hash: string; readonly layoutDigest: string };
+  server?: { readonly of: string; readonly at: number; readonly value: ServerKeys };
+}
+
+/** What a node's keys are read with. */
+export interface NodeInput {
+  readonly session: Session;
+  readonly clock: Clock;
+  readonly cache: NodeCache;
+  readonly withTokenKeys: boolean;
+}
+
+/** Adds the keys to the observation of a control plane. */
+export async function observeNodeKeys(input: NodeInput, machine: MachineObservation): Promise<KeyMachine> {
+  const { talos } = machine;
+  return { ...machine, keys: talos.known ? await readingOf(() => readKeys(input, machine, talos.value)) : talos };
+}
+
+async function readKeys(input: NodeInput, machine: MachineObservation, talos: TalosReading): Promise<NodeKeys> {
+  const { session, cache } = input;
+  if (cache.config?.of !== talos.configDigest) {
+    const text = (await session.talos(machine, (client) => client.configuration('active'))).config.expose();
+    if (digestOf(text) !== talos.configDigest) throw new Error('its config changed while it was read');
+    cache.config = { of: talos.configDigest, value: configKeysOf(text, `the configuration of ${machine.name}`) };
+  }
+  const config = cache.config.value;
+  const file = await readingOf(() => session.talos(machine, (client) => readFile(client, cache)));
+  const process = [talos.bootId, talos.apiServers, file.known && file.value.hash, input.withTokenKeys].join();
+  return { ...config, file, server: await readingOf(() => readServer(input, machine, process)) };
+}
+
+function configKeysOf(text: string, where: string): ConfigKeys {
+  const layout = readLayout(text, where);
+  const { serviceAccount, endpoint } = readMachineConfig(text, where);
+  const issuer = serviceAccount?.issuerUrl;
+  const host = URL.parse(issuer ?? '')?.hostname ?? '';
+  const isOwn = host === URL.parse(endpoint ?? '')?.hostname || host.startsWith('kubernetes.default');
+  return {
+    layout,
+    layoutDigest: layoutDigest(layout),
+    serviceAccount,
+    digest: hash('sha256', JSON.stringify([layoutDigest(layout), serviceAccount])),
+    externalIssuer: isOwn ? undefined : issuer,
+  };
+}
+
+async function readFile(client: TalosMachine, cache: NodeCache): Promise<NonNullable<NodeCache['file']>> {
+  const bytes = await client.readFile(ENCRYPTION_FILE, { deadlineMs: FILE_DEADLINE_MS });
+  const digest = hash('sha256', bytes);
+  if (cache.file?.hash !== digest) {
+    cache.file = { hash: digest, layoutDigest: layoutDigest(parseEncryptionFile(bytes.toString(), ENCRYPTION_FILE)) };
+  }
+  return cache.file;
+}
+
+async function readServer(
+  { session, clock, cache, withTokenKeys }: NodeInput,
+  machine: MachineObservation,
+  process: string,
+): Promise<ServerKeys> {
+  const { apiServer } = machine;
+  if (apiServer?.known !== true || !apiServer.value.ready) throw new Error('it is not ready');
+  if (apiServer.value.indirect)
+    throw new Error('a key rotation needs a route to each API server, not only to the load balancer');
+  const at = clock.monotonic();
+  if (cache.server?.of === process && at - cache.server.at < SERVER_REUSE_MS) return cache.server.value;
+  const value = await session.kube(machine, async (client) => ({
+    ...(await readServerMetrics(client)),
+    tokenKeys: withTokenKeys ? await readTokenKeys(client) : [],
+  }));
+  cache.server = { of: process, at, value };
+  return value;
+}

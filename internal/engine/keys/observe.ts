@@ -1,0 +1,72 @@
+import { isAtLeast, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { keyStatusOf } from '../../rotation/keys/context.ts';
+import type { KeyMachine, KeyObservation } from '../../rotation/keys/observation.ts';
+import { type MachineObservation, NO_NEEDS } from '../../rotation/observation.ts';
+import { readKeyRecord, readSuppliedKey } from '../../store/key-record.ts';
+import { viaAny } from '../observe/kubernetes.ts';
+import { type Memory, type Observed, type ObserveInput, observe } from '../observe/observe.ts';
+import { readingOf } from '../unknown.ts';
+import { type NodeCache, observeNodeKeys } from './observe-node.ts';
+import { readOldTokens } from './observe-tokens.ts';
+
+/** Lives as long as the run's memory. */
+const caches = new WeakMap<Memory, Map<string, NodeCache>>();
+
+/** Observes the control planes, their keys and the key rotation record. */
+export async function observeKeys(input: ObserveInput): Promise<Observed> {
+  const { ports, session, memory, operation } = input;
+  const { store, clock } = ports;
+  const status = keyStatusOf(operation);
+  const { stage } = operation.status;
+  const base = await observe(input, {
+    role: 'controlplane',
+    needs: { ...NO_NEEDS, controlPlanePods: stage === 'Finalizing' },
+  });
+  const { bundle } = base.state;
+  const record = await readingOf(() => readKeyRecord(store, bundle));
+  const withTokenKeys = ((record.known && record.value?.targets) || status.targets).includes('service-account');
+  const withKeys = (machine: MachineObservation): Promise<KeyMachine> =>
+    observeNodeKeys({ session, clock, cache: cacheOf(memory, machine.name), withTokenKeys }, machine);
+  const machines = await Promise.all(base.observation.machines.map(withKeys));
+
+  const source = isAtLeast(stage, 'Issuing') ? undefined : operation.spec.keyRotation?.keyFrom;
+  const supplied = source && (await readingOf(() => readSuppliedKey(store, source.document)));
+  const tokens =
+    withTokenKeys && needsTokens(operation)
+      ? await viaAny({ session, ask: machines }, (client) => readOldTokens(client, operation, bundle.serviceAccount))
+      : undefined;
+  const earlier = operation.status.keyRotation === undefined ? latestHistory(await store.listOperations()) : [];
+  const observation: KeyObservation = {
+    ...base.observation,
+    ...{ machines, record, supplied, tokens, earlier },
+    bundleSigner: bundle.serviceAccount.fingerprint,
+    now: memory.time.now(operation),
+  };
+  return {
+    ...base,
+    observation,
+    async lookAgain(name) {
+      const machine = await base.lookAgain(name);
+      return machine && withKeys(machine);
+    },
+  };
+}
+
+function cacheOf(memory: Memory, node: string): NodeCache {
+  const nodes = caches.get(memory) ?? new Map<string, NodeCache>();
+  const cache = nodes.get(node) ?? {};
+  caches.set(memory, nodes.set(node, cache));
+  return cache;
+}
+
+/** Listing every pod is costly, so it happens for the plan, and once only tokens keep the old keys in place. */
+function needsTokens({ status: { keyRotation } }: TalosOperation): boolean {
+  if (keyRotation === undefined) return true;
+  const { step, targets, convergedAt, storageVerifiedAt } = keyRotation;
+  return step === 'Promote' && (targets.includes('etcd-encryption') ? storageVerifiedAt : convergedAt) !== undefined;
+}
+
+function latestHistory(operations: readonly TalosOperation[]): KeyObservation['earlier'] {
+  const histories = operations.map(({ status }) => status.keyRotation?.history ?? []);
+  return histories.sort(([a], [b]) => (b?.startedAt ?? '').localeCompare(a?.startedAt ?? ''))[0] ?? [];
+}

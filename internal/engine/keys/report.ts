@@ -1,0 +1,115 @@
+import {
+  isAtLeast,
+  type KeyIdentity,
+  type KeyRotationStatus,
+  type OperationStage,
+} from '../../../api/v1alpha1/index.ts';
+import { cipherFingerprint, type EncryptionLayout } from '../../../pkg/machineconfig/index.ts';
+import type { KeyContext } from '../../rotation/keys/context.ts';
+import { isAt } from '../../rotation/keys/position.ts';
+import { keyedResources, writerFor } from '../../rotation/keys/resources.ts';
+import { whyUnverified } from '../../rotation/keys/rollout.ts';
+import { finalLayout, layoutAt, needsPatch } from '../../rotation/keys/route.ts';
+import { patched, type StatusUpdate, type TypeStatus } from '../operation-type.ts';
+
+type History = KeyRotationStatus['history'];
+
+const HISTORY_LENGTH = 5;
+
+/** The key part of the status after a decision. */
+export function reportKeys(context: KeyContext, update: StatusUpdate): TypeStatus {
+  const { operation, decision, stage, now } = update;
+  const before = operation.status.keyRotation ?? { ...context.status, history: context.observation.earlier };
+  const current = patched(before, update.patch);
+  // From Issuing on, the status names the keys that the record must hold.
+  const isOpen = !isAtLeast(operation.status.stage, 'Issuing');
+  const status: KeyRotationStatus = {
+    ...current,
+    ...(isOpen && keysOf(context)),
+    ...(stage !== operation.status.stage && { stageStartedAt: now }),
+    ...(isProgress(update, before, current) && { lastProgressAt: now }),
+    ...(decision.reason === 'CallFailed' && { failures: (current.failures ?? 0) + 1 }),
+    ...(current.verifiedAt === undefined && {
+      nodes: nodesOf({ ...context, status: current, step: current.step ?? context.step }),
+    }),
+  };
+  if (!status.targets.includes('etcd-encryption')) return { keyRotation: status };
+  const isDone = stage === 'Done';
+  const { reason, message } = decision;
+  return {
+    keyRotation: patched(status, {
+      history: historyOf(status, update),
+      ...(isDone && { activeKey: status.targetKey ?? status.activeKey, targetKey: undefined }),
+    }),
+    conditions: [{ type: 'EtcdDataEncryptionUpToDate', status: isDone ? 'True' : 'False', reason, message }],
+  };
+}
+
+/** Waits, failed calls and repeated rewrite rounds are not progress, so an alert on a stuck rotation fires. */
+function isProgress({ operation, stage }: StatusUpdate, before: KeyRotationStatus, after: KeyRotationStatus): boolean {
+  const milestones = ({ step, restart, convergedAt, storageVerifiedAt }: KeyRotationStatus): string =>
+    [step, restart?.machine, convergedAt, storageVerifiedAt].join();
+  const hasRewritten = after.rewrite?.round === 1 && after.rewrite.done !== before.rewrite?.done;
+  return stage !== operation.status.stage || hasRewritten || milestones(before) !== milestones(after);
+}
+
+function keysOf({ record }: KeyContext): Partial<KeyRotationStatus> {
+  if (record === undefined) return {};
+  const { targets, serviceAccount, encryption } = record;
+  const common = { targets: [...targets], ...(serviceAccount && { serviceAccount }) };
+  if (encryption === undefined) return common;
+  const final = finalLayout(encryption.route);
+  return {
+    ...common,
+    activeKey: writerOf(layoutAt(encryption.route, 'Before')),
+    targetKey: writerOf(final),
+    resources: keyedResources(final),
+    needsPatch: needsPatch(final),
+  };
+}
+
+function writerOf(layout: EncryptionLayout): KeyIdentity {
+  const cipher = writerFor(layout, 'secrets');
+  return { provider: cipher.provider, name: cipher.name, fingerprint: cipherFingerprint(cipher) };
+}
+
+function nodesOf(context: KeyContext): NonNullable<KeyRotationStatus['nodes']> {
+  return context.observation.machines.map(({ name }) => {
+    const node = context.nodes.find((each) => each.name === name);
+    if (node === undefined) return { name, state: 'Unknown' };
+    if (!isAt(context, node, context.step)) return { name, state: 'Pending' };
+    return { name, state: whyUnverified(context, node) === undefined ? 'Success' : 'Deploying' };
+  });
+}
+
+function historyOf(
+  { history, activeKey, targetKey }: KeyRotationStatus,
+  { operation, decision, stage, now }: StatusUpdate,
+): History {
+  if (targetKey === undefined) return history;
+  const { name } = operation.metadata;
+  const state = decision.reason === 'Abandoning' ? 'Interrupted' : stateOf(stage);
+  const ending = (state === 'Completed' || state === 'Interrupted') && { endedAt: now };
+  const [latest, ...older] = history;
+  const isOurs =
+    latest?.operation === name &&
+    (['provider', 'name', 'fingerprint'] as const).every((part) => latest.to[part] === targetKey[part]);
+  if (isOurs) return [{ ...ending, ...latest, state }, ...older];
+  const closed = history.map((entry): History[number] =>
+    entry.endedAt === undefined ? { ...entry, state: 'Interrupted', endedAt: now } : entry,
+  );
+  const entry: History[number] = {
+    operation: name,
+    ...(activeKey && { from: activeKey }),
+    to: targetKey,
+    state,
+    startedAt: now,
+  };
+  return [entry, ...closed].slice(0, HISTORY_LENGTH);
+}
+
+function stateOf(stage: OperationStage): History[number]['state'] {
+  if (stage === 'Done') return 'Completed';
+  if (isAtLeast(stage, 'Rewriting')) return 'Migrating';
+  return stage === 'Issuing' ? 'WritePromote' : 'ReadOnlyDeploy';
+}

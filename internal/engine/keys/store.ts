@@ -1,0 +1,95 @@
+import { KEY_STEPS } from '../../../api/v1alpha1/index.ts';
+import { bundleFingerprint } from '../../../pkg/bundle/index.ts';
+import { type Cipher, cipherLabel, isLocalKey, layoutPatch } from '../../../pkg/machineconfig/index.ts';
+import { ciphersOf, includesCipher } from '../../rotation/keys/adopt.ts';
+import { writerFor } from '../../rotation/keys/resources.ts';
+import { finalLayout, keysLost, layoutAt, needsPatch, type Position } from '../../rotation/keys/route.ts';
+import { startOf } from '../../rotation/keys/steps.ts';
+import { ENCRYPTION_PATCH_DOCUMENT, KEY_RECORD_DOCUMENT } from '../../store/index.ts';
+import { keyRecordText } from '../../store/key-record.ts';
+import { retireKeys } from '../../store/retired-keys.ts';
+import { EffectRefusedError } from '../act/effect-error.ts';
+import type { EffectResult } from '../operation-type.ts';
+import { type KeyActor, nowOf, passed, routeOf, storedRecord } from './actor.ts';
+import { createKeyMaterial } from './material.ts';
+import { objectsNeeding } from './storage.ts';
+
+/** Stores the new keys before any node gets them. An existing record gets a new encryption key and keeps the rest. */
+export async function writeKeyRecord(actor: KeyActor): Promise<void> {
+  const { context, observed, ports } = actor;
+  const { bundle } = observed.state;
+  const earlier = context.record && (await storedRecord(actor));
+  const signer = earlier?.keys['service-account'] ?? (await ports.newSigner?.());
+  const material = await createKeyMaterial(context, bundle, signer);
+  if (earlier?.encryption !== undefined && material.encryption !== undefined) {
+    await refuseIfUsed(
+      actor,
+      keysLost(layoutAt(earlier.encryption.route, 'Add'), layoutAt(material.encryption.route, 'Add')),
+    );
+  }
+  const text = keyRecordText(bundle, material, earlier?.owner ?? actor.owner);
+  await ports.store.writeDocument(KEY_RECORD_DOCUMENT, text, { create: earlier === undefined });
+}
+
+/** Replication into a standby can put objects under a key that no local API server has written with. */
+async function refuseIfUsed(actor: KeyActor, keys: readonly Cipher[]): Promise<void> {
+  const used = await objectsNeeding(actor, keys);
+  if (used !== undefined) throw new EffectRefusedError(`the new key cannot be withdrawn; ${used}`);
+}
+
+/** The last check before keys leave the nodes. If an object still needs one, the rotation returns to the rewrite. */
+export async function releaseKeys(actor: KeyActor, position: Position): Promise<EffectResult> {
+  const route = routeOf(actor);
+  const from = position === 'Before' ? 'Add' : (KEY_STEPS[KEY_STEPS.indexOf(position) - 1] ?? position);
+  const lost = keysLost(layoutAt(route, from), layoutAt(route, position));
+  if (position === 'Before') {
+    await refuseIfUsed(actor, lost);
+  } else {
+    const used = await objectsNeeding(actor, lost);
+    if (used !== undefined) return { found: used, patch: startOf(from) };
+    await saveOldKeys(actor);
+  }
+  const message =
+    lost.length === 0
+      ? 'no encryption key is removed'
+      : `etcd holds 0 objects under ${lost.map(cipherLabel).join(', ')}`;
+  return passed(actor, `Scan of etcd before ${position}`, message, { scannedAt: nowOf(actor) });
+}
+
+/** Snapshots from before the rotation need the old keys. */
+async function saveOldKeys(actor: KeyActor): Promise<void> {
+  const { ports, context } = actor;
+  const route = routeOf(actor);
+  const target = writerFor(finalLayout(route), 'secrets');
+  const old = ciphersOf(layoutAt(route, 'Before'))
+    .filter(isLocalKey)
+    .filter((key) => !includesCipher([target], key));
+  const operation = context.observation.operation.metadata.name;
+  await retireKeys(ports.store, old, { now: ports.clock.now(), operation, keep: context.spec.keepRetiredKeys });
+}
+
+/** Updates the retired keys, the config patch and the bundle. Each write can be repeated. */
+export async function saveKeys(actor: KeyActor): Promise<void> {
+  const { store } = actor.ports;
+  const { bundle } = actor.observed.state;
+  const { keys, encryption, bundleReplaced } = await storedRecord(actor);
+  if (encryption !== undefined) {
+    await saveOldKeys(actor);
+    const layout = finalLayout(encryption.route);
+    if (needsPatch(layout)) await store.writeDocument(ENCRYPTION_PATCH_DOCUMENT, layoutPatch(layout));
+    else await store.removeDocument(ENCRYPTION_PATCH_DOCUMENT);
+  }
+  if (bundleReplaced) return;
+  // A supplied key may be the one that the bundle has already.
+  const { 'etcd-encryption': key, ...others } = keys;
+  const isHeld = [bundle.secretboxEncryptionSecret, bundle.aescbcEncryptionSecret].some(
+    (held) => held && key?.secret.equals(held),
+  );
+  await store.replaceBundle(bundleFingerprint(bundle), isHeld ? others : keys);
+}
+
+/** Removes the record, unless the bundle lacks its keys, and archives or removes the replaced bundle. */
+export async function completeKeys({ ports, context }: KeyActor): Promise<void> {
+  await ports.store.settlePrevious(context.observation.operation.spec.previousBundle);
+  if (context.record?.bundleReplaced) await ports.store.removeDocument(KEY_RECORD_DOCUMENT);
+}

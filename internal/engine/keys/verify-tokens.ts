@@ -1,0 +1,58 @@
+import type { KeyStep } from '../../../api/v1alpha1/index.ts';
+import { acceptsToken, type KubeClient, requestToken } from '../../../pkg/kube/index.ts';
+import { claimsOf, isTokenOf, type ServiceAccountKey, signToken } from '../../../pkg/pki/index.ts';
+import { SIGNER_STAGES } from '../../rotation/keys/position.ts';
+import type { EffectResult } from '../operation-type.ts';
+import { type KeyActor, passed, storedRecord } from './actor.ts';
+
+type Age = 'old' | 'new';
+
+interface Expected {
+  readonly keys: Readonly<Record<Age, ServiceAccountKey>>;
+  readonly signer: Age;
+  readonly acceptsOld: boolean;
+}
+
+/** Verifies on every API server which key signs a fresh token, and the tokens of which keys it accepts. */
+export async function verifyTokens(actor: KeyActor, step: KeyStep): Promise<EffectResult> {
+  const { session, context, observed } = actor;
+  const next = (await storedRecord(actor)).keys['service-account'];
+  if (next === undefined) throw new Error('this rotation does not change the service-account key');
+  const expected: Expected = {
+    keys: { old: observed.state.bundle.serviceAccount, new: next },
+    signer: step === 'Add' ? 'old' : 'new',
+    acceptsOld: SIGNER_STAGES[step] !== 'Dropping',
+  };
+  const times: number[] = [];
+  for (const node of context.nodes)
+    times.push(await session.kube(node, (client) => check(client, node.name, expected)));
+  const names = context.nodes.map(({ name }) => name).join(', ');
+  const message = `the API servers on ${names} sign with the ${expected.signer} key, accept tokens of the new key and ${expected.acceptsOld ? 'accept' : 'reject'} tokens of the old key`;
+  return passed(
+    actor,
+    `Tokens after ${step}`,
+    message,
+    step === 'Promote' ? { signingSince: new Date(Math.max(...times)).toISOString() } : {},
+  );
+}
+
+/**
+ * The two test tokens repeat a fresh token's claims, so only the key can be the reason for a rejection. Returns the
+ * API server's time, which is the clock that pods are created by.
+ */
+async function check(client: KubeClient, node: string, { keys, signer, acceptsOld }: Expected): Promise<number> {
+  const fresh = await requestToken(client, 'default', 'default');
+  if (!isTokenOf(fresh, keys[signer]))
+    throw new Error(`the API server on ${node} does not sign with the ${signer} key`);
+  const claims = claimsOf(fresh);
+  const trials = [
+    { what: 'its own fresh token', token: fresh, isValid: true },
+    { what: 'a token of the new key', token: signToken(claims, keys.new), isValid: true },
+    { what: 'a token of the old key', token: signToken(claims, keys.old), isValid: acceptsOld },
+  ];
+  for (const { what, token, isValid } of trials) {
+    if ((await acceptsToken(client, token)) !== isValid)
+      throw new Error(`the API server on ${node} ${isValid ? 'rejects' : 'still accepts'} ${what}`);
+  }
+  return Number(claims.iat) * 1_000;
+}

@@ -1,0 +1,86 @@
+import {
+  type Cipher,
+  cipherId,
+  cipherLabel,
+  type EncryptionLayout,
+  type LayoutRule,
+} from '../../../pkg/machineconfig/index.ts';
+
+/** The nodes' encryption configs, or the request, allow no safe rotation. */
+export class KeyConflictError extends Error {
+  override readonly name: string = 'KeyConflictError';
+}
+
+/** The encryption layout of one control plane. */
+export interface NodeLayout {
+  readonly name: string;
+  readonly layout: EncryptionLayout;
+}
+
+/**
+ * Merges the control planes' layouts, which differ if a manual rotation was left unfinished. The result reads with
+ * every key of every node and writes with a key that all of them have, so nodes can take it in any order.
+ */
+export function adoptLayouts(nodes: readonly NodeLayout[]): EncryptionLayout {
+  const [first] = nodes;
+  if (first === undefined) throw new KeyConflictError('no control plane was found');
+  const other = nodes.find(({ layout }) => resourcesText(layout) !== resourcesText(first.layout));
+  if (other !== undefined) {
+    throw new KeyConflictError(
+      `${first.name} has encryption rules for ${resourcesText(first.layout)}, but ${other.name} for ${resourcesText(other.layout)}`,
+    );
+  }
+  refuseSharedNames(nodes.flatMap(({ name, layout }) => ciphersOf(layout).map((cipher) => ({ holder: name, cipher }))));
+  return first.layout.map(({ resources }, index) =>
+    mergeRule(
+      resources,
+      nodes.map(({ layout }) => layout[index]?.ciphers ?? []),
+    ),
+  );
+}
+
+function mergeRule(resources: readonly string[], lists: readonly (readonly Cipher[])[]): LayoutRule {
+  const writers = lists.flatMap((list) => list.slice(0, 1));
+  const shared = writers.filter((each) => lists.every((list) => includesCipher(list, each)));
+  const writer = shared.find(({ provider }) => provider !== 'identity') ?? shared[0];
+  if (writer !== undefined) return { resources, ciphers: distinct([writer, ...lists.flat()]) };
+  throw new KeyConflictError(
+    `the control planes write ${resources.join(', ')} with ${distinct(writers).map(cipherLabel).join(' and ')}, and none of these keys is on all of them`,
+  );
+}
+
+/** A ciphertext names its key but not the key's bytes, so one name must mean one key. */
+export function refuseSharedNames(held: readonly { readonly holder: string; readonly cipher: Cipher }[]): void {
+  for (const { holder, cipher } of held) {
+    const other = held.find((each) => clashes(each.cipher, cipher));
+    if (other !== undefined) {
+      throw new KeyConflictError(
+        `${cipherLabel(cipher)} names one key in ${holder} and a different key in ${other.holder}`,
+      );
+    }
+  }
+}
+
+/** Whether two different keys have the same name. */
+export function clashes(a: Cipher, b: Cipher): boolean {
+  return cipherLabel(a) === cipherLabel(b) && cipherId(a) !== cipherId(b);
+}
+
+/** Whether the list has this key under this name. */
+export function includesCipher(list: readonly Cipher[], cipher: Cipher): boolean {
+  return list.map(cipherId).includes(cipherId(cipher));
+}
+
+/** Each cipher once, at its first position. */
+export function distinct(ciphers: readonly Cipher[]): Cipher[] {
+  return [...new Map(ciphers.map((cipher) => [cipherId(cipher), cipher])).values()];
+}
+
+/** Every cipher of a layout, once. */
+export function ciphersOf(layout: EncryptionLayout): Cipher[] {
+  return distinct(layout.flatMap(({ ciphers }) => ciphers));
+}
+
+function resourcesText(layout: EncryptionLayout): string {
+  return layout.map(({ resources }) => `[${resources.join(', ')}]`).join(', ');
+}

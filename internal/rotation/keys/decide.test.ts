@@ -1,0 +1,185 @@
+import { describe, expect, it } from 'vitest';
+import {
+  KEY_TARGETS,
+  type KeyRotationSpec,
+  type KeyRotationStatus,
+  type KeyStage,
+} from '../../../api/v1alpha1/index.ts';
+import { layoutDigest } from '../../../pkg/machineconfig/index.ts';
+import { createEncryptionKey, type Fingerprint } from '../../../pkg/pki/index.ts';
+import { ago, anObservation } from '../../../test/builders/rotation.ts';
+import { keyContextOf } from './context.ts';
+import { decideKeys } from './decide.ts';
+import { memberOf, whyNotRetirable } from './membership.ts';
+import type { KeyMachine, KeyObservation, NodeKeys, ServerKeys } from './observation.ts';
+import { PLACEHOLDER } from './preflight.ts';
+import { layoutAt, planRoute, routeRequest } from './route.ts';
+
+const [OLD, NEW] = ['old' as Fingerprint, 'new' as Fingerprint];
+const route = planRoute(
+  [{ resources: ['secrets'], ciphers: [createEncryptionKey('secretbox', 'key2')] }],
+  {},
+  { secret: PLACEHOLDER, readKeys: [] },
+);
+const TARGET = {
+  provider: 'secretbox',
+  name: 'key2',
+  fingerprint: '66687aadf862bd776c8fc18b8e9f8e20089714856ee233b3902a591d0d5f2925',
+};
+const SIGNERS = { Before: [OLD], Add: [OLD, NEW], Promote: [NEW, OLD] } as const;
+
+function keysAt(position: keyof typeof SIGNERS, server: Partial<ServerKeys> = {}): NodeKeys {
+  const layout = layoutAt(route, position);
+  const [issuer, ...accepted] = SIGNERS[position];
+  return {
+    layout,
+    layoutDigest: layoutDigest(layout),
+    digest: position,
+    serviceAccount: { shape: 'typed', issuer, accepted, issuerUrl: undefined },
+    externalIssuer: undefined,
+    file: { known: true, value: { hash: position, layoutDigest: layoutDigest(layout) } },
+    server: {
+      known: true,
+      value: {
+        version: 'v1.36.3',
+        startedAt: 100,
+        configHash: position,
+        staleTokens: 0,
+        tokenKeys: SIGNERS[position],
+        ...server,
+      },
+    },
+  };
+}
+
+/** Three healthy control planes; cp1 has the keys `first`, and the others `rest`. */
+function seen(
+  stage: KeyStage,
+  [first, rest]: [NodeKeys, NodeKeys],
+  status: Partial<KeyRotationStatus> = {},
+  spec: KeyRotationSpec = {},
+): KeyObservation {
+  const { operation, ...base } = anObservation({ controlPlanes: 3, workers: 0 });
+  const common = { targets: [...KEY_TARGETS], serviceAccount: { old: OLD, new: NEW } };
+  const encryption = { route, request: routeRequest({}), origins: [], superseded: [] };
+  const keyRotation: KeyRotationStatus = {
+    ...common,
+    targetKey: TARGET,
+    applied: [],
+    inFlight: [],
+    history: [],
+    stageStartedAt: ago(5),
+    ...status,
+  };
+  const observation: KeyObservation = {
+    ...base,
+    operation: {
+      ...operation,
+      spec: { ...operation.spec, type: 'KeyRotation', keyRotation: spec },
+      status: { ...operation.status, stage, keyRotation },
+    },
+    machines: base.machines.map((machine, index) => ({
+      ...machine,
+      keys: { known: true, value: index === 0 ? first : rest },
+    })),
+    record: {
+      known: true,
+      value:
+        stage === 'Pending'
+          ? undefined
+          : { ...common, encryption, owner: operation.metadata.uid, bundleReplaced: false },
+    },
+    tokens: {
+      known: true,
+      value: { secrets: [], holders: [{ owner: 'default/Pod/web', pods: 1, restartable: false, lifetimes: [3_607] }] },
+    },
+    ...{ supplied: undefined, bundleSigner: OLD, earlier: [] },
+  };
+  keyRotation.members = keyContextOf(observation).nodes.map((node) => ({ ...memberOf(node), kubernetes: 'v1.36.3' }));
+  return observation;
+}
+
+function decided(observation: KeyObservation): string {
+  const { kind, reason, message } = decideKeys(observation);
+  return `${kind} ${reason}: ${message}`;
+}
+
+describe('decideKeys', () => {
+  it.each([
+    ['v1.34.0', 'v1.34.0', 'act KeysStored'],
+    ['v1.33.9', 'v1.33.9', 'blocked KubernetesUnsupported'],
+    ['v1.35.0', 'v1.34.0', 'blocked KubernetesUnsupported'],
+  ])('starts on Kubernetes %s and %s with %s', (a, b, expected) => {
+    expect(decided(seen('Pending', [keysAt('Before', { version: a }), keysAt('Before', { version: b })]))).toContain(
+      expected,
+    );
+  });
+
+  it.each<[Partial<ServerKeys>, RegExp]>([
+    [{}, /^act ReadOnlyDeploy: .* on cp2/],
+    [{ configHash: 'Before' }, /^wait .*cp1: .*not loaded the current encryption config/],
+    [{ configHash: undefined }, /^wait .*cp1: .*last_config_info/],
+    [{ startedAt: undefined }, /^wait .*cp1: .*process_start_time_seconds/],
+    [{ tokenKeys: [OLD] }, /^wait .*cp1: .*service-account keys/],
+    [{ version: 'v1.37.0' }, /^blocked MembershipChanged: an upgrade is in progress/],
+  ])('verifies cp1, which reports %j, before it changes cp2', (server, expected) => {
+    expect(decided(seen('Accepting', [keysAt('Add', server), keysAt('Before')]))).toMatch(expected);
+  });
+
+  it("does not overwrite someone else's keys", () => {
+    expect(decided(seen('Accepting', [{ ...keysAt('Before'), layoutDigest: 'other' }, keysAt('Before')]))).toContain(
+      'blocked ForeignConfiguration',
+    );
+  });
+
+  it('blocks if the record holds another key than the status', () => {
+    const status = { step: 'Promote', targetKey: { ...TARGET, fingerprint: 'other' } } as const;
+    expect(decided(seen('Issuing', [keysAt('Add'), keysAt('Add')], status))).toContain('blocked RecordLost');
+  });
+
+  it.each<[KeyRotationSpec, string]>([
+    [{}, 'wait WaitingApproval'],
+    [{ tokenOverlapSeconds: 600 }, 'wait AwaitingTokens: waiting 540 s'],
+    [{ awaitApproval: false }, 'act WritePromote'],
+  ])('treats an external issuer with %j as %s', (spec, expected) => {
+    const keys = { ...keysAt('Add'), externalIssuer: 'https://oidc.example.com' };
+    expect(decided(seen('Accepting', [keys, keys], { convergedAt: ago(60) }, spec))).toContain(expected);
+  });
+
+  it.each<[number, number, KeyRotationSpec, string]>([
+    [5, 100, {}, 'wait AwaitingTokens: waiting 200 s'],
+    [5, 300, {}, 'act RemovingKeys'],
+    [6, 100, {}, 'blocked OldTokensInUse'],
+    [6, 300, {}, 'act AwaitingTokens'],
+    [6, 100, { oldTokens: 'Invalidate' }, 'act RemovingKeys'],
+  ])('with %i stale token uses, %i s after counting 5, and %j: %s', (staleTokens, seconds, spec, expected) => {
+    const status = {
+      step: 'Promote',
+      convergedAt: ago(4_000),
+      storageVerifiedAt: ago(3_900),
+      staleTokens: { count: 5, since: ago(seconds) },
+    } as const;
+    expect(decided(seen('Rewriting', [keysAt('Promote', { staleTokens }), keysAt('Promote')], status, spec))).toContain(
+      expected,
+    );
+  });
+});
+
+describe('whyNotRetirable', () => {
+  const silent = { known: false, why: 'unreachable', message: 'no route' } as const;
+  const lost = { talos: silent, keys: silent, node: silent };
+
+  it.each<[string | undefined, Record<string, Partial<KeyMachine>>, KeyRotationSpec]>([
+    [undefined, { cp3: lost }, {}],
+    ['its Talos API still answers', { cp3: { ...lost, talos: { ...silent, why: 'untrusted' } } }, {}],
+    ['its Node is still Ready', { cp3: { talos: silent } }, {}],
+    ['only 1 of 3 etcd members are ready', { cp3: lost, cp2: { apiServer: silent } }, {}],
+    ['cp2 is still being removed', { cp3: lost }, { retiredNodes: ['cp2'] }],
+  ])('says of cp3: %s', (expected, changes, spec) => {
+    const healthy = seen('Issuing', [keysAt('Add'), keysAt('Add')], {}, spec);
+    const machines = healthy.machines.map((machine) => ({ ...machine, ...changes[machine.name] }));
+    expect(whyNotRetirable(keyContextOf({ ...healthy, machines }), 'cp3')).toEqual(
+      expected && expect.stringContaining(expected),
+    );
+  });
+});

@@ -1,0 +1,51 @@
+import type { KeyStep } from '../../../api/v1alpha1/index.ts';
+import type { Position } from './route.ts';
+
+/** The effects that only key rotations have. */
+export type KeyEffect =
+  /** Creates the new keys, or replaces the target during Accepting. */
+  | { readonly kind: 'write-key-record' }
+  | { readonly kind: 'write-fixture' }
+  | { readonly kind: 'remove-fixture' }
+  | { readonly kind: 'apply-keys'; readonly machine: string; readonly position: Position }
+  /** Rewrites stored objects for a few seconds. */
+  | { readonly kind: 'rewrite-objects'; readonly step: KeyStep }
+  | { readonly kind: 'verify-tokens'; readonly step: KeyStep }
+  | { readonly kind: 'verify-storage'; readonly step: KeyStep }
+  /** Confirms in etcd that no object needs the keys that this position removes, and keeps a copy of the old ones. */
+  | { readonly kind: 'release-keys'; readonly position: Position }
+  | { readonly kind: 'retire-node'; readonly machine: string; readonly memberId: string };
+
+/** What a key effect does, in words. */
+export function wordsForKeyEffect(effect: KeyEffect): string {
+  switch (effect.kind) {
+    case 'write-key-record':
+      return 'create the new keys and store them';
+    case 'write-fixture':
+      return 'write a test Secret under the current key';
+    case 'remove-fixture':
+      return 'delete the test Secrets';
+    case 'apply-keys':
+      return `${STEP_WORDS[effect.position]} on ${effect.machine}`;
+    case 'rewrite-objects':
+      return 'rewrite stored objects with the new key';
+    case 'verify-tokens':
+      return 'check tokens of the old and the new key on every API server';
+    case 'verify-storage':
+      return 'read and write a Secret through every API server, and check the key of every object in etcd';
+    case 'release-keys':
+      return 'check in etcd that no object needs the keys to be removed';
+    case 'retire-node':
+      return `remove ${effect.machine} from etcd and Kubernetes`;
+  }
+}
+
+/** What moving a node to each position does. */
+export const STEP_WORDS: Readonly<Record<Position, string>> = {
+  Before: 'remove the new keys',
+  Add: 'add the new keys for reading',
+  Promote: 'switch to the new keys',
+  Remove: 'remove the old keys',
+  PromoteFinalName: "switch to the new encryption key's final name",
+  RemoveTemporaryName: 'remove the temporary key name',
+};

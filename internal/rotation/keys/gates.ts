@@ -1,0 +1,62 @@
+import { cipherLabel } from '../../../pkg/machineconfig/index.ts';
+import { firstBlocker } from '../context.ts';
+import type { Blocker } from '../decision.ts';
+import { controlPlanePodsReady } from '../gates/control-plane-pods-ready.ts';
+import { everyMachineKnown } from '../gates/every-machine-known.ts';
+import { BEFORE_CHANGE } from '../gates/index.ts';
+import { ciphersOf } from './adopt.ts';
+import type { KeyContext, KeyNode } from './context.ts';
+import { indexesOf } from './position.ts';
+
+/** Every control plane answered, and its keys could be read. */
+export function everyNodeRead({ shared, observation }: KeyContext): Blocker | undefined {
+  const unread = observation.machines.flatMap(({ name, keys }): Blocker[] =>
+    keys.known
+      ? []
+      : [{ reason: 'MachineUnknown', message: `cannot read the keys of ${name}: ${keys.message}`, machines: [name] }],
+  );
+  return everyMachineKnown(shared) ?? unread[0];
+}
+
+/** Every control plane has a config of this rotation. Someone else's change is reported, never overwritten. */
+export function noForeignKeys(context: KeyContext): Blocker | undefined {
+  const node = context.nodes.find((each) => indexesOf(context, each).length === 0);
+  if (node === undefined) return undefined;
+  const { layout, serviceAccount } = node.keys.value;
+  return {
+    reason: 'ForeignConfiguration',
+    message: `the keys of ${node.name} match no step of this rotation: it has ${ciphersOf(layout).map(cipherLabel).join(', ')} and signs tokens with ${serviceAccount?.issuer.slice(0, 12) ?? 'no key'}`,
+  };
+}
+
+/** etcd has exactly its members, and the API servers and Nodes are ready, except on nodes that need a config to recover. */
+export function clusterHealthy({ shared }: KeyContext, except: readonly KeyNode[] = []): Blocker | undefined {
+  return firstBlocker(BEFORE_CHANGE, { ...shared, leftBehind: new Set(except.map(({ name }) => name)) });
+}
+
+/** The control plane pods are Ready. Those of a retired node stay listed until Kubernetes collects them. */
+export function survivingPodsReady({ shared, observation, nodes }: KeyContext): Blocker | undefined {
+  const unready = observation.kubernetes.unreadyControlPlanePods;
+  const isOnSurvivor = (pod: string): boolean => nodes.some(({ name }) => pod.endsWith(`-${name}`));
+  return unready?.known && !unready.value.some(isOnSurvivor) ? undefined : controlPlanePodsReady(shared);
+}
+
+/** Why a node's API server is not verified to run with the keys in the node's config. */
+export function whyNotLoaded({ targets, record }: KeyContext, node: KeyNode): string | undefined {
+  const { file, server, layoutDigest, serviceAccount } = node.keys.value;
+  if (!server.known) return `cannot query its API server: ${server.message}`;
+  const { configHash, startedAt, tokenKeys } = server.value;
+  if (startedAt === undefined) return 'its API server does not report process_start_time_seconds';
+  if (targets.includes('etcd-encryption')) {
+    if (!file.known) return `cannot read its encryption config: ${file.message}`;
+    if (file.value.layoutDigest !== layoutDigest) return 'Talos has not written the encryption config yet';
+    if (configHash === undefined)
+      return 'its API server does not report apiserver_encryption_config_controller_last_config_info';
+    if (configHash !== file.value.hash) return 'its API server has not loaded the current encryption config';
+  }
+  const configured: readonly (string | undefined)[] = [serviceAccount?.issuer, ...(serviceAccount?.accepted ?? [])];
+  const differs = Object.values(record?.serviceAccount ?? {}).some(
+    (key) => configured.includes(key) !== tokenKeys.includes(key),
+  );
+  return differs ? 'its API server has not loaded the current service-account keys' : undefined;
+}

@@ -1,0 +1,93 @@
+import type { KeyRotationStatus, KeyTarget } from '../../../api/v1alpha1/index.ts';
+import type { EncryptionLayout, ServiceAccountView } from '../../../pkg/machineconfig/index.ts';
+import type { MachineObservation, Observation, Reading, StaleWorkload } from '../observation.ts';
+import type { NewKey, Route } from './route.ts';
+
+/** What a running API server reports about itself. */
+export interface ServerKeys {
+  /** For example `v1.37.2`. */
+  readonly version: string;
+  /** Seconds since the epoch. */
+  readonly startedAt: number | undefined;
+  /** SHA-256 of the encryption config that it loaded. */
+  readonly configHash: string | undefined;
+  /** Requests with a token that the client should have reloaded. */
+  readonly staleTokens: number;
+  /** Fingerprints of the service-account keys in its JWKS. Read only if that key is a target. */
+  readonly tokenKeys: readonly string[];
+}
+
+/** The keys in a control plane's machine config. */
+export interface ConfigKeys {
+  readonly layout: EncryptionLayout;
+  readonly layoutDigest: string;
+  readonly serviceAccount: ServiceAccountView | undefined;
+  /** Changes with either kind of key. */
+  readonly digest: string;
+  /** The token issuer, if it is not the cluster's own endpoint. */
+  readonly externalIssuer: string | undefined;
+}
+
+/** A control plane's keys on their way from the machine config, through a file, into the API server. */
+export interface NodeKeys extends ConfigKeys {
+  readonly file: Reading<{ readonly hash: string; readonly layoutDigest: string }>;
+  readonly server: Reading<ServerKeys>;
+}
+
+/** A control plane during a key rotation. */
+export interface KeyMachine extends MachineObservation {
+  readonly keys: Reading<NodeKeys>;
+}
+
+/** The encryption part of `keyrotation.yaml`. */
+export interface EncryptionPlan {
+  readonly route: Route;
+  /** The `routeRequest` that it was planned for. */
+  readonly request: string;
+  /** Digests of the layouts that the nodes had at the start. */
+  readonly origins: readonly string[];
+  /** Digests of the `Add` layouts of earlier targets. */
+  readonly superseded: readonly string[];
+}
+
+/** What `keyrotation.yaml` says. */
+export interface KeyRecord {
+  /** UID of the operation that wrote it. */
+  readonly owner: string | undefined;
+  readonly targets: readonly KeyTarget[];
+  readonly encryption: EncryptionPlan | undefined;
+  readonly serviceAccount: KeyRotationStatus['serviceAccount'];
+  /** Whether the bundle holds every new key. */
+  readonly bundleReplaced: boolean;
+}
+
+/** A workload whose pods may have a token of the old key. */
+export interface TokenHolder extends StaleWorkload {
+  /** The requested lifetimes of its projected tokens, in seconds. */
+  readonly lifetimes: readonly number[];
+}
+
+/** Where tokens of the old service-account key may be. */
+export interface OldTokens {
+  readonly holders: readonly TokenHolder[];
+  /** Token Secrets, as `namespace/name`. */
+  readonly secrets: readonly string[];
+}
+
+/** One picture of the control planes during a key rotation. Workers hold neither key. */
+export interface KeyObservation extends Observation {
+  readonly machines: readonly KeyMachine[];
+  readonly record: Reading<KeyRecord | undefined>;
+  /** The key that `keyFrom` names. Read until the end of Accepting. */
+  readonly supplied: Reading<NewKey> | undefined;
+  /** Fingerprint of the service-account key in the bundle. */
+  readonly bundleSigner: string;
+  /** The key history of the cluster's previous rotation. */
+  readonly earlier: KeyRotationStatus['history'];
+  readonly tokens: Reading<OldTokens> | undefined;
+}
+
+/** Whether an observation is that of a key rotation. */
+export function isKeyObservation(observation: Observation): observation is KeyObservation {
+  return 'bundleSigner' in observation;
+}

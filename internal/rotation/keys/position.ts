@@ -1,0 +1,48 @@
+import { layoutDigest, type RenderStage } from '../../../pkg/machineconfig/index.ts';
+import type { KeyContext, KeyNode } from './context.ts';
+import type { ConfigKeys, KeyRecord } from './observation.ts';
+import { layoutAt, POSITIONS, type Position } from './route.ts';
+
+/** The positions that this rotation passes through. */
+export function positionsOf(record: Pick<KeyRecord, 'encryption'> | undefined): readonly Position[] {
+  return POSITIONS.slice(0, record?.encryption?.route.length ?? POSITIONS.indexOf('Remove') + 1);
+}
+
+/** The state of the service-account keys at each position. */
+export const SIGNER_STAGES: Readonly<Record<Position, RenderStage | 'Before'>> = {
+  Before: 'Before',
+  Add: 'Accepting',
+  Promote: 'Issuing',
+  Remove: 'Dropping',
+  PromoteFinalName: 'Dropping',
+  RemoveTemporaryName: 'Dropping',
+};
+
+/** Whether a node's config is that of a position. Positions can share a config, as when only a KMS key changes. */
+export function isAt({ record }: KeyContext, { keys }: KeyNode, position: Position): boolean {
+  return record !== undefined && hasLayout(record, keys.value, position) && hasSigner(record, keys.value, position);
+}
+
+function hasLayout({ encryption }: KeyRecord, keys: ConfigKeys, position: Position): boolean {
+  if (encryption === undefined || (position === 'Before' && encryption.origins.includes(keys.layoutDigest)))
+    return true;
+  return layoutDigest(layoutAt(encryption.route, position)) === keys.layoutDigest;
+}
+
+function hasSigner({ serviceAccount: change }: KeyRecord, { serviceAccount }: ConfigKeys, position: Position): boolean {
+  if (change === undefined) return true;
+  const stage = SIGNER_STAGES[position];
+  const [signer, other] =
+    stage === 'Before' || stage === 'Accepting' ? [change.old, change.new] : [change.new, change.old];
+  const overlaps = stage === 'Accepting' || stage === 'Issuing';
+  return serviceAccount?.issuer === signer && serviceAccount.accepted.some((key) => key === other) === overlaps;
+}
+
+/** The indexes in `POSITIONS` that a node's config matches. Empty if someone else changed its keys. */
+export function indexesOf(context: KeyContext, node: KeyNode): number[] {
+  const found = positionsOf(context.record).flatMap((position, index) =>
+    isAt(context, node, position) ? [index] : [],
+  );
+  const isSuperseded = context.record?.encryption?.superseded.includes(node.keys.value.layoutDigest);
+  return found.length === 0 && isSuperseded ? [0] : found;
+}

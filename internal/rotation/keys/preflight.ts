@@ -1,0 +1,110 @@
+import { layoutDigest } from '../../../pkg/machineconfig/index.ts';
+import { Secret } from '../../../pkg/pki/index.ts';
+import { firstBlocker } from '../context.ts';
+import type { Blocker } from '../decision.ts';
+import { configurationsFit } from '../gates/configurations-fit.ts';
+import { noOtherOperation } from '../gates/no-other-operation.ts';
+import { nothingStaged } from '../gates/nothing-staged.ts';
+import { adoptLayouts, KeyConflictError } from './adopt.ts';
+import { firstOf, type KeyContext } from './context.ts';
+import { clusterHealthy, everyNodeRead, noForeignKeys, whyNotLoaded } from './gates.ts';
+import { memberOf } from './membership.ts';
+import type { EncryptionPlan } from './observation.ts';
+import { layoutAt, type NewKey, planRoute, routeRequest } from './route.ts';
+
+/** Stands in for the new key while a route is only checked or shown. */
+export const PLACEHOLDER: NewKey['secret'] = Secret.of('encryption-key', Buffer.alloc(32).toString('base64'));
+
+/** Why the rotation cannot start. */
+export function preflight(context: KeyContext): Blocker | undefined {
+  return firstOf(
+    [
+      ({ shared }) => noOtherOperation(shared),
+      everyNodeRead,
+      talosOverlapsKeys,
+      ({ shared }) => firstBlocker([configurationsFit, nothingStaged], shared),
+      clusterHealthy,
+      kubernetesSupported,
+      ...(context.record === undefined ? [signerInBundle, routeExists] : [noForeignKeys]),
+      keysLoaded,
+    ],
+    context,
+  );
+}
+
+/**
+ * Plans the encryption change for the current spec, with the supplied key or else with `random`.
+ *
+ * @throws {KeyConflictError}
+ */
+export function planEncryption(
+  { observation, nodes, record, spec }: KeyContext,
+  random: NewKey['secret'],
+): EncryptionPlan {
+  const { supplied } = observation;
+  if (supplied?.known === false) throw new KeyConflictError(supplied.message);
+  const earlier = record?.encryption;
+  const before =
+    earlier?.route[0] ?? adoptLayouts(nodes.map(({ name, keys }) => ({ name, layout: keys.value.layout })));
+  return {
+    route: planRoute(before, spec, supplied?.value ?? { secret: random, readKeys: [] }),
+    request: routeRequest(spec),
+    origins: earlier?.origins ?? [...new Set(nodes.map(({ keys }) => keys.value.layoutDigest))],
+    superseded: earlier === undefined ? [] : [...earlier.superseded, layoutDigest(layoutAt(earlier.route, 'Add'))],
+  };
+}
+
+/** The requested encryption change is possible from the nodes' current keys. */
+export function routeExists(context: KeyContext): Blocker | undefined {
+  try {
+    if (context.targets.includes('etcd-encryption')) planEncryption(context, PLACEHOLDER);
+    return undefined;
+  } catch (error) {
+    if (error instanceof KeyConflictError) return { reason: 'KeyConflict', message: error.message };
+    throw error;
+  }
+}
+
+function isOlder(version: string, minor: number): boolean {
+  return Number(/^v?1\.(\d+)/.exec(version)?.[1]) < minor;
+}
+
+function talosOverlapsKeys({ nodes }: KeyContext): Blocker | undefined {
+  const old = nodes.map(memberOf).find(({ talos }) => isOlder(talos, 14));
+  return (
+    old && {
+      reason: 'KeyOverlapUnsupported',
+      message: `${old.name} runs Talos ${old.talos}; key rotation needs an upgrade to Talos 1.14 or later`,
+    }
+  );
+}
+
+function kubernetesSupported({ nodes }: KeyContext): Blocker | undefined {
+  const members = nodes.map(memberOf).filter(({ kubernetes }) => kubernetes !== '');
+  if (members.every(({ kubernetes }) => !isOlder(kubernetes, 34) && kubernetes === members[0]?.kubernetes))
+    return undefined;
+  const found = members.map(({ name, kubernetes }) => `${kubernetes} on ${name}`).join(', ');
+  return {
+    reason: 'KubernetesUnsupported',
+    message: `key rotation needs one Kubernetes version, 1.34 or later; found ${found}`,
+  };
+}
+
+function signerInBundle({ targets, nodes, observation }: KeyContext): Blocker | undefined {
+  if (!targets.includes('service-account')) return undefined;
+  const other = nodes.find(({ keys }) => keys.value.serviceAccount?.issuer !== observation.bundleSigner);
+  return (
+    other && {
+      reason: 'BundleMismatch',
+      message: `${other.name} signs tokens with a service-account key that is not in the bundle`,
+    }
+  );
+}
+
+function keysLoaded(context: KeyContext): Blocker | undefined {
+  for (const node of context.nodes) {
+    const why = whyNotLoaded(context, node);
+    if (why !== undefined) return { reason: 'ApiServerNotReady', message: `${node.name}: ${why}` };
+  }
+  return undefined;
+}

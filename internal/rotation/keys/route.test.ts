@@ -1,0 +1,131 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { type KeyRotationSpec, LOCAL_PROVIDERS } from '../../../api/v1alpha1/index.ts';
+import { type Cipher, cipherLabel, type EncryptionLayout, IDENTITY } from '../../../pkg/machineconfig/index.ts';
+import { createEncryptionKey, type EncryptionKey } from '../../../pkg/pki/index.ts';
+import { adoptLayouts, ciphersOf, clashes, includesCipher } from './adopt.ts';
+import { ciphersFor, writerFor } from './resources.ts';
+import { finalLayout, isRemoval, needsPatch, POSITIONS, planRoute } from './route.ts';
+
+function key(name: string, fill: number, provider: EncryptionKey['provider'] = 'secretbox'): EncryptionKey {
+  return createEncryptionKey(provider, name, (length) => Buffer.alloc(length, fill));
+}
+
+const OLD = key('key2', 1);
+const NEW = { secret: key('new', 7).secret, readKeys: [] };
+const KMS = { provider: 'kms', name: 'vault', endpoint: 'unix:///a.sock' } as const;
+
+function secrets(...ciphers: Cipher[]): EncryptionLayout {
+  return [{ resources: ['secrets'], ciphers }];
+}
+
+function textOf(layout: EncryptionLayout): string {
+  return layout.map(({ resources, ciphers }) => `${resources}=${ciphers.map(cipherLabel).join(' ')}`).join('; ');
+}
+
+describe('planRoute', () => {
+  it('passes through a temporary name and ends on key2', () => {
+    const [temporary, final] = [key('ichor-4bb06f8e4e3a', 7), key('key2', 7)];
+    const route = planRoute(secrets(OLD), {}, NEW);
+
+    expect(route).toEqual(
+      [[OLD], [OLD, temporary], [temporary, OLD], [temporary, final], [final, temporary], [final]].map((each) =>
+        secrets(...each),
+      ),
+    );
+    expect(needsPatch(finalLayout(route))).toBe(false);
+  });
+
+  it.each<[EncryptionLayout, KeyRotationSpec, string, boolean]>([
+    [secrets(IDENTITY), {}, 'secrets=secretbox:key2 identity', false],
+    [secrets(key('key1', 1, 'aescbc')), { provider: 'secretbox' }, 'secrets=secretbox:key2', false],
+    [secrets(KMS), { provider: 'secretbox' }, 'secrets=secretbox:key2', false],
+    [secrets(KMS), {}, 'secrets=kms:vault', true],
+    [
+      secrets(OLD),
+      { kms: KMS, resources: ['configmaps'] },
+      'secrets=kms:vault; configmaps=kms:vault-rule1 identity',
+      true,
+    ],
+    [secrets(key('b', 2), OLD), { keyName: 'c', retainKeys: 1 }, 'secrets=secretbox:c secretbox:b', true],
+    [
+      secrets(OLD),
+      { resources: ['deployments.apps', '*.apps', '*.'] },
+      'secrets=secretbox:key2; *.apps,*.=secretbox:key2 identity',
+      true,
+    ],
+    [
+      [
+        { resources: ['events'], ciphers: [IDENTITY, OLD] },
+        { resources: ['*.*'], ciphers: [OLD] },
+      ],
+      { resources: ['configmaps'] },
+      'events=identity; *.*=secretbox:key2',
+      true,
+    ],
+  ])('reaches the expected final layout (%#)', (before, spec, expected, isPatched) => {
+    const final = finalLayout(planRoute(before, spec, NEW));
+    expect([textOf(final), needsPatch(final)]).toEqual([expected, isPatched]);
+  });
+
+  it.each<[string, EncryptionLayout, KeyRotationSpec]>([
+    ['does not allow events.events.k8s.io', secrets(OLD), { resources: ['events.events.k8s.io'] }],
+    ['needs the name and endpoint', secrets(OLD), { provider: 'kms' }],
+    ['in use with another endpoint', secrets(KMS), { kms: { ...KMS, endpoint: 'unix:///b.sock' } }],
+    [
+      'leaves configmaps unencrypted',
+      [...secrets(OLD), { resources: ['*.'], ciphers: [IDENTITY] }],
+      { resources: ['configmaps'] },
+    ],
+  ])('refuses a request with "%s"', (message, before, spec) => {
+    expect(() => planRoute(before, spec, NEW)).toThrow(message);
+  });
+
+  it('lets neighbouring steps read each other, and takes keys away only in removals', () => {
+    const befores = fc.shuffledSubarray<Cipher>([OLD, key('b', 2), key('key1', 3, 'aescbc'), KMS, IDENTITY], {
+      minLength: 1,
+    });
+    const specs = fc.record({
+      provider: fc.constantFrom(...LOCAL_PROVIDERS),
+      keyName: fc.constantFrom(undefined, 'key2', 'b', 'c'),
+      retainKeys: fc.nat(3),
+      resources: fc.subarray(['configmaps', '*.', '*.*']),
+    });
+    const property = fc.property(
+      befores,
+      specs,
+      fc.constantFrom('secrets', 'configmaps'),
+      (ciphers, spec, resource) => {
+        const route = planRoute(secrets(...ciphers), spec, NEW);
+        const reads = (layout: EncryptionLayout, cipher: Cipher): boolean =>
+          includesCipher([writerFor(layout, resource), ...ciphersFor(layout, resource)], cipher);
+        route.reduce((previous, next, index) => {
+          expect(reads(previous, writerFor(next, resource)) && reads(next, writerFor(previous, resource))).toBe(true);
+          expect(isRemoval(POSITIONS[index]) || ciphersFor(previous, resource).every((each) => reads(next, each))).toBe(
+            true,
+          );
+          expect(ciphersOf(next).some((a, _, all) => all.some((b) => clashes(a, b)))).toBe(false);
+          return next;
+        });
+      },
+    );
+    fc.assert(property, { seed: 17, numRuns: 200 });
+  });
+});
+
+describe('adoptLayouts', () => {
+  const adopt = (...layouts: EncryptionLayout[]): EncryptionLayout =>
+    adoptLayouts(layouts.map((layout, index) => ({ name: `cp${index + 1}`, layout })));
+
+  it('reads with every key and writes with one that all nodes have', () => {
+    expect(adopt(secrets(key('b', 2), OLD), secrets(OLD))).toEqual(secrets(OLD, key('b', 2)));
+  });
+
+  it.each([
+    ['names one key in cp1 and a different key in cp2', secrets(key('key2', 2))],
+    ['none of these keys is on all of them', secrets(key('renamed', 1))],
+    ['but cp2 for [*.*]', [{ resources: ['*.*'], ciphers: [OLD] }]],
+  ])('refuses nodes with "%s"', (message, other) => {
+    expect(() => adopt(secrets(OLD), other)).toThrow(message);
+  });
+});

@@ -1,0 +1,96 @@
+import { createPublicKey, hash, type KeyObject, verify } from 'node:crypto';
+import { parseAllDocuments } from 'yaml';
+import { parseServiceAccountKey, type ServiceAccountKey, signToken } from '../../pkg/pki/index.ts';
+import { type StorageKey, storageRulesOf } from './encryption.ts';
+import { KUBERNETES_VERSION } from './kube/nodes.ts';
+import type { ApiReply, ApiRequest } from './kube/request.ts';
+import { once } from './kube/shared.ts';
+import type { ApiServer, SimMachine } from './machine.ts';
+import type { World } from './world.ts';
+
+/** Where Talos writes the encryption config of kube-apiserver. */
+export const ENCRYPTION_FILE = '/system/secrets/kubernetes/kube-apiserver/encryptionconfig.yaml';
+
+const TOKEN_PATH = /^\/api\/v1\/namespaces\/([^/]+)\/serviceaccounts\/([^/]+)\/token$/;
+
+/** The contents of `ENCRYPTION_FILE` for a machine config. */
+export function encryptionFileOf(config: string): string {
+  const resources = storageRulesOf(config).map(({ resources, keys }) => ({
+    resources,
+    providers: keys.map(providerOf),
+  }));
+  return JSON.stringify({ apiVersion: 'v1', kind: 'EncryptionConfig', resources });
+}
+
+function providerOf({ provider, name, secret }: StorageKey): object {
+  if (provider === 'kms') return { kms: { apiVersion: 'v2', name, endpoint: secret } };
+  return { [provider]: provider === 'identity' ? {} : { keys: [{ name, secret }] } };
+}
+
+/** Answers the requests that depend on the keys an API server started with: metrics, JWKS and tokens. */
+export function answerWithKeys(
+  world: World,
+  { plane }: SimMachine,
+  { method, path, body }: ApiRequest,
+): ApiReply | undefined {
+  if (plane === undefined) return undefined;
+  const server = plane.apiServer;
+  if (path === '/metrics') return { status: 200, body: metricsOf(server) };
+  if (path === '/openid/v1/jwks') {
+    return {
+      status: 200,
+      body: JSON.stringify({ keys: publicKeysOf(server).map((key) => key.export({ format: 'jwk' })) }),
+    };
+  }
+  if (method !== 'POST') return undefined;
+  const { spec = {} } = Object(body) as { spec?: { token?: string; expirationSeconds?: number } };
+  if (path === '/apis/authentication.k8s.io/v1/tokenreviews')
+    return created('TokenReview', { authenticated: isSignedFor(server, spec.token ?? '') });
+  const [, namespace, account] = TOKEN_PATH.exec(path) ?? [];
+  if (account === undefined) return undefined;
+  const iat = Math.floor(world.clock.now() / 1_000);
+  const claims = {
+    sub: `system:serviceaccount:${namespace}:${account}`,
+    iat,
+    exp: iat + (spec.expirationSeconds ?? 3_600),
+  };
+  return created('TokenRequest', { token: signToken(claims, tokenKeysOf(server.config).signer).expose() });
+}
+
+function created(kind: string, status: object): ApiReply {
+  return { status: 201, body: { apiVersion: 'authentication.k8s.io/v1', kind, status } };
+}
+
+function metricsOf({ config, startedAt }: ApiServer): string {
+  return [
+    `apiserver_encryption_config_controller_last_config_info{hash="sha256:${hash('sha256', encryptionFileOf(config))}"} 1`,
+    `kubernetes_build_info{git_version="${KUBERNETES_VERSION}"} 1`,
+    `process_start_time_seconds ${startedAt / 1_000}`,
+    '',
+  ].join('\n');
+}
+
+const tokenKeysOf = once((config): { readonly signer: ServiceAccountKey; readonly accepted: readonly string[] } => {
+  const documents = parseAllDocuments(config).map((document) => document.toJS());
+  const typed = documents.find((each) => each?.kind === 'KubeServiceAccountConfig');
+  const legacy = documents.find((each) => each?.cluster?.serviceAccount)?.cluster.serviceAccount;
+  const signer = parseServiceAccountKey(typed?.issuer.privateKey ?? atob(legacy.key));
+  return { signer, accepted: [signer.publicKey, ...(typed?.accepted?.publicKeys ?? [])] };
+});
+
+function publicKeysOf({ config }: ApiServer): KeyObject[] {
+  return tokenKeysOf(config).accepted.map((pem) => createPublicKey(pem.replaceAll('EC PUBLIC', 'PUBLIC')));
+}
+
+/** Only the signature is checked. */
+function isSignedFor(server: ApiServer, token: string): boolean {
+  const [header, claims, signature = ''] = token.split('.');
+  return publicKeysOf(server).some((key) =>
+    verify(
+      'sha256',
+      Buffer.from(`${header}.${claims}`),
+      { key, dsaEncoding: 'ieee-p1363' },
+      Buffer.from(signature, 'base64url'),
+    ),
+  );
+}

@@ -1,0 +1,47 @@
+import { createPublicKey, type JsonWebKeyInput, sign, verify } from 'node:crypto';
+import { type Fingerprint, sha256 } from './certificate.ts';
+import { keyObjectOf } from './private-key.ts';
+import { Secret } from './secret.ts';
+import type { ServiceAccountKey } from './service-account-key.ts';
+
+/** A service-account token: a signed JWT. */
+export type Token = Secret<'bearer-token'>;
+
+const CURVE_ALGORITHMS: Readonly<Record<string, string>> = {
+  prime256v1: 'ES256',
+  secp384r1: 'ES384',
+  secp521r1: 'ES512',
+};
+
+function schemeOf({ privateKey }: ServiceAccountKey) {
+  const key = keyObjectOf(privateKey);
+  const alg = CURVE_ALGORITHMS[key.asymmetricKeyDetails?.namedCurve ?? ''] ?? 'RS256';
+  return { alg, digest: `sha${alg.slice(2)}`, key: { key, dsaEncoding: 'ieee-p1363' as const } };
+}
+
+/** Signs claims as kube-apiserver would with this key. */
+export function signToken(claims: object, signer: ServiceAccountKey): Token {
+  const { alg, digest, key } = schemeOf(signer);
+  const kid = Buffer.from(signer.fingerprint, 'hex').toString('base64url');
+  const signed = [{ alg, kid }, claims]
+    .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
+    .join('.');
+  return Secret.of('bearer-token', `${signed}.${sign(digest, Buffer.from(signed), key).toString('base64url')}`);
+}
+
+/** Whether this key signed the token. The claims are not checked. */
+export function isTokenOf(token: Token, signer: ServiceAccountKey): boolean {
+  const [header, claims, signature = ''] = token.expose().split('.');
+  const { digest, key } = schemeOf(signer);
+  return verify(digest, Buffer.from(`${header}.${claims}`), key, Buffer.from(signature, 'base64url'));
+}
+
+/** The claims of a token whose signature was verified. */
+export function claimsOf(token: Token): Readonly<Record<string, unknown>> {
+  return JSON.parse(Buffer.from(token.expose().split('.')[1] ?? '', 'base64url').toString());
+}
+
+/** The fingerprint of a public key in a JWKS. */
+export function jwkFingerprint(key: JsonWebKeyInput['key']): Fingerprint {
+  return sha256(createPublicKey({ key, format: 'jwk' }).export({ type: 'spki', format: 'der' }));
+}

@@ -1,0 +1,119 @@
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { EXIT_CODES } from '../../../internal/cli/exit-codes.ts';
+import { runCli } from '../../../internal/cli/run-cli.ts';
+import {
+  addSecrets,
+  BRISK,
+  createFaultPlan,
+  createMint,
+  createProcess,
+  createSimConnections,
+  createWorld,
+  powerOff,
+} from '../../../internal/simulator/index.ts';
+import { aCliEnvironment, aFolder, type CliRun, runInProcess } from '../../builders/cli.ts';
+import { aTalosconfig } from '../../builders/talosconfig.ts';
+
+const mint = await createMint(2);
+
+/** A simulated cluster with a real directory. Time passes only while a command sleeps. */
+async function aCluster(controlPlanes: number) {
+  const folder = aFolder();
+  onTestFinished(() => folder[Symbol.dispose]());
+  const world = createWorld({ seed: 1, controlPlanes, workers: 0, mint, timing: BRISK });
+  addSecrets(world, 3);
+  const endpoints = world.planes().map(({ address }) => address);
+  writeFileSync(join(folder.path, 'secrets.yaml'), await mint.bundle().write(), { mode: 0o600 });
+  writeFileSync(
+    join(folder.path, 'talosconfig'),
+    await aTalosconfig(world.bundle.talos, world.clock.now(), { endpoints }),
+    { mode: 0o600 },
+  );
+  const faults = createFaultPlan(world, []);
+  const sleep = (ms: number): Promise<void> => world.clock.run(world.clock.sleep(ms));
+  async function ichor(line: string): Promise<CliRun> {
+    const connections = createSimConnections(world, createProcess('cli'), faults);
+    const { environment, printed, questions } = aCliEnvironment({ directory: folder.path, connections });
+    const code = await runCli(line.split(' '), { ...environment, clock: { ...world.clock, sleep } });
+    return { code, ...printed, questions };
+  }
+  return {
+    world,
+    ichor,
+    sleep,
+    path: folder.path,
+    read: (name: string) => readFileSync(join(folder.path, name), 'utf8'),
+  };
+}
+
+function exited({ code, stdout, stderr }: CliRun, expected: keyof typeof EXIT_CODES = 'ok'): string {
+  expect(code, stderr).toBe(EXIT_CODES[expected].code);
+  return stdout;
+}
+
+describe('ichor cluster rotate-key', () => {
+  it('changes nothing in a dry run, and says what the rotation needs', async () => {
+    const { ichor, world, path } = await aCluster(1);
+    const configs = world.planes().map(({ config }) => config);
+    const { plan, dryRun } = JSON.parse(
+      exited(await ichor('cluster rotate-key --all --provider aescbc --dry-run -o json')),
+    );
+
+    expect(plan).toMatchObject({
+      encryption: { to: 'aescbc:key-<fingerprint>', needsPatch: true, rewrites: 1 },
+      tokenWaitMs: 3_907_000,
+    });
+    expect(dryRun).toHaveLength(3);
+    expect(world.planes().map(({ config }) => config)).toEqual(configs);
+    expect(readdirSync(path)).not.toContain('keyrotation.yaml');
+  });
+
+  it('rotates when it is due, and removes the patch once the bundle is enough again', async () => {
+    const { ichor, path, read, sleep } = await aCluster(1);
+    exited(await ichor('cluster rotate-key --yes --if-older-than 5m --key-name mine --metrics-file ichor.prom'));
+    expect(read('documents/encryption-patch.yaml')).toContain('name: mine');
+    expect(read('ichor.prom')).toMatch(/^ichor_operation_migration_state\{.*state="Completed"\} 1$/m);
+
+    const again = 'cluster rotate-key --yes --if-older-than 5m -o json';
+    expect(JSON.parse(exited(await ichor(again))).end).toBe('not-due');
+    await sleep(300_000);
+    const { history } = JSON.parse(exited(await ichor(again))).operation.status.keyRotation;
+
+    expect(history).toMatchObject([{ to: { name: 'key2' } }, { to: { name: 'mine' } }]);
+    expect(readdirSync(join(path, 'documents'))).not.toContain('encryption-patch.yaml');
+    expect(readdirSync(join(path, 'archive'))).toHaveLength(2);
+  });
+
+  it('stops for approval, and finishes after a lost node is retired', async () => {
+    const { ichor, world, read, sleep } = await aCluster(3);
+    exited(await ichor('cluster rotate-key --yes --await-approval --key-name mine'), 'handoff');
+    exited(await ichor('cluster rotate-key --all'), 'refused');
+    exited(await ichor('cluster rotate-ca --yes'), 'refused');
+    exited(await ichor('operation retire-node --node cp3 --yes'), 'refused');
+    expect(read('audit.jsonl')).toContain('cannot retire cp3: its Talos API still answers');
+
+    powerOff(world, world.find('cp3') ?? expect.unreachable(), undefined);
+    await sleep(120_000);
+    exited(await ichor('operation retire-node --node cp3 --yes'));
+    expect(exited(await ichor('cluster rotate-key --approve'))).toContain('Not rotated: the Talos join token');
+    expect(world.etcd.members).toHaveLength(2);
+  });
+
+  it.each([
+    '--key etcd',
+    '--all --key service-account',
+    '--resources ConfigMaps',
+    '--resources *',
+    '--key-name a:b',
+    '--kms vault',
+    '--retain-keys many',
+    '--rewrite-rate 0',
+    '--if-older-than 7',
+  ])('rejects %s', async (flags) => {
+    const run = await runInProcess(['cluster', 'rotate-key', ...flags.split(' ')]);
+    exited(run, 'usage');
+    expect(run.stderr).toContain(flags.split(' ')[0]);
+  });
+});
