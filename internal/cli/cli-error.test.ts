@@ -21,8 +21,8 @@ describe('explain', () => {
   });
 
   it.each([
-    ['identity', 'directory', 'Name the identity file: --identity FILE.'],
-    ['passphrase', 'directory', 'It is asked for on a terminal, or read from ICHOR_PASSPHRASE.'],
+    ['identity', 'directory', 'Pass the age identity with --identity FILE.'],
+    ['passphrase', 'directory', 'Run in a terminal to be prompted, or set ICHOR_PASSPHRASE.'],
     ['recipient', 'usage', 'Check --recipient. Nothing was written.'],
     ['encrypted', 'directory', undefined],
   ] as const)('says what to give for a bundle that needs something: %s', (kind, exit, advice) => {

@@ -74,20 +74,20 @@ function adviceAbout(error: Error & { readonly kind?: unknown; readonly path?: u
   const isFile = (end: string): boolean => field === undefined && String(path).endsWith(end);
   if (kind === 'missing' && isFile('talosconfig')) {
     // A lost talosconfig is no dead end: the bundle has the CA that issues another one.
-    return 'If it is lost: ichor cluster credentials --endpoint ADDRESS of a control plane makes another one from secrets.yaml.';
+    return 'To issue a new talosconfig from the bundle, run: ichor cluster credentials --endpoint CONTROL_PLANE_ADDRESS';
   }
   if (name === 'StoreError' && kind === 'missing' && isFile('secrets.yaml')) {
-    return 'Name the directory of the cluster with --dir, or make one: ichor cluster import --dir DIRECTORY.';
+    return 'Use --dir for a cluster directory or --cluster for a TalosCluster. To create a directory, run: ichor cluster import --dir DIRECTORY';
   }
-  if (name === 'BundleError' && kind === 'identity') return 'Name the identity file: --identity FILE.';
+  if (name === 'BundleError' && kind === 'identity') return 'Pass the age identity with --identity FILE.';
   if (name === 'BundleError' && kind === 'passphrase')
-    return 'It is asked for on a terminal, or read from ICHOR_PASSPHRASE.';
+    return 'Run in a terminal to be prompted, or set ICHOR_PASSPHRASE.';
   if (name !== 'TalosError') return undefined;
   if (kind === 'untrusted-server') {
-    return 'The machine serves a certificate of another CA than these credentials name: they are of another cluster, or of before a rotation.';
+    return "These credentials do not trust the node's CA. They are out of date or for another cluster.";
   }
   if (kind === 'untrusted-client') {
-    return 'The machine does not take our certificate: it has expired, or is of before a rotation. Beside secrets.yaml, ichor cluster credentials makes a new one.';
+    return 'The node rejected the client certificate. It has expired or predates a rotation. To renew it, run: ichor cluster credentials';
   }
   return undefined;
 }

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'vitest';
 import { checkClusterName, checkLiveName } from '../operations/cluster-name.ts';
-import { explain, OperationError } from './cli-error.ts';
+import { OperationError } from '../operations/error.ts';
+import { explain } from './cli-error.ts';
 
 async function saidBy(check: () => void | Promise<void>) {
   try {
@@ -39,7 +40,7 @@ describe('the name of a cluster', () => {
     assert.equal(await saidBy(() => checkLiveName('seed', { clusterName: async () => 'seed' })), undefined);
     assert.equal(
       (await saidBy(() => checkClusterName('staging', names)))?.message,
-      '"staging" was asked for, and this cluster is "prod" according to its folder and "blue" according to its talosconfig',
+      '"staging" does not match: this cluster is "prod" according to its folder and "blue" according to its talosconfig',
     );
   });
 
@@ -48,8 +49,9 @@ describe('the name of a cluster', () => {
 
     assert.deepEqual(said, {
       exit: 'refused',
-      message: '"prod" was asked for, and this cluster is "seed" according to its control planes',
-      advice: 'Name the directory with --dir, and leave NAME out where it is the right one. Nothing was changed.',
+      message: '"prod" does not match: this cluster is "seed" according to its control planes',
+      advice:
+        'Select the right directory with --dir, or omit NAME if this is the cluster that you meant. Nothing was changed.',
     });
   });
 });

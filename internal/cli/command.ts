@@ -64,7 +64,7 @@ export interface Command {
 /** The option that says where the cluster is; the same everywhere. */
 export const DIRECTORY_OPTION: OptionSpec = {
   flags: '--dir <directory>',
-  summary: 'the cluster directory, which holds secrets.yaml and talosconfig (default: this directory, or ./NAME)',
+  summary: 'cluster directory with the bundle and talosconfig (default: the current directory, or ./NAME)',
   completes: 'directory',
 };
 
@@ -100,15 +100,14 @@ export const VERBOSE_OPTION: OptionSpec = {
 /** The option that takes the lock from a process of which nobody here can tell whether it lives. */
 export const TAKE_OVER_OPTION: OptionSpec = {
   flags: '--take-over',
-  summary: 'take the directory over from a process of which nobody here can tell whether it lives, as on another host',
+  summary: 'take the lock from a process on another host or in another container; make sure that it has exited',
 };
 
 /** Options that open an encrypted secrets.yaml. */
 export const BUNDLE_OPTIONS: readonly OptionSpec[] = [
   {
     flags: '--identity <file>',
-    summary:
-      'age identity that opens an encrypted secrets.yaml; a passphrase is asked for, or read from ICHOR_PASSPHRASE',
+    summary: 'age identity that decrypts the bundle; a passphrase comes from a prompt or ICHOR_PASSPHRASE',
     completes: 'file',
   },
 ];
@@ -116,22 +115,22 @@ export const BUNDLE_OPTIONS: readonly OptionSpec[] = [
 /** The option that names who can open what is encrypted, for commands that run a rotation. */
 export const RECIPIENT_OPTION: OptionSpec = {
   flags: '--recipient <keys>',
-  summary: 'age public keys of everybody for whom secrets.yaml is encrypted, where --identity is not all of them',
+  summary: 'all age recipients of secrets.yaml; required if there are any besides you',
   isList: true,
 };
 
 /** The option that says what becomes of endpoints that nobody here can try at the end. */
 export const UNREACHABLE_OPTION: OptionSpec = {
   flags: '--unreachable-endpoints <choice>',
-  summary: 'at the end, hold for endpoints that this host cannot reach to try old credentials, or report them',
+  summary:
+    'if the final check of old credentials cannot reach an endpoint: wait for it (hold) or finish and list it (report)',
   choices: ['hold', 'report'],
 };
 
 /** The option that names the program which moves storage away around a reboot; `docs/reference/evacuation-hook.md` has its contract. */
 export const EVACUATION_HOOK_OPTION: OptionSpec = {
   flags: '--evacuation-hook <program>',
-  summary:
-    'asked around each reboot, to move storage away and let it back: PROGRAM evacuate NODE, PROGRAM readmit NODE; 0 is done, 75 ask again',
+  summary: 'program that moves storage off a node before each reboot and back afterwards',
   completes: 'file',
 };
 
@@ -162,6 +161,6 @@ export function list(options: OptionValues, name: string): string[] | undefined 
     .split(',')
     .map((each) => each.trim())
     .filter((each) => each !== '');
-  if (words.length === 0) throw new CliError('usage', `--${name} names nothing`);
+  if (words.length === 0) throw new CliError('usage', `--${name} is an empty list`);
   return words;
 }

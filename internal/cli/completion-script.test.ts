@@ -21,7 +21,11 @@ describe('completion in bash', () => {
   it('offers nouns, verbs and options', async () => {
     assert.deepEqual(await offered('cl'), ['cluster']);
     assert.deepEqual(await offered('operation', 'p'), ['pause']);
-    assert.deepEqual(await offered('cluster', 'rotate-ca', '--re'), ['--restart-workloads', '--recipient']);
+    assert.deepEqual(await offered('cluster', 'rotate-ca', '--re'), [
+      '--restart-workloads',
+      '--restart-policy',
+      '--recipient',
+    ]);
   });
 
   it('offers the values of an option', async () => {
@@ -66,7 +70,7 @@ describe('completion in fish and zsh', () => {
     const fish = await runInProcess(['completion', 'fish']);
     const zsh = await runInProcess(['completion', 'zsh']);
 
-    assert.match(fish.stdout, /-a rotate-ca -d 'replace certificate authorities of a cluster while it serves'/);
+    assert.match(fish.stdout, /-a rotate-ca -d 'rotate the CAs of a running cluster'/);
     assert.match(zsh.stdout, /^autoload -U \+X bashcompinit && bashcompinit\n/);
   });
 

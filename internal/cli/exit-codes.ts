@@ -3,30 +3,30 @@
  * script may tell by them what to do next without reading a message.
  */
 export const EXIT_CODES = {
-  ok: { code: 0, meaning: 'done; or, of a dry run or a question, answered' },
-  internal: { code: 1, meaning: 'a mistake in ichor itself; please report it' },
-  usage: { code: 2, meaning: 'the command line is wrong; nothing was done' },
-  declined: { code: 3, meaning: 'a question was answered with no, or could not be asked; nothing was done' },
+  ok: { code: 0, meaning: 'success' },
+  internal: { code: 1, meaning: 'internal error; please report it' },
+  usage: { code: 2, meaning: 'invalid command line; nothing was changed' },
+  declined: { code: 3, meaning: 'a prompt was declined or needed a terminal; nothing was changed' },
   refused: {
     code: 4,
-    meaning: 'the cluster or the operation is not in a state in which this may be done; nothing was done',
+    meaning: 'not allowed in the current state of the cluster or operation; nothing was changed',
   },
   handoff: {
     code: 5,
-    meaning: 'the rotation waits until the new credentials are taken: ichor cluster credentials --acknowledge',
+    meaning:
+      'the rotation is waiting for you to switch to the new credentials: ichor cluster credentials --acknowledge',
   },
-  directory: { code: 6, meaning: 'the cluster directory, or a file in it, cannot be used as it is' },
-  unreachable: { code: 7, meaning: 'a machine or an API server did not answer, or did not do what was asked' },
-  locked: { code: 8, meaning: 'another process works on this cluster directory' },
-  'not-found': { code: 9, meaning: 'no operation of that name' },
+  directory: { code: 6, meaning: 'a file, the cluster directory or the bundle Secret is missing or unusable' },
+  unreachable: { code: 7, meaning: 'a node or an API server is unreachable or rejected a request' },
+  locked: { code: 8, meaning: 'another process holds the lock on this cluster' },
+  'not-found': { code: 9, meaning: 'operation or TalosCluster not found' },
   abandoned: {
     code: 10,
-    meaning:
-      'somebody deleted the operation that was followed: the rotation was abandoned, the old certificate authorities stay',
+    meaning: 'the operation was deleted while you followed it, and was rolled back',
   },
   'check-failed': { code: 11, meaning: 'a check found a problem with the cluster' },
   incomplete: { code: 12, meaning: 'no check failed, but some verification steps were skipped' },
-  detached: { code: 130, meaning: 'interrupted (Ctrl-C); the rotation stands safely, run the command again to go on' },
+  detached: { code: 130, meaning: 'interrupted (Ctrl-C); run the same command to resume' },
 } as const satisfies Record<string, { readonly code: number; readonly meaning: string }>;
 
 /** The name of one way in which `ichor` ends. */

@@ -27,7 +27,7 @@ describe('a file of the cluster directory', () => {
 
     assert.equal(
       await refusalOf(join(folder.path, name), folder.path),
-      `${join(folder.path, name)} is ${name} of the cluster directory, where nothing else is written`,
+      `${join(folder.path, name)} is ${name} in the cluster directory, which Ichor manages`,
     );
   });
 
@@ -65,7 +65,7 @@ describe('a file of the cluster directory', () => {
     ];
 
     assert.deepEqual(
-      named.map((each) => /is (\S+) of/.exec(each ?? '')?.[1]),
+      named.map((each) => /is (\S+) in/.exec(each ?? '')?.[1]),
       ['rotation.yaml', 'archive/new', 'operations/rotate-1.yaml', 'talosconfig'],
     );
     assert.equal(await refusalOf(join(link, 'copy.yaml'), folder.path), undefined);
@@ -83,7 +83,7 @@ describe('ichor cluster rotate-ca', () => {
 
     assert.deepEqual(
       [run.code, run.stderr.split('\n')[0]],
-      [4, `error: ${folder.path}/secrets.yaml is secrets.yaml of the cluster directory, where nothing else is written`],
+      [4, `error: ${folder.path}/secrets.yaml is secrets.yaml in the cluster directory, which Ichor manages`],
     );
     assert.deepEqual(readFileSync(join(folder.path, 'secrets.yaml')), bundle);
   });

@@ -15,8 +15,8 @@ export async function refuseOwnFile(path: string, directory: string): Promise<vo
   if (own === undefined) return;
   throw new CliError(
     'refused',
-    `${path} is ${own} of the cluster directory, where nothing else is written`,
-    'Name another file. Nothing was changed.',
+    `${path} is ${own} in the cluster directory, which Ichor manages`,
+    'Choose another file. Nothing was changed.',
   );
 }
 

@@ -24,7 +24,7 @@ describe('runCli', () => {
       [
         2,
         '',
-        "error: unknown option '--forever'\nichor --help lists the commands, ichor COMMAND --help the options of one.\n",
+        "error: unknown option '--forever'\nRun ichor --help to list the commands, or ichor COMMAND --help for options.\n",
       ],
     );
   });
@@ -46,7 +46,7 @@ describe('runCli', () => {
 
     assert.deepEqual(
       [run.code, run.stderr],
-      [2, `error: ${what} is empty\nGive it a value, or leave it out. Nothing was done.\n`],
+      [2, `error: ${what} is empty\nSet a value or omit it. Nothing was changed.\n`],
     );
   });
 
@@ -77,7 +77,7 @@ describe('runCli', () => {
   it('ends with 2 for a list of nothing', async () => {
     const run = await runInProcess(['cluster', 'rotate-ca', '--ca', ' , ']);
 
-    assert.deepEqual([run.code, run.stderr], [2, 'error: --ca names nothing\n']);
+    assert.deepEqual([run.code, run.stderr], [2, 'error: --ca is an empty list\n']);
   });
 
   it('ends with 2 for a format that is not there', async () => {
@@ -102,7 +102,7 @@ describe('runCli', () => {
       [
         2,
         '',
-        `error: unknown command '${words.join(' ')}'\nichor --help lists the commands, ichor COMMAND --help the options of one.\n`,
+        `error: unknown command '${words.join(' ')}'\nRun ichor --help to list the commands, or ichor COMMAND --help for options.\n`,
       ],
     );
   });
@@ -111,7 +111,7 @@ describe('runCli', () => {
     const run = await runInProcess(argv);
 
     assert.equal(run.code, 0);
-    assert.match(run.stdout, /^ {3}0 {2}done; or, of a dry run or a question, answered\n {3}1 /);
+    assert.match(run.stdout, /^ {3}0 {2}success\n {3}1 /);
     assert.match(run.stdout, /\n 130 {2}interrupted \(Ctrl-C\)/);
   });
 
@@ -122,7 +122,7 @@ describe('runCli', () => {
     assert.deepEqual(JSON.parse(run.stdout).exitCodes[0], {
       name: 'ok',
       code: 0,
-      meaning: 'done; or, of a dry run or a question, answered',
+      meaning: 'success',
     });
   });
 
@@ -153,7 +153,7 @@ describe('runCli', () => {
     assert.equal(run.code, 6);
     assert.equal(
       run.stderr,
-      `error: ${folder.path}/secrets.yaml: no secrets bundle found. Expected secrets.yaml, talsecret.sops.yaml or secrets.sops.yaml\nName the directory of the cluster with --dir, or make one: ichor cluster import --dir DIRECTORY.\n`,
+      `error: ${folder.path}/secrets.yaml: no secrets bundle found. Expected secrets.yaml, talsecret.sops.yaml or secrets.sops.yaml\nUse --dir for a cluster directory or --cluster for a TalosCluster. To create a directory, run: ichor cluster import --dir DIRECTORY\n`,
     );
   });
 });

@@ -38,14 +38,14 @@ function reportError(error: unknown, { stderr, env }: CliEnvironment): ExitName 
 
 /** What somebody who has never seen the program runs, in this order. */
 const FIRST_STEPS = `First steps:
-  ichor lab up DIR                             a cluster on this computer to rehearse on
-  ichor cluster import --dir DIR               a cluster directory, from your talosconfig
-  ichor cluster status --dir DIR               what the cluster runs with
-  ichor cluster rotate-ca --dir DIR --dry-run  the plan; nothing is changed
+  ichor lab up DIR                             start a simulated cluster to rehearse on
+  ichor cluster import --dir DIR               create a cluster directory from your talosconfig
+  ichor cluster status --dir DIR               show CAs, nodes and drift
+  ichor cluster rotate-ca --dir DIR --dry-run  show the plan without changing anything
 
 Run ichor COMMAND --help for more. ichor exit-codes lists the exit codes.`;
 
-const WHERE_HELP_IS = 'ichor --help lists the commands, ichor COMMAND --help the options of one.';
+const WHERE_HELP_IS = 'Run ichor --help to list the commands, or ichor COMMAND --help for options.';
 
 /**
  * `help COMMAND` as `COMMAND --help`: of several words Commander looks at the first
@@ -64,11 +64,11 @@ function helpAsOption(program: CommanderCommand, argv: readonly string[]): strin
 
 function createProgram(environment: CliEnvironment, ended: (exit: ExitName) => void): CommanderCommand {
   const program = new CommanderCommand('ichor')
-    .description('Replaces every certificate authority of a Talos Linux cluster while it serves.')
+    .description('Rotates the CAs and keys of a running Talos Linux cluster.')
     .version(`ichor ${environment.version}`, '--version', 'show the version of ichor')
     .exitOverride()
     .enablePositionalOptions()
-    .helpCommand('help [command]', 'show the help of a command, or exit-codes')
+    .helpCommand('help [command]', 'show help for a command')
     .addHelpText('after', `\n${FIRST_STEPS}`)
     .showHelpAfterError(WHERE_HELP_IS)
     .configureOutput({
@@ -100,7 +100,7 @@ function refuseEmpty(command: CommanderCommand): void {
   const argument = command.registeredArguments[command.args.indexOf('')];
   const what = option?.long ?? argument?.name();
   if (what === undefined) return;
-  throw new CliError('usage', `${what} is empty`, 'Give it a value, or leave it out. Nothing was done.');
+  throw new CliError('usage', `${what} is empty`, 'Set a value or omit it. Nothing was changed.');
 }
 
 /** A list whose option is given again goes on. An empty word stays one, for `refuseEmpty` to find. */
@@ -115,7 +115,7 @@ function refuseRepeated(command: CommanderCommand, option: Option): void {
   command.on(`option:${option.name()}`, () => {
     given += 1;
     if (given < 2) return;
-    throw new CliError('usage', `${option.long} is given twice`, 'Give it once. Nothing was done.');
+    throw new CliError('usage', `${option.long} is given twice`, 'Use it only once. Nothing was changed.');
   });
 }
 

@@ -36,7 +36,7 @@ async function line(
     terminal.removeAllListeners('close');
     return answer;
   } catch (cause) {
-    throw new CliError('detached', 'interrupted at a question; nothing was changed by it', undefined, cause);
+    throw new CliError('detached', 'interrupted at a prompt', undefined, cause);
   } finally {
     terminal.removeAllListeners('close');
     terminal.close();

@@ -8,7 +8,8 @@ export interface ClusterName {
   readonly by: string;
 }
 
-const ADVICE = 'Name the directory with --dir, and leave NAME out where it is the right one. Nothing was changed.';
+const ADVICE =
+  'Select the right directory with --dir, or omit NAME if this is the cluster that you meant. Nothing was changed.';
 
 /**
  * A NAME on the command line must be one that the cluster has: nobody works on another cluster than the one that was
@@ -21,7 +22,7 @@ export function checkClusterName(
 ): void {
   if (asked === undefined || found.some(({ name }) => name === asked)) return;
   const names = found.map(({ name, by }) => `"${name}" according to ${by}`).join(' and ');
-  throw new OperationError('refused', `"${asked}" was asked for, and this cluster is ${names}`, advice);
+  throw new OperationError('refused', `"${asked}" does not match: this cluster is ${names}`, advice);
 }
 
 /** As {@link checkClusterName}, with the name that the control planes say; they are asked only where it is needed. */

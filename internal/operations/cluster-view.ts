@@ -91,8 +91,8 @@ export function createClusterView({ store, connections, clock, endpoints: given 
     if (address === undefined) {
       throw new OperationError(
         'directory',
-        'the talosconfig names no endpoint, so no machine is known',
-        'Add the addresses of the control planes: talosctl config endpoint.',
+        'the talosconfig has no endpoints',
+        'Add the control plane addresses with talosctl config endpoint.',
       );
     }
     for (let attempt = 1; ; attempt += 1) {
@@ -146,7 +146,7 @@ export async function firstAnswer<Machine, T>(
   machines: readonly Machine[],
   ask: (machine: Machine) => Promise<T>,
 ): Promise<T> {
-  let last: unknown = new OperationError('unreachable', 'the cluster has no control plane that could be asked');
+  let last: unknown = new OperationError('unreachable', 'no control plane was found');
   for (const machine of machines) {
     try {
       return await ask(machine);

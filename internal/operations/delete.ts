@@ -11,7 +11,7 @@ export function checkDeletable(operation: TalosOperation): void {
   throw new OperationError(
     'refused',
     `${metadata.name} is in stage ${status.stage}, past its point of no return: ${why}`,
-    'It can only go on: ichor cluster rotate-ca. It can be removed once it is done.',
+    'Finish the rotation. You can delete the operation after it completes.',
   );
 }
 

@@ -42,7 +42,10 @@ export async function findOperation(store: ClusterStore, name: string | undefine
     const found = isOperationName(name) ? await store.readOperation(name) : undefined;
     if (found !== undefined) return found;
     const names = (await store.listOperations()).map((each) => each.metadata.name);
-    throw new OperationError('not-found', `there is no operation ${name}; there are: ${names.join(', ') || 'none'}`);
+    throw new OperationError(
+      'not-found',
+      `operation ${name} not found; existing operations: ${names.join(', ') || 'none'}`,
+    );
   }
   const open = await operationUnderWay(store);
   if (open !== undefined) return open;
@@ -50,7 +53,7 @@ export async function findOperation(store: ClusterStore, name: string | undefine
     a.metadata.creationTimestamp < b.metadata.creationTimestamp ? -1 : 1,
   );
   const last = newest.at(-1);
-  if (last === undefined) throw new OperationError('not-found', 'there is no operation in this cluster');
+  if (last === undefined) throw new OperationError('not-found', 'this cluster has no operations');
   return last;
 }
 
@@ -113,9 +116,9 @@ export type Runner = LockOwner | { readonly controller: string | null };
 
 /** Who takes an operation further that nothing else holds, in words. */
 export function nextOf({ metadata, spec }: TalosOperation, holder: Runner | undefined): string {
-  if (spec.paused) return `it is paused; let it go on with ichor operation continue ${metadata.name}`;
+  if (spec.paused) return `it is paused; resume it with ichor operation continue ${metadata.name}`;
   if (holder !== undefined && 'controller' in holder) return 'the controller continues it';
   return holder === undefined
-    ? `no process runs it now; ${resumeCommand({ spec })} takes it up`
-    : `process ${holder.pid} on ${holder.host} runs it and goes on`;
+    ? `no process is running it, so run ${resumeCommand({ spec })}`
+    : `process ${holder.pid} on ${holder.host} continues it`;
 }

@@ -14,7 +14,7 @@ export async function setOperationPaused(
   if (!isUnderWay(found)) {
     throw new OperationError(
       'refused',
-      `the operation ${name} is over (${found.status.phase}); there is nothing to ${change.paused ? 'pause' : 'continue'}`,
+      `the operation ${name} has finished (${found.status.phase}); there is nothing to ${change.paused ? 'pause' : 'continue'}`,
     );
   }
   return changeSpec(store, name, change);

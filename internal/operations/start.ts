@@ -60,8 +60,8 @@ export function checkResumable(operation: TalosOperation, request: CaRotationReq
   if (request.isChosen && targets.join() !== request.targets.join()) {
     throw new OperationError(
       'refused',
-      `the operation ${name} is under way and replaces ${targets.join(', ')}; ${request.targets.join(', ')} was asked for`,
-      `Finish it first (ichor cluster rotate-ca without --ca)${rotationAbandonable(stage, targets).abandonable ? `, or abandon it: ichor operation delete ${name}` : ''}`,
+      `the operation ${name} is already rotating ${targets.join(', ')}, but you requested ${request.targets.join(', ')}`,
+      `Finish it first (ichor cluster rotate-ca without --ca)${rotationAbandonable(stage, targets).abandonable ? `, or abort it: ichor operation abort ${name}` : ''}`,
     );
   }
   return targets;

@@ -3,7 +3,7 @@ import { BUNDLE_OPTIONS, type Command, OUTPUT_OPTION, TARGET_OPTIONS } from '../
 /** `ichor cluster bundle-export` */
 export const clusterBundleExport: Command = {
   path: ['cluster', 'bundle-export'],
-  summary: 'Export the secrets bundle',
+  summary: 'export the secrets bundle',
   details: `Formats:
   original        the stored file, still encrypted if it is
   talosctl        decrypted, in the layout of talosctl gen secrets
@@ -17,19 +17,19 @@ The file gets mode 0600. Keys are never printed to a terminal.`,
   argument: { name: '[NAME]', summary: 'the TalosCluster, or a cluster directory below this one' },
   options: [
     ...TARGET_OPTIONS,
-    { flags: '--to <file>', summary: 'File to write, or - for a pipe (required)', completes: 'file' },
+    { flags: '--to <file>', summary: 'file to write, or - for a pipe (required)', completes: 'file' },
     {
       flags: '--format <format>',
-      summary: 'What to export',
+      summary: 'what to export',
       choices: ['original', 'talosctl', 'terraform', 'changed-fields'],
       default: 'original',
     },
     {
       flags: '--recipient <keys>',
-      summary: 'Encrypt the export for these age recipients (comma-separated)',
+      summary: 'encrypt the export for these age recipients (comma-separated)',
       isList: true,
     },
-    { flags: '--force', summary: 'Overwrite an existing file' },
+    { flags: '--force', summary: 'overwrite an existing file' },
     ...BUNDLE_OPTIONS,
     OUTPUT_OPTION,
   ],

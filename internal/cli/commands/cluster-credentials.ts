@@ -3,19 +3,19 @@ import { BUNDLE_OPTIONS, type Command, OUTPUT_OPTION, TARGET_OPTIONS } from '../
 /** `ichor cluster credentials` */
 export const clusterCredentials: Command = {
   path: ['cluster', 'credentials'],
-  summary: 'take the new talosconfig and kubeconfig of a rotation, or renew the ones in the directory',
-  details: `During a rotation: writes talosconfig.new and kubeconfig.new, after every control plane
-answered to them. With --acknowledge they come into use and the rotation goes on.
-Otherwise: makes what is missing, renews what expires within 30 days from the CA in
-secrets.yaml. No certificate authority changes by it.`,
-  argument: { name: '[NAME]', summary: 'the name of the cluster; checked against what the machines say' },
+  summary: 'get the new talosconfig and kubeconfig during a rotation, or renew the current ones',
+  details: `During a rotation, this verifies new credentials and writes them to talosconfig.new and
+kubeconfig.new. With --acknowledge it switches to them, and the rotation continues.
+At other times, it issues credentials that are missing or expire within 30 days.
+It never changes a CA.`,
+  argument: { name: '[NAME]', summary: 'the TalosCluster, or the cluster name that the nodes must report' },
   options: [
     ...TARGET_OPTIONS,
-    { flags: '--acknowledge', summary: 'take the new credentials into use and let the rotation go on' },
-    { flags: '--merge', summary: 'also put them into ~/.talos/config and ~/.kube/config' },
+    { flags: '--acknowledge', summary: 'switch to the new credentials and let the rotation continue' },
+    { flags: '--merge', summary: 'also merge them into ~/.talos/config and ~/.kube/config' },
     {
       flags: '--endpoint <addresses>',
-      summary: 'control planes to ask where there is no talosconfig, separated by commas',
+      summary: 'comma-separated control plane addresses, if there is no talosconfig',
       isList: true,
     },
     ...BUNDLE_OPTIONS,

@@ -3,16 +3,16 @@ import { BUNDLE_OPTIONS, type Command, OUTPUT_OPTION } from '../command.ts';
 /** `ichor cluster import` */
 export const clusterImport: Command = {
   path: ['cluster', 'import'],
-  summary: 'Create a cluster directory from a secrets file or a running cluster',
+  summary: 'create a cluster directory from a secrets file or a running cluster',
   details: `--secrets accepts a secrets bundle, a Terraform or OpenTofu state, a Cluster API Secret or a
 control plane config, plain or encrypted with SOPS or age. Ichor compares it with a control plane.
 Without --secrets, Ichor reads the bundle from a control plane, which requires the os:admin role.
 
 A talhelper or topf directory needs no import: pass it to any command with --dir.`,
-  argument: { name: '[NAME]', summary: 'Cluster name, and the directory to create unless --dir is set' },
+  argument: { name: '[NAME]', summary: 'cluster name, and the directory to create unless --dir is set' },
   options: [
-    { flags: '--dir <directory>', summary: 'Cluster directory to create', completes: 'directory' },
-    { flags: '--secrets <file>', summary: 'File that holds the secrets, or - for standard input', completes: 'file' },
+    { flags: '--dir <directory>', summary: 'cluster directory to create', completes: 'directory' },
+    { flags: '--secrets <file>', summary: 'file that holds the secrets, or - for standard input', completes: 'file' },
     {
       flags: '--talosconfig <file>',
       summary: 'talosconfig to read (default: $TALOSCONFIG, or ~/.talos/config)',
@@ -21,10 +21,10 @@ A talhelper or topf directory needs no import: pass it to any command with --dir
     { flags: '--context <name>', summary: 'talosconfig context (default: the current one)' },
     {
       flags: '--recipient <keys>',
-      summary: 'Encrypt the bundle for these age recipients (comma-separated)',
+      summary: 'encrypt the bundle for these age recipients (comma-separated)',
       isList: true,
     },
-    { flags: '--offline', summary: 'Do not compare --secrets or NAME with the cluster' },
+    { flags: '--offline', summary: 'do not compare --secrets or NAME with the cluster' },
     ...BUNDLE_OPTIONS,
     OUTPUT_OPTION,
   ],

@@ -18,32 +18,34 @@ const TARGETS: readonly CaTarget[] = ['talos', 'kubernetes', 'etcd', 'kubernetes
 /** `ichor cluster rotate-ca` */
 export const clusterRotateCa: Command = {
   path: ['cluster', 'rotate-ca'],
-  summary: 'replace certificate authorities of a cluster while it serves',
-  details: `Without --ca, the Talos and the Kubernetes API CA are replaced. A plan is shown first.
-The etcd CA reboots every control plane, one at a time: once after the new CA is
-trusted, once after the old one is dropped, and in between only where a control
-plane does not serve the new certificate by itself. Workers are not rebooted.
+  summary: 'rotate the CAs of a running cluster',
+  details: `Shows a plan and asks for confirmation. The default is the Talos and Kubernetes API CAs.
+Rotating the etcd CA reboots each control plane twice, one at a time. A control plane is
+rebooted a third time if Ichor cannot verify that its etcd serves the new certificate.
+Workers are not rebooted.
 
-Run it again to go on with a rotation that was interrupted: the same new CAs are used.
-Its options stay as they were, except those that are given again.
+Run the command again to resume an interrupted rotation with the same new CAs.
+The rotation keeps its options unless you set them again.
 Take an etcd snapshot first (talosctl etcd snapshot).`,
-  argument: { name: '[NAME]', summary: 'the name of the cluster; checked against what the machines say' },
+  argument: { name: '[NAME]', summary: 'the TalosCluster, or the cluster name that the nodes must report' },
   options: [
     {
       flags: '--ca <targets>',
-      summary: `what to replace, separated by commas: ${TARGETS.join(', ')}`,
+      summary: `comma-separated CAs to rotate: ${TARGETS.join(', ')}`,
       isList: true,
       listOf: TARGETS,
     },
-    { flags: '--all', summary: 'replace all four' },
+    { flags: '--all', summary: 'rotate all four CAs' },
     ...TARGET_OPTIONS,
     VERBOSE_OPTION,
-    { flags: '-y, --yes', summary: 'do not ask before starting' },
-    { flags: '--follow', summary: 'stay until the end; with --yes the new credentials are taken without asking' },
+    { flags: '-y, --yes', summary: 'skip the confirmation prompt' },
+    {
+      flags: '--follow',
+      summary: 'keep running through the hand-off; with --yes, switch to the new credentials automatically',
+    },
     {
       flags: '--dry-run',
-      summary:
-        'read everything, have every machine and an API server check what they would be asked for, change nothing',
+      summary: 'show the plan and have the nodes and an API server validate each change without applying it',
     },
     {
       flags: '--restart-workloads',
@@ -52,23 +54,22 @@ Take an etcd snapshot first (talosctl etcd snapshot).`,
     ...WORKLOAD_OPTIONS,
     {
       flags: '--previous-bundle <choice>',
-      summary: 'what becomes of the old secrets.yaml at the end (default: archive)',
+      summary: 'what to do with the old bundle at the end (default: archive)',
       choices: ['archive', 'remove'],
     },
     {
       flags: '--settle <duration>',
-      summary:
-        'for rehearsals: watch what must settle for so long (1s to 120s) and not for two minutes; give it again when going on',
+      summary: 'settle time, 1s to 120s (default: 120s); for labs only, and repeat it when resuming',
     },
     { ...UNREACHABLE_OPTION, summary: `${UNREACHABLE_OPTION.summary} (default: hold)` },
     EVACUATION_HOOK_OPTION,
     TAKE_OVER_OPTION,
     ...BUNDLE_OPTIONS,
     RECIPIENT_OPTION,
-    { flags: '--log <file>', summary: 'append a log of JSON lines', completes: 'file' },
+    { flags: '--log <file>', summary: 'append every decision to this file as JSON lines', completes: 'file' },
     {
       flags: '--metrics-file <file>',
-      summary: 'keep metrics of the operation here, as a textfile collector of Prometheus reads them',
+      summary: 'write metrics to this file for the Prometheus textfile collector',
       completes: 'file',
     },
     OUTPUT_OPTION,

@@ -3,8 +3,8 @@ import { BUNDLE_OPTIONS, type Command, OUTPUT_OPTION, TARGET_OPTIONS } from '../
 /** `ichor cluster status` */
 export const clusterStatus: Command = {
   path: ['cluster', 'status'],
-  summary: 'show certificate authorities, machines, drift and the running operation',
-  argument: { name: '[NAME]', summary: 'the name of the cluster; checked against what the machines say' },
+  summary: 'show CAs, nodes, drift and the operation in progress',
+  argument: { name: '[NAME]', summary: 'the TalosCluster, or the cluster name that the nodes must report' },
   options: [...TARGET_OPTIONS, ...BUNDLE_OPTIONS, OUTPUT_OPTION],
   async run(invocation) {
     const { showStatus } = await import('../status/status.ts');

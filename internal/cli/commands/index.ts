@@ -22,9 +22,9 @@ import { version } from './version.ts';
 
 /** The nouns that group commands. */
 export const NOUNS: readonly { readonly noun: string; readonly summary: string }[] = [
-  { noun: 'cluster', summary: 'look at a cluster, rotate its certificate authorities' },
-  { noun: 'operation', summary: 'look at, pause, continue or delete an operation' },
-  { noun: 'lab', summary: 'a cluster on this computer to rehearse on' },
+  { noun: 'cluster', summary: 'inspect a cluster and rotate its CAs and keys' },
+  { noun: 'operation', summary: 'inspect, pause, resume or abort an operation' },
+  { noun: 'lab', summary: 'run a simulated cluster to rehearse on' },
 ];
 
 /** Every command, in the order of the help. A new command is one file and one line here. */

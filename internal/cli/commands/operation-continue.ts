@@ -12,10 +12,10 @@ import { WORKLOAD_OPTIONS } from '../workload-options.ts';
 export const operationContinue: Command = {
   path: ['operation', 'continue'],
   alias: 'resume',
-  summary:
-    'let an operation go on that is paused, or that holds for endpoints nobody here can reach or for its evacuation hook',
-  details: 'The process that runs it goes on by itself; where none runs, ichor cluster rotate-ca takes it up.',
-  argument: { name: '[NAME]', summary: 'the operation; by default the one under way' },
+  summary: 'resume a paused or blocked operation',
+  details:
+    'The controller or the running ichor process picks it up. If neither is running, run the\nrotate command again.',
+  argument: { name: '[NAME]', summary: 'the operation (default: the one in progress)' },
   options: [
     ...TARGET_OPTIONS,
     UNREACHABLE_OPTION,

@@ -12,18 +12,18 @@ import {
 export const operationDelete: Command = {
   path: ['operation', 'delete'],
   alias: 'abort',
-  summary: 'abandon a rotation before its point of no return, or remove one that is over',
-  details: `Abandoning takes the new certificate authorities back from every machine, removes
-their record and lets pods back onto a machine that was being rebooted; the old
-certificate authorities stay. A machine that does not answer is waited for: five
-minutes, or, where it may issue with the new ones, until it answers or is removed.
-It is refused once the old ones cannot be gone back to: in Issuing with the Kubernetes
-or the etcd CA among the targets, in Dropping and in Finalizing.`,
-  argument: { name: '[NAME]', summary: 'the operation; by default the one under way, else the newest' },
+  summary: 'abort a rotation and roll it back, or delete a completed operation',
+  details: `Aborting removes the new CAs or keys from every node, deletes the rotation record and
+uncordons a node that was being rebooted. Ichor waits five minutes for an unreachable node.
+If that node may already issue certificates from a new CA, Ichor waits until it is
+reachable or removed from the cluster.
+You cannot abort past the point of no return. That is Issuing for keys, the Kubernetes CA
+and the etcd CA, and Dropping for the other CAs.`,
+  argument: { name: '[NAME]', summary: 'the operation (default: the one in progress, or else the newest)' },
   options: [
     ...TARGET_OPTIONS,
     VERBOSE_OPTION,
-    { flags: '-y, --yes', summary: 'do not ask' },
+    { flags: '-y, --yes', summary: 'skip the confirmation prompt' },
     TAKE_OVER_OPTION,
     ...BUNDLE_OPTIONS,
     RECIPIENT_OPTION,

@@ -3,11 +3,11 @@ import { BUNDLE_OPTIONS, type Command, OUTPUT_OPTION, TARGET_OPTIONS } from '../
 /** `ichor operation explain` */
 export const operationExplain: Command = {
   path: ['operation', 'explain'],
-  summary: 'say why an operation stands where it stands, and what to do about it',
-  argument: { name: '[NAME]', summary: 'the operation; by default the one under way, else the newest' },
+  summary: 'explain the state of an operation and what to do next',
+  argument: { name: '[NAME]', summary: 'the operation (default: the one in progress, or else the newest)' },
   options: [
     ...TARGET_OPTIONS,
-    { flags: '--stored', summary: 'show what is stored alone; do not look at the cluster' },
+    { flags: '--stored', summary: 'use only the stored status; do not contact the nodes' },
     ...BUNDLE_OPTIONS,
     OUTPUT_OPTION,
   ],

@@ -3,9 +3,9 @@ import { BUNDLE_OPTIONS, type Command, OUTPUT_OPTION, TARGET_OPTIONS } from '../
 /** `ichor operation pause` */
 export const operationPause: Command = {
   path: ['operation', 'pause'],
-  summary: 'pause an operation: nothing more is sent to any machine',
-  details: 'A reboot that was asked for already is still waited for.',
-  argument: { name: '[NAME]', summary: 'the operation; by default the one under way' },
+  summary: 'pause an operation before its next change',
+  details: 'Ichor still waits for a reboot that it has already requested.',
+  argument: { name: '[NAME]', summary: 'the operation (default: the one in progress)' },
   options: [...TARGET_OPTIONS, ...BUNDLE_OPTIONS, OUTPUT_OPTION],
   async run(invocation) {
     const { setPaused } = await import('../operation/pause.ts');

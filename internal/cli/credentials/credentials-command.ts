@@ -38,20 +38,20 @@ export async function showCredentials(invocation: Invocation): Promise<ExitName>
   } else if (acknowledging) {
     const where =
       operation === undefined
-        ? 'no operation is under way'
+        ? 'no operation is in progress'
         : `the operation ${operation.metadata.name} is in stage ${operation.status.stage}`;
     throw new CliError(
       'refused',
-      `${where}; only AwaitingCredentials waits for credentials`,
-      'An acknowledgement before that stage would be dropped.',
+      `${where}; credentials can only be acknowledged in stage AwaitingCredentials`,
+      'An earlier acknowledgement would be ignored.',
     );
   } else if (record !== undefined || (operation !== undefined && operation.status.stage !== 'Pending')) {
     // They may have been issued by the CAs of the record, which secrets.yaml does not hold yet.
     const why =
       operation === undefined
-        ? 'rotation.yaml holds the new certificate authorities of an operation that is gone, which ichor cluster rotate-ca goes on with'
+        ? 'rotation.yaml holds the new CAs of an unfinished rotation (resume it with ichor cluster rotate-ca)'
         : `the operation ${operation.metadata.name} is in stage ${operation.status.stage}`;
-    output.say(`${why}; the credentials in the directory are left as they are`);
+    output.say(`${why}; the credentials were not changed`);
   } else {
     await bringUpToDate(invocation, { cluster, view });
   }
@@ -71,12 +71,12 @@ function isBeforeHandOff(operation: TalosOperation): boolean {
 function mergeTooEarly({ metadata, status }: TalosOperation): CliError {
   const waits =
     status.stage === 'AwaitingCredentials'
-      ? 'waits until its new credentials are taken'
-      : `is in stage ${status.stage}, and is going to hand over new credentials`;
+      ? 'is waiting for you to switch to its new credentials'
+      : `is in stage ${status.stage} and will issue new credentials`;
   return new CliError(
     'refused',
-    `the operation ${metadata.name} ${waits}; --merge would put the old ones into your files`,
-    'Take them in AwaitingCredentials and merge them: ichor cluster credentials --acknowledge --merge. Nothing was changed.',
+    `the operation ${metadata.name} ${waits}; --merge would merge the old ones`,
+    'Use --acknowledge --merge once it reaches AwaitingCredentials. Nothing was changed.',
   );
 }
 
@@ -100,7 +100,9 @@ async function handOver(
   );
   for (const line of tried) say(line);
   if (acknowledged === undefined) {
-    say(`written: ${cluster.files.path('talosconfig')}.new and ${cluster.files.path('kubeconfig')}.new`);
+    say(
+      `New credentials verified and written to ${cluster.files.path('talosconfig')}.new and ${cluster.files.path('kubeconfig')}.new`,
+    );
     say(`To switch to them and continue, run: ${commandFor(invocation, cluster, 'cluster credentials --acknowledge')}`);
     return;
   }
@@ -108,7 +110,7 @@ async function handOver(
   const operation = await acknowledge(cluster.store, cluster.files, acknowledged);
   for (const line of lines) say(line);
   const next = nextOf(operation, await runnerOf(cluster));
-  say(`acknowledged: ${next}; the old files are kept as *.old until it is over`);
+  say(`acknowledged: ${next}; the old files are kept as *.old until it completes`);
 }
 
 async function bringUpToDate({ environment, output }: Invocation, { cluster, view }: Opened): Promise<void> {
@@ -138,7 +140,7 @@ async function report({ options, environment, output }: Invocation, cluster: Tar
       throw new CliError(
         'refused',
         `${cluster.directory} does not hold both talosconfig and kubeconfig yet; nothing was merged`,
-        'Take them first: --acknowledge.',
+        'Switch to the new credentials first with --acknowledge.',
       );
     }
     const known = await knownCas(cluster.store);
@@ -149,7 +151,7 @@ async function report({ options, environment, output }: Invocation, cluster: Tar
     ...standing.map((each) => `${files.path(each.file)}: ${each.standing}`),
     ...merged.map(
       ({ path, context, before }) =>
-        `merged into ${path}; its context is ${context} now${before === undefined ? '' : ` (it was ${before})`}`,
+        `merged into ${path}; the current context is now ${context}${before === undefined ? '' : ` (it was ${before})`}`,
     ),
   ];
   await output.result({ directory: cluster.directory, files: standing, merged }, lines.join('\n'));

@@ -236,7 +236,7 @@ describe('ichor cluster import', () => {
     assert.deepEqual([live.code, compared.code, left], [4, 4, ['config']]);
     assert.equal(
       live.stderr,
-      'error: "prod" was asked for, and this cluster is "seed" according to 10.0.0.1\nCheck --talosconfig and --context. To choose the directory name, use --dir. Nothing was changed.\n',
+      'error: "prod" does not match: this cluster is "seed" according to 10.0.0.1\nCheck --talosconfig and --context. To choose the directory name, use --dir. Nothing was changed.\n',
     );
     // Nobody says otherwise there: the name is that of the folder.
     assert.equal(offline.code, 0, offline.stderr);
@@ -415,11 +415,11 @@ describe('ichor cluster bundle-export', () => {
     assert.deepEqual([inOther.code, ofOther.code, left], [4, 4, [['prod', 'staging'], ['secrets.yaml']]]);
     assert.equal(
       inOther.stderr,
-      `error: "staging" was asked for, and this cluster is "prod" according to its folder ${folder.path}/prod\nName the directory with --dir, and leave NAME out where it is the right one. Nothing was changed.\n`,
+      `error: "staging" does not match: this cluster is "prod" according to its folder ${folder.path}/prod\nSelect the right directory with --dir, or omit NAME if this is the cluster that you meant. Nothing was changed.\n`,
     );
     assert.match(
       ofOther.stderr,
-      /"prod" was asked for, and this cluster is "staging" according to its folder .*staging and "blue" according to its talosconfig\n/,
+      /"prod" does not match: this cluster is "staging" according to its folder .*staging and "blue" according to its talosconfig\n/,
     );
     assert.deepEqual(
       right.map(({ code, stderr }) => [code, stderr]),
@@ -442,10 +442,7 @@ describe('ichor cluster bundle-export', () => {
     );
 
     assert.equal(run.code, 4);
-    assert.match(
-      run.stderr,
-      /link\/secrets\.yaml is secrets\.yaml of the cluster directory, where nothing else is written\n/,
-    );
+    assert.match(run.stderr, /link\/secrets\.yaml is secrets\.yaml in the cluster directory, which Ichor manages\n/);
     assert.deepEqual(readFileSync(join(folder.path, 'secrets.yaml')), original);
   });
 
@@ -462,7 +459,7 @@ describe('ichor cluster bundle-export', () => {
         [run.code, run.stderr],
         [
           4,
-          `error: ${folder.path}/${name} is ${name} of the cluster directory, where nothing else is written\nName another file. Nothing was changed.\n`,
+          `error: ${folder.path}/${name} is ${name} in the cluster directory, which Ichor manages\nChoose another file. Nothing was changed.\n`,
         ],
       );
     }

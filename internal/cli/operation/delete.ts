@@ -27,13 +27,13 @@ export async function deleteOperation(invocation: Invocation): Promise<ExitName>
     : `Delete the completed operation ${name}?`;
   if (!(await confirm(invocation, await clusterHeading(cluster), question))) return 'declined';
   if ((await requestDeletion(store, name)) === 'deleted') {
-    await output.result({ operation: name, deleted: true }, `${name} was removed`);
+    await output.result({ operation: name, deleted: true }, `${name} deleted`);
     return 'ok';
   }
   if (cluster.kind === 'controller') return await rollBack(invocation, cluster, name);
   const holder = await holderOf(cluster.store);
   if (holder !== undefined && !flag(invocation.options, 'takeOver')) {
-    const text = `${name} is marked for deletion; process ${holder.pid} on ${holder.host}, which runs it, abandons it`;
+    const text = `${name} is marked for deletion; process ${holder.pid} on ${holder.host} will roll it back`;
     await output.result({ operation: name, deleted: false, abandonedBy: holder }, text);
     return 'ok';
   }
@@ -55,21 +55,18 @@ async function rollBack(invocation: Invocation, cluster: Target, name: string): 
     // It went past its point of no return between our look and the mark: it was held, and is complete now.
     throw new CliError(
       'refused',
-      `${name} could not be abandoned any more; it stands in ${last?.status.stage ?? 'an unknown stage'}`,
+      `${name} passed its point of no return before it could be aborted; it is in ${last?.status.stage ?? 'an unknown stage'}`,
     );
   }
   if ((await store.readState()).record !== undefined) {
     await output.result(
       { operation: name, deleted: true, recordKept: true },
-      `${name} was removed, and nothing else: rotation.yaml holds the new certificate authorities of an operation before it, which machines may run with. ichor cluster rotate-ca goes on with them`,
+      `${name} deleted. Kept rotation.yaml: nodes may already use its CAs. Finish that rotation with ichor cluster rotate-ca`,
     );
     return 'ok';
   }
   const settled = await settleLeftovers(cluster, environment.clock.now());
   if (settled !== undefined) output.say(settled);
-  await output.result(
-    { operation: name, deleted: true },
-    `${name} was abandoned; the old certificate authorities stay`,
-  );
+  await output.result({ operation: name, deleted: true }, `${name} was aborted and rolled back`);
   return 'ok';
 }

@@ -40,13 +40,13 @@ export async function explainOperation(invocation: Invocation): Promise<ExitName
 function whyText(explanation: Explanation, source: Diagnosis['source']): string[] {
   const { state, needsSomebody, since, reason, message, advice, effect, next } = explanation;
   return [
-    `state       ${state}${needsSomebody ? ', until somebody does something' : ''}${since === undefined ? '' : `, since ${since}`}`,
+    `state       ${state}${needsSomebody ? ', action required' : ''}${since === undefined ? '' : `, since ${since}`}`,
     `reason      ${reason}`,
     `message     ${message}`,
     `what to do  ${advice}`,
     ...(effect === undefined ? [] : [`next step   ${effect}`]),
-    ...next.map(({ stage, summary }) => `after it    ${stage}: ${summary}`),
-    `looked at   ${source.looked === 'now' ? 'just now' : 'as it was stored last'}${source.problem === undefined ? '' : `; the cluster could not be looked at: ${source.problem}`}`,
+    ...next.map(({ stage, summary }) => `next stage  ${stage}: ${summary}`),
+    `source      ${source.looked === 'now' ? 'live cluster' : 'stored status'}${source.problem === undefined ? '' : `; cannot read the cluster: ${source.problem}`}`,
   ];
 }
 
@@ -54,10 +54,10 @@ function runnerText(holder: Runner | null, operation: TalosOperation): string {
   if (holder !== null && 'controller' in holder)
     return `runner      controller ${holder.controller ?? '(no replica holds the Lease)'}`;
   // What is over does not go on: the same command would begin another rotation.
-  const next = isUnderWay(operation) && !operation.spec.paused ? `; ${resumeCommand(operation)} goes on` : '';
+  const next = isUnderWay(operation) && !operation.spec.paused ? `; resume with ${resumeCommand(operation)}` : '';
   return holder === null
-    ? `runner      no process works on this cluster${next}`
-    : `runner      process ${holder.pid} on ${holder.host} works on this cluster since ${holder.since} (${holder.purpose})`;
+    ? `runner      none${next}`
+    : `runner      process ${holder.pid} on ${holder.host} since ${holder.since} (${holder.purpose})`;
 }
 
 function historyText({ history }: Explanation): string[] {

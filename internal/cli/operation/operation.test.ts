@@ -67,7 +67,10 @@ describe('ichor operation get', () => {
 
     const run = await runInProcess(['operation', 'get', name, '--dir', folder.path]);
 
-    assert.deepEqual([run.code, run.stderr], [9, `error: there is no operation ${name}; there are: rotate-1\n`]);
+    assert.deepEqual(
+      [run.code, run.stderr],
+      [9, `error: operation ${name} not found; existing operations: rotate-1\n`],
+    );
   });
 });
 
@@ -86,10 +89,7 @@ describe('ichor operation explain', () => {
       lines.some((line) => line.startsWith('what to do  A machine was given the configuration of this stage')),
       run.stdout,
     );
-    assert.ok(
-      lines.includes('runner      no process works on this cluster; ichor cluster rotate-ca goes on'),
-      run.stdout,
-    );
+    assert.ok(lines.includes('runner      none; resume with ichor cluster rotate-ca'), run.stdout);
     assert.deepEqual(lines.slice(-5), [
       'last 2 changes:',
       'TIME                      STAGE      REASON          MESSAGE',
@@ -119,9 +119,9 @@ describe('ichor operation explain', () => {
     const run = await runInProcess(['operation', 'explain', '--dir', folder.path]);
 
     assert.equal(run.code, 0, run.stderr);
-    assert.match(run.stdout, /^looked at {3}as it was stored last; the cluster could not be looked at: .*/m);
+    assert.match(run.stdout, /^source {6}stored status; cannot read the cluster: .*/m);
     assert.match(run.stdout, /^state {7}waiting, since 2026-11-05T11:59:00.000Z$/m);
-    assert.match(run.stdout, /^after it {4}Issuing: /m);
+    assert.match(run.stdout, /^next stage {2}Issuing: /m);
   });
 
   it('tells nobody to go on with what is over', async () => {
@@ -130,7 +130,7 @@ describe('ichor operation explain', () => {
 
     const run = await runInProcess(['operation', 'explain', '--dir', folder.path]);
 
-    assert.match(run.stdout, /^runner {6}no process works on this cluster$/m);
+    assert.match(run.stdout, /^runner {6}none$/m);
   });
 
   it('names the process that holds the directory', async () => {
@@ -160,7 +160,7 @@ describe('a process that was killed', () => {
 
     const run = await runInProcess(['operation', 'explain', '--stored', '--dir', folder.path]);
 
-    assert.match(run.stdout, /runner {6}no process works on this cluster/);
+    assert.match(run.stdout, /runner {6}none/);
   });
 });
 
@@ -177,11 +177,11 @@ describe('ichor operation pause and continue', () => {
     assert.deepEqual([first.code, again.code, on.code], [0, 0, 0]);
     assert.equal(
       first.stdout,
-      'rotate-1 is paused in stage Issuing; let it go on with ichor operation continue rotate-1\n',
+      'rotate-1 is paused in stage Issuing; resume it with ichor operation continue rotate-1\n',
     );
     assert.deepEqual([paused?.spec.paused, paused?.metadata.generation], [true, 2]);
     assert.equal((await opened.readOperation('rotate-1'))?.spec.paused, false);
-    assert.equal(on.stdout, 'rotate-1 may go on; no process runs it now; ichor cluster rotate-ca takes it up\n');
+    assert.equal(on.stdout, 'rotate-1 resumed; no process is running it, so run ichor cluster rotate-ca\n');
   });
 
   it('lets go of endpoints that nobody here can reach, and says so in the spec alone', async () => {
@@ -218,7 +218,7 @@ describe('ichor operation pause and continue', () => {
 
     assert.deepEqual(
       [refused.code, refused.stderr],
-      [2, `error: --evacuation-hook: ${hook} cannot be executed: EACCES\nNothing was done.\n`],
+      [2, `error: --evacuation-hook: ${hook} cannot be executed: EACCES\nNothing was changed.\n`],
     );
     assert.equal(taken.code, 0, taken.stderr);
     assert.equal((await opened.readOperation('rotate-1'))?.spec.evacuationHook, hook);
@@ -241,7 +241,7 @@ describe('ichor operation pause and continue', () => {
     assert.match(list.stdout, /^rotate-1 {2}Paused {2}Issuing /m);
     assert.match(get.stdout, /^phase {7}InProgress, paused$/m);
     assert.match(explained.stdout, /^reason {6}PausedByUser$/m);
-    assert.match(explained.stdout, /^runner {6}no process works on this cluster$/m);
+    assert.match(explained.stdout, /^runner {6}none$/m);
   });
 
   it('need no lock: a process that runs the rotation does not stand in the way', async () => {
@@ -263,7 +263,7 @@ describe('ichor operation pause and continue', () => {
 
     assert.deepEqual(
       [run.code, run.stderr],
-      [4, 'error: the operation rotate-1 is over (Completed); there is nothing to pause\n'],
+      [4, 'error: the operation rotate-1 has finished (Completed); there is nothing to pause\n'],
     );
   });
 });
@@ -283,7 +283,7 @@ describe('ichor operation delete', () => {
     assert.equal(run.code, 4);
     assert.equal(
       run.stderr,
-      `error: rotate-1 is in stage ${stage}, past its point of no return: ${why}\nIt can only go on: ichor cluster rotate-ca. It can be removed once it is done.\n`,
+      `error: rotate-1 is in stage ${stage}, past its point of no return: ${why}\nFinish the rotation. You can delete the operation after it completes.\n`,
     );
     assert.equal((await opened.readOperation('rotate-1'))?.metadata.deletionTimestamp, undefined);
   });
@@ -297,7 +297,7 @@ describe('ichor operation delete', () => {
 
     await opened.releaseLock();
     assert.equal(run.code, 0);
-    assert.match(run.stdout, /^rotate-1 is marked for deletion; process \d+ on .*, which runs it, abandons it\n$/);
+    assert.match(run.stdout, /^rotate-1 is marked for deletion; process \d+ on .* will roll it back\n$/);
     assert.notEqual((await opened.readOperation('rotate-1'))?.metadata.deletionTimestamp, undefined);
   });
 

@@ -22,8 +22,8 @@ export async function setPaused(invocation: Invocation, paused: boolean): Promis
   const { name } = changed.metadata;
   const next = nextOf(changed, await runnerOf(cluster));
   const text = paused
-    ? `${name} is paused in stage ${changed.status.stage}; let it go on with ichor operation continue ${name}`
-    : `${name} may go on; ${next}`;
+    ? `${name} is paused in stage ${changed.status.stage}; resume it with ichor operation continue ${name}`
+    : `${name} resumed; ${next}`;
   await invocation.output.result(changed, text);
   return 'ok';
 }

@@ -130,8 +130,8 @@ describe('renderPicture', () => {
 
     assert.deepEqual(drawn(10).slice(4, -2), [
       'm2       ✓            ·            ·',
-      'm3       ✓            ◐ proving    ·',
-      '… and 2 more machines',
+      'm3       ✓            ◐ verifying  ·',
+      '… and 2 more nodes',
     ]);
     assert.equal(drawn(10).length, 9);
     assert.equal(drawn(11).slice(4, -2).length, 4);

@@ -18,7 +18,7 @@ export async function openMetricsFile(path: string, say: (line: string) => void)
     throw new CliError(
       'usage',
       `--metrics-file: ${path} cannot be written: ${(error as Error).message}`,
-      'Nothing was done.',
+      'Nothing was changed.',
     );
   });
   return {

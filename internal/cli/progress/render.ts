@@ -16,12 +16,12 @@ type Style = Parameters<typeof styleText>[0];
 
 const CELLS: Readonly<Record<Cell, { readonly text: string; readonly style: Style }>> = {
   todo: { text: '·', style: 'dim' },
-  told: { text: '◐ proving', style: 'cyan' },
+  told: { text: '◐ verifying', style: 'cyan' },
   draining: { text: '▽ draining', style: 'yellow' },
   rebooting: { text: '↻ rebooting', style: 'yellow' },
   done: { text: '✓', style: 'green' },
-  foreign: { text: '! foreign', style: 'red' },
-  unknown: { text: '? no answer', style: 'red' },
+  foreign: { text: '! drifted', style: 'red' },
+  unknown: { text: '? offline', style: 'red' },
 };
 
 const STAGE_TEXT: Readonly<Record<StageMark['stage'], string>> = {
@@ -82,7 +82,7 @@ function shownRows(rows: Picture['rows'], room: number | undefined): { rows: Pic
   const hidden = rows.length - chosen.size;
   return {
     rows: rows.filter((row) => chosen.has(row)),
-    more: `… and ${hidden} more ${hidden === 1 ? 'machine' : 'machines'}`,
+    more: `… and ${hidden} more ${hidden === 1 ? 'node' : 'nodes'}`,
   };
 }
 

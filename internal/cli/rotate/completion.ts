@@ -8,12 +8,12 @@ export function completionText(completion: Completion): string {
     `rotated: operation ${name} (uid ${uid})${tookMs === undefined ? '' : `, ${duration(tookMs)}`}`,
     ...(message === '' ? [] : [message]),
     ...certificates.map((each) => `  ${each.name}: ${short(each.old)} -> ${short(each.new)}`),
-    ...(machines.length === 0 ? [] : ['each machine says that it trusts:']),
+    ...(machines.length === 0 ? [] : ['CAs that each node now trusts:']),
     ...machines.map(({ machine, fingerprints }) => {
       const texts = Object.entries(fingerprints).map(([target, found]) => `${target} ${found.map(short).join(' ')}`);
-      return `  ${machine}: ${texts.join(', ') || 'none of them (not concerned)'}`;
+      return `  ${machine}: ${texts.join(', ') || 'not affected'}`;
     }),
-    'The bundle changed: keep a copy of secrets.yaml where you keep your backups (ichor cluster bundle-export).',
+    'The bundle has changed. Back it up with ichor cluster bundle-export.',
   ].join('\n');
 }
 

@@ -6,13 +6,12 @@ import type { CaRotationPlan } from '../../operations/plan/plan.ts';
 export function dryRunText(plan: CaRotationPlan, { machines, kubernetes, hasStarted }: DryRun): string {
   const lines = machines.map(
     ({ machine, stage, changes: differs, warnings }) =>
-      `${machine}: accepts the configuration of ${stage}${differs ? '' : ' (nothing to change)'}${warnings.map((each) => `; warning: ${each}`).join('')}`,
+      `${machine}: the ${stage} config is valid${differs ? '' : ' (nothing to change)'}${warnings.map((each) => `; warning: ${each}`).join('')}`,
   );
   // Machines stand anywhere in it, and each is checked against what it is given before it is given it.
-  const begun = hasStarted ? ['the rotation has begun: machines were not asked about its configurations'] : [];
+  const begun = hasStarted ? ['the rotation has already started, so node configs were not validated'] : [];
   const { evacuationHook } = plan.request;
-  const hook =
-    evacuationHook === undefined ? [] : [`evacuation hook ${evacuationHook}: may be executed; it was not asked`];
+  const hook = evacuationHook === undefined ? [] : [`evacuation hook ${evacuationHook}: is executable (not run)`];
   const blocked = plan.blocked === undefined ? [] : [`a rotation would not start: ${plan.blocked.message}`];
   return [
     ...lines,

@@ -91,15 +91,15 @@ async function openLog({ openLog: open }: Invocation['environment'], file: strin
     return await open(file);
   } catch (cause) {
     const problem = cause instanceof Error ? cause.message : String(cause);
-    throw new CliError('usage', `--log: ${file} cannot be written: ${problem}`, 'Nothing was done.', cause);
+    throw new CliError('usage', `--log: ${file} cannot be written: ${problem}`, 'Nothing was changed.', cause);
   }
 }
 
 function underWayError({ metadata, status }: TalosOperation): CliError {
   return new CliError(
     'refused',
-    `the operation ${metadata.name} is under way (stage ${status.stage}); a dry run is about a rotation that has not begun`,
-    `See where it stands: ichor operation explain ${metadata.name}`,
+    `the operation ${metadata.name} is in progress (stage ${status.stage}); a dry run is only possible before a rotation starts`,
+    `To see its state, run: ichor operation explain ${metadata.name}`,
   );
 }
 
@@ -170,18 +170,19 @@ async function resume(
     throw new CliError(
       'refused',
       `the operation ${name} is paused in stage ${stage}`,
-      `Let it go on: ichor operation continue ${name}`,
+      `Resume it with: ichor operation continue ${name}`,
     );
   }
   const { clock, interrupted: signal } = environment;
   // A machine that restarts in the middle of the rotation is waited for, as the rotation itself would.
-  const onWaiting = (error: Error): void => output.say(`waiting for the name of the cluster: ${error.message}`);
+  const onWaiting = (error: Error): void =>
+    output.say(`waiting for a control plane to confirm the cluster name: ${error.message}`);
   await checkLiveName(expectedName(cluster, invocation), {
     clusterName: () => retryHandoff(() => view.clusterName(), { clock, signal, onWaiting }),
   });
   output.say(await clusterHeading(cluster));
   const changed = await changeSpec(cluster.store, name, rotation.resumed?.(operation) ?? rotation.request.given);
-  output.say(`going on with the operation ${name} (uid ${uid}), stage ${stage}: ${targets.join(', ')}`);
+  output.say(`Resuming operation ${name} (uid ${uid}), stage ${stage}: ${targets.join(', ')}`);
   if (changed.spec.evacuationHook !== undefined) output.say(`evacuation hook: ${changed.spec.evacuationHook}`);
   return changed;
 }
@@ -209,7 +210,9 @@ async function conclude(
   }
   if (end === 'gone') {
     const settled = await settleLeftovers(cluster, clock.now());
-    output.say(`the operation was deleted and the rotation abandoned${settled === undefined ? '' : `; ${settled}`}`);
+    output.say(
+      `The operation was deleted and the rotation was rolled back${settled === undefined ? '' : `; ${settled}`}`,
+    );
     await output.result({ end }, '');
     return 'abandoned';
   }
@@ -240,9 +243,7 @@ async function tidyCredentials(
     const onWaiting = (error: Error): void => say(`waiting for the Kubernetes API: ${error.message}`);
     for (const line of await finishCredentials({ ...options, onWaiting })) say(line);
   } catch (error) {
-    say(
-      `the credentials in the directory could not be brought up to date: ${error instanceof Error ? error.message : String(error)}`,
-    );
-    say('They still work, and trust the old certificate authority as well. Run ichor cluster credentials.');
+    say(`warning: cannot update the local credentials: ${error instanceof Error ? error.message : String(error)}`);
+    say('They still work, but also trust the old CA. To update them, run: ichor cluster credentials');
   }
 }

@@ -23,17 +23,17 @@ describe('planText', () => {
       planFor({ targets: ['talos', 'etcd'] })
         .split('\n')
         .slice(0, 3),
-      ['Plan: replace the Talos API CA, the etcd CA', '  control planes  cp1, cp2, cp3', '  workers         w1'],
+      ['Plan: rotate the Talos API CA, the etcd CA', '  control planes  cp1, cp2, cp3', '  workers         w1'],
     );
   });
 
   it('says that the control planes of an etcd rotation reboot, and the workers do not', () => {
     const text = planFor({ targets: ['etcd'] });
 
-    assert.ok(text.includes('\n6 to 9 reboots of control planes; workers are not rebooted.\n'), text);
+    assert.ok(text.includes('\n6 to 9 control plane reboots; workers are not rebooted.\n'), text);
     assert.ok(
       text.includes(
-        '    then rebooted one at a time: cp1, cp2, cp3; the etcd leader last (each only where it does not serve the new certificate by itself)\n',
+        '    then reboot one at a time: cp1, cp2, cp3; the etcd leader last (skipped for a node that already serves the new certificate)\n',
       ),
       text,
     );
@@ -43,24 +43,25 @@ describe('planText', () => {
   it('says that no machine reboots for the Talos and the Kubernetes CA, and that the hand-off takes a person', () => {
     const text = planFor({ targets: ['talos', 'kubernetes'] });
 
-    assert.ok(text.includes('\nNo machine is rebooted.\n'), text);
-    assert.ok(text.includes(' in all, without the time that you take for the hand-off.\n'), text);
+    assert.ok(text.includes('\nNo node is rebooted.\n'), text);
+    assert.ok(text.includes(' in total, plus the hand-off.\n'), text);
   });
 
   it('says at which steps the evacuation hook is asked, and that its time is not known', () => {
     const text = planFor({ targets: ['etcd'], controlPlanes: 1, evacuationHook: '/opt/storage' });
 
-    const line = '    each: /opt/storage evacuate NODE, cordon, drain, reboot, /opt/storage readmit NODE, uncordon\n';
+    const line =
+      '    each reboot: /opt/storage evacuate NODE, cordon, drain, reboot, /opt/storage readmit NODE, uncordon\n';
     // In Accepting, Issuing and Dropping, below what is rebooted.
     assert.equal(text.split(line).length, 4, text);
     assert.equal(text.split(`cp1\n${line}`).length, 3, text);
-    assert.ok(text.includes(' in all, without the time that the evacuation hook takes.\n'), text);
+    assert.ok(text.includes(' in total, plus the evacuation hook.\n'), text);
   });
 
   it('says that an evacuation hook is not asked where no machine is rebooted', () => {
     const text = planFor({ targets: ['talos'], evacuationHook: '/opt/storage' });
 
-    assert.deepEqual(section(text, 'Know before:').slice(-1), [
+    assert.deepEqual(section(text, 'Warnings:').slice(-1), [
       '  - The evacuation hook /opt/storage is not asked for anything: no machine is rebooted.',
     ]);
     assert.ok(!text.includes('readmit'), text);
@@ -71,14 +72,14 @@ describe('planText', () => {
 
     assert.ok(
       text.includes(
-        '\n    told first, of the Kubernetes API CA alone: w1, w2\n    told in this order: cp1, cp2, cp3, w1, w2; of control planes last: the one whose kube-controller-manager leads\n',
+        '\n    first, remove the old Kubernetes API CA from w1, w2\n    apply the config to cp1, cp2, cp3, w1, w2; last control plane: the one whose kube-controller-manager leads\n',
       ),
       text,
     );
   });
 
   it('lists every check once, with when it is asked', () => {
-    const checks = section(planFor({ targets: ['etcd'] }), 'Checked, and waited for, each time:');
+    const checks = section(planFor({ targets: ['etcd'] }), 'Safety checks:');
 
     assert.equal(new Set(checks).size, checks.length);
     assert.ok(
@@ -105,7 +106,7 @@ describe('planText', () => {
 
     assert.deepEqual(section(text, 'Pods that have loaded the current Kubernetes CA and may need a restart:'), [
       '  - default/Deployment/web: a, b, c, d, e and 2 more',
-      '  - default/Pod/alone: alone (no rollout reaches them: replace them yourself)',
+      '  - default/Pod/alone: alone (restart these yourself)',
     ]);
   });
 
@@ -114,7 +115,7 @@ describe('planText', () => {
       planFor({ targets: ['talos'] })
         .split('\n')
         .at(-1),
-      'Point of no return: Dropping (machines have stopped accepting the old certificate authorities). Until then ichor operation delete abandons the rotation.',
+      'Point of no return: Dropping (machines have stopped accepting the old certificate authorities). Until then, ichor operation abort rolls the rotation back.',
     );
   });
 });

@@ -7,57 +7,58 @@ export function planText(plan: NamedPlan): string {
   const { targets, controlPlanes, workers, stages, pointOfNoReturn } = plan;
   const hasHandoff = stages.some((stage) => stage.name === 'AwaitingCredentials');
   const without = [
-    ...(hasHandoff ? ['you take for the hand-off'] : []),
-    ...(stages.some((stage) => stage.aroundReboot !== undefined) ? ['the evacuation hook takes'] : []),
+    ...(hasHandoff ? ['the hand-off'] : []),
+    ...(stages.some((stage) => stage.aroundReboot !== undefined) ? ['the evacuation hook'] : []),
   ];
   return [
-    `Plan: replace the ${targets.map(({ title }) => title).join(', the ')}`,
+    `Plan: rotate the ${targets.map(({ title }) => title).join(', the ')}`,
     `  control planes  ${controlPlanes.join(', ') || 'none'}`,
     `  workers         ${workers.join(', ') || 'none'}`,
     '',
     'Stages:',
     ...stages.filter((stage) => stage.name !== 'Pending').flatMap(stageLines),
-    `About ${duration(plan.aboutMs)} in all${without.length === 0 ? '' : `, without the time that ${without.join(' and ')}`}.`,
+    `About ${duration(plan.aboutMs)} in total${without.length === 0 ? '' : `, plus ${without.join(' and ')}`}.`,
     rebootText(plan),
     ...section(
-      'Does not answer for a while:',
+      'Temporarily unavailable:',
       plan.unavailable.map(
         ({ what, times, aboutMsEach }) =>
           `${what}: ${times} ${times === 1 ? 'time' : 'times'}, about ${duration(aboutMsEach)} each`,
       ),
     ),
-    ...section('Know before:', plan.warnings),
+    ...section('Warnings:', plan.warnings),
     ...section(
       'Pods that have loaded the current Kubernetes CA and may need a restart:',
       plan.podsToRestart.map(podsLine),
     ),
-    ...section('Checked, and waited for, each time:', checkLines(plan.checks)),
+    ...section('Safety checks:', checkLines(plan.checks)),
     '',
-    `Point of no return: ${pointOfNoReturn.stage} (${pointOfNoReturn.why}). Until then ichor operation delete abandons the rotation.`,
+    `Point of no return: ${pointOfNoReturn.stage} (${pointOfNoReturn.why}). Until then, ichor operation abort rolls the rotation back.`,
   ].join('\n');
 }
 
 function stageLines(stage: PlanStage): string[] {
-  const about = stage.aboutMs === undefined ? 'until you take the new credentials' : `about ${duration(stage.aboutMs)}`;
+  const about =
+    stage.aboutMs === undefined ? 'until you switch to the new credentials' : `about ${duration(stage.aboutMs)}`;
   return [
     `  ${stage.name}: ${stage.summary} (${about})`,
     ...(stage.toldFirst === undefined
       ? []
       : [
-          `    told first, of the ${stage.toldFirst.titles.join(' and the ')} alone: ${orderText(stage.toldFirst.machines)}`,
+          `    first, remove the old ${stage.toldFirst.titles.join(' and ')} from ${orderText(stage.toldFirst.machines)}`,
         ]),
     ...(stage.told.length === 0
       ? []
       : [
-          `    told in this order: ${orderText(stage.told)}${stage.last === undefined ? '' : `; of control planes last: ${stage.last}`}`,
+          `    apply the config to ${orderText(stage.told)}${stage.last === undefined ? '' : `; last control plane: ${stage.last}`}`,
         ]),
     ...(stage.reboots.length === 0
       ? []
       : [
-          `    then rebooted one at a time: ${stage.reboots.join(', ')}${stage.reboots.length > 1 ? '; the etcd leader last' : ''}${stage.rebootsSkippable ? ' (each only where it does not serve the new certificate by itself)' : ''}`,
+          `    then reboot one at a time: ${stage.reboots.join(', ')}${stage.reboots.length > 1 ? '; the etcd leader last' : ''}${stage.rebootsSkippable ? ' (skipped for a node that already serves the new certificate)' : ''}`,
         ]),
-    ...(stage.aroundReboot === undefined ? [] : [`    each: ${stage.aroundReboot.join(', ')}`]),
-    ...stage.waits.map((wait) => `    waits until ${wait}`),
+    ...(stage.aroundReboot === undefined ? [] : [`    each reboot: ${stage.aroundReboot.join(', ')}`]),
+    ...stage.waits.map((wait) => `    wait until ${wait}`),
   ];
 }
 
@@ -66,15 +67,15 @@ function orderText(machines: readonly (readonly string[])[]): string {
 }
 
 function rebootText({ reboots: { atLeast, atMost } }: Plan): string {
-  if (atMost === 0) return 'No machine is rebooted.';
+  if (atMost === 0) return 'No node is rebooted.';
   return atLeast === atMost
-    ? `${atMost} reboots of control planes; workers are not rebooted.`
-    : `${atLeast} to ${atMost} reboots of control planes; workers are not rebooted.`;
+    ? `${atMost} control plane reboots; workers are not rebooted.`
+    : `${atLeast} to ${atMost} control plane reboots; workers are not rebooted.`;
 }
 
 const WHEN: readonly (readonly [keyof Plan['checks'], string])[] = [
   ['start', 'the start'],
-  ['change', 'each machine'],
+  ['change', 'each config change'],
   ['reboot', 'each reboot'],
   ['stage', 'the end of each stage'],
 ];
@@ -94,7 +95,7 @@ const NAMED_PODS = 5;
 function podsLine({ owner, pods, restartable, system }: NamedPlan['podsToRestart'][number]): string {
   const more = pods.length - NAMED_PODS;
   const names = `${pods.slice(0, NAMED_PODS).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
-  return `${owner}: ${names}${system === undefined ? '' : ` (system: ${system})`}${restartable ? '' : ' (no rollout reaches them: replace them yourself)'}`;
+  return `${owner}: ${names}${system === undefined ? '' : ` (system: ${system})`}${restartable ? '' : ' (restart these yourself)'}`;
 }
 
 function section(title: string, lines: readonly string[]): string[] {

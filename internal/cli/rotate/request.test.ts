@@ -52,10 +52,10 @@ describe('readRequest', () => {
   it.each([
     [
       { ca: 'talos,front-proxy' },
-      '--ca: there is no certificate authority "front-proxy"; expected some of talos, kubernetes, etcd, kubernetes-aggregator',
+      '--ca: unknown CA "front-proxy"; valid values: talos, kubernetes, etcd, kubernetes-aggregator',
     ],
-    [{ ca: ' , ' }, '--ca names nothing'],
-    [{ all: true, ca: 'talos' }, '--all and --ca exclude each other'],
+    [{ ca: ' , ' }, '--ca is an empty list'],
+    [{ all: true, ca: 'talos' }, '--all and --ca cannot be combined'],
   ])('refuses %j', (options, message) => {
     assert.throws(() => readRequest(options, '/home/me'), { exit: 'usage', message });
   });
@@ -123,7 +123,7 @@ describe('specOf', () => {
   it('refuses an evacuation hook that could not be shown', () => {
     assert.throws(() => readRequest({ evacuationHook: 'a\u001b[2J' }, '/home/me'), {
       exit: 'usage',
-      message: '--evacuation-hook: the path holds control characters',
+      message: '--evacuation-hook: the path contains control characters',
     });
   });
 });

@@ -25,13 +25,10 @@ export function rotateFlags(options: OptionValues): RotateFlags {
 export function readRequest(options: OptionValues, workingDirectory: string): RotateRequest {
   const named = list(options, 'ca');
   const all = flag(options, 'all');
-  if (all && named !== undefined) throw new CliError('usage', '--all and --ca exclude each other');
+  if (all && named !== undefined) throw new CliError('usage', '--all and --ca cannot be combined');
   const unknown = named?.find((each) => !isCaTarget(each));
   if (unknown !== undefined) {
-    throw new CliError(
-      'usage',
-      `--ca: there is no certificate authority "${unknown}"; expected some of ${CA_TARGETS.join(', ')}`,
-    );
+    throw new CliError('usage', `--ca: unknown CA "${unknown}"; valid values: ${CA_TARGETS.join(', ')}`);
   }
   const chosen = all ? CA_TARGETS : named?.filter(isCaTarget);
   const previousBundle = text(options, 'previousBundle');
@@ -63,7 +60,7 @@ export function evacuationHookOf(
   if (given === undefined) return {};
   const evacuationHook = resolve(workingDirectory, given);
   if (!/\p{C}/u.test(evacuationHook)) return { evacuationHook };
-  throw new CliError('usage', '--evacuation-hook: the path holds control characters', 'Nothing was done.');
+  throw new CliError('usage', '--evacuation-hook: the path contains control characters', 'Nothing was changed.');
 }
 
 /** `2s`, `90s` or `2m`, and never longer than what the design waits. */

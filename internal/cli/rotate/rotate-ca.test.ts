@@ -125,24 +125,21 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.deepEqual(ended?.spec, { ...waiting?.spec, unreachableEndpoints: 'Report', restartWorkloads: 'Rolling' });
     assert.deepEqual(
       [another.code, another.stderr.split('\n')[0]],
-      [4, 'error: "another" was asked for, and this cluster is "seed" according to its control planes'],
+      [4, 'error: "another" does not match: this cluster is "seed" according to its control planes'],
     );
     assert.equal(stopped.code, 5, stopped.stderr + stopped.stdout);
     assert.equal(waiting?.status.stage, 'AwaitingCredentials');
     assert.deepEqual(offered, ['kubeconfig.new', 'talosconfig.new']);
     assert.equal(early.code, 4);
-    assert.match(early.stderr, /^error: the operation rotate-ca-.* --merge would put the old ones into your files\n/);
-    assert.match(paused.stdout, /^acknowledged: it is paused; let it go on with ichor operation continue rotate-ca-/m);
+    assert.match(early.stderr, /^error: the operation rotate-ca-.* --merge would merge the old ones\n/);
+    assert.match(paused.stdout, /^acknowledged: it is paused; resume it with ichor operation continue rotate-ca-/m);
     assert.equal(taken.code, 0, taken.stderr);
-    assert.match(taken.stdout, /^acknowledged: no process runs it now; ichor cluster rotate-ca takes it up; /m);
+    assert.match(taken.stdout, /^acknowledged: no process is running it, so run ichor cluster rotate-ca; /m);
     assert.match(taken.stdout, /talosconfig: valid until /);
     // Taken twice: a kubeconfig that there was not before is not kept as one from before.
     assert.deepEqual(kept, { 'kubeconfig.old': 0, 'talosconfig.old': size });
     assert.equal(done.code, 0, done.stderr);
-    assert.match(
-      done.stdout,
-      new RegExp(`^Cluster home .*\ngoing on with the operation ${waiting?.metadata.name} \\(uid `),
-    );
+    assert.match(done.stdout, new RegExp(`^Cluster home .*\nResuming operation ${waiting?.metadata.name} \\(uid `));
     assert.equal((await store.listOperations()).length, 1);
   });
 
@@ -180,7 +177,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     const looked = await run(['cluster', 'credentials']);
 
     assert.deepEqual([early.code, looked.code], [0, 0], looked.stderr);
-    assert.match(looked.stdout, /^rotation\.yaml holds the new certificate authorities of an operation that is gone/m);
+    assert.match(looked.stdout, /^rotation\.yaml holds the new CAs of an unfinished rotation/m);
     assert.deepEqual(
       texts().filter(([name]) => /config/.test(String(name))),
       before,
@@ -199,7 +196,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     const deleted = await run(['operation', 'delete', '--yes']);
 
     assert.equal(deleted.code, 0, deleted.stderr);
-    assert.match(deleted.stdout, /^rotate-2 was removed, and nothing else: rotation\.yaml holds the new certificate/m);
+    assert.match(deleted.stdout, /^rotate-2 deleted\. Kept rotation\.yaml: nodes may already use its CAs/m);
     assert.deepEqual([machine.applied.length, await store.listOperations()], [applied, []]);
     assert.notEqual((await store.readState()).record, undefined);
   });
@@ -214,10 +211,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     const early = await run(['cluster', 'credentials', '--merge']);
 
     assert.equal(early.code, 4);
-    assert.match(
-      early.stderr,
-      /^error: the operation rotate-1 is in stage Accepting, and is going to hand over new cred/,
-    );
+    assert.match(early.stderr, /^error: the operation rotate-1 is in stage Accepting and will issue new cred/);
   });
 
   it('asks before the start and at the hand-off on a terminal, and stops there when the answer is no', async () => {
@@ -243,7 +237,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     const nobody = await run(ROTATE);
 
     assert.deepEqual([no.code, nobody.code], [3, 3]);
-    assert.match(no.stdout, /^Cluster seed .*\nPlan: replace the Talos API CA\n {2}control planes {2}cp1\n/);
+    assert.match(no.stdout, /^Cluster seed .*\nPlan: rotate the Talos API CA\n {2}control planes {2}cp1\n/);
     assert.deepEqual([await store.listOperations(), machine.applied], [[], []]);
   });
 
@@ -254,7 +248,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     const refused = await run([...ROTATE, '--yes', '--metrics-file', join(folder.path, 'no', 'file')]);
 
     assert.equal(refused.code, 2);
-    assert.match(refused.stderr, /^error: --metrics-file: .* cannot be written: ENOENT: .*\nNothing was done\.\n$/);
+    assert.match(refused.stderr, /^error: --metrics-file: .* cannot be written: ENOENT: .*\nNothing was changed\.\n$/);
     assert.deepEqual(await store.listOperations(), []);
   });
 
@@ -265,7 +259,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     const refused = await run([...ROTATE, '--yes', '--log', folder.path], { openLog: openPinoLogger });
 
     assert.equal(refused.code, 2);
-    assert.match(refused.stderr, /^error: --log: .* cannot be written: EISDIR: .*\nNothing was done\.\n$/);
+    assert.match(refused.stderr, /^error: --log: .* cannot be written: EISDIR: .*\nNothing was changed\.\n$/);
     assert.deepEqual([await store.listOperations(), machine.applied], [[], []]);
   });
 
@@ -284,9 +278,9 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.equal(other.code, 4);
     assert.equal(
       other.stderr,
-      'error: rotation.yaml holds new certificate authorities for talos, of an operation that is gone; etcd was asked for\nMachines may run with them already. Finish that rotation first: ichor cluster rotate-ca without --ca.\n',
+      'error: rotation.yaml holds an unfinished rotation of talos, but you requested etcd\nNodes may already use its CAs. Finish that rotation first: ichor cluster rotate-ca without --ca.\n',
     );
-    assert.ok(plan.stdout.includes('This rotation goes on with them, where the machines stand'), plan.stdout);
+    assert.ok(plan.stdout.includes('Ichor resumes it with the same CAs'), plan.stdout);
     assert.equal(done.code, 0, done.stderr + done.stdout);
     const [after] = await store.listOperations();
     assert.notEqual(after?.metadata.uid, before?.metadata.uid);
@@ -329,7 +323,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     using folder = aClusterFolder();
     const { run } = await aCluster(folder);
     const warned =
-      'Kubelets serve certificates of the Kubernetes CA (rotate-server-certificates): cp1. In Dropping each kubelet requests a new one, so the CSR approver must be running';
+      'These kubelets serve certificates signed by the Kubernetes CA (rotate-server-certificates): cp1. In Dropping each kubelet requests a new one, so the CSR approver must be running';
 
     const kubernetes = await run(['cluster', 'rotate-ca', '--ca', 'kubernetes'], { answers: [false] });
     const talos = await run(ROTATE, { answers: [false] });
@@ -400,7 +394,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     const run1 = await run([...ROTATE.slice(0, 2), 'production', '--yes']);
 
     assert.equal(run1.code, 4);
-    assert.match(run1.stderr, /"production" was asked for, and this cluster is ".*" according to its control planes/);
+    assert.match(run1.stderr, /"production" does not match: this cluster is ".*" according to its control planes/);
     assert.deepEqual(machine.applied, []);
   });
 
@@ -412,7 +406,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     const other = await run(['cluster', 'rotate-ca', '--ca', 'etcd', '--yes']);
 
     assert.equal(other.code, 4);
-    assert.match(other.stderr, /is under way and replaces talos; etcd was asked for\nFinish it first/);
+    assert.match(other.stderr, /is already rotating talos, but you requested etcd\nFinish it first/);
   });
 
   it('ends with 8 and names the process while another one works on the directory', async () => {
@@ -461,7 +455,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     const ended = await run([...ROTATE, '--follow'], { answers: [true, deleteFirst] });
 
     assert.equal(ended.code, 10, ended.stderr + ended.stdout);
-    assert.match(ended.stdout, /the operation was deleted and the rotation abandoned/);
+    assert.match(ended.stdout, /The operation was deleted and the rotation was rolled back/);
     assert.deepEqual(await store.listOperations(), []);
     assert.equal(readFileSync(join(folder.path, 'talosconfig'), 'utf8'), before);
   });
@@ -490,7 +484,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.equal(early.code, 4);
     assert.equal(
       early.stderr,
-      'error: no operation is under way; only AwaitingCredentials waits for credentials\nAn acknowledgement before that stage would be dropped.\n',
+      'error: no operation is in progress; credentials can only be acknowledged in stage AwaitingCredentials\nAn earlier acknowledgement would be ignored.\n',
     );
     assert.deepEqual(await store.listOperations(), []);
   });
@@ -555,7 +549,7 @@ describe('a talosconfig that was lost', { timeout: 120_000 }, () => {
     assert.equal(lost.code, 6);
     assert.match(
       lost.stderr,
-      /\nIf it is lost: ichor cluster credentials --endpoint ADDRESS of a control plane makes another one/,
+      /\nTo issue a new talosconfig from the bundle, run: ichor cluster credentials --endpoint/,
     );
     assert.equal(made.code, 0, made.stderr);
     const { context, contexts } = parseTalosconfig(
@@ -583,7 +577,7 @@ describe('ichor cluster status', { timeout: 120_000 }, () => {
       asText.stdout.includes(`talos                  ${bundle.talos.certificate.fingerprint.slice(0, 16)}  `),
       asText.stdout,
     );
-    assert.ok(asText.stdout.includes('no drift\nno operation is under way\n'), asText.stdout);
+    assert.ok(asText.stdout.includes('no drift\nno operation is in progress\n'), asText.stdout);
     assert.deepEqual(asJson.machines[0].standing, {
       talos: 'Before',
       kubernetes: 'Before',

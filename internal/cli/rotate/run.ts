@@ -91,7 +91,7 @@ async function runHere(context: RunContext, name: string): Promise<RunOutcome> {
   const progress = createProgress(output, clock, { settleMs: context.settings.aggregatorSettleMs, rebootMs });
   let isOffered = false;
   const onLeaving = (): void =>
-    progress.say('leaving after this step; Ctrl-C again leaves at once, which is safe as well');
+    progress.say('Stopping after this step. Press Ctrl-C again to stop now, which is also safe.');
   interrupted.addEventListener('abort', onLeaving, { once: true });
   async function onLook(reconciled: Reconciled): Promise<boolean> {
     await context.metrics?.write(metricsOf(reconciled));

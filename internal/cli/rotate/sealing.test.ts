@@ -51,7 +51,7 @@ describe('--recipient of a command that runs a rotation', () => {
       [run.code, run.stderr],
       [
         2,
-        `error: ${folder.path}/secrets.yaml is plain, and what is written beside it stays so; --recipient names everybody for whom one is that is encrypted for age public keys\nLeave --recipient out. To have it encrypted for these people, while no rotation is under way: ichor cluster bundle-export --recipient age1…,age1… --to FILE, and put FILE in its place. Nothing was changed.\n`,
+        `error: ${folder.path}/secrets.yaml is plain; --recipient applies only to a bundle that is encrypted for age recipients\nOmit --recipient. To encrypt the bundle, replace it with the output of bundle-export --recipient while no rotation is in progress. Nothing was changed.\n`,
       ],
     );
     assert.equal(operation(), before);
@@ -66,7 +66,7 @@ describe('--recipient of a command that runs a rotation', () => {
     const run = await forPeople(folder, command);
 
     assert.equal(run.code, 2, run.stderr);
-    assert.match(run.stderr, /secrets\.yaml is encrypted with a passphrase, and what is written beside it stays so; /);
+    assert.match(run.stderr, /secrets\.yaml is encrypted with a passphrase; --recipient applies only /);
   });
 
   it('is followed by what its advice says: the exported bundle takes the place of the plain one', async () => {

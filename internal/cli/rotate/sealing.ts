@@ -15,8 +15,8 @@ export async function checkRecipients(options: OptionValues, store: Pick<Embedde
   const how = encrypted ? 'encrypted with a passphrase' : 'plain';
   throw new CliError(
     'usage',
-    `${path} is ${how}, and what is written beside it stays so; --recipient names everybody for whom one is that is encrypted for age public keys`,
-    'Leave --recipient out. To have it encrypted for these people, while no rotation is under way: ichor cluster bundle-export --recipient age1…,age1… --to FILE, and put FILE in its place. Nothing was changed.',
+    `${path} is ${how}; --recipient applies only to a bundle that is encrypted for age recipients`,
+    'Omit --recipient. To encrypt the bundle, replace it with the output of bundle-export --recipient while no rotation is in progress. Nothing was changed.',
   );
 }
 
@@ -34,8 +34,8 @@ export async function checkSealing(store: Pick<EmbeddedStore, 'readBundle'>): Pr
     if (!(error instanceof BundleError) || error.kind === 'recipient') throw error;
     throw new CliError(
       'refused',
-      `what a rotation writes could not be encrypted as secrets.yaml is: ${error.message}`,
-      'Name everybody for whom secrets.yaml is encrypted, yourself as well: --recipient age1…,age1…. Nothing was changed.',
+      `cannot encrypt the new keys in the same way as the bundle: ${error.message}`,
+      'List all recipients of secrets.yaml, including yourself: --recipient age1…,age1…. Nothing was changed.',
       error,
     );
   }

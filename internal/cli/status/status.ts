@@ -51,20 +51,20 @@ function statusText(status: Status, location: string): string {
     `${each.daysLeft}`,
   ]);
   return [
-    `cluster ${cluster ?? '(no control plane answered)'} in ${location}`,
+    `cluster ${cluster ?? '(no control plane is reachable)'} in ${location}`,
     ...(status.talosCluster === undefined ? [] : ['', conditionTable(status.talosCluster.conditions)]),
     '',
     textTable([['CA', 'FINGERPRINT', 'EXPIRES', 'DAYS'], ...authorities]),
     '',
     nodeTable(machines),
-    ...(incomplete === null ? [] : [`the list of machines may be incomplete: ${incomplete}`]),
+    ...(incomplete === null ? [] : [`the node list may be incomplete: ${incomplete}`]),
     '',
     ...driftLines(
       drift,
       machines.map(({ name, problem }) => ({ name, isKnown: problem === null })),
     ),
     operation === null
-      ? 'no operation is under way'
+      ? 'no operation is in progress'
       : `operation ${operation.name}: ${operation.paused ? 'Paused' : operation.phase} in ${operation.stage}, ${operation.reason}: ${operation.message}`,
     ...staleWorkloadLines(status.staleWorkloads),
     ...credentials.map(({ file, standing }) => `${file}: ${standing}`),

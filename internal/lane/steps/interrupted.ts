@@ -108,7 +108,7 @@ async function abandon(context: LaneContext, checks: Checks, before: Record<stri
   const status = await ichor.run(['cluster', 'status']);
   checks.that(
     'the rollback is complete (no drift, no operation)',
-    status.output.includes('no drift') && status.output.includes('no operation is under way'),
+    status.output.includes('no drift') && status.output.includes('no operation is in progress'),
     `exit code ${status.code}`,
   );
   const deadline = clock.monotonic() + 120_000;

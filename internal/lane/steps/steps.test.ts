@@ -248,7 +248,7 @@ describe('the step interrupted', () => {
         return 0;
       },
       'cluster status': async (_args, _world, run) => {
-        run.print('no drift\nno operation is under way');
+        run.print('no drift\nno operation is in progress');
         return 0;
       },
     };

@@ -99,11 +99,11 @@ export async function acknowledge(store: ClusterStore, files: CredentialFiles, n
 export async function acknowledgeHandoff(store: ClusterStore, name: string): Promise<TalosOperation> {
   for (;;) {
     const operation = await store.readOperation(name);
-    if (operation === undefined) throw new OperationError('not-found', `the operation ${name} is not there any more`);
+    if (operation === undefined) throw new OperationError('not-found', `the operation ${name} no longer exists`);
     if (operation.status.stage !== 'AwaitingCredentials') {
       throw new OperationError(
         'refused',
-        `the operation ${name} is in stage ${operation.status.stage}; only AwaitingCredentials waits for credentials`,
+        `the operation ${name} is in stage ${operation.status.stage}; credentials can only be acknowledged in stage AwaitingCredentials`,
       );
     }
     try {

@@ -104,10 +104,10 @@ describe('a hook that is named on the command line', () => {
     await assert.rejects(checkHook(program), {
       exit: 'usage',
       message: `--evacuation-hook: ${program} cannot be executed: EACCES`,
-      advice: 'Nothing was done.',
+      advice: 'Nothing was changed.',
     });
     await assert.rejects(checkHook(`${program}-gone`), { message: /-gone cannot be executed: ENOENT$/ });
-    await assert.rejects(checkHook(folder.path), { message: / is no file$/ });
+    await assert.rejects(checkHook(folder.path), { message: / is not a file$/ });
     assert.ok(!existsSync(join(folder.path, 'ran')));
   });
 });
@@ -163,7 +163,7 @@ describe('a hook that does not end', () => {
 
     const answer = await ask();
 
-    assert.deepEqual(answer, { outcome: 'Refused', found: 'it had not ended after 3 s and was killed: copying' });
+    assert.deepEqual(answer, { outcome: 'Refused', found: 'the hook timed out after 3 s and was killed: copying' });
     for (const name of ['child', 'self']) await gone(Number(readFileSync(join(folder.path, name), 'utf8')));
   });
 
@@ -177,7 +177,7 @@ describe('a hook that does not end', () => {
 
     assert.deepEqual(await asked, {
       outcome: 'NotYet',
-      found: 'it was stopped because ichor was told to leave',
+      found: 'stopped because ichor was interrupted',
     });
     await gone(pid);
   });

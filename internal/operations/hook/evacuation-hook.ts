@@ -53,12 +53,12 @@ export function createEvacuationHook(options: HookOptions): EvacuationHook {
 export async function checkHook(program: string): Promise<void> {
   const problem = await whyNotRunnable(program);
   if (problem === undefined) return;
-  throw new OperationError('usage', `--evacuation-hook: ${program} ${problem}`, 'Nothing was done.');
+  throw new OperationError('usage', `--evacuation-hook: ${program} ${problem}`, 'Nothing was changed.');
 }
 
 async function whyNotRunnable(program: string): Promise<string | undefined> {
   try {
-    if (!(await stat(program)).isFile()) return 'is no file';
+    if (!(await stat(program)).isFile()) return 'is not a file';
     await access(program, constants.X_OK);
     return undefined;
   } catch (error) {
@@ -81,9 +81,9 @@ function run(call: HookCall, options: HookOptions): Promise<Answer> {
     why ??= answer;
     killGroup(child);
   };
-  const onLeaving = (): void => stop({ outcome: 'NotYet', found: 'it was stopped because ichor was told to leave' });
+  const onLeaving = (): void => stop({ outcome: 'NotYet', found: 'stopped because ichor was interrupted' });
   const timer = setTimeout(() => {
-    const found = `it had not ended after ${timeoutMs / 1_000} s and was killed`;
+    const found = `the hook timed out after ${timeoutMs / 1_000} s and was killed`;
     stop({ outcome: 'Refused', found: withWords(found, printed()) });
   }, timeoutMs);
   signal.addEventListener('abort', onLeaving, { once: true });

@@ -37,7 +37,7 @@ function answer({ method, path, query, body }: SeenRequest): Answer {
 async function check(request: KubeDryRunOptions['request']) {
   await using server = await startKubeServer({ answer });
   const client = server.client();
-  const session = { kube: (_plane: unknown, work: (of: typeof client) => unknown) => work(client) };
+  const session = { anyKube: (_planes: unknown, work: (of: typeof client) => unknown) => work(client) };
   const view = {
     session,
     controlPlanes: async () => PLANES as ListedMachine[],
@@ -50,14 +50,14 @@ it('has an API server check everything that a rotation will ask for, and says wh
   const { lines, changes } = await check({ targets: CA_TARGETS, restartWorkloads: 'Rolling' });
 
   expect(lines).toEqual([
-    'cp1: may be cordoned',
+    'cp1: can be cordoned',
     'cp1: drain: default/web-1-a is held by PodDisruptionBudget web-pdb: The disruption budget web-pdb needs 2 healthy pods and has 2 currently',
-    'cp2: cordon: somebody cordoned it already; it stays so after its reboot',
-    'cp2: may be drained',
+    'cp2: cordon: already cordoned; it stays cordoned after its reboot',
+    'cp2: can be drained',
     expect.stringMatching(
       /^kube-system\/extension-apiserver-authentication: reset-authentication: .*admission webhook "guard" denied the request: not now$/,
     ),
-    'default/Deployment/web: may be restarted',
+    'default/Deployment/web: can be restarted',
   ]);
   expect(changes).toBe(5);
 });

@@ -87,7 +87,7 @@ async function answered(ask: () => Promise<string[]>): Promise<string[]> {
 
 async function cordon(client: KubeClient, node: string): Promise<string[]> {
   const result = await cordonNode(client, { node, owner: 'dry-run' });
-  return result === 'cordoned' ? [] : ['somebody cordoned it already; it stays so after its reboot'];
+  return result === 'cordoned' ? [] : ['already cordoned; it stays cordoned after its reboot'];
 }
 
 async function drain(client: KubeClient, node: string): Promise<string[]> {
@@ -103,7 +103,7 @@ async function drain(client: KubeClient, node: string): Promise<string[]> {
 
 async function reset(client: KubeClient): Promise<string[]> {
   const map = await readAggregatorAuth(client);
-  if (map === undefined) return ['it is not there'];
+  if (map === undefined) return ['not found'];
   await deleteAggregatorAuth(client, map.uid);
   return [];
 }
@@ -120,11 +120,11 @@ async function restart(client: KubeClient, owner: string, now: number): Promise<
 }
 
 const WOULD: Readonly<Record<KubeDryRunResult['change'], string>> = {
-  cordon: 'may be cordoned',
-  drain: 'may be drained',
-  'reset-authentication': 'may be reset',
-  'publish-root-ca-bundle': 'may be created',
-  'restart-workload': 'may be restarted',
+  cordon: 'can be cordoned',
+  drain: 'can be drained',
+  'reset-authentication': 'can be reset',
+  'publish-root-ca-bundle': 'can be created',
+  'restart-workload': 'can be restarted',
 };
 
 /** One line for people. */

@@ -74,10 +74,7 @@ async function checkMachine(
       const next = renderStage(config, changes, stage, options);
       const answer = await client.apply({ config: Secret.of('machine-config', next), mode: 'NO_REBOOT', dryRun: true });
       if (answer.mode === 'REBOOT') {
-        throw new OperationError(
-          'refused',
-          `${machine.name} would reboot for the configuration of ${stage}; expected it to be applied without`,
-        );
+        throw new OperationError('refused', `${machine.name} cannot apply the ${stage} config without a reboot`);
       }
       results.push({
         machine: machine.name,

@@ -13,9 +13,11 @@ describe('the warnings of expiry', () => {
     expect(warnings).toEqual([
       [],
       [
-        'The etcd CA expires at 2027-01-10T00:00:00.000Z: its rotation must be past Issuing by then, or it may not be able to go on.',
+        'The etcd CA expires at 2027-01-10T00:00:00.000Z: its rotation must be past Issuing by then, or it may get stuck.',
       ],
-      ['The etcd CA expired at 2027-01-10T00:00:00.000Z: what it signed is refused until it is replaced.'],
+      [
+        'The etcd CA expired at 2027-01-10T00:00:00.000Z: certificates that it signed are rejected until you rotate it.',
+      ],
     ]);
   });
 });

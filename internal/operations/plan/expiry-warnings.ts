@@ -11,7 +11,7 @@ export function expiryWarnings(bundle: SecretsBundle, now: number): string[] {
     if (notAfter - now > SOON_MS) return [];
     const at = new Date(notAfter).toISOString();
     return notAfter <= now
-      ? `The ${target} CA expired at ${at}: what it signed is refused until it is replaced.`
-      : `The ${target} CA expires at ${at}: its rotation must be past Issuing by then, or it may not be able to go on.`;
+      ? `The ${target} CA expired at ${at}: certificates that it signed are rejected until you rotate it.`
+      : `The ${target} CA expires at ${at}: its rotation must be past Issuing by then, or it may get stuck.`;
   });
 }

@@ -103,8 +103,8 @@ function withRecord(request: CaRotationRequest, observation: Observation): CaRot
   if (request.isChosen && targets.join() !== request.targets.join()) {
     throw new OperationError(
       'refused',
-      `rotation.yaml holds new certificate authorities for ${targets.join(', ')}, of an operation that is gone; ${request.targets.join(', ')} was asked for`,
-      'Machines may run with them already. Finish that rotation first: ichor cluster rotate-ca without --ca.',
+      `rotation.yaml holds an unfinished rotation of ${targets.join(', ')}, but you requested ${request.targets.join(', ')}`,
+      'Nodes may already use its CAs. Finish that rotation first: ichor cluster rotate-ca without --ca.',
     );
   }
   return { ...request, targets };
@@ -113,7 +113,7 @@ function withRecord(request: CaRotationRequest, observation: Observation): CaRot
 function leftRecord({ store }: Observation, { targets }: CaRotationRequest): string[] {
   if (store.material === undefined) return [];
   return [
-    `rotation.yaml holds new certificate authorities for ${targets.join(', ')}, of an operation that is gone. This rotation goes on with them, where the machines stand, and makes no others.`,
+    `rotation.yaml holds an unfinished rotation of ${targets.join(', ')}. Ichor resumes it with the same CAs and generates no new ones.`,
   ];
 }
 
@@ -121,7 +121,7 @@ function leftRecord({ store }: Observation, { targets }: CaRotationRequest): str
 function settleWarning({ settleMs }: CaRotationRequest): string[] {
   if (settleMs === undefined) return [];
   return [
-    `For rehearsals only: settles are ${settleMs / 1000} s instead of 120 s (--settle). Extension API servers may not have read the new aggregator CA by then, and an API server that starts late may undo the reset of extension-apiserver-authentication unseen.`,
+    `For rehearsals only: the settle time is ${settleMs / 1000} s instead of 120 s (--settle). Extension API servers may not have read the new aggregator CA by then, and an API server that starts late may undo the reset of extension-apiserver-authentication without Ichor noticing.`,
   ];
 }
 
@@ -139,7 +139,7 @@ async function kubeletsOfCa(
   if (found.length === 0) return [];
   const names = `${found.slice(0, NAMED).join(', ')}${found.length > NAMED ? ` and ${found.length - NAMED} more` : ''}`;
   return [
-    `Kubelets serve certificates of the Kubernetes CA (rotate-server-certificates): ${names}. In Dropping each kubelet requests a new one, so the CSR approver must be running: Ichor waits for each certificate. Without the root CA bundle, clients that verify kubelets (metrics-server) reject them from Issuing until then.`,
+    `These kubelets serve certificates signed by the Kubernetes CA (rotate-server-certificates): ${names}. In Dropping each kubelet requests a new one, so the CSR approver must be running: Ichor waits for each certificate. Without the root CA bundle, clients that verify kubelets (metrics-server) reject them from Issuing until then.`,
   ];
 }
 
@@ -165,9 +165,7 @@ async function clientsOf(view: ClusterView, targets: readonly CaTarget[]): Promi
     const found = error instanceof Error ? error.message : String(error);
     return {
       ...none,
-      warnings: [
-        `Extension API servers, clients of the Talos API and pods that need a restart could not be listed: ${found}`,
-      ],
+      warnings: [`Cannot list extension API servers, Talos API clients and pods that need a restart: ${found}`],
     };
   }
 }
@@ -176,7 +174,7 @@ function extensionServers(services: Awaited<ReturnType<typeof listApiServices>>)
   const names = [...new Set(services.flatMap(({ extension }) => extension ?? []))];
   if (names.length === 0) return [];
   return [
-    `Extension API servers that read the aggregator CA only at their start must be restarted by their owner after Accepting: ${names.join(', ')}.`,
+    `After Accepting, restart any of these extension API servers that read the aggregator CA only at startup: ${names.join(', ')}.`,
   ];
 }
 
@@ -184,7 +182,7 @@ function talosClients(accesses: readonly TalosAccessSecret[], ca: Certificate): 
   if (accesses.length === 0) return [];
   const names = accesses.map((access) => `${access.namespace}/${access.name} (${accessText(access, ca)})`);
   return [
-    `Programs that call the Talos API lose it for a moment in Issuing, until they read their Secret again; Dropping waits until Talos has renewed every one: ${names.join(', ')}.`,
+    `These Talos API clients lose access in Issuing until they re-read their Secret. Dropping waits for Talos to renew each Secret: ${names.join(', ')}.`,
   ];
 }
 
@@ -195,7 +193,7 @@ function accessText({ pods, certificate, problem }: TalosAccessSecret, ca: Certi
   const options = { now: certificate.notBefore, usage: 'client', clockSkewMs: Number.MAX_SAFE_INTEGER } as const;
   return verifyChain(certificate, [ca], options).ok
     ? used
-    : `${used}; its certificate is not by the CA of now: Talos did not renew it`;
+    : `${used}; Talos has not renewed its certificate, which the current CA did not sign`;
 }
 
 function podsOf(stale: readonly StalePods[]): PodsToRestart[] {

@@ -40,7 +40,7 @@ describe('driftLines', () => {
       'nothing found, and one that did not answer',
       [],
       [known, { name: 'w1', isKnown: false }],
-      ['drift: unknown of w1'],
+      ['drift: unknown for w1'],
     ],
     ['no machine at all', [], [], ['drift: unknown']],
     ['something found', ['w1: x'], [known, { name: 'w1', isKnown: false }], ['drift:', '  w1: x']],

@@ -23,6 +23,6 @@ export function driftLines(
 ): string[] {
   if (drift.length > 0) return ['drift:', ...drift.map((line) => `  ${line}`)];
   const unread = machines.filter(({ isKnown }) => !isKnown).map(({ name }) => name);
-  if (unread.length > 0) return [`drift: unknown of ${unread.join(', ')}`];
+  if (unread.length > 0) return [`drift: unknown for ${unread.join(', ')}`];
   return machines.length > 0 ? ['no drift'] : ['drift: unknown'];
 }

@@ -148,12 +148,12 @@ describe('the evacuation hook of a rotation, on a lab', () => {
 
     expect(dry.code, dry.stderr).toBe(0);
     expect(dry.stdout).toContain(
-      `    each: ${hook} evacuate NODE, cordon, drain, reboot, ${hook} readmit NODE, uncordon\n`,
+      `    each reboot: ${hook} evacuate NODE, cordon, drain, reboot, ${hook} readmit NODE, uncordon\n`,
     );
-    expect(dry.stdout).toContain(`evacuation hook ${hook}: may be executed; it was not asked\n`);
+    expect(dry.stdout).toContain(`evacuation hook ${hook}: is executable (not run)\n`);
     expect([refused.code, refused.stderr]).toEqual([
       2,
-      `error: --evacuation-hook: ${hook} cannot be executed: EACCES\nNothing was done.\n`,
+      `error: --evacuation-hook: ${hook} cannot be executed: EACCES\nNothing was changed.\n`,
     ]);
     expect(calls()).toEqual([]);
   });
@@ -180,7 +180,7 @@ describe('the evacuation hook of a rotation, on a lab', () => {
     expect(code, goesOn.printed()).toBe(0);
     expect(slow.message).toMatch(/: \S+ evacuate is not done yet: exit code 75: 2 volumes left; expected 0$/);
     expect(hung.message).toMatch(
-      / evacuate failed: it had not ended after 30 s and was killed; expected 0, or 75 while/,
+      / evacuate failed: the hook timed out after 30 s and was killed; expected 0, or 75 while/,
     );
     expect(failed.message).toMatch(
       / readmit failed: exit code 1: no such volume; expected 0, or 75 while it is at work$/,

@@ -35,7 +35,8 @@ export async function breakIt(invocation: Invocation): Promise<ExitName> {
     await output.result(faults, textTable([['FAULT', 'CONCERNS', 'WHAT HAPPENS'], ...rows]));
     return 'ok';
   }
-  if (fault === undefined) throw new CliError('usage', 'name a fault', 'ichor lab break --list shows all of them.');
+  if (fault === undefined)
+    throw new CliError('usage', 'FAULT is required', 'ichor lab break --list shows all of them.');
   const found = await askLab<LabStatus>(labDirectory(invocation), {
     do: 'break',
     fault,
@@ -43,7 +44,7 @@ export async function breakIt(invocation: Invocation): Promise<ExitName> {
   });
   const where = machine === undefined ? '' : ` on ${machine}`;
   const lasts = found.faults.some((each) => each.fault === fault && each.machine === machine);
-  const until = lasts ? `; until ichor lab mend ${[fault, machine].filter(Boolean).join(' ')}` : '';
+  const until = lasts ? `; clear it with ichor lab mend ${[fault, machine].filter(Boolean).join(' ')}` : '';
   await output.result(found, `${fault}${where}${until}`);
   return 'ok';
 }
@@ -56,7 +57,7 @@ export async function mend(invocation: Invocation): Promise<ExitName> {
     ...(fault === undefined ? {} : { fault }),
     ...(machine === undefined ? {} : { machine }),
   });
-  const lines = ended.map((each) => `mended: ${faultText(each)}`);
-  await output.result({ ended }, lines.join('\n') || 'nothing of that kind was broken');
+  const lines = ended.map((each) => `cleared: ${faultText(each)}`);
+  await output.result({ ended }, lines.join('\n') || 'no matching fault is active');
   return 'ok';
 }

@@ -9,11 +9,11 @@ const LAB_DIRECTORY: OptionSpec = {
 
 const labUp: Command = {
   path: ['lab', 'up'],
-  summary: 'start a cluster on this computer: Talos, Kubernetes and etcd ports on loopback addresses',
-  details: `The machines are simulated; their APIs, certificates and handshakes are real. The
-directory gets secrets.yaml, talosconfig and kubeconfig: ichor, talosctl and kubectl
-work on it as on any cluster. It is new or empty, and is cleaned when the lab ends:
-with ichor lab down, with Ctrl-C under --foreground, or when it is removed.
+  summary: 'start a simulated Talos cluster on loopback addresses',
+  details: `The nodes are simulated, but their APIs, certificates and handshakes are real. The
+directory gets a secrets.yaml, talosconfig and kubeconfig, so ichor, talosctl and kubectl
+work as on any cluster. It must be new or empty, and is emptied when the lab stops.
+To stop it, run ichor lab down, press Ctrl-C under --foreground, or delete the directory.
 
 A rehearsal (--from) takes the secrets.yaml and the machine configurations (any
 *.yaml that is one) of a directory, or a secrets.yaml alone. They are copied, and
@@ -25,7 +25,7 @@ the cluster's endpoint in them is replaced. Nothing is sent to the real cluster.
     { flags: '--talos <version>', summary: 'version of Talos, 1.9 to 1.14', default: '1.14' },
     {
       flags: '--boot-seconds <seconds>',
-      summary: 'how long a machine boots; everything else keeps its proportion (13 is the real pace)',
+      summary: 'boot time of a node; other delays scale with it (13 matches real Talos)',
       default: '5',
     },
     {
@@ -35,14 +35,14 @@ the cluster's endpoint in them is replaced. Nothing is sent to the real cluster.
     },
     {
       flags: '--replace-keys',
-      summary: 'with --from: put new keys, certificates and tokens in the place of the real ones',
+      summary: 'with --from: replace the real keys, certificates and tokens with new ones',
     },
     {
       flags: '--identity <file>',
       summary: 'with --from: age identity that opens an encrypted secrets.yaml; or ICHOR_PASSPHRASE',
       completes: 'file',
     },
-    { flags: '--foreground', summary: 'serve it in this process, until Ctrl-C' },
+    { flags: '--foreground', summary: 'run in the foreground until Ctrl-C' },
     OUTPUT_OPTION,
   ],
   async run(invocation) {
@@ -53,7 +53,7 @@ the cluster's endpoint in them is replaced. Nothing is sent to the real cluster.
 
 const labStatus: Command = {
   path: ['lab', 'status'],
-  summary: 'show the machines of a lab, and what is broken',
+  summary: 'show the nodes and active faults of a lab',
   argument: { name: '[DIR]', summary: "the lab's directory", completes: 'directory' },
   options: [LAB_DIRECTORY, OUTPUT_OPTION],
   async run(invocation) {
@@ -64,7 +64,7 @@ const labStatus: Command = {
 
 const labDown: Command = {
   path: ['lab', 'down'],
-  summary: 'end a lab, and remove everything of it',
+  summary: 'stop a lab and delete its files',
   argument: { name: '[DIR]', summary: "the lab's directory", completes: 'directory' },
   options: [LAB_DIRECTORY, OUTPUT_OPTION],
   async run(invocation) {
@@ -75,8 +75,8 @@ const labDown: Command = {
 
 const labReboot: Command = {
   path: ['lab', 'reboot'],
-  summary: 'reboot a machine of a lab, as somebody else would',
-  argument: { name: '<MACHINE>', summary: 'the name of the machine' },
+  summary: 'reboot a lab node',
+  argument: { name: '<MACHINE>', summary: 'the node name' },
   options: [LAB_DIRECTORY, OUTPUT_OPTION],
   async run(invocation) {
     const { reboot } = await import('./ask.ts');
@@ -86,9 +86,9 @@ const labReboot: Command = {
 
 const labLogs: Command = {
   path: ['lab', 'logs'],
-  summary: 'show what happened to a machine of a lab, or to all of them',
-  argument: { name: '[MACHINE]', summary: 'the name of the machine, or cluster' },
-  options: [LAB_DIRECTORY, { flags: '--follow', summary: 'stay, and show what happens' }, OUTPUT_OPTION],
+  summary: 'show the events of one lab node, or of all',
+  argument: { name: '[MACHINE]', summary: 'the node name, or "cluster" for cluster-wide events' },
+  options: [LAB_DIRECTORY, { flags: '--follow', summary: 'stream new events' }, OUTPUT_OPTION],
   async run(invocation) {
     const { logs } = await import('./logs.ts');
     return logs(invocation);
@@ -97,10 +97,10 @@ const labLogs: Command = {
 
 const labBreak: Command = {
   path: ['lab', 'break'],
-  summary: 'break something in a lab',
-  details: 'ichor lab break --list shows every fault. It stays until ichor lab mend.',
-  argument: { name: '[FAULT]', summary: 'the fault, as --list names it', words: FAULT_NAMES },
-  secondArgument: { name: '[MACHINE]', summary: 'the machine, where the fault concerns one' },
+  summary: 'inject a fault into a lab',
+  details: 'ichor lab break --list shows every fault. Clear a fault with ichor lab mend.',
+  argument: { name: '[FAULT]', summary: 'a fault from --list', words: FAULT_NAMES },
+  secondArgument: { name: '[MACHINE]', summary: 'the node, if the fault applies to one' },
   options: [{ flags: '--list', summary: 'list the faults' }, LAB_DIRECTORY, OUTPUT_OPTION],
   async run(invocation) {
     const { breakIt } = await import('./ask.ts');
@@ -110,9 +110,9 @@ const labBreak: Command = {
 
 const labMend: Command = {
   path: ['lab', 'mend'],
-  summary: 'mend what was broken in a lab: everything, one fault, or one fault of one machine',
+  summary: 'clear all faults, one fault, or one fault on one node',
   argument: { name: '[FAULT]', summary: 'the fault', words: FAULT_NAMES },
-  secondArgument: { name: '[MACHINE]', summary: 'the machine' },
+  secondArgument: { name: '[MACHINE]', summary: 'the node' },
   options: [LAB_DIRECTORY, OUTPUT_OPTION],
   async run(invocation) {
     const { mend } = await import('./ask.ts');
@@ -122,7 +122,7 @@ const labMend: Command = {
 
 const labShell: Command = {
   path: ['lab', 'shell'],
-  summary: 'a shell in which talosctl, kubectl and ichor work on the lab',
+  summary: 'open a shell with talosctl, kubectl and ichor set up for the lab',
   argument: { name: '[DIR]', summary: "the lab's directory", completes: 'directory' },
   options: [LAB_DIRECTORY],
   async run(invocation) {

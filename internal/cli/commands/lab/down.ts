@@ -16,10 +16,7 @@ export async function down(invocation: Invocation): Promise<ExitName> {
   const found = await readLabRecord(directory);
   if (found?.isAlive === false) {
     await releaseDirectory(directory);
-    await output.result(
-      { directory, wasRunning: false },
-      'the lab had ended without cleaning up; what it left is gone',
-    );
+    await output.result({ directory, wasRunning: false }, 'the lab was not running; deleted its leftover files');
     return 'ok';
   }
   await askLab<LabStatus>(directory, { do: 'down' });
@@ -30,12 +27,15 @@ export async function down(invocation: Invocation): Promise<ExitName> {
     if (clock.monotonic() > until) {
       throw new LabError(
         'refused',
-        `the lab in ${directory} was asked to end and has not left it after ${END_MS / 1000} s`,
-        `Where its process still runs, end it: kill ${found.record.process.pid}`,
+        `the lab in ${directory} did not stop within ${END_MS / 1000} s`,
+        `If its process is still running, stop it: kill ${found.record.process.pid}`,
       );
     }
     await clock.sleep(LOOK_MS);
   }
-  await output.result({ directory, wasRunning: true }, `the lab in ${directory} has ended; nothing of it is left`);
+  await output.result(
+    { directory, wasRunning: true },
+    `the lab in ${directory} was stopped and its files were deleted`,
+  );
   return 'ok';
 }

@@ -14,5 +14,9 @@ export function labDirectory(
   const given = text(options, 'dir');
   const directory = under(argument ?? given ?? '.');
   if (given === undefined || under(given) === directory) return directory;
-  throw new CliError('usage', `two labs are named: ${directory} and --dir ${under(given)}`, 'Name one of them.');
+  throw new CliError(
+    'usage',
+    `two different labs were specified: ${directory} and --dir ${under(given)}`,
+    'Specify only one.',
+  );
 }

@@ -14,7 +14,7 @@ export function statusText(status: LabStatus): string {
       ...machines.map(rowOf),
     ]),
     ...(etcdAlarms.length === 0 ? [] : ['', `etcd alarms: ${etcdAlarms.join(', ')}`]),
-    ...(faults.length === 0 ? [] : ['', 'broken on purpose:', ...faults.map((each) => `  ${faultText(each)}`)]),
+    ...(faults.length === 0 ? [] : ['', 'injected faults:', ...faults.map((each) => `  ${faultText(each)}`)]),
   ].join('\n');
 }
 

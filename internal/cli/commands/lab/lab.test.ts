@@ -118,7 +118,7 @@ describe('ichor lab', () => {
     const well = await status();
 
     assert.ok((JSON.parse(list.stdout) as { name: string }[]).some(({ name }) => name === 'frozen-apiserver'));
-    assert.equal(broken.stdout, 'etcd-stop on cp1; until ichor lab mend etcd-stop cp1\n');
+    assert.equal(broken.stdout, 'etcd-stop on cp1; clear it with ichor lab mend etcd-stop cp1\n');
     assert.deepEqual(
       [ill.machines[0]?.etcd, ill.faults.map(({ fault, machine }) => `${fault} ${machine}`)],
       ['unhealthy', ['etcd-stop cp1']],
@@ -126,7 +126,7 @@ describe('ichor lab', () => {
     assert.deepEqual([twice.code, twice.stderr], [4, 'error: etcd-stop is in force already on cp1\n']);
     assert.deepEqual([nobody.code, nobody.stderr], [2, 'error: there is no machine cp9; there are: cp1\n']);
     assert.match(nothing.stderr, /^error: there is no fault "gremlins"; there are: power-loss, /);
-    assert.match(mended.stdout, /^mended: etcd-stop on cp1 since /);
+    assert.match(mended.stdout, /^cleared: etcd-stop on cp1 since /);
     assert.deepEqual(well.faults, []);
   });
 
@@ -157,7 +157,7 @@ describe('ichor lab', () => {
     assert.equal(dead.code, 4);
     assert.match(dead.stderr, /has ended without cleaning up\nRemove what it left with ichor lab down/);
     assert.equal(again.code, 0, again.stderr);
-    assert.match(again.stdout, /^note: an earlier lab here had ended without cleaning up; what it left was removed\n/);
+    assert.match(again.stdout, /^note: deleted the leftover files of an earlier lab\n/);
   });
 
   it('ends when its directory is removed', async () => {
@@ -197,7 +197,7 @@ describe('ichor lab', () => {
 
     assert.deepEqual(
       [two.code, two.stderr],
-      [2, `error: two labs are named: ${folder.path}/a and --dir ${folder.path}/b\nName one of them.\n`],
+      [2, `error: two different labs were specified: ${folder.path}/a and --dir ${folder.path}/b\nSpecify only one.\n`],
     );
     assert.equal(same.code, 4, same.stderr);
   });
@@ -212,8 +212,8 @@ describe('ichor lab', () => {
   });
 
   it.each([
-    [['--talos', '1.15'], '--talos: a lab has Talos 1.9 to 1.14; "1.15" was asked for'],
-    [['--boot-seconds', 'soon'], '--boot-seconds: "soon" is no number'],
+    [['--talos', '1.15'], '--talos: a lab supports Talos 1.9 to 1.14, not "1.15"'],
+    [['--boot-seconds', 'soon'], '--boot-seconds: "soon" is not a number'],
     [['--control-planes', '0'], 'a lab has 1 to 9 control planes; 0 were asked for'],
     [['--replace-keys'], '--replace-keys needs --from: a new lab has new keys'],
     [['--identity', 'key.txt'], '--identity needs --from: the secrets of a new lab are not encrypted'],

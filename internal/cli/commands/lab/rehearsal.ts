@@ -15,7 +15,7 @@ export async function rehearsalOf(invocation: Invocation): Promise<Rehearsal | u
       throw new CliError(
         'usage',
         '--identity needs --from: the secrets of a new lab are not encrypted',
-        'Give --from PATH, or leave --identity out. Nothing was done.',
+        'Add --from PATH or omit --identity. Nothing was changed.',
       );
     return undefined;
   }

@@ -14,7 +14,7 @@ export async function shell(invocation: Invocation): Promise<ExitName> {
   await askLab<LabStatus>(directory, { do: 'status' });
   const program = environment.env.SHELL ?? '/bin/sh';
   const programs = await ownProgram(directory, environment.program);
-  output.say(`a shell for the lab in ${directory}; leave it with exit`);
+  output.say(`Opened a shell for the lab in ${directory}. Type exit to leave.`);
   const child = spawn(program, [], {
     cwd: directory,
     stdio: 'inherit',

@@ -19,7 +19,7 @@ export async function labUp(invocation: Invocation): Promise<ExitName> {
     args: ['lab', 'up', directory, '--foreground', ...forwarded(invocation)],
     directory,
   });
-  if (cleaned) output.say('note: an earlier lab here had ended without cleaning up; what it left was removed');
+  if (cleaned) output.say('note: deleted the leftover files of an earlier lab');
   await output.result(status, upText(status));
   return 'ok';
 }
@@ -39,7 +39,8 @@ async function serveHere({ environment, output }: Invocation, options: LabOption
     onReady(status, cleaned) {
       isReady = true;
       // Whoever started us in the background is told and goes; a person reads it here.
-      if (process.send === undefined) printed = output.result(status, `${upText(status)}\n\nCtrl-C ends it.`);
+      if (process.send === undefined)
+        printed = output.result(status, `${upText(status)}\n\nPress Ctrl-C to stop the lab.`);
       else process.send({ status, cleaned });
     },
   });
@@ -86,7 +87,7 @@ function numberOf({ options }: Invocation, name: string, option: string): number
   if (value === undefined) return undefined;
   const number = Number(value);
   if (Number.isFinite(number)) return number;
-  throw new CliError('usage', `${option}: "${value}" is no number`);
+  throw new CliError('usage', `${option}: "${value}" is not a number`);
 }
 
 /** `1.12`, `v1.12` or `1.12.3` as a whole version. */
@@ -94,7 +95,7 @@ function versionOf(given: string): string {
   const match = /^v?1\.(\d+)(?:\.(\d+))?$/.exec(given);
   const minor = Number(match?.[1]);
   if (match === null || minor < 9 || minor > 14) {
-    throw new CliError('usage', `--talos: a lab has Talos 1.9 to 1.14; "${given}" was asked for`);
+    throw new CliError('usage', `--talos: a lab supports Talos 1.9 to 1.14, not "${given}"`);
   }
   return `1.${minor}.${match[2] ?? (minor === 14 ? '1' : '0')}`;
 }
