@@ -62,8 +62,12 @@ export async function rewriteSlice(client: KubeClient, options: RewriteOptions):
     if (resource === undefined) break;
     progress = await rewritePage(slice, resource, progress);
     if (progress.continue === undefined) progress = moveTo(progress, resources[index + 1]);
-  } while (clock.monotonic() < endsAt);
+  } while (hasTime(slice));
   return progress;
+}
+
+function hasTime({ clock, nextRequestAt, endsAt }: Slice): boolean {
+  return Math.max(clock.monotonic(), nextRequestAt) < endsAt;
 }
 
 /** A position is the token of a page and, after a space, the UID of the last object done in it. None means finished. */
@@ -137,9 +141,8 @@ async function rewriteObjects(
   const failures: RewriteFailure[] = [];
   const errors: unknown[] = [];
   let count = 0;
-  const hasTime = (): boolean => Math.max(slice.clock.monotonic(), slice.nextRequestAt) < slice.endsAt;
   async function work(): Promise<void> {
-    while (errors.length === 0 && (count === 0 || hasTime())) {
+    while (errors.length === 0 && (count === 0 || hasTime(slice))) {
       const object = objects[count];
       if (object === undefined) return;
       count += 1;

@@ -1,0 +1,140 @@
+import { describe, expect, it } from 'vitest';
+import type { Clock } from '../clock/index.ts';
+import type { KubeClient, KubeRequest } from './client.ts';
+import { readReply } from './reply.ts';
+import { rewriteSlice } from './rewrite.ts';
+import { migrateSlice } from './storage-migration.ts';
+import { coversResource } from './stored-resources.ts';
+
+type Answer = readonly [status: number, body: object];
+
+function refusal(code: number, fields: object = {}): Answer {
+  return [code, { kind: 'Status', code, message: 'refused', ...fields }];
+}
+
+/** An API server with `count` Secrets, and a clock that jumps over every sleep. */
+function aServer(count: number, intercept: (request: KubeRequest) => Answer | undefined = () => undefined) {
+  const patched: string[] = [];
+  let time = 0;
+  const clock: Clock = {
+    now: () => time,
+    monotonic: () => time,
+    async sleep(ms) {
+      time += ms;
+    },
+  };
+  function answer({ method, path, query }: KubeRequest): Answer {
+    if (path === '/api/v1')
+      return [200, { resources: [{ name: 'secrets', namespaced: true, verbs: ['list', 'patch'] }] }];
+    if (path.startsWith('/apis')) return refusal(404);
+    if (method === 'PATCH') return [200, { number: patched.push(path.split('/').at(-1) ?? '') }];
+    const from = Number(query?.continue ?? 0);
+    const to = Math.min(count, from + Number(query?.limit));
+    const items = Array.from({ length: to - from }, (_, index) => ({
+      metadata: { namespace: 'a', name: `s${from + index}`, uid: `u${from + index}` },
+    }));
+    return [200, { items, metadata: { continue: to < count ? String(to) : '', remainingItemCount: count - to } }];
+  }
+  const client = {
+    server: 'https://server',
+    async request(request: KubeRequest) {
+      const [status, body] = intercept(request) ?? answer(request);
+      return readReply('https://server', request, { status, headers: {}, body: Buffer.from(JSON.stringify(body)) });
+    },
+  } as KubeClient;
+  return { client, patched, clock, options: { resources: ['secrets'], clock } };
+}
+
+describe('rewriteSlice', () => {
+  it('keeps to its rate and budget, and resumes within a page', async () => {
+    const { client, patched, options } = aServer(1_100);
+    const slow = { ...options, maxPerSecond: 100, budgetMs: 1_000 };
+
+    let progress = await rewriteSlice(client, slow);
+    expect(progress).toMatchObject({ done: false, rewritten: 99, total: 1_100 });
+    while (!progress.done) progress = await rewriteSlice(client, { ...slow, progress });
+
+    expect(progress).toEqual({ done: true, rewritten: 1_100, total: 1_100, failed: 0, failures: [] });
+    expect([patched.length, new Set(patched).size]).toEqual([1_100, 1_100]);
+  });
+
+  it.each([
+    ['continues from the token of a 410', { metadata: { continue: '500' } }, 600],
+    ['starts again after a 410 without a token', {}, 1_100],
+  ])('%s', async (_name, fields, calls) => {
+    const answers = [refusal(410, fields)];
+    const { client, patched, options } = aServer(600, ({ query }) => (query?.continue ? answers.pop() : undefined));
+
+    expect((await rewriteSlice(client, options)).done).toBe(true);
+    expect([patched.length, new Set(patched).size]).toEqual([calls, 600]);
+  });
+
+  it('retries a conflict, and waits as long as a 429 asks', async () => {
+    const answers = [refusal(409), refusal(429, { details: { retryAfterSeconds: 3 } })];
+    const { client, clock, options } = aServer(1, ({ method }) => (method === 'PATCH' ? answers.pop() : undefined));
+
+    expect(await rewriteSlice(client, options)).toMatchObject({ done: true, rewritten: 1, failed: 0 });
+    expect(clock.now()).toBeGreaterThanOrEqual(3_000);
+  });
+
+  it.each([
+    [404, 0, 0],
+    [403, 30, 20],
+  ])('counts status %i as %i failures and names %i', async (status, failed, named) => {
+    const { client, options } = aServer(30, ({ method }) => (method === 'PATCH' ? refusal(status) : undefined));
+
+    const progress = await rewriteSlice(client, options);
+
+    expect([progress.done, progress.failed, progress.failures.length]).toEqual([true, failed, named]);
+  });
+
+  it('does not blame objects for an outage of etcd', async () => {
+    const outage = refusal(500, { message: 'etcdserver: request timed out' });
+    const { client, options } = aServer(3, ({ method }) => (method === 'PATCH' ? outage : undefined));
+
+    await expect(rewriteSlice(client, options)).rejects.toMatchObject({ kind: 'server-error' });
+  });
+});
+
+describe('migrateSlice', () => {
+  it.each([
+    ['storagemigration.k8s.io/v1', 'Succeeded', {}, { rewritten: 3, failed: 0 }],
+    ['migration.k8s.io/v1alpha1', 'Failed', { version: 'v1' }, { rewritten: 0, failed: 1 }],
+  ])('follows one migration in %s until it has %s', async (api, type, version, result) => {
+    const writes: KubeRequest[] = [];
+    const conditions: object[] = [];
+    const { client, options } = aServer(3, (request) => {
+      if (!`${request.path}/`.startsWith(`/apis/${api}/`)) return undefined;
+      if (request.method !== 'GET') writes.push(request);
+      return request.method === 'POST' && writes.length > 1 ? refusal(409) : [200, { status: { conditions } }];
+    });
+
+    const progress = await migrateSlice(client, { ...options, id: 'a' });
+    expect(progress.done).toBe(false);
+    conditions.push({ type, status: 'True', reason: 'Because' });
+
+    expect(await migrateSlice(client, { ...options, id: 'a', progress })).toMatchObject({ done: true, ...result });
+    expect(writes.map(({ method }) => method)).toEqual(['POST', 'POST', 'DELETE']);
+    expect(writes[1]?.body).toEqual(writes[0]?.body);
+    expect(writes[0]?.body).toHaveProperty('spec.resource', { group: '', resource: 'secrets', ...version });
+  });
+
+  it('says so if the cluster has neither API', async () => {
+    const { client, options } = aServer(1);
+
+    await expect(migrateSlice(client, { ...options, id: 'a' })).rejects.toThrow(
+      'does not serve StorageVersionMigration',
+    );
+  });
+});
+
+it.each([
+  ['*.*', true, true],
+  ['*.', true, false],
+  ['secrets', true, false],
+  ['*.example.com', false, true],
+  ['secrets.example.com', false, true],
+  ['*.com', false, false],
+])('%s covers core Secrets: %s, and a custom resource of that name: %s', (pattern, ...expected) => {
+  expect(['', 'example.com'].map((group) => coversResource(pattern, { group, plural: 'secrets' }))).toEqual(expected);
+});
