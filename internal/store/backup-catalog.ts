@@ -5,19 +5,25 @@ import { readTyped, writeTyped } from './typed-document.ts';
 /** The list of a cluster's etcd backups. */
 export const BACKUPS_DOCUMENT = 'backups.yaml';
 
-const NeededKey = z.object({
+const KeyReference = z.object({
   provider: z.string(),
   name: z.string(),
   /** SHA-256 of the key's bytes. Absent for KMS, and for a key that the control plane did not have. */
   fingerprint: z.string().optional(),
-  kmsKeyId: z.string().optional(),
-  objects: z.int().nonnegative(),
+  /** The socket of a KMS plugin. */
+  endpoint: z.string().optional(),
 });
+
+/** Identifies an encryption key without revealing it. */
+export type KeyReference = z.infer<typeof KeyReference>;
+
+const NeededKey = KeyReference.extend({ kmsKeyId: z.string().optional(), objects: z.int().nonnegative() });
 
 /** An encryption key that objects in a backup are stored under. */
 export type NeededKey = z.infer<typeof NeededKey>;
 
-const Backup = z.object({
+/** One etcd backup. It holds no key, and a copy lies beside the snapshot. */
+export const Backup = z.object({
   name: z.string(),
   /** Where the encrypted snapshot was written. */
   path: z.string(),
@@ -26,12 +32,11 @@ const Backup = z.object({
   /** Size and SHA-256 of the snapshot before encryption. */
   bytes: z.int().nonnegative(),
   sha256: z.string(),
-  /** The encrypted resources, as the EncryptionConfiguration named them. */
-  resources: z.array(z.string()),
+  /** The EncryptionConfiguration at the time, without the read keys that no object used. */
+  rules: z.array(z.object({ resources: z.array(z.string()), keys: z.array(KeyReference) })),
   keys: z.array(NeededKey),
 });
 
-/** One etcd backup. */
 export type Backup = z.infer<typeof Backup>;
 
 /** Oldest first. */

@@ -1,5 +1,5 @@
-import { hash } from 'node:crypto';
 import { z } from 'zod';
+import { cipherFingerprint } from '../../pkg/machineconfig/index.ts';
 import { type EncryptionKey, parseEncryptionKey } from '../../pkg/pki/index.ts';
 import { readBackups } from './backup-catalog.ts';
 import type { DocumentStore } from './documents.ts';
@@ -27,11 +27,6 @@ const RetiredKeys = z.object({
     }),
   ),
 });
-
-/** SHA-256 of a key's bytes. Names do not identify a key: by default every rotation ends on `key2`. */
-export function secretFingerprint({ secret }: Pick<EncryptionKey, 'secret'>): string {
-  return hash('sha256', Buffer.from(secret.expose(), 'base64'));
-}
 
 /** Newest first. */
 export async function readRetiredKeys(store: Pick<DocumentStore, 'readDocument'>): Promise<RetiredKey[]> {
@@ -70,12 +65,12 @@ export async function retireKeys(
 
   const all = [...added, ...before.filter((key) => !added.some((other) => isSame(other, key)))];
   const kept = new Set([
-    ...keys.map(secretFingerprint),
-    ...[...new Set(all.map(secretFingerprint))].slice(0, keep),
+    ...keys.map(cipherFingerprint),
+    ...[...new Set(all.map(cipherFingerprint))].slice(0, keep),
     ...(await readBackups(store)).flatMap((backup) => backup.keys.map(({ fingerprint }) => fingerprint)),
   ]);
   await writeTyped(store, RETIRED_KEYS_DOCUMENT, {
-    keys: all.filter((key) => kept.has(secretFingerprint(key))).map((key) => ({ ...key, secret: key.secret.expose() })),
+    keys: all.filter((key) => kept.has(cipherFingerprint(key))).map((key) => ({ ...key, secret: key.secret.expose() })),
   });
 }
 

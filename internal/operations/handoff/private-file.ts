@@ -1,11 +1,13 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { constants } from 'node:fs';
-import { lstat, open, readFile, rename, rm } from 'node:fs/promises';
+import { lstat, open, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { gitPattern, makeFolder, readLimited, readProblem } from '../../../pkg/files/index.ts';
 import { decodeText, encodeText, encodingOf, YAML_LIMITS } from '../../../pkg/yaml/index.ts';
 import { fromFileSystem, keepOutOfGit } from '../../store/index.ts';
 import { OperationError } from '../error.ts';
+
+type Content = string | Uint8Array | AsyncIterable<Uint8Array>;
 
 /** Text of a file, or nothing where it is not there. */
 export async function readPrivateFile(path: string): Promise<string | undefined> {
@@ -22,12 +24,12 @@ export async function readPrivateFile(path: string): Promise<string | undefined>
  * step and durably: whoever reads, or finds it after a crash, has the old text or
  * the new one. What is no plain file (a link, a device, a folder) is not replaced.
  */
-export function writePrivateFile(path: string, content: string | Uint8Array): Promise<void> {
+export function writePrivateFile(path: string, content: Content): Promise<void> {
   return writeAtomically(path, content, 0o600);
 }
 
 /** As {@link writePrivateFile}, for plain keys: git must ignore the file before it is written. */
-export async function writeKeyFile(path: string, content: string | Uint8Array): Promise<void> {
+export async function writeKeyFile(path: string, content: Content): Promise<void> {
   await isPlainFileThere(path);
   await makeFolderOf(path);
   await keepOutOfGit(dirname(path), { ignore: [gitPattern(basename(path))], plain: [basename(path)] });
@@ -54,7 +56,7 @@ export async function backUp(path: string, from: string = path): Promise<void> {
   await writePrivateFile(backup, bytes);
 }
 
-async function writeAtomically(path: string, content: string | Uint8Array, mode: number): Promise<void> {
+async function writeAtomically(path: string, content: Content, mode: number): Promise<void> {
   await isPlainFileThere(path);
   const folder = dirname(path);
   await makeFolderOf(path);
@@ -62,7 +64,7 @@ async function writeAtomically(path: string, content: string | Uint8Array, mode:
   try {
     const file = await open(draft, constants.O_CREAT | constants.O_EXCL | constants.O_WRONLY, 0o600);
     try {
-      await file.writeFile(content);
+      await writeFile(file, content);
       if (mode !== 0o600) await file.chmod(mode);
       await file.sync();
     } finally {
@@ -72,6 +74,8 @@ async function writeAtomically(path: string, content: string | Uint8Array, mode:
     await syncFolder(folder);
   } catch (cause) {
     await rm(draft, { force: true });
+    // The source of a stream reports its own errors.
+    if (cause instanceof Error && !('syscall' in cause)) throw cause;
     throw fromFileSystem(cause, path, { doing: 'write it', outcome: 'not-done' });
   }
 }

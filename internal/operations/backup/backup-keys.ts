@@ -1,0 +1,98 @@
+import { parseAllDocuments } from 'yaml';
+import { type Census, isUnder } from '../../../pkg/etcd/index.ts';
+import {
+  type Cipher,
+  cipherFingerprint,
+  cipherLabel,
+  type EncryptionLayout,
+  IDENTITY,
+  isLocalKey,
+  layoutFrom,
+} from '../../../pkg/machineconfig/index.ts';
+import type { EncryptionKey, EncryptionProvider } from '../../../pkg/pki/index.ts';
+import type { Backup, KeyReference, NeededKey } from '../../store/backup-catalog.ts';
+import { type ClusterStore, type DocumentStore, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
+import { readRetiredKeys } from '../../store/retired-keys.ts';
+
+/** The part of a store that backups use. None of it needs the cluster or its lock. */
+export type BackupStore = DocumentStore & Pick<ClusterStore, 'readBundle'>;
+
+/** Encryption keys by fingerprint. Names do not identify a key: by default every rotation ends on `key2`. */
+export type Keyring = ReadonlyMap<string | undefined, EncryptionKey['secret']>;
+
+/** The keys in the bundle, in the encryption patch and among the retired keys. */
+export async function readKeyring(store: BackupStore): Promise<Keyring> {
+  const { bundle } = await store.readBundle();
+  const patch = parseAllDocuments((await store.readDocument(ENCRYPTION_PATCH_DOCUMENT)) ?? '', { schema: 'failsafe' });
+  const keys: EncryptionKey[] = [
+    ...[bundle.secretboxEncryptionSecret, bundle.aescbcEncryptionSecret].flatMap((secret) =>
+      secret === undefined ? [] : [{ provider: 'secretbox', name: '', secret } as const],
+    ),
+    ...localKeys(
+      patch.flatMap((document) => layoutFrom(document.toJS()?.config?.resources, ENCRYPTION_PATCH_DOCUMENT)),
+    ),
+    ...(await readRetiredKeys(store)),
+  ];
+  return new Map(keys.map((key) => [cipherFingerprint(key), key.secret]));
+}
+
+export function localKeys(layout: EncryptionLayout): EncryptionKey[] {
+  return layout.flatMap(({ ciphers }) => ciphers.filter(isLocalKey));
+}
+
+/** Leaves out the read keys that no object is stored under. */
+export function layoutInUse(layout: EncryptionLayout, { groups }: Census): EncryptionLayout {
+  const isUsed = ({ provider, name }: Cipher): boolean =>
+    provider === 'identity' || groups.some((group) => isUnder(group, { provider, keyName: name }));
+  return layout.map((rule) => ({
+    ...rule,
+    ciphers: rule.ciphers.filter((cipher, index) => index === 0 || isUsed(cipher)),
+  }));
+}
+
+/** What a backup records about its keys. */
+export function describeKeys(layout: EncryptionLayout, { groups }: Census): Pick<Backup, 'rules' | 'keys'> {
+  const rules = layout.map(({ resources, ciphers }) => ({ resources: [...resources], keys: ciphers.map(referenceTo) }));
+  const loaded = [...new Map(rules.flatMap(({ keys }) => keys).map((key) => [JSON.stringify(key), key])).values()];
+  const needed = new Map<string, NeededKey>();
+  const need = (key: Omit<NeededKey, 'objects'>, objects: number): void => {
+    const id = JSON.stringify(key);
+    if (key.provider !== 'identity') needed.set(id, { ...key, objects: objects + (needed.get(id)?.objects ?? 0) });
+  };
+  for (const key of loaded) if (key.fingerprint !== undefined) need(key, 0);
+  for (const group of groups) {
+    const keys = loaded.filter(({ provider, name }) => isUnder(group, { provider, keyName: name }));
+    if (keys.length === 0) keys.push({ provider: group.provider, name: group.keyName });
+    for (const key of keys) need({ ...key, kmsKeyId: group.kmsKeyId }, group.count);
+  }
+  return { rules, keys: [...needed.values()] };
+}
+
+function referenceTo(cipher: Cipher): KeyReference {
+  const { provider, name } = cipher;
+  if (isLocalKey(cipher)) return { provider, name, fingerprint: cipherFingerprint(cipher) };
+  return cipher.provider === 'kms' ? { provider, name, endpoint: cipher.endpoint } : { provider, name };
+}
+
+/** For example `secretbox:key2 (1a2b3c4d)`. */
+export function keyLabel(key: NeededKey): string {
+  const id = key.fingerprint?.slice(0, 8) ?? key.kmsKeyId;
+  return id ? `${cipherLabel(key)} (${id})` : cipherLabel(key);
+}
+
+/** The keys that a backup needs and the store lacks. Those of a KMS are not Ichor's to keep. */
+export function missingKeys({ keys }: Backup, keyring: Keyring): NeededKey[] {
+  return keys.filter(({ endpoint, fingerprint }) => endpoint === undefined && !keyring.has(fingerprint));
+}
+
+/** The EncryptionConfiguration that reads a backup, or undefined if one of its keys is missing. */
+export function restoreLayout({ rules }: Backup, keyring: Keyring): EncryptionLayout | undefined {
+  const cipherOf = ({ provider, name, endpoint, fingerprint }: KeyReference): Cipher[] => {
+    if (provider === 'identity') return [IDENTITY];
+    if (endpoint !== undefined) return [{ provider: 'kms', name, endpoint }];
+    const secret = keyring.get(fingerprint);
+    return secret === undefined ? [] : [{ provider: provider as EncryptionProvider, name, secret }];
+  };
+  const layout = rules.map(({ resources, keys }) => ({ resources, ciphers: keys.flatMap(cipherOf) }));
+  return layout.every(({ ciphers }, index) => ciphers.length === rules[index]?.keys.length) ? layout : undefined;
+}

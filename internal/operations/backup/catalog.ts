@@ -1,0 +1,68 @@
+import { existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { basename } from 'node:path';
+import { Backup, type NeededKey, readBackups, writeBackups } from '../../store/backup-catalog.ts';
+import { OperationError } from '../error.ts';
+import { readPrivateFile } from '../handoff/private-file.ts';
+import { type BackupStore, missingKeys, readKeyring } from './backup-keys.ts';
+
+/** A listed backup, and whether it can be restored from here. */
+export interface ListedBackup extends Backup {
+  readonly fileFound: boolean;
+  readonly missingKeys: readonly NeededKey[];
+}
+
+/** Where the record of a backup lies beside it. */
+export function manifestPath(path: string): string {
+  return `${path}.json`;
+}
+
+/** Oldest first. */
+export async function listBackups(store: BackupStore): Promise<ListedBackup[]> {
+  const keyring = await readKeyring(store);
+  return (await readBackups(store)).map((backup) => ({
+    ...backup,
+    fileFound: existsSync(backup.path),
+    missingKeys: missingKeys(backup, keyring),
+  }));
+}
+
+/** The record of the snapshot with this digest: from the list, or else from beside its file. */
+export async function recordOf(store: BackupStore, path: string, sha256: string): Promise<Backup | undefined> {
+  const listed = (await readBackups(store)).find((backup) => backup.sha256 === sha256);
+  if (listed !== undefined) return listed;
+  try {
+    const beside = Backup.parse(JSON.parse((await readPrivateFile(manifestPath(path))) ?? ''));
+    return beside.sha256 === sha256 ? beside : undefined;
+  } catch {
+    // The snapshot is still worth having. The caller reports that its keys are not known.
+    return undefined;
+  }
+}
+
+/** Deletes a backup's files and unlists it, which releases its keys at the next rotation. Errors: `not-found`. */
+export async function deleteBackup(store: BackupStore, name: string): Promise<Backup> {
+  const backups = await readBackups(store);
+  const backup = backups.find((each) => each.name === name);
+  if (backup === undefined) throw unknownBackup(name);
+  // The list may be shared through a controller, so it must not be able to name any other file on this host.
+  if (basename(backup.path) === `${name}.db.age`) {
+    for (const path of [backup.path, manifestPath(backup.path)]) await rm(path, { force: true });
+  }
+  await writeBackups(
+    store,
+    backups.filter((each) => each !== backup),
+  );
+  return backup;
+}
+
+/** Deletes all but the newest `keep` backups, and returns their names. */
+export async function pruneBackups(store: BackupStore, keep: number): Promise<string[]> {
+  const names = (await readBackups(store)).slice(0, -keep).map(({ name }) => name);
+  for (const name of names) await deleteBackup(store, name);
+  return names;
+}
+
+export function unknownBackup(name: string): OperationError {
+  return new OperationError('not-found', `backup "${name}" not found`, 'See "ichor etcd backup list".');
+}

@@ -1,0 +1,120 @@
+import { createHash, randomBytes } from 'node:crypto';
+import { join } from 'node:path';
+import { openSnapshot, sealSnapshot } from '../../../pkg/bundle/sealed-snapshot.ts';
+import { type Census, takeCensus, verifySnapshot } from '../../../pkg/etcd/index.ts';
+import {
+  cipherFingerprint,
+  type EncryptionLayout,
+  layoutDigest,
+  readLayout,
+} from '../../../pkg/machineconfig/index.ts';
+import { type Backup, readBackups, writeBackups } from '../../store/backup-catalog.ts';
+import { retireKeys } from '../../store/retired-keys.ts';
+import { type ClusterContext, firstAnswer } from '../cluster-view.ts';
+import { OperationError } from '../error.ts';
+import { removePrivateFile, writeKeyFile, writePrivateFile } from '../handoff/private-file.ts';
+import { operationName } from '../operations.ts';
+import { type BackupStore, describeKeys, layoutInUse, localKeys, readKeyring } from './backup-keys.ts';
+import { manifestPath } from './catalog.ts';
+
+/** The list must fit into one Secret. */
+export const MAX_BACKUPS = 200;
+const SNAPSHOT_DEADLINE_MS = 3_600_000;
+
+/** A control plane to back up from. */
+export interface BackupSource {
+  readonly node: string;
+  layout(): Promise<EncryptionLayout>;
+  snapshot(): AsyncIterable<Uint8Array>;
+}
+
+/** Backs up etcd into `directory`, from the first control plane that answers. */
+export async function takeBackup(
+  { store, view, clock }: ClusterContext,
+  { directory, signal }: { readonly directory: string; readonly signal: AbortSignal },
+): Promise<Backup> {
+  // A backup matters most when Kubernetes is down, and it only needs the Talos API.
+  const planes = await view.controlPlanes().catch(async (error: unknown) => {
+    const endpoints = await store.endpoints();
+    if (endpoints.length === 0) throw error;
+    return endpoints.map((address) => ({ name: address, address }));
+  });
+  return firstAnswer(planes, (machine) => {
+    signal.throwIfAborted();
+    return view.session.talos(machine, (client) => {
+      const source: BackupSource = {
+        node: machine.name,
+        layout: async () => readLayout((await client.configuration('active')).config.expose(), machine.name),
+        snapshot: () => client.etcd.snapshot({ deadlineMs: SNAPSHOT_DEADLINE_MS, signal }),
+      };
+      return saveBackup(store, source, { directory, now: clock.now() });
+    });
+  });
+}
+
+/** Writes an encrypted snapshot, reads it back, and lists it with the keys that its objects are stored under. */
+export async function saveBackup(
+  store: BackupStore,
+  source: BackupSource,
+  { directory, now }: { readonly directory: string; readonly now: number },
+): Promise<Backup> {
+  const { bundle } = await store.readBundle();
+  const { name, path } = await freeName(store, directory, now);
+  const loaded = await source.layout();
+  await writeKeyFile(path, sealSnapshot(verifySnapshot(source.snapshot()), bundle));
+  let contents: Contents;
+  try {
+    if (layoutDigest(await source.layout()) !== layoutDigest(loaded)) {
+      throw new OperationError(
+        'refused',
+        `the encryption keys of ${source.node} changed during the snapshot`,
+        'Try again.',
+      );
+    }
+    contents = await inspect(openSnapshot(path, bundle));
+  } catch (error) {
+    await removePrivateFile(path);
+    throw error;
+  }
+  const { census, ...size } = contents;
+  const layout = layoutInUse(loaded, census);
+  const takenAt = new Date(now).toISOString();
+  const backup = { name, path, takenAt, node: source.node, ...size, ...describeKeys(layout, census) };
+
+  // A key that was put on the nodes by hand may exist nowhere else.
+  const keyring = await readKeyring(store);
+  const unknown = localKeys(layout).filter((key) => !keyring.has(cipherFingerprint(key)));
+  await retireKeys(store, unknown, { now, operation: name, keep: Number.POSITIVE_INFINITY });
+  await writePrivateFile(manifestPath(path), `${JSON.stringify(backup, undefined, 2)}\n`);
+  await writeBackups(store, [...(await readBackups(store)), backup]);
+  return backup;
+}
+
+/** The random suffix keeps clusters apart that are backed up into one directory at the same time. */
+async function freeName(store: BackupStore, directory: string, now: number): Promise<Pick<Backup, 'name' | 'path'>> {
+  if ((await readBackups(store)).length >= MAX_BACKUPS) {
+    const advice = 'Remove one with "ichor etcd backup delete", then use --keep.';
+    throw new OperationError('refused', `${MAX_BACKUPS} backups are listed, which is the limit`, advice);
+  }
+  const name = `${operationName(now, 'etcd')}-${randomBytes(3).toString('hex')}`;
+  return { name, path: join(directory, `${name}.db.age`) };
+}
+
+interface Contents extends Pick<Backup, 'bytes' | 'sha256'> {
+  readonly census: Census;
+}
+
+async function inspect(chunks: AsyncIterable<Uint8Array>): Promise<Contents> {
+  const hash = createHash('sha256');
+  let bytes = 0;
+  const census = await takeCensus({
+    async *snapshot() {
+      for await (const chunk of chunks) {
+        hash.update(chunk);
+        bytes += chunk.length;
+        yield chunk;
+      }
+    },
+  });
+  return { census, bytes, sha256: hash.digest('hex') };
+}

@@ -1,0 +1,35 @@
+import { createReadStream } from 'node:fs';
+import type { SecretsBundle } from './bundle.ts';
+import { BundleError } from './error.ts';
+import { backupKey } from './fingerprint.ts';
+
+/** The backup key has 256 random bits, so stretching it adds nothing. */
+const SCRYPT_WORK_FACTOR = 10;
+
+/** Encrypts a snapshot as it streams. The result is an age file whose passphrase is the cluster's backup key. */
+export async function* sealSnapshot(
+  chunks: AsyncIterable<Uint8Array>,
+  bundle: SecretsBundle,
+): AsyncGenerator<Uint8Array> {
+  const { Encrypter } = await import('age-encryption');
+  const encrypter = new Encrypter();
+  encrypter.setPassphrase(backupKey(bundle).expose());
+  encrypter.setScryptWorkFactor(SCRYPT_WORK_FACTOR);
+  yield* await encrypter.encrypt(ReadableStream.from(chunks));
+}
+
+/** Decrypts a backup file as it streams. Errors: `wrong-key`. */
+export async function* openSnapshot(path: string, bundle: SecretsBundle): AsyncGenerator<Uint8Array> {
+  const { Decrypter } = await import('age-encryption');
+  const decrypter = new Decrypter();
+  decrypter.addPassphrase(backupKey(bundle).expose());
+  const file = createReadStream(path);
+  try {
+    yield* await decrypter.decrypt(ReadableStream.from<Uint8Array>(file));
+  } catch {
+    const why = file.errored?.message ?? 'it is damaged or belongs to another cluster';
+    throw new BundleError('wrong-key', { path }, `cannot be decrypted: ${why}`);
+  } finally {
+    file.destroy();
+  }
+}
