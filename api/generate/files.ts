@@ -1,10 +1,21 @@
 import { stringify } from 'yaml';
-import { type ResourceDefinition, TALOS_CLUSTER, TALOS_MACHINE, TALOS_OPERATION } from '../v1alpha1/resources/index.ts';
+import {
+  type ResourceDefinition,
+  ROTATION_POLICY,
+  TALOS_CLUSTER,
+  TALOS_MACHINE,
+  TALOS_OPERATION,
+} from '../v1alpha1/resources/index.ts';
 import { crdOf } from './crd.ts';
 import { referenceOf } from './reference.ts';
 
 /** Every custom resource. */
-export const DEFINITIONS: readonly ResourceDefinition[] = [TALOS_CLUSTER, TALOS_MACHINE, TALOS_OPERATION];
+export const DEFINITIONS: readonly ResourceDefinition[] = [
+  TALOS_CLUSTER,
+  TALOS_MACHINE,
+  TALOS_OPERATION,
+  ROTATION_POLICY,
+];
 
 const NOTICE = 'Generated from api/v1alpha1 by "npm run generate". Do not edit.';
 

@@ -1,16 +1,23 @@
 import { REASONS } from '../v1alpha1/index.ts';
+import { POLICY_REASONS } from '../v1alpha1/resources/policy-reasons.ts';
 import { RESOURCE_REASONS } from '../v1alpha1/resources/reasons.ts';
 
 /** What to do about each alert of the Helm chart. */
 const ALERTS = {
-  IchorRotationStuck: 'Run `ichor operation explain` and look up its reason on this page. A rotation that waits for a hand-off or an approval also fires this alert.',
-  IchorRotationFailing: 'The operation is blocked. Run `ichor operation explain` and fix the cause. The operation then resumes by itself.',
-  IchorRotationOverdue: "Read the cluster's reason in the RotationPolicy's `status.clusters`. The usual causes are a stopped rollout and a short maintenance window.",
-  IchorNodeDeploymentFailed: "The node's kube-apiserver has not loaded the new key. Run `ichor operation explain`, and read that API server's log with `talosctl logs -k`.",
+  IchorRotationStuck:
+    'Run `ichor operation explain` and look up its reason on this page. A rotation that waits for a hand-off or an approval also fires this alert.',
+  IchorRotationFailing:
+    'The operation is blocked. Run `ichor operation explain` and fix the cause. The operation then resumes by itself.',
+  IchorRotationOverdue:
+    "Read the cluster's reason in the RotationPolicy's `status.clusters`. The usual causes are a stopped rollout and a short maintenance window.",
+  IchorNodeDeploymentFailed:
+    "The node's kube-apiserver has not loaded the new key. Run `ichor operation explain`, and read that API server's log with `talosctl logs -k`.",
   IchorPolicyInvalid: '`kubectl describe rotationpolicy` names the field or Secret to fix.',
-  IchorApprovalPending: 'Check that the Standby reports `Prepared`, then [approve the revision](guides/disaster-recovery.md) on the Active.',
-  IchorTimedApprovalSoon: "To stop the timer, switch the policy to manual approval. Otherwise there is nothing to do.",
-  IchorStandbyNotPrepared: 'Check that the seed bundle reached the Standby, and that both sides use the same root Secret and replication group.',
+  IchorApprovalPending:
+    'Check that the Standby reports `Prepared`, then [approve the revision](guides/disaster-recovery.md) on the Active.',
+  IchorTimedApprovalSoon: 'To stop the timer, switch the policy to manual approval. Otherwise there is nothing to do.',
+  IchorStandbyNotPrepared:
+    'Check that the seed bundle reached the Standby, and that both sides use the same root Secret and replication group.',
   IchorCAExpiring: '[Rotate the CA](guides/rotate-cas.md) before it expires.',
   IchorBackupStale: 'Run `ichor cluster bundle-export` and store the file outside the cluster.',
 };
@@ -18,6 +25,7 @@ const ALERTS = {
 const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   Operations: REASONS,
   'Clusters and nodes': RESOURCE_REASONS,
+  Policies: POLICY_REASONS,
   Alerts: ALERTS,
 };
 
@@ -32,7 +40,9 @@ A blocked operation resumes when you fix the cause. Do not delete \`rotation.yam
 export function troubleshootingPage(): string {
   const sections = Object.entries(SECTIONS).flatMap(([title, advice]) => [
     `## ${title}\n`,
-    ...Object.keys(advice).sort().map((name) => `### ${name}\n\n${advice[name]}\n`),
+    ...Object.keys(advice)
+      .sort()
+      .map((name) => `### ${name}\n\n${advice[name]}\n`),
   ]);
   return [INTRODUCTION, ...sections].join('\n');
 }

@@ -4,4 +4,8 @@ export * from './common.ts';
 export * from './machine.ts';
 export * from './operation.ts';
 export * from './operation-conversion.ts';
+export * from './pair.ts';
+export * from './policy.ts';
+export * from './policy-reasons.ts';
+export * from './policy-spec.ts';
 export * from './reasons.ts';

@@ -1,0 +1,40 @@
+import { z } from 'zod';
+import { EncryptedResource, LOCAL_PROVIDERS } from '../key-rotation.ts';
+import { PAIR_PHASES, PAIR_ROLES } from './policy.ts';
+import { DerivationLabel } from './policy-spec.ts';
+
+// What the two sides of a pair exchange. Both travel as JSON in ConfigMaps, and neither holds a key.
+
+export const DERIVATION_ALGORITHM = 'hkdf-sha256-v1';
+
+const CheckValue = z.string().regex(/^[0-9a-f]{16}$/);
+
+/** The public inputs of one revision's key. The Active creates it, and it never changes. */
+export const SeedBundle = z.object({
+  revision: z.int().min(1).max(1e9),
+  derivationAlgorithm: z.literal(DERIVATION_ALGORITHM),
+  replicationGroupID: DerivationLabel,
+  dimension: DerivationLabel,
+  /** 32 random bytes. */
+  seed: z.string().regex(/^[0-9a-f]{64}$/),
+  provider: z.enum(LOCAL_PROVIDERS),
+  resources: z.array(EncryptedResource).max(64),
+  checkValue: CheckValue,
+});
+export type SeedBundle = z.infer<typeof SeedBundle>;
+
+/** What one side tells the other about itself. */
+export const PairReport = z.object({
+  /** The cluster's name and a digest of its ID. */
+  member: z.string().regex(/^[a-z0-9][-a-z0-9]{0,78}[a-z0-9]$/),
+  role: z.enum(PAIR_ROLES),
+  /** The last revision that it completed. */
+  activeRevision: z.int().nonnegative(),
+  /** The revision that `phase` and `checkValue` describe. */
+  revision: z.int().nonnegative(),
+  phase: z.enum(PAIR_PHASES).optional(),
+  checkValue: CheckValue.optional(),
+  /** When any of the above last changed. */
+  changedAt: z.iso.datetime(),
+});
+export type PairReport = z.infer<typeof PairReport>;

@@ -1,0 +1,35 @@
+/** The reasons in the status of a RotationPolicy, each with what it means and what to do. */
+export const POLICY_REASONS = {
+  Scheduled: 'The policy is valid, and rotations start when they are due.',
+  InvalidPolicy: 'Fix the field or Secret that the message names. The policy changes nothing until then.',
+  NoClusters: "No TalosCluster in the policy's namespace matches `spec.clusters`.",
+  Suspended: 'The policy starts and approves nothing. Set `spec.suspend` to false.',
+  RotationDue:
+    'A rotation is due and waits for its turn. If it is overdue, read the reason in `status.clusters`, and consider wider windows or a higher `spec.rollout.maxParallel`.',
+  OutsideWindow: 'A rotation is due and starts when the next maintenance window opens.',
+  WaitingForCanary: 'The canary must rotate and then stay Ready for the soak time. If this lasts, check the canary.',
+  ClusterNotReady: 'The TalosCluster is missing, not Ready or cannot be read. See `kubectl describe taloscluster`.',
+  ClusterBusy: 'Another operation is running on the cluster. The policy continues when it ends.',
+  PolicyConflict: 'An older policy rotates the same thing on this cluster. Remove the cluster from one of them.',
+  Rotating: 'An operation of this policy is running. Follow its TalosOperation.',
+  OperationBlocked:
+    'An operation is blocked, paused or past its progress deadline. Run `ichor operation explain` and fix the cause.',
+  OperationAborted:
+    'An operation was deleted before it completed. The policy retries after an hour; suspend it to prevent that.',
+  RolloutStopped:
+    'Nothing starts while a cluster is blocked. Fix that cluster or remove it from the policy, and the rollout continues.',
+  PolicyActionFailed:
+    'The controller could not write an operation, a seed bundle or an export. Fix what the message names; it retries.',
+  RoleConflict:
+    'Both sides of the pair are Active, or neither is. Check the standby marker on each. If one side is lost for good, delete its report ConfigMap.',
+  KeyCheckMismatch:
+    'The sides derive different keys. Make the root Secret, `replicationGroupID` and `dimension` the same on both. If the Active had the wrong ones, also delete the pending seed bundle on both sides.',
+  SeedBundleMissing:
+    'The seed bundle has not arrived. Check the replicator, or use `ichor seed export` and `ichor seed import`.',
+  ApprovalPending:
+    'The Active has loaded the new key and does not write with it yet. Check that the Standby is Prepared, then run `ichor policy approve`. To halt a timer, set `activationPolicy` to manual.',
+  StandbyNotPrepared:
+    "The Standby has not reported that it can read the new key. Check the Standby's policy and the replication of seed bundles and reports.",
+} as const;
+
+export type PolicyReason = keyof typeof POLICY_REASONS;

@@ -1,0 +1,137 @@
+import { z } from 'zod';
+import { Conditions, conditionColumn, type Resource, type ResourceDefinition, Time } from './common.ts';
+import { RotationPolicySpec } from './policy-spec.ts';
+
+/** Label on the operations, seed bundles and reports of a policy. Its value is the policy's name. */
+export const POLICY_LABEL = 'ichor.maesh.dev/policy';
+
+/** Set on a RotationPolicy to approve a pair's pending revision. Its value is that revision's key check value. */
+export const APPROVE_ANNOTATION = 'ichor.maesh.dev/approve';
+
+/** What a policy records on its operations, so that it can rebuild a lost status from them. */
+export const RUN_ANNOTATIONS = {
+  number: 'ichor.maesh.dev/run',
+  revision: 'ichor.maesh.dev/revision',
+  settings: 'ichor.maesh.dev/settings',
+  checkValue: 'ichor.maesh.dev/key-check-value',
+} as const;
+
+/** The kinds of rotation, named after their fields in the spec. */
+export const RUN_KINDS = ['certificateAuthorities', 'etcdEncryption', 'serviceAccount'] as const;
+export type RunKind = (typeof RUN_KINDS)[number];
+
+export const PAIR_ROLES = ['Active', 'Standby'] as const;
+export type PairRole = (typeof PAIR_ROLES)[number];
+
+export const PAIR_PHASES = ['Preparing', 'Prepared', 'WaitingApproval', 'Activating', 'Active', 'Failed'] as const;
+
+const kind = z.enum(RUN_KINDS).describe('What is rotated.');
+const operation = z.string().describe('Name of the TalosOperation.');
+const startedAt = Time.describe('When it started.');
+
+const PolicyRun = z.object({
+  kind,
+  operation,
+  startedAt,
+  revision: z.int().optional().describe('The revision of the encryption key that it rolls out.'),
+  settings: z.string().optional().describe('Digest of the encryption settings that it rolls out.'),
+  state: z.enum(['Claimed', 'Created', 'Committed']).describe('`Committed` is past the point of no return.'),
+  approveAt: Time.optional().describe('When timed approval is due.'),
+});
+export type PolicyRun = z.infer<typeof PolicyRun>;
+
+const PairStatus = z.object({
+  role: z.enum([...PAIR_ROLES, 'Unknown']).describe('The detected role.'),
+  revision: z.int().describe('The pending revision, or else the active one.'),
+  phase: z.enum(PAIR_PHASES).optional().describe('How far that revision is on this side.'),
+  checkValue: z.string().optional().describe('The key check value that this side derived for it.'),
+  standby: z
+    .enum(['Prepared', 'NotPrepared', 'Mismatch', 'Unknown'])
+    .optional()
+    .describe('On the Active, until approval: what the Standby reports.'),
+});
+export type PairStatus = z.infer<typeof PairStatus>;
+
+const PolicyClusterStatus = z.object({
+  name: z.string().describe('Name of the TalosCluster.'),
+  state: z.enum(['UpToDate', 'Waiting', 'Rotating', 'Blocked']).describe('Summary for this cluster.'),
+  reason: z.string().describe('Why, as a code.'),
+  message: z.string().describe('Why, in words.'),
+  adoptedAt: Time.describe('When the policy first selected it. The first interval counts from here.'),
+  revision: z.int().describe('Revision of the encryption key. The adopted key is 0.'),
+  settings: z.string().optional().describe('Digest of the encryption settings in effect.'),
+  runs: z.int().describe('How many operations the policy has started.'),
+  current: PolicyRun.optional().describe('The run in progress.'),
+  lastRuns: z
+    .array(z.object({ kind, operation, startedAt, completedAt: Time.describe('When it completed.') }))
+    .describe('The last completed rotation of each kind, including manual ones.'),
+  nextRun: Time.optional().describe('When the next rotation is due and a window is open.'),
+  abortedAt: Time.optional().describe('When the last run was deleted before it completed.'),
+  nodes: z
+    .array(
+      z.object({
+        name: z.string().describe('Name of the control plane.'),
+        state: z.enum(['Pending', 'Deploying', 'Success', 'Failed']).describe('Deploy state of the current step.'),
+        revision: z.int().describe('The newest revision that its API server has loaded.'),
+      }),
+    )
+    .optional()
+    .describe('Deployment of the encryption key.'),
+  migration: z
+    .object({
+      state: z.enum(['Pending', 'Running', 'Success', 'Failed']).describe('State of the rewrite.'),
+      revision: z.int().describe('The revision that objects move to.'),
+      resources: z.array(z.string()).describe('The encrypted resources.'),
+      completedAt: Time.optional().describe('When it completed.'),
+    })
+    .optional()
+    .describe('The rewrite of stored objects.'),
+  pair: PairStatus.optional().describe('With deterministic keys: this side of the pair.'),
+});
+export type PolicyClusterStatus = z.infer<typeof PolicyClusterStatus>;
+
+export const RotationPolicyStatus = z.object({
+  observedGeneration: z.int().describe('The generation that this status describes.'),
+  lastRun: Time.optional().describe('The latest completed rotation of any cluster.'),
+  nextRun: Time.optional().describe('The earliest `nextRun` of any cluster.'),
+  clusters: z.array(PolicyClusterStatus).describe('The selected clusters, by name.'),
+  conditions: Conditions.describe('`Ready`, `UpToDate` and `BundleBackupStale`.'),
+});
+export type RotationPolicyStatus = z.infer<typeof RotationPolicyStatus>;
+
+export type RotationPolicy = Resource<RotationPolicySpec, RotationPolicyStatus>;
+
+export const ROTATION_POLICY: ResourceDefinition = {
+  kind: 'RotationPolicy',
+  plural: 'rotationpolicies',
+  shortNames: ['rpol'],
+  description: 'Creates TalosOperations on a schedule, for one cluster or a fleet.',
+  spec: RotationPolicySpec,
+  status: RotationPolicyStatus,
+  maxNameLength: 63,
+  rules: [
+    {
+      rule: 'has(self.etcdEncryption) || has(self.serviceAccount) || has(self.certificateAuthorities)',
+      message: 'set etcdEncryption, serviceAccount or certificateAuthorities',
+    },
+    {
+      rule: 'has(self.clusters.names) || has(self.clusters.selector)',
+      message: 'set names or selector',
+      fieldPath: '.clusters',
+    },
+  ],
+  descriptions: {
+    spec: 'What to rotate, where and when.',
+    status: 'What the policy has done and will do next.',
+    'spec.etcdEncryption.kms.name': 'Name of the provider. It is part of every ciphertext.',
+    'spec.etcdEncryption.kms.endpoint': "The plugin's socket on each control plane.",
+    'spec.etcdEncryption.kms.timeoutSeconds': 'Deadline of a call to the plugin.',
+  },
+  columns: [
+    conditionColumn('Ready', 'Ready'),
+    conditionColumn('Reason', 'UpToDate', 'reason'),
+    { name: 'Suspend', type: 'boolean', jsonPath: '.spec.suspend' },
+    { name: 'Last-Run', type: 'date', jsonPath: '.status.lastRun' },
+    { name: 'Next-Run', type: 'string', jsonPath: '.status.nextRun' },
+  ],
+};

@@ -1,0 +1,82 @@
+import {
+  APPROVE_ANNOTATION,
+  type PolicyClusterStatus,
+  ROTATION_POLICY,
+  type RotationPolicy,
+} from '../../../api/v1alpha1/resources/index.ts';
+import type { KubeClient } from '../../../pkg/kube/index.ts';
+import { type ObjectName, objectsOf, retryOnConflict } from '../../store/kubernetes/index.ts';
+import { OperationError } from '../error.ts';
+
+export interface Approval {
+  /** Refuses if another revision is pending. */
+  readonly revision?: number | undefined;
+  /** Approves although the Standby has not reported `Prepared`. */
+  readonly force?: boolean | undefined;
+}
+
+/** The policies of one namespace, or of all. */
+export function listPolicies(client: KubeClient, namespace?: string): Promise<readonly RotationPolicy[]> {
+  return objectsOf<RotationPolicy>(client, ROTATION_POLICY, namespace).list();
+}
+
+/** Errors: `not-found`. */
+export async function getPolicy(client: KubeClient, { namespace, name }: ObjectName): Promise<RotationPolicy> {
+  const policy = await objectsOf<RotationPolicy>(client, ROTATION_POLICY, namespace).get(name);
+  if (policy !== undefined) return policy;
+  throw new OperationError('not-found', `RotationPolicy "${name}" not found in namespace ${namespace}`);
+}
+
+/** The Active cluster of a policy, if it has a revision that waits for approval. */
+export function pendingApproval(policy: RotationPolicy): PolicyClusterStatus | undefined {
+  return policy.status?.clusters.find(({ pair }) => pair?.role === 'Active' && pair.phase === 'WaitingApproval');
+}
+
+/** Lets the Active of a pair write with its pending key. Idempotent while it is pending. Errors: `not-found`, `refused`. */
+export function approveRevision(
+  client: KubeClient,
+  at: ObjectName,
+  approval: Approval = {},
+): Promise<PolicyClusterStatus> {
+  return retryOnConflict(async () => {
+    const policy = await getPolicy(client, at);
+    const pending = checkApproval(policy, approval);
+    const annotations = { [APPROVE_ANNOTATION]: pending.pair?.checkValue };
+    await objectsOf(client, ROTATION_POLICY, at.namespace).patch(policy, { metadata: { annotations } });
+    return pending;
+  });
+}
+
+/** Returns what would be approved. Errors: `refused`. */
+export function checkApproval(policy: RotationPolicy, { revision, force }: Approval): PolicyClusterStatus {
+  const pending = pendingApproval(policy);
+  if (pending?.pair === undefined) throw nothingPending(policy);
+  const { pair } = pending;
+  if (revision !== undefined && revision !== pair.revision) {
+    throw new OperationError('refused', `revision ${pair.revision} is pending, not ${revision}`);
+  }
+  if (pending.state === 'Blocked' || pending.reason === 'InvalidPolicy') {
+    throw new OperationError(
+      'refused',
+      `${pending.reason}: ${pending.message}`,
+      'Fix this first. Nothing was changed.',
+    );
+  }
+  if (policy.spec.suspend)
+    throw new OperationError('refused', 'the policy is suspended', 'Set spec.suspend to false first.');
+  if (pair.standby !== 'Prepared' && force !== true) {
+    throw new OperationError(
+      'refused',
+      `the Standby has not reported that it prepared revision ${pair.revision}`,
+      `Wait for its report, or confirm on the Standby that it is Prepared with key check value ${pair.checkValue} and use --force.`,
+    );
+  }
+  return pending;
+}
+
+function nothingPending({ metadata, status }: RotationPolicy): OperationError {
+  const roles = status?.clusters.map(({ pair }) => pair?.role) ?? [];
+  return roles.includes('Standby') && !roles.includes('Active')
+    ? new OperationError('refused', `policy ${metadata.name} manages the Standby`, 'Approve on the Active.')
+    : new OperationError('refused', `no revision of policy ${metadata.name} is waiting for approval`);
+}

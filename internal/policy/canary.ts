@@ -1,0 +1,54 @@
+import type { RunKind } from '../../api/v1alpha1/resources/index.ts';
+import type { Due } from './due.ts';
+import { type PolicyObservation, type Tracked, type Verdict, waiting } from './model.ts';
+import { durationMs, timestamp } from './time.ts';
+import { lastCompleted } from './track.ts';
+
+/** A cluster that could start, with the rotations that are due now. */
+export interface Candidate {
+  readonly tracked: Tracked;
+  readonly due: readonly Due[];
+}
+
+/** Whether the canary has already done what a follower is about to do. */
+function isAhead({ settings }: PolicyObservation, canary: Tracked, follower: Tracked, due: Due): boolean {
+  if (due.kind === 'etcdEncryption' && canary.status.settings !== settings) return false;
+  return due.isChange || lastCompleted(canary, due.kind) > lastCompleted(follower, due.kind);
+}
+
+/** Why a follower cannot start yet. The soak starts again whenever the canary becomes Ready again. */
+export function canaryGate(
+  observation: PolicyObservation,
+  canary: Tracked,
+  follower: Tracked,
+  due: Due,
+): Verdict | undefined {
+  const { name, status } = canary.cluster;
+  if (canary.status.current !== undefined || !isAhead(observation, canary, follower, due)) {
+    return waiting('WaitingForCanary', `the canary ${name} rotates first`);
+  }
+  const ready = status?.conditions.find(({ type }) => type === 'Ready');
+  if (ready?.status !== 'True') return waiting('WaitingForCanary', `the canary ${name} is not Ready`);
+  const since = Math.max(lastCompleted(canary, due.kind), Date.parse(ready.lastTransitionTime));
+  const until = since + durationMs(observation.policy.spec.rollout.soak);
+  return until > observation.now
+    ? waiting('WaitingForCanary', `the canary ${name} soaks until ${timestamp(until)}`)
+    : undefined;
+}
+
+/**
+ * What the canary should rotate now. It goes early for a follower that is due before it. It does not start another
+ * round while followers still wait for this one: with a long soak or short windows they would never get a turn.
+ */
+export function canaryTurn(
+  observation: PolicyObservation,
+  canary: Candidate,
+  followers: readonly Candidate[],
+): RunKind | undefined {
+  const change = canary.due.find(({ isChange }) => isChange);
+  if (change !== undefined) return change.kind;
+  if (followers.some(({ tracked, due }) => due.some((each) => isAhead(observation, canary.tracked, tracked, each))))
+    return undefined;
+  const due = [canary, ...followers].flatMap((each) => each.due);
+  return due.sort((a, b) => a.at - b.at)[0]?.kind;
+}

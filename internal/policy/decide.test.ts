@@ -1,0 +1,264 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { HOUR, PolicyWorld, START } from '../../test/builders/policy.ts';
+
+const WEEK = 168 * HOUR;
+
+function adopted(...parameters: ConstructorParameters<typeof PolicyWorld>): PolicyWorld {
+  const world = new PolicyWorld(...parameters);
+  expect(world.step()).toEqual([]);
+  return world;
+}
+
+describe('the schedule', () => {
+  it('adopts a cluster without a rotation, and rotates it after 168 hours', () => {
+    const world = adopted();
+
+    expect(world.status()).toMatchObject({ state: 'UpToDate', revision: 0, nextRun: '2026-03-09T00:00:00.000Z' });
+    expect([world.step(WEEK - 1), world.step(1)]).toEqual([[], ['create a']]);
+  });
+
+  it('rotates at once if the cluster does not encrypt as declared', () => {
+    const world = new PolicyWorld();
+    world.cluster().matchesSettings = false;
+
+    expect(world.step()).toEqual(['create a']);
+  });
+
+  it('makes up for many missed runs with one', () => {
+    const world = adopted();
+
+    expect(world.step(10 * WEEK)).toEqual(['create a']);
+    world.complete();
+
+    expect(world.step()).toEqual([]);
+    expect(world.status()).toMatchObject({
+      revision: 1,
+      migration: { state: 'Success' },
+      nextRun: '2026-05-18T00:00:00.000Z',
+    });
+  });
+
+  it('counts a manual rotation', () => {
+    const world = adopted();
+    const other = adopted({ etcdEncryption: { interval: '6d' } });
+    other.step(6 * 24 * HOUR);
+    other.complete();
+    world.cluster().operations = other
+      .cluster()
+      .operations.map((each) => ({ ...each, metadata: { ...each.metadata, annotations: {} } }));
+
+    expect(world.step(WEEK)).toEqual([]);
+    expect(world.status()?.nextRun).toBe('2026-03-15T00:00:00.000Z');
+  });
+
+  it('creates a claimed operation once after a crash, and finds it again after losing its status', () => {
+    const world = adopted();
+    world.step(WEEK, { crash: true });
+    world.step();
+    world.policy = { ...world.policy, status: undefined };
+
+    expect(world.step()).toEqual([]);
+    expect(world.cluster().operations.map(({ metadata }) => metadata.name)).toEqual(['a-etcd-t-1']);
+    expect(world.status()?.current).toMatchObject({ operation: 'a-etcd-t-1', revision: 1 });
+  });
+
+  it('starts only in a window, in its time zone and across the change to summer time', () => {
+    const world = adopted({
+      etcdEncryption: { interval: '27d' },
+      windows: [{ schedule: '0 4 * * SUN', duration: '2h' }],
+      timeZone: 'Europe/Berlin',
+    });
+    const at = (time: string): string[] => world.step(Date.parse(time) - world.now);
+
+    expect(world.status()?.nextRun).toBe('2026-03-29T02:00:00.000Z');
+    expect([at('2026-03-29T01:59:59Z'), at('2026-03-29T04:00:00Z')]).toEqual([[], []]);
+    expect(world.status()?.message).toBe('the next window opens at 2026-04-05T02:00:00.000Z');
+    expect(at('2026-04-05T03:59:59Z')).toEqual(['create a']);
+  });
+
+  it.each<[string, (world: PolicyWorld) => unknown]>([
+    ['Suspended', (world) => world.edit({ suspend: true })],
+    ['ClusterNotReady', (world) => world.setReady('a', 'False')],
+    ['PolicyConflict', (world) => Object.assign(world.cluster(), { rival: 'older' })],
+  ])('starts nothing with the reason %s', (reason, arrange) => {
+    const world = adopted();
+    arrange(world);
+
+    expect([world.step(WEEK), world.status()?.reason]).toEqual([[], reason]);
+  });
+
+  it('keeps the history limit for each kind', () => {
+    const world = adopted({ historyLimit: 2, serviceAccount: { interval: '1d' } });
+    for (let run = 0; run < 4; run += 1) {
+      world.step(WEEK);
+      world.edit({ serviceAccount: undefined });
+      world.complete();
+    }
+
+    expect(world.step()).toEqual(['prune a']);
+    expect(world.cluster().operations.map(({ metadata }) => metadata.name)).toEqual([
+      'a-sa-t-1',
+      'a-etcd-t-3',
+      'a-etcd-t-4',
+    ]);
+  });
+
+  it.each([
+    [{ maxAge: '30d' }, 30],
+    [{ renewBefore: '65d' }, 300],
+  ])('rotates CAs with %o on day %i, once, and waits for the hand-off', (certificateAuthorities, day) => {
+    const world = new PolicyWorld({ etcdEncryption: undefined, certificateAuthorities });
+    world.cluster().status.certificates = [
+      { name: 'talos', fingerprint: 'f', notBefore: START, notAfter: '2027-03-02T00:00:00Z' },
+    ];
+
+    expect([world.step(day * 24 * HOUR - 1), world.step(1)]).toEqual([[], ['create a']]);
+    world.report('a', { stage: 'AwaitingCredentials', reason: 'AwaitingCredentials' });
+    expect([world.step(WEEK), world.status()?.state]).toEqual([[], 'Rotating']);
+    world.complete();
+    expect(world.step()).toEqual([]);
+  });
+
+  it.each([
+    ['Accepting', { reason: 'OperationAborted', revision: 0 }, ['create a']],
+    ['Rewriting', { reason: 'Scheduled', revision: 1 }, []],
+  ] as const)('handles an operation that was deleted in %s', (stage, status, anHourLater) => {
+    const world = adopted();
+    world.step(WEEK);
+    world.report('a', { stage });
+    world.step();
+    world.cluster().operations = [];
+
+    expect(world.step()).toEqual([]);
+    expect(world.status()).toMatchObject(status);
+    expect(world.step(HOUR)).toEqual(anHourLater);
+  });
+});
+
+describe('a change of the settings', () => {
+  it.each([
+    ['Accepting', ['retarget a'], []],
+    ['Issuing', [], ['create a']],
+  ] as const)('in %s leads to %j at once and %j afterwards', (stage, atOnce, afterwards) => {
+    const world = adopted();
+    world.step(WEEK);
+    world.report('a', { stage });
+    world.settings = 'second';
+
+    expect([world.step(), world.step()]).toEqual([atOnce, []]);
+    world.complete();
+    expect(world.step()).toEqual(afterwards);
+  });
+
+  it('is the only thing that rotates a supplied key', () => {
+    const world = adopted({ etcdEncryption: { keySecretRef: { name: 'mine' } } });
+
+    expect(world.step(10 * WEEK)).toEqual([]);
+    world.settings = 'second';
+    expect(world.step()).toEqual(['create a']);
+  });
+
+  it('includes a new KMS key ID', () => {
+    const world = adopted();
+    world.cluster().kmsKeyChanged = true;
+
+    expect(world.step()).toEqual(['create a']);
+  });
+});
+
+describe('a fleet', () => {
+  const names = ['a', 'b', 'c', 'canary'];
+  const rollout = { canary: 'canary', soak: '2h', maxParallel: 2 };
+
+  it('rotates the canary, soaks while it is Ready, and then keeps to maxParallel', () => {
+    const world = adopted({ rollout }, names);
+
+    expect(world.step(WEEK)).toEqual(['create canary']);
+    world.complete('canary');
+    world.setReady('canary', 'False');
+    expect(world.step(3 * HOUR)).toEqual([]);
+    world.setReady('canary', 'True');
+    expect([world.step(2 * HOUR - 1), world.step(1), world.step()]).toEqual([[], ['create a', 'create b'], []]);
+    world.complete('b');
+    expect(world.step()).toEqual(['create c']);
+  });
+
+  it.each([
+    ['is blocked', 'Paused', 0],
+    ['misses its progress deadline', 'InProgress', HOUR],
+  ] as const)('stops while one cluster %s, and continues afterwards', (_name, phase, afterMs) => {
+    const world = adopted({ rollout: { maxParallel: 2 } }, ['a', 'b', 'c']);
+    world.step(WEEK);
+    world.report('a', { phase, reason: 'MachineUnknown' });
+    world.complete('b');
+
+    expect([world.step(afterMs), world.status('c')?.reason]).toEqual([[], 'RolloutStopped']);
+    world.complete('a');
+    expect(world.step()).toEqual(['create c']);
+  });
+
+  it('rotates the canary early when only another cluster is due', () => {
+    const world = new PolicyWorld({ rollout, certificateAuthorities: {} }, names);
+    world.cluster('b').status.certificates = [
+      { name: 'talos', fingerprint: 'f', notBefore: START, notAfter: '2026-04-01T00:00:00Z' },
+    ];
+
+    expect(world.step()).toEqual(['create canary']);
+    world.complete('canary');
+    expect(world.step(2 * HOUR)).toEqual(['create b']);
+  });
+
+  it('never exceeds maxParallel, overtakes the canary or starves a cluster, whatever crashes', () => {
+    const steps = fc.array(fc.record({ crash: fc.boolean(), finishes: fc.subarray(names) }), {
+      minLength: 120,
+      maxLength: 120,
+    });
+    const property = fc.property(steps, (events) => {
+      // The soak is longer than the interval, so the canary is always due again before the others.
+      const world = adopted(
+        { rollout: { ...rollout, progressDeadline: '30d' }, etcdEncryption: { interval: '1h' } },
+        names,
+      );
+      const running = (): string[] =>
+        names.flatMap((name) =>
+          world
+            .cluster(name)
+            .operations.filter(({ status }) => status.phase !== 'Completed')
+            .map(() => name),
+        );
+      const revisions = (): number[] => names.map((name) => world.status(name)?.revision ?? 0);
+      for (const { crash, finishes } of events) {
+        world.step(HOUR, { crash });
+        expect(running().length).toBeLessThanOrEqual(2);
+        expect(new Set(running()).size).toBe(running().length);
+        expect(Math.max(...revisions())).toBe(world.status('canary')?.revision);
+        for (const name of running().filter((each) => finishes.includes(each))) world.complete(name);
+      }
+      expect(Math.min(...revisions())).toBeGreaterThan(1);
+    });
+    fc.assert(property, { seed: 1, numRuns: 10 });
+  });
+});
+
+it.each<[string, ConstructorParameters<typeof PolicyWorld>[0]]>([
+  ['spec.etcdEncryption.interval', { etcdEncryption: { interval: '0h0m' } }],
+  ['spec.timeZone', { timeZone: 'Mars/Olympus' }],
+  ['spec.windows[0].schedule', { windows: [{ schedule: 'on sundays', duration: '1h' }] }],
+  ['spec.windows[0].schedule', { windows: [{ schedule: '0 0 30 2 *', duration: '1h' }] }],
+  ['spec.windows[0].schedule', { windows: [{ schedule: '0 0 0 * * *', duration: '1h' }] }],
+  ['spec.windows[0].schedule', { windows: [{ schedule: '2030-01-01T00:00:00', duration: '1h' }] }],
+  ['spec.windows[0].duration', { windows: [{ schedule: '0 0 * * *', duration: '1s' }] }],
+  ['spec.rollout.canary', { rollout: { canary: 'typo' } }],
+  ['spec.etcdEncryption.kms', { etcdEncryption: { provider: 'kms' } }],
+  ['spec.certificateAuthorities.renewBefore', { certificateAuthorities: { renewBefore: '4000d' } }],
+])('names %s in %j and changes nothing', (field, spec) => {
+  const world = adopted(spec);
+
+  expect(world.step(WEEK)).toEqual([]);
+  expect(world.policy.status?.conditions[0]).toMatchObject({
+    status: 'False',
+    reason: 'InvalidPolicy',
+    message: expect.stringContaining(`${field}:`),
+  });
+});

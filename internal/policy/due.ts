@@ -1,0 +1,60 @@
+import { RUN_KINDS, type RunKind } from '../../api/v1alpha1/resources/index.ts';
+import type { PolicyObservation, Tracked } from './model.ts';
+import { durationMs } from './time.ts';
+import { lastCompleted } from './track.ts';
+
+/** The next rotation of one kind. However many runs were missed, one is due. */
+export interface Due {
+  readonly kind: RunKind;
+  readonly at: number;
+  /** The settings changed, as opposed to time having passed. */
+  readonly isChange: boolean;
+}
+
+/** The next rotation of each kind, earliest first. */
+export function dueRotations(observation: PolicyObservation, tracked: Tracked): Due[] {
+  const { now, settings, policy } = observation;
+  const { etcdEncryption, serviceAccount } = policy.spec;
+  const encryption = tracked.cluster.side?.role === 'Standby' ? undefined : etcdEncryption;
+  const isChanged =
+    encryption !== undefined && (tracked.status.settings !== settings || tracked.cluster.kmsKeyChanged === true);
+  // A change keeps the time at which it was first due, so that a late one shows as overdue.
+  const changedAt = Math.min(now, Date.parse(tracked.status.nextRun ?? '') || now);
+  const interval = encryption?.keySecretRef === undefined ? encryption?.interval : undefined;
+  const times: Record<RunKind, number> = {
+    certificateAuthorities: caDue(observation, tracked),
+    etcdEncryption: isChanged ? changedAt : keyDue(tracked, 'etcdEncryption', interval),
+    serviceAccount: keyDue(tracked, 'serviceAccount', serviceAccount?.interval),
+  };
+  return RUN_KINDS.map((kind) => ({ kind, at: times[kind], isChange: isChanged && kind === 'etcdEncryption' }))
+    .filter(({ at }) => Number.isFinite(at))
+    .sort((a, b) => a.at - b.at);
+}
+
+/** Counts from the start of the last run, so that a weekly rotation does not drift out of its weekly window. */
+function keyDue({ status }: Tracked, kind: RunKind, interval: string | undefined): number {
+  if (interval === undefined) return Number.POSITIVE_INFINITY;
+  const since = status.lastRuns.find((run) => run.kind === kind)?.startedAt ?? status.adoptedAt;
+  return Date.parse(since) + durationMs(interval);
+}
+
+function caDue({ policy }: PolicyObservation, tracked: Tracked): number {
+  const wanted = policy.spec.certificateAuthorities;
+  const { status, operations } = tracked.cluster;
+  // Just after a rotation the TalosCluster still lists the old CAs, which must not start another one.
+  if (!wanted || !status || Date.parse(status.observedAt) < lastCompleted(tracked, 'certificateAuthorities')) {
+    return Number.POSITIVE_INFINITY;
+  }
+  const replaced = operations
+    .filter((operation) => operation.status.phase === 'Completed')
+    .flatMap((operation) => operation.status.caRotation.certificates.map(({ old }) => old));
+  const maxAgeMs = wanted.maxAge === undefined ? Number.POSITIVE_INFINITY : durationMs(wanted.maxAge);
+  return Math.min(
+    ...status.certificates
+      .filter(({ name, fingerprint }) => wanted.targets.includes(name) && !replaced.includes(fingerprint))
+      .flatMap(({ notBefore, notAfter }) => [
+        Date.parse(notBefore) + maxAgeMs,
+        Date.parse(notAfter) - durationMs(wanted.renewBefore),
+      ]),
+  );
+}

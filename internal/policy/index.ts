@@ -1,0 +1,10 @@
+export { decidePolicy } from './decide.ts';
+export type {
+  ObservedCluster,
+  ObservedSeed,
+  PolicyAction,
+  PolicyDecision,
+  PolicyObservation,
+  RunTarget,
+} from './model.ts';
+export { runAnnotations } from './track.ts';

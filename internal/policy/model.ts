@@ -1,0 +1,102 @@
+import type { TalosOperation } from '../../api/v1alpha1/index.ts';
+import type {
+  PairReport,
+  PairRole,
+  PolicyClusterStatus,
+  PolicyReason,
+  PolicyRun,
+  RotationPolicy,
+  RotationPolicyStatus,
+  SeedBundle,
+  TalosClusterStatus,
+} from '../../api/v1alpha1/resources/index.ts';
+
+/** Everything that one decision about a policy is based on. */
+export interface PolicyObservation {
+  readonly now: number;
+  readonly policy: RotationPolicy;
+  /** A fault in something that the spec refers to, starting with the field's path. */
+  readonly problem?: string | undefined;
+  /** Why an action of the previous decision failed. */
+  readonly failure?: string | undefined;
+  /** Digest of the encryption settings, including referenced keys. */
+  readonly settings?: string | undefined;
+  /** Sorted by name. */
+  readonly clusters: readonly ObservedCluster[];
+  /** Sorted by revision. */
+  readonly seeds: readonly ObservedSeed[];
+  readonly reports: readonly PairReport[];
+}
+
+/** One cluster that the policy selects. */
+export interface ObservedCluster {
+  readonly name: string;
+  /** Makes operation names unique to this policy and cluster. */
+  readonly tag: string;
+  readonly status: TalosClusterStatus | undefined;
+  /** Why the cluster could not be read. */
+  readonly unavailable?: string | undefined;
+  /** An older policy that rotates the same thing here. */
+  readonly rival?: string | undefined;
+  /** All its operations, whoever created them. */
+  readonly operations: readonly TalosOperation[];
+  /** On adoption: whether it already encrypts as the policy declares. */
+  readonly matchesSettings?: boolean | undefined;
+  /** The KMS plugin reports another key than the one that the objects were verified under. */
+  readonly kmsKeyChanged?: boolean | undefined;
+  /** In a pair: its detected role, and its name in reports. */
+  readonly side?: { readonly role: PairRole; readonly member: string } | undefined;
+}
+
+/** A seed bundle, and what this side's root, group and dimension make of it. */
+export interface ObservedSeed {
+  readonly bundle: SeedBundle;
+  readonly checkValue: string;
+  /** The settings digest with the bundle's provider and resources. */
+  readonly settings: string;
+}
+
+/** Why a cluster is in its state. */
+export interface Verdict {
+  readonly state: PolicyClusterStatus['state'];
+  readonly reason: PolicyReason;
+  readonly message: string;
+}
+
+/** A cluster, with its status brought up to date from its operations. */
+export interface Tracked {
+  readonly cluster: ObservedCluster;
+  readonly status: PolicyClusterStatus;
+  /** The operation of `status.current`, once it exists. */
+  readonly operation: TalosOperation | undefined;
+}
+
+/** What an operation is to roll out. */
+export interface RunTarget {
+  readonly run: PolicyRun;
+  readonly number: number;
+  readonly settings: string | undefined;
+  readonly seed: SeedBundle | undefined;
+}
+
+/** A write that follows the status update. Each is idempotent. */
+export type PolicyAction = { readonly cluster: string } & (
+  | { readonly kind: 'create-seed'; readonly revision: number }
+  | { readonly kind: 'create'; readonly target: RunTarget }
+  | { readonly kind: 'retarget'; readonly target: RunTarget; readonly operation: TalosOperation }
+  | { readonly kind: 'approve' | 'prune'; readonly operation: TalosOperation }
+);
+
+/** The status must be stored first, on the version of the policy that was observed: that write claims the runs. */
+export interface PolicyDecision {
+  readonly status: RotationPolicyStatus;
+  readonly actions: readonly PolicyAction[];
+}
+
+export function waiting(reason: PolicyReason, message: string): Verdict {
+  return { state: 'Waiting', reason, message };
+}
+
+export function blocked(reason: PolicyReason, message: string): Verdict {
+  return { state: 'Blocked', reason, message };
+}

@@ -1,0 +1,174 @@
+import { describe, expect, it } from 'vitest';
+import type { PairReport, PairRole } from '../../api/v1alpha1/resources/index.ts';
+import { aSeed, CHECK_VALUE, HOUR, PolicyWorld, START } from '../../test/builders/policy.ts';
+
+type Activation = 'manual' | 'timed-approval';
+
+function spec(activationPolicy: Activation, replicationGroupID = 'group') {
+  return {
+    etcdEncryption: { deterministic: { rootSecretRef: { name: 'root' }, replicationGroupID, activationPolicy } },
+  };
+}
+
+function peer(fields: Partial<PairReport> = {}): PairReport[] {
+  return [
+    {
+      member: 'b-1',
+      role: 'Standby',
+      activeRevision: 0,
+      revision: 1,
+      phase: 'Prepared',
+      checkValue: CHECK_VALUE,
+      changedAt: START,
+      ...fields,
+    },
+  ];
+}
+
+function side(role: PairRole, activation: Activation = 'manual'): PolicyWorld {
+  const world = new PolicyWorld(spec(activation));
+  Object.assign(world.cluster(), { side: { role, member: 'a-1' }, matchesSettings: undefined });
+  return world;
+}
+
+/** A side that has loaded revision 1 for reading. */
+function loaded(role: PairRole, activation?: Activation): PolicyWorld {
+  const world = side(role, activation);
+  if (role === 'Active') expect(world.step()).toEqual(['create-seed a']);
+  else world.seeds = [aSeed(1)];
+  expect(world.step()).toEqual(['create a']);
+  world.report('a', { stage: 'Accepting', reason: 'WaitingApproval' });
+  expect(world.step()).toEqual([]);
+  return world;
+}
+
+function approve(world: PolicyWorld, value = CHECK_VALUE): string[] {
+  world.policy.metadata.annotations = { 'ichor.maesh.dev/approve': value };
+  return world.step();
+}
+
+describe('the Active', () => {
+  it('waits for the approval of exactly this key, then goes through Activating to Active', () => {
+    const world = loaded('Active');
+    world.reports = peer();
+
+    expect([world.step(24 * HOUR), approve(world, 'ffffffffffffffff'), world.status()?.pair?.phase]).toEqual([
+      [],
+      [],
+      'WaitingApproval',
+    ]);
+    expect([approve(world), world.step(), world.status()?.pair?.phase]).toEqual([['approve a'], [], 'Activating']);
+    world.complete();
+    expect(world.step()).toEqual([]);
+    expect(world.status()?.pair).toEqual({ role: 'Active', revision: 1, phase: 'Active', checkValue: CHECK_VALUE });
+  });
+
+  it.each([
+    ['is prepared', peer(), ['approve a']],
+    ['has never reported', [], ['approve a']],
+    ['is still preparing', peer({ phase: 'Preparing' }), []],
+    ['has not seen the revision', peer({ revision: 0, phase: 'Active' }), []],
+  ])('after 30 minutes, if the Standby %s', (_name, reports, actions) => {
+    const world = loaded('Active', 'timed-approval');
+    world.reports = reports;
+
+    expect([world.step(HOUR / 2 - 1), world.step(1)]).toEqual([[], actions]);
+  });
+
+  it('halts the timer on a switch to manual, and switching back affects only the next revision', () => {
+    const world = loaded('Active', 'timed-approval');
+    world.edit(spec('manual'));
+    world.step();
+    world.edit(spec('timed-approval'));
+
+    expect(world.step(HOUR)).toEqual([]);
+    approve(world);
+    world.complete();
+    world.step(168 * HOUR);
+    expect(world.status()?.current).toMatchObject({ revision: 2, approveAt: '2026-03-09T01:31:00.000Z' });
+  });
+
+  it.each([
+    ['KeyCheckMismatch', peer({ phase: 'Failed', checkValue: 'ffffffffffffffff' })],
+    ['RoleConflict', peer({ role: 'Active' })],
+  ])('ignores even a manual approval with %s', (reason, reports) => {
+    const world = loaded('Active');
+    world.reports = reports;
+
+    expect([approve(world), world.status()?.reason]).toEqual([[], reason]);
+  });
+
+  it('does not issue a revision again that the other side has completed', () => {
+    const world = side('Active');
+    world.reports = peer({ activeRevision: 4, revision: 4, phase: 'Active' });
+
+    expect([world.step(), world.status()?.message]).toEqual([[], 'waiting for seed bundle 4']);
+  });
+});
+
+describe('the Standby', () => {
+  it('starts nothing without a seed bundle', () => {
+    const world = side('Standby');
+
+    expect([world.step(), world.step(1_000 * HOUR)]).toEqual([[], []]);
+  });
+
+  it('stays Prepared, whatever is approved here, until the Active has completed the revision', () => {
+    const world = loaded('Standby', 'timed-approval');
+    world.reports = peer({ role: 'Active', phase: 'Activating' });
+
+    expect([approve(world), world.step(HOUR), world.status()?.pair?.phase]).toEqual([[], [], 'Prepared']);
+    world.reports = peer({ role: 'Active', phase: 'Active', activeRevision: 1 });
+    expect(world.step()).toEqual(['approve a']);
+  });
+
+  it.each([
+    ['rootSecretRef', 'group'],
+    ['replicationGroupID', 'other'],
+  ])('names a mismatched %s and loads nothing', (field, group) => {
+    const world = side('Standby');
+    world.edit(spec('manual', group));
+    world.seeds = [aSeed(1, 'ffffffffffffffff')];
+
+    expect(world.step()).toEqual([]);
+    expect(world.status()).toMatchObject({
+      state: 'Blocked',
+      message: expect.stringContaining(field),
+      pair: { phase: 'Failed' },
+    });
+  });
+
+  it('is not Prepared for a replaced seed bundle until the engine has loaded its key', () => {
+    const world = loaded('Standby');
+    const replaced = aSeed(1, 'ffffffffffffffff');
+    world.seeds = [{ ...replaced, bundle: { ...replaced.bundle, checkValue: replaced.checkValue } }];
+
+    expect([world.step(), world.step(), world.status()?.pair?.phase]).toEqual([['retarget a'], [], 'Preparing']);
+  });
+
+  it('joins at the revision that the Active writes with, outside its own windows', () => {
+    const world = side('Standby');
+    world.edit({ windows: [{ schedule: '0 4 * * SUN', duration: '1h' }] });
+    world.seeds = [1, 2, 3, 4].map((revision) => aSeed(revision));
+
+    expect([world.step(), world.status()?.current?.revision]).toEqual([['create a'], 3]);
+  });
+
+  it('can approve its prepared revision after a failover', () => {
+    const world = loaded('Standby');
+    world.cluster().side = { role: 'Active', member: 'a-1' };
+
+    expect(approve(world)).toEqual(['approve a']);
+  });
+});
+
+it.each([
+  ['Active', 'both a and b-1 are Active'],
+  ['Standby', 'neither a nor b-1 is Active'],
+] as const)('blocks if both sides are %s', (role, message) => {
+  const world = side(role);
+  world.reports = peer({ role });
+  world.seeds = [aSeed(1)];
+
+  expect([world.step(), world.status()?.message]).toEqual([[], message]);
+});

@@ -1,0 +1,135 @@
+import {
+  APPROVE_ANNOTATION,
+  type PairReport,
+  type PairStatus,
+  RUN_ANNOTATIONS,
+} from '../../api/v1alpha1/resources/index.ts';
+import { blocked, type ObservedSeed, type PolicyObservation, type Tracked, type Verdict, waiting } from './model.ts';
+
+/** One side of an Active/Standby pair. */
+export interface Side {
+  readonly status: PairStatus;
+  /** The revision that this side rolls out now or next, and its seed bundle if that exists. */
+  readonly next: number;
+  readonly seed: ObservedSeed | undefined;
+  /** Why nothing may start or be approved. */
+  readonly blocker: Verdict | undefined;
+  readonly peers: readonly PairReport[];
+}
+
+/** Undefined unless the policy uses deterministic keys. */
+export function sideOf(observation: PolicyObservation, tracked: Tracked): Side | undefined {
+  const { policy, seeds, reports } = observation;
+  if (policy.spec.etcdEncryption?.deterministic === undefined) return undefined;
+  const { cluster, status } = tracked;
+  const role = cluster.side?.role ?? 'Unknown';
+  const peers = reports.filter(({ member }) => member !== cluster.side?.member);
+  const next = status.current?.revision ?? nextRevision(observation, tracked, peers);
+  const seedAt = (revision: number): ObservedSeed | undefined =>
+    seeds.find(({ bundle }) => bundle.revision === revision);
+  const seed = seedAt(next);
+  const blocker = roleBlocker(observation, tracked, peers) ?? mismatch(observation, seed);
+  const side = { next, seed, blocker, peers };
+  if (seed === undefined && status.current?.revision === undefined) {
+    const checkValue = seedAt(status.revision)?.bundle.checkValue;
+    return {
+      ...side,
+      status: { role, revision: status.revision, checkValue, phase: checkValue ? 'Active' : undefined },
+    };
+  }
+  const phase = phaseOf(tracked, seed);
+  const standby = role === 'Active' && phase !== 'Activating' ? standbyOf(peers, seed) : undefined;
+  return { ...side, status: { role, revision: next, phase, checkValue: seed?.checkValue, standby } };
+}
+
+/** A side that is behind catches up to the other's active revision: the objects were rewritten under that one. */
+function nextRevision({ seeds }: PolicyObservation, { status }: Tracked, peers: readonly PairReport[]): number {
+  // A revision is issued only after the previous one has completed.
+  const completed = (seeds.at(-1)?.bundle.revision ?? 0) - 1;
+  const least = Math.max(status.revision + 1, completed, ...peers.map(({ activeRevision }) => activeRevision));
+  return seeds.find(({ bundle }) => bundle.revision >= least)?.bundle.revision ?? least;
+}
+
+function roleBlocker(
+  { clusters }: PolicyObservation,
+  { cluster }: Tracked,
+  peers: readonly PairReport[],
+): Verdict | undefined {
+  if (cluster.side === undefined) return waiting('ClusterNotReady', `cannot detect the role: ${cluster.unavailable}`);
+  const { role } = cluster.side;
+  const detected = clusters.flatMap((other) => (other !== cluster && other.side ? [other.side] : []));
+  const others = [...detected, ...peers.filter((peer) => !detected.some(({ member }) => member === peer.member))];
+  const active = others.find((other) => other.role === 'Active');
+  if (role === 'Active' && active)
+    return blocked('RoleConflict', `both ${cluster.name} and ${active.member} are Active`);
+  if (role === 'Active' || active || others[0] === undefined) return undefined;
+  return blocked('RoleConflict', `neither ${cluster.name} nor ${others[0].member} is Active`);
+}
+
+function mismatch({ policy }: PolicyObservation, seed: ObservedSeed | undefined): Verdict | undefined {
+  if (seed === undefined || seed.checkValue === seed.bundle.checkValue) return undefined;
+  const own = policy.spec.etcdEncryption?.deterministic;
+  const field = (['replicationGroupID', 'dimension'] as const).find((name) => own?.[name] !== seed.bundle[name]);
+  return blocked(
+    'KeyCheckMismatch',
+    `spec.etcdEncryption.deterministic.${field ?? 'rootSecretRef'} does not match seed bundle ${seed.bundle.revision}: the key check value is ${seed.checkValue} here and ${seed.bundle.checkValue} in the bundle`,
+  );
+}
+
+function phaseOf({ operation, status, cluster }: Tracked, seed: ObservedSeed | undefined): PairStatus['phase'] {
+  if (seed !== undefined && seed.checkValue !== seed.bundle.checkValue) return 'Failed';
+  if (operation === undefined || status.current?.revision === undefined) return 'Preparing';
+  if (!operation.spec.keyRotation?.awaitApproval) return 'Activating';
+  const { generation, annotations, deletionTimestamp } = operation.metadata;
+  // After the target is swapped, the status describes the previous key until the engine has seen the change.
+  const isLoaded =
+    operation.status.reason === 'WaitingApproval' &&
+    operation.status.observedGeneration === generation &&
+    deletionTimestamp === undefined &&
+    annotations[RUN_ANNOTATIONS.checkValue] === seed?.checkValue;
+  if (!isLoaded) return operation.status.phase === 'Paused' ? 'Failed' : 'Preparing';
+  return cluster.side?.role === 'Standby' ? 'Prepared' : 'WaitingApproval';
+}
+
+function standbyOf(peers: readonly PairReport[], seed: ObservedSeed | undefined): PairStatus['standby'] {
+  if (peers.length === 0) return 'Unknown';
+  const current = peers.filter(({ revision }) => revision === seed?.bundle.revision);
+  if (current.some(({ checkValue }) => checkValue && checkValue !== seed?.bundle.checkValue)) return 'Mismatch';
+  const prepared = current.filter(({ phase }) => phase === 'Prepared' || phase === 'Activating' || phase === 'Active');
+  return prepared.length === peers.length ? 'Prepared' : 'NotPrepared';
+}
+
+/** Whether this side may start to write with the key that it has loaded. */
+export function isApproved(
+  { policy, seeds, now, clusters }: PolicyObservation,
+  { status }: Tracked,
+  side: Side,
+): boolean {
+  const { phase, standby, checkValue } = side.status;
+  if (side.blocker !== undefined || policy.spec.suspend) return false;
+  if (phase === 'Prepared') {
+    const isSuperseded = seeds.some(({ bundle }) => bundle.revision > side.next);
+    return isSuperseded || side.peers.some(({ activeRevision }) => activeRevision >= side.next);
+  }
+  if (phase !== 'WaitingApproval' || standby === 'Mismatch') return false;
+  if (policy.metadata.annotations?.[APPROVE_ANNOTATION] === checkValue) return true;
+  // A Standby that this policy selects and that has never reported is known to be unprepared.
+  const mayBePrepared = standby === 'Prepared' || (standby === 'Unknown' && clusters.length === 1);
+  return mayBePrepared && Date.parse(status.current?.approveAt ?? '') <= now;
+}
+
+/** What a side with a revision in progress is waiting for, if that is the other side or a person. */
+export function pairVerdict({ status, seed, next, blocker }: Side): Verdict | undefined {
+  if (status.phase === 'Activating') return undefined;
+  if (blocker !== undefined) return blocker;
+  if (seed === undefined) return waiting('SeedBundleMissing', `waiting for seed bundle ${next}`);
+  if (status.standby === 'Mismatch')
+    return blocked('KeyCheckMismatch', `the Standby derives a different key for revision ${next}`);
+  if (status.phase === 'Prepared')
+    return waiting('ApprovalPending', `revision ${next} is prepared; waiting for the Active`);
+  if (status.phase !== 'WaitingApproval') return undefined;
+  if (status.standby === 'NotPrepared')
+    return waiting('StandbyNotPrepared', `the Standby has not prepared revision ${next}`);
+  const standby = status.standby === 'Prepared' ? 'the Standby is Prepared' : 'no Standby has reported';
+  return waiting('ApprovalPending', `revision ${next} is waiting for approval; ${standby}`);
+}

@@ -1,0 +1,131 @@
+import { isAtLeast, type Reason, rolloutOf, type TalosOperation } from '../../api/v1alpha1/index.ts';
+import { type PolicyRun, RUN_ANNOTATIONS, type RunKind } from '../../api/v1alpha1/resources/index.ts';
+import {
+  blocked,
+  type PolicyAction,
+  type PolicyObservation,
+  type RunTarget,
+  type Tracked,
+  type Verdict,
+} from './model.ts';
+import { isApproved, pairVerdict, type Side, sideOf } from './pair.ts';
+import { durationMs, timestamp } from './time.ts';
+
+const NAME_PARTS: Readonly<Record<RunKind, string>> = {
+  certificateAuthorities: 'ca',
+  etcdEncryption: 'etcd',
+  serviceAccount: 'sa',
+};
+
+/** Waits that take as long as they take. */
+const WITHOUT_DEADLINE: readonly Reason[] = ['AwaitingCredentials', 'WaitingApproval', 'AwaitingTokens'];
+
+/** Starts a run by naming its operation in the status. Every replica arrives at the same name. */
+export function claim(observation: PolicyObservation, tracked: Tracked, kind: RunKind): Tracked {
+  const { now, policy } = observation;
+  const { cluster, status } = tracked;
+  const runs = status.runs + 1;
+  const operation = `${cluster.name.slice(0, 40)}-${NAME_PARTS[kind]}-${cluster.tag}-${runs}`;
+  const current: PolicyRun = { kind, operation, startedAt: timestamp(now), state: 'Claimed' };
+  if (kind === 'etcdEncryption') {
+    const pair = policy.spec.etcdEncryption?.deterministic;
+    current.revision = sideOf(observation, tracked)?.next ?? status.revision + 1;
+    if (pair?.activationPolicy === 'timed-approval' && cluster.side?.role === 'Active') {
+      current.approveAt = timestamp(now + durationMs(pair.approvalDelay));
+    }
+  }
+  return { ...tracked, status: { ...status, runs, current, abortedAt: undefined } };
+}
+
+/** Applies spec changes to a run. A timer is only ever set at the start, so one that was halted stays halted. */
+export function amend({ policy: { spec } }: PolicyObservation, tracked: Tracked): Tracked {
+  const { status, cluster } = tracked;
+  const run = status.current;
+  if (run === undefined) return tracked;
+  if (run.state === 'Claimed' && spec[run.kind] === undefined)
+    return { ...tracked, status: { ...status, current: undefined } };
+  const isTimed =
+    spec.etcdEncryption?.deterministic?.activationPolicy === 'timed-approval' && cluster.side?.role !== 'Standby';
+  return isTimed ? tracked : { ...tracked, status: { ...status, current: { ...run, approveAt: undefined } } };
+}
+
+/** The state of a cluster that has a run in progress. */
+export function runVerdict(observation: PolicyObservation, tracked: Tracked, run: PolicyRun): Verdict {
+  const { operation } = tracked;
+  const side = run.kind === 'etcdEncryption' ? sideOf(observation, tracked) : undefined;
+  const ofPair = side && pairVerdict(side);
+  if (ofPair !== undefined) return ofPair;
+  if (operation === undefined) return { state: 'Rotating', reason: 'Rotating', message: `creating ${run.operation}` };
+  const { phase, stage, reason, message } = operation.status;
+  const { progressDeadline } = observation.policy.spec.rollout;
+  if (!WITHOUT_DEADLINE.includes(reason)) {
+    const why = `${reason}: ${message.slice(0, 300)}`;
+    if (phase === 'Paused') return blocked('OperationBlocked', `${run.operation} is blocked: ${why}`);
+    if (observation.now - lastProgress(operation) > durationMs(progressDeadline)) {
+      return blocked('OperationBlocked', `${run.operation} has made no progress for ${progressDeadline}: ${why}`);
+    }
+  }
+  const isQueued =
+    run.settings !== undefined && run.settings !== observation.settings && side?.status.role !== 'Standby';
+  return {
+    state: 'Rotating',
+    reason: 'Rotating',
+    message: `${run.operation} is in ${stage}${isQueued ? '; a settings change is queued' : ''}`,
+  };
+}
+
+function lastProgress({ metadata, status }: TalosOperation): number {
+  const { stageStartedAt, applied } = rolloutOf(status);
+  const times = [
+    metadata.creationTimestamp,
+    stageStartedAt,
+    status.keyRotation?.lastProgressAt,
+    status.caRotation.etcdRestartedAt,
+    ...applied.map(({ appliedAt }) => appliedAt),
+  ];
+  return Math.max(...times.map((time) => (time === undefined ? 0 : Date.parse(time))));
+}
+
+/** The write that a run in progress needs next, if any. */
+export function runAction(observation: PolicyObservation, tracked: Tracked): PolicyAction | undefined {
+  const { current: run, name: cluster, runs: number } = tracked.status;
+  const { operation } = tracked;
+  if (run === undefined || observation.policy.spec[run.kind] === undefined) return undefined;
+  const isEncryption = run.kind === 'etcdEncryption';
+  const target: RunTarget = { run, number, settings: isEncryption ? observation.settings : undefined, seed: undefined };
+  const side = isEncryption ? sideOf(observation, tracked) : undefined;
+  if (side !== undefined) return pairAction(observation, tracked, side, target);
+  if (operation === undefined) return { kind: 'create', cluster, target };
+  return run.settings !== target.settings && canRetarget(operation)
+    ? { kind: 'retarget', cluster, operation, target }
+    : undefined;
+}
+
+/** In a pair the seed bundle is the target, so a change of the spec waits for the next revision. */
+function pairAction(
+  observation: PolicyObservation,
+  tracked: Tracked,
+  side: Side,
+  base: RunTarget,
+): PolicyAction | undefined {
+  const { operation } = tracked;
+  const cluster = tracked.cluster.name;
+  if (side.blocker !== undefined || side.status.phase === 'Activating') return undefined;
+  if (side.seed === undefined) {
+    const isTaken = side.peers.some(({ activeRevision }) => activeRevision >= side.next);
+    return side.status.role === 'Active' && !isTaken
+      ? { kind: 'create-seed', cluster, revision: side.next }
+      : undefined;
+  }
+  const target = { ...base, settings: side.seed.settings, seed: side.seed.bundle };
+  if (operation === undefined) return { kind: 'create', cluster, target };
+  if (operation.metadata.annotations[RUN_ANNOTATIONS.checkValue] !== side.seed.checkValue && canRetarget(operation)) {
+    return { kind: 'retarget', cluster, operation, target };
+  }
+  return isApproved(observation, tracked, side) ? { kind: 'approve', cluster, operation } : undefined;
+}
+
+/** Until Issuing nothing is encrypted with the new key, so it can be replaced. */
+function canRetarget({ metadata, status }: TalosOperation): boolean {
+  return metadata.deletionTimestamp === undefined && !isAtLeast(status.stage, 'Issuing');
+}

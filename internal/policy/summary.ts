@@ -1,0 +1,85 @@
+import {
+  type ConditionState,
+  type PolicyClusterStatus,
+  type PolicyReason,
+  type RotationPolicyStatus,
+  stampConditions,
+} from '../../api/v1alpha1/resources/index.ts';
+import type { PolicyObservation } from './model.ts';
+
+/** The status of the whole policy, from those of its clusters. */
+export function summarize(
+  observation: PolicyObservation,
+  clusters: PolicyClusterStatus[],
+  problems: readonly string[],
+): RotationPolicyStatus {
+  const { policy, now } = observation;
+  const readiness = ready(observation, clusters, problems);
+  const freshness = readiness.status === 'True' ? upToDate(clusters) : { ...readiness, type: 'UpToDate' };
+  return {
+    observedGeneration: policy.metadata.generation,
+    lastRun: clusters
+      .flatMap(({ lastRuns }) => lastRuns.map(({ completedAt }) => completedAt))
+      .sort()
+      .at(-1),
+    nextRun: clusters.flatMap(({ nextRun }) => nextRun ?? []).sort()[0],
+    clusters,
+    conditions: stampConditions(policy.status?.conditions, [readiness, freshness, backupStale(observation)], now),
+  };
+}
+
+function ready(
+  { policy, failure }: PolicyObservation,
+  clusters: readonly PolicyClusterStatus[],
+  problems: readonly string[],
+): ConditionState {
+  const not = (reason: PolicyReason, message: string): ConditionState => ({
+    type: 'Ready',
+    status: 'False',
+    reason,
+    message,
+  });
+  if (problems.length > 0) return not('InvalidPolicy', problems.join('; '));
+  if (clusters.length === 0) return not('NoClusters', 'spec.clusters matches no TalosCluster');
+  const stopper = clusters.find(({ state }) => state === 'Blocked');
+  if (stopper !== undefined) return not('RolloutStopped', `${stopper.name}: ${stopper.message}`);
+  if (failure !== undefined) return not('PolicyActionFailed', failure);
+  const reason = policy.spec.suspend ? 'Suspended' : 'Scheduled';
+  return { type: 'Ready', status: 'True', reason, message: 'the policy is valid and no cluster is blocked' };
+}
+
+function upToDate(clusters: readonly PolicyClusterStatus[]): ConditionState {
+  const behind = clusters.filter(({ state }) => state !== 'UpToDate');
+  const first = behind.find(({ current }) => current !== undefined) ?? behind[0];
+  const count = `${clusters.length - behind.length} of ${clusters.length} clusters are up to date`;
+  if (first === undefined) return { type: 'UpToDate', status: 'True', reason: 'Scheduled', message: count };
+  return {
+    type: 'UpToDate',
+    status: 'False',
+    reason: first.reason,
+    message: `${count}; ${first.name}: ${first.message}`,
+  };
+}
+
+function backupStale({ policy, clusters }: PolicyObservation): ConditionState {
+  const type = 'BundleBackupStale';
+  const stale = clusters.filter(({ status }) =>
+    status?.conditions.some((each) => each.type === type && each.status === 'True'),
+  );
+  const source = policy.spec.export
+    ? 'from the Secret CLUSTER-export'
+    : 'with ichor cluster bundle-export, or set spec.export';
+  const advice = `Each rotation makes copies of secrets.yaml, such as one in git, stale. Update them ${source}`;
+  if (stale.length === 0) return { type, status: 'False', reason: 'BackupCurrent', message: advice };
+  const names = stale
+    .slice(0, 5)
+    .map(({ name }) => name)
+    .join(', ');
+  const more = stale.length > 5 ? ` and ${stale.length - 5} more` : '';
+  return {
+    type,
+    status: 'True',
+    reason: 'BundleChanged',
+    message: `Not exported since the last rotation: ${names}${more}. ${advice}`,
+  };
+}

@@ -1,0 +1,152 @@
+import { operationAbandonable, type TalosOperation, targetsOfOperation } from '../../api/v1alpha1/index.ts';
+import {
+  POLICY_LABEL,
+  type PolicyClusterStatus,
+  type PolicyRun,
+  RUN_ANNOTATIONS,
+  RUN_KINDS,
+  type RunKind,
+} from '../../api/v1alpha1/resources/index.ts';
+import type { ObservedCluster, PolicyObservation, RunTarget, Tracked } from './model.ts';
+import { timestamp } from './time.ts';
+
+type LastRun = PolicyClusterStatus['lastRuns'][number];
+
+/** Brings a cluster's status up to date with its operations. A lost status is rebuilt from them. */
+export function track({ policy, now, settings }: PolicyObservation, cluster: ObservedCluster): Tracked {
+  let status = policy.status?.clusters.find(({ name }) => name === cluster.name) ?? adopt(cluster.name, now);
+  const own = ownOperations(policy.metadata.name, cluster);
+  for (const operation of own) {
+    const isCurrent = operation.metadata.name === status.current?.operation;
+    if (isCurrent || runNumber(operation) > status.runs) status = follow(status, operation);
+  }
+  const operation = own.find(({ metadata }) => metadata.name === status.current?.operation);
+  if (operation === undefined) status = withoutOperation(status, now);
+  if (status.settings === undefined && cluster.matchesSettings) status = { ...status, settings };
+  const lastRuns = newestOfEachKind([...status.lastRuns, ...cluster.operations.flatMap(completedRuns)]);
+  return { cluster, operation, status: { ...status, lastRuns } };
+}
+
+function adopt(name: string, now: number): PolicyClusterStatus {
+  return {
+    name,
+    state: 'UpToDate',
+    reason: 'Scheduled',
+    message: '',
+    adoptedAt: timestamp(now),
+    revision: 0,
+    runs: 0,
+    lastRuns: [],
+  };
+}
+
+/** The operations that a policy created on a cluster, oldest first. */
+export function ownOperations(policy: string, { operations }: ObservedCluster): TalosOperation[] {
+  return operations
+    .filter((operation) => operation.metadata.annotations[POLICY_LABEL] === policy && runNumber(operation) > 0)
+    .sort((a, b) => runNumber(a) - runNumber(b));
+}
+
+/** What a run records on its operation. */
+export function runAnnotations(policy: string, { run, number, settings, seed }: RunTarget): Record<string, string> {
+  return {
+    [POLICY_LABEL]: policy,
+    [RUN_ANNOTATIONS.number]: String(number),
+    ...(settings && { [RUN_ANNOTATIONS.revision]: String(run.revision), [RUN_ANNOTATIONS.settings]: settings }),
+    ...(seed && { [RUN_ANNOTATIONS.checkValue]: seed.checkValue }),
+  };
+}
+
+function runNumber({ metadata }: TalosOperation): number {
+  return Number.parseInt(metadata.annotations[RUN_ANNOTATIONS.number] ?? '', 10);
+}
+
+/** What an operation rotates, in a policy's terms. */
+export function kindsOf(operation: TalosOperation): RunKind[] {
+  if (operation.spec.type === 'CARotation') return ['certificateAuthorities'];
+  return targetsOfOperation(operation).map((target) =>
+    target === 'etcd-encryption' ? 'etcdEncryption' : 'serviceAccount',
+  );
+}
+
+function follow(status: PolicyClusterStatus, operation: TalosOperation): PolicyClusterStatus {
+  const { name, annotations, creationTimestamp } = operation.metadata;
+  const run: PolicyRun = {
+    startedAt: creationTimestamp,
+    ...(status.current?.operation === name && status.current),
+    kind: kindsOf(operation)[0] ?? 'etcdEncryption',
+    operation: name,
+    revision: Number.parseInt(annotations[RUN_ANNOTATIONS.revision] ?? '', 10) || undefined,
+    settings: annotations[RUN_ANNOTATIONS.settings],
+    state: operationAbandonable(operation).abandonable ? 'Created' : 'Committed',
+  };
+  const next = { ...status, ...deployment(status, run, operation), runs: runNumber(operation), current: run };
+  const { completedAt } = operation.status;
+  return completedAt === undefined ? next : complete(next, run, completedAt);
+}
+
+function deployment(
+  before: PolicyClusterStatus,
+  { revision }: PolicyRun,
+  { status }: TalosOperation,
+): Pick<PolicyClusterStatus, 'nodes' | 'migration'> {
+  if (revision === undefined) return {};
+  const { nodes = [], step = 'Add', rewrite, resources = [] } = status.keyRotation ?? {};
+  const progress = rewrite === undefined ? 'Pending' : 'Running';
+  return {
+    nodes: nodes.map(({ name, state }) => ({
+      name,
+      state: state === 'Unknown' ? 'Failed' : state,
+      revision: step === 'Add' && state !== 'Success' ? before.revision : revision,
+    })),
+    migration: { state: status.reason === 'MigrationFailed' ? 'Failed' : progress, revision, resources },
+  };
+}
+
+function complete(status: PolicyClusterStatus, run: PolicyRun, completedAt: string): PolicyClusterStatus {
+  const { kind, operation, startedAt, revision, settings } = run;
+  return {
+    ...status,
+    current: undefined,
+    abortedAt: undefined,
+    lastRuns: [...status.lastRuns, { kind, operation, startedAt, completedAt }],
+    ...(revision !== undefined && {
+      revision,
+      settings,
+      nodes: status.nodes?.map(({ name }) => ({ name, state: 'Success', revision })),
+      migration: { state: 'Success', revision, resources: status.migration?.resources ?? [], completedAt },
+    }),
+  };
+}
+
+/** A deleted operation is rolled back before its point of no return. After it, the finalizer holds it until it is complete. */
+function withoutOperation(status: PolicyClusterStatus, now: number): PolicyClusterStatus {
+  const run = status.current;
+  if (run === undefined || run.state === 'Claimed') return status;
+  if (run.state === 'Committed') return complete(status, run, timestamp(now));
+  const rolledBack = run.revision !== undefined && { nodes: undefined, migration: undefined };
+  return { ...status, ...rolledBack, current: undefined, abortedAt: timestamp(now) };
+}
+
+function completedRuns(operation: TalosOperation): LastRun[] {
+  const { completedAt } = operation.status;
+  if (completedAt === undefined) return [];
+  const { name, creationTimestamp } = operation.metadata;
+  // An operation that was restored from a backup is younger than its completion.
+  const startedAt = timestamp(Math.min(Date.parse(creationTimestamp), Date.parse(completedAt)));
+  return kindsOf(operation).map((kind) => ({ kind, operation: name, startedAt, completedAt }));
+}
+
+function newestOfEachKind(runs: readonly LastRun[]): LastRun[] {
+  const sorted = runs.toSorted(
+    (a, b) =>
+      Date.parse(b.completedAt) - Date.parse(a.completedAt) || Date.parse(a.startedAt) - Date.parse(b.startedAt),
+  );
+  return RUN_KINDS.flatMap((kind) => sorted.find((run) => run.kind === kind) ?? []);
+}
+
+/** When the last rotation of a kind completed, or 0. */
+export function lastCompleted({ status }: Tracked, kind: RunKind): number {
+  const run = status.lastRuns.find((each) => each.kind === kind);
+  return run === undefined ? 0 : Date.parse(run.completedAt);
+}

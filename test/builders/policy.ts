@@ -1,0 +1,150 @@
+import type { z } from 'zod';
+import type { OperationStatus, TalosOperation } from '../../api/v1alpha1/index.ts';
+import {
+  type PairReport,
+  type PolicyClusterStatus,
+  type RotationPolicy,
+  RotationPolicySpec,
+  RotationPolicyStatus,
+  type TalosClusterStatus,
+} from '../../api/v1alpha1/resources/index.ts';
+import { draftOperation } from '../../internal/operations/operations.ts';
+import {
+  decidePolicy,
+  type ObservedCluster,
+  type ObservedSeed,
+  type PolicyAction,
+  type RunTarget,
+  runAnnotations,
+} from '../../internal/policy/index.ts';
+
+type Spec = Partial<z.input<typeof RotationPolicySpec>>;
+type Cluster = { -readonly [Field in keyof ObservedCluster]: ObservedCluster[Field] } & { status: TalosClusterStatus };
+
+export const HOUR = 3_600_000;
+/** A Monday. */
+export const START = '2026-03-02T00:00:00.000Z';
+export const CHECK_VALUE = '0123456789abcdef';
+
+export function aSeed(revision: number, derivedHere: string = CHECK_VALUE): ObservedSeed {
+  const inputs = {
+    replicationGroupID: 'group',
+    dimension: 'etcd-encryption',
+    seed: '00',
+    provider: 'secretbox',
+  } as const;
+  const bundle = {
+    ...inputs,
+    revision,
+    derivationAlgorithm: 'hkdf-sha256-v1' as const,
+    resources: [],
+    checkValue: CHECK_VALUE,
+  };
+  return { bundle, checkValue: derivedHere, settings: 'first' };
+}
+
+/** A policy over clusters whose operations the test moves by hand. */
+export class PolicyWorld {
+  now = Date.parse(START);
+  settings = 'first';
+  seeds: ObservedSeed[] = [];
+  reports: PairReport[] = [];
+  policy: RotationPolicy;
+  readonly clusters: Cluster[];
+
+  constructor(spec: Spec = {}, names: string[] = ['a']) {
+    this.policy = {
+      apiVersion: 'ichor.maesh.dev/v1alpha1',
+      kind: 'RotationPolicy',
+      metadata: {
+        name: 'keys',
+        namespace: 'fleet',
+        uid: 'uid',
+        generation: 1,
+        resourceVersion: '1',
+        creationTimestamp: START,
+      },
+      spec: RotationPolicySpec.parse({ clusters: { names }, etcdEncryption: {}, ...spec }),
+    };
+    const status = { observedGeneration: 1, observedAt: START, observedInputs: '', certificates: [], conditions: [] };
+    this.clusters = names.map((name) => ({
+      name,
+      tag: 't',
+      status: { ...status },
+      operations: [],
+      matchesSettings: true,
+    }));
+    for (const name of names) this.setReady(name, 'True');
+  }
+
+  cluster(name = 'a'): Cluster {
+    return this.clusters.find((each) => each.name === name) as Cluster;
+  }
+
+  status(name = 'a'): PolicyClusterStatus | undefined {
+    return this.policy.status?.clusters.find((each) => each.name === name);
+  }
+
+  edit(spec: Spec): void {
+    this.policy = { ...this.policy, spec: RotationPolicySpec.parse({ ...this.policy.spec, ...spec }) };
+  }
+
+  setReady(name: string, status: 'True' | 'False'): void {
+    const lastTransitionTime = new Date(this.now).toISOString();
+    this.cluster(name).status.conditions = [{ type: 'Ready', status, reason: '', message: '', lastTransitionTime }];
+  }
+
+  /** Lets time pass and reconciles once. Returns the actions as text. With `crash`, only the status is stored. */
+  step(afterMs = 0, { crash = false } = {}): string[] {
+    this.now += afterMs;
+    const { status, actions } = decidePolicy(this);
+    this.policy = { ...this.policy, status: RotationPolicyStatus.parse(JSON.parse(JSON.stringify(status))) };
+    if (!crash) for (const action of actions) this.#carryOut(action);
+    return actions.map(({ kind, cluster }) => `${kind} ${cluster}`);
+  }
+
+  /** Sets the status of a cluster's newest operation. */
+  report(name: string, status: Partial<OperationStatus>): void {
+    const operation = this.cluster(name).operations.at(-1) as TalosOperation;
+    operation.status = {
+      ...operation.status,
+      phase: 'InProgress',
+      observedGeneration: operation.metadata.generation,
+      ...status,
+    };
+  }
+
+  complete(name = 'a'): void {
+    this.now += 60_000;
+    this.report(name, { phase: 'Completed', stage: 'Done', completedAt: new Date(this.now).toISOString() });
+  }
+
+  #carryOut(action: PolicyAction): void {
+    const cluster = this.cluster(action.cluster);
+    if (action.kind === 'create-seed') this.seeds.push(aSeed(action.revision));
+    else if (action.kind === 'create') cluster.operations = [...cluster.operations, this.#operationFor(action.target)];
+    else if (action.kind === 'retarget') {
+      action.operation.metadata.annotations = this.#operationFor(action.target).metadata.annotations;
+      action.operation.metadata.generation += 1;
+    } else if (action.kind === 'approve') action.operation.spec.keyRotation = { awaitApproval: false };
+    else cluster.operations = cluster.operations.filter((each) => each !== action.operation);
+  }
+
+  #operationFor({ run, number, settings, seed }: RunTarget): TalosOperation {
+    const draft = draftOperation(
+      {
+        type: run.kind === 'certificateAuthorities' ? 'CARotation' : 'KeyRotation',
+        keyRotation: {
+          targets: run.kind === 'serviceAccount' ? ['service-account'] : [],
+          awaitApproval: seed !== undefined,
+        },
+        paused: false,
+        restartWorkloads: 'Never',
+        previousBundle: 'Archive',
+      },
+      this.now,
+    );
+    const annotations = runAnnotations('keys', { run, number, settings, seed });
+    return { ...draft, metadata: { ...draft.metadata, name: run.operation, annotations } };
+  }
+}
