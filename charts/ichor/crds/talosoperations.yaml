@@ -164,6 +164,10 @@ spec:
                       type: integer
                       minimum: 0
                       maximum: 32
+                    keepRetiredKeys:
+                      type: integer
+                      minimum: 1
+                      maximum: 32
                     keyFrom:
                       description: The stored document that supplies the new key. Defaults to a random key.
                       type: object
@@ -745,6 +749,23 @@ spec:
                               - Deploying
                               - Success
                               - Unknown
+                    restart:
+                      type: object
+                      required:
+                        - machine
+                        - keys
+                        - processStartedAt
+                        - kubeletRestarted
+                      properties:
+                        machine:
+                          type: string
+                        keys:
+                          type: string
+                          pattern: ^[0-9a-f]{64}$
+                        processStartedAt:
+                          type: integer
+                        kubeletRestarted:
+                          type: boolean
                     rewrite:
                       description: How many objects have been rewritten, and which failed.
                       type: object
@@ -790,6 +811,32 @@ spec:
                         finishedAt:
                           type: string
                           format: date-time
+                        remaining:
+                          type: string
+                    storageVerifiedAt:
+                      type: string
+                      format: date-time
+                    scannedAt:
+                      type: string
+                      format: date-time
+                    kmsKeyID:
+                      type: string
+                    staleTokens:
+                      type: object
+                      required:
+                        - count
+                        - since
+                      properties:
+                        count:
+                          type: integer
+                        since:
+                          type: string
+                          format: date-time
+                    verifiedAt:
+                      type: string
+                      format: date-time
+                    saved:
+                      type: boolean
                     fixtureWrittenAt:
                       type: string
                       format: date-time
