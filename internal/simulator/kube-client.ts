@@ -139,7 +139,11 @@ function errorOf(server: string, { doing }: KubeRequest, { status, body }: ApiRe
   return withoutStack(
     () =>
       new KubeError({
-        kind: isUnserved ? 'discovery' : (KINDS[status] ?? 'unexpected-reply'),
+        kind: isUnserved
+          ? 'discovery'
+          : reason === 'AlreadyExists'
+            ? 'already-exists'
+            : (KINDS[status] ?? 'unexpected-reply'),
         server,
         doing,
         found: message,

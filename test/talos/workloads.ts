@@ -41,6 +41,11 @@ const NAMESPACE = 'ichor-workloads';
 const PORTS = { client: { reload: 9181, once: 9182 }, aggregated: { reload: 6444, once: 6445 } } as const;
 const READINGS: readonly TrustReading[] = ['reload', 'once'];
 
+/** The port on the worker at which an in-cluster client reports its counters. */
+export function clientPort(reading: TrustReading): number {
+  return PORTS.client[reading];
+}
+
 /** The API group that an aggregated API server serves. */
 export function aggregatedGroup(reading: TrustReading): string {
   return `${reading}.test.ichor.dev`;

@@ -11,14 +11,14 @@ function floor(targets: readonly CaTarget[], options: ObservationOptions = {}) {
 }
 
 describe('the floor of a rotation', () => {
-  it('of four CAs is six boots, nine restarts and the two settles of two minutes', () => {
+  it('of four CAs is six boots and nine restarts: the settle periods pass during the boots', () => {
     expect(floor(['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'])).toEqual({
       boots: 6,
       bootMs: 60_000,
       apiServerRestarts: 9,
       apiServerRestartMs: 22_000,
-      settlesMs: 240_000,
-      totalMs: 798_000,
+      settlesMs: 0,
+      totalMs: 558_000,
     });
   });
 

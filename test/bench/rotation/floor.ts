@@ -41,8 +41,13 @@ export function floorOf(plan: Plan, measured: MeasuredSteps, settings: Settings 
     ? plan.stages.flatMap(({ told }) => told.flat()).filter((name) => plan.controlPlanes.includes(name)).length
     : 0;
   const steps = new Set(plan.stages.flatMap(({ name }) => targets.flatMap((target) => target.settle[name] ?? [])));
-  const settlesMs = FIXED_SETTLES.reduce((sum, [step, ms]) => sum + (steps.has(step) ? ms(settings) : 0), 0);
   const bootMs = meanOf(measured.boots);
+  // Each settle period runs alongside one of the two rolls.
+  const rollMs = (boots / 2) * bootMs;
+  const settlesMs = FIXED_SETTLES.reduce(
+    (sum, [step, ms]) => sum + (steps.has(step) ? Math.max(0, ms(settings) - rollMs) : 0),
+    0,
+  );
   const apiServerRestartMs = meanOf(measured.apiServerRestarts);
   return {
     boots,

@@ -33,7 +33,7 @@ export async function rotateWithIchor(rotation: OurRotation): Promise<OurFigures
     cluster,
     directory: directory.path,
     program,
-    args: [...targets, '--previous-bundle', 'remove'],
+    args: [...targets, '--restart-workloads', '--previous-bundle', 'remove'],
     // The clients go on until the cluster is healthy, as they do after talosctl.
     afterwards: async () => {
       await directory.handBack();

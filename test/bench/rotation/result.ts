@@ -1,4 +1,5 @@
 import type { Outage, TrafficReport } from '../../talos/traffic.ts';
+import type { InClusterTotals } from '../../talos/workloads-clients.ts';
 import type { ServedLeaves } from './etcd-leaves.ts';
 import type { Floor, MeasuredSteps } from './floor.ts';
 
@@ -17,6 +18,8 @@ export interface RotationFigures {
   /** From the start of the program until Talos, Kubernetes and every control plane pod were well again. */
   readonly healthyMs: number;
   readonly clients: ClientFigures;
+  /** What the clients inside the cluster saw. */
+  readonly pods?: InClusterTotals;
 }
 
 /** One of ours, with what only ours has. */

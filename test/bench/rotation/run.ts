@@ -4,8 +4,10 @@ import { sayOnStderr } from '../../support/clock-lines.ts';
 import { takingDown } from '../../support/leaving.ts';
 import { unmetNeeds } from '../../support/real.ts';
 import { type TalosCluster, talosCluster } from '../../talos/cluster.ts';
+import { KUBE_PROXY_PATCH } from '../../talos/kube-proxy.ts';
 import { startTraffic } from '../../talos/traffic.ts';
 import { deployWorkloads } from '../../talos/workloads.ts';
+import { countInCluster } from '../../talos/workloads-clients.ts';
 import { ensureTools } from '../../tools/tools.ts';
 import type { MeasuredSteps } from './floor.ts';
 import { measureSteps } from './measure.ts';
@@ -26,7 +28,11 @@ export async function run(): Promise<RotationBenchmark> {
   if (unmet.length > 0) throw new Error(unmet.join('\n'));
   const program = await buildIchor();
   return await takingDown(async ({ keep, signal }) =>
-    rotations(await keep(talosCluster({ ...SIZE, name: 'bench31', signal })), program, signal),
+    rotations(
+      await keep(talosCluster({ ...SIZE, name: 'bench31', patches: { controlPlane: [KUBE_PROXY_PATCH] }, signal })),
+      program,
+      signal,
+    ),
   );
 }
 
@@ -39,10 +45,14 @@ async function rotations(cluster: TalosCluster, program: string, signal: AbortSi
     { name: 'talos + kubernetes', targets: ['--ca', 'talos,kubernetes'] },
   ]) {
     sayOnStderr(`bench: rotating ${name}`);
-    ours.push(await rotateWithIchor({ name, targets, cluster, program, measured }));
+    const { result, clients } = await countInCluster(cluster, () =>
+      rotateWithIchor({ name, targets, cluster, program, measured }),
+    );
+    ours.push({ ...result, pods: clients });
   }
   sayOnStderr('bench: talosctl rotate-ca');
-  return { ...SIZE, measured, ours, talosctl: await rotateWithTalosctl(cluster, signal) };
+  const { result, clients } = await countInCluster(cluster, () => rotateWithTalosctl(cluster, signal));
+  return { ...SIZE, measured, ours, talosctl: { ...result, pods: clients } };
 }
 
 /** Under the same traffic as the rotations: a kube-apiserver with clients takes longer to stop. */

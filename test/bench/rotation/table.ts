@@ -1,3 +1,4 @@
+import type { ClientTotals } from '../../talos/workloads-clients.ts';
 import type { OurFigures, RotationBenchmark, RotationFigures } from './result.ts';
 
 /** One line of the table: what it is, what each rotation showed, and what it is held against. */
@@ -69,8 +70,14 @@ function clientLines(): Line[] {
     line('first attempts that failed', ({ clients }) => String(clients.retried), {}),
     line('longest stall of a client', ({ clients }) => seconds(clients.longestStallMs), { aim: '≤ 1 s' }),
     line('moments without any API server', ({ clients: { allDown } }) => outageText(allDown), { must: '0' }),
+    line('certificate errors, pod that reads ca.crt once', ({ pods }) => errorsText(pods?.once), { must: '0' }),
+    line('certificate errors, pod that re-reads it', ({ pods }) => errorsText(pods?.reload), { must: '0' }),
     line('lost writes', ({ clients }) => String(clients.lostWrites), { must: '0' }),
   ];
+}
+
+function errorsText(totals: ClientTotals | undefined): string {
+  return totals === undefined ? '' : `${totals.certificateErrors} of ${totals.requests}`;
 }
 
 function outageText({ times, totalMs }: RotationFigures['clients']['allDown']): string {

@@ -1,0 +1,27 @@
+import { expect, it } from 'vitest';
+import { anOperation } from '../../test/builders/rotation.ts';
+import { workloadOptionsOf } from './workload-options.ts';
+import { workloadLines } from './workloads-text.ts';
+
+it('prints a restart command only for names that are safe to paste', () => {
+  const owners = ['shop/StatefulSet/db', 'shop/Pod/debug', 'shop/DaemonSet/a;\nb'];
+
+  expect(
+    workloadLines(anOperation({ stage: 'Done', status: { staleWorkloads: { total: 5, owners } } })).slice(1),
+  ).toEqual([
+    '  kubectl -n shop rollout restart statefulset/db',
+    '  # shop/Pod/debug: recreate its pods',
+    '  # shop/DaemonSet/a;?b: recreate its pods',
+    '  # and 2 more: ichor cluster status lists all of them',
+  ]);
+});
+
+it('reads the workload options and refuses two restart policies', () => {
+  expect(workloadOptionsOf({})).toEqual({});
+  expect(workloadOptionsOf({ restartPolicy: 'wait', rootCaBundle: 'skip', drain: 'never' })).toEqual({
+    restartWorkloads: 'Wait',
+    rootCaBundle: 'Skip',
+    drain: 'Never',
+  });
+  expect(() => workloadOptionsOf({ restartWorkloads: true, restartPolicy: 'never' })).toThrow('only one of them');
+});

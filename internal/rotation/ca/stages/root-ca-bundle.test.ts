@@ -1,0 +1,128 @@
+import { describe, expect, it } from 'vitest';
+import { ago, anObservation, NOW, type ObservationOptions } from '../../../../test/builders/rotation.ts';
+import type { Observation, RootCaBundleReading, StaleWorkload } from '../../observation.ts';
+import { decide } from '../decide.ts';
+import { planOf } from '../plan.ts';
+
+const PUBLISHED = { state: 'Published', changedAt: ago(600) } as const;
+const NONE = { policy: 'absent', missing: ['default'], marked: [], since: new Map() } as const;
+const PROXY: StaleWorkload = {
+  owner: 'kube-system/DaemonSet/kube-proxy',
+  pods: 4,
+  restartable: true,
+  system: 'network',
+};
+const WEB: StaleWorkload = { owner: 'default/Deployment/web', pods: 2, restartable: true };
+
+function observed(
+  bundle: Partial<RootCaBundleReading>,
+  options: ObservationOptions = {},
+  stale: StaleWorkload[] = [],
+): Observation {
+  const value: RootCaBundleReading = {
+    policy: 'present',
+    missing: [],
+    marked: ['default'],
+    since: new Map([['default', NOW - 600_000]]),
+    ...bundle,
+  };
+  const kubernetes = { rootCaBundle: { known: true, value }, stalePods: { known: true, value: stale } } as const;
+  return anObservation({ status: value.marked.length > 0 ? { rootCaBundle: PUBLISHED } : {}, kubernetes, ...options });
+}
+
+describe('the root CA bundle', () => {
+  it('is published before the first node changes, and marked first', () => {
+    expect(decide(observed(NONE, { stands: 'Before' }))).toMatchObject({
+      effect: { kind: 'publish-root-ca-bundle' },
+      mark: { rootCaBundle: { state: 'Publishing' } },
+    });
+  });
+
+  it('gets its policy back if somebody deletes it', () => {
+    expect(decide(observed({ policy: 'partial' }))).toMatchObject({ effect: { kind: 'publish-root-ca-bundle' } });
+  });
+
+  it('is not started by a rotation that is already in Issuing', () => {
+    expect(decide(observed(NONE, { stage: 'Issuing' }))).toMatchObject({ effect: { stage: 'Dropping' } });
+  });
+
+  it('delays Issuing for kubelets, but not again for every new namespace', () => {
+    const waited = (seconds: number): Observation =>
+      observed(
+        { since: new Map([['ci', NOW - 1_000]]) },
+        { stage: 'AwaitingCredentials', status: { rootCaBundle: { ...PUBLISHED, projectingSince: ago(seconds) } } },
+      );
+
+    expect(decide(waited(89))).toMatchObject({ kind: 'wait', reason: 'ProjectingRootCABundle' });
+    expect(decide(waited(90))).toMatchObject({ effect: { stage: 'Issuing' } });
+    expect(decide(waited(86_400))).toMatchObject({ mark: { rootCaBundle: { projectingSince: ago(0) } } });
+  });
+
+  it('is named with a cleanup command if the API stays down during an abandon', () => {
+    const rootCaBundle = { known: false, why: 'unreachable', message: 'refused' } as const;
+    const at = (now: number): Observation =>
+      observed({}, { now, deleted: true, stands: 'Before', kubernetes: { rootCaBundle } });
+
+    expect(decide(at(NOW))).toMatchObject({ kind: 'wait', reason: 'RemovingRootCABundle' });
+    expect(decide(at(NOW + 600_000)).message).toContain('kubectl delete validatingadmissionpolicybinding');
+  });
+});
+
+describe('before Kubernetes 1.30', () => {
+  const old = { ...NONE, policy: 'unsupported' } as const;
+
+  it('the plan says what pods lose', () => {
+    expect(planOf(observed(old, { stage: 'Pending' })).warnings.join()).toContain('every pod loses API access');
+  });
+
+  it('restarts follow the control planes of Issuing, ahead of the workers', () => {
+    const options = { restartWorkloads: 'System', except: { w1: { stands: 'Accepting' } } } as const;
+
+    expect(decide(observed(old, options, [PROXY]))).toMatchObject({ effect: { kind: 'enter-stage' } });
+    expect(decide(observed(old, { ...options, stage: 'Issuing' }, [PROXY]))).toMatchObject({
+      effect: { owner: PROXY.owner },
+    });
+  });
+});
+
+describe('nodes and workloads', () => {
+  it('no application restarts while the network does', () => {
+    const restarting = { ...PROXY, restart: { message: '1 of 4 pods are new', since: NOW } };
+
+    expect(decide(observed({}, { restartWorkloads: 'Rolling' }, [restarting, WEB]))).toMatchObject({ kind: 'wait' });
+  });
+
+  it('a node that falls behind is repaired before the hand-off is acknowledged', () => {
+    const annotations = { 'ichor.maesh.dev/credentials-handoff': '' };
+
+    expect(
+      decide(observed({}, { stage: 'AwaitingCredentials', annotations, except: { w1: { stands: 'Before' } } })),
+    ).toMatchObject({ effect: { kind: 'apply-config', machine: 'w1' } });
+  });
+
+  it('no node follows a canary that has no serving certificate', () => {
+    const observation = anObservation({
+      stage: 'Dropping',
+      workers: 2,
+      stands: 'Issuing',
+      except: { w1: { stands: 'Dropping', talos: { lacksServingCertificate: true } } },
+      kubernetes: { servingRequests: { known: true, value: [{ node: 'w1', name: 'csr-7', state: 'pending' }] } },
+    });
+
+    expect(decide(observation)).toMatchObject({
+      kind: 'blocked',
+      message: 'w1: the kubelet has no serving certificate from the new CA; CSR csr-7 is pending',
+    });
+  });
+
+  it.each([
+    ['1.11.9', true],
+    ['1.12.6', true],
+    ['1.12.7', false],
+    ['1.13.0', false],
+  ])('a worker on Talos %s needs a reboot afterwards: %s', (version, needed) => {
+    const { warnings } = planOf(anObservation({ stage: 'Pending', except: { w1: { talos: { version } } } }));
+
+    expect(warnings.join().includes('Reboot these workers')).toBe(needed);
+  });
+});

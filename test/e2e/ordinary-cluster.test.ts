@@ -1,0 +1,88 @@
+import { expect, it } from 'vitest';
+import { caOf } from '../../pkg/bundle/index.ts';
+import type { ConfigMapObject } from '../../pkg/kube/index.ts';
+import { sayOnStderr } from '../support/clock-lines.ts';
+import { describeReal } from '../support/real.ts';
+import { succeeded } from '../talos/clients.ts';
+import { type TalosCluster, talosCluster } from '../talos/cluster.ts';
+import { firewall } from '../talos/firewall.ts';
+import { KUBE_PROXY_PATCH } from '../talos/kube-proxy.ts';
+import { waitFor } from '../talos/wait.ts';
+import { clientPort, deployWorkloads } from '../talos/workloads.ts';
+import { countInCluster, fetchOnWorker } from '../talos/workloads-clients.ts';
+import { operatorDirectory } from './cluster-directory.ts';
+import { bundleIn, expectHealthy, expectNothingLeft, expectOldRefused, takeBefore } from './end-state.ts';
+import { readAudit, startIchor } from './ichor-process.ts';
+
+const NEEDS = {
+  tools: ['machined', 'talosctl', 'kubectl', 'etcdctl', 'kube-proxy'],
+  programs: ['nft', 'curl'],
+  root: true,
+  linux: true,
+};
+
+describeReal('a 3+1 cluster with pods, kube-proxy and a firewall', NEEDS, () => {
+  it('rotates all four CAs without a certificate error in any pod', async () => {
+    const patches = { controlPlane: [KUBE_PROXY_PATCH] };
+    await using cluster = await talosCluster({ controlPlanes: 3, workers: 1, name: 'ordinary', patches });
+    const kubectl = async (...args: string[]): Promise<string> => succeeded('kubectl', await cluster.kubectl(args));
+    const workloads = await deployWorkloads(cluster);
+    await using directory = await operatorDirectory(cluster);
+    const before = await takeBefore(cluster);
+
+    const { result: code, clients } = await countInCluster(cluster, () =>
+      rotateBehindFirewall(cluster, directory.path),
+    );
+    sayOnStderr(`in-cluster clients: ${JSON.stringify(clients)}`);
+    await directory.handBack();
+
+    expect(code).toBe(0);
+    for (const client of Object.values(clients)) {
+      expect(client).toMatchObject({ certificateErrors: 0, processes: 2, isWorking: true });
+      expect(client.requests).toBeGreaterThan(500);
+    }
+    const restarts = readAudit(directory.path).filter(({ effect }) => effect === 'restart-workload');
+    expect(restarts[0]?.message).toContain('kube-system/DaemonSet/kube-proxy');
+    expect(new Set(restarts.map(({ stage }) => stage))).toEqual(new Set(['Accepting']));
+
+    // Only a kube-proxy that still watches the API learns of a new Service.
+    const ports = ['--port=80', `--target-port=${clientPort('once')}`];
+    const address = await kubectl(
+      '-n',
+      workloads.namespace,
+      'expose',
+      'deployment/client-once',
+      ...ports,
+      '-o=jsonpath={.spec.clusterIP}',
+    );
+    await waitFor('the new Service', 120_000, async () =>
+      (await fetchOnWorker(cluster, `http://${address}/stats`)).includes('"once"'),
+    );
+    expect(await workloads.pings('once')).toBe(true);
+
+    const roots = await kubectl(
+      'get',
+      'configmaps',
+      '-A',
+      '--field-selector=metadata.name=kube-root-ca.crt',
+      '-o=json',
+    );
+    const { items } = JSON.parse(roots) as { items: ConfigMapObject[] };
+    const { pem } = caOf(await bundleIn(directory.path), 'kubernetes').certificate;
+    expect(new Set(items.map(({ data }) => data?.['ca.crt']))).toEqual(new Set([pem]));
+    expect(
+      await kubectl('get', 'validatingadmissionpolicies,validatingadmissionpolicybindings', '-o=name'),
+    ).not.toContain('ichor');
+    expectNothingLeft(directory.path);
+    await expectHealthy(cluster);
+    await expectOldRefused(cluster, before, ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator']);
+  }, 2_700_000);
+});
+
+async function rotateBehindFirewall(cluster: TalosCluster, directory: string): Promise<number> {
+  await using _firewall = await firewall(cluster);
+  const args = ['cluster', 'rotate-ca', '--dir', directory, '--all', '--restart-workloads', '--yes', '--follow'];
+  const ichor = startIchor(args, { home: directory });
+  for (const stream of [ichor.child.stdout, ichor.child.stderr]) stream?.pipe(process.stderr, { end: false });
+  return await ichor.ended;
+}

@@ -1,0 +1,47 @@
+import { expect, it } from 'vitest';
+import { describeReal } from '../support/real.ts';
+import { succeeded } from '../talos/clients.ts';
+import { talosCluster } from '../talos/cluster.ts';
+import { KUBE_PROXY_PATCH } from '../talos/kube-proxy.ts';
+import { waitFor } from '../talos/wait.ts';
+import { deployWorkloads } from '../talos/workloads.ts';
+import { countInCluster } from '../talos/workloads-clients.ts';
+import { operatorDirectory } from './cluster-directory.ts';
+import { readAudit, startIchor } from './ichor-process.ts';
+
+const NEEDS = { tools: ['machined', 'talosctl', 'kubectl', 'kube-proxy'], programs: ['curl'], root: true, linux: true };
+
+const SERVER_TLS_BOOTSTRAP = 'apiVersion: v1alpha1\nkind: KubeletConfig\nconfig:\n  serverTLSBootstrap: true\n';
+
+describeReal('the default restart policy on a 1+1 cluster with serverTLSBootstrap and no approver', NEEDS, () => {
+  it("waits for the canary's CSR, and names the workloads that it did not restart", async () => {
+    const patches = { controlPlane: [KUBE_PROXY_PATCH], worker: [SERVER_TLS_BOOTSTRAP] };
+    await using cluster = await talosCluster({ controlPlanes: 1, workers: 1, name: 'serving', patches });
+    await deployWorkloads(cluster);
+    await using directory = await operatorDirectory(cluster);
+    const home = directory.path;
+
+    const { result: output, clients } = await countInCluster(cluster, async () => {
+      const ichor = startIchor(
+        ['cluster', 'rotate-ca', '--dir', home, '--ca', 'kubernetes', '--settle', '20s', '--yes', '--follow'],
+        { home },
+      );
+      ichor.child.stdout?.pipe(process.stderr, { end: false });
+      // The first request dates from the worker's boot, the second from the rotation.
+      const requested = (): string | undefined =>
+        /w1: the kubelet .* is pending; CSR (\S+) is pending/.exec(ichor.output())?.[1];
+      await waitFor('Ichor to name the CSR', 600_000, () => requested() !== undefined || ichor.child.exitCode !== null);
+      const applies = readAudit(home).filter(({ stage, effect }) => stage === 'Dropping' && effect === 'apply-config');
+      expect(new Set(applies.map(({ machine }) => machine)), ichor.output()).toEqual(new Set(['w1']));
+      await directory.handBack();
+      succeeded('approve the CSR', await cluster.kubectl(['certificate', 'approve', requested() ?? '']));
+      expect(await ichor.ended, ichor.output()).toBe(0);
+      return ichor.output();
+    });
+
+    expect(clients.reload).toMatchObject({ certificateErrors: 0, processes: 1, isWorking: true });
+    expect(clients.once).toMatchObject({ processes: 1, isWorking: false });
+    expect(output).toContain('kubectl -n ichor-workloads rollout restart deployment/client-once');
+    expect(output).not.toContain('rollout restart daemonset/kube-proxy');
+  }, 1_200_000);
+});

@@ -1,0 +1,95 @@
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import {
+  createRootCaPolicy,
+  deleteRootCaPolicy,
+  type KubeClient,
+  listRootCas,
+  planDrain,
+  podsOnNode,
+  readDrainRisks,
+  readRootCaPolicy,
+  withDryRun,
+  writeRootCa,
+} from '../../pkg/kube/index.ts';
+import { writeCertificates } from '../../pkg/pki/index.ts';
+import { CONTROL_PLANE_TOOLS, type ControlPlane, startControlPlane } from '../integration/kube/control-plane.ts';
+import { describeReal } from '../support/real.ts';
+
+const PATIENT = { timeout: 60_000, interval: 250 };
+const PODS = '/api/v1/namespaces/default/pods';
+
+describeReal('the root CA bundle and drains on a real control plane', { tools: CONTROL_PLANE_TOOLS }, () => {
+  let plane: ControlPlane;
+  let client: KubeClient;
+
+  const create = (path: string, body: object): Promise<unknown> =>
+    client.request({ method: 'POST', path, body, contentType: 'application/json', doing: `create in ${path}` });
+  const certificatesIn = async (name: string): Promise<number | undefined> =>
+    (await listRootCas(client)).find(({ namespace }) => namespace === name)?.fingerprints.length;
+  const createPod = (name: string, spec: object): Promise<unknown> =>
+    create(PODS, {
+      metadata: { name, labels: { app: name } },
+      spec: { containers: [{ name: 'main', image: 'none' }], ...spec },
+    });
+
+  beforeAll(async () => {
+    plane = await startControlPlane({ controllerManager: true });
+    client = plane.client();
+  });
+  afterAll(() => plane[Symbol.asyncDispose]());
+
+  it('keeps the bundle against kube-controller-manager, and lets new namespaces and the final write through', async () => {
+    const single = { namespace: 'default', pem: plane.kubernetesCa.certificate.pem, bundledAt: 'now' };
+    const pem = writeCertificates([plane.kubernetesCa.certificate, plane.aggregatorCa.certificate]);
+    await expect.poll(() => certificatesIn('default'), PATIENT).toBe(1);
+
+    await createRootCaPolicy(client);
+    await createRootCaPolicy(client);
+    await expect
+      .poll(() => writeRootCa(withDryRun(client), single).then(String, String), PATIENT)
+      .toContain('Ichor keeps both CAs');
+    await writeRootCa(client, { ...single, pem });
+    await expect.poll(() => plane.controllerManager?.log(), PATIENT).toContain('Ichor keeps both CAs');
+    expect(await certificatesIn('default')).toBe(2);
+
+    await create('/api/v1/namespaces', { metadata: { name: 'late' } });
+    await expect.poll(() => certificatesIn('late'), PATIENT).toBe(1);
+    await writeRootCa(client, { ...single, bundledAt: undefined });
+    expect(await certificatesIn('default')).toBe(1);
+
+    expect(await readRootCaPolicy(client)).toBe('present');
+    await deleteRootCaPolicy(client);
+    await deleteRootCaPolicy(client);
+    expect(await readRootCaPolicy(client)).toBe('absent');
+  });
+
+  it('spares a new pod that is pinned by nodeName, but not one that the scheduler bound', async () => {
+    const since = Date.now() - 1_000;
+    await create('/api/v1/nodes', { metadata: { name: 'cp1' } });
+    await expect.poll(() => createPod('pinned', { nodeName: 'cp1' }), PATIENT).toBeDefined();
+    await createPod('bound', {});
+    await create(`${PODS}/bound/binding`, { metadata: { name: 'bound' }, target: { name: 'cp1' } });
+
+    expect(planDrain(await podsOnNode(client, 'cp1'), { since })).toMatchObject({
+      evict: [{ name: 'bound' }],
+      stay: [{ name: 'pinned', why: 'returned' }],
+    });
+  });
+
+  it('names bare pods, emptyDir data and a budget that can never be met', async () => {
+    await create('/api/v1/nodes', { metadata: { name: 'cp2' } });
+    await expect
+      .poll(() => createPod('cache', { nodeName: 'cp2', volumes: [{ name: 'data', emptyDir: {} }] }), PATIENT)
+      .toBeDefined();
+    const spec = { minAvailable: 1, selector: { matchLabels: { app: 'cache' } } };
+    await create('/apis/policy/v1/namespaces/default/poddisruptionbudgets', { metadata: { name: 'strict' }, spec });
+
+    await expect
+      .poll(() => readDrainRisks(client, ['cp2'], { isOnlyNode: false }), PATIENT)
+      .toEqual({
+        barePods: ['default/cache'],
+        emptyDirPods: ['default/cache'],
+        impossibleBudgets: ['default/strict'],
+      });
+  });
+});

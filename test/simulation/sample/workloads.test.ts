@@ -1,0 +1,191 @@
+import { describe, expect, it } from 'vitest';
+import type { OperationStage } from '../../../api/v1alpha1/index.ts';
+import type { SimStore, World } from '../../../internal/simulator/index.ts';
+import { ADMISSION } from '../../../internal/simulator/kube/admission.ts';
+import { BRISK } from '../../../internal/simulator/timing.ts';
+import { CHECKERS, type RunResult, run, type Scenario } from '../harness/index.ts';
+import { simulations } from '../one-world.ts';
+import { failuresOf } from '../verdict.ts';
+
+const simulate = simulations();
+
+type Hooks = Partial<Record<`on${OperationStage}`, (world: World, store: SimStore) => void>>;
+
+/** Rotates the Kubernetes CA of a 1+1 cluster under every checker. Each hook runs once, when its stage begins. */
+async function rotate(overrides: Partial<Scenario>, hooks: Hooks = {}): Promise<RunResult> {
+  const settings = { aggregatorSettleMs: 30_000, authenticationWatchMs: 5_000 };
+  const scenario: Scenario = {
+    seed: 1,
+    controlPlanes: 1,
+    workers: 1,
+    targets: ['kubernetes'],
+    timing: BRISK,
+    settings,
+    ...overrides,
+  };
+  const pending = new Map(Object.entries(hooks));
+  const result = await run(scenario, {
+    mint: simulate.mint(),
+    checkers: CHECKERS,
+    async beside(world, store) {
+      const poll = (): void => {
+        const hook = `on${store.operations.get('rotate')?.status.stage}`;
+        pending.get(hook)?.(world, store);
+        pending.delete(hook);
+        if (pending.size > 0) world.clock.schedule(100, poll);
+      };
+      poll();
+    },
+  });
+  expect(failuresOf(scenario, result)).toEqual([]);
+  expect([...pending.keys()]).toEqual([]);
+  return result;
+}
+
+/** `stage subject` of each effect of this kind. */
+function effects({ store }: RunResult, kind: string): string[] {
+  return store.audit
+    .filter(({ effect, phase }) => effect === kind && phase === 'before')
+    .map(({ stage, message }) => `${stage} ${message.split(':')[0]}`);
+}
+
+function certificateCounts({ kubernetes }: World): number[] {
+  return [...new Set([...kubernetes.rootCas.values()].map((pem) => pem.split('BEGIN').length - 1))];
+}
+
+function expectNoBundle({ world }: RunResult): void {
+  expect(ADMISSION.flatMap((each) => each.list(world))).toEqual([]);
+  expect(world.kubernetes.bundledAt.size).toBe(0);
+  expect(certificateCounts(world)).toEqual([1]);
+}
+
+describe('pods in a Kubernetes CA rotation', () => {
+  it('get both CAs from before Issuing through Dropping, also in a namespace created at the hand-off', async () => {
+    const seen: number[][] = [];
+    const result = await rotate(
+      {},
+      {
+        onAwaitingCredentials: (world) => world.kubernetes.rootCas.set('late', world.bundle.kubernetes.certificate.pem),
+        onIssuing: (world) => seen.push(certificateCounts(world)),
+        onDropping: (world) => seen.push(certificateCounts(world)),
+      },
+    );
+
+    expect(seen).toEqual([[2], [2]]);
+    expectNoBundle(result);
+  });
+
+  it('System restarts networking, then DNS, before Issuing and names the rest', async () => {
+    const result = await rotate({ spec: { restartWorkloads: 'System' } });
+
+    expect(effects(result, 'restart-workload')).toEqual([
+      'Accepting kube-system/DaemonSet/kube-proxy',
+      'Accepting kube-system/Deployment/coredns',
+    ]);
+    expect(result.operation?.status.caRotation.staleWorkloads).toEqual({
+      total: 1,
+      owners: ['default/Deployment/web'],
+    });
+    expect(result.operation?.status.message).toContain('not restarted: default/Deployment/web');
+  });
+
+  it.each([
+    ['Publish', 'Accepting'],
+    ['Skip', 'Issuing'],
+  ] as const)('Rolling with %s restarts each workload once, in %s', async (rootCaBundle, stage) => {
+    const result = await rotate({ spec: { restartWorkloads: 'Rolling', rootCaBundle } });
+
+    expect(effects(result, 'restart-workload')).toEqual([
+      `${stage} kube-system/DaemonSet/kube-proxy`,
+      `${stage} kube-system/Deployment/coredns`,
+      `${stage} default/Deployment/web`,
+    ]);
+    expect(result.operation?.status.caRotation.staleWorkloads?.total ?? 0).toBe(0);
+  });
+
+  it('Wait stays before Issuing until the owners have restarted everything', async () => {
+    let waiting: unknown;
+    const result = await rotate(
+      { spec: { restartWorkloads: 'Wait' } },
+      {
+        onAwaitingCredentials: ({ clock, kubernetes: { workloads } }, store) =>
+          clock.schedule(200_000, () => {
+            waiting = store.operations.get('rotate')?.status;
+            const now = Math.floor(clock.now() / 1_000) * 1_000;
+            workloads.daemonsRestartedAt = now;
+            for (const deployment of workloads.deployments) deployment.restartedAt = now;
+          }),
+      },
+    );
+
+    expect(waiting).toMatchObject({ stage: 'AwaitingCredentials', reason: 'AwaitingWorkloadRestarts' });
+    expect(effects(result, 'restart-workload')).toEqual([]);
+    expect(result.operation?.status.caRotation.staleWorkloads?.total).toBe(0);
+  });
+
+  it.each(['AwaitingCredentials', 'Issuing', 'Dropping'] as const)(
+    'the bundle can be turned off in %s',
+    async (stage) => {
+      const skip: Hooks[keyof Hooks] = (_world, store) =>
+        store.edit('rotate', (each) => ({ ...each, spec: { ...each.spec, rootCaBundle: 'Skip' } }));
+
+      expectNoBundle(await rotate({}, { [`on${stage}`]: skip }));
+    },
+  );
+
+  it.each([
+    ['abandoned', [{ what: 'delete', at: 5_000 }]],
+    ['completed', []],
+  ] as const)(
+    'a rotation that is %s leaves no policy, whichever change to it is interrupted',
+    async (_end, happenings) => {
+      const { calls } = await rotate({ happenings });
+      const changes = [...calls.keys()].filter((at) => calls[at]?.includes('admissionregistration'));
+
+      expect(changes).toHaveLength(4);
+      for (const at of changes) {
+        for (const outcome of ['crash-after', 'late'] as const)
+          expectNoBundle(await rotate({ happenings, faults: [{ at, outcome }] }));
+      }
+    },
+  );
+});
+
+describe('drains and speed', () => {
+  it.each([
+    [0, 'Auto', 0],
+    [0, 'Always', 2],
+    [1, 'Auto', 2],
+    [1, 'Never', 0],
+  ] as const)('with %i workers, drain %s cordons %i times', async (workers, drain, times) => {
+    const result = await rotate({ workers, targets: ['etcd'], spec: { drain } });
+
+    expect(effects(result, 'cordon')).toHaveLength(times);
+    expect(effects(result, 'reboot')).toHaveLength(2);
+  });
+
+  it('rotates two control planes if none reboots', async () => {
+    expect((await rotate({ controlPlanes: 2, targets: ['talos', 'kubernetes', 'kubernetes-aggregator'] })).end).toBe(
+      'done',
+    );
+  });
+
+  it('restarts the kubelet once per pass, and only if Talos does not', async () => {
+    const timing = { ...BRISK, staticPodPoll: [10_000, 10_000] } as const;
+
+    expect(effects(await rotate({ timing, targets: ['kubernetes-aggregator'] }), 'restart-kubelet')).toEqual([
+      'Accepting cp1',
+      'Issuing cp1',
+      'Dropping cp1',
+    ]);
+    expect(effects(await rotate({ timing }), 'restart-kubelet')).toEqual([]);
+  });
+
+  it('lets both settle periods pass during the reboots', async () => {
+    const scenario = { controlPlanes: 3, workers: 0, targets: ['etcd', 'kubernetes-aggregator'], timing: {} } as const;
+    const short = await rotate({ ...scenario, settings: { aggregatorSettleMs: 1_000, authenticationWatchMs: 1_000 } });
+    const long = await rotate({ ...scenario, settings: { aggregatorSettleMs: 60_000, authenticationWatchMs: 60_000 } });
+
+    expect(long.took).toBe(short.took);
+  });
+});
