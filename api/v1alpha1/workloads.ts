@@ -32,7 +32,7 @@ export const WORKLOAD_REASONS = {
     'Restart the workloads that ichor cluster status lists. To proceed without them, or to let Ichor restart them, run ichor operation continue --restart-policy with system, rolling or never.',
   WorkloadsListed: 'Ichor recorded which workloads still need a restart. ichor cluster status lists them.',
   KubeletCertificatePending:
-    'A kubelet with serverTLSBootstrap has no serving certificate from the new CA. Check that the CSR approver is running, or review the request and run kubectl certificate approve.',
+    'A kubelet with serverTLSBootstrap has no serving certificate from the new CA. Check that the CSR approver is running, or review its newest request (kubectl get csr) and run kubectl certificate approve.',
   RestartingKubelet:
     'Ichor restarts a kubelet so that it starts the new kube-apiserver sooner. Workloads keep running.',
 } as const satisfies Record<string, string>;

@@ -157,9 +157,7 @@ export interface KubernetesObservation {
   readonly rootCa?: Reading<{ readonly total: number; readonly stale: readonly string[] }>;
   readonly rootCaBundle?: Reading<RootCaBundleReading>;
   /** Unsigned requests for kubelet serving certificates; read only while a kubelet lacks one. */
-  readonly servingRequests?: Reading<
-    readonly { readonly node: string; readonly name: string; readonly state: string }[]
-  >;
+  readonly servingRequests?: Reading<readonly ServingRequest[]>;
   /** Owners of pods that started before the new root CA was published, e.g. `default/Deployment/web`. */
   readonly stalePods?: Reading<readonly StaleWorkload[]>;
   /** Secrets with which programs in the cluster call the Talos API. */
@@ -170,6 +168,15 @@ export interface KubernetesObservation {
   readonly draining?: Reading<readonly { readonly pod: string; readonly heldBy?: string }[]>;
   /** Control plane pods that are not Ready, e.g. `kube-scheduler-cp1`. */
   readonly unreadyControlPlanePods?: Reading<readonly string[]>;
+}
+
+/** A CertificateSigningRequest for a kubelet's serving certificate. */
+export interface ServingRequest {
+  readonly node: string;
+  readonly name: string;
+  readonly state: string;
+  /** In whole seconds, as ms since the epoch. */
+  readonly createdAt: number;
 }
 
 /** The state of the root CA bundle in the cluster. */

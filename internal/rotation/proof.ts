@@ -38,13 +38,14 @@ export function unproved(context: Context, machine: KnownMachine): Blocker | und
 }
 
 /** Without a serving certificate, logs, exec and metrics fail on the node, so no other node may follow. */
-function servingCertificatePending({ observation }: Context, { name }: KnownMachine): Blocker {
+function servingCertificatePending({ observation }: Context, { name, talos }: KnownMachine): Blocker {
   const reading = observation.kubernetes.servingRequests;
-  const requests = reading?.known ? reading.value.filter(({ node }) => node === name) : [];
-  const found = requests
-    .slice(-3)
-    .map((request) => `; CSR ${request.name} is ${request.state}`)
-    .join('');
+  // Each kubelet process makes its own request, and approving an earlier one has no effect.
+  const since = (talos.value.kubelet.startedAt ?? 0) - 1_000;
+  const request = reading?.known
+    ? reading.value.findLast(({ node, createdAt }) => node === name && createdAt >= since)
+    : undefined;
+  const found = request === undefined ? '' : `; CSR ${request.name} is ${request.state}`;
   return {
     reason: 'KubeletCertificatePending',
     message: `${name}: the kubelet has no serving certificate from the new CA${found}`,

@@ -27,9 +27,7 @@ describeReal('the default restart policy on a 1+1 cluster with serverTLSBootstra
         { home },
       );
       ichor.child.stdout?.pipe(process.stderr, { end: false });
-      // The first request dates from the worker's boot, the second from the rotation.
-      const requested = (): string | undefined =>
-        /w1: the kubelet .* is pending; CSR (\S+) is pending/.exec(ichor.output())?.[1];
+      const requested = (): string | undefined => /w1: the kubelet .*; CSR (\S+) is pending/.exec(ichor.output())?.[1];
       await waitFor('Ichor to name the CSR', 600_000, () => requested() !== undefined || ichor.child.exitCode !== null);
       const applies = readAudit(home).filter(({ stage, effect }) => stage === 'Dropping' && effect === 'apply-config');
       expect(new Set(applies.map(({ machine }) => machine)), ichor.output()).toEqual(new Set(['w1']));

@@ -1,6 +1,7 @@
 import { type KubeClient, listSigningRequests } from '../../../pkg/kube/index.ts';
 import { type Certificate, scanCertificates } from '../../../pkg/pki/index.ts';
 import { isTalosError, type TalosMachine } from '../../../pkg/talos/index.ts';
+import type { ServingRequest } from '../../rotation/observation.ts';
 
 /** Spares other nodes two reads. A false match is harmless: such a kubelet has a self-signed certificate. */
 const MAY_BOOTSTRAP = /serverTLSBootstrap|rotate-server-certificates/;
@@ -34,10 +35,13 @@ async function readCertificate(client: Pick<TalosMachine, 'readFile'>, file: str
 }
 
 /** Requests for kubelet serving certificates that were not signed, oldest first. */
-export async function readServingRequests(
-  client: KubeClient,
-): Promise<{ node: string; name: string; state: string }[]> {
+export async function readServingRequests(client: KubeClient): Promise<ServingRequest[]> {
   return (await listSigningRequests(client))
     .filter(({ signer, state }) => signer === 'kubernetes.io/kubelet-serving' && state !== 'issued')
-    .map(({ requester, name, state }) => ({ node: requester.replace(/^system:node:/, ''), name, state }));
+    .map(({ requester, name, state, createdAt = 0 }) => ({
+      node: requester.replace(/^system:node:/, ''),
+      name,
+      state,
+      createdAt,
+    }));
 }

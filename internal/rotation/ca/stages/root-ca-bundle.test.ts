@@ -100,18 +100,24 @@ describe('nodes and workloads', () => {
     ).toMatchObject({ effect: { kind: 'apply-config', machine: 'w1' } });
   });
 
-  it('no node follows a canary that has no serving certificate', () => {
+  it.each([
+    ['names its CSR', NOW, '; CSR csr-7 is pending'],
+    ['does not name the CSR of its previous kubelet', NOW - 8_000, ''],
+  ])('no node follows a canary without a serving certificate, and the message %s', (_what, createdAt, found) => {
+    const kubelet = { running: true, healthy: true, startedAt: NOW };
     const observation = anObservation({
       stage: 'Dropping',
       workers: 2,
       stands: 'Issuing',
-      except: { w1: { stands: 'Dropping', talos: { lacksServingCertificate: true } } },
-      kubernetes: { servingRequests: { known: true, value: [{ node: 'w1', name: 'csr-7', state: 'pending' }] } },
+      except: { w1: { stands: 'Dropping', talos: { lacksServingCertificate: true, kubelet } } },
+      kubernetes: {
+        servingRequests: { known: true, value: [{ node: 'w1', name: 'csr-7', state: 'pending', createdAt }] },
+      },
     });
 
     expect(decide(observation)).toMatchObject({
       kind: 'blocked',
-      message: 'w1: the kubelet has no serving certificate from the new CA; CSR csr-7 is pending',
+      message: `w1: the kubelet has no serving certificate from the new CA${found}`,
     });
   });
 
