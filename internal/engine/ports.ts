@@ -2,9 +2,10 @@ import type { EvacuationStatus, OperationSpec, OperationStatus, TalosOperation }
 import type { BundleReplacements, RotationRecord } from '../../pkg/bundle/index.ts';
 import type { Clock } from '../../pkg/clock/index.ts';
 import type { KubeClient, KubeClientOptions } from '../../pkg/kube/index.ts';
-import type { CertificateAndKey, Fingerprint, ServiceAccountKey } from '../../pkg/pki/index.ts';
+import type { CertificateAndKey, Fingerprint } from '../../pkg/pki/index.ts';
 import type { Identity, TalosMachine, TalosMachineOptions, TlsProbe, TlsProbeOptions } from '../../pkg/talos/index.ts';
 import type { AuditEntry, ClusterAccess, ClusterState, DocumentStore } from '../store/index.ts';
+import type { KeyTools } from './keys/tools.ts';
 
 /** What the evacuation hook answered, as the status keeps it. */
 export type HookAnswer = NonNullable<EvacuationStatus['answer']>;
@@ -83,8 +84,8 @@ export interface Ports {
   readonly store: EngineStore;
   /** Asks the program that moves what a machine stores away before its reboot; absent where no programs are run. */
   readonly evacuation?: EvacuationHook;
-  /** Creates a service-account key in place of the default generator. */
-  readonly newSigner?: () => Promise<ServiceAccountKey>;
+  /** Replaces the generators and renderers of a key rotation. */
+  readonly keyTools?: KeyTools;
 }
 
 /**

@@ -1,10 +1,10 @@
 import { HANDOFF_ANNOTATION, handoffToken, type TalosOperation } from '../../api/v1alpha1/index.ts';
-import { createServiceAccountKey } from '../../pkg/pki/index.ts';
 import { createEngine, type Engine } from '../engine/index.ts';
 import { DEFAULT_SETTINGS, type Settings } from '../rotation/context.ts';
 import { createSimConnections } from './connections.ts';
 import type { FaultPlan, SimProcess } from './faults.ts';
 import type { KeySource } from './key-source.ts';
+import { keyToolsOf } from './key-tools.ts';
 import type { Mint } from './mint.ts';
 import { stockOf } from './stock.ts';
 import { createSimHook } from './storage.ts';
@@ -36,7 +36,7 @@ export function createSimEngine({ world, store, faults, process, views, settings
       clock,
       connections: views === undefined ? connections : withViews({ world, process, faults, views }, connections),
       store: store.open(process, faults),
-      newSigner: () => clock.hold(createServiceAccountKey({ algorithm: 'ecdsa-p256' })),
+      keyTools: keyToolsOf(world),
       evacuation: createSimHook(world, store.storage, { process, faults }),
     },
     settings: { ...DEFAULT_SETTINGS, ...settings },

@@ -79,8 +79,14 @@ const tokenKeysOf = once((config): { readonly signer: ServiceAccountKey; readonl
 });
 
 function publicKeysOf({ config }: ApiServer): KeyObject[] {
-  return tokenKeysOf(config).accepted.map((pem) => createPublicKey(pem.replaceAll('EC PUBLIC', 'PUBLIC')));
+  return tokenKeysOf(config).accepted.map((pem) => publicKeyOf(pem)());
 }
+
+/** Behind a function, because `once` would freeze the key. */
+const publicKeyOf = once((pem) => {
+  const key = createPublicKey(pem.replaceAll('EC PUBLIC', 'PUBLIC'));
+  return () => key;
+});
 
 /** Only the signature is checked. */
 function isSignedFor(server: ApiServer, token: string): boolean {

@@ -40,9 +40,15 @@ export function cipherLabel({ provider, name }: { readonly provider: string; rea
 
 /** SHA-256 of a key's bytes, or of a KMS plugin's endpoint. */
 export function cipherFingerprint(cipher: Cipher): string {
-  if (isLocalKey(cipher)) return hash('sha256', Buffer.from(cipher.secret.expose(), 'base64'));
-  return hash('sha256', cipher.provider === 'kms' ? cipher.endpoint : '');
+  if (!isLocalKey(cipher)) return hash('sha256', cipher.provider === 'kms' ? cipher.endpoint : '');
+  const found = fingerprints.get(cipher.secret) ?? hash('sha256', Buffer.from(cipher.secret.expose(), 'base64'));
+  fingerprints.set(cipher.secret, found);
+  return found;
 }
+
+// Every decision compares each node with each step.
+const fingerprints = new WeakMap<EncryptionKey['secret'], string>();
+const digests = new WeakMap<EncryptionLayout, string>();
 
 /** Equal for two ciphers that can read each other's ciphertexts. */
 export function cipherId(cipher: Cipher): string {
@@ -51,7 +57,11 @@ export function cipherId(cipher: Cipher): string {
 
 /** Equal for two layouts that read and write in the same way. */
 export function layoutDigest(layout: EncryptionLayout): string {
-  return hash('sha256', JSON.stringify(layout.map(({ resources, ciphers }) => [resources, ciphers.map(cipherId)])));
+  const found =
+    digests.get(layout) ??
+    hash('sha256', JSON.stringify(layout.map(({ resources, ciphers }) => [resources, ciphers.map(cipherId)])));
+  digests.set(layout, found);
+  return found;
 }
 
 /** A rule's `providers` list, with neighbouring keys of one provider in one entry. Exposes the keys. */

@@ -51,10 +51,11 @@ export async function writeConfiguration(
 }
 
 /** Generates the control plane config again, from the cluster's current secrets.yaml. Returns the file. */
-export async function regenerateConfiguration(directory: string): Promise<string> {
+export async function regenerateConfiguration(directory: string, patchFiles: readonly string[] = []): Promise<string> {
   const generate: string[] = JSON.parse(await readFile(join(directory, 'gen-config.json'), 'utf8'));
   const file = join(directory, 'controlplane.yaml');
-  await talosctl([...generate, '--output-types', 'controlplane', '--force', '-o', file]);
+  const patches = patchFiles.map((patch) => `--config-patch-control-plane=@${patch}`);
+  await talosctl([...generate, ...patches, '--output-types', 'controlplane', '--force', '-o', file]);
   return file;
 }
 

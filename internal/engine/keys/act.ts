@@ -54,7 +54,7 @@ async function applyKeys(actor: KeyActor, name: string, position: Position): Pro
   const material = await storedRecord(actor);
   const { bundle } = actor.observed.state;
   await changeConfig(actor, machine, (config, options) =>
-    renderKeys(config, position, { ...options, material, bundle }),
+    renderKeys(config, position, { ...options, material, bundle }, actor.ports.keyTools),
   );
 }
 

@@ -1,16 +1,12 @@
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
-import { type RenderOptions, renderLayout, renderStage } from '../../../pkg/machineconfig/index.ts';
-import {
-  createEncryptionKey,
-  createServiceAccountKey,
-  keyAlgorithm,
-  type ServiceAccountKey,
-} from '../../../pkg/pki/index.ts';
+import type { RenderOptions } from '../../../pkg/machineconfig/index.ts';
+import type { ServiceAccountKey } from '../../../pkg/pki/index.ts';
 import type { KeyContext } from '../../rotation/keys/context.ts';
 import { SIGNER_STAGES } from '../../rotation/keys/position.ts';
 import { planEncryption } from '../../rotation/keys/preflight.ts';
-import { layoutAt, type Position, TALOS_KEY_NAME } from '../../rotation/keys/route.ts';
+import { layoutAt, type Position } from '../../rotation/keys/route.ts';
 import type { KeyMaterial } from '../../store/key-record.ts';
+import { KEY_TOOLS, type KeyTools } from './tools.ts';
 
 /**
  * Creates the keys of a rotation in memory, or only the encryption key if `signer` is given. The bundle gets the new
@@ -20,13 +16,14 @@ export async function createKeyMaterial(
   context: KeyContext,
   bundle: SecretsBundle,
   signer?: ServiceAccountKey,
+  tools: KeyTools = KEY_TOOLS,
 ): Promise<KeyMaterial> {
   const {
     targets,
     observation: { supplied },
   } = context;
   const key = {
-    ...createEncryptionKey('secretbox', TALOS_KEY_NAME),
+    ...tools.newKey(),
     ...(supplied?.known && { secret: supplied.value.secret }),
   };
   const encryption = targets.includes('etcd-encryption') ? planEncryption(context, key.secret) : undefined;
@@ -35,17 +32,10 @@ export async function createKeyMaterial(
     keys: {
       ...(encryption && { 'etcd-encryption': key }),
       ...(targets.includes('service-account') && {
-        'service-account': signer ?? (await successorOf(bundle.serviceAccount)),
+        'service-account': signer ?? (await tools.newSigner(bundle.serviceAccount)),
       }),
     },
   };
-}
-
-/** Keeps the algorithm, because an external verifier may support no other. */
-function successorOf({ privateKey }: ServiceAccountKey): Promise<ServiceAccountKey> {
-  const algorithm = keyAlgorithm(privateKey);
-  const same = (['ecdsa-p256', 'ecdsa-p384', 'ecdsa-p521'] as const).find((each) => each === algorithm);
-  return createServiceAccountKey({ algorithm: same ?? 'rsa-4096' });
 }
 
 /** What a control plane's config is rendered with. */
@@ -56,7 +46,12 @@ export interface KeyRendering extends RenderOptions {
 }
 
 /** A control plane's config at a position of the rotation. */
-export function renderKeys(config: string, position: Position, { material, bundle, ...options }: KeyRendering): string {
+export function renderKeys(
+  config: string,
+  position: Position,
+  { material, bundle, ...options }: KeyRendering,
+  { renderLayout, renderStage }: KeyTools = KEY_TOOLS,
+): string {
   const { encryption, keys } = material;
   const text =
     encryption === undefined

@@ -1,13 +1,14 @@
 import { hash } from 'node:crypto';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { readServerMetrics, readTokenKeys } from '../../../pkg/kube/index.ts';
-import { layoutDigest, parseEncryptionFile, readLayout, readMachineConfig } from '../../../pkg/machineconfig/index.ts';
+import { layoutDigest, parseEncryptionFile } from '../../../pkg/machineconfig/index.ts';
 import type { TalosMachine } from '../../../pkg/talos/index.ts';
 import type { ConfigKeys, KeyMachine, NodeKeys, ServerKeys } from '../../rotation/keys/observation.ts';
 import type { MachineObservation, TalosReading } from '../../rotation/observation.ts';
 import { digestOf } from '../observe/standing.ts';
 import type { Session } from '../session.ts';
 import { readingOf } from '../unknown.ts';
+import type { KeyTools } from './tools.ts';
 
 const ENCRYPTION_FILE = '/system/secrets/kubernetes/kube-apiserver/encryptionconfig.yaml';
 const FILE_DEADLINE_MS = 10_000;
@@ -26,6 +27,7 @@ export interface NodeCache {
 export interface NodeInput {
   readonly session: Session;
   readonly clock: Clock;
+  readonly tools: KeyTools;
   readonly cache: NodeCache;
   readonly withTokenKeys: boolean;
 }
@@ -41,27 +43,15 @@ async function readKeys(input: NodeInput, machine: MachineObservation, talos: Ta
   if (cache.config?.of !== talos.configDigest) {
     const text = (await session.talos(machine, (client) => client.configuration('active'))).config.expose();
     if (digestOf(text) !== talos.configDigest) throw new Error('its config changed while it was read');
-    cache.config = { of: talos.configDigest, value: configKeysOf(text, `the configuration of ${machine.name}`) };
+    cache.config = {
+      of: talos.configDigest,
+      value: input.tools.readConfig(text, `the configuration of ${machine.name}`),
+    };
   }
   const config = cache.config.value;
   const file = await readingOf(() => session.talos(machine, (client) => readFile(client, cache)));
   const process = [talos.bootId, talos.apiServers, file.known && file.value.hash, input.withTokenKeys].join();
   return { ...config, file, server: await readingOf(() => readServer(input, machine, process)) };
-}
-
-function configKeysOf(text: string, where: string): ConfigKeys {
-  const layout = readLayout(text, where);
-  const { serviceAccount, endpoint } = readMachineConfig(text, where);
-  const issuer = serviceAccount?.issuerUrl;
-  const host = URL.parse(issuer ?? '')?.hostname ?? '';
-  const isOwn = host === URL.parse(endpoint ?? '')?.hostname || host.startsWith('kubernetes.default');
-  return {
-    layout,
-    layoutDigest: layoutDigest(layout),
-    serviceAccount,
-    digest: hash('sha256', JSON.stringify([layoutDigest(layout), serviceAccount])),
-    externalIssuer: isOwn ? undefined : issuer,
-  };
 }
 
 async function readFile(client: TalosMachine, cache: NodeCache): Promise<NonNullable<NodeCache['file']>> {

@@ -8,6 +8,7 @@ import { type Memory, type Observed, type ObserveInput, observe } from '../obser
 import { readingOf } from '../unknown.ts';
 import { type NodeCache, observeNodeKeys } from './observe-node.ts';
 import { readOldTokens } from './observe-tokens.ts';
+import { KEY_TOOLS } from './tools.ts';
 
 /** Lives as long as the run's memory. */
 const caches = new WeakMap<Memory, Map<string, NodeCache>>();
@@ -15,7 +16,7 @@ const caches = new WeakMap<Memory, Map<string, NodeCache>>();
 /** Observes the control planes, their keys and the key rotation record. */
 export async function observeKeys(input: ObserveInput): Promise<Observed> {
   const { ports, session, memory, operation } = input;
-  const { store, clock } = ports;
+  const { store, clock, keyTools: tools = KEY_TOOLS } = ports;
   const status = keyStatusOf(operation);
   const { stage } = operation.status;
   const base = await observe(input, {
@@ -26,7 +27,7 @@ export async function observeKeys(input: ObserveInput): Promise<Observed> {
   const record = await readingOf(() => readKeyRecord(store, bundle));
   const withTokenKeys = ((record.known && record.value?.targets) || status.targets).includes('service-account');
   const withKeys = (machine: MachineObservation): Promise<KeyMachine> =>
-    observeNodeKeys({ session, clock, cache: cacheOf(memory, machine.name), withTokenKeys }, machine);
+    observeNodeKeys({ session, clock, tools, cache: cacheOf(memory, machine.name), withTokenKeys }, machine);
   const machines = await Promise.all(base.observation.machines.map(withKeys));
 
   const source = isAtLeast(stage, 'Issuing') ? undefined : operation.spec.keyRotation?.keyFrom;

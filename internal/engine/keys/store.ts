@@ -19,8 +19,7 @@ export async function writeKeyRecord(actor: KeyActor): Promise<void> {
   const { context, observed, ports } = actor;
   const { bundle } = observed.state;
   const earlier = context.record && (await storedRecord(actor));
-  const signer = earlier?.keys['service-account'] ?? (await ports.newSigner?.());
-  const material = await createKeyMaterial(context, bundle, signer);
+  const material = await createKeyMaterial(context, bundle, earlier?.keys['service-account'], ports.keyTools);
   if (earlier?.encryption !== undefined && material.encryption !== undefined) {
     await refuseIfUsed(
       actor,

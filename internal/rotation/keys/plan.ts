@@ -155,6 +155,9 @@ function tokenWarnings(context: KeyContext): Warning[] {
       `These token Secrets ${invalidates ? 'will stop working' : 'must be recreated during Rewriting'}: ${someNames(secrets)}.`,
     issuer &&
       `Tokens name the external issuer ${issuer}. The rotation waits after Accepting, so that you can publish the new JWKS there.`,
+    context.record === undefined &&
+      context.nodes.some(({ keys }) => keys.value.serviceAccount?.accepted.length) &&
+      'The control planes accept other service-account keys too. Those stay valid.',
     'Tokens that were copied out of the cluster stop working in Dropping.',
   ];
 }

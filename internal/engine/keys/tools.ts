@@ -1,0 +1,57 @@
+import { hash } from 'node:crypto';
+import {
+  layoutDigest,
+  readLayout,
+  readMachineConfig,
+  renderLayout,
+  renderStage,
+} from '../../../pkg/machineconfig/index.ts';
+import {
+  createEncryptionKey,
+  createServiceAccountKey,
+  type EncryptionKey,
+  keyAlgorithm,
+  type ServiceAccountKey,
+} from '../../../pkg/pki/index.ts';
+import type { ConfigKeys } from '../../rotation/keys/observation.ts';
+import { TALOS_KEY_NAME } from '../../rotation/keys/route.ts';
+
+/** The random and the costly parts of a key rotation. The simulator makes them repeatable and caches them. */
+export interface KeyTools {
+  newKey(): EncryptionKey;
+  newSigner(old: ServiceAccountKey): Promise<ServiceAccountKey>;
+  readConfig(text: string, where: string): ConfigKeys;
+  readonly renderLayout: typeof renderLayout;
+  readonly renderStage: typeof renderStage;
+}
+
+/** The tools that the engine uses by default. */
+export const KEY_TOOLS: KeyTools = {
+  newKey: () => createEncryptionKey('secretbox', TALOS_KEY_NAME),
+  newSigner: successorOf,
+  readConfig: configKeysOf,
+  renderLayout,
+  renderStage,
+};
+
+/** Keeps the algorithm, because an external verifier may support no other. */
+function successorOf({ privateKey }: ServiceAccountKey): Promise<ServiceAccountKey> {
+  const algorithm = keyAlgorithm(privateKey);
+  const same = (['ecdsa-p256', 'ecdsa-p384', 'ecdsa-p521'] as const).find((each) => each === algorithm);
+  return createServiceAccountKey({ algorithm: same ?? 'rsa-4096' });
+}
+
+function configKeysOf(text: string, where: string): ConfigKeys {
+  const layout = readLayout(text, where);
+  const { serviceAccount, endpoint } = readMachineConfig(text, where);
+  const issuer = serviceAccount?.issuerUrl;
+  const host = URL.parse(issuer ?? '')?.hostname ?? '';
+  const isOwn = host === URL.parse(endpoint ?? '')?.hostname || host.startsWith('kubernetes.default');
+  return {
+    layout,
+    layoutDigest: layoutDigest(layout),
+    serviceAccount,
+    digest: hash('sha256', JSON.stringify([layoutDigest(layout), serviceAccount])),
+    externalIssuer: isOwn ? undefined : issuer,
+  };
+}
