@@ -22,6 +22,7 @@ export {
   type OperationSpec,
   type OperationStatus,
   pendingStatus,
+  REQUESTED_BY_ANNOTATION,
   ROTATION_FINALIZER,
   TalosOperation,
 } from './operation.ts';

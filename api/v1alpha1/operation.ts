@@ -14,6 +14,9 @@ export const ROTATION_FINALIZER = 'ichor.maesh.dev/ca-rotation';
 /** Annotation with which an operator says that the new credentials are in their hands; its value is the hand-off token. */
 export const HANDOFF_ANNOTATION = 'ichor.maesh.dev/credentials-handoff';
 
+/** Names the user who asked for an operation. The audit report shows it. */
+export const REQUESTED_BY_ANNOTATION = 'ichor.maesh.dev/requested-by';
+
 /** Absolute and printable: it stands in messages. */
 const ProgramPath = z
   .string()

@@ -11,6 +11,7 @@ import { DEFAULT_SETTINGS, type Settings } from '../rotation/context.ts';
 import { BLOCKED_RECHECK_MS, type Decision, type Effect, type StatusPatch } from '../rotation/decision.ts';
 import type { Observation } from '../rotation/observation.ts';
 import { CALL_DEADLINE_MS } from '../rotation/quiescence.ts';
+import { writeEvidence } from '../store/evidence.ts';
 import { machineNameOf } from './act/act.ts';
 import type { Actor, Render } from './act/actor.ts';
 import { type EffectOutcome, outcomeOf } from './act/effect-error.ts';
@@ -22,6 +23,7 @@ import type { ConfigReader } from './observe/standing.ts';
 import type { EffectResult } from './operation-type.ts';
 import { typeOf } from './operation-types.ts';
 import type { Ports } from './ports.ts';
+import { evidenceOf } from './report/evidence.ts';
 import { changeOf, isNews, statusOf } from './report/report.ts';
 import { createSession, type Readers, type Session } from './session.ts';
 import { messageOf } from './unknown.ts';
@@ -150,6 +152,9 @@ async function perform(shell: Shell, observed: Observed, decision: Act): Promise
   let answer: EffectResult | undefined;
   try {
     answer = await typeOf(operation).act(actor, effect, operation.status);
+    if (effect.kind === 'enter-stage' && effect.stage === 'Done') {
+      await writeEvidence(shell.ports.store, evidenceOf(observation));
+    }
   } catch (error) {
     failure = error;
     outcome = outcomeOf(error);

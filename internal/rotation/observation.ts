@@ -105,6 +105,7 @@ export interface NodeReading {
   /** Ready, with a heartbeat that is younger than the loss of a node would take to show. */
   readonly ready: boolean;
   readonly readyMessage: string;
+  readonly kubeletVersion?: string;
   readonly bootId: string;
   /**
    * How far the machine's clock is ahead of ours by its kubelet's Lease, ms, below 0 where it is behind; right to some ten

@@ -82,6 +82,7 @@ function toNode(node: NodeView, { now, owners, heartbeats }: MachineInput): Node
     uid: node.uid,
     ready: why === undefined,
     readyMessage: why ?? 'Ready',
+    kubeletVersion: node.kubeletVersion,
     bootId: node.bootId,
     clockAheadMs: clockAheadMs(node, nodeTime, now),
     cordoned: node.unschedulable,

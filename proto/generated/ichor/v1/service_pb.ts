@@ -65,7 +65,7 @@ export const GetSessionResponseSchema: GenMessage<GetSessionResponse> = /*@__PUR
  */
 export type ListClustersRequest = Message<"ichor.v1.ListClustersRequest"> & {
   /**
-   * Empty means all namespaces.
+   * Empty means every namespace that the controller watches.
    *
    * @generated from field: string namespace = 1;
    */

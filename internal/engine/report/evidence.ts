@@ -1,0 +1,57 @@
+import { REQUESTED_BY_ANNOTATION, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import type { Observation } from '../../rotation/observation.ts';
+import type { Evidence } from '../../store/evidence.ts';
+
+/** The evidence for the audit report. The old keys are discarded on completion, so the probes cannot be repeated later. */
+export function evidenceOf({
+  operation,
+  now,
+  machines,
+  refusals = [],
+}: Pick<Observation, 'operation' | 'now' | 'machines' | 'refusals'>): Evidence {
+  const { metadata, spec, status } = operation;
+  return {
+    operation: metadata.name,
+    uid: metadata.uid,
+    type: spec.type,
+    requestedBy: metadata.annotations[REQUESTED_BY_ANNOTATION],
+    startedAt: metadata.creationTimestamp,
+    completedAt: new Date(now).toISOString(),
+    replaced: replacementsOf(operation),
+    nodes: machines.map(({ name, role, talos, node }) => ({
+      name,
+      role,
+      talos: talos.known ? talos.value.version : undefined,
+      kubernetes: node.known ? node.value?.kubeletVersion : undefined,
+    })),
+    probes: refusals.map(({ what, outcome, message }) => ({ what, outcome, message })),
+    checks: status.keyRotation?.evidence ?? [],
+    objectsRewritten: status.keyRotation?.rewrite?.done,
+    gaps: gapsOf(operation),
+  };
+}
+
+/** The old and new fingerprint of each target, once the new material exists. */
+export function replacementsOf({ metadata, status }: TalosOperation): Evidence['replaced'] {
+  const { caRotation, keyRotation } = status;
+  const migration = keyRotation?.history.find(({ operation }) => operation === metadata.name);
+  return [
+    ...caRotation.certificates.map((each) => ({ target: each.name, old: each.old, new: each.new })),
+    ...(migration
+      ? [{ target: 'etcd-encryption', old: migration.from?.fingerprint, new: migration.to.fingerprint }]
+      : []),
+    ...(keyRotation?.serviceAccount ? [{ target: 'service-account', ...keyRotation.serviceAccount }] : []),
+  ];
+}
+
+function gapsOf({ spec, status }: TalosOperation): string[] {
+  const { total = 0, owners = [] } = status.caRotation.staleWorkloads ?? {};
+  const { retainKeys = 0, oldTokens, retiredNodes = [] } = spec.keyRotation ?? {};
+  return [
+    total > 0 &&
+      `Workloads that were not restarted may still trust the old Kubernetes CA (${total} in total): ${owners.join(', ')}.`,
+    retainKeys > 0 && `Previous encryption keys stay on the control planes for reading (up to ${retainKeys}).`,
+    oldTokens === 'Invalidate' && 'The rotation did not wait for clients to stop using old service account tokens.',
+    retiredNodes.length > 0 && `Retired nodes may still hold the old keys on disk: ${retiredNodes.join(', ')}.`,
+  ].filter((gap) => gap !== false);
+}

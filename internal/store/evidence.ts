@@ -1,0 +1,38 @@
+import { z } from 'zod';
+import { type DocumentStore, isDocumentName } from './documents.ts';
+import { readTyped, writeTyped } from './typed-document.ts';
+
+/** What was observed when an operation completed. It holds no secrets, and it outlives the operation. */
+const Evidence = z.object({
+  operation: z.string(),
+  uid: z.string(),
+  type: z.string(),
+  requestedBy: z.string().optional(),
+  startedAt: z.string(),
+  completedAt: z.string(),
+  replaced: z.array(z.object({ target: z.string(), old: z.string().optional(), new: z.string() })),
+  nodes: z.array(
+    z.object({ name: z.string(), role: z.string(), talos: z.string().optional(), kubernetes: z.string().optional() }),
+  ),
+  /** Each attempt to use an old credential. `outcome` is that of a RefusalProof. */
+  probes: z.array(z.object({ what: z.string(), outcome: z.string(), message: z.string() })),
+  /** Other checks that passed. */
+  checks: z.array(z.object({ check: z.string(), time: z.string(), message: z.string() })),
+  objectsRewritten: z.int().optional(),
+  /** What the operation skipped or left to the user, one sentence each. */
+  gaps: z.array(z.string()),
+});
+
+export type Evidence = z.infer<typeof Evidence>;
+
+function documentOf(operation: string): string {
+  return `evidence-${operation}.yaml`;
+}
+
+export function writeEvidence(store: DocumentStore, evidence: Evidence): Promise<void> {
+  return writeTyped(store, documentOf(evidence.operation), evidence);
+}
+
+export async function readEvidence(store: DocumentStore, operation: string): Promise<Evidence | undefined> {
+  return isDocumentName(documentOf(operation)) ? readTyped(store, documentOf(operation), Evidence) : undefined;
+}
