@@ -1,0 +1,27 @@
+import type { TalosOperation } from '../../api/v1alpha1/index.ts';
+import type { AuditEntry } from '../store/index.ts';
+import type { ClusterContext } from './cluster-view.ts';
+
+const USER_ACTION = 'user-action';
+
+/** Adds what a user did to the cluster's audit trail. `message` names the user. */
+export function auditUserAction(
+  { store, clock }: Omit<ClusterContext, 'view'>,
+  { metadata, status }: TalosOperation,
+  message: string,
+): Promise<void> {
+  const time = new Date(clock.now()).toISOString();
+  return store.appendAudit({
+    time,
+    operation: metadata.name,
+    stage: status.stage,
+    effect: USER_ACTION,
+    phase: 'after',
+    outcome: 'ok',
+    message,
+  });
+}
+
+export function isUserAction({ effect }: AuditEntry): boolean {
+  return effect === USER_ACTION;
+}

@@ -1,0 +1,62 @@
+import { CA_TARGETS, KEY_TARGETS } from '../../../api/v1alpha1/index.ts';
+import type { Evidence } from '../../store/evidence.ts';
+import type { AuditEntry } from '../../store/index.ts';
+import { isUserAction } from '../audit.ts';
+
+/** The circumstances of a report that the evidence does not hold. */
+export interface ReportHeader {
+  readonly cluster: string;
+  readonly generatedAt: string;
+  readonly ichorVersion: string;
+  /** The CA that issued the signing certificate. */
+  readonly signedBy: { readonly target: string; readonly fingerprint: string };
+}
+
+/** The content of an audit report. docs/guides/audit-report.md describes the fields. */
+export interface Report extends ReportHeader, Omit<Evidence, 'probes' | 'gaps'> {
+  readonly schemaVersion: 1;
+  readonly rejected: readonly { readonly what: string; readonly response: string }[];
+  readonly notVerified: readonly string[];
+  readonly userActions: readonly Pick<AuditEntry, 'time' | 'message'>[];
+}
+
+/** What no rotation of a target can verify. */
+const LIMITS: Readonly<Record<string, string>> = {
+  talos: 'Talos API connections that were already open were not tested. Only new connections were.',
+  kubernetes: 'Clients outside the cluster may still trust the old Kubernetes CA.',
+  'kubernetes-aggregator':
+    'Extension API servers were not tested. One that reads its CA only at start trusts the old aggregator CA until it restarts.',
+  'etcd-encryption': 'etcd snapshots, old revisions and free disk pages may still hold data that the old key decrypts.',
+  'service-account': 'External systems that cache the JWKS may still accept tokens signed with the old key.',
+};
+
+/** Only a direct refusal counts as a rejection. Every other probe is listed as not verified. */
+export function reportOf(header: ReportHeader, evidence: Evidence, audit: readonly AuditEntry[]): Report {
+  const { probes, gaps, ...facts } = evidence;
+  const targets = facts.replaced.map(({ target }) => target);
+  const untouched = [...CA_TARGETS, ...KEY_TARGETS].filter((target) => !targets.includes(target));
+  return {
+    schemaVersion: 1,
+    ...header,
+    ...facts,
+    rejected: probes
+      .filter(({ outcome }) => outcome === 'refused')
+      .map(({ what, message }) => ({ what, response: message })),
+    notVerified: [
+      ...probes
+        .filter(({ outcome }) => outcome !== 'refused')
+        .map(
+          ({ what, outcome, message }) =>
+            `${outcome === 'indirect' ? 'Checked only indirectly' : 'Not tested'}: ${what}: ${message}`,
+        ),
+      ...gaps,
+      ...targets.flatMap((target) => LIMITS[target] ?? []),
+      `Not rotated by this operation: ${untouched.join(', ')}, the join tokens and the cluster secret.`,
+      'Copies of the old keys, such as archives and backups, were not located or destroyed.',
+      'The requester is read from an annotation that anyone who can edit the operation can set.',
+    ],
+    userActions: audit
+      .filter((entry) => isUserAction(entry) && entry.operation === facts.operation && entry.time >= facts.startedAt)
+      .map(({ time, message }) => ({ time, message })),
+  };
+}

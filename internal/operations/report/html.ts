@@ -1,0 +1,69 @@
+import type { Report } from './content.ts';
+
+const STYLE = `
+:root { color-scheme: light dark; font: 15px/1.5 Inter, system-ui, sans-serif; }
+body { max-width: 960px; margin: 0 auto; padding: 24px 20px; overflow-wrap: anywhere; background: Canvas; }
+h1 { padding-bottom: 12px; border-bottom: 3px solid #f0b429; }
+h2 { margin: 32px 0 8px; font-size: 1.15rem; }
+dl { display: grid; grid-template-columns: max-content 1fr; gap: 6px 24px; }
+dt { font-weight: 600; }
+dd { margin: 0; }
+table { width: 100%; border-collapse: collapse; font-size: 0.92rem; }
+th, td { min-width: 4.5em; padding: 6px 10px; border-bottom: 1px solid #8884; text-align: left; vertical-align: top; }
+th { background: #8882; }
+td:first-child { min-width: min(12em, 22vw); }
+ul { padding: 12px 16px 12px 32px; border-left: 4px solid #f0b429; background: #f0b42922; }
+`;
+
+/** One self-contained page with no script and no external resource. */
+export function reportHtml(report: Report): string {
+  const summary = {
+    Cluster: report.cluster,
+    Operation: `${report.operation} (${report.type}, UID ${report.uid})`,
+    'Requested by': report.requestedBy ?? 'Not recorded',
+    Started: report.startedAt,
+    Completed: report.completedAt,
+    ...(report.objectsRewritten !== undefined && { 'Objects rewritten': `${report.objectsRewritten}` }),
+    Generated: `${report.generatedAt} by Ichor ${report.ichorVersion}`,
+    'Signing CA': `${report.signedBy.target}, SHA-256 ${report.signedBy.fingerprint}`,
+  };
+  return [
+    '<!doctype html>',
+    '<html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">',
+    `<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'">`,
+    `${tag('title', `Rotation report: ${report.operation}`)}<style>${STYLE}</style></head><body><main>`,
+    '<h1>Rotation report</h1><dl>',
+    ...Object.entries(summary).map(([name, value]) => tag('dt', name) + tag('dd', value)),
+    '</dl><h2>Not verified</h2><ul>',
+    ...report.notVerified.map((line) => tag('li', line)),
+    '</ul>',
+    ...table('Replaced', report.replaced, { target: 'Target', old: 'Old SHA-256', new: 'New SHA-256' }),
+    ...table('Old credentials rejected', report.rejected, { what: 'Test', response: 'Response' }),
+    ...table('Checks passed', report.checks, { check: 'Check', time: 'Time', message: 'Result' }),
+    ...table('Nodes', report.nodes, { name: 'Name', role: 'Role', talos: 'Talos', kubernetes: 'Kubernetes' }),
+    ...table('Actions in the web UI and API', report.userActions, { time: 'Time', message: 'Action' }),
+    '<h2>Signature</h2><p>A browser does not check the signature of this page. Get the CA certificate from the',
+    "cluster's owner and run <code>ichor operation report --verify FILE --ca CA.crt</code>.</p>",
+    '</main></body></html>',
+    '',
+  ].join('\n');
+}
+
+function table<Key extends string>(
+  title: string,
+  rows: readonly { readonly [K in NoInfer<Key>]?: string | undefined }[],
+  columns: Record<Key, string>,
+): string[] {
+  if (rows.length === 0) return [];
+  const keys = Object.keys(columns) as Key[];
+  return [
+    `${tag('h2', title)}<table><tr>${keys.map((key) => tag('th', columns[key])).join('')}</tr>`,
+    ...rows.map((row) => `<tr>${keys.map((key) => tag('td', row[key] ?? '–')).join('')}</tr>`),
+    '</table>',
+  ];
+}
+
+/** The only way that a value enters the page. */
+function tag(name: string, text: string): string {
+  return `<${name}>${text.replaceAll(/[&<>]/g, (character) => `&#${character.charCodeAt(0)};`)}</${name}>`;
+}

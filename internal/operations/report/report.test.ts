@@ -1,0 +1,187 @@
+import { X509Certificate } from 'node:crypto';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { decodeProtectedHeader, FlattenedSign } from 'jose';
+import { afterAll, describe, expect, it } from 'vitest';
+import {
+  type CertificateAndKey,
+  certificateFromDer,
+  issueLeaf,
+  keyObjectOf,
+  talosAdminProfile,
+  verifyChain,
+} from '../../../pkg/pki/index.ts';
+import { aNewCa } from '../../../test/builders/bundle.ts';
+import { aClusterFolder, runInProcess } from '../../../test/builders/cli.ts';
+import { createManualClock } from '../../../test/builders/manual-clock.ts';
+import { anObservation, anOperation } from '../../../test/builders/rotation.ts';
+import { evidenceOf } from '../../engine/report/evidence.ts';
+import { writeEvidence } from '../../store/evidence.ts';
+import { openEmbeddedStore } from '../../store/index.ts';
+import { createReport } from './report.ts';
+import { verifyReport } from './signature.ts';
+
+const now = Date.UTC(2026, 11, 1);
+const folder = aClusterFolder();
+afterAll(() => folder[Symbol.dispose]());
+const clock = createManualClock(now);
+const store = await openEmbeddedStore({ directory: folder.path, clock });
+const { bundle } = await store.readState();
+const trusted = [bundle.talos.certificate.fingerprint];
+const reportOn = (name: string) => createReport({ store, clock }, { name, cluster: 'prod', ichorVersion: '1.2.3' });
+
+const evidence = {
+  ...evidenceOf(anObservation({ stage: 'Finalizing' })),
+  operation: 'done',
+  requestedBy: '<b>ops</b> <!-- JWS a..b -->',
+  probes: [
+    { what: 'apid of cp1', outcome: 'refused', message: 'unknown CA' },
+    { what: 'kubelet of w1', outcome: 'unreachable', message: 'timed out' },
+    { what: 'apid of w1', outcome: 'indirect', message: 'read its trust list' },
+  ],
+};
+await writeEvidence(store, evidence);
+const files = await reportOn('done');
+
+describe('the content of a report', () => {
+  it('counts only a direct refusal as a rejection', () => {
+    const { report } = JSON.parse(files.json);
+
+    expect(report.rejected).toEqual([{ what: 'apid of cp1', response: 'unknown CA' }]);
+    expect(report.notVerified).toEqual(
+      expect.arrayContaining([
+        'Not tested: kubelet of w1: timed out',
+        'Checked only indirectly: apid of w1: read its trust list',
+        'Not rotated by this operation: etcd, kubernetes-aggregator, etcd-encryption, service-account, the join tokens and the cluster secret.',
+      ]),
+    );
+  });
+
+  it('keeps names as text in the page', () => {
+    expect(files.html).toContain('&#60;b&#62;ops');
+    expect(files.html).not.toContain('<b>');
+  });
+
+  it('does not use the evidence of an earlier operation with the same name', async () => {
+    const { spec, status } = anOperation({ stage: 'Done' });
+    await writeEvidence(store, { ...evidence, operation: 'reused' });
+    const created = await store.createOperation({ name: 'reused', spec });
+    await expect(reportOn('reused')).rejects.toThrow('operation reused is in stage Pending');
+    await store.updateOperation(created, { status: { ...status, completedAt: new Date(now).toISOString() } });
+
+    const { report } = JSON.parse((await reportOn('reused')).json);
+
+    expect(report.rejected).toEqual([]);
+    expect(report.notVerified[0]).toContain('No evidence was stored');
+  });
+});
+
+describe.each(['json', 'html'] as const)('the signature of a %s report', (format) => {
+  it('verifies under its own CA only', async () => {
+    const file = Buffer.from(files[format]);
+
+    expect(await verifyReport(file, trusted)).toEqual({
+      caFingerprint: trusted[0],
+      signedAt: '2026-12-01T00:00:00.000Z',
+    });
+    await expect(verifyReport(file, [bundle.etcd.certificate.fingerprint])).rejects.toThrow('untrusted CA');
+  });
+
+  it('fails when a byte is changed, added or removed', async () => {
+    const bytes = [...Buffer.from(files[format])];
+    const position = fc.oneof(
+      fc.nat(bytes.length - 1),
+      fc.nat(8).map((back) => bytes.length - 1 - back),
+    );
+    const property = fc.asyncProperty(position, async (at) => {
+      for (const changed of [
+        bytes.with(at, (bytes[at] ?? 0) + 1),
+        bytes.toSpliced(at + 1, 0, 32),
+        bytes.toSpliced(at, 1),
+      ]) {
+        await expect(verifyReport(Buffer.from(changed), trusted)).rejects.toThrow('the report is not valid');
+      }
+    });
+
+    await fc.assert(property, { seed: 1, numRuns: 80 });
+  });
+});
+
+describe('the signing certificate', () => {
+  async function signedBy(signer: CertificateAndKey): Promise<Buffer> {
+    const x5c = [signer, bundle.talos].map(({ certificate }) => Buffer.from(certificate.der).toString('base64'));
+    const jws = await new FlattenedSign(Buffer.from('page'))
+      .setProtectedHeader({ alg: 'EdDSA', cty: 'text/html', x5c })
+      .sign(keyObjectOf(signer.key));
+    return Buffer.from(`page<!-- JWS ${jws.protected}..${jws.signature} -->\n`);
+  }
+
+  it('is not valid for TLS', () => {
+    const der = Buffer.from(decodeProtectedHeader(JSON.parse(files.json)).x5c?.[0] ?? '', 'base64');
+
+    expect(new X509Certificate(der)).toMatchObject({ subject: 'CN=ichor-report', keyUsage: ['1.3.6.1.5.5.7.3.36'] });
+    expect(verifyChain(certificateFromDer(der), [bundle.talos.certificate], { now, usage: 'client' })).toMatchObject({
+      reason: 'wrong-usage',
+    });
+  });
+
+  it('comes from the CA that was rotated', async () => {
+    await writeEvidence(store, { ...evidenceOf(anObservation({ targets: ['etcd'] })), operation: 'etcd' });
+    const { fingerprint } = bundle.etcd.certificate;
+
+    expect(await verifyReport(Buffer.from((await reportOn('etcd')).json), [fingerprint])).toMatchObject({
+      caFingerprint: fingerprint,
+    });
+  });
+
+  it('cannot be the certificate of a talosconfig', async () => {
+    const file = await signedBy(await issueLeaf(bundle.talos, talosAdminProfile({ now })));
+
+    await expect(verifyReport(file, trusted)).rejects.toThrow('not for document signing');
+  });
+
+  it('cannot come from another CA of the same name', async () => {
+    const file = await signedBy(
+      await issueLeaf(await aNewCa('talos'), { subject: { cn: 'ichor-report' }, usages: ['document'], now }),
+    );
+
+    await expect(verifyReport(file, trusted)).rejects.toThrow('not issued by the CA that it names');
+  });
+});
+
+describe('ichor operation report', () => {
+  const run = (...words: string[]) => runInProcess(['operation', 'report', ...words], { now });
+  const [file, ca] = [join(folder.path, 'report.html'), join(folder.path, 'ca.crt')];
+
+  it('prints a report that verifies against the directory, a CA file or a fingerprint', async () => {
+    await writeFile(file, (await run('done', '--format', 'html', '--dir', folder.path)).stdout);
+    await writeFile(ca, bundle.talos.certificate.pem);
+    const { fingerprint256 } = new X509Certificate(bundle.talos.certificate.der);
+
+    for (const trust of [
+      ['--dir', folder.path],
+      ['--ca', ca],
+      ['--ca-fingerprint', fingerprint256],
+    ]) {
+      expect(await run('--verify', file, ...trust)).toMatchObject({
+        code: 0,
+        stdout: expect.stringContaining('The report is valid'),
+      });
+    }
+  });
+
+  it.each([
+    [['--verify', import.meta.filename], 'no CA to verify against'],
+    [['--verify', import.meta.filename, '--ca-fingerprint', 'ab'], '64 hexadecimal digits'],
+    [['--verify', import.meta.filename, '--dir', folder.path], 'no readable signature'],
+    [['--verify', '/dev/zero'], 'larger than 16 MiB'],
+    [['--verify', 'missing.json'], 'cannot read'],
+    [['--ca', ca], '--ca needs --verify'],
+  ])('explains bad input %#', async (words, message) => {
+    const { code, stderr } = await run(...words);
+
+    expect(stderr).toContain(message);
+    expect(code).toBeGreaterThan(1);
+  });
+});

@@ -1,0 +1,50 @@
+import { isCaTarget } from '../../../api/v1alpha1/index.ts';
+import { caOf } from '../../../pkg/bundle/index.ts';
+import { evidenceOf } from '../../engine/report/evidence.ts';
+import { type Evidence, readEvidence } from '../../store/evidence.ts';
+import type { ClusterStore } from '../../store/index.ts';
+import type { ClusterContext } from '../cluster-view.ts';
+import { OperationError } from '../error.ts';
+import { findOperation } from '../operations.ts';
+import { type ReportHeader, reportOf } from './content.ts';
+import { reportHtml } from './html.ts';
+import { type ReportFiles, signReport } from './signature.ts';
+
+export interface ReportRequest extends Pick<ReportHeader, 'cluster' | 'ichorVersion'> {
+  /** Defaults to the active operation, or else the newest. */
+  readonly name: string | undefined;
+}
+
+/** Builds and signs the report of a completed operation. Contacts no node. Errors: `not-found`, `refused`. */
+export async function createReport(
+  { store, clock }: Omit<ClusterContext, 'view'>,
+  { name, ...header }: ReportRequest,
+): Promise<ReportFiles> {
+  const evidence = await evidenceFor(store, name);
+  const target = evidence.replaced.map((each) => each.target).find(isCaTarget) ?? 'talos';
+  const ca = caOf((await store.readState()).bundle, target);
+  const now = clock.now();
+  const signedBy = { target, fingerprint: ca.certificate.fingerprint };
+  const { entries } = await store.readAudit();
+  const report = reportOf({ ...header, generatedAt: new Date(now).toISOString(), signedBy }, evidence, entries);
+  return signReport({ report, page: reportHtml(report) }, ca, now);
+}
+
+async function evidenceFor(store: ClusterStore, asked: string | undefined): Promise<Evidence> {
+  const name = asked ?? (await findOperation(store, undefined)).metadata.name;
+  const stored = await readEvidence(store, name);
+  if (stored !== undefined && (await store.readOperation(name)) === undefined) return stored;
+  const operation = await findOperation(store, name);
+  const { stage, completedAt, message } = operation.status;
+  if (completedAt === undefined) {
+    throw new OperationError(
+      'refused',
+      `operation ${name} is in stage ${stage}`,
+      'The report is available once it completes.',
+    );
+  }
+  if (stored?.uid === operation.metadata.uid) return stored;
+  // Earlier releases stored no evidence.
+  const gap = `No evidence was stored for this operation, so this report shows only its status: ${message}`;
+  return { ...evidenceOf({ operation, now: Date.parse(completedAt), machines: [] }), gaps: [gap] };
+}
