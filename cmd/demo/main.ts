@@ -1,5 +1,8 @@
+import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import type { DemoOptions } from '../../internal/lab/demo/demo.ts';
+import { runUiDemo } from '../../internal/lab/demo/ui-demo.ts';
 import { demoSummary, LabError, runDemo } from '../../internal/lab/index.ts';
 
 // `npm run demo`: see docs/reference/lab.md.
@@ -10,7 +13,7 @@ const say = (line: string): void => {
 };
 
 try {
-  const result = await runDemo({
+  const options: DemoOptions = {
     program: [process.execPath, join(fileURLToPath(import.meta.url), '..', '..', 'ichor', 'main.ts')],
     keys: process.argv.includes('--keys'),
     controlPlanes: 3,
@@ -20,9 +23,15 @@ try {
     stdio: 'inherit',
     say,
     signal: leaving.signal,
-  });
-  say(`\n${demoSummary(result)}`);
-  process.exitCode = result.isWhole ? 0 : 1;
+  };
+  if (process.argv.includes('--ui')) {
+    execFileSync(process.execPath, [join(import.meta.dirname, '..', '..', 'ui', 'build.ts')], { stdio: 'inherit' });
+    process.exitCode = await runUiDemo(options);
+  } else {
+    const result = await runDemo(options);
+    say(`\n${demoSummary(result)}`);
+    process.exitCode = result.isWhole ? 0 : 1;
+  }
 } catch (error) {
   if (!(error instanceof LabError)) throw error;
   process.stderr.write(`error: ${error.message}\n${error.advice ?? ''}\n`);

@@ -39,7 +39,12 @@ export function caRotationRequest(
 /** The settings of the engine for what was asked; the design's where nothing else was. */
 export function settingsOf({ settleMs }: Pick<CaRotationRequest, 'settleMs'>): Settings {
   if (settleMs === undefined) return DEFAULT_SETTINGS;
-  return { ...DEFAULT_SETTINGS, aggregatorSettleMs: settleMs, authenticationWatchMs: settleMs };
+  return {
+    ...DEFAULT_SETTINGS,
+    aggregatorSettleMs: settleMs,
+    authenticationWatchMs: settleMs,
+    tokenWaitLimitMs: settleMs,
+  };
 }
 
 /** The spec of the operation that does it. */

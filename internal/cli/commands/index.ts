@@ -17,7 +17,9 @@ import { operationExplain } from './operation-explain.ts';
 import { operationGet } from './operation-get.ts';
 import { operationList } from './operation-list.ts';
 import { operationPause } from './operation-pause.ts';
+import { operationReport } from './operation-report.ts';
 import { operationRetireNode } from './operation-retire-node.ts';
+import { ui } from './ui.ts';
 import { version } from './version.ts';
 
 /** The nouns that group commands. */
@@ -40,12 +42,14 @@ export const COMMANDS: readonly Command[] = [
   operationList,
   operationGet,
   operationExplain,
+  operationReport,
   operationPause,
   operationContinue,
   operationDelete,
   operationRetireNode,
   controller,
   ...LAB_COMMANDS,
+  ui,
   version,
   completion,
   exitCodes,

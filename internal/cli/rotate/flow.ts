@@ -152,7 +152,7 @@ async function start(
 }
 
 /** The Kubernetes user for a TalosCluster, otherwise `user@host`. The report of the operation shows it. */
-async function requester({ environment: { env } }: Invocation, cluster: Target): Promise<string> {
+export async function requester({ environment: { env } }: Invocation, cluster: Target): Promise<string> {
   const known = cluster.kind === 'controller' ? await whoAmI(cluster.client).catch(() => undefined) : undefined;
   return known?.user ?? `${env.USER ?? env.LOGNAME ?? 'unknown'}@${hostname()}`;
 }

@@ -52,8 +52,11 @@ export function ActionButton({
     <Button
       className={`button ${variant}`}
       isDisabled={isDisabled}
-      isPending={action.isPending}
-      onPress={() => action.run(work)}
+      // Not isPending: its announcement refers to the button by ID, and most of these buttons are gone by then.
+      aria-disabled={action.isPending}
+      onPress={() => {
+        if (!action.isPending) action.run(work);
+      }}
     >
       {action.isPending && <Icon name="spinner" />}
       {children}

@@ -85,7 +85,11 @@ function StageRow({ stage, isFinal }: { stage: PlanStage; isFinal: boolean }): R
         {stage.reboots.length > 0 && <p className="muted">Reboot order: {stage.reboots.join(', ')}</p>}
       </div>
       <span className="muted">
-        {stage.durationSeconds === undefined ? 'Waits for you' : span(stage.durationSeconds * 1_000)}
+        {stage.durationSeconds === undefined
+          ? hasHandoff([stage])
+            ? 'Waits for you'
+            : 'Varies'
+          : span(stage.durationSeconds * 1_000)}
       </span>
     </li>
   );

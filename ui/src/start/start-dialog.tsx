@@ -99,7 +99,11 @@ function Steps({ target }: { target: ClusterRef }): ReactNode {
       {affectsPods && (
         <Checkbox
           title="Restart all affected workloads"
-          description="By default, Ichor restarts only system workloads."
+          description={
+            choice.kind === 'cas'
+              ? 'By default, Ichor restarts only system workloads.'
+              : 'Shortens the wait for old tokens to be replaced.'
+          }
           isSelected={choice.restartWorkloads}
           onChange={(restartWorkloads) => setChoice({ ...choice, restartWorkloads })}
         />

@@ -107,7 +107,7 @@ export type PlanStage = Message<"ichor.v1.PlanStage"> & {
   reboots: string[];
 
   /**
-   * Absent when the stage waits for a person.
+   * Absent when the stage waits for a person or depends on the amount of data.
    *
    * @generated from field: optional int32 duration_seconds = 4;
    */

@@ -1,0 +1,60 @@
+import { once } from 'node:events';
+import { createDirectoryFleet } from '../../operations/fleet/directory.ts';
+import { createEvacuationHook } from '../../operations/hook/evacuation-hook.ts';
+import { operationUnderWay } from '../../operations/operations.ts';
+import { settingsOf } from '../../operations/request.ts';
+import { createLocalAccess } from '../../server/access/local.ts';
+import { startServer } from '../../server/server.ts';
+import { createSilentLogger, type Logger } from '../../telemetry/index.ts';
+import { CliError } from '../cli-error.ts';
+import { type Invocation, text } from '../command.ts';
+import type { ExitName } from '../exit-codes.ts';
+import { openCluster } from '../open-cluster.ts';
+import { requester } from '../rotate/flow.ts';
+import { readRequest } from '../rotate/request.ts';
+import { checkRecipients, checkSealing } from '../rotate/sealing.ts';
+
+/** `ichor ui`: serves until it is interrupted. */
+export async function serveUi(invocation: Invocation): Promise<ExitName> {
+  const { options, environment, output } = invocation;
+  const { clock, interrupted: signal, version, env } = environment;
+  const port = portOf('--port', text(options, 'port') ?? '0');
+  const request = readRequest(options, environment.workingDirectory);
+  await using cluster = await openCluster(invocation, { bundle: true });
+  const { store, files, directory } = cluster;
+  await checkRecipients(options, store);
+  await checkSealing(store);
+
+  const log: Logger = {
+    ...createSilentLogger(),
+    warn: (event, fields) => environment.stderr.write(`Warning: ${event}${fields?.error ? `: ${fields.error}` : ''}\n`),
+  };
+  const connections = await environment.connections();
+  const ports = { store, connections, clock, evacuation: createEvacuationHook({ env, directory, signal }) };
+  const access = createLocalAccess(await requester(invocation, cluster));
+  await using fleet = createDirectoryFleet({ ports, files, settings: settingsOf(request), log, signal });
+  await using server = await startServer({
+    address: { port },
+    fleet,
+    access,
+    connections,
+    clock,
+    log,
+    version,
+    settleMs: request.settleMs,
+  });
+  // Browsers never send the fragment, so the token stays out of logs and referrers.
+  output.say(`Open http://127.0.0.1:${server.port}/#token=${access.token}`);
+  output.say('The link grants admin access to this cluster. Press Ctrl-C to stop.');
+  if (!signal.aborted) await once(signal, 'abort');
+
+  const active = await operationUnderWay(store);
+  if (active !== undefined)
+    output.say(`Operation ${active.metadata.name} is not finished. To resume it, run ichor ui again.`);
+  return 'ok';
+}
+
+function portOf(flag: string, given: string): number {
+  if (/^\d{1,5}$/.test(given) && Number(given) <= 65_535) return Number(given);
+  throw new CliError('usage', `${flag} must be a number from 0 to 65535, not "${given}"`);
+}

@@ -1,0 +1,97 @@
+import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { redactKeys } from '../../../pkg/pki/index.ts';
+import type { Ports } from '../../engine/index.ts';
+import { messageOf } from '../../engine/unknown.ts';
+import { createProcesses, type EmbeddedStore } from '../../store/index.ts';
+import { createClusterView } from '../cluster-view.ts';
+import { OperationError } from '../error.ts';
+import type { CredentialFiles } from '../handoff/credential-files.ts';
+import { finishCredentials, settleLeftovers } from '../handoff/finish.ts';
+import { type DriveOptions, driveOperation } from '../run.ts';
+import type { FleetCluster } from './fleet.ts';
+
+export interface DirectoryOptions extends Omit<DriveOptions, 'ports' | 'onLook'> {
+  readonly ports: Ports & { readonly store: EmbeddedStore };
+  readonly files: CredentialFiles;
+}
+
+export interface DirectoryRunner extends Pick<FleetCluster, 'start' | 'resume' | 'stop'> {
+  /** Resolves when no operation runs and the lock is released. Abort the signal to get there sooner. */
+  idle(): Promise<void>;
+}
+
+/** Runs a directory's operations in the background. It holds the lock only meanwhile, so the CLI keeps working. */
+export function createDirectoryRunner(options: DirectoryOptions): DirectoryRunner {
+  const {
+    ports: { store, clock },
+    files,
+    log,
+  } = options;
+  const processes = createProcesses();
+  let running: Promise<void> | undefined;
+  let failure: string | undefined;
+
+  async function isAttended(): Promise<boolean> {
+    if (running !== undefined) return true;
+    const owner = await store.lockOwner();
+    return owner !== undefined && processes.liveness(owner) !== 'dead';
+  }
+
+  function onFailure(error: unknown): void {
+    failure = redactKeys(messageOf(error));
+    log.warn('the rotation stopped', { error: failure });
+  }
+
+  /** Takes the lock, calls `prepare`, and resolves with its result while the operation goes on. */
+  function launch<T>(prepare: () => Promise<T>, nameOf: (prepared: T) => string): Promise<T> {
+    failure = undefined;
+    const prepared = store.acquireLock({ purpose: 'running an operation for ichor ui' }).then(prepare);
+    running = prepared
+      // The caller gets the error of `prepared`.
+      .then(
+        (value) => runToEnd(options, nameOf(value)),
+        () => undefined,
+      )
+      .finally(() => store.releaseLock())
+      .catch(onFailure)
+      .finally(() => {
+        running = undefined;
+      });
+    return prepared.catch(async (error: unknown) => {
+      await running;
+      throw error;
+    });
+  }
+
+  return {
+    async start(create) {
+      if (running !== undefined)
+        throw new OperationError('refused', 'an operation is already in progress', 'Wait for it, or abandon it.');
+      const prepare = (): Promise<TalosOperation> => settleLeftovers({ store, files }, clock.now()).then(create);
+      return launch(prepare, ({ metadata }) => metadata.name);
+    },
+    async resume(name) {
+      if (!(await isAttended()) && running === undefined) await launch(async () => name, String);
+    },
+    async stop() {
+      if (await isAttended()) return undefined;
+      return {
+        message: failure ?? 'No process is running this operation.',
+        advice: 'Resume it to continue from where it stopped.',
+      };
+    },
+    idle: async () => running,
+  };
+}
+
+async function runToEnd(options: DirectoryOptions, name: string): Promise<void> {
+  const { ports, files, signal, log } = options;
+  const { end } = await driveOperation(options, name);
+  if (end === 'detached') return;
+  await settleLeftovers({ store: ports.store, files }, ports.clock.now());
+  if (end !== 'done' || (await ports.store.readState()).record !== undefined) return;
+  using view = createClusterView(ports);
+  const onWaiting = (error: Error): void =>
+    log.warn('waiting to update the credential files', { error: error.message });
+  await finishCredentials({ ...ports, files, view, signal, onWaiting, makeKubeconfig: false });
+}

@@ -1,0 +1,136 @@
+import { basename } from 'node:path';
+import { CA_TARGETS } from '../../../api/v1alpha1/index.ts';
+import { caOf } from '../../../pkg/bundle/index.ts';
+import { messageOf } from '../../engine/unknown.ts';
+import { createClusterView } from '../cluster-view.ts';
+import { OperationError } from '../error.ts';
+import { findOperation } from '../operations.ts';
+import { clusterStatus } from '../status/status.ts';
+import { createDirectoryRunner, type DirectoryOptions } from './directory-runner.ts';
+import {
+  activeOperationOf,
+  type ClusterOverview,
+  type Fleet,
+  type FleetCluster,
+  keyMaterials,
+  type NodeOverview,
+} from './fleet.ts';
+
+/** What only the nodes can tell. */
+interface Survey extends Pick<ClusterOverview, 'checkedAt' | 'drift' | 'problem'> {
+  readonly nodes: readonly NodeOverview[];
+}
+
+const OVERVIEW_MAX_AGE_MS = 10_000;
+const NODE_LIST_MAX_AGE_MS = 60_000;
+
+/** A fleet of one cluster, named after its directory. Disposing of it stops a running operation between two steps. */
+export function createDirectoryFleet(options: DirectoryOptions): Fleet & AsyncDisposable {
+  const { store, clock } = options.ports;
+  const name = basename(store.directory);
+  const closing = new AbortController();
+  const { idle, ...runner } = createDirectoryRunner({
+    ...options,
+    signal: AbortSignal.any([options.signal, closing.signal]),
+  });
+  let survey: Survey = { checkedAt: undefined, drift: [], problem: '', nodes: [] };
+  let surveyedAt = Number.NEGATIVE_INFINITY;
+  let surveying: Promise<void> | undefined;
+
+  /** Answers at once and refreshes in the background: an unreachable node must not hold up a page. */
+  function latestSurvey(maxAgeMs: number): Survey {
+    if (clock.monotonic() - surveyedAt > maxAgeMs) {
+      surveying ??= takeSurvey(options, survey).then((taken) => {
+        survey = taken;
+        surveyedAt = clock.monotonic();
+        surveying = undefined;
+      });
+    }
+    return survey;
+  }
+
+  async function overview(): Promise<ClusterOverview> {
+    const [{ bundle }, operations, stop] = await Promise.all([
+      store.readState(),
+      store.listOperations(),
+      runner.stop(),
+    ]);
+    const { checkedAt, drift, problem } = latestSurvey(OVERVIEW_MAX_AGE_MS);
+    const cas = CA_TARGETS.map((target) => {
+      const { fingerprint, notBefore, notAfter } = caOf(bundle, target).certificate;
+      return {
+        target,
+        fingerprint,
+        createdAt: new Date(notBefore).toISOString(),
+        expiresAt: new Date(notAfter).toISOString(),
+      };
+    });
+    return {
+      namespace: '',
+      name,
+      checkedAt,
+      drift,
+      problem,
+      materials: [...cas, ...keyMaterials(operations)],
+      activeOperation: activeOperationOf(operations, stop),
+      // Only the controller tracks exports and policies.
+      backupStale: false,
+      pendingApprovals: [],
+    };
+  }
+
+  const cluster: FleetCluster = {
+    ...runner,
+    namespace: '',
+    cluster: name,
+    store,
+    files: options.files,
+    overview,
+    nodes: async () => latestSurvey(NODE_LIST_MAX_AGE_MS).nodes,
+    peek: (operation) => findOperation(store, operation),
+    approve: () =>
+      Promise.reject(
+        new OperationError('refused', 'key revisions belong to a RotationPolicy, which needs the controller'),
+      ),
+  };
+  latestSurvey(0);
+  return {
+    kind: 'directory',
+    list: async (namespace) => (namespace === '' ? [await overview()] : []),
+    async open(ref) {
+      if (ref.namespace === '' && ref.cluster === name) return cluster;
+      throw new OperationError(
+        'not-found',
+        `cluster ${ref.cluster} not found`,
+        `This server has one cluster, ${name}, and no namespaces.`,
+      );
+    },
+    async [Symbol.asyncDispose]() {
+      closing.abort();
+      await Promise.all([idle(), surveying]);
+    },
+  };
+}
+
+/** While Kubernetes is down, the nodes of the previous survey stay listed. */
+async function takeSurvey({ ports }: DirectoryOptions, previous: Survey): Promise<Survey> {
+  const checkedAt = new Date(ports.clock.now()).toISOString();
+  const lastKnown = previous.nodes.map((node) => ({ ...node, problem: 'Unknown' }));
+  try {
+    using view = createClusterView(ports);
+    const { machines, drift, incomplete, operation } = await clusterStatus({ ...ports, view });
+    const nodes = machines.map(({ name, role, address, version, problem, node }) => ({
+      name,
+      role,
+      address,
+      talosVersion: version ?? '',
+      problem: problem ?? (node === 'Ready' ? '' : node),
+    }));
+    // Nodes restart during a rotation, and the operation reports those that stay down.
+    const unready = operation === null ? nodes.filter(({ problem }) => problem !== '').length : 0;
+    const problem = incomplete ?? (unready > 0 ? `Nodes not ready: ${unready} of ${nodes.length}.` : '');
+    return { checkedAt, drift, problem, nodes: nodes.length > 0 ? nodes : lastKnown };
+  } catch (error) {
+    return { checkedAt, drift: [], problem: messageOf(error), nodes: lastKnown };
+  }
+}

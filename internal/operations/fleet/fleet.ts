@@ -1,0 +1,104 @@
+import { KEY_TARGETS, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import { replacementsOf } from '../../engine/report/evidence.ts';
+import type { ClusterStore } from '../../store/index.ts';
+import type { CredentialFiles } from '../handoff/credential-files.ts';
+import { isUnderWay } from '../operations.ts';
+import { type OperationState, type Stop, standingOf } from '../status/progress.ts';
+
+export interface ClusterRef {
+  /** Empty for a cluster directory. */
+  readonly namespace: string;
+  readonly cluster: string;
+}
+
+/** The clusters that one long-running process serves: one directory, or those registered with the controller. */
+export interface Fleet {
+  readonly kind: 'directory' | 'kubernetes';
+  /** Set if the fleet covers only this namespace. */
+  readonly namespace?: string | undefined;
+  /** An empty namespace means all. */
+  list(namespace: string): Promise<readonly ClusterOverview[]>;
+  /** Errors: `not-found`. */
+  open(ref: ClusterRef): Promise<FleetCluster>;
+}
+
+/** What differs between the two stores for a caller that does not run the engine itself. */
+export interface FleetCluster extends ClusterRef {
+  readonly store: ClusterStore;
+  /** The Secret that holds the bundle, in Kubernetes. */
+  readonly bundleSecret?: string;
+  /** The credentials that a hand-off updates, in a directory. */
+  readonly files?: CredentialFiles;
+  overview(): Promise<ClusterOverview>;
+  /** Control planes first. Like `peek` and `stop`, it is cheap enough to call several times a second. */
+  nodes(): Promise<readonly NodeOverview[]>;
+  /** An operation for display. It may lag behind the store. Errors: `not-found`. */
+  peek(name: string): Promise<TalosOperation>;
+  /** Set if no process would run an unfinished operation. */
+  stop(): Promise<Stop | undefined>;
+  /** Calls `create` and has the new operation run. */
+  start(create: () => Promise<TalosOperation>): Promise<TalosOperation>;
+  /** Has an unfinished operation run, unless a process already runs it. */
+  resume(name: string): Promise<void>;
+  approve(policy: string, revision: number): Promise<void>;
+}
+
+/** Times are ISO 8601. */
+export interface ClusterOverview {
+  readonly namespace: string;
+  readonly name: string;
+  readonly materials: readonly MaterialOverview[];
+  /** When the nodes were last read. Until then, drift is unknown. */
+  readonly checkedAt: string | undefined;
+  readonly drift: readonly string[];
+  readonly problem: string;
+  readonly backupStale: boolean;
+  readonly nextRunAt?: string | undefined;
+  readonly pendingApprovals: readonly {
+    readonly name: string;
+    readonly revision: number;
+    readonly message: string;
+    readonly approvesAt: string | undefined;
+  }[];
+  readonly activeOperation:
+    | { readonly name: string; readonly stage: string; readonly state: OperationState }
+    | undefined;
+}
+
+export interface MaterialOverview {
+  readonly target: string;
+  readonly fingerprint: string;
+  readonly createdAt: string | undefined;
+  readonly expiresAt?: string;
+}
+
+export interface NodeOverview {
+  readonly name: string;
+  readonly role: string;
+  readonly address: string;
+  readonly talosVersion: string;
+  readonly problem: string;
+}
+
+/** Keys carry no date, so a key is as old as the last operation that rotated it. */
+export function keyMaterials(operations: readonly TalosOperation[]): MaterialOverview[] {
+  const completed = operations.filter(({ status }) => status.completedAt !== undefined).sort(newestFirst);
+  return KEY_TARGETS.map((target) => {
+    const last = completed.find((operation) => targetsOfOperation(operation).includes(target));
+    const replaced = last && replacementsOf(last).find((each) => each.target === target);
+    return { target, fingerprint: replaced?.new ?? '', createdAt: last?.status.completedAt };
+  });
+}
+
+export function activeOperationOf(
+  operations: readonly TalosOperation[],
+  stop?: Stop,
+): ClusterOverview['activeOperation'] {
+  const unfinished = operations.filter(isUnderWay);
+  const active = unfinished.find(({ status }) => status.stage !== 'Pending') ?? unfinished[0];
+  return active && { name: active.metadata.name, stage: active.status.stage, state: standingOf(active, stop).state };
+}
+
+export function newestFirst(a: TalosOperation, b: TalosOperation): number {
+  return Date.parse(b.metadata.creationTimestamp) - Date.parse(a.metadata.creationTimestamp);
+}

@@ -1,0 +1,61 @@
+import { handoffToken, isAtLeast, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { auditUserAction } from '../audit.ts';
+import { OperationError } from '../error.ts';
+import { hasHandoff } from '../status/progress.ts';
+import type { CredentialFiles } from './credential-files.ts';
+import {
+  acknowledge,
+  acknowledgeHandoff,
+  type HandoffOptions,
+  type IssuedCredentials,
+  issueCredentials,
+  offerCredentials,
+} from './handoff.ts';
+
+/**
+ * Issues credentials to a remote user, and returns them only once the audit entry is stored.
+ * Errors: `refused` before the nodes trust the new CAs, or if the operation replaces no credentials.
+ */
+export async function downloadCredentials(
+  options: HandoffOptions,
+  operation: TalosOperation,
+  user: string,
+): Promise<IssuedCredentials & { readonly token: string }> {
+  const { metadata, status } = operation;
+  if (!hasHandoff(operation))
+    throw new OperationError('refused', `operation ${metadata.name} does not replace the talosconfig or kubeconfig`);
+  if (!isAtLeast(status.stage, 'AwaitingCredentials')) throw notAwaiting(operation);
+  const issued = await issueCredentials(options);
+  await auditUserAction(options, operation, `${user} downloaded admin credentials`);
+  return { ...issued, token: handoffToken(status.caRotation) };
+}
+
+/**
+ * Acknowledges the hand-off for a remote user. A directory's own credential `files` are switched first.
+ * Errors: `usage` for the token of another rotation, `refused` outside AwaitingCredentials.
+ */
+export async function confirmDownload(
+  options: HandoffOptions,
+  operation: TalosOperation,
+  { token, files }: { readonly token: string; readonly files: CredentialFiles | undefined },
+): Promise<TalosOperation> {
+  const { metadata, status } = operation;
+  if (status.stage !== 'AwaitingCredentials') throw notAwaiting(operation);
+  if (token !== handoffToken(status.caRotation)) {
+    throw new OperationError(
+      'usage',
+      `the hand-off token does not belong to operation ${metadata.name}`,
+      'Download the credentials again.',
+    );
+  }
+  if (files === undefined) return acknowledgeHandoff(options.store, metadata.name);
+  await offerCredentials(options, files);
+  return acknowledge(options.store, files, metadata.name);
+}
+
+function notAwaiting({ metadata, status }: TalosOperation): OperationError {
+  return new OperationError(
+    'refused',
+    `operation ${metadata.name} is in stage ${status.stage}, not AwaitingCredentials`,
+  );
+}

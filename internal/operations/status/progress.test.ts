@@ -1,0 +1,70 @@
+import { describe, expect, it } from 'vitest';
+import type { OperationStatus, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { ago, anOperation, wasTold } from '../../../test/builders/rotation.ts';
+import { nodeProgressOf, stageProgressOf, standingOf } from './progress.ts';
+
+const NODES = ['cp1', 'cp2', 'w1', 'w10'].map((name) => ({
+  name,
+  role: name.startsWith('cp') ? 'controlplane' : 'worker',
+}));
+const applied = [wasTold('cp1', 'Accepting'), wasTold('cp2', 'Accepting', { appliedAt: ago(5) })];
+
+function column(operation: TalosOperation, index: number): unknown[] {
+  return nodeProgressOf(operation, NODES).map(({ cells }) => cells[index]);
+}
+
+function withStatus(operation: TalosOperation, status: Partial<OperationStatus>): TalosOperation {
+  return { ...operation, status: { ...operation.status, ...status } };
+}
+
+describe('nodeProgressOf', () => {
+  it('does not call the last applied node done', () => {
+    expect(column(anOperation({ status: { applied } }), 0)).toEqual(['done', 'applied', 'pending', 'pending']);
+  });
+
+  it('follows the reboots of an etcd rotation, which leaves workers alone', () => {
+    const operation = anOperation({
+      targets: ['etcd'],
+      status: { applied, etcdRestarted: ['cp1'], etcdRebooting: 'cp2' },
+    });
+
+    expect(column(operation, 0)).toEqual(['done', 'rebooting', 'unaffected', 'unaffected']);
+  });
+
+  it('marks the unreachable node, not its proxy or a node with a similar name', () => {
+    const operation = withStatus(anOperation({ stage: 'Issuing' }), {
+      reason: 'MachineUnknown',
+      message: 'cannot reach w10, directly or through cp1.',
+    });
+
+    expect(column(operation, 0)).toEqual(['done', 'done', 'done', 'done']);
+    expect(column(operation, 1)).toEqual(['pending', 'pending', 'pending', 'unreachable']);
+  });
+});
+
+describe('stageProgressOf', () => {
+  it.each([
+    ['talos', 'Dropping', true],
+    ['kubernetes', 'Issuing', true],
+    ['etcd', 'Issuing', false],
+    ['kubernetes-aggregator', 'Dropping', false],
+  ] as const)('puts the point of no return of %s at %s', (target, stage, handoff) => {
+    const stages = stageProgressOf(anOperation({ targets: [target] }));
+
+    expect(stages.filter((each) => each.pointOfNoReturn).map(({ name }) => name)).toEqual([stage]);
+    expect(stages.some(({ name }) => name === 'AwaitingCredentials')).toBe(handoff);
+  });
+});
+
+describe('standingOf', () => {
+  it.each([
+    ['Paused', anOperation({ paused: true })],
+    ['Abandoning', anOperation({ paused: true, deleted: true })],
+    ['Running', anOperation({ stage: 'Dropping', deleted: true })],
+    ['Running', withStatus(anOperation(), { phase: 'Paused', reason: 'PausedByUser' })],
+    ['Blocked', withStatus(anOperation(), { phase: 'Paused', reason: 'EtcdAlarm' })],
+    ['ActionRequired', withStatus(anOperation(), { reason: 'AwaitingCredentials' })],
+  ])('is %s in case %#', (state, operation) => {
+    expect(standingOf(operation).state).toBe(state);
+  });
+});

@@ -1,0 +1,144 @@
+import {
+  adviceFor,
+  isAtLeast,
+  isCaTarget,
+  type OperationStage,
+  operationAbandonable,
+  rolloutOf,
+  stagesOf,
+  type TalosOperation,
+  targetsOfOperation,
+} from '../../../api/v1alpha1/index.ts';
+import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
+import { isUnderWay } from '../operations.ts';
+
+/** `Stopped`: unfinished, and no process runs it. */
+export type OperationState =
+  | 'Running'
+  | 'ActionRequired'
+  | 'Blocked'
+  | 'Paused'
+  | 'Stopped'
+  | 'Abandoning'
+  | 'Completed';
+
+/** Why no process runs an operation, and how to resume it. */
+export interface Stop {
+  readonly message: string;
+  readonly advice: string;
+}
+
+export interface Standing extends Stop {
+  readonly state: OperationState;
+  readonly reason: string;
+}
+
+/** What an operation is doing or waiting for, from the stored operation alone. */
+export function standingOf(operation: TalosOperation, stop?: Stop): Standing {
+  const { metadata, spec, status } = operation;
+  const stored = { reason: status.reason, message: status.message, advice: adviceFor(status.reason) };
+  const isAbandoning = metadata.deletionTimestamp !== undefined && operationAbandonable(operation).abandonable;
+  if (!isUnderWay(operation)) return { ...stored, state: 'Completed' };
+  if (spec.paused && !isAbandoning) return { ...stored, state: 'Paused' };
+  if (stop !== undefined) return { ...stop, state: 'Stopped', reason: 'Stopped' };
+  if (status.phase === 'Paused' && status.reason !== 'PausedByUser') return { ...stored, state: 'Blocked' };
+  if (isAbandoning) return { ...stored, state: 'Abandoning' };
+  return {
+    ...stored,
+    state: ['AwaitingCredentials', 'WaitingApproval'].includes(status.reason) ? 'ActionRequired' : 'Running',
+  };
+}
+
+export interface StageProgress {
+  readonly name: OperationStage;
+  readonly state: 'done' | 'current' | 'todo';
+  readonly pointOfNoReturn: boolean;
+}
+
+/** Whether an operation replaces the user's talosconfig or kubeconfig. */
+export function hasHandoff(operation: TalosOperation): boolean {
+  return descriptorsOf(targetsOfOperation(operation).filter(isCaTarget)).some(({ handOff }) => handOff);
+}
+
+/** The stages that this operation passes through. */
+export function stageProgressOf(operation: TalosOperation): StageProgress[] {
+  const { spec, status } = operation;
+  const stages = stagesOf(operation)
+    .filter((name) => name !== 'Pending' && name !== 'Done')
+    .filter((name) => name !== 'AwaitingCredentials' || hasHandoff(operation));
+  const final = stages.find((stage) => !operationAbandonable({ spec, status: { ...status, stage } }).abandonable);
+  return stages.map((name) => ({
+    name,
+    state: name === status.stage ? 'current' : isAtLeast(status.stage, name) ? 'done' : 'todo',
+    pointOfNoReturn: name === final,
+  }));
+}
+
+/** The stages that change node configs. */
+export const NODE_STAGES = ['Accepting', 'Issuing', 'Dropping'] as const;
+
+export type Cell = 'pending' | 'applied' | 'draining' | 'rebooting' | 'done' | 'unaffected' | 'unreachable' | 'blocked';
+
+interface NodeName {
+  readonly name: string;
+  readonly role: string;
+}
+
+/** One cell for each node and each of NODE_STAGES. It needs no live observation, so any process can draw it. */
+export function nodeProgressOf(
+  operation: TalosOperation,
+  nodes: readonly NodeName[],
+): (NodeName & { cells: Cell[] })[] {
+  const { stage } = operation.status;
+  const affectsWorkers = descriptorsOf(targetsOfOperation(operation).filter(isCaTarget)).some(
+    ({ concerns }) => concerns === 'all',
+  );
+  const current = currentCells(operation, nodes);
+  const trouble = troubleOf(operation, nodes);
+  // Between two config stages, a node in trouble holds up the next one.
+  const heldUp = NODE_STAGES.find((column) => isAtLeast(column, stage)) ?? 'Dropping';
+  return nodes.map(({ name, role }) => ({
+    name,
+    role,
+    cells: NODE_STAGES.map((column) => {
+      if (trouble?.name === name && column === heldUp) return trouble.cell;
+      if (role === 'worker' && !affectsWorkers) return 'unaffected';
+      if (column === stage) return current.get(name) ?? 'pending';
+      return isAtLeast(stage, column) ? 'done' : 'pending';
+    }),
+  }));
+}
+
+const KEY_CELLS = { Pending: 'pending', Deploying: 'applied', Success: 'done', Unknown: 'applied' } as const;
+
+function currentCells({ status }: TalosOperation, nodes: readonly NodeName[]): Map<string, Cell> {
+  if (status.keyRotation?.nodes !== undefined)
+    return new Map(status.keyRotation.nodes.map(({ name, state }) => [name, KEY_CELLS[state]]));
+  const { targets, etcdRestarted, etcdDraining, etcdRebooting } = status.caRotation;
+  const applied = rolloutOf(status).applied.filter(({ stage }) => stage === status.stage);
+  // A batch starts only after the previous one is verified, and the reboots only after the last one is.
+  const isRolling = etcdRestarted.length > 0 || (etcdDraining ?? etcdRebooting) !== undefined;
+  const unverifiedAt = isRolling ? undefined : applied.at(-1)?.appliedAt;
+  const cells = new Map<string, Cell>(
+    applied.map(({ machine, appliedAt }) => [machine, appliedAt === unverifiedAt ? 'applied' : 'done']),
+  );
+  for (const { name, role } of nodes) {
+    if (targets.includes('etcd') && role === 'controlplane' && cells.has(name))
+      cells.set(name, etcdRestarted.includes(name) ? 'done' : 'applied');
+  }
+  if (etcdDraining !== undefined) cells.set(etcdDraining, 'draining');
+  if (etcdRebooting !== undefined) cells.set(etcdRebooting, 'rebooting');
+  return cells;
+}
+
+/** A blocker's message names its node first. Later names are proxies or peers. */
+function troubleOf(
+  operation: TalosOperation,
+  nodes: readonly NodeName[],
+): { name: string | undefined; cell: Cell } | undefined {
+  const { state, reason, message } = standingOf(operation);
+  if (state !== 'Blocked' && reason !== 'MachineUnknown') return undefined;
+  const names = new Set(nodes.map(({ name }) => name));
+  const name = message.match(/\w(?:[\w.-]*\w)?/g)?.find((word) => names.has(word));
+  return { name, cell: reason === 'MachineUnknown' ? 'unreachable' : 'blocked' };
+}

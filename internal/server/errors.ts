@@ -1,0 +1,68 @@
+import { Code, ConnectError, type Interceptor } from '@connectrpc/connect';
+import { redactKeys } from '../../pkg/pki/index.ts';
+import { type FailureKind, OperationError } from '../operations/error.ts';
+import { StoreError, type StoreErrorKind } from '../store/index.ts';
+import type { Logger } from '../telemetry/index.ts';
+
+const BY_FAILURE: Readonly<Record<FailureKind, Code>> = {
+  usage: Code.InvalidArgument,
+  declined: Code.FailedPrecondition,
+  refused: Code.FailedPrecondition,
+  directory: Code.FailedPrecondition,
+  locked: Code.FailedPrecondition,
+  unreachable: Code.Unavailable,
+  'not-found': Code.NotFound,
+};
+
+const BY_STORE_ERROR: Readonly<Partial<Record<StoreErrorKind, Code>>> = {
+  missing: Code.NotFound,
+  exists: Code.AlreadyExists,
+  conflict: Code.Aborted,
+};
+
+/** Errors whose messages are written for users and hold no secrets. */
+const BY_NAME: Readonly<Record<string, Code>> = {
+  TalosError: Code.Unavailable,
+  KubeError: Code.Unavailable,
+  BundleError: Code.FailedPrecondition,
+  PkiError: Code.FailedPrecondition,
+  MachineConfigError: Code.FailedPrecondition,
+  TalosconfigError: Code.FailedPrecondition,
+  KubeconfigError: Code.FailedPrecondition,
+  StaleOperationError: Code.Aborted,
+  AbortError: Code.Canceled,
+  TimeoutError: Code.DeadlineExceeded,
+};
+
+/** What a caller is told about an error. An unexpected one goes to the log only. */
+export function connectErrorOf(error: unknown, log: Logger): ConnectError {
+  if (error instanceof ConnectError) return error;
+  if (error instanceof OperationError)
+    return new ConnectError(redactKeys(`${error.message}\n${error.advice ?? ''}`.trim()), BY_FAILURE[error.exit]);
+  if (error instanceof Error) {
+    const code =
+      error instanceof StoreError ? (BY_STORE_ERROR[error.kind] ?? Code.FailedPrecondition) : BY_NAME[error.name];
+    if (code !== undefined) return new ConnectError(redactKeys(error.message), code);
+  }
+  log.warn('internal error', { error: redactKeys((error instanceof Error && error.stack) || String(error)) });
+  return new ConnectError("Internal error. See Ichor's log.", Code.Internal);
+}
+
+/** Applies `connectErrorOf` to every call and every stream. */
+export function translateErrors(log: Logger): Interceptor {
+  async function* translated<T>(messages: AsyncIterable<T>): AsyncIterable<T> {
+    try {
+      yield* messages;
+    } catch (error) {
+      throw connectErrorOf(error, log);
+    }
+  }
+  return (next) => async (request) => {
+    try {
+      const response = await next(request);
+      return response.stream ? { ...response, message: translated(response.message) } : response;
+    } catch (error) {
+      throw connectErrorOf(error, log);
+    }
+  };
+}

@@ -1,0 +1,26 @@
+import { Code, ConnectError } from '@connectrpc/connect';
+
+export const MAX_BODY_BYTES: number = 64 * 1024;
+
+/** Counts work in progress, in total and per user, so that one user cannot take all of it. */
+export interface Slots {
+  /** Errors: ResourceExhausted. */
+  take(user: string): Disposable;
+}
+
+export function createSlots(what: string, limit: { readonly total: number; readonly perUser: number }): Slots {
+  const taken = new Set<{ readonly user: string }>();
+  return {
+    take(user) {
+      if (taken.size >= limit.total || [...taken].filter((slot) => slot.user === user).length >= limit.perUser) {
+        throw new ConnectError(
+          `Too many ${what}: the limit is ${limit.perUser} per user and ${limit.total} in total.`,
+          Code.ResourceExhausted,
+        );
+      }
+      const slot = { user };
+      taken.add(slot);
+      return { [Symbol.dispose]: () => void taken.delete(slot) };
+    },
+  };
+}

@@ -1,0 +1,102 @@
+import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
+import http from 'node:http';
+import http2 from 'node:http2';
+import net from 'node:net';
+import type { connectNodeAdapter } from '@connectrpc/connect-node';
+import { messageOf } from '../engine/unknown.ts';
+import { OperationError } from '../operations/error.ts';
+import type { Logger } from '../telemetry/index.ts';
+
+export type RequestHandler = ReturnType<typeof connectNodeAdapter>;
+
+export interface TlsFiles {
+  readonly certFile: string;
+  readonly keyFile: string;
+}
+
+/** Without TLS the server listens on loopback only. Port 0 picks a free port. */
+export type ListenAddress =
+  | { readonly port: number }
+  | { readonly port: number; readonly host: string | undefined; readonly tls: TlsFiles };
+
+export interface Listener extends AsyncDisposable {
+  readonly port: number;
+}
+
+const MAX_CONNECTIONS = 512;
+const IDLE_MS = 120_000;
+const TLS_RELOAD_MS = 60_000;
+const HTTP2 = { settings: { maxConcurrentStreams: 100 } };
+
+/** Serves HTTP/1.1 and HTTP/2 on one port. Errors: `usage` if the port or the TLS files cannot be used. */
+export async function listen(address: ListenAddress, handler: RequestHandler, log: Logger): Promise<Listener> {
+  const sockets = new Set<net.Socket>();
+  let server: net.Server;
+  try {
+    server = 'tls' in address ? await secureServer(address.tls, handler, log) : plainServer(handler);
+    server.maxConnections = MAX_CONNECTIONS;
+    server.on('connection', (socket) => {
+      sockets.add(socket);
+      socket.once('close', () => sockets.delete(socket));
+    });
+    await once(server.listen(address.port, 'tls' in address ? address.host : '127.0.0.1'), 'listening');
+  } catch (cause) {
+    throw new OperationError(
+      'usage',
+      `cannot serve the web UI on port ${address.port}: ${messageOf(cause)}`,
+      undefined,
+      cause,
+    );
+  }
+  server.on('error', (error) => log.warn('cannot accept a connection', { error: error.message }));
+  return {
+    port: (server.address() as net.AddressInfo).port,
+    async [Symbol.asyncDispose]() {
+      const closed = once(server.close(), 'close');
+      for (const socket of sockets) socket.destroy();
+      await closed;
+    },
+  };
+}
+
+/** Rereads the certificate, because cert-manager renews a mounted Secret in place. */
+async function secureServer(
+  { certFile, keyFile }: TlsFiles,
+  handler: RequestHandler,
+  log: Logger,
+): Promise<net.Server> {
+  const read = async () => ({ cert: await readFile(certFile), key: await readFile(keyFile) });
+  const server = http2.createSecureServer(
+    { ...(await read()), ...HTTP2, allowHTTP1: true, handshakeTimeout: 10_000 },
+    handler,
+  );
+  server.setTimeout(IDLE_MS);
+  server.once('listening', () => {
+    const timer = setInterval(() => {
+      read()
+        .then((files) => server.setSecureContext(files))
+        .catch((error: unknown) => log.warn('cannot reload the TLS certificate', { error: messageOf(error) }));
+    }, TLS_RELOAD_MS);
+    server.once('close', () => clearInterval(timer));
+  });
+  return server;
+}
+
+/** Without TLS, browsers speak HTTP/1.1 and gRPC clients HTTP/2. The first bytes tell them apart. */
+function plainServer(handler: RequestHandler): net.Server {
+  const first = http.createServer(handler);
+  const second = http2.createServer(HTTP2, handler);
+  first.setTimeout(IDLE_MS);
+  second.setTimeout(IDLE_MS);
+  return net.createServer({ noDelay: true }, (socket) => {
+    const drop = (): void => void socket.destroy();
+    socket.on('error', drop).setTimeout(IDLE_MS, drop);
+    socket.on('readable', function dispatch() {
+      const start = socket.read(3) as Buffer | null;
+      if (start === null) return;
+      socket.off('readable', dispatch).setTimeout(0, drop).unshift(start);
+      (start.toString() === 'PRI' ? second : first).emit('connection', socket);
+    });
+  });
+}

@@ -1,0 +1,79 @@
+import { create } from '@bufbuild/protobuf';
+import { type Timestamp, timestampFromMs } from '@bufbuild/protobuf/wkt';
+import {
+  isCaTarget,
+  operationAbandonable,
+  REQUESTED_BY_ANNOTATION,
+  type TalosOperation,
+  targetsOfOperation,
+} from '../../api/v1alpha1/index.ts';
+import { type Cluster, ClusterSchema } from '../../proto/generated/ichor/v1/cluster_pb.ts';
+import { type Operation, OperationSchema } from '../../proto/generated/ichor/v1/operation_pb.ts';
+import { replacementsOf } from '../engine/report/evidence.ts';
+import type { ClusterOverview, ClusterRef, FleetCluster, NodeOverview } from '../operations/fleet/fleet.ts';
+import { NODE_STAGES, nodeProgressOf, type Stop, stageProgressOf, standingOf } from '../operations/status/progress.ts';
+
+function timestampOf(time: string | undefined): Timestamp | undefined {
+  return time === undefined ? undefined : timestampFromMs(Date.parse(time));
+}
+
+export function clusterMessage(cluster: ClusterOverview): Cluster {
+  return create(ClusterSchema, {
+    ...cluster,
+    drift: [...cluster.drift],
+    checkedAt: timestampOf(cluster.checkedAt),
+    nextRunAt: timestampOf(cluster.nextRunAt),
+    materials: cluster.materials.map((each) => ({
+      ...each,
+      createdAt: timestampOf(each.createdAt),
+      expiresAt: timestampOf(each.expiresAt),
+    })),
+    pendingApprovals: cluster.pendingApprovals.map((each) => ({ ...each, approvesAt: timestampOf(each.approvesAt) })),
+  });
+}
+
+/** With `nodes`, the message also holds the grid and the history. */
+export function operationMessage(
+  { namespace, cluster }: ClusterRef,
+  operation: TalosOperation,
+  stop: Stop | undefined,
+  nodes?: readonly NodeOverview[],
+): Operation {
+  const { metadata, status } = operation;
+  const targets = targetsOfOperation(operation);
+  const rewrite = status.keyRotation?.rewrite;
+  return create(OperationSchema, {
+    namespace,
+    cluster,
+    name: metadata.name,
+    caTargets: targets.filter(isCaTarget),
+    keyTargets: targets.filter((target) => !isCaTarget(target)),
+    ...standingOf(operation, stop),
+    stage: status.stage,
+    requestedBy: metadata.annotations[REQUESTED_BY_ANNOTATION] ?? '',
+    createdAt: timestampOf(metadata.creationTimestamp),
+    completedAt: timestampOf(status.completedAt),
+    stages: stageProgressOf(operation),
+    etcdRestarted: status.caRotation.etcdRestarted,
+    rewrite: rewrite && { rewritten: rewrite.done, total: rewrite.total },
+    replacements: replacementsOf(operation).map((each) => ({
+      target: each.target,
+      oldFingerprint: each.old ?? '',
+      newFingerprint: each.new,
+    })),
+    abandonable: operationAbandonable(operation).abandonable,
+    ...(nodes && {
+      nodeStages: [...NODE_STAGES],
+      nodes: nodeProgressOf(operation, nodes),
+      history: status.history.map((entry) => ({ ...entry, time: timestampOf(entry.time) })),
+    }),
+  });
+}
+
+/** The response of every call that returns one operation. */
+export async function operationResponse(
+  cluster: FleetCluster,
+  operation: TalosOperation,
+): Promise<{ operation: Operation }> {
+  return { operation: operationMessage(cluster, operation, await cluster.stop(), await cluster.nodes()) };
+}

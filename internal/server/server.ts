@@ -1,0 +1,66 @@
+import { connectNodeAdapter } from '@connectrpc/connect-node';
+import { RotationService } from '../../proto/generated/ichor/v1/service_pb.ts';
+import { BASE_POLICY, builtUiDirectory, loadAssets, type Reply, textReply } from './assets.ts';
+import { translateErrors } from './errors.ts';
+import { MAX_BODY_BYTES } from './limits.ts';
+import { type ListenAddress, type Listener, listen, type RequestHandler } from './listener.ts';
+import { createService, type ServiceOptions } from './service.ts';
+
+export interface ServerOptions extends ServiceOptions {
+  readonly address: ListenAddress;
+  /** Defaults to the UI that was built with this program. */
+  readonly uiDirectory?: string;
+}
+
+const HEADERS = {
+  'Content-Security-Policy': BASE_POLICY,
+  'Cache-Control': 'no-store',
+  'Cross-Origin-Opener-Policy': 'same-origin',
+  'Cross-Origin-Resource-Policy': 'same-origin',
+  'Referrer-Policy': 'same-origin',
+  'X-Content-Type-Options': 'nosniff',
+};
+
+/** Serves the web UI and its API until it is disposed of. */
+export async function startServer(options: ServerOptions): Promise<Listener> {
+  const { address, access, log } = options;
+  const assets = await loadAssets(options.uiDirectory ?? builtUiDirectory());
+  const route = connectNodeAdapter({
+    routes: (router) => router.service(RotationService, createService(options)),
+    interceptors: [translateErrors(log)],
+    readMaxBytes: MAX_BODY_BYTES,
+    // A misspelled `caTargets` must not start a rotation of the default targets.
+    jsonOptions: { ignoreUnknownFields: false },
+    fallback({ method, url = '/', headers }, response) {
+      const [path = '/'] = url.split('?');
+      const isRead = method === 'GET' || method === 'HEAD';
+      send(
+        response,
+        isRead ? assets(path, /\bgzip\b/.test(String(headers['accept-encoding']))) : textReply(404, 'Not found.'),
+      );
+    },
+  });
+  const scheme = 'tls' in address ? 'https' : 'http';
+  const handler: RequestHandler = (request, response) => {
+    for (const [name, value] of Object.entries(HEADERS)) response.setHeader(name, value);
+    const { origin } = request.headers;
+    const host = String(request.headers[':authority'] ?? request.headers.host ?? '');
+    if (!URL.canParse(`${scheme}://${host}`) || !access.allowsHost(host))
+      return send(response, textReply(403, 'This Host is not allowed.'));
+    if (origin !== undefined && origin !== `${scheme}://${host}`)
+      return send(response, textReply(403, 'Cross-origin requests are not allowed.'));
+    try {
+      route(request, response);
+    } catch {
+      // The adapter throws on headers that it cannot convert. That must not end a process that runs rotations.
+      send(response, textReply(400, 'The request is malformed.'));
+    }
+  };
+  return listen(address, handler, log);
+}
+
+function send(response: Parameters<RequestHandler>[1], { status, headers, body }: Reply): void {
+  response.statusCode = status;
+  for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);
+  response.end(body);
+}

@@ -1,0 +1,235 @@
+import { Code, ConnectError, type HandlerContext, type ServiceImpl } from '@connectrpc/connect';
+import { operationAbandonable, REQUESTED_BY_ANNOTATION, type TalosOperation } from '../../api/v1alpha1/index.ts';
+import type { Clock } from '../../pkg/clock/index.ts';
+import { PointOfNoReturnSchema } from '../../proto/generated/ichor/v1/plan_pb.ts';
+import type { RotationService } from '../../proto/generated/ichor/v1/service_pb.ts';
+import type { Connections } from '../engine/index.ts';
+import { messageOf } from '../engine/unknown.ts';
+import { auditUserAction } from '../operations/audit.ts';
+import { createClusterView } from '../operations/cluster-view.ts';
+import { requestDeletion } from '../operations/delete.ts';
+import { OperationError } from '../operations/error.ts';
+import { type Fleet, newestFirst } from '../operations/fleet/fleet.ts';
+import { confirmDownload, downloadCredentials } from '../operations/handoff/download.ts';
+import type { HandoffOptions } from '../operations/handoff/handoff.ts';
+import { findOperation, operationName } from '../operations/operations.ts';
+import { setOperationPaused } from '../operations/pause.ts';
+import { createReport } from '../operations/report/report.ts';
+import type { Logger } from '../telemetry/index.ts';
+import type { Access } from './access/access.ts';
+import { type Admitted, createGate, type Gate } from './access/gate.ts';
+import { createSlots, type Slots } from './limits.ts';
+import { clusterMessage, operationMessage, operationResponse } from './messages.ts';
+import { planRequested } from './plan.ts';
+import { watchOperation } from './watch.ts';
+
+export interface ServiceOptions {
+  readonly fleet: Fleet;
+  readonly access: Access;
+  readonly connections: Connections;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly version: string;
+  /** The shortened settle time of a rehearsal, for plans. */
+  readonly settleMs?: number | undefined;
+}
+
+type Service = ServiceImpl<typeof RotationService>;
+
+interface Shared extends Omit<ServiceOptions, 'fleet' | 'access'> {
+  readonly gate: Gate;
+  /** For calls that contact the nodes or sign something. */
+  readonly slowCalls: Slots;
+}
+
+/** How long a hand-off waits for an API server. The CLI waits ten minutes, which is too long for a request. */
+const HANDOFF_MS = 60_000;
+
+/** Each handler checks access, calls a use case and converts the result. */
+export function createService({ fleet, access, ...options }: ServiceOptions): Service {
+  const gate = createGate(access, fleet);
+  const shared = { ...options, gate, slowCalls: createSlots('calls in progress', { total: 16, perUser: 4 }) };
+  return {
+    getSession: async (_, context) => ({
+      user: (await gate.identify(context)).name,
+      store: fleet.kind,
+      version: options.version,
+    }),
+    ...reading(shared),
+    ...lifecycle(shared),
+    ...confirmations(shared),
+  };
+}
+
+function reading({ gate, clock, version, slowCalls }: Shared) {
+  const streams = createSlots('open streams', { total: 64, perUser: 16 });
+  return {
+    listClusters: async ({ namespace }, context) => ({
+      clusters: (await gate.list(namespace, context)).map(clusterMessage),
+    }),
+    async getCluster(request, context) {
+      const { cluster } = await gate.admit(request, context, { verb: 'get', resource: 'talosclusters' });
+      return { cluster: clusterMessage(await cluster.overview()), nodes: [...(await cluster.nodes())] };
+    },
+    async listOperations(request, context) {
+      const { cluster } = await gate.admit(request, context, { verb: 'list' });
+      const [operations, stop] = await Promise.all([cluster.store.listOperations(), cluster.stop()]);
+      return { operations: operations.toSorted(newestFirst).map((each) => operationMessage(cluster, each, stop)) };
+    },
+    async getOperation(request, context) {
+      const { cluster } = await gate.admit(request, context, { verb: 'get' });
+      return operationResponse(cluster, await findOperation(cluster.store, request.name));
+    },
+    async *watchOperation(request, context) {
+      const { caller, cluster } = await gate.admit(request, context, { verb: 'watch' });
+      using slot = streams.take(caller.name);
+      // A generator that is suspended at a yield when its client leaves is never resumed.
+      context.signal.throwIfAborted();
+      context.signal.addEventListener('abort', () => slot[Symbol.dispose]());
+      yield* watchOperation(cluster, request.name, { clock, signal: context.signal });
+    },
+    async getReport(request, context) {
+      const { caller, cluster } = await gate.admit(request, context, { verb: 'get' });
+      using _slot = slowCalls.take(caller.name);
+      const title = [cluster.namespace, cluster.cluster].filter(Boolean).join('/');
+      return await createReport(
+        { store: cluster.store, clock },
+        { name: request.name, cluster: title, ichorVersion: version },
+      );
+    },
+  } satisfies Partial<Service>;
+}
+
+function lifecycle(shared: Shared) {
+  const { gate, settleMs } = shared;
+  return {
+    async planOperation(request, context) {
+      using live = connect(shared, await gate.admit(request, context, { verb: 'create' }), context);
+      return (await planRequested(live, request, settleMs)).response;
+    },
+    async createOperation(request, context) {
+      const call = await gate.admit(request, context, { verb: 'create' });
+      using live = connect(shared, call, context);
+      const plan = await planRequested(live, request, settleMs);
+      // TalosOperations share a namespace with those of other clusters, and a name has at most 63 characters.
+      const prefix = request.namespace === '' ? '' : `${request.cluster.slice(0, 36)}-`;
+      const name = operationName(live.clock.now(), `${prefix}rotate-${request.keyTargets.length > 0 ? 'key' : 'ca'}`);
+      const operation = await call.cluster.start(() =>
+        plan.start(name, { [REQUESTED_BY_ANNOTATION]: call.caller.name }),
+      );
+      return record(shared, call, operation, 'started the operation');
+    },
+    async pauseOperation(request, context) {
+      const call = await gate.admit(request, context, { verb: 'patch' });
+      const operation = await setOperationPaused(call.cluster.store, request.name, { paused: true });
+      return record(shared, call, operation, 'paused the operation');
+    },
+    async continueOperation(request, context) {
+      const call = await gate.admit(request, context, { verb: 'patch' });
+      const operation = await setOperationPaused(call.cluster.store, request.name, { paused: false });
+      await call.cluster.resume(request.name);
+      return record(shared, call, operation, 'resumed the operation');
+    },
+    async deleteOperation(request, context) {
+      const call = await gate.admit(request, context, { verb: 'delete' });
+      const { store } = call.cluster;
+      const operation = await findOperation(store, request.name);
+      const outcome = await requestDeletion(store, request.name).catch(async (error: unknown) => {
+        if (!(error instanceof OperationError) || error.exit !== 'refused') throw error;
+        throw tooLate(error, await findOperation(store, request.name));
+      });
+      await record(shared, call, operation, 'deleted the operation');
+      if (outcome === 'marked') await call.cluster.resume(request.name);
+      return {};
+    },
+  } satisfies Partial<Service>;
+}
+
+function confirmations(shared: Shared) {
+  const { gate, log } = shared;
+  return {
+    async getCredentials(request, context) {
+      const { caller, cluster } = await gate.admit(request, context, { verb: 'get' });
+      const { namespace, name } = request;
+      // Whoever can read the bundle can issue these credentials anyway.
+      await caller.authorize({ verb: 'get', group: '', resource: 'secrets', namespace, name: cluster.bundleSecret });
+      using live = connect(shared, { caller, cluster }, context);
+      const { texts, tried, token } = await downloadCredentials(
+        live,
+        await findOperation(cluster.store, name),
+        caller.name,
+      );
+      log.info('user downloaded admin credentials', {
+        user: caller.name,
+        namespace,
+        cluster: request.cluster,
+        operation: name,
+      });
+      return { ...texts, verified: [...tried], handoffToken: token };
+    },
+    async acknowledgeCredentials(request, context) {
+      const call = await gate.admit(request, context, { verb: 'patch' });
+      const { store, files } = call.cluster;
+      using live = connect(shared, call, context);
+      const operation = await confirmDownload(live, await findOperation(store, request.name), {
+        token: request.handoffToken,
+        files,
+      });
+      await call.cluster.resume(request.name);
+      return record(shared, call, operation, 'acknowledged the new credentials');
+    },
+    async approveKeyRevision(request, context) {
+      const { caller, cluster } = await gate.admit(request, context, { verb: 'patch', resource: 'rotationpolicies' });
+      const { namespace, name, revision } = request;
+      await cluster.approve(name, revision);
+      log.info('user approved a key revision', { user: caller.name, namespace, policy: name, revision });
+      return {};
+    },
+  } satisfies Partial<Service>;
+}
+
+/** Opens connections to a cluster's nodes for one call. */
+function connect(
+  { slowCalls, connections, clock, log }: Shared,
+  { caller, cluster: { store } }: Admitted,
+  context: HandlerContext,
+): HandoffOptions & Disposable {
+  const stack = new DisposableStack();
+  stack.use(slowCalls.take(caller.name));
+  const view = stack.use(createClusterView({ store, connections, clock }));
+  const signal = AbortSignal.any([context.signal, AbortSignal.timeout(HANDOFF_MS)]);
+  return {
+    store,
+    view,
+    connections,
+    clock,
+    signal,
+    say: (line) => log.warn(line),
+    [Symbol.dispose]: () => stack.dispose(),
+  };
+}
+
+/** Audits a change. The change has happened, so a failed audit write is logged and does not fail the call. */
+async function record(
+  { clock, log }: Shared,
+  { caller, cluster }: Admitted,
+  operation: TalosOperation,
+  action: string,
+): ReturnType<typeof operationResponse> {
+  const fields = {
+    user: caller.name,
+    namespace: cluster.namespace,
+    cluster: cluster.cluster,
+    operation: operation.metadata.name,
+  };
+  log.info(`user ${action}`, fields);
+  await auditUserAction({ store: cluster.store, clock }, operation, `${caller.name} ${action}`).catch(
+    (error: unknown) => log.warn('cannot write the audit trail', { ...fields, error: messageOf(error) }),
+  );
+  return operationResponse(cluster, operation);
+}
+
+function tooLate({ message }: OperationError, operation: TalosOperation): ConnectError {
+  const value = { stage: operation.status.stage, why: operationAbandonable(operation).why };
+  return new ConnectError(message, Code.FailedPrecondition, undefined, [{ desc: PointOfNoReturnSchema, value }]);
+}

@@ -1,0 +1,221 @@
+import { once } from 'node:events';
+import { readFile, writeFile } from 'node:fs/promises';
+import { get } from 'node:http';
+import { join } from 'node:path';
+import { Code, ConnectError } from '@connectrpc/connect';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { createConnections } from '../../internal/engine/connections.ts';
+import { startLab } from '../../internal/lab/lab.ts';
+import { createDirectoryFleet } from '../../internal/operations/fleet/directory.ts';
+import { credentialFiles } from '../../internal/operations/handoff/credential-files.ts';
+import { settingsOf } from '../../internal/operations/request.ts';
+import { createLocalAccess } from '../../internal/server/access/local.ts';
+import { startServer } from '../../internal/server/server.ts';
+import { type EmbeddedStore, openEmbeddedStore } from '../../internal/store/index.ts';
+import { createSilentLogger } from '../../internal/telemetry/index.ts';
+import { createSystemClock } from '../../pkg/clock/index.ts';
+import { PointOfNoReturnSchema } from '../../proto/generated/ichor/v1/plan_pb.ts';
+import { aFolder } from '../builders/cli.ts';
+import { anOperation } from '../builders/rotation.ts';
+import { type Api, apiClient, callEveryRoute } from '../support/api-client.ts';
+
+const stack = new AsyncDisposableStack();
+const access = createLocalAccess('operator');
+const { token } = access;
+const cluster = 'lab';
+const PATIENT = { timeout: 300_000, interval: 200 };
+let store: EmbeddedStore;
+let url: string;
+let api: Api;
+
+beforeAll(async () => {
+  const uiDirectory = stack.use(aFolder()).path;
+  await writeFile(join(uiDirectory, 'index.html'), '<meta nonce="__CSP_NONCE__">');
+  const directory = join(uiDirectory, cluster);
+  stack.use(await startLab({ directory, controlPlanes: 1, workers: 0, bootSeconds: 1, talosVersion: '1.14.1' }));
+  store = await openEmbeddedStore({ directory });
+  const clock = createSystemClock();
+  const ports = { store, clock, connections: createConnections() };
+  const log = createSilentLogger();
+  const { signal } = new AbortController();
+  const fleet = stack.use(
+    createDirectoryFleet({
+      ports,
+      log,
+      signal,
+      files: credentialFiles(directory),
+      settings: settingsOf({ settleMs: 1_000 }),
+    }),
+  );
+  const server = stack.use(
+    await startServer({ ...ports, address: { port: 0 }, fleet, access, log, version: '1.2.3', uiDirectory }),
+  );
+  url = `http://127.0.0.1:${server.port}`;
+  api = apiClient(url, { token });
+});
+
+afterAll(() => stack.disposeAsync());
+
+function post(method: string, body: object, headers: Record<string, string> = {}): Promise<Response> {
+  return fetch(`${url}/ichor.v1.RotationService/${method}`, {
+    method: 'POST',
+    headers: { 'Content-Type': 'application/json', Authorization: `Bearer ${token}`, ...headers },
+    body: JSON.stringify(body),
+  });
+}
+
+/** An operation that no process runs. */
+async function storeOperation(name: string, stage: 'Accepting' | 'Dropping'): Promise<AsyncDisposable> {
+  const { spec, status } = anOperation({ stage });
+  await store.updateOperation(await store.createOperation({ name, spec }), { status });
+  return { [Symbol.asyncDispose]: async () => void (await store.deleteOperation(name)) };
+}
+
+describe('the local server', () => {
+  it('serves JSON and gRPC on one port', async () => {
+    const session = { user: 'operator', store: 'directory', version: '1.2.3' };
+
+    expect(await (await post('GetSession', {})).json()).toEqual(session);
+    expect(await apiClient(url, { token, grpc: true }).getSession({})).toMatchObject(session);
+  });
+
+  it.each([undefined, 'wrong'])('refuses every route with the token %s', async (given) => {
+    const codes = await callEveryRoute(apiClient(url, { token: given }), { cluster, name: 'x' });
+
+    expect(new Set(Object.values(codes))).toEqual(new Set(['Unauthenticated']));
+  });
+
+  it('refuses another Origin or Host', async () => {
+    expect((await post('GetSession', {}, { Origin: url })).status).toBe(200);
+    for (const Origin of ['http://127.0.0.1:1', 'null'])
+      expect((await post('GetSession', {}, { Origin })).status).toBe(403);
+    for (const Host of ['localhost.example.com', 'localhost:99999']) {
+      const [response] = await once(get(url, { headers: { Host } }), 'response');
+      expect(response.resume().statusCode).toBe(403);
+    }
+  });
+
+  it('serves the page under a strict policy, and no other file', async () => {
+    const response = await fetch(`${url}/clusters/-/lab`);
+    const [, nonce] = (await response.text()).split('"');
+
+    expect(response.headers.get('Content-Security-Policy')).toContain(
+      `frame-ancestors 'none'; script-src 'self'; style-src 'self' 'nonce-${nonce}';`,
+    );
+    expect(await (await fetch(url)).text()).not.toContain(nonce);
+    expect((await fetch(`${url}/lab/secrets.yaml`)).status).toBe(404);
+  });
+
+  it.each([
+    ['invalid_argument', 'unknown target "ectd"', { caTargets: ['ectd'] }],
+    ['invalid_argument', 'caTarget', { caTarget: ['etcd'] }],
+    ['invalid_argument', 'cannot rotate both', { caTargets: ['etcd'], keyTargets: ['service-account'] }],
+    ['not_found', 'cluster other not found', { cluster: 'other' }],
+    ['resource_exhausted', '65536', { cluster: 'x'.repeat(70_000) }],
+  ])('answers %s: %s', async (code, message, body) => {
+    expect(await (await post('CreateOperation', { cluster, ...body })).json()).toEqual({
+      code,
+      message: expect.stringContaining(message),
+    });
+    expect(await store.listOperations()).toEqual([]);
+  });
+
+  it('limits open streams, and frees the slots of clients that leave', async () => {
+    await using _operation = await storeOperation('watched', 'Accepting');
+    const [first, second] = [new AbortController(), new AbortController()];
+    const watch = ({ signal }: AbortController) =>
+      api.watchOperation({ cluster, name: 'watched' }, { signal })[Symbol.asyncIterator]().next();
+    await Promise.all(Array.from({ length: 16 }, () => watch(first)));
+
+    await expect(watch(second)).rejects.toThrow('Too many open streams: the limit is 16 per user');
+    first.abort();
+    await expect.poll(async () => (await watch(second)).value.operation.state, PATIENT).toBe('Stopped');
+    second.abort();
+  });
+});
+
+describe('operations over the API', () => {
+  it('spells out the default targets in a plan', async () => {
+    const { caTargets, plan } = await api.planOperation({ cluster });
+
+    expect(caTargets).toEqual(['talos', 'kubernetes']);
+    expect(plan).toMatchObject({ maxReboots: 0, pointOfNoReturn: { stage: 'Issuing' } });
+    expect(plan?.downtimeSeconds).toBeGreaterThan(0);
+  });
+
+  it('rotates a key and reports on it', async () => {
+    const request = { cluster, keyTargets: ['etcd-encryption'] };
+    expect(await api.planOperation(request)).toMatchObject({
+      caTargets: [],
+      keyTargets: ['etcd-encryption'],
+      plan: { blocker: '' },
+    });
+    const target = { cluster, name: (await api.createOperation(request)).operation?.name ?? '' };
+    await expect(api.getCredentials(target)).rejects.toThrow('does not replace the talosconfig');
+    await expect.poll(() => store.lockOwner(), PATIENT).toBeUndefined();
+
+    const { report } = JSON.parse((await api.getReport(target)).json);
+    const { materials } = (await api.getCluster({ cluster })).cluster ?? {};
+    await api.deleteOperation(target);
+
+    const fingerprint = expect.stringMatching(/^[0-9a-f]{64}$/);
+    expect(report.replaced).toEqual([{ target: 'etcd-encryption', old: fingerprint, new: fingerprint }]);
+    expect(report.replaced[0].old).not.toBe(report.replaced[0].new);
+    expect(report.objectsRewritten).toBeGreaterThan(0);
+    expect(report.checks).not.toEqual([]);
+    expect(materials?.[4]).toMatchObject({ fingerprint: report.replaced[0].new, createdAt: expect.anything() });
+  });
+
+  it('refuses a late delete with the stage', async () => {
+    await using _operation = await storeOperation('late', 'Dropping');
+
+    const error = ConnectError.from(
+      await api.deleteOperation({ cluster, name: 'late' }).catch((cause: unknown) => cause),
+    );
+
+    expect(error.code).toBe(Code.FailedPrecondition);
+    expect(error.findDetails(PointOfNoReturnSchema)).toMatchObject([{ stage: 'Dropping' }]);
+  });
+
+  it('refuses credentials before the nodes trust them', async () => {
+    await using _operation = await storeOperation('early', 'Accepting');
+
+    await expect(api.getCredentials({ cluster, name: 'early' })).rejects.toThrow(
+      'in stage Accepting, not AwaitingCredentials',
+    );
+    await expect(api.acknowledgeCredentials({ cluster, name: 'early' })).rejects.toThrow('in stage Accepting');
+  });
+
+  it('starts one of two concurrent requests, guards its hand-off and abandons it', async () => {
+    const secrets = await readFile(join(store.directory, 'secrets.yaml'), 'utf8');
+    const started = await Promise.allSettled([1, 2].map(() => api.createOperation({ cluster, caTargets: ['talos'] })));
+    expect(started.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
+    const target = { cluster, name: (await api.listOperations({ cluster })).operations[0]?.name ?? '' };
+    await expect.poll(async () => (await api.getOperation(target)).operation?.state, PATIENT).toBe('ActionRequired');
+
+    await expect(api.acknowledgeCredentials({ ...target, handoffToken: 'talos=0' })).rejects.toThrow('does not belong');
+    const audit = vi.spyOn(store, 'appendAudit').mockRejectedValue(new Error('disk full'));
+    await expect(api.getCredentials(target)).rejects.toMatchObject({ code: Code.Internal });
+    audit.mockRestore();
+    const record = await readFile(join(store.directory, 'rotation.yaml'), 'utf8');
+    const keys = [...(secrets + record).matchAll(/(?:key|secret): (\S{40,})/g)].map(([, key]) => key ?? '');
+    expect(keys.length).toBeGreaterThanOrEqual(7);
+    for (const reply of await Promise.all([
+      post('GetCredentials', target),
+      post('GetOperation', target),
+      post('GetCluster', { cluster }),
+    ])) {
+      const text = await reply.text();
+      expect([reply.status, text.includes('PRIVATE KEY'), keys.some((key) => text.includes(key))]).toEqual([
+        200,
+        false,
+        false,
+      ]);
+    }
+
+    await api.deleteOperation(target);
+    await expect.poll(() => store.lockOwner(), PATIENT).toBeUndefined();
+    expect(await store.listOperations()).toEqual([]);
+    expect(await readFile(join(store.directory, 'secrets.yaml'), 'utf8')).toBe(secrets);
+  });
+});

@@ -1,0 +1,97 @@
+import { join } from 'node:path';
+import axe from 'axe-core';
+import { type Browser, chromium, type Page } from 'playwright-core';
+import { findProgram } from '../../support/programs.ts';
+
+const WIDE = { width: 1360, height: 900 };
+const NARROW = { width: 390, height: 800 };
+
+/** Chromium from the PATH. It resolves no host name, so it can reach nothing but loopback. */
+export function launchBrowser(): Promise<Browser> {
+  const executablePath = findProgram('chromium');
+  if (executablePath === undefined) throw new Error('needs chromium on the PATH');
+  const quiet = ['gpu', 'quic', 'background-networking', 'component-update', 'sync'].map((name) => `--disable-${name}`);
+  return chromium.launch({
+    executablePath,
+    args: [...quiet, '--no-first-run', '--no-proxy-server', '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'],
+  });
+}
+
+export interface Tab extends AsyncDisposable {
+  readonly page: Page;
+  /** Script errors, CSP violations, requests to other hosts, and whatever `inspect` found. */
+  readonly problems: readonly string[];
+  press(button: string): Promise<void>;
+  /** Presses a button, then the button of the same name in the dialog that opens. */
+  confirm(button: string): Promise<void>;
+  see(text: string | RegExp): Promise<void>;
+  /** Presses a button and resolves with the path of the download. */
+  download(button: string): Promise<string>;
+  /** Runs axe in both themes and on a narrow screen. Saves screenshots if ICHOR_SCREENSHOTS names a directory. */
+  inspect(name: string): Promise<void>;
+}
+
+/** Opens a URL with an empty cache and storage. */
+export async function openTab(browser: Browser, url: string): Promise<Tab> {
+  const page = await browser.newPage({
+    viewport: WIDE,
+    ignoreHTTPSErrors: true,
+    reducedMotion: 'reduce',
+    locale: 'en-US',
+  });
+  const problems: string[] = [];
+  page.setDefaultTimeout(120_000);
+  page.on('pageerror', (error) => problems.push(error.message));
+  page.on('console', (message) => {
+    if (/Content Security Policy|Trusted/.test(message.text())) problems.push(message.text());
+  });
+  page.on('request', (request) => {
+    if (new URL(request.url()).origin !== new URL(url).origin) problems.push(`request to ${request.url()}`);
+  });
+  await page.goto(url);
+  const press = (name: string): Promise<void> => page.getByRole('button', { name, exact: true }).click();
+  return {
+    page,
+    problems,
+    press,
+    async confirm(name) {
+      await press(name);
+      await page.getByRole('alertdialog').getByRole('button', { name }).click();
+    },
+    see: (text) =>
+      page
+        .getByText(text)
+        .first()
+        .waitFor()
+        .catch(async (cause: unknown) => {
+          throw new Error(`the page does not show ${text}:\n${await page.textContent('body')}`, { cause });
+        }),
+    async download(name) {
+      const [download] = await Promise.all([page.waitForEvent('download'), press(name)]);
+      return download.path();
+    },
+    async inspect(name) {
+      problems.push(...(await inspect(page, name)));
+    },
+    [Symbol.asyncDispose]: () => page.close(),
+  };
+}
+
+const FIND_PROBLEMS = `axe.run({ resultTypes: ['violations'], preload: false }).then(({ violations }) => [
+  ...violations.map(({ id, nodes }) => id + ' at ' + nodes[0].html),
+  ...(document.documentElement.scrollWidth > innerWidth ? ['scrolls sideways'] : []),
+])`;
+
+async function inspect(page: Page, name: string): Promise<string[]> {
+  const problems: string[] = [];
+  const directory = process.env.ICHOR_SCREENSHOTS;
+  if (await page.evaluate('typeof axe === "undefined"')) await page.evaluate(axe.source);
+  for (const look of ['narrow', 'dark', 'light']) {
+    await page.setViewportSize(look === 'narrow' ? NARROW : WIDE);
+    await page.emulateMedia({ colorScheme: look === 'dark' ? 'dark' : 'light' });
+    if (directory)
+      await page.screenshot({ path: join(directory, `${name}-${look}.png`), fullPage: true, caret: 'initial' });
+    problems.push(...(await page.evaluate<string[]>(FIND_PROBLEMS)).map((problem) => `${name} (${look}): ${problem}`));
+  }
+  return problems;
+}

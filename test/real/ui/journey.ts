@@ -1,0 +1,83 @@
+import { readFile } from 'node:fs/promises';
+import { expect } from 'vitest';
+import type { Lab } from '../../../internal/lab/lab.ts';
+import { createKubeClient, fromKubeconfig, listNodes } from '../../../pkg/kube/index.ts';
+import { runInProcess } from '../../builders/cli.ts';
+import type { Tab } from './browser.ts';
+
+export const LAB = { controlPlanes: 1, workers: 1, bootSeconds: 1, talosVersion: '1.14.1' };
+
+/** From the list of clusters to a rotation of the default CAs that waits for the hand-off. */
+export async function planAndStart(tab: Tab): Promise<void> {
+  const { page } = tab;
+  await tab.see('In sync');
+  await page.getByRole('link', { name: 'lab', exact: true }).press('Enter');
+  await page.getByRole('button', { name: 'Rotate' }).press('Enter');
+  const boxes = page.getByRole('group', { name: 'Targets' }).getByRole('checkbox');
+  expect(await Promise.all([0, 1, 2, 3].map((index) => boxes.nth(index).isChecked()))).toEqual([
+    true,
+    true,
+    false,
+    false,
+  ]);
+  await tab.inspect('start');
+  await page.getByRole('button', { name: 'Review plan' }).press('Enter');
+  await tab.see('Your credentials will be replaced');
+  await tab.see('You can abandon the rotation until Issuing starts');
+  await tab.inspect('plan');
+  await tab.press('Start rotation');
+  await tab.see('Action required');
+}
+
+/** From the hand-off to a verified report. `selection` holds the CLI options that select the cluster. */
+export async function finish(
+  tab: Tab,
+  lab: Lab,
+  { selection, user }: { selection: string[]; user: string },
+): Promise<void> {
+  const { page } = tab;
+  expect(await readFile(await tab.download('Download talosconfig'), 'utf8')).toContain('contexts:');
+  expect(await page.getByRole('button', { name: 'Continue rotation' }).count()).toBe(0);
+  const kubeconfig = await readFile(await tab.download('Download kubeconfig'), 'utf8');
+  await tab.inspect('handoff');
+  await tab.confirm('Continue rotation');
+  await page.locator('[aria-current=step]', { hasText: /Issuing|Dropping/ }).waitFor();
+
+  lab.break('power-loss', 'w1');
+  await page.getByRole('row', { name: /w1.*Unreachable/ }).waitFor();
+  expect(await page.getByRole('status').first().textContent()).toMatch(/w1[\s\S]*(power|running)/i);
+  await tab.confirm('Abandon');
+  await page
+    .getByRole('alert')
+    .getByText(/Issuing|Dropping/)
+    .waitFor();
+  lab.mend();
+  await tab.inspect('refused');
+  await tab.press('Cancel');
+
+  await tab.see('Report (JSON)');
+  await tab.inspect('completed');
+  const [json, html] = [await tab.download('Report (JSON)'), await tab.download('Report (HTML)')];
+  for (const file of [json, html]) {
+    expect(await runInProcess(['operation', 'report', '--verify', file, ...selection])).toMatchObject({
+      code: 0,
+      stderr: '',
+    });
+  }
+  const { report } = JSON.parse(await readFile(json, 'utf8'));
+  expect(report.requestedBy).toContain(user);
+  expect(report.signedBy.fingerprint).toBe(report.replaced[0].new);
+  // apid and kubelet on both nodes; trustd and kube-apiserver on the control plane.
+  expect(report.rejected).toHaveLength(6);
+  expect(report.userActions).toContainEqual({
+    time: expect.any(String),
+    message: `${report.requestedBy} downloaded admin credentials`,
+  });
+  const client = createKubeClient(await fromKubeconfig(kubeconfig, { where: 'the download' }));
+  expect(await listNodes(client).finally(() => client.close())).toHaveLength(2);
+
+  await page.route('**/report.html', (route) => route.fulfill({ path: html, contentType: 'text/html' }));
+  await page.goto(new URL('/report.html', page.url()).href);
+  await tab.inspect('report');
+  expect(tab.problems).toEqual([]);
+}
