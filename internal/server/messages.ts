@@ -54,6 +54,8 @@ export function operationMessage(
     createdAt: timestampOf(metadata.creationTimestamp),
     completedAt: timestampOf(status.completedAt),
     stages: stageProgressOf(operation),
+    staleWorkloads: status.caRotation.staleWorkloads?.owners ?? [],
+    staleWorkloadCount: status.caRotation.staleWorkloads?.total ?? 0,
     etcdRestarted: status.caRotation.etcdRestarted,
     rewrite: rewrite && { rewritten: rewrite.done, total: rewrite.total },
     replacements: replacementsOf(operation).map((each) => ({

@@ -30,11 +30,28 @@ export function span(ms: number): string {
 /** `AwaitingCredentials` as `Awaiting credentials`. */
 export function words(code: string): string {
   return code.replaceAll(
-    /(?<=[a-z])([A-Z][a-z]|[A-Z])/g,
+    /(?<=.)[A-Z][a-z]|(?<=[a-z])[A-Z]/g,
     (start) => ` ${start.length === 2 ? start.toLowerCase() : start}`,
   );
 }
 
 export function roleTitle(role: string): string {
   return role === 'controlplane' ? 'Control plane' : role === 'worker' ? 'Worker' : '';
+}
+
+/** Reason codes are stable, and these do not read well as words. */
+const REASON_TITLES: Readonly<Record<string, string>> = {
+  MachineUnknown: 'Node unreachable',
+  KubernetesUnknown: 'Kubernetes API unreachable',
+  ApiServerNotReady: 'API server not ready',
+  EtcdNotWhole: 'etcd is unhealthy',
+  NotQuiescent: 'Waiting for a lost call to expire',
+  ProvingMachine: 'Verifying node',
+  ProvingRefusal: 'Testing the old credentials',
+  RebootingEtcd: 'Rebooting control plane',
+  StageProved: 'Stage verified',
+};
+
+export function reasonTitle(reason: string): string {
+  return REASON_TITLES[reason] ?? words(reason);
 }

@@ -11,7 +11,7 @@ export const CAS: readonly Target[] = [
   {
     name: 'kubernetes-aggregator',
     title: 'Aggregator CA',
-    description: 'Used by extension API servers such as metrics-server.',
+    description: 'Used by extension API servers.',
   },
 ];
 

@@ -56,6 +56,7 @@ export async function finish(
   await tab.press('Cancel');
 
   await tab.see('Report (JSON)');
+  await tab.see('Ichor did not restart');
   await tab.inspect('completed');
   const [json, html] = [await tab.download('Report (JSON)'), await tab.download('Report (HTML)')];
   for (const file of [json, html]) {

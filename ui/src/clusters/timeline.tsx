@@ -69,7 +69,7 @@ function Lifetime({ material, axis, isDetailed }: { material: Material; axis: Ax
     <li className={`lifetime ${tone ?? 'info'}`}>
       <span className="name">
         {targetTitle(material.target)}
-        {isDetailed && (
+        {isDetailed && material.fingerprint !== '' && (
           <code className="muted" title={material.fingerprint}>
             {material.fingerprint.slice(0, 16)}
           </code>

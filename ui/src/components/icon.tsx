@@ -16,7 +16,7 @@ const PATHS = {
   rotate: 'M16.5 12a6.8 6.8 0 1 1-.4-5M16.5 2.5V7H12',
   lock: 'M4.5 9h11v8h-11zM7 9V6a3 3 0 0 1 6 0v3',
   server: 'M3 3.5h14v5H3zM3 11.5h14v5H3zM6 6h.1M6 14h.1',
-  theme: `${RING}M10 2.5v15M10 7l3.5-3.5M10 12.5l6.3-6.3M10 17.5l7.5-7.5`,
+  theme: 'M17 12A7.5 7.5 0 1 1 8 3a6.5 6.5 0 0 0 9 9z',
 } as const;
 
 export type IconName = keyof typeof PATHS;

@@ -5,10 +5,10 @@ import { Link } from 'react-aria-components';
 import type { Operation } from '../../../proto/generated/ichor/v1/operation_pb.ts';
 import { api, type OperationRef } from '../api/client.ts';
 import { useAction, useStream } from '../api/hooks.ts';
-import { Failure, lookOf, Notice, StateBadge } from '../components/feedback.tsx';
+import { Failure, Lines, lookOf, Notice, StateBadge } from '../components/feedback.tsx';
 import { Empty, Page } from '../components/layout.tsx';
 import { Loaded } from '../components/loaded.tsx';
-import { dateTime, span, words } from '../format.ts';
+import { count, dateTime, reasonTitle, span } from '../format.ts';
 import { clusterPath } from '../routes.ts';
 import { hasHandoff } from '../targets.ts';
 import { Actions } from './actions.tsx';
@@ -64,7 +64,7 @@ function Progress({ operation }: { operation: Operation }): ReactNode {
     <>
       <Stepper operation={operation} />
       <div role="status">
-        <Notice {...lookOf(state)} title={words(reason)}>
+        <Notice {...lookOf(state)} title={reasonTitle(reason)}>
           <p>{message}</p>
           {state !== 'Completed' && reason !== 'AwaitingCredentials' && <p className="muted">{advice}</p>}
         </Notice>
@@ -74,6 +74,12 @@ function Progress({ operation }: { operation: Operation }): ReactNode {
         <div className="stack">
           {operation.rewrite && <Rewrite progress={operation.rewrite} />}
           <NodeGrid operation={operation} />
+          {operation.staleWorkloadCount > 0 && (
+            <Notice tone="warning" title={`Ichor did not restart ${count(operation.staleWorkloadCount, 'workload')}`}>
+              <p>A pod that read the Kubernetes CA only at start needs a restart to trust the new one.</p>
+              <Lines lines={operation.staleWorkloads} />
+            </Notice>
+          )}
           <Replacements operation={operation} />
           {hasHandoff(operation.stages) && stage !== 'AwaitingCredentials' && state !== 'Abandoning' && (
             <Credentials operation={operation} />

@@ -5,7 +5,7 @@ import { lookOf } from '../components/feedback.tsx';
 import { Icon } from '../components/icon.tsx';
 import { Card } from '../components/layout.tsx';
 import { Paged } from '../components/paged.tsx';
-import { count, dateTime, timeOfDay, words } from '../format.ts';
+import { count, dateTime, reasonTitle, timeOfDay, words } from '../format.ts';
 import { targetTitle } from '../targets.ts';
 
 export function Stepper({ operation }: { operation: Operation }): ReactNode {
@@ -113,7 +113,7 @@ export function History({ entries }: { entries: readonly HistoryEntry[] }): Reac
             {page.map(({ time, stage, reason, message }) => (
               <li key={`${time?.seconds} ${time?.nanos} ${stage} ${message}`}>
                 <div>
-                  <strong>{words(reason)}</strong>
+                  <strong>{reasonTitle(reason)}</strong>
                   <span className="muted" title={dateTime(time)}>
                     {timeOfDay(time)}
                   </span>

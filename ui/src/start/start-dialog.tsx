@@ -137,14 +137,16 @@ function Review({ request, response, onBack }: Reviewed & { onBack: () => void }
         <p className="muted">{targetList(response)}</p>
       </div>
       {response.plan && <PlanView plan={response.plan} />}
-      <Failure error={action.error} />
-      <div className="row end">
-        <Button className="button" onPress={onBack}>
-          Back
-        </Button>
-        <ActionButton action={action} work={start} variant="primary" isDisabled={response.plan?.blocker !== ''}>
-          Start rotation
-        </ActionButton>
+      <div className="stack modal-foot">
+        <Failure error={action.error} />
+        <div className="row end">
+          <Button className="button" onPress={onBack}>
+            Back
+          </Button>
+          <ActionButton action={action} work={start} variant="primary" isDisabled={response.plan?.blocker !== ''}>
+            Start rotation
+          </ActionButton>
+        </div>
       </div>
     </>
   );
