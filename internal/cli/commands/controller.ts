@@ -14,6 +14,9 @@ export const controller: Command = {
     { flags: '--context <name>', summary: 'kubeconfig context to use' },
     { flags: '-n, --namespace <name>', summary: 'watch only this namespace (default: all)' },
     { flags: '--listen <address>', summary: 'address for /metrics, /healthz and /readyz', default: ':8080' },
+    { flags: '--ui-address <address>', summary: 'serve the web UI and its API on this address (default: off)' },
+    { flags: '--ui-tls-cert <file>', summary: 'TLS certificate of the web UI', completes: 'file' },
+    { flags: '--ui-tls-key <file>', summary: 'TLS private key of the web UI', completes: 'file' },
     {
       flags: '--log-level <level>',
       summary: 'least severe level to log',

@@ -9,12 +9,14 @@ import { createStreamLogger } from '../../telemetry/stream-logger.ts';
 import { CliError } from '../cli-error.ts';
 import { type Invocation, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
+import { serveControllerUi, uiAddressOf } from '../ui/controller.ts';
 import { controllerFlags } from './flags.ts';
 
 /** `ichor controller`: runs until SIGTERM or SIGINT. */
 export async function runController({ options, environment }: Invocation): Promise<ExitName> {
   const { env, clock, workingDirectory, interrupted, version } = environment;
   const { listen, ...flags } = controllerFlags(options);
+  const uiAddress = uiAddressOf(options);
   const log = createStreamLogger(environment.stderr, text(options, 'logLevel') ?? 'info');
   using management = await connectManagement({
     kubeconfig: text(options, 'kubeconfig'),
@@ -34,6 +36,7 @@ export async function runController({ options, environment }: Invocation): Promi
   using probes = await serveProbes(controller, listen).catch((error: Error) => {
     throw new CliError('usage', `--listen: ${error.message}`, 'Choose a free address.', error);
   });
+  await using _ui = uiAddress && (await serveControllerUi(controller.context, uiAddress, version));
   log.info('controller started', {
     version,
     server: management.client.server,

@@ -63,12 +63,12 @@ describe('readRequest', () => {
 
 describe('settingsOf', () => {
   it('shortens both settles, and nothing else', () => {
-    const { aggregatorSettleMs, authenticationWatchMs, ...others } = settingsOf(
+    const { aggregatorSettleMs, authenticationWatchMs, tokenWaitLimitMs, ...others } = settingsOf(
       readRequest({ settle: '2s' }, '/home/me'),
     );
     const { aggregatorSettleMs: _one, authenticationWatchMs: _two, ...usual } = settingsOf(readRequest({}, '/home/me'));
 
-    assert.deepEqual([aggregatorSettleMs, authenticationWatchMs], [2_000, 2_000]);
+    assert.deepEqual([aggregatorSettleMs, authenticationWatchMs, tokenWaitLimitMs], [2_000, 2_000, 2_000]);
     assert.deepEqual(others, usual);
   });
 

@@ -16,7 +16,8 @@ export async function startReplica(
   flags: readonly string[] = [],
   env: Readonly<Record<string, string>> = {},
 ): Promise<Replica> {
-  const args = [await builtIchor(), 'controller', '--kubeconfig', kubeconfig, '--listen', '127.0.0.1:0', ...flags];
+  const program = await builtIchor({ withUi: flags.some((flag) => flag.startsWith('--ui-')) });
+  const args = [program, 'controller', '--kubeconfig', kubeconfig, '--listen', '127.0.0.1:0', ...flags];
   const child = spawn(process.execPath, args, { env: { ...process.env, ...env }, stdio: ['ignore', 'ignore', 'pipe'] });
   const kill = (): boolean => child.kill('SIGKILL');
   process.once('exit', kill);

@@ -1,0 +1,190 @@
+import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import type {
+  OperationResource,
+  ResourceCondition,
+  RotationPolicy,
+  TalosCluster,
+  TalosMachine,
+} from '../../../api/v1alpha1/resources/index.ts';
+import { StoreError } from '../../store/index.ts';
+import { type Management, type ObjectName, openKubernetesStore, parseOperation } from '../../store/kubernetes/index.ts';
+import { OperationError } from '../error.ts';
+import { approveRevision, getPolicy, pendingApproval } from '../policy/approve.ts';
+import {
+  activeOperationOf,
+  type ClusterOverview,
+  type Fleet,
+  type FleetCluster,
+  keyMaterials,
+  type NodeOverview,
+} from './fleet.ts';
+
+/** A watched copy of all objects of one type. */
+interface Cache<T> {
+  get(name: ObjectName): T | undefined;
+  list(): readonly T[];
+  ofCluster(cluster: ObjectName): readonly T[];
+  readonly synced: Promise<void>;
+}
+
+export interface KubernetesFleetOptions extends Pick<Fleet, 'namespace'> {
+  readonly management: Pick<Management, 'client'>;
+  readonly clusters: Cache<TalosCluster>;
+  readonly machines: Cache<TalosMachine>;
+  readonly operations: Cache<OperationResource>;
+  readonly policies: Cache<RotationPolicy>;
+}
+
+/** The registered clusters. Views come from the controller's caches, so they cost the API server and the nodes nothing. */
+export function createKubernetesFleet(options: KubernetesFleetOptions): Fleet {
+  const { clusters, machines, operations, policies } = options;
+  const synced = Promise.all([clusters.synced, machines.synced, operations.synced]);
+  const parsed = new WeakMap<OperationResource, TalosOperation[]>();
+
+  function operationsOf(cluster: ObjectName): TalosOperation[] {
+    return operations.ofCluster(cluster).flatMap((resource) => {
+      const valid = parsed.get(resource) ?? parseIfValid(resource);
+      parsed.set(resource, valid);
+      return valid;
+    });
+  }
+
+  return {
+    kind: 'kubernetes',
+    namespace: options.namespace,
+    async list(namespace) {
+      await synced;
+      const schedules = schedulesOf(policies.list());
+      return clusters
+        .list()
+        .filter(({ metadata }) => namespace === '' || metadata.namespace === namespace)
+        .map((cluster) => overviewOf(cluster, operationsOf(cluster.metadata), schedules))
+        .sort((a, b) => compare(a.namespace, b.namespace) || compare(a.name, b.name));
+    },
+    async open({ namespace, cluster: name }) {
+      await synced;
+      const cluster = clusters.get({ namespace, name });
+      if (cluster === undefined) throw new OperationError('not-found', `TalosCluster ${namespace}/${name} not found`);
+      return openCluster(options, cluster, () => operationsOf(cluster.metadata));
+    },
+  };
+}
+
+function openCluster(
+  { management, machines, policies }: KubernetesFleetOptions,
+  resource: TalosCluster,
+  operations: () => TalosOperation[],
+): FleetCluster {
+  const { namespace, name } = resource.metadata;
+  const store = openKubernetesStore(management, { namespace, name });
+  return {
+    namespace,
+    cluster: name,
+    store,
+    bundleSecret: resource.spec.bundleSecretRef.name,
+    overview: async () => overviewOf(resource, operations(), schedulesOf(policies.list())),
+    nodes: async () =>
+      machines
+        .ofCluster({ namespace, name })
+        .map(nodeOf)
+        .sort((a, b) => compare(a.role, b.role) || compare(a.name, b.name)),
+    async peek(wanted) {
+      // A new operation may not be in the cache yet.
+      const found =
+        operations().find(({ metadata }) => metadata.name === wanted) ?? (await store.readOperation(wanted));
+      if (found === undefined)
+        throw new OperationError('not-found', `operation ${wanted} of cluster ${name} not found`);
+      return found;
+    },
+    // The controller runs every operation that exists.
+    stop: async () => undefined,
+    start: (create) => create(),
+    resume: () => Promise.resolve(),
+    async approve(policy, revision) {
+      const at = { namespace, name: policy };
+      if (pendingApproval(await getPolicy(management.client, at))?.name !== name) {
+        throw new OperationError(
+          'refused',
+          `policy ${policy} has no revision that waits for approval on cluster ${name}`,
+        );
+      }
+      await approveRevision(management.client, at, { revision });
+    },
+  };
+}
+
+const { compare } = new Intl.Collator('en', { numeric: true });
+
+/** One invalid object must not hide the rest of the fleet. The controller reports it in its status. */
+function parseIfValid(resource: OperationResource): TalosOperation[] {
+  try {
+    return [parseOperation(resource)];
+  } catch (error) {
+    if (error instanceof StoreError) return [];
+    throw error;
+  }
+}
+
+type Schedule = Pick<ClusterOverview, 'nextRunAt' | 'pendingApprovals'>;
+
+/** By `namespace/name` of the cluster. */
+function schedulesOf(policies: readonly RotationPolicy[]): Map<string, Schedule> {
+  const schedules = new Map<string, Schedule>();
+  for (const policy of policies) {
+    const { namespace, name } = policy.metadata;
+    const pending = pendingApproval(policy);
+    for (const entry of policy.status?.clusters ?? []) {
+      const { nextRunAt, pendingApprovals = [] } = schedules.get(`${namespace}/${entry.name}`) ?? {};
+      const { pair, message, current } = entry;
+      const approvals =
+        entry === pending && pair ? [{ name, revision: pair.revision, message, approvesAt: current?.approveAt }] : [];
+      schedules.set(`${namespace}/${entry.name}`, {
+        nextRunAt: [nextRunAt, entry.nextRun].sort()[0],
+        pendingApprovals: [...pendingApprovals, ...approvals],
+      });
+    }
+  }
+  return schedules;
+}
+
+function overviewOf(
+  { metadata: { namespace, name }, status }: TalosCluster,
+  operations: readonly TalosOperation[],
+  schedules: Map<string, Schedule>,
+): ClusterOverview {
+  const holding = (wanted: string) =>
+    (status?.conditions ?? []).filter((each) => each.type === wanted && each.status === 'True');
+  const cas = (status?.certificates ?? []).map((ca) => ({
+    target: ca.name,
+    fingerprint: ca.fingerprint,
+    createdAt: ca.notBefore,
+    expiresAt: ca.notAfter,
+  }));
+  return {
+    namespace,
+    name,
+    materials: cas.length === 0 ? [] : [...cas, ...keyMaterials(operations)],
+    checkedAt: status?.observedAt,
+    drift: holding('Drifted').map(({ message }) => message),
+    // The active operation is shown separately, and is no fault.
+    problem: problemIn(status?.conditions.filter(({ reason }) => !reason.endsWith('RotationInProgress'))),
+    backupStale: holding('BundleBackupStale').length > 0,
+    activeOperation: activeOperationOf(operations),
+    ...(schedules.get(`${namespace}/${name}`) ?? { pendingApprovals: [] }),
+  };
+}
+
+function nodeOf({ spec, status }: TalosMachine): NodeOverview {
+  const { role = '', address = '', talosVersion = '' } = status ?? {};
+  return {
+    name: spec.hostname,
+    role,
+    address,
+    talosVersion,
+    problem: status ? problemIn(status.conditions) : 'Not checked yet',
+  };
+}
+
+function problemIn(conditions: readonly ResourceCondition[] = []): string {
+  return conditions.find(({ type, status }) => type === 'Ready' && status !== 'True')?.message ?? '';
+}

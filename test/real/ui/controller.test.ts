@@ -1,0 +1,201 @@
+import type { Browser } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { APPROVE_ANNOTATION, ROTATION_POLICY } from '../../../api/v1alpha1/resources/index.ts';
+import { getPolicy } from '../../../internal/operations/policy/approve.ts';
+import { openKubernetesStore } from '../../../internal/store/kubernetes/index.ts';
+import { anOperation } from '../../builders/rotation.ts';
+import { apiClient, callEveryRoute } from '../../support/api-client.ts';
+import { describeReal } from '../../support/real.ts';
+import { eventually, startManagedLab } from '../controller/managed-lab.ts';
+import { MANAGEMENT_TOOLS, type ManagementCluster, startManagementCluster } from '../controller/management.ts';
+import { startReplica } from '../controller/replica.ts';
+import { launchBrowser, openTab, type Tab } from './browser.ts';
+import { finish, planAndStart } from './journey.ts';
+import {
+  createCluster,
+  createMachine,
+  createUser,
+  createWithStatus,
+  inDays,
+  OPERATOR,
+  secretReader,
+  serveObjects,
+  VIEWER,
+  writeTlsFiles,
+} from './kubernetes.ts';
+
+const READS = [
+  'getSession',
+  'listClusters',
+  'getCluster',
+  'getOperation',
+  'listOperations',
+  'watchOperation',
+  'getReport',
+];
+const WRITES = [
+  'planOperation',
+  'createOperation',
+  'pauseOperation',
+  'continueOperation',
+  'deleteOperation',
+  'acknowledgeCredentials',
+  'approveKeyRevision',
+];
+const MARKUP = '<b>w1</b> has <i>another</i> etcd CA';
+
+async function enter({ page }: Tab, field: string, value: string): Promise<void> {
+  await page.getByLabel(field, { exact: true }).fill(value);
+  await page.keyboard.press('Enter');
+}
+
+/** Three clusters: one with a pending approval, one that is rewriting, and one with an expiring CA. */
+async function createFleet({ client }: ManagementCluster, namespace: string): Promise<void> {
+  const [prod, staging] = [
+    { namespace, name: 'prod' },
+    { namespace, name: 'staging' },
+  ];
+  await createCluster(client, prod, { ageDays: 900, holding: { Drifted: MARKUP, BundleBackupStale: 'stale' } });
+  await createCluster(client, staging);
+  await createCluster(client, { namespace, name: 'edge' }, { ageDays: 3_620 });
+  for (const cluster of [prod, staging]) for (const node of ['cp1', 'w1']) await createMachine(client, cluster, node);
+  const pair = { role: 'Active', revision: 4, phase: 'WaitingApproval', checkValue: 'abc123', standby: 'Prepared' };
+  const waiting = { state: 'Waiting', reason: 'WaitingApproval', message: 'the Standby is prepared', pair };
+  await createWithStatus(
+    client,
+    ROTATION_POLICY,
+    { namespace, name: 'pair' },
+    {
+      spec: { clusters: { names: ['prod'] }, etcdEncryption: {} },
+      status: {
+        clusters: [
+          { name: 'prod', ...waiting, adoptedAt: inDays(-30), nextRun: inDays(3), revision: 3, runs: 4, lastRuns: [] },
+        ],
+      },
+    },
+  );
+  const store = openKubernetesStore({ client }, staging);
+  const created = await store.createOperation({
+    name: 'keys',
+    spec: { ...anOperation().spec, type: 'KeyRotation', caRotation: undefined },
+  });
+  const rewrite = { step: 'Promote' as const, round: 1, total: 2_000, done: 1_250, failed: [] };
+  const keyRotation = { targets: ['etcd-encryption' as const], applied: [], inFlight: [], history: [], rewrite };
+  await store.updateOperation(created, {
+    status: { ...created.status, phase: 'InProgress', stage: 'Rewriting', message: MARKUP, keyRotation },
+  });
+}
+
+describeReal("the controller's web UI", { tools: MANAGEMENT_TOOLS, programs: ['chromium'] }, () => {
+  const stack = new AsyncDisposableStack();
+  let server: ManagementCluster;
+  let browser: Browser;
+  beforeAll(async () => {
+    server = stack.use(await startManagementCluster());
+    browser = stack.use(await launchBrowser());
+  });
+  afterAll(() => stack.disposeAsync());
+
+  it('rotates a lab in Chromium', { timeout: 600_000 }, async () => {
+    await using managed = await startManagedLab(server);
+    const { namespace } = managed.store;
+    const token = await createUser(server.client, { namespace, name: 'admin' }, [
+      ...OPERATOR,
+      secretReader('lab-bundle'),
+    ]);
+    const { certFile, keyFile } = await writeTlsFiles(server.plane.directory);
+    const flags = ['--ui-address=127.0.0.1:0', `--ui-tls-cert=${certFile}`, `--ui-tls-key=${keyFile}`];
+    await using replica = await startReplica(server.kubeconfig, ['-n', namespace, '--settle=1s', ...flags]);
+    await using tab = await openTab(browser, `https://127.0.0.1:${/"uiPort":(\d+)/.exec(replica.log())?.[1]}`);
+
+    await enter(tab, 'Token', token);
+    await planAndStart(tab);
+    await finish(tab, managed.lab, {
+      selection: ['--kubeconfig', server.kubeconfig, '-n', namespace],
+      user: `system:serviceaccount:${namespace}:admin`,
+    });
+
+    expect(replica.log()).toContain('user downloaded admin credentials');
+    expect(replica.log()).not.toContain(token);
+  });
+
+  describe('on stored objects', () => {
+    let ui: { url: string; ca: string };
+    let namespace: string;
+    beforeAll(async () => {
+      namespace = await server.newNamespace();
+      await createFleet(server, namespace);
+      ui = stack.use(await serveObjects(server));
+    });
+    const callAs = (token: string | undefined) =>
+      callEveryRoute(apiClient(ui.url, { token, ca: ui.ca, grpc: true }), {
+        namespace,
+        cluster: 'edge',
+        name: 'absent',
+      });
+
+    it.each([undefined, 'wrong'])('refuses every route with the token %s', async (token) => {
+      expect(new Set(Object.values(await callAs(token)))).toEqual(new Set(['Unauthenticated']));
+    });
+
+    it.each([
+      ['viewer', VIEWER, READS],
+      ['operator', [...OPERATOR, secretReader('prod-bundle')], [...READS, ...WRITES]],
+      ['admin', [...OPERATOR, secretReader('edge-bundle')], [...READS, ...WRITES, 'getCredentials']],
+      ['outsider', [...OPERATOR, secretReader('edge-bundle')], ['getSession']],
+    ])('gives the %s exactly the routes that RBAC allows', async (name, rules, expected) => {
+      const home = name === 'outsider' ? await server.newNamespace() : namespace;
+      const token = await createUser(server.client, { namespace: home, name }, rules);
+
+      await eventually(async () => {
+        const admitted = Object.entries(await callAs(token)).filter(([, code]) => code !== 'PermissionDenied');
+        expect(admitted.map(([route]) => route).sort()).toEqual(expected.toSorted());
+        expect(admitted.filter(([, code]) => code !== 'OK' && code !== 'NotFound')).toEqual([]);
+      });
+    });
+
+    it('shows a user of another namespace none of these clusters', async () => {
+      const home = await server.newNamespace();
+      await using tab = await openTab(browser, ui.url);
+      await enter(tab, 'Token', 'wrong');
+      await tab.see('The token was rejected');
+      await tab.inspect('sign-in');
+      await enter(tab, 'Token', await createUser(server.client, { namespace: home, name: 'viewer' }, VIEWER));
+      await tab.see('Choose a namespace');
+      await enter(tab, 'Namespace', namespace);
+      await tab.see(`cannot list talosclusters in namespace ${namespace}`);
+      await enter(tab, 'Namespace', home);
+      await tab.see('No clusters');
+      await tab.inspect('empty');
+
+      expect(tab.problems).toEqual([]);
+    });
+
+    it('shows findings as text, approves a revision and follows a rewrite', async () => {
+      const token = await createUser(server.client, { namespace, name: 'approver' }, OPERATOR);
+      await using tab = await openTab(browser, `${ui.url}/#token=${token}`);
+      await enter(tab, 'Namespace', namespace);
+      for (const text of ['CA expires soon', 'Drift', 'Backup stale', 'Approval pending', 'Next run'])
+        await tab.see(text);
+      await tab.inspect('clusters');
+
+      await tab.page.getByRole('link', { name: 'prod' }).click();
+      await tab.see(MARKUP);
+      await tab.inspect('cluster');
+      await tab.confirm('Approve');
+      await eventually(async () =>
+        expect((await getPolicy(server.client, { namespace, name: 'pair' })).metadata.annotations).toEqual({
+          [APPROVE_ANNOTATION]: 'abc123',
+        }),
+      );
+
+      await tab.page.goBack();
+      await tab.page.getByRole('link', { name: 'View rotation' }).click();
+      await tab.see('1,250 of 2,000 objects');
+      await tab.see(MARKUP);
+      await tab.inspect('rewrite');
+      expect(await tab.page.getByText('credentials').count()).toBe(0);
+      expect(tab.problems).toEqual([]);
+    });
+  });
+});
