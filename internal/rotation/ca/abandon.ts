@@ -97,6 +97,7 @@ function takeBack(context: Context): Decision | undefined {
     goingDown(context) ??
     firstBlocker(TAKING_BACK, context) ??
     (to === 'Before' ? stillIssuing(context) : undefined) ??
+    (to === 'Before' && machine.role === 'worker' ? planeStillTrusting(context) : undefined) ??
     apiServerUnclear(context, machine);
   if (blocker !== undefined) {
     return patiently(context, { ...blocker, message: `taking the new CAs back: ${blocker.message}` });
@@ -194,6 +195,12 @@ function stillTrusting(context: Context): { readonly machine: KnownMachine; read
     }
   }
   return undefined;
+}
+
+/** A worker's apid copies its accepted CAs from a control plane when its config changes, and keeps them for hours. */
+function planeStillTrusting(context: Context): Blocker | undefined {
+  const found = stillTrusting(context);
+  return found?.machine.role === 'controlplane' ? found.blocker : undefined;
 }
 
 /** The machine that stands furthest on; control planes first among equals. */
