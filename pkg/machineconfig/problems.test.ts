@@ -108,7 +108,7 @@ describe('what speaks against rendering a control plane', () => {
     expect(problems(without + documentIn(list, 'KubeAPIServerCAConfig'))).toEqual([cannot]);
   });
 
-  it('is a Kubernetes CA without an encryption of etcd, of either kind', () => {
+  it('is a Kubernetes CA without an encryption of etcd, from Talos 1.14', () => {
     const none = (config: string) => config.replace(/ {4}secretboxEncryptionSecret: .*\n/, '');
     const refused =
       'half-migrated, KubeEtcdEncryptionConfig, "version: v1alpha1": Talos refuses a control plane with a Kubernetes CA and no encryption of etcd';
@@ -116,9 +116,17 @@ describe('what speaks against rendering a control plane', () => {
     const ca = (config: string) =>
       config.replace(/(?<=clusterName: seed\n[\s\S]*) {4}ca:\n {8}crt: .*\n {8}key: .*\n/, '');
 
-    expect(problems(none(plain()))).toEqual([refused]);
-    expect(problems(ca(none(plain())))).toEqual([]);
-    expect(problems(ca(none(plain())).replace('cluster:\n', `cluster:\n${accepts}`))).toEqual([refused]);
+    const render = (config: string, talosVersion: string) => () =>
+      renderStage(config, talos, 'Accepting', { talosVersion });
+
+    expect(problems(typed().replace(documentIn(typed(), 'KubeEtcdEncryptionConfig'), ''))).toEqual([refused]);
+    expect(problems(none(plain()))).toEqual([]);
+    expect(render(none(plain()), '1.13.0')).not.toThrow();
+    expect(render(none(plain()), '1.14.1')).toThrow('no encryption of etcd');
+    expect(render(ca(none(plain())), '1.14.1')).not.toThrow();
+    expect(render(ca(none(plain())).replace('cluster:\n', `cluster:\n${accepts}`), '1.14.1')).toThrow(
+      'no encryption of etcd',
+    );
     expect(problems(none(plain()) + documentIn(typed(), 'KubeEtcdEncryptionConfig'))).toEqual([]);
   });
 

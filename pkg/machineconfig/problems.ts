@@ -46,10 +46,10 @@ const HOMES = [
  * Talos refuses, or that it takes and does not survive (talos
  * `config/container/validate.go`, `v1alpha1_validation.go`, issues 14338 and 14279).
  */
-export function problemsOf(access: Access): ConfigProblem[] {
+export function problemsOf(access: Access, version?: TalosVersion): ConfigProblem[] {
   const role = roleOf(access);
   const rules = role === 'controlplane' ? [twoHomes, halfMigrated, missingOnControlPlane] : [twoHomes, onWorker];
-  return rules.flatMap((rule) => rule(access));
+  return rules.flatMap((rule) => rule(access, version));
 }
 
 /** The first document of a kind that only Talos 1.14 and later know, if there is one. */
@@ -116,7 +116,7 @@ function halfMigrated(access: Access): ConfigProblem[] {
   return problems;
 }
 
-function missingOnControlPlane(access: Access): ConfigProblem[] {
+function missingOnControlPlane(access: Access, version?: TalosVersion): ConfigProblem[] {
   const problems: ConfigProblem[] = [];
   const at = (offset: number, message: string) => ({ offset, message });
   if (talosHome(access).issuing?.hasKey !== true) {
@@ -130,7 +130,9 @@ function missingOnControlPlane(access: Access): ConfigProblem[] {
     const message = 'a control plane without issuingCA cannot sign: its certificate controllers fail; add issuingCA';
     problems.push(problem(access, 'half-migrated', home.path, at(document.start, message)));
   }
-  if (hasKubernetes && readEncryption(access) === undefined) {
+  // Talos requires encryption only from 1.14. Without a version, typed documents show that it is that recent.
+  const isRequired = version === undefined ? firstTypedKind(access) !== undefined : knowsTypedDocuments(version);
+  if (isRequired && hasKubernetes && readEncryption(access) === undefined) {
     const message = 'Talos refuses a control plane with a Kubernetes CA and no encryption of etcd';
     problems.push(
       problem(access, 'half-migrated', 'KubeEtcdEncryptionConfig', at(access.config.legacy.start, message)),
@@ -172,8 +174,8 @@ function onWorker(access: Access): ConfigProblem[] {
 const ENCRYPTION_FIELDS = ['secretboxEncryptionSecret', 'aescbcEncryptionSecret'];
 
 /** Throws the first problem, if there is one. */
-export function refuseProblems(access: Access): void {
-  const [first] = problemsOf(access);
+export function refuseProblems(access: Access, version?: TalosVersion): void {
+  const [first] = problemsOf(access, version);
   if (first === undefined) return;
   const { kind, message, line, field } = first;
   throw new MachineConfigError(kind, message, { where: access.config.where, line, field });

@@ -41,7 +41,7 @@ function editsFor(access: Access, changes: readonly Change[], stage: RenderStage
   const { where } = access.config;
   const version = parseTalosVersion(options.talosVersion, where);
   refuseUnknownKinds(access, version);
-  refuseProblems(access);
+  refuseProblems(access, version);
   return inRenderingOrder(access, changes).flatMap((change) => {
     const renderer = rendererOf(change);
     const standing = renderer.stand(access, change);

@@ -3,6 +3,7 @@ import { CA_TARGETS, type CaTarget, type TalosOperation } from '../../../api/v1a
 import { caOf } from '../../../pkg/bundle/index.ts';
 import {
   type CaView,
+  isOmniEndpoint,
   type MachineConfigView,
   type OpenMachineConfig,
   openMachineConfig,
@@ -73,12 +74,13 @@ export function createConfigReader(limit = REMEMBERED, digestOfText = digestOf):
 }
 
 function readOf(config: OpenMachineConfig, expected: Expected): Omit<ReadConfig, 'digest'> {
-  const { problems, apiServerPort } = config.view();
+  const { problems, apiServerPort, endpoint } = config.view();
   const [problem] = problems;
   return {
     standing: standingOf(config, expected),
     ...(apiServerPort === undefined ? {} : { apiServerPort }),
     ...(problem === undefined ? {} : { unfit: `line ${problem.line}: ${problem.field}: ${problem.message}` }),
+    ...(isOmniEndpoint(endpoint) && { unfit: 'Omni manages this cluster and would undo the change. Rotate in Omni' }),
   };
 }
 
