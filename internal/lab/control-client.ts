@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
+import { shellQuote } from '../../pkg/files/index.ts';
 import { type ControlReply, type ControlRequest, controlPath } from './control.ts';
 import { crashPath, readLabRecord } from './lab-directory.ts';
 import { LabError } from './lab-error.ts';
@@ -53,7 +54,11 @@ async function* replies(
 async function open(directory: string): Promise<Socket> {
   const found = await readLabRecord(directory);
   if (found === undefined) {
-    throw new LabError('not-running', `no lab runs in ${directory}`, `Start one: ichor lab up ${directory}`);
+    throw new LabError(
+      'not-running',
+      `no lab runs in ${directory}`,
+      `Start one: ichor lab up ${shellQuote(directory)}`,
+    );
   }
   if (!found.isAlive) {
     const why = existsSync(crashPath(directory)) ? `Why: ${crashPath(directory)}. ` : '';

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { readdir, readFile, rm, rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { makeFolder } from '../../pkg/files/index.ts';
-import { createProcesses, type ProcessIdentity } from '../store/index.ts';
+import { createProcesses, isStoreName, type ProcessIdentity } from '../store/index.ts';
 import { LabError } from './lab-error.ts';
 import { writePrivate } from './private-file.ts';
 
@@ -31,7 +31,7 @@ export function crashPath(directory: string): string {
 
 /** What a cluster directory can hold: made by the lab, or by ichor while it worked on the lab. */
 const CLUSTER_FILES =
-  /^(secrets\.yaml|secrets\.previous-[0-9a-f]{12}\.yaml|(key)?rotation\.yaml|(talosconfig|kubeconfig)(\.new|\.old)?|audit\.jsonl|operations|archive|lock|lab|\..+\.tmp)$/;
+  /^(secrets\.yaml|secrets\.previous-[0-9a-f]{12}\.yaml|(key)?rotation\.yaml|(talosconfig|kubeconfig)(\.new|\.old|\.backup-[0-9a-f]{12})?|audit\.jsonl|operations|documents|archive|lock|lab|\..+\.tmp)$/;
 
 /** Who runs a lab in a directory, and whether that process lives. */
 export async function readLabRecord(
@@ -82,7 +82,7 @@ export async function claimDirectory(directory: string, now: number): Promise<Cl
 
 async function refuseClusters(directory: string, isThere: boolean): Promise<void> {
   const names = isThere ? await readdir(directory) : [];
-  const held = names.filter((name) => CLUSTER_FILES.test(name) && name !== 'lab');
+  const held = names.filter((name) => (CLUSTER_FILES.test(name) || isStoreName(name)) && name !== 'lab');
   if (held.length === 0) return;
   throw new LabError(
     'directory',

@@ -3,6 +3,7 @@ import { type Clock, createSystemClock } from '../../pkg/clock/index.ts';
 import { makeFolder } from '../../pkg/files/index.ts';
 import { readMachineConfig } from '../../pkg/machineconfig/index.ts';
 import { beginReboot, foundWorld, type SimMachine, type World } from '../simulator/index.ts';
+import { keepOutOfGit } from '../store/index.ts';
 import { checkFree, KUBERNETES_PORT, type Reserved, reserveAddresses } from './addresses.ts';
 import { type Blueprint, type BlueprintOptions, newBlueprint } from './blueprint.ts';
 import { createCertificates } from './certificates.ts';
@@ -73,6 +74,12 @@ export async function startLab(options: LabOptions): Promise<Lab> {
       if (apiServerPort !== undefined) await checkFree(name, address, apiServerPort);
     }
     await makeFolder(directory);
+    // A rehearsal writes credentials that the real cluster accepts.
+    const keyFiles = ['secrets.yaml', 'talosconfig', 'kubeconfig'];
+    await keepOutOfGit(directory, {
+      ignore: keyFiles.map((name) => `${name}*`),
+      plain: options.blueprint ? keyFiles : [],
+    });
     return await serve({ options, host, reserved, blueprint });
   } catch (error) {
     reserved.server.close();

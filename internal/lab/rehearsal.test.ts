@@ -84,6 +84,23 @@ describe('readRehearsal', () => {
     assert.deepEqual([controlPlanes, workers], [3, 1]);
   });
 
+  it('takes the nodes and the version from the running cluster when the directory has only templates', async () => {
+    using folder = aFolder();
+    const config = writeConfiguration({ role: 'controlplane', shape: 'legacy', bundle: real.bundle, hostname: 'solo' });
+    const liveNodes = async () => [{ name: 'solo', config, talosVersion: 'v1.12.3' }];
+    await writeCluster(folder.path, { 'controlplane.yaml': '', 'worker.yaml': '' }, 'typed');
+
+    const { blueprint, ...found } = await readRehearsal({
+      from: folder.path,
+      replaceKeys: false,
+      credentials: {},
+      liveNodes,
+    });
+
+    assert.deepEqual(found, { controlPlanes: 1, workers: 0, topology: 'cluster', talosVersion: 'v1.12.3' });
+    assert.equal((await blueprint(wanted(1, 0, '1.12.3'))).placements[0]?.name, 'solo');
+  });
+
   it('copies configurations byte for byte, but for the endpoint', async () => {
     using folder = aFolder();
     await writeCluster(folder.path, { 'cp.yaml': 'alpha' }, 'legacy');

@@ -1,8 +1,19 @@
-import { readdir, readFile, stat } from 'node:fs/promises';
+import { readdir, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { type AgeCredentials, type BundleDocument, openBundle } from '../../pkg/bundle/index.ts';
+import { type BundleCredentials, type BundleDocument, openBundle } from '../../pkg/bundle/index.ts';
+import { readLimited, readProblem } from '../../pkg/files/index.ts';
 import { type MachineConfigView, readMachineConfig } from '../../pkg/machineconfig/index.ts';
+import {
+  encodingOf,
+  fieldAt,
+  mapYamlError,
+  parseDocuments,
+  plainValue,
+  stringAt,
+  YAML_LIMITS,
+} from '../../pkg/yaml/index.ts';
 import type { Placement } from '../simulator/index.ts';
+import { findBundle, RENDERED_DIRECTORY } from '../store/index.ts';
 import {
   type Blueprint,
   type BlueprintOptions,
@@ -11,7 +22,6 @@ import {
   placementsOf,
   slotsOf,
 } from './blueprint.ts';
-import { asText, readFullConfiguration } from './configuration.ts';
 import { LabError } from './lab-error.ts';
 import { type Copy, replaceKeys } from './replace-keys.ts';
 
@@ -22,13 +32,26 @@ export interface RehearsalOptions {
   /** New keys, certificates and tokens in the place of the real ones. */
   readonly replaceKeys: boolean;
   /** What opens an encrypted bundle. */
-  readonly credentials: AgeCredentials;
+  readonly credentials: BundleCredentials;
+  /** Reads the running cluster, if the directory does not name its nodes. Resolves with none if it cannot. */
+  readonly liveNodes?: (() => Promise<readonly LiveNode[]>) | undefined;
+}
+
+/** One node of the real cluster. */
+export interface LiveNode {
+  readonly name: string;
+  readonly config: string;
+  readonly talosVersion: string;
 }
 
 /** A rehearsal: how many machines it has by itself, and what they begin with. */
 export interface Rehearsal {
   readonly controlPlanes: number;
   readonly workers: number;
+  /** Where those numbers come from. */
+  readonly topology: 'cluster' | 'configs' | 'assumed';
+  /** The oldest version in the running cluster, if it was read. */
+  readonly talosVersion: string | undefined;
   blueprint(options: BlueprintOptions): Promise<Blueprint>;
 }
 
@@ -49,16 +72,19 @@ interface Found {
 export async function readRehearsal(options: RehearsalOptions): Promise<Rehearsal> {
   const { from } = options;
   const isFolder = (await stat(from).catch(() => missing(from))).isDirectory();
-  const bundlePath = isFolder ? join(from, 'secrets.yaml') : from;
-  const bytes = await readFile(bundlePath).catch(() => missing(bundlePath));
+  const bundlePath = isFolder ? (findBundle(from) ?? missing(join(from, 'secrets.yaml'))) : from;
+  const bytes = await readInput(bundlePath);
   const document = await openBundle(bytes, { ...options.credentials, path: bundlePath });
-  const found = isFolder ? await configurationsIn(from) : [];
+  const { found, live } = isFolder ? await findConfigs(options) : { found: [], live: [] };
   for (const each of found) checkFits(document, each);
   const planes = found.filter((each) => each.view.role === 'controlplane');
   const workers = found.filter((each) => each.view.role === 'worker');
   return {
     controlPlanes: countOf(planes, 3),
-    workers: countOf(workers, 1),
+    // Named control planes with no worker config are a cluster without workers.
+    workers: countOf(workers, namesNodes(planes) && workers.length === 0 ? 0 : 1),
+    topology: live.length > 0 ? 'cluster' : namesNodes(found) ? 'configs' : 'assumed',
+    talosVersion: live.map((each) => each.talosVersion).sort((a, b) => a.localeCompare(b, 'en', { numeric: true }))[0],
     async blueprint(wanted) {
       checkVersion(found, wanted.talosVersion);
       let copy: Copy = { document, configurations: found.map((each) => each.text) };
@@ -71,6 +97,34 @@ export async function readRehearsal(options: RehearsalOptions): Promise<Rehearsa
       };
     },
   };
+}
+
+/** Configs beside the bundle are the user's choice. Generated ones may be stale, so the running cluster comes before them. */
+async function findConfigs({
+  from,
+  liveNodes,
+}: RehearsalOptions): Promise<{ found: Found[]; live: readonly LiveNode[] }> {
+  const beside = await configurationsIn(from);
+  const live = namesNodes(beside) ? [] : ((await liveNodes?.()) ?? []);
+  const running = live.map(({ name, config }) => ({
+    file: name,
+    text: config,
+    view: readMachineConfig(config, name),
+    hostname: name,
+  }));
+  const found =
+    [running, beside].find((each) => each.length > 0) ?? (await configurationsIn(join(from, RENDERED_DIRECTORY)));
+  return { found, live };
+}
+
+function namesNodes(found: readonly Found[]): boolean {
+  return found.some(({ view }) => view.role === 'controlplane') && found.every(({ hostname }) => hostname !== '');
+}
+
+function readInput(path: string): Promise<Buffer> {
+  return readLimited(path, YAML_LIMITS.bytes).catch((cause: unknown) => {
+    throw new LabError('directory', `${path} ${readProblem(cause)}`, 'Check --from.');
+  });
 }
 
 function missing(path: string): never {
@@ -88,22 +142,27 @@ function countOf(found: readonly Found[], usual: number): number {
 
 async function configurationsIn(directory: string): Promise<Found[]> {
   const found: Found[] = [];
-  for (const name of (await readdir(directory)).sort()) {
+  for (const name of (await readdir(directory).catch(() => [])).sort()) {
     if (!/\.ya?ml$/.test(name)) continue;
     const file = join(directory, name);
-    const text = await readFile(file, 'utf8');
+    const bytes = await readInput(file);
+    const text = new TextDecoder(encodingOf(bytes)).decode(bytes);
     // Other files of a cluster directory: patches, secrets, Ichor's own.
     if (!/^machine:/m.test(text) || !/^\s+type:\s+["']?(controlplane|worker|init)/m.test(text)) continue;
-    found.push({ file, text, view: readMachineConfig(text, file), hostname: hostnameOf(text) });
+    const hostname = mapYamlError(
+      () => hostnameOf(text),
+      ({ message }) => new LabError('directory', `${file} ${message}`),
+    );
+    found.push({ file, text, view: readMachineConfig(text, file), hostname });
   }
   return found;
 }
 
 function hostnameOf(text: string): string {
-  const configuration = readFullConfiguration(text);
-  const { network } = configuration.machine;
-  const legacy = typeof network === 'object' && network !== null && 'hostname' in network ? network.hostname : '';
-  return asText(configuration.document('HostnameConfig')?.hostname ?? legacy);
+  const documents = parseDocuments(text, 'failsafe').map(plainValue);
+  const typed = documents.find((each) => fieldAt(each, 'kind') === 'HostnameConfig');
+  const legacy = documents.find((each) => fieldAt(each, 'machine') !== undefined);
+  return stringAt(typed, 'hostname') ?? stringAt(legacy, 'machine', 'network', 'hostname') ?? '';
 }
 
 /** A configuration of another cluster would make machines that nobody can talk to. */

@@ -177,6 +177,15 @@ describe('mergeIntoHome', () => {
     assert.equal(readdirSync(home.path).length, 6);
   });
 
+  it('does not replace a real cluster’s credentials with those of its rehearsal', async () => {
+    using home = aFolder();
+    const { source, known } = await someCredentials();
+    await mergeIntoHome(home.path, source, known);
+    const lab = { ...source, talosconfig: source.talosconfig.replace('10.0.0.1', '127.77.1.11') };
+
+    await assert.rejects(mergeIntoHome(home.path, lab, known), { exit: 'refused' });
+  });
+
   it('follows a link, which stays', async () => {
     using home = aFolder();
     const { source, known } = await someCredentials();

@@ -69,6 +69,7 @@ async function mergeTalos(path: string, added: string, knownCas: readonly string
   const fresh = adminContextOf({ text: added, path: 'the new talosconfig', knownCas });
   if (fresh?.credentials === undefined) throw nothingToMerge('talosconfig');
   const into = { text: await readPrivateFile(path), path, knownCas };
+  refuseRehearsal(fresh.endpoints[0], adminContextOf(into)?.endpoints ?? [], path);
   const { text, context } = updateTalosconfig(into, fresh);
   return { file: fileOf(path, context, contextsOf(into).context), text: withSelectedContext(text, context) };
 }
@@ -87,6 +88,8 @@ async function mergeKube(paths: readonly string[], added: string, knownCas: read
     files.find(({ text }) => text !== undefined) ??
     files[0];
   if (fresh === undefined || target === undefined) throw nothingToMerge('kubeconfig');
+  const servers = clustersTrusting(target.entries, knownCas).map(({ fields }) => fields.server);
+  refuseRehearsal(fresh.cluster.fields.server, servers, target.path);
   const { text, context } = updateKubeconfig(
     { ...target, knownCas, siblings: files.map((each) => each.entries) },
     fresh,
@@ -97,6 +100,14 @@ async function mergeKube(paths: readonly string[], added: string, knownCas: read
     file: fileOf(each.path, context, each.entries.current),
     text: withCurrentContext(each === target ? text : (each.text ?? ''), context),
   }));
+}
+
+/** A lab made with `--from` starts with the real cluster's CAs, so only its addresses tell the two apart. */
+function refuseRehearsal(source: unknown, replaced: readonly unknown[], path: string): void {
+  const isLab = (address: unknown): boolean => /^(https:\/\/)?127\.77\./.test(String(address));
+  if (!isLab(source) || replaced.every(isLab)) return;
+  const problem = `this lab's credentials would replace the real cluster's in ${path}; nothing was merged`;
+  throw new OperationError('refused', problem, 'Use ichor lab shell instead.');
 }
 
 function nothingToMerge(name: string): OperationError {

@@ -15,14 +15,17 @@ directory gets a secrets.yaml, talosconfig and kubeconfig, so ichor, talosctl an
 work as on any cluster. It must be new or empty, and is emptied when the lab stops.
 To stop it, run ichor lab down, press Ctrl-C under --foreground, or delete the directory.
 
-A rehearsal (--from) takes the secrets.yaml and the machine configurations (any
-*.yaml that is one) of a directory, or a secrets.yaml alone. They are copied, and
-the cluster's endpoint in them is replaced. Nothing is sent to the real cluster.`,
+A rehearsal (--from) copies the bundle and the machine configs of a cluster directory, and
+replaces the cluster endpoint in them. If the directory has no config for each node, Ichor reads
+the nodes, their configs and the Talos version from the running cluster. It changes nothing there.`,
   argument: { name: '<DIR>', summary: "the lab's directory", completes: 'directory' },
   options: [
     { flags: '--control-planes <number>', summary: 'control planes (default: 3, or as many as --from has)' },
     { flags: '--workers <number>', summary: 'workers (default: 1, or as many as --from has)' },
-    { flags: '--talos <version>', summary: 'version of Talos, 1.9 to 1.14', default: '1.14' },
+    {
+      flags: '--talos <version>',
+      summary: 'version of Talos, 1.9 to 1.14 (default: 1.14, or that of the cluster in --from)',
+    },
     {
       flags: '--boot-seconds <seconds>',
       summary: 'boot time of a node; other delays scale with it (13 matches real Talos)',
@@ -42,6 +45,7 @@ the cluster's endpoint in them is replaced. Nothing is sent to the real cluster.
       summary: 'with --from: age identity that opens an encrypted secrets.yaml; or ICHOR_PASSPHRASE',
       completes: 'file',
     },
+    { flags: '--offline', summary: 'with --from: do not read the running cluster' },
     { flags: '--foreground', summary: 'run in the foreground until Ctrl-C' },
     OUTPUT_OPTION,
   ],

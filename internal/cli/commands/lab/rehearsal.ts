@@ -1,8 +1,10 @@
 import { resolve } from 'node:path';
 import { type Rehearsal, readRehearsal } from '../../../lab/index.ts';
-import { CliError } from '../../cli-error.ts';
+import type { LiveNode } from '../../../lab/rehearsal.ts';
+import { createClusterView } from '../../../operations/cluster-view.ts';
+import { CliError, explain } from '../../cli-error.ts';
 import { flag, type Invocation, text } from '../../command.ts';
-import { credentialsOf } from '../../open-cluster.ts';
+import { credentialsOf, openCluster } from '../../open-cluster.ts';
 
 /** What `--from` asks for; nothing without it. Errors: `usage` where an option is given that counts with `--from` alone. */
 export async function rehearsalOf(invocation: Invocation): Promise<Rehearsal | undefined> {
@@ -23,5 +25,31 @@ export async function rehearsalOf(invocation: Invocation): Promise<Rehearsal | u
     from: resolve(environment.workingDirectory, from),
     replaceKeys: flag(options, 'replaceKeys'),
     credentials: await credentialsOf(invocation),
+    liveNodes: flag(options, 'offline') ? undefined : () => liveNodesOf(invocation, from),
   });
+}
+
+/** Reads the name, config and version of every node. Changes nothing on the cluster. */
+async function liveNodesOf(invocation: Invocation, dir: string): Promise<LiveNode[]> {
+  const { options, environment, output } = invocation;
+  try {
+    await using cluster = await openCluster({ ...invocation, options: { ...options, dir } }, { bundle: true });
+    using view = createClusterView({
+      store: cluster.store,
+      connections: await environment.connections(),
+      clock: environment.clock,
+    });
+    return await Promise.all(
+      (await view.machines()).map((machine) =>
+        view.session.talos(machine, async (client) => ({
+          name: machine.name,
+          config: (await client.configuration('active')).config.expose(),
+          talosVersion: (await client.version()).tag.replace(/[-+].*/, ''),
+        })),
+      ),
+    );
+  } catch (error) {
+    output.say(`warning: cannot read the running cluster: ${explain(error).message}`);
+    return [];
+  }
 }

@@ -1,5 +1,13 @@
 import { resolve } from 'node:path';
-import { checkLabOptions, type LabOptions, type LabStatus, launchLab, runLab } from '../../../lab/index.ts';
+import { shellQuote } from '../../../../pkg/files/index.ts';
+import {
+  checkLabOptions,
+  type LabOptions,
+  type LabStatus,
+  launchLab,
+  type Rehearsal,
+  runLab,
+} from '../../../lab/index.ts';
 import { CliError } from '../../cli-error.ts';
 import { flag, type Invocation, text } from '../../command.ts';
 import type { ExitName } from '../../exit-codes.ts';
@@ -11,12 +19,21 @@ import { rehearsalOf } from './rehearsal.ts';
 export async function labUp(invocation: Invocation): Promise<ExitName> {
   const { environment, output } = invocation;
   const directory = labDirectory(invocation, invocation.argument);
-  const options = await optionsOf(invocation, directory);
+  const rehearsal = await rehearsalOf(invocation);
+  const options = optionsOf(invocation, directory, rehearsal);
   checkLabOptions(options);
+  if (rehearsal !== undefined) output.say(topologyLine(rehearsal, options));
   if (flag(invocation.options, 'foreground')) return serveHere(invocation, options);
   const { status, cleaned } = await launchLab({
     program: environment.program,
-    args: ['lab', 'up', directory, '--foreground', ...forwarded(invocation)],
+    args: [
+      'lab',
+      'up',
+      directory,
+      '--foreground',
+      ...forwarded(invocation, options),
+      ...(rehearsal?.topology === 'cluster' ? [] : ['--offline']),
+    ],
     directory,
   });
   if (cleaned) output.say('note: deleted the leftover files of an earlier lab');
@@ -49,17 +66,14 @@ async function serveHere({ environment, output }: Invocation, options: LabOption
 }
 
 /** The options of `lab up` that its process in the background is given again. */
-function forwarded({ options, environment }: Invocation): string[] {
+function forwarded({ options, environment }: Invocation, lab: LabOptions): string[] {
   const { workingDirectory } = environment;
   const values = [
-    ['controlPlanes', '--control-planes'],
-    ['workers', '--workers'],
-    ['talos', '--talos'],
-    ['bootSeconds', '--boot-seconds'],
-  ].flatMap(([name = '', option = '']) => {
-    const value = text(options, name);
-    return value === undefined ? [] : [option, value];
-  });
+    `--control-planes=${lab.controlPlanes}`,
+    `--workers=${lab.workers}`,
+    `--talos=${lab.talosVersion}`,
+    `--boot-seconds=${lab.bootSeconds}`,
+  ];
   const paths = ['from', 'identity'].flatMap((name) => {
     const value = text(options, name);
     return value === undefined ? [] : [`--${name}`, resolve(workingDirectory, value)];
@@ -67,16 +81,24 @@ function forwarded({ options, environment }: Invocation): string[] {
   return [...values, ...paths, ...(flag(options, 'replaceKeys') ? ['--replace-keys'] : [])];
 }
 
-async function optionsOf(invocation: Invocation, directory: string): Promise<LabOptions> {
+function topologyLine({ topology, controlPlanes, workers }: Rehearsal, lab: LabOptions): string {
+  const size = `The lab has ${lab.controlPlanes} control plane and ${lab.workers} worker nodes.`;
+  if (topology === 'assumed') {
+    return `warning: the real topology is unknown. ${size} Set them with --control-planes and --workers.`;
+  }
+  const source = topology === 'cluster' ? 'the running cluster' : 'the machine configs';
+  return `Read ${controlPlanes}+${workers} nodes from ${source}. ${size}`;
+}
+
+function optionsOf(invocation: Invocation, directory: string, rehearsal: Rehearsal | undefined): LabOptions {
   const { options } = invocation;
   const planes = numberOf(invocation, 'controlPlanes', '--control-planes');
   const workers = numberOf(invocation, 'workers', '--workers');
-  const rehearsal = await rehearsalOf(invocation);
   return {
     directory,
     controlPlanes: planes ?? rehearsal?.controlPlanes ?? 3,
     workers: workers ?? rehearsal?.workers ?? 1,
-    talosVersion: versionOf(text(options, 'talos') ?? '1.14'),
+    talosVersion: versionOf(text(options, 'talos') ?? rehearsal?.talosVersion ?? '1.14'),
     bootSeconds: numberOf(invocation, 'bootSeconds', '--boot-seconds') ?? 5,
     ...(rehearsal === undefined ? {} : { blueprint: rehearsal.blueprint }),
   };
@@ -101,12 +123,14 @@ function versionOf(given: string): string {
 }
 
 function upText(status: LabStatus): string {
-  const { directory, machines } = status;
+  const { machines } = status;
+  const directory = shellQuote(status.directory);
   return [
     statusText(status),
     '',
     `  ichor cluster rotate-ca ${everyTargetOption(machines)} --follow --dir ${directory}`,
-    `  ichor lab shell ${directory}        (talosctl, kubectl)`,
-    `  ichor lab break --list; ichor lab down ${directory}`,
+    `  ichor lab shell ${directory}`,
+    '  ichor lab break --list',
+    `  ichor lab down ${directory}`,
   ].join('\n');
 }
