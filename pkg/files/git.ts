@@ -3,6 +3,7 @@ import { appendFile, readFile, realpath, stat } from 'node:fs/promises';
 import { dirname, join, relative, resolve } from 'node:path';
 import { makeFolder } from './make-folder.ts';
 
+const GIT_TIMEOUT_MS = 30_000;
 const HEADER = '# Added by Ichor: these files may hold private keys.';
 
 interface WorkTree {
@@ -39,13 +40,26 @@ export function gitPattern(name: string): string {
 export async function visibleToGit(directory: string, names: readonly string[]): Promise<string[]> {
   if (names.length === 0 || (await workTreeOf(directory)) === undefined) return [];
   return new Promise((done) => {
-    const options = { cwd: directory, timeout: 30_000 };
+    const options = { cwd: directory, timeout: GIT_TIMEOUT_MS };
     const git = execFile('git', ['check-ignore', '--stdin', '-z'], options, (error, stdout) => {
       const ignored = stdout.split('\0');
       // Exit code 1 means that none of them is ignored.
       done(error === null || error.code === 1 ? names.filter((name) => !ignored.includes(`./${name}`)) : []);
     });
     git.stdin?.on('error', () => undefined).end(names.map((name) => `./${name}\0`).join(''));
+  });
+}
+
+/** The names in `directory` that are in git's index. Empty outside a work tree, and if git cannot run there. */
+export async function trackedByGit(directory: string, names: readonly string[]): Promise<string[]> {
+  if ((await workTreeOf(directory)) === undefined) return [];
+  return new Promise((done) => {
+    execFile(
+      'git',
+      ['--literal-pathspecs', 'ls-files', '-z', '--', ...names],
+      { cwd: directory, timeout: GIT_TIMEOUT_MS },
+      (_error, stdout) => done(names.filter((name) => stdout.split('\0').includes(name))),
+    );
   });
 }
 

@@ -21,6 +21,7 @@ import { checkRunOptions } from './check-options.ts';
 import type { Rotation, ShownPlan } from './rotation.ts';
 import { runRotation } from './run.ts';
 import { checkSealing } from './sealing.ts';
+import { withStaleCopies } from './stale.ts';
 
 /** Plans a rotation, asks for confirmation and runs it, or resumes the one in progress. */
 export async function rotate(invocation: Invocation, rotation: Rotation): Promise<ExitName> {
@@ -110,10 +111,11 @@ interface Starting {
 }
 
 async function showPlan(
-  { environment, output }: Invocation,
+  { environment, output, options }: Invocation,
   { cluster, view, rotation }: Starting,
 ): Promise<ShownPlan & { readonly heading: string }> {
-  const plan = await rotation.plan({ store: cluster.store, view, clock: environment.clock });
+  const planned = await rotation.plan({ store: cluster.store, view, clock: environment.clock });
+  const plan = await withStaleCopies(planned, 'plan', { options }, cluster);
   const heading = await clusterHeading(cluster, view);
   output.say(`${heading}\n${plan.text}`);
   return { ...plan, heading };
@@ -229,7 +231,7 @@ async function conclude(
       say: (line) => output.say(line),
     });
   }
-  const summary = rotation.summary(outcome);
+  const summary = await withStaleCopies(rotation.summary(outcome), 'summary', { options }, cluster);
   await output.result({ end, operation, plan, ...summary.value }, summary.text);
   return 'ok';
 }

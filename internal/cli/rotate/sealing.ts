@@ -10,7 +10,10 @@ import { list, type OptionValues } from '../command.ts';
  */
 export async function checkRecipients(options: OptionValues, store: Pick<EmbeddedStore, 'readBundle'>): Promise<void> {
   if (list(options, 'recipient') === undefined) return;
-  const { path, encrypted, byPassphrase } = await store.readBundle();
+  const { path, encrypted, encryption, byPassphrase } = await store.readBundle();
+  if (encryption === 'sops') {
+    throw new CliError('usage', `${path} is encrypted with SOPS and keeps its own recipients`, 'Omit --recipient.');
+  }
   if (encrypted && !byPassphrase) return;
   const how = encrypted ? 'encrypted with a passphrase' : 'plain';
   throw new CliError(
@@ -32,6 +35,14 @@ export async function checkSealing(store: Pick<EmbeddedStore, 'readBundle'>): Pr
   } catch (error) {
     // A recipient that is none is a mistake on the command line, and said as one.
     if (!(error instanceof BundleError) || error.kind === 'recipient') throw error;
+    if (document.encryption === 'sops') {
+      throw new CliError(
+        'refused',
+        error.message,
+        'sops must be able to encrypt every key for every recipient. Nothing was changed.',
+        error,
+      );
+    }
     throw new CliError(
       'refused',
       `cannot encrypt the new keys in the same way as the bundle: ${error.message}`,

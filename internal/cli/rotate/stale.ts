@@ -1,0 +1,55 @@
+import { relative } from 'node:path';
+import { shellQuote, trackedByGit } from '../../../pkg/files/index.ts';
+import { COPIES_ELSEWHERE, staleCopiesOf } from '../../operations/stale-copies.ts';
+import type { Invocation } from '../command.ts';
+import type { OpenCluster } from '../open-cluster.ts';
+import { commandFor, type Target } from '../open-target.ts';
+import type { Shown } from './rotation.ts';
+
+const HEADINGS = {
+  plan: 'These copies will be stale after the rotation.',
+  summary: 'These copies are now stale.',
+} as const;
+
+/** Adds the copies of the secrets that the rotation does not update to its plan or its summary. */
+export async function withStaleCopies<T extends Shown>(
+  shown: T,
+  part: keyof typeof HEADINGS,
+  invocation: Pick<Invocation, 'options'>,
+  target: Target,
+): Promise<T> {
+  const isLocal = target.kind === 'directory';
+  const local = isLocal ? await staleCopiesOf(target.directory, await target.store.readBundle()) : [];
+  const staleCopies = [...local, COPIES_ELSEWHERE].map(({ what, refresh, export: file }) => ({
+    what,
+    refresh,
+    command:
+      file &&
+      commandFor(invocation, target, `cluster bundle-export --format ${file.format} --to ${shellQuote(file.to)}`),
+  }));
+  const lines = [
+    shown.text,
+    '',
+    `${HEADINGS[part]} Applying a stale config brings the old CAs and keys back on that node.`,
+    ...staleCopies.flatMap(({ what, refresh, command }) => [
+      `  - ${what}`,
+      `    ${refresh}`,
+      ...(command ? [`      ${command}`] : []),
+    ]),
+    ...(isLocal ? await gitWarnings(target) : []),
+  ];
+  return { ...shown, value: { ...shown.value, staleCopies }, text: lines.join('\n') };
+}
+
+/** An ignore rule has no effect on a file that is already tracked. */
+async function gitWarnings({ directory, store, files }: OpenCluster): Promise<string[]> {
+  const { path, encrypted } = await store.readBundle();
+  const plain = [...(encrypted ? [] : [path]), files.path('talosconfig'), files.path('kubeconfig')];
+  const tracked = await trackedByGit(
+    directory,
+    plain.map((each) => relative(directory, each)),
+  );
+  return tracked.map(
+    (name) => `Warning: git tracks ${name}, which holds plain keys. Commit it only if a git filter encrypts it.`,
+  );
+}
