@@ -26,6 +26,7 @@ export {
 } from './documents.ts';
 export { fromFileSystem, StaleOperationError, StoreError, type StoreErrorKind, type WriteOutcome } from './error.ts';
 export { currentCas, knownCas } from './known-cas.ts';
+export { readRepairRecord, writeRepairRecord } from './repair-record.ts';
 export type {
   AuditEntry,
   ClusterState,

@@ -73,6 +73,8 @@ export interface ClusterStore extends DocumentStore {
   replaceBundle(expected: string, replacements: BundleReplacements): Promise<void>;
   /** Archives the kept bundle, encrypted, or removes it. Idempotent. Needs the lock. */
   settlePrevious(choice: OperationSpec['previousBundle']): Promise<void>;
+  /** The archived bundles that can be decrypted. */
+  readArchive(): Promise<readonly SecretsBundle[]>;
 
   /** Sorted by name. */
   listOperations(): Promise<readonly TalosOperation[]>;

@@ -5,7 +5,13 @@ export const clusterStatus: Command = {
   path: ['cluster', 'status'],
   summary: 'show CAs, nodes, drift and the operation in progress',
   argument: { name: '[NAME]', summary: 'the TalosCluster, or the cluster name that the nodes must report' },
-  options: [...TARGET_OPTIONS, ...BUNDLE_OPTIONS, OUTPUT_OPTION],
+  options: [
+    ...TARGET_OPTIONS,
+    { flags: '--check', summary: 'exit with code 11 on drift, an unreadable node or a certificate near expiry' },
+    { flags: '--expiry-days <days>', summary: 'with --check: how near an expiry must be to fail (default: 30)' },
+    ...BUNDLE_OPTIONS,
+    OUTPUT_OPTION,
+  ],
   async run(invocation) {
     const { showStatus } = await import('../status/status.ts');
     return showStatus(invocation);

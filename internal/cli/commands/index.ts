@@ -8,6 +8,7 @@ import { clusterRotateKey } from './cluster-rotate-key.ts';
 import { clusterStatus } from './cluster-status.ts';
 import { clusterVerify } from './cluster-verify.ts';
 import { completion } from './completion.ts';
+import { configApply } from './config-apply.ts';
 import { controller } from './controller.ts';
 import { exitCodes } from './exit-codes.ts';
 import { LAB_COMMANDS } from './lab/commands.ts';
@@ -25,6 +26,7 @@ import { version } from './version.ts';
 /** The nouns that group commands. */
 export const NOUNS: readonly { readonly noun: string; readonly summary: string }[] = [
   { noun: 'cluster', summary: 'inspect a cluster and rotate its CAs and keys' },
+  { noun: 'config', summary: 'bring machine configs back to the bundle' },
   { noun: 'operation', summary: 'inspect, pause, resume or abort an operation' },
   { noun: 'lab', summary: 'run a simulated cluster to rehearse on' },
 ];
@@ -39,6 +41,7 @@ export const COMMANDS: readonly Command[] = [
   clusterRegister,
   clusterBundleExport,
   clusterVerify,
+  configApply,
   operationList,
   operationGet,
   operationExplain,

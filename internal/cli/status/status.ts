@@ -2,19 +2,22 @@ import type { ResourceCondition } from '../../../api/v1alpha1/resources/index.ts
 import { checkClusterName } from '../../operations/cluster-name.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { credentialStanding } from '../../operations/handoff/standing.ts';
+import { failedChecks } from '../../operations/status/check.ts';
 import { driftLines } from '../../operations/status/drift.ts';
 import { type ClusterStatus, clusterStatus } from '../../operations/status/status.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { expectedName, locationOf, openTarget } from '../open-target.ts';
+import { commandFor, expectedName, locationOf, openTarget } from '../open-target.ts';
 import { textTable } from '../text-table.ts';
 import { staleWorkloadLines } from '../workloads-text.ts';
+import { driftWithHistory, expiryLimit } from './check.ts';
 import { conditionTable, nodeTable } from './tables.ts';
 
 /** `ichor cluster status` */
 export async function showStatus(invocation: Invocation): Promise<ExitName> {
   const { environment, output } = invocation;
   const { clock } = environment;
+  const expiresBefore = expiryLimit(invocation.options, clock.now());
   await using cluster = await openTarget(invocation, { readOnly: true, bundle: true });
   const { store } = cluster;
   using view = createClusterView({ store, connections: await environment.connections(), clock });
@@ -23,6 +26,7 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
     checkClusterName(expectedName(cluster, invocation), [{ name: live.cluster, by: 'its control planes' }]);
   const status = {
     ...live,
+    ...(await driftWithHistory({ store, connections: await environment.connections(), clock }, live)),
     directory: cluster.directory,
     ...(cluster.kind === 'controller' && {
       talosCluster: {
@@ -33,7 +37,17 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
     }),
     credentials: await credentialStanding(cluster.files, await store.readState(), clock.now()),
   };
-  await output.result(status, statusText(status, locationOf(cluster)));
+  const failed = expiresBefore === undefined ? undefined : failedChecks(status, expiresBefore);
+  const { drift, rebootRequired } = status;
+  const lines = [statusText(status, locationOf(cluster))];
+  if (rebootRequired.length > 0)
+    lines.push(`Reboot required, so that etcd reloads its CAs: ${rebootRequired.join(', ')}`);
+  if (live.operation === null && drift.length + rebootRequired.length > 0) {
+    lines.push(`To bring the nodes back to the bundle, run: ${commandFor(invocation, cluster, 'config apply')}`);
+  }
+  lines.push(...(failed ?? []).map((line) => `Check failed: ${line}`));
+  await output.result({ ...status, failedChecks: failed }, lines.join('\n'));
+  if (failed?.length) return 'check-failed';
   return live.cluster === null ? 'unreachable' : 'ok';
 }
 

@@ -1,6 +1,7 @@
 import type { Effect } from '../../rotation/decision.ts';
 import type { ListedMachine } from '../machines.ts';
 import type { HookAnswer } from '../ports.ts';
+import { rememberAbandoned } from '../repair/abandoned.ts';
 import type { Actor } from './actor.ts';
 import { applyConfig, revertConfig } from './apply.ts';
 import { EffectRefusedError, outcomeOf } from './effect-error.ts';
@@ -94,7 +95,9 @@ async function abandon(
     else if (machinesIncomplete !== undefined)
       throw new Error(`${name} may still be cordoned, and cannot be let pods back: ${machinesIncomplete}`);
   }
-  if (keepsRecord !== true) await actor.ports.store.removeRecord();
+  if (keepsRecord === true) return;
+  await rememberAbandoned(actor);
+  await actor.ports.store.removeRecord();
 }
 
 /** The listed machine of that name. Refuses the effect if it has left the cluster. */

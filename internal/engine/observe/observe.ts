@@ -64,7 +64,7 @@ export interface Observed {
 
 /** Narrows an observation, which by default covers what a CA rotation needs. */
 export interface Scope {
-  readonly role: ListedMachine['role'];
+  readonly role?: ListedMachine['role'];
   readonly needs: Needs;
 }
 

@@ -44,7 +44,7 @@ export async function clusterStatus({ store, view, clock }: ClusterContext): Pro
 }
 
 /** Every target is looked at; nothing of this is ever stored. */
-const LOOK_AT_ALL: OperationSpec = {
+export const LOOK_AT_ALL: OperationSpec = {
   type: 'CARotation',
   caRotation: { targets: [...CA_TARGETS] },
   paused: false,

@@ -4,6 +4,7 @@ import { type BundleCredentials, openBundle } from '../../../pkg/bundle/index.ts
 import { type Clock, createSystemClock } from '../../../pkg/clock/index.ts';
 import { addressOfEndpoint, parseTalosconfig } from '../../../pkg/talos/index.ts';
 import type { ClusterAccess } from '../access.ts';
+import { openArchive } from '../archive.ts';
 import type { DocumentStore } from '../documents.ts';
 import { fromFileSystem, StoreError } from '../error.ts';
 import { knownCas } from '../known-cas.ts';
@@ -188,6 +189,15 @@ class DirectoryStore implements EmbeddedStore {
 
   settlePrevious(choice: 'Archive' | 'Remove') {
     return this.#asOwner('settle the replaced bundle', () => settlePreviousFiles(this.#bundles, choice));
+  }
+
+  async readArchive(): ReturnType<ClusterStore['readArchive']> {
+    const folder = join(this.directory, 'archive');
+    const files = {
+      list: () => this.#files.list(folder),
+      read: (name: string) => this.#files.read(join(folder, name)),
+    };
+    return openArchive(files, (await this.readBundle()).bundle, this.#bundles.credentials);
   }
 
   readDocument(name: string): Promise<string | undefined> {

@@ -9,6 +9,7 @@ import {
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { type KubeClient, type KubeRequest, readLease } from '../../../pkg/kube/index.ts';
 import type { ClusterAccess } from '../access.ts';
+import { openArchive } from '../archive.ts';
 import {
   readBundleFile,
   readClusterState,
@@ -25,6 +26,7 @@ import { type BundleTransaction, bundleSecret } from './bundle-secret.ts';
 import { backupFingerprint, clusterLease, getCluster } from './clusters.ts';
 import type { Management } from './connection.ts';
 import { documentStore } from './documents.ts';
+import { fileSecrets } from './file-secrets.ts';
 import { listForCluster, type ObjectName, objectsOf } from './objects.ts';
 import { operationStore } from './operations.ts';
 import { type RetryPolicy, withRetry } from './retry.ts';
@@ -113,6 +115,8 @@ export function openKubernetesStore(
       await objectsOf(client, TALOS_CLUSTER, namespace).patch(name, { metadata: { annotations } });
     },
 
+    readArchive: async () =>
+      openArchive(fileSecrets(client, options, 'archive'), (await secret(readBundleFile)).bundle),
     readBundle: () => secret(readBundleFile),
     async readState() {
       const state = await secret(readClusterState);

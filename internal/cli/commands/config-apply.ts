@@ -1,0 +1,33 @@
+import {
+  BUNDLE_OPTIONS,
+  type Command,
+  OUTPUT_OPTION,
+  RECIPIENT_OPTION,
+  TAKE_OVER_OPTION,
+  TARGET_OPTIONS,
+} from '../command.ts';
+
+/** `ichor config apply` */
+export const configApply: Command = {
+  path: ['config', 'apply'],
+  summary: 'remove retired and abandoned CAs from the nodes',
+  details: `Use it after a stale machine config was applied, or after a rotation was abandoned.
+It changes only CA fields, one node at a time. If etcd has loaded a revoked CA, it also drains
+and reboots the control planes one at a time. Run the same command again to resume.`,
+  argument: { name: '[NAME]', summary: 'cluster name' },
+  options: [
+    ...TARGET_OPTIONS,
+    { flags: '--dry-run', summary: 'show the plan and change nothing' },
+    { flags: '--yes', summary: 'do not ask for confirmation' },
+    { flags: '--trust-retired-ca', summary: 'also repair nodes that authenticate with a retired Talos CA' },
+    { flags: '--skip-reboots', summary: 'list the nodes that need a reboot, and leave it to you' },
+    ...BUNDLE_OPTIONS,
+    RECIPIENT_OPTION,
+    TAKE_OVER_OPTION,
+    OUTPUT_OPTION,
+  ],
+  async run(invocation) {
+    const { runConfigApply } = await import('../config/apply.ts');
+    return runConfigApply(invocation);
+  },
+};

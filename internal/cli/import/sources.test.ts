@@ -1,0 +1,54 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { encodeText } from '../../../pkg/yaml/index.ts';
+import { aBundleDocument, aNewCa, bundleFixture } from '../../../test/builders/bundle.ts';
+import { MADE_AT } from '../../../test/builders/certificates.ts';
+import { aClusterFolder, aFolder, runInProcess } from '../../../test/builders/cli.ts';
+import { aTalosconfig } from '../../../test/builders/talosconfig.ts';
+import { openEmbeddedStore } from '../../store/index.ts';
+
+const IMPORT = ['cluster', 'import', '--offline', '--dir', 'new', '--secrets'];
+const stdin = bundleFixture('secrets-v1.14.txt').toString();
+const talosconfig = await aTalosconfig((await aBundleDocument()).bundle.talos, MADE_AT, { endpoints: ['cp.example'] });
+
+describe('the talosconfig in TALOSCONFIG', () => {
+  it.each<[string, string | Uint8Array, number, string]>([
+    ['UTF-16', encodeText(talosconfig, 'utf-16le'), 0, 'Imported cluster home (cp.example)'],
+    ['a name that looks like a number', talosconfig.replace(/\bhome\b/g, '1.10'), 0, 'Used context "1.10"'],
+    ['the deprecated target', talosconfig.replace(/endpoints:\s+-/, 'target:'), 0, '(cp.example)'],
+    ['Omni', 'context: a\ncontexts:\n  a: {auth: {siderov1: {identity: me}}}', 6, 'Rotate its CAs in Omni'],
+    ['too many bytes', '#'.repeat(5_000_000), 6, 'exceeds the limit of 4 MiB'],
+  ])('with %s', async (_name, content, code, message) => {
+    using folder = aFolder();
+    writeFileSync(join(folder.path, 'mine'), content);
+
+    const run = await runInProcess([...IMPORT, '-'], { directory: folder.path, stdin, env: { TALOSCONFIG: 'mine' } });
+
+    expect([run.code, run.stdout + run.stderr]).toEqual([code, expect.stringContaining(message)]);
+  });
+
+  it('supplies the endpoints of a directory only if it trusts that cluster', async () => {
+    using folder = aClusterFolder();
+    const defaultTalosconfig = join(folder.path, 'mine');
+    const store = await openEmbeddedStore({ directory: folder.path, defaultTalosconfig });
+
+    writeFileSync(defaultTalosconfig, talosconfig);
+    expect(await store.endpoints()).toEqual(['cp.example']);
+    writeFileSync(defaultTalosconfig, await aTalosconfig(await aNewCa('talos'), MADE_AT));
+    await expect(store.endpoints()).rejects.toMatchObject({ kind: 'missing' });
+  });
+});
+
+describe('an export', () => {
+  it('is not printed to a terminal', async () => {
+    using folder = aClusterFolder();
+
+    const run = await runInProcess(['cluster', 'bundle-export', '--format', 'talosctl', '--to', '-'], {
+      directory: folder.path,
+      isTerminal: true,
+    });
+
+    expect([run.code, run.stdout]).toEqual([2, '']);
+  });
+});

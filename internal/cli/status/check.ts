@@ -1,0 +1,30 @@
+import { type ConfigPorts, inspectDrift, isRotating } from '../../operations/config/inspect.ts';
+import type { CheckedStatus } from '../../operations/status/check.ts';
+import type { ClusterStatus } from '../../operations/status/status.ts';
+import { readRepairRecord } from '../../store/index.ts';
+import { CliError } from '../cli-error.ts';
+import { flag, type OptionValues, text } from '../command.ts';
+
+const DAY_MS = 86_400_000;
+
+/** With `--check`, the time before which no certificate may expire. */
+export function expiryLimit(options: OptionValues, now: number): number | undefined {
+  const days = text(options, 'expiryDays');
+  if (days !== undefined && !/^\d+$/.test(days)) throw new CliError('usage', '--expiry-days must be a whole number');
+  if (flag(options, 'check')) return now + Number(days ?? 30) * DAY_MS;
+  if (days !== undefined) throw new CliError('usage', '--expiry-days requires --check');
+  return undefined;
+}
+
+/** Adds what earlier rotations tell about the drift: retired and abandoned CAs, replaced keys, and pending reboots. */
+export async function driftWithHistory(
+  ports: ConfigPorts,
+  live: ClusterStatus,
+): Promise<Pick<CheckedStatus, 'drift' | 'rebootRequired'>> {
+  const { store } = ports;
+  const hasHistory = (await store.listOperations()).length > 0 || (await readRepairRecord(store)).abandoned.length > 0;
+  if ((await isRotating(store)) || (!hasHistory && live.drift.length === 0))
+    return { drift: live.drift, rebootRequired: [] };
+  const { drift, keyDrift, rebootRequired } = await inspectDrift(ports);
+  return { drift: [...drift, ...keyDrift], rebootRequired };
+}

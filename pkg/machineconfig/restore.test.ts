@@ -1,0 +1,34 @@
+import { describe, expect, it } from 'vitest';
+import { aMachineConfig, changesBetween, someMaterial } from '../../test/builders/machine-config.ts';
+import { type CaChange, renderStage, restoreCas } from './index.ts';
+
+const material = await someMaterial('key2');
+const changes = changesBetween(material, await someMaterial('key3')).filter(
+  (each): each is CaChange => 'certificate' in each.old,
+);
+const options = { talosVersion: '1.14.1' };
+
+function restore(config: string, keep: 'old' | 'new', drop: 'old' | 'new'): string {
+  const current = changes.map((change) => ({ target: change.target, ca: change[keep] }));
+  return restoreCas(
+    config,
+    current,
+    changes.map((change) => change[drop].certificate.fingerprint),
+    options,
+  );
+}
+
+describe.each(['controlplane', 'worker'] as const)('restoreCas on a %s', (role) => {
+  it.each(['legacy', 'typed'] as const)('turns a stale %s config into the rotated one', (shape) => {
+    const stale = aMachineConfig({ material, role, shape });
+
+    expect(restore(stale, 'new', 'old')).toBe(renderStage(stale, changes, 'Dropping', options));
+    expect(restore(stale, 'old', 'new')).toBe(stale);
+  });
+
+  it.each(['Accepting', 'Issuing'] as const)('reverts a rotation that was abandoned in %s', (stage) => {
+    const original = aMachineConfig({ material, role, shape: 'typed' });
+
+    expect(restore(renderStage(original, changes, stage, options), 'old', 'new')).toBe(original);
+  });
+});

@@ -1,0 +1,76 @@
+import { type CertificateAndKey, writeCertificates } from '../pki/index.ts';
+import { type Access, accessOf } from './access.ts';
+import { blockOf, type CaHome } from './ca-home.ts';
+import { MachineConfigError } from './error.ts';
+import type { CaTargetName } from './model.ts';
+import { refuseProblems } from './problems.ts';
+import type { RenderOptions } from './render.ts';
+import { etcdCa } from './targets/etcd.ts';
+import { kubernetesHome } from './targets/kubernetes.ts';
+import { aggregatorHome } from './targets/kubernetes-aggregator.ts';
+import { talosHome } from './targets/talos.ts';
+import { holds } from './trust-list.ts';
+import { parseTalosVersion } from './version.ts';
+import { applyEdits, type Edit } from './yaml/edits.ts';
+
+/** The CA that a config should use for one target. */
+export interface CurrentCa {
+  readonly target: CaTargetName;
+  readonly ca: CertificateAndKey;
+}
+
+const HOMES: Readonly<Record<CaTargetName, (access: Access) => Omit<CaHome, 'shape'> | undefined>> = {
+  talos: talosHome,
+  kubernetes: kubernetesHome,
+  'kubernetes-aggregator': aggregatorHome,
+  etcd: (access) => ({ path: 'cluster.etcd.ca', issuing: etcdCa(access), accepted: undefined }),
+};
+
+/**
+ * Removes the CAs with the `revoked` fingerprints from a config, and puts the current CA where one of them issued. CAs
+ * that the user added, and all other fields, stay. Unlike a rotation, this has no overlap of old and new.
+ *
+ * @throws {MachineConfigError} `foreign-edit` if a revoked CA shares its field with an unknown issuing CA.
+ */
+export function restoreCas(
+  config: string,
+  current: readonly CurrentCa[],
+  revoked: readonly string[],
+  { talosVersion, where }: RenderOptions,
+): string {
+  const editsFor = (text: string): Edit[] => {
+    const access = accessOf(text, where);
+    refuseProblems(access, parseTalosVersion(talosVersion, where));
+    return current.flatMap((each) => restoreOne(access, each, revoked));
+  };
+  // A literal block at the end of the file needs a final newline.
+  const terminated = config.endsWith('\n') ? config : `${config}\n`;
+  const edits = editsFor(terminated);
+  if (edits.length === 0) return config;
+  const restored = applyEdits(terminated, edits);
+  if (editsFor(restored).length > 0) throw new Error('a revoked CA is still in the config; this is a bug in Ichor');
+  return restored;
+}
+
+function restoreOne(access: Access, { target, ca }: CurrentCa, revoked: readonly string[]): Edit[] {
+  const { path, issuing, accepted } = HOMES[target](access) ?? {};
+  const block = blockOf(ca.certificate);
+  const edits: Edit[] = [];
+  if (issuing?.certificates.some(({ fingerprint }) => revoked.includes(fingerprint))) {
+    const others = issuing.certificates.filter(({ fingerprint }) => ![...revoked, block.id].includes(fingerprint));
+    if (others[0] === issuing.certificates[0]) {
+      const place = { where: access.config.where, field: path };
+      throw new MachineConfigError('foreign-edit', 'the issuing CA is not one that this cluster has had', place);
+    }
+    edits.push(...issuing.set(writeCertificates([ca.certificate, ...others]), ca.key));
+  }
+  if (accepted !== undefined && revoked.some((id) => holds(accepted.entries, { id }))) {
+    // A typed worker document has only the list, so the current CA takes the place of the first revoked one.
+    const missing = issuing === undefined && !holds(accepted.entries, block) ? [block] : [];
+    const entries = accepted.entries.map((entry) =>
+      entry.flatMap((each) => (revoked.includes(each.id) ? missing.splice(0) : [each])),
+    );
+    edits.push(...accepted.arrange({ entries, added: [] }));
+  }
+  return edits;
+}

@@ -1,0 +1,92 @@
+import { describe, expect, it } from 'vitest';
+import { CA_TARGETS, type CaTarget } from '../../api/v1alpha1/index.ts';
+import { createMint } from '../../internal/simulator/index.ts';
+import { RepairWorld } from './harness/repair-world.ts';
+
+const mint = await createMint(2);
+
+describe('config apply after a stale config was applied', () => {
+  it.each<[string, readonly CaTarget[], string[]]>([
+    ['one control plane', CA_TARGETS, ['cp2']],
+    ['a worker', ['talos', 'kubernetes'], ['w1']],
+    ['every node', ['talos', 'kubernetes'], ['w1', 'cp1', 'cp2', 'cp3']],
+  ])('restores the rotated config of %s without a reboot', async (_name, targets, nodes) => {
+    const cluster = new RepairWorld(mint);
+    await cluster.rotate(targets);
+    const [configs, boots] = [cluster.configs(), cluster.boots()];
+    await cluster.applyStale(nodes);
+
+    expect(await cluster.repair()).toBeUndefined();
+
+    expect(cluster.configs()).toEqual(configs);
+    expect(cluster.boots()).toEqual(boots);
+  });
+
+  it('reboots a control plane whose etcd started with the retired CA, and keeps quorum', async () => {
+    const cluster = new RepairWorld(mint);
+    await cluster.rotate(['etcd']);
+    await cluster.applyStale(['cp2'], { reboot: true });
+    const boots = cluster.boots();
+
+    expect(await cluster.repair()).toBeUndefined();
+
+    expect(cluster.boots()).toEqual({ ...boots, cp2: (boots.cp2 ?? 0) + 1 });
+    expect(cluster.fewestHealthyMembers()).toBe(2);
+  });
+
+  it('refuses to swap the CA of a working etcd quorum', async () => {
+    const cluster = new RepairWorld(mint);
+    await cluster.rotate(['etcd']);
+    await cluster.applyStale(['cp1', 'cp2'], { reboot: true });
+    const configs = cluster.configs();
+
+    expect(await cluster.repair()).toContain('etcd on cp1 has a working quorum on a revoked CA');
+    expect(cluster.configs()).toEqual(configs);
+  });
+
+  it('sends nothing to a node on a retired Talos CA that the user has not agreed to trust', async () => {
+    const cluster = new RepairWorld(mint);
+    await cluster.rotate(['talos']);
+    await cluster.applyStale(['cp2']);
+    const configs = cluster.configs();
+
+    expect(await cluster.repair({ trustRetired: false })).toContain('cp2');
+    expect(cluster.configs()).toEqual(configs);
+  });
+
+  it('refuses when the bundle is the stale copy', async () => {
+    const cluster = new RepairWorld(mint);
+    await cluster.rotate(['kubernetes']);
+    cluster.store.document = mint.bundle();
+
+    expect(await cluster.repair()).toContain("the bundle's own kubernetes CA is retired");
+  });
+});
+
+describe('config apply after an abandoned rotation', () => {
+  it('removes the CAs from a node that was off', async () => {
+    const cluster = new RepairWorld(mint);
+    const configs = cluster.configs();
+    await cluster.abandon(['talos'], { off: 'w1' });
+    expect(cluster.configs()).not.toEqual(configs);
+
+    expect(await cluster.repair()).toBeUndefined();
+
+    expect(cluster.configs()).toEqual(configs);
+  });
+
+  it.each([undefined, 'before', 'after'] as const)(
+    'reboots each etcd member once and keeps quorum (kill: %s)',
+    async (kill) => {
+      const cluster = new RepairWorld(mint);
+      await cluster.abandon(['talos', 'etcd']);
+      const { cp1 = 0, cp2 = 0, cp3 = 0, w1 } = cluster.boots();
+
+      expect(await cluster.repair({ kill })).toBeUndefined();
+      expect(await cluster.repair()).toBeUndefined();
+
+      expect(cluster.boots()).toEqual({ cp1: cp1 + 1, cp2: cp2 + 1, cp3: cp3 + 1, w1 });
+      expect(cluster.fewestHealthyMembers()).toBe(2);
+    },
+  );
+});
