@@ -1,0 +1,110 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { parse } from 'yaml';
+import { openEmbeddedStore } from '../../../internal/store/index.ts';
+import { extractBundle, openBundle } from '../../../pkg/bundle/index.ts';
+import { aNewCa, bundleFixture } from '../../builders/bundle.ts';
+import { aTerraformState } from '../../builders/terraform.ts';
+import { folderOf } from '../../support/folder.ts';
+import { describeReal } from '../../support/real.ts';
+import { output } from '../../support/run.ts';
+import { aSopsUser, type SopsUser } from '../../support/sops.ts';
+
+const plain = bundleFixture('secrets-v1.14.txt').toString();
+const [first, second, third] = [await aSopsUser(), await aSopsUser(), await aSopsUser()];
+const age = `${first.recipient},${second.recipient}`;
+const path = 'secrets.yaml';
+
+async function encrypted(rule: object, text = plain, name = path): Promise<Buffer> {
+  await using folder = await folderOf({
+    '.sops.yaml': JSON.stringify({ creation_rules: [rule], stores: { yaml: { indent: 2 } } }),
+    [name]: text,
+  });
+  return Buffer.from(await output('sops', ['encrypt', name], { cwd: folder.path }));
+}
+
+function decrypted(input: Uint8Array, { env }: Pick<SopsUser, 'env'>, type = 'yaml'): Promise<string> {
+  return output('sops', ['decrypt', '--input-type', 'yaml', '--output-type', type], { env, input });
+}
+
+/** A file without the parts that every encryption changes. */
+function outline(bytes: Uint8Array): string {
+  return Buffer.from(bytes)
+    .toString()
+    .replace(/ENC\[.*?\]|-----BEGIN.*?-----END|lastmodified[^\n]*|LS0t\S+/gs, '');
+}
+
+describeReal('a SOPS bundle', { programs: ['sops'] }, () => {
+  it.each([
+    {},
+    { encrypted_regex: '^(key|secret.*|.*token)$', mac_only_encrypted: true },
+    { unencrypted_regex: '^(crt|id)$' },
+  ])('keeps its recipients, layout and the rules %j, whatever the environment says', async (rules) => {
+    const before = await encrypted({ age, ...rules }, `# production\n${plain}`);
+    const etcd = await aNewCa('etcd');
+    const document = await openBundle(before, { path, env: { ...first.env, SOPS_AGE_RECIPIENTS: third.recipient } });
+
+    const after = await document.replace({ etcd }).write();
+
+    expect(outline(after)).toBe(outline(before));
+    expect(parse(await decrypted(after, second)).certs.etcd.key).toBe(btoa(etcd.key.expose()));
+    await expect(decrypted(after, third)).rejects.toThrow();
+  });
+
+  it('keeps key groups and their threshold', async () => {
+    const groups = [first, second, third].map(({ recipient }) => ({ age: [recipient] }));
+    const both = (a: SopsUser, b: SopsUser) => ({
+      env: { ...a.env, SOPS_AGE_KEY: `${a.env.SOPS_AGE_KEY}\n${b.env.SOPS_AGE_KEY}` },
+    });
+    const document = await openBundle(await encrypted({ key_groups: groups, shamir_threshold: 2 }), {
+      path,
+      ...both(first, second),
+    });
+
+    const record = await document.seal(Buffer.from('new keys'), 'rotation.yaml');
+
+    expect(await decrypted(record, both(second, third), 'binary')).toBe('new keys');
+    await expect(decrypted(record, first)).rejects.toThrow();
+  });
+
+  it('encrypts documents completely in a topf directory, whose rules would not cover them', async () => {
+    await using folder = await folderOf({
+      'topf.yaml': 'nodes: [{host: a, ip: 127.0.0.2, role: control-plane}, {host: b, role: worker}]',
+    });
+    writeFileSync(join(folder.path, 'secrets.sops.yaml'), await encrypted({ age, encrypted_regex: '^key$' }));
+    const store = await openEmbeddedStore({ directory: folder.path, credentials: first });
+
+    await store.writeDocument('keyrotation.yaml', 'secret: new-key');
+
+    const stored = readFileSync(join(folder.path, 'keyrotation.yaml'));
+    expect(stored.includes('new-key')).toBe(false);
+    expect(await decrypted(stored, second, 'binary')).toBe('secret: new-key');
+    expect(await store.endpoints()).toEqual(['127.0.0.2']);
+  });
+
+  it.each(['state.json', 'terraform.tfstate'])('stays encrypted when it is extracted from %s', async (name) => {
+    const state = await encrypted({ age }, aTerraformState({ prod: plain }), name);
+
+    const { document } = await extractBundle(state, { path: name, env: first.env });
+
+    expect(parse(await decrypted(await document.write(), second))).toEqual(parse(plain));
+  });
+
+  it('writes nothing if its rules leave a CA key plain', async () => {
+    const document = await openBundle(await encrypted({ age, encrypted_regex: '^secret$' }), { path, env: first.env });
+
+    await expect(document.seal(Buffer.from('new keys'), 'rotation.yaml')).rejects.toThrow(
+      'leave a private key unencrypted',
+    );
+  });
+
+  it('explains a missing key, a missing program and a modified file', async () => {
+    const bytes = await encrypted({ age });
+    const modified = Buffer.from(bytes.toString().replace(/ {2}id: .*\n/, ''));
+
+    await expect(openBundle(bytes, { path, env: third.env })).rejects.toThrow(/sops cannot decrypt it: .*data key/);
+    await expect(openBundle(bytes, { path, env: { PATH: '/nonexistent' } })).rejects.toThrow('Install sops 3.10');
+    await expect(openBundle(modified, { path, env: first.env })).rejects.toThrow('MAC mismatch');
+  });
+});
