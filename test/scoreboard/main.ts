@@ -5,7 +5,7 @@ import { PARTS } from './parts.ts';
 const NAMES = Object.keys(PARTS);
 const USAGE = `usage: npm run scoreboard -- [PART...]
 
-Measures the figures of docs/reference/reliability.md and prints them as a table beside what is asked.
+Measures the figures of docs/development/fault-search.md and prints them as a table beside what is asked.
 Parts: ${NAMES.join(', ')}; all of them, about two hours on two processors, where none is named.
 Ends with 1 where one falls short.
 `;

@@ -8,7 +8,7 @@ import { shrink } from './shrink.ts';
 import { storyOf } from './story.ts';
 import { failuresOf } from './verdict.ts';
 
-/** Searches for a run that breaks a property; `kill-mutants.ts` shows that it would find one. See `docs/reference/simulator.md`. */
+/** Searches for a run that breaks a property; `kill-mutants.ts` shows that it would find one. See `docs/development/fault-search.md`. */
 const { values } = parseArgs({
   options: {
     seed: { type: 'string', default: '1' },

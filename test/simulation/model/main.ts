@@ -4,7 +4,7 @@ import { explore } from './explore.ts';
 import { RULES, type Rules } from './rules.ts';
 import { storyOf } from './story.ts';
 
-/** Goes through every state of the protocol; see `docs/reference/model.md`. */
+/** Goes through every state of the protocol; see `docs/development/model.md`. */
 const { values } = parseArgs({
   options: {
     /** Only the explorations of the ordinary tests. */
