@@ -4,6 +4,7 @@ import type { Clock } from '../../pkg/clock/index.ts';
 import type { KubeClient, KubeClientOptions } from '../../pkg/kube/index.ts';
 import type { CertificateAndKey, Fingerprint } from '../../pkg/pki/index.ts';
 import type { Identity, TalosMachine, TalosMachineOptions, TlsProbe, TlsProbeOptions } from '../../pkg/talos/index.ts';
+import type { Observation } from '../rotation/observation.ts';
 import type { AuditEntry, ClusterAccess, ClusterState, DocumentStore } from '../store/index.ts';
 import type { KeyTools } from './keys/tools.ts';
 
@@ -86,6 +87,10 @@ export interface Ports {
   readonly evacuation?: EvacuationHook;
   /** Replaces the generators and renderers of a key rotation. */
   readonly keyTools?: KeyTools;
+  /** Creates a service-account key in place of the default generator. */
+  readonly newSigner?: () => Promise<ServiceAccountKey>;
+  /** Called before each effect and its marker. Throwing ends the run with neither. */
+  readonly beforeEffect?: (observation: Observation, effect: string) => Promise<void>;
 }
 
 /**

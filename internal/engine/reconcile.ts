@@ -136,6 +136,7 @@ async function perform(shell: Shell, observed: Observed, decision: Act): Promise
   const { effect } = decision;
   const { time } = shell.memory;
   const deadline = time.now(observation.operation) + CALL_DEADLINE_MS;
+  await shell.ports.beforeEffect?.(observation, effect.kind);
   const calls = callsOf(observation, effect, deadline);
   const before = rolloutOf(observation.operation.status);
   // Whatever must survive a crash is durable before the effect leaves.

@@ -34,6 +34,8 @@ export interface LabOptions {
   readonly bootSeconds: number;
   /** Makes secrets and configurations; a new cluster unless given. */
   readonly blueprint?: (options: BlueprintOptions) => Promise<Blueprint>;
+  /** The first two numbers of its loopback addresses. One network has room for 200 labs. */
+  readonly network?: string;
   /** The system's unless given. */
   readonly clock?: Clock;
 }
@@ -64,7 +66,7 @@ export async function startLab(options: LabOptions): Promise<Lab> {
   const { directory, controlPlanes, workers } = options;
   checkLabOptions(options);
   const host = options.clock ?? createSystemClock();
-  const reserved = await reserveAddresses({ controlPlanes, workers });
+  const reserved = await reserveAddresses({ controlPlanes, workers }, options.network);
   try {
     const { addresses } = reserved;
     const makeBlueprint = options.blueprint ?? newBlueprint;

@@ -11,12 +11,15 @@ import {
 import type { Settings } from '../rotation/context.ts';
 import type { Observation } from '../rotation/observation.ts';
 import type { Logger } from '../telemetry/index.ts';
+import { createClaimGuard } from './claim-guard.ts';
 
 /** What running an operation needs. */
 export interface DriveOptions {
   readonly ports: Ports;
   readonly settings: Settings;
   readonly log: Logger;
+  /** Who claims the cluster while it rotates. A directory if absent. */
+  readonly owner?: string;
   /** Ends the run between two effects. */
   readonly signal: AbortSignal;
   /** Called after every reconcile. Returning `true` ends the run. */
@@ -32,22 +35,25 @@ export interface RunOutcome {
 
 /** Runs one operation in this process until it completes, is deleted or is stopped. The caller holds the cluster's lock. */
 export async function driveOperation(
-  { ports, settings, log, signal, onLook }: DriveOptions,
+  { ports, settings, log, signal, onLook, owner }: DriveOptions,
   name: string,
 ): Promise<RunOutcome> {
-  const engine = createEngine({ ports, settings });
+  using claim = createClaimGuard(ports, log, name, owner);
+  const engine = createEngine({ ports: { ...ports, beforeEffect: claim.beforeEffect }, settings });
   const announcer = createAnnouncer({ ports, host: hostname(), onLost: (why) => log.warn(why) });
   let last: Reconciled | undefined;
   try {
+    await claim.start();
     const end = await runOperation({
       engine,
       clock: ports.clock,
       name,
       signal,
-      onLook(reconciled) {
+      async onLook(reconciled) {
         last = reconciled;
         logLook(log, reconciled);
         announcer.look(reconciled);
+        await claim.afterLook(reconciled);
         return onLook?.(reconciled) ?? false;
       },
     });

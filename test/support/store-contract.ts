@@ -147,8 +147,9 @@ export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>):
 
   it('stores credentials', async () => {
     await expect(other.readTalosconfig()).rejects.toMatchObject({ kind: 'missing' });
-    await holder.writeTalosconfig('text');
-    expect(await other.readTalosconfig()).toBe('text');
+    const text = 'context: a\ncontexts:\n  a:\n    endpoints: [127.0.0.1]\n';
+    await holder.writeTalosconfig(text);
+    expect(await other.readTalosconfig()).toBe(text);
     await holder.removeCredential('talosconfig');
     expect(await other.readCredential('talosconfig')).toBeUndefined();
   });

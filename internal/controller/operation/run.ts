@@ -1,13 +1,16 @@
 import { tmpdir } from 'node:os';
+import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { OperationResource } from '../../../api/v1alpha1/resources/index.ts';
 import { type EngineStore, type EvacuationHook, type Reconciled, saysTheSame } from '../../engine/index.ts';
 import { createEvacuationHook } from '../../operations/hook/evacuation-hook.ts';
 import { driveOperation } from '../../operations/run.ts';
-import { StoreError } from '../../store/index.ts';
+import type { Observation } from '../../rotation/observation.ts';
+import { StaleOperationError, StoreError } from '../../store/index.ts';
 import type { KubernetesStore } from '../../store/kubernetes/index.ts';
 import type { ControllerContext } from '../context.ts';
 import { noteRebootRequired } from '../machine/reboot-required.ts';
 import { keyOf } from '../queue.ts';
+import { nodesAheadOfStatus } from './catch-up.ts';
 import { hookRefusal } from './order.ts';
 
 /** Runs the engine on one operation until it ends or the context's signal aborts. */
@@ -40,15 +43,38 @@ export async function runEngine(
         context.beforeFirstReboot();
     },
   };
+
+  /** Moves the status to where the nodes are, so that the engine verifies them and replaces the bundle. */
+  async function catchUp(operation: TalosOperation): Promise<void> {
+    const { caRotation } = operation.status;
+    const entered = { ...caRotation, etcdRestarted: [], stageStartedAt: new Date(clock.now()).toISOString() };
+    await store.updateOperation(operation, { status: { ...operation.status, stage: 'Dropping', caRotation: entered } });
+  }
+
+  /** An outdated stage would allow a rollback past the point of no return. */
+  async function beforeEffect(observation: Observation): Promise<void> {
+    const ahead = nodesAheadOfStatus(observation);
+    if (ahead === 'none') return;
+    if (ahead === 'some') {
+      const problem =
+        'some nodes are further along than this operation. Finish the rotation from an export of the bundle';
+      throw new StoreError('locked', `TalosOperation ${name}`, problem);
+    }
+    await catchUp(observation.operation);
+    throw new StaleOperationError(name);
+  }
+
   await driveOperation(
     {
-      ports: { clock, connections, store: engineStore, evacuation: allowedHooksOnly(context) },
+      ports: { clock, connections, store: engineStore, evacuation: allowedHooksOnly(context), beforeEffect },
       settings,
       signal,
+      owner: `TalosCluster/${keyOf(store)}@${(await store.readCluster()).metadata.uid}`,
       // The engine logs every reconcile. The reporter logs only changes.
       log: { ...log, info: () => undefined },
       async onLook(reconciled) {
         report(reconciled);
+        if (nodesAheadOfStatus(reconciled.observation) === 'all') await catchUp(reconciled.operation);
         await noteRebootRequired(context, store, reconciled);
         // Another controller's finalizer may keep an abandoned operation in existence.
         return reconciled.operation.metadata.finalizers.length === 0;

@@ -1,10 +1,11 @@
 import { existsSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { delimiter, join, resolve } from 'node:path';
 import { getCACertificates } from 'node:tls';
-import type { KubeConfig } from '@kubernetes/client-node';
+import type { Cluster, KubeConfig } from '@kubernetes/client-node';
 import { fromKubeconfig, type KubeClientOptions, KubeconfigError } from '../../../pkg/kube/index.ts';
-import { parseCertificates } from '../../../pkg/pki/index.ts';
+import { scanCertificates } from '../../../pkg/pki/index.ts';
 
 /** Selects the management cluster as kubectl does: the flag, `KUBECONFIG`, `~/.kube/config`, then the pod's account. */
 export interface KubeconfigSource {
@@ -46,7 +47,7 @@ export async function loadKubeconfig(source: KubeconfigSource): Promise<LoadedKu
   const cluster = config.getCurrentCluster();
   const url = URL.parse(cluster?.server ?? '');
   if (cluster && url?.protocol !== 'https:') throw new KubeconfigError(where, 'the server must be an https:// URL');
-  if (cluster && !cluster.caData && !cluster.caFile) config.clusters = [{ ...cluster, caData: systemRoots() }];
+  if (cluster) config.clusters = [{ ...cluster, caData: await trustOf(cluster, where) }];
   return {
     options: await fromKubeconfig(config.exportConfig(), { where, directory: '/' }),
     prefix: url?.pathname.replace(/\/$/, '') ?? '',
@@ -74,14 +75,13 @@ function append(config: KubeConfig, other: KubeConfig): void {
   config.currentContext ||= other.currentContext;
 }
 
-function systemRoots(): string {
-  const usable = getCACertificates().flatMap((pem) => {
-    try {
-      return parseCertificates(`${pem}\n`, 'system roots').map((certificate) => certificate.pem);
-    } catch {
-      // One root that cannot be parsed must not make the others unusable.
-      return [];
-    }
-  });
-  return Buffer.from(usable.join('')).toString('base64');
+/** The cluster's CAs, or the system's if it names none. As with kubectl, repeated and unusable blocks are skipped. */
+async function trustOf({ caData, caFile }: Cluster, where: string): Promise<string> {
+  let text = caData && Buffer.from(caData, 'base64').toString('utf8');
+  text ||= caFile && (await readFile(caFile, 'utf8').catch(() => ''));
+  const { certificates } = scanCertificates(text ?? `${getCACertificates().join('\n')}\n`);
+  if (certificates.length === 0)
+    throw new KubeconfigError(where, `cannot read a CA certificate from ${caFile ?? 'certificate-authority-data'}`);
+  const unique = new Map(certificates.map(({ fingerprint, pem }) => [fingerprint, pem]));
+  return Buffer.from([...unique.values()].join('')).toString('base64');
 }

@@ -1,0 +1,55 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, it } from 'vitest';
+import { aNewCa } from '../../../test/builders/bundle.ts';
+import { loadKubeconfig } from './kubeconfig.ts';
+
+const workingDirectory = mkdtempSync(join(tmpdir(), 'ichor-kubeconfig-'));
+afterAll(() => rmSync(workingDirectory, { recursive: true }));
+const write = (name: string, text: string): void => writeFileSync(join(workingDirectory, name), text);
+const { certificate } = await aNewCa('kubernetes');
+write('ca.crt', certificate.pem.repeat(2));
+write('broken', 'users: [{token: hunter2');
+for (const [name, cluster] of Object.entries({
+  a: { server: 'https://127.0.0.1:1', 'certificate-authority': 'ca.crt' },
+  b: { server: 'https://127.0.0.1:2/k8s/clusters/b' },
+  insecure: { server: 'https://127.0.0.1:3', 'insecure-skip-tls-verify': true },
+})) {
+  const contexts = [{ name, context: { cluster: name, user: 'me', namespace: `ns-${name}` } }];
+  write(
+    name,
+    JSON.stringify({
+      'current-context': name,
+      contexts,
+      clusters: [{ name, cluster }],
+      users: [{ name: 'me', user: { token: name } }],
+    }),
+  );
+}
+const source = { workingDirectory, env: { KUBECONFIG: 'missing:a:b' } };
+
+it('merges the files in KUBECONFIG, the first one winning', async () => {
+  expect(await loadKubeconfig(source)).toMatchObject({
+    context: 'a',
+    namespace: 'ns-a',
+    prefix: '',
+    options: { trust: [{ fingerprint: certificate.fingerprint }] },
+  });
+});
+
+it('supports a gateway with a path and a public certificate', async () => {
+  const { prefix, options } = await loadKubeconfig({ ...source, context: 'b' });
+  expect(prefix).toBe('/k8s/clusters/b');
+  expect(options.trust.length).toBeGreaterThan(50);
+});
+
+it.each([
+  [{ context: 'c' }, /no context named "c"/],
+  [{ kubeconfig: 'missing' }, /cannot be read \(ENOENT\)$/],
+  [{ kubeconfig: 'broken' }, /broken: not a valid kubeconfig$/],
+  [{ kubeconfig: 'insecure' }, /insecure-skip-tls-verify/],
+  [{ env: { HOME: workingDirectory } }, /none found/],
+])('explains %#', async (given, message) => {
+  await expect(loadKubeconfig({ ...source, ...given })).rejects.toThrow(message);
+});

@@ -1,0 +1,137 @@
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { HANDOFF_ANNOTATION, handoffToken, ROTATION_FINALIZER } from '../../../api/v1alpha1/index.ts';
+import { TALOS_CLUSTER } from '../../../api/v1alpha1/resources/index.ts';
+import { getCluster, objectsOf } from '../../../internal/store/kubernetes/index.ts';
+import { createRotationRecord, writeRotationRecord } from '../../../pkg/bundle/index.ts';
+import { createCa } from '../../../pkg/pki/index.ts';
+import { conditionOf, eventually, startManagedLab } from '../../real/controller/managed-lab.ts';
+import { MANAGEMENT_TOOLS, type ManagementCluster, startManagementCluster } from '../../real/controller/management.ts';
+import { startReplica } from '../../real/controller/replica.ts';
+import { describeReal } from '../../support/real.ts';
+import { directoryRun } from './directory-run.ts';
+
+describeReal('the life of an operation under two replicas', { tools: MANAGEMENT_TOOLS }, () => {
+  const running = new AsyncDisposableStack();
+  let server: ManagementCluster;
+  beforeAll(async () => {
+    server = running.use(await startManagementCluster());
+    for (const POD_NAME of ['a', 'b'])
+      running.use(await startReplica(server.kubeconfig, ['--settle', '1s'], { POD_NAME }));
+  });
+  afterAll(() => running.disposeAsync());
+
+  it.concurrent('blocks on a restored, edited or deleted Secret, and finishes with the same keys', async () => {
+    await using lab = await startManagedLab(server);
+    const { secrets, operations, until, store } = lab;
+    await lab.apply('rotate');
+    const { certificates } = (await until('rotate', { reason: 'AwaitingCredentials' })).status.caRotation;
+
+    await secrets.patch('lab-bundle', { data: { 'rotation.yaml': null } });
+    await until('rotate', { phase: 'Paused', reason: 'RecordLost' });
+    await secrets.patch('lab-bundle', { stringData: { 'secrets.yaml': 'cluster: {}' } });
+    await until('rotate', { reason: 'BundleUnavailable', message: expect.stringContaining('lab-bundle/secrets.yaml') });
+    await secrets.delete('lab-bundle');
+    await until('rotate', { reason: 'BundleUnavailable', message: expect.stringContaining('not found') });
+    await secrets.create('lab-bundle', { data: (await secrets.get('lab.recovery'))?.data });
+    await lab.acknowledge('rotate');
+    await until('rotate', { phase: 'Completed' });
+    await lab.untilCondition('BundleBackupStale', 'BundleChanged');
+    await eventually(async () => expect(await store.leaseHolder()).toBeUndefined());
+
+    // Neither a changed spec nor a copy without status starts the finished operation again.
+    const { metadata } = await operations.patch('rotate', { spec: { previousBundle: 'Remove' } });
+    await lab.apply('restored', {}, { annotations: metadata.annotations });
+    await eventually(async () =>
+      expect(conditionOf(await operations.get('restored'), 'Complete')?.status).toBe('True'),
+    );
+    const { bundle, record } = await store.readState();
+    expect([bundle.talos.certificate.fingerprint, record]).toEqual([certificates[0]?.new, undefined]);
+  });
+
+  it.concurrent('abandons a deleted rotation, and names the node whose etcd must restart', async () => {
+    await using lab = await startManagedLab(server);
+    const { store } = lab;
+    const before = (await lab.secrets.get('lab-bundle'))?.data;
+    await lab.apply('rotate', { caRotation: { targets: ['talos', 'etcd'] } });
+    await lab.until('rotate', { reason: 'AwaitingCredentials' });
+    await lab.apply('queued', {}, { finalizers: [ROTATION_FINALIZER] });
+    await lab.until('queued', { phase: 'Pending', reason: 'ForeignOperation' });
+
+    for (const name of ['queued', 'rotate']) {
+      await lab.operations.delete(name);
+      await lab.untilGone(name);
+    }
+
+    expect((await lab.secrets.get('lab-bundle'))?.data).toEqual(before);
+    await eventually(async () => {
+      expect((await store.listMachines()).map((each) => conditionOf(each, 'Ready')?.reason)).toEqual([
+        'RebootRequired',
+        'Healthy',
+      ]);
+      expect(await store.leaseHolder()).toBeUndefined();
+      const events = objectsOf(server.client, { apiVersion: 'v1', kind: 'Event', plural: 'events' }, store.namespace);
+      expect(await events.list({ fieldSelector: 'involvedObject.kind=TalosCluster,reason=Abandoning' })).toHaveLength(
+        1,
+      );
+    });
+  });
+
+  it.concurrent('drops an early acknowledgement, holds a late delete, and keeps the keys of a deleted cluster', async () => {
+    await using lab = await startManagedLab(server);
+    const { operations, store } = lab;
+    // With the record in place, the correct token is known before the operation exists.
+    const kubernetes = await createCa('kubernetes', { now: Date.now(), backdateMs: 300_000 });
+    const record = createRotationRecord((await store.readState()).bundle, { kubernetes });
+    await lab.secrets.patch('lab-bundle', { stringData: { 'rotation.yaml': writeRotationRecord(record) } });
+    const token = `kubernetes=${kubernetes.certificate.fingerprint.slice(0, 16)}`;
+    await lab.apply(
+      'rotate',
+      { caRotation: { targets: ['kubernetes'] } },
+      { annotations: { [HANDOFF_ANNOTATION]: token } },
+    );
+    const waiting = await lab.until('rotate', { reason: 'AwaitingCredentials' });
+    expect([handoffToken(waiting.status.caRotation), waiting.metadata.annotations]).toEqual([token, {}]);
+
+    await lab.acknowledge('rotate');
+    await lab.until('rotate', { stage: expect.stringMatching(/Issuing|Dropping/) });
+    await operations.delete('rotate');
+    await objectsOf(server.client, TALOS_CLUSTER, store.namespace).delete('lab');
+    await eventually(async () =>
+      expect(conditionOf(await operations.get('rotate'), 'DeletionHeld')?.reason).toBe('PastPointOfNoReturn'),
+    );
+    await lab.untilGone('rotate');
+    await eventually(async () => expect(await getCluster(server.client, store)).toBeUndefined());
+
+    const kept = await lab.secrets.list();
+    expect(kept.map(({ metadata }) => metadata.name)).toEqual(
+      expect.arrayContaining(['lab-bundle', expect.stringContaining('lab.archive.')]),
+    );
+    expect(kept.flatMap(({ metadata }) => metadata.ownerReferences ?? [])).toEqual([]);
+  });
+
+  it.concurrent('explains operations that cannot start, and takes turns with a directory', async () => {
+    await using lab = await startManagedLab(server);
+    await lab.apply('hook', { evacuationHook: '/usr/bin/true' });
+    await lab.apply('typo', { clusterRef: { name: 'lob' } });
+    await lab.until('hook', {
+      phase: 'Pending',
+      reason: 'InvalidSpec',
+      message: expect.stringContaining('spec.evacuationHook'),
+    });
+    await eventually(async () => expect((await lab.operations.get('typo'))?.status?.reason).toBe('ClusterNotFound'));
+
+    const { store, create, run } = await directoryRun(lab.lab.directory);
+    await create();
+    await run('hand-off');
+    await lab.apply('rotate');
+    await lab.until('rotate', { reason: 'ForeignOperation', message: expect.stringContaining('a cluster directory') });
+    expect((await lab.store.readState()).record).toBeUndefined();
+
+    await store.deleteOperation('local');
+    await run('hand-off');
+    await lab.until('rotate', { reason: 'AwaitingCredentials' });
+    await create();
+    await expect(run('hand-off')).rejects.toThrow('from the controller');
+    expect((await store.readState()).record).toBeUndefined();
+  });
+});
