@@ -1,6 +1,7 @@
 import { Counter, Gauge } from 'prom-client';
 import type { OperationResource, OperationResourceStatus, Resource } from '../../api/v1alpha1/resources/index.ts';
 import { TYPE_ALIASES } from '../../api/v1alpha1/resources/index.ts';
+import { keyMetricsOf } from '../rotation/keys/metrics.ts';
 import type { ControllerContext } from './context.ts';
 import { clusterOf } from './informer.ts';
 import type { WorkQueue } from './queue.ts';
@@ -13,7 +14,7 @@ const OPERATION = [...CLUSTER, 'operation'];
 
 /** Gauges are computed from the caches at each scrape, so a deleted object leaves no series. Returns the reconcile counter. */
 export function registerMetrics(
-  { registry, clusters, operations, leases }: ControllerContext,
+  { registry, clusters, operations, leases, clock }: ControllerContext,
   queues: ReadonlyMap<string, WorkQueue>,
 ): Counter {
   function gauge(name: string, help: string, labelNames: readonly string[], samples: () => readonly Sample[]): void {
@@ -83,6 +84,11 @@ export function registerMetrics(
     OPERATION,
     perOperation(({ keyRotation, caRotation }) => [{}, seconds((keyRotation ?? caRotation).stageStartedAt)]),
   );
+  for (const { name, help } of keyMetricsOf('', { targets: [], applied: [], inFlight: [], history: [] }, 0)) {
+    gauge(`ichor_operation_${name}`, help, [...OPERATION, 'state'], () =>
+      operations.list().flatMap((operation) => keySamples(operation, name, clock.now())),
+    );
+  }
   gauge('ichor_controller_leases_held', 'Clusters that this replica is working on.', [], () => [[{}, leases.held()]]);
   gauge('ichor_controller_queue_depth', 'Objects that wait for a reconcile.', ['controller'], () =>
     [...queues].map(([controller, queue]) => [{ controller }, queue.depth()]),
@@ -95,9 +101,17 @@ export function registerMetrics(
   });
 }
 
+function keySamples(resource: OperationResource, metric: string, now: number): Sample[] {
+  const status = resource.status?.keyRotation;
+  if (status === undefined) return [];
+  const operation = resource.metadata.name;
+  const samples = keyMetricsOf(operation, status, now).find(({ name }) => name === metric)?.samples ?? [];
+  return samples.map(({ labels, value }) => [{ ...labelsOf(resource), operation, ...labels }, value]);
+}
+
 function needsSomebody({ phase, reason }: OperationResourceStatus): boolean {
   if (phase === 'Pending') return reason !== 'ForeignOperation';
-  return phase === 'Paused' || reason === 'AwaitingCredentials' || reason === 'AwaitingApproval';
+  return phase === 'Paused' || reason === 'AwaitingCredentials' || reason === 'WaitingApproval';
 }
 
 function labelsOf(resource: Resource): Record<string, string> {

@@ -6,17 +6,18 @@ import { createRotationRecord, writeRotationRecord } from '../../../pkg/bundle/i
 import { createCa } from '../../../pkg/pki/index.ts';
 import { conditionOf, eventually, startManagedLab } from '../../real/controller/managed-lab.ts';
 import { MANAGEMENT_TOOLS, type ManagementCluster, startManagementCluster } from '../../real/controller/management.ts';
-import { startReplica } from '../../real/controller/replica.ts';
+import { type Replica, startReplica } from '../../real/controller/replica.ts';
 import { describeReal } from '../../support/real.ts';
 import { directoryRun } from './directory-run.ts';
 
 describeReal('the life of an operation under two replicas', { tools: MANAGEMENT_TOOLS }, () => {
   const running = new AsyncDisposableStack();
   let server: ManagementCluster;
+  let replica: Replica;
   beforeAll(async () => {
     server = running.use(await startManagementCluster());
     for (const POD_NAME of ['a', 'b'])
-      running.use(await startReplica(server.kubeconfig, ['--settle', '1s'], { POD_NAME }));
+      replica = running.use(await startReplica(server.kubeconfig, ['--settle', '1s'], { POD_NAME }));
   });
   afterAll(() => running.disposeAsync());
 
@@ -46,6 +47,21 @@ describeReal('the life of an operation under two replicas', { tools: MANAGEMENT_
     );
     const { bundle, record } = await store.readState();
     expect([bundle.talos.certificate.fingerprint, record]).toEqual([certificates[0]?.new, undefined]);
+  });
+
+  it.concurrent('rotates the encryption key and reports it in the metrics', async () => {
+    await using lab = await startManagedLab(server);
+    const keyOf = async () => (await lab.store.readState()).bundle.secretboxEncryptionSecret?.expose();
+    const before = await keyOf();
+    await lab.apply('rotate', { type: 'key-rotation', caRotation: undefined });
+    await lab.untilCondition('Ready', 'KeyRotationInProgress');
+    await lab.until('rotate', { phase: 'Completed' });
+    await lab.untilCondition('BundleBackupStale', 'BundleChanged');
+
+    expect(await keyOf()).not.toBe(before);
+    await eventually(async () =>
+      expect(await (await replica.get('/metrics')).text()).toMatch(/migration_state\{.*"Completed"\} 1/),
+    );
   });
 
   it.concurrent('abandons a deleted rotation, and names the node whose etcd must restart', async () => {
