@@ -87,8 +87,6 @@ export interface Ports {
   readonly evacuation?: EvacuationHook;
   /** Replaces the generators and renderers of a key rotation. */
   readonly keyTools?: KeyTools;
-  /** Creates a service-account key in place of the default generator. */
-  readonly newSigner?: () => Promise<ServiceAccountKey>;
   /** Called before each effect and its marker. Throwing ends the run with neither. */
   readonly beforeEffect?: (observation: Observation, effect: string) => Promise<void>;
 }

@@ -21,6 +21,7 @@ const LABS_PER_PROCESS = 200;
 const { values } = parseArgs({
   options: {
     clusters: { type: 'string', default: '0,10,100,1000' },
+    nodes: { type: 'string', default: '3+1' },
     // One resync period and its jitter, so that every cluster is read in the window.
     'idle-seconds': { type: 'string', default: '330' },
   },
@@ -35,7 +36,7 @@ async function addClusters(
 ): Promise<void> {
   for (let first = 0; first < count; first += LABS_PER_PROCESS) {
     const args = [server.plane.directory, `127.${100 + networks++}`, `${Math.min(LABS_PER_PROCESS, count - first)}`];
-    const child = fork(join(import.meta.dirname, 'labs.ts'), args);
+    const child = fork(join(import.meta.dirname, 'labs.ts'), [...args, ...values.nodes.split('+')]);
     stack.defer(() => child.kill('SIGKILL'));
     const labs = await new Promise<ServedLab[]>((resolve, reject) => {
       child.once('message', resolve).once('exit', () => reject(new Error('the labs did not start')));
