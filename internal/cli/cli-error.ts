@@ -32,6 +32,7 @@ export interface Explained {
 const EXIT_OF: Readonly<Record<string, ExitName>> = {
   TalosError: 'unreachable',
   KubeError: 'unreachable',
+  EtcdError: 'unreachable',
   BundleError: 'directory',
   StoreError: 'directory',
   TalosconfigError: 'directory',

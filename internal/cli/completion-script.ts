@@ -35,11 +35,9 @@ function takesValue({ flags }: OptionSpec): boolean {
 
 function bashScript(commands: readonly Command[]): string {
   const first = [...new Set(commands.map(({ path }) => path[0])), 'help'].join(' ');
-  const nouns = [...new Set(commands.filter(({ path }) => path.length > 1).map(({ path }) => path[0]))];
-  const verbs = nouns.map((noun) => {
-    const names = commands.filter(({ path }) => path[0] === noun).map(({ path }) => path[1]);
-    return `    ${noun}) words="${names.join(' ')}" ;;`;
-  });
+  // Longest first: the first pattern that matches wins.
+  const groups = [...new Set(commands.flatMap(({ path }) => groupsOf(path)))].sort((a, b) => b.length - a.length);
+  const verbs = groups.map((group) => `    "${group} "*) words="${verbsOf(commands, group).join(' ')}" ;;`);
   const options = commands.map(({ path, options: specs, argument }) => {
     const words = [...specs.flatMap(namesOf), '--help', ...wordsOf(argument)].join(' ');
     const folders = argument?.completes === undefined ? '' : ' _ichor_files -d;';
@@ -67,9 +65,7 @@ ${valueCases(commands).join('\n')}
   else
     case "\${COMP_WORDS[*]:1}" in
 ${options.join('\n')}
-    *) case "\${COMP_WORDS[1]}" in
 ${verbs.join('\n')}
-    esac ;;
     esac
   fi
   COMPREPLY+=($(compgen -W "$words" -- "$current"))
@@ -102,8 +98,11 @@ function fishScript(commands: readonly Command[]): string {
     } else {
       if (!nouns.has(first)) lines.push(`complete -c ichor -n __fish_use_subcommand -a ${first}`);
       nouns.add(first);
-      const isOpen = `__fish_seen_subcommand_from ${first}; and not __fish_seen_subcommand_from ${verbsOf(commands, first).join(' ')}`;
-      lines.push(`complete -c ichor -n ${quote(isOpen)} -a ${second} -d ${quote(summary)}`);
+      for (const [index, group] of groupsOf(path).entries()) {
+        const isOpen = `__fish_seen_subcommand_from ${path[index]}; and not __fish_seen_subcommand_from ${verbsOf(commands, group).join(' ')}`;
+        const description = index === path.length - 2 ? ` -d ${quote(summary)}` : '';
+        lines.push(`complete -c ichor -n ${quote(isOpen)} -a ${path[index + 1]}${description}`);
+      }
     }
     const isHere = path.map((word) => `__fish_seen_subcommand_from ${word}`).join('; and ');
     const words = wordsOf(argument);
@@ -112,11 +111,17 @@ function fishScript(commands: readonly Command[]): string {
       lines.push(`complete -c ichor -n ${quote(isHere)} -a '(__fish_complete_directories)'`);
     lines.push(...options.map((spec) => `complete -c ichor -n ${quote(isHere)} ${fishOption(spec)}`));
   }
-  return `${lines.join('\n')}\n`;
+  return `${[...new Set(lines)].join('\n')}\n`;
 }
 
-function verbsOf(commands: readonly Command[], noun: string): string[] {
-  return commands.filter(({ path }) => path[0] === noun).map(({ path }) => path[1] ?? '');
+/** `etcd` and `etcd backup` for `etcd backup now`. */
+function groupsOf(path: readonly string[]): string[] {
+  return path.slice(1).map((_, index) => path.slice(0, index + 1).join(' '));
+}
+
+function verbsOf(commands: readonly Command[], group: string): string[] {
+  const below = commands.filter(({ path }) => groupsOf(path).includes(group));
+  return [...new Set(below.map(({ path }) => path[group.split(' ').length] ?? ''))];
 }
 
 function fishOption(spec: OptionSpec): string {

@@ -77,12 +77,14 @@ function createProgram(environment: CliEnvironment, ended: (exit: ExitName) => v
       getOutHelpWidth: () => environment.stdout.columns,
       getErrHelpWidth: () => environment.stderr.columns,
     });
-  const groups = new Map(
-    NOUNS.map(({ noun, summary }) => [noun, inherit(program, program.command(noun)).description(summary)]),
-  );
+  const groups = new Map([['', program]]);
+  for (const { noun, summary } of NOUNS) {
+    const words = noun.split(' ');
+    const above = groups.get(words.slice(0, -1).join(' ')) ?? program;
+    groups.set(noun, inherit(above, above.command(words.at(-1) ?? '')).description(summary));
+  }
   for (const command of COMMANDS) {
-    const [first = '', second] = command.path;
-    const parent = second === undefined ? program : groups.get(first);
+    const parent = groups.get(command.path.slice(0, -1).join(' '));
     if (parent === undefined)
       throw new Error(`the command ${command.path.join(' ')} has a noun that NOUNS does not list`);
     addCommand(parent, command, { environment, ended });

@@ -10,6 +10,7 @@ import { clusterVerify } from './cluster-verify.ts';
 import { completion } from './completion.ts';
 import { configApply } from './config-apply.ts';
 import { controller } from './controller.ts';
+import { BACKUP_COMMANDS } from './etcd-backup.ts';
 import { exitCodes } from './exit-codes.ts';
 import { LAB_COMMANDS } from './lab/commands.ts';
 import { operationContinue } from './operation-continue.ts';
@@ -21,6 +22,7 @@ import { operationPause } from './operation-pause.ts';
 import { operationReport } from './operation-report.ts';
 import { operationRetireNode } from './operation-retire-node.ts';
 import { ui } from './ui.ts';
+import { POLICY_COMMANDS } from './policy.ts';
 import { version } from './version.ts';
 
 /** The nouns that group commands. */
@@ -28,6 +30,10 @@ export const NOUNS: readonly { readonly noun: string; readonly summary: string }
   { noun: 'cluster', summary: 'inspect a cluster and rotate its CAs and keys' },
   { noun: 'config', summary: 'bring machine configs back to the bundle' },
   { noun: 'operation', summary: 'inspect, pause, resume or abort an operation' },
+  { noun: 'etcd', summary: 'back up etcd' },
+  { noun: 'etcd backup', summary: 'take, list and decrypt encrypted etcd snapshots' },
+  { noun: 'policy', summary: 'inspect rotation policies and approve their revisions' },
+  { noun: 'seed', summary: 'copy seed bundles between the sides of an Active/Standby pair' },
   { noun: 'lab', summary: 'run a simulated cluster to rehearse on' },
 ];
 
@@ -50,6 +56,8 @@ export const COMMANDS: readonly Command[] = [
   operationContinue,
   operationDelete,
   operationRetireNode,
+  ...BACKUP_COMMANDS,
+  ...POLICY_COMMANDS,
   controller,
   ...LAB_COMMANDS,
   ui,

@@ -1,8 +1,14 @@
 import { basename, join, resolve } from 'node:path';
 import { parseTalosconfig } from '../../../pkg/talos/index.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
-import { type ExportFormat, exportBundle, writeExport } from '../../operations/export/export-bundle.ts';
-import { backUpRegistered } from '../../operations/export/registered.ts';
+import { backUpDirectory } from '../../operations/export/directory.ts';
+import {
+  type ExportFormat,
+  type ExportOptions,
+  exportBundle,
+  writeExport,
+} from '../../operations/export/export-bundle.ts';
+import { backUpRegistered, type RegisteredBackup } from '../../operations/export/registered.ts';
 import { terraformSteps } from '../../operations/export/terraform-steps.ts';
 import { isPlainFileThere } from '../../operations/handoff/private-file.ts';
 import { readOrigin } from '../../operations/import/origin.ts';
@@ -10,7 +16,7 @@ import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import type { OpenCluster } from '../open-cluster.ts';
-import { openTarget } from '../open-target.ts';
+import { openTarget, type Target } from '../open-target.ts';
 import { refuseOwnFile } from '../own-files.ts';
 
 const FORMATS: Readonly<Record<string, ExportFormat>> = {
@@ -28,8 +34,7 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
   if (path !== undefined) await checkDestination(path, cluster.directory, flag(options, 'force'));
   const format = FORMATS[text(options, 'format') ?? ''] ?? 'original';
   const how = { path: path ?? 'standard output', format, recipients: list(options, 'recipient') };
-  const backup =
-    cluster.kind === 'controller' && format === 'original' ? await backUpRegistered(cluster, how) : undefined;
+  const backup = format === 'original' ? await backUp(cluster, how) : undefined;
   const exported = backup ?? (await exportBundle(cluster.store, how));
   const { bytes, encrypted, fingerprint, certificates } = exported;
   if (path === undefined) {
@@ -49,6 +54,10 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
     ].join('\n'),
   );
   return 'ok';
+}
+
+function backUp(target: Target, how: ExportOptions): Promise<RegisteredBackup> {
+  return target.kind === 'controller' ? backUpRegistered(target, how) : backUpDirectory(target, how);
 }
 
 /** The file to write; `undefined` for standard output. */
@@ -87,7 +96,7 @@ async function stepsFor(path: string, directory: string): Promise<string[]> {
  * Nobody is asked over the network here, so a directory has the name of its folder, or of the context that its
  * talosconfig selects. Without it, whoever stands in the directory of one cluster and names another would get the wrong keys.
  */
-async function checkName(name: string, { directory, store }: OpenCluster): Promise<void> {
+export async function checkName(name: string, { directory, store }: OpenCluster): Promise<void> {
   const talosconfig = await store.readCredential('talosconfig');
   const folder = { name: basename(directory), by: `its folder ${directory}` };
   // The folder is enough: a talosconfig that cannot be read does not stand in the way of a copy.

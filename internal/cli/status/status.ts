@@ -1,6 +1,7 @@
 import type { ResourceCondition } from '../../../api/v1alpha1/resources/index.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
+import { isBundleBackupStale } from '../../operations/export/directory.ts';
 import { credentialStanding } from '../../operations/handoff/standing.ts';
 import { failedChecks } from '../../operations/status/check.ts';
 import { driftLines } from '../../operations/status/drift.ts';
@@ -28,6 +29,7 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
     ...live,
     ...(await driftWithHistory({ store, connections: await environment.connections(), clock }, live)),
     directory: cluster.directory,
+    ...(cluster.kind === 'directory' && (await isBundleBackupStale(cluster)) && { bundleBackupStale: true }),
     ...(cluster.kind === 'controller' && {
       talosCluster: {
         name: cluster.store.name,
@@ -52,6 +54,7 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
 }
 
 interface Status extends ClusterStatus {
+  readonly bundleBackupStale?: boolean;
   readonly talosCluster?: { readonly conditions: readonly ResourceCondition[] };
   readonly credentials: readonly { readonly file: string; readonly standing: string }[];
 }
@@ -80,6 +83,9 @@ function statusText(status: Status, location: string): string {
     operation === null
       ? 'no operation is in progress'
       : `operation ${operation.name}: ${operation.paused ? 'Paused' : operation.phase} in ${operation.stage}, ${operation.reason}: ${operation.message}`,
+    ...(status.bundleBackupStale
+      ? ['BundleBackupStale: a rotation changed the bundle. Run "ichor cluster bundle-export"']
+      : []),
     ...staleWorkloadLines(status.staleWorkloads),
     ...credentials.map(({ file, standing }) => `${file}: ${standing}`),
   ].join('\n');

@@ -1,0 +1,140 @@
+import { cp, readdir, readFile, stat, truncate, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { createConnections } from '../../internal/engine/index.ts';
+import { type Lab, startLab } from '../../internal/lab/index.ts';
+import { addSecrets } from '../../internal/simulator/index.ts';
+import type { Backup } from '../../internal/store/backup-catalog.ts';
+import { openEmbeddedStore } from '../../internal/store/index.ts';
+import { retireKeys } from '../../internal/store/retired-keys.ts';
+import { createSystemClock } from '../../pkg/clock/index.ts';
+import { parseEncryptionKey } from '../../pkg/pki/index.ts';
+import { aClusterFolder, aFolder, type CliRun, runInProcess, type TestFolder } from '../builders/cli.ts';
+
+describe('ichor etcd backup', () => {
+  const home = aFolder();
+  const clock = createSystemClock();
+  let lab: Lab;
+  let key: string;
+
+  beforeAll(async () => {
+    lab = await startLab({
+      directory: home.path,
+      controlPlanes: 1,
+      workers: 0,
+      talosVersion: '1.14.1',
+      bootSeconds: 0.5,
+    });
+    key = lab.world.bundle.secretboxEncryptionSecret?.expose() ?? '';
+    addSecrets(lab.world, 300);
+  });
+
+  afterAll(async () => {
+    await lab?.close();
+    home[Symbol.dispose]();
+  });
+
+  function ichor({ path }: TestFolder, line: string): Promise<CliRun> {
+    return runInProcess(line.split(' '), { directory: path, now: Date.now(), connections: createConnections({}) });
+  }
+
+  async function json<T = Record<string, unknown>>(folder: TestFolder, line: string): Promise<T> {
+    const { code, stdout, stderr } = await ichor(folder, `${line} -o json`);
+    expect(code, stderr).toBe(0);
+    expect(stdout + stderr).not.toContain(key);
+    return JSON.parse(stdout);
+  }
+
+  /** A cluster directory of the lab, with one backup. */
+  async function backedUp(): Promise<TestFolder & { backup: Backup }> {
+    const folder = aFolder();
+    for (const name of ['secrets.yaml', 'talosconfig']) await cp(join(home.path, name), join(folder.path, name));
+    return { ...folder, backup: await json<Backup>(folder, 'etcd backup now') };
+  }
+
+  async function replaceKey({ path }: TestFolder): Promise<void> {
+    const file = join(path, 'secrets.yaml');
+    await writeFile(file, (await readFile(file, 'utf8')).replace(key, Buffer.alloc(32, 7).toString('base64')));
+  }
+
+  it('writes a private, encrypted file, lists it with its key, and prunes older ones', async () => {
+    using folder = await backedUp();
+
+    const second = await json<Backup>(folder, 'etcd backup now --keep 1');
+
+    expect(second.keys).toMatchObject([
+      { provider: 'secretbox', name: 'key2', objects: 300 + lab.world.kubernetes.secrets.size },
+    ]);
+    expect(await readFile(second.path, 'latin1')).not.toContain('/registry/');
+    expect((await stat(second.path)).mode & 0o777).toBe(0o600);
+    expect(await readdir(join(folder.path, 'backups'))).toEqual([
+      `${second.name}.db.age`,
+      `${second.name}.db.age.json`,
+    ]);
+    expect(await json(folder, 'etcd backup list')).toMatchObject({
+      backups: [{ name: second.name, fileFound: true, missingKeys: [] }],
+    });
+  });
+
+  it('recovers a retired key from nothing but an encrypted export and the backup file', async () => {
+    using folder = await backedUp();
+    const store = await openEmbeddedStore({ directory: folder.path, clock });
+    await retireKeys(store, [parseEncryptionKey('secretbox', 'key2', key)], { now: Date.now(), operation: 'rotate' });
+    await replaceKey(folder);
+    const identity = await generateX25519Identity();
+    await writeFile(join(folder.path, 'identity'), identity, { mode: 0o600 });
+
+    expect((await json(folder, 'cluster status')).bundleBackupStale).toBe(true);
+    await json(folder, `cluster bundle-export --to export.age --recipient ${await identityToRecipient(identity)}`);
+    expect((await json(folder, 'cluster status')).bundleBackupStale).toBeUndefined();
+    await json(
+      folder,
+      'cluster import --dir new --secrets export.age --identity identity --talosconfig talosconfig --offline',
+    );
+    await json(folder, `etcd backup decrypt ${folder.backup.path} --to db --dir new --identity identity`);
+
+    expect(await readFile(join(folder.path, 'db.patch.yaml'), 'utf8')).toContain(key);
+    expect(await json(folder, 'cluster bundle-export --to again --dir new --identity identity')).toMatchObject({
+      encrypted: true,
+    });
+    expect(await readFile(join(folder.path, 'again'), 'utf8')).not.toContain('ATTACHMENTS');
+  });
+
+  it('names a missing key and writes no patch with the wrong one', async () => {
+    using folder = await backedUp();
+    await replaceKey(folder);
+
+    const { code, stderr } = await ichor(folder, `etcd backup decrypt ${folder.backup.name} --to db`);
+
+    expect([code === 0, stderr]).toEqual([false, expect.stringContaining('secretbox:key2')]);
+    expect(await readdir(folder.path)).not.toContain('db.patch.yaml');
+  });
+
+  it('keeps a key that only the nodes have', async () => {
+    using folder = await backedUp();
+    await replaceKey(folder);
+
+    await json(folder, 'etcd backup now');
+
+    expect(await json(folder, 'etcd backup list')).toMatchObject({
+      backups: [{ missingKeys: [] }, { missingKeys: [] }],
+    });
+  });
+
+  it('refuses bad input and leaves no file behind', async () => {
+    using folder = await backedUp();
+    using other = aClusterFolder();
+    const { name, path } = folder.backup;
+    const before = await readdir(folder.path);
+    const error = async (line: string): Promise<string> => (await ichor(folder, `etcd backup ${line}`)).stderr;
+
+    expect(await error(`decrypt ${path} --to db --dir ${other.path}`)).toContain('another cluster');
+    expect(await error(`decrypt ${name} --to ${path}`)).toContain('already exists');
+    expect(await error('decrypt nothing --to db')).toContain('not found');
+    expect(await error('now --keep 0')).toContain('--keep must be');
+    await truncate(path, (await stat(path)).size - 1);
+    expect(await error(`decrypt ${name} --to db`)).toContain('damaged');
+    expect(await readdir(folder.path)).toEqual(before);
+  });
+});
