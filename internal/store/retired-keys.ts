@@ -1,8 +1,11 @@
+import { parseAllDocuments } from 'yaml';
 import { z } from 'zod';
-import { cipherFingerprint } from '../../pkg/machineconfig/index.ts';
+import type { SecretsBundle } from '../../pkg/bundle/index.ts';
+import { LEGACY_KEYS } from '../../pkg/machineconfig/encryption-rules.ts';
+import { cipherFingerprint, isLocalKey, layoutFrom } from '../../pkg/machineconfig/index.ts';
 import { type EncryptionKey, parseEncryptionKey } from '../../pkg/pki/index.ts';
 import { readBackups } from './backup-catalog.ts';
-import type { DocumentStore } from './documents.ts';
+import { type DocumentStore, ENCRYPTION_PATCH_DOCUMENT } from './documents.ts';
 import { readTyped, writeTyped } from './typed-document.ts';
 
 /** The encryption keys that were removed from the nodes. Older etcd snapshots need them. */
@@ -27,6 +30,20 @@ const RetiredKeys = z.object({
     }),
   ),
 });
+
+/** The keys that the bundle and the encryption patch describe the cluster with. After a restore the nodes have others. */
+export async function readCurrentKeys(
+  store: Pick<DocumentStore, 'readDocument'>,
+  bundle: SecretsBundle,
+): Promise<EncryptionKey[]> {
+  const patch = parseAllDocuments((await store.readDocument(ENCRYPTION_PATCH_DOCUMENT)) ?? '', { schema: 'failsafe' });
+  const rules = patch.flatMap((document) => layoutFrom(document.toJS()?.config?.resources, ENCRYPTION_PATCH_DOCUMENT));
+  const inBundle = LEGACY_KEYS.flatMap(({ field, provider, name }) => {
+    const secret = bundle[field];
+    return secret === undefined ? [] : [{ provider, name, secret }];
+  });
+  return [...inBundle, ...rules.flatMap(({ ciphers }) => ciphers.filter(isLocalKey))];
+}
 
 /** Newest first. */
 export async function readRetiredKeys(store: Pick<DocumentStore, 'readDocument'>): Promise<RetiredKey[]> {

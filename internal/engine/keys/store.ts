@@ -1,13 +1,19 @@
 import { KEY_STEPS } from '../../../api/v1alpha1/index.ts';
 import { bundleFingerprint } from '../../../pkg/bundle/index.ts';
-import { type Cipher, cipherLabel, isLocalKey, layoutPatch } from '../../../pkg/machineconfig/index.ts';
+import {
+  type Cipher,
+  cipherFingerprint,
+  cipherLabel,
+  isLocalKey,
+  layoutPatch,
+} from '../../../pkg/machineconfig/index.ts';
 import { ciphersOf, includesCipher } from '../../rotation/keys/adopt.ts';
 import { writerFor } from '../../rotation/keys/resources.ts';
 import { finalLayout, keysLost, layoutAt, needsPatch, type Position } from '../../rotation/keys/route.ts';
 import { startOf } from '../../rotation/keys/steps.ts';
 import { ENCRYPTION_PATCH_DOCUMENT, KEY_RECORD_DOCUMENT } from '../../store/index.ts';
 import { keyRecordText } from '../../store/key-record.ts';
-import { retireKeys } from '../../store/retired-keys.ts';
+import { readCurrentKeys, readRetiredKeys, retireKeys } from '../../store/retired-keys.ts';
 import { EffectRefusedError } from '../act/effect-error.ts';
 import type { EffectResult } from '../operation-type.ts';
 import { type KeyActor, nowOf, passed, routeOf, storedRecord } from './actor.ts';
@@ -64,6 +70,10 @@ async function saveOldKeys(actor: KeyActor): Promise<void> {
     .filter(isLocalKey)
     .filter((key) => !includesCipher([target], key));
   const operation = context.observation.operation.metadata.name;
+  // After a restore, the store holds a newer key than the nodes. Later backups need it.
+  const known = [...route.flatMap(ciphersOf), ...(await readRetiredKeys(ports.store))].map(cipherFingerprint);
+  const stored = await readCurrentKeys(ports.store, actor.observed.state.bundle);
+  old.push(...stored.filter((key) => !known.includes(cipherFingerprint(key))));
   await retireKeys(ports.store, old, { now: ports.clock.now(), operation, keep: context.spec.keepRetiredKeys });
 }
 

@@ -1,4 +1,3 @@
-import { parseAllDocuments } from 'yaml';
 import { type Census, isUnder } from '../../../pkg/etcd/index.ts';
 import {
   type Cipher,
@@ -7,12 +6,11 @@ import {
   type EncryptionLayout,
   IDENTITY,
   isLocalKey,
-  layoutFrom,
 } from '../../../pkg/machineconfig/index.ts';
 import type { EncryptionKey, EncryptionProvider } from '../../../pkg/pki/index.ts';
 import type { Backup, KeyReference, NeededKey } from '../../store/backup-catalog.ts';
-import { type ClusterStore, type DocumentStore, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
-import { readRetiredKeys } from '../../store/retired-keys.ts';
+import type { ClusterStore, DocumentStore } from '../../store/index.ts';
+import { readCurrentKeys, readRetiredKeys } from '../../store/retired-keys.ts';
 
 /** The part of a store that backups use. None of it needs the cluster or its lock. */
 export type BackupStore = DocumentStore & Pick<ClusterStore, 'readBundle'>;
@@ -23,16 +21,7 @@ export type Keyring = ReadonlyMap<string | undefined, EncryptionKey['secret']>;
 /** The keys in the bundle, in the encryption patch and among the retired keys. */
 export async function readKeyring(store: BackupStore): Promise<Keyring> {
   const { bundle } = await store.readBundle();
-  const patch = parseAllDocuments((await store.readDocument(ENCRYPTION_PATCH_DOCUMENT)) ?? '', { schema: 'failsafe' });
-  const keys: EncryptionKey[] = [
-    ...[bundle.secretboxEncryptionSecret, bundle.aescbcEncryptionSecret].flatMap((secret) =>
-      secret === undefined ? [] : [{ provider: 'secretbox', name: '', secret } as const],
-    ),
-    ...localKeys(
-      patch.flatMap((document) => layoutFrom(document.toJS()?.config?.resources, ENCRYPTION_PATCH_DOCUMENT)),
-    ),
-    ...(await readRetiredKeys(store)),
-  ];
+  const keys = [...(await readCurrentKeys(store, bundle)), ...(await readRetiredKeys(store))];
   return new Map(keys.map((key) => [cipherFingerprint(key), key.secret]));
 }
 
