@@ -12,12 +12,14 @@ import { registerMetrics } from './metrics.ts';
 import { pendingReconciler } from './operation/pending.ts';
 import { operationReconciler } from './operation/reconciler.ts';
 import { trustReconciler } from './operation/trust.ts';
+import { policyReconciler } from './policy/reconciler.ts';
 import { createQueue, keyOf, type WorkQueue } from './queue.ts';
 
 const RECONCILERS: readonly ((context: ControllerContext) => Reconciler)[] = [
   clusterReconciler,
   operationReconciler,
   pendingReconciler,
+  policyReconciler,
   trustReconciler,
 ];
 

@@ -1,12 +1,11 @@
-import { Counter, Gauge } from 'prom-client';
+import { Counter } from 'prom-client';
 import type { OperationResource, OperationResourceStatus, Resource } from '../../api/v1alpha1/resources/index.ts';
 import { TYPE_ALIASES } from '../../api/v1alpha1/resources/index.ts';
 import { keyMetricsOf } from '../rotation/keys/metrics.ts';
 import type { ControllerContext } from './context.ts';
+import { registerGauge, type Sample, seconds } from './gauge.ts';
 import { clusterOf } from './informer.ts';
 import type { WorkQueue } from './queue.ts';
-
-type Sample = readonly [labels: Record<string, string>, value: number];
 
 /** Not `namespace`, which Prometheus sets to the namespace of the pod. */
 const CLUSTER = ['cluster_namespace', 'cluster'];
@@ -18,15 +17,7 @@ export function registerMetrics(
   queues: ReadonlyMap<string, WorkQueue>,
 ): Counter {
   function gauge(name: string, help: string, labelNames: readonly string[], samples: () => readonly Sample[]): void {
-    registry.registerMetric(
-      new Gauge({
-        ...{ name, help, labelNames, registers: [] },
-        collect() {
-          this.reset();
-          for (const [labels, value] of samples()) if (!Number.isNaN(value)) this.set(labels, value);
-        },
-      }),
-    );
+    registerGauge(registry, { name, help, labelNames }, samples);
   }
 
   const perOperation =
@@ -117,8 +108,4 @@ function needsSomebody({ phase, reason }: OperationResourceStatus): boolean {
 function labelsOf(resource: Resource): Record<string, string> {
   const { namespace, name } = clusterOf(resource);
   return { cluster_namespace: namespace, cluster: name };
-}
-
-function seconds(time: string | undefined): number {
-  return Date.parse(time ?? '') / 1_000;
 }

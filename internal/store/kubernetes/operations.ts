@@ -126,7 +126,7 @@ function isReleased({ metadata }: TalosOperation): boolean {
 }
 
 /** An invalid operation that never started must not stop the cluster's other operations. */
-function parseUnlessRejected(resource: OperationResource): TalosOperation[] {
+export function parseUnlessRejected(resource: OperationResource): TalosOperation[] {
   try {
     return [parseOperation(resource)];
   } catch (error) {

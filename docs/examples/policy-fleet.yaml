@@ -1,0 +1,23 @@
+# Rotates every key and CA of a fleet: the canary first, then five clusters at a time.
+apiVersion: ichor.maesh.dev/v1alpha1
+kind: RotationPolicy
+metadata:
+  name: fleet
+spec:
+  clusters:
+    names: [staging]
+    selector:
+      matchLabels:
+        tier: edge
+  etcdEncryption:
+    interval: 168h
+  serviceAccount:
+    interval: 90d
+  certificateAuthorities:
+    targets: [talos, kubernetes, etcd, kubernetes-aggregator]
+    maxAge: 365d
+  restartWorkloads: Rolling
+  rollout:
+    canary: staging
+    soak: 24h
+    maxParallel: 5

@@ -1,0 +1,148 @@
+import { randomBytes } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+import type { KeyRotationSpec } from '../../../api/v1alpha1/index.ts';
+import {
+  CLUSTER_LABEL,
+  DERIVATION_ALGORITHM,
+  POLICY_LABEL,
+  type PolicyClusterStatus,
+  SeedBundle,
+  TALOS_OPERATION,
+} from '../../../api/v1alpha1/resources/index.ts';
+import { createSeedBundle, writeReport } from '../../operations/policy/pair-objects.ts';
+import { type PolicyAction, type RunTarget, runAnnotations } from '../../policy/index.ts';
+import type { DocumentStore } from '../../store/index.ts';
+import { objectsOf, openKubernetesStore } from '../../store/kubernetes/index.ts';
+import { writeTyped } from '../../store/typed-document.ts';
+import type { ControllerContext } from '../context.ts';
+import { deriveFor } from './material.ts';
+import type { Observed } from './observe.ts';
+
+/** Carries out one action. A change to an operation applies only to the version that was observed. */
+export async function act(
+  { client, management, events }: ControllerContext,
+  observed: Observed,
+  action: PolicyAction,
+): Promise<void> {
+  const { policy } = observed;
+  const { namespace, name } = policy.metadata;
+  const store = openKubernetesStore(management, { namespace, name: action.cluster });
+  const operations = objectsOf(client, TALOS_OPERATION, namespace);
+  const announce = (reason: string, note: string): void => events.record(policy, { type: 'Normal', reason, note });
+  switch (action.kind) {
+    case 'create-seed':
+      return createSeedBundle(client, policy.metadata, newSeed(observed, action.revision));
+    case 'create': {
+      const { target, cluster } = action;
+      // No owner reference: deleting a policy must not abort a rotation.
+      const metadata = {
+        labels: { [POLICY_LABEL]: name, [CLUSTER_LABEL]: cluster },
+        annotations: runAnnotations(name, target),
+      };
+      const spec = { clusterRef: { name: cluster }, ...(await operationSpec(store, observed, target)) };
+      await operations.create(target.run.operation, { metadata, spec });
+      return announce('OperationCreated', `created ${target.run.operation}`);
+    }
+    case 'retarget': {
+      const { operation, target } = action;
+      const { rewrite, retiredNodes } = operation.spec.keyRotation ?? {};
+      const keyRotation = { rewrite, retiredNodes, ...(await encryptionSpec(store, observed, target)) };
+      await store.updateOperation(operation, { spec: { keyRotation }, annotations: runAnnotations(name, target) });
+      return announce('TargetChanged', `changed the target key of ${operation.metadata.name}`);
+    }
+    case 'approve':
+      await operations.patch(action.operation, { spec: { keyRotation: { awaitApproval: false } } });
+      return announce('RevisionApproved', `approved ${action.operation.metadata.name}`);
+    case 'prune':
+      return operations.delete(action.operation.metadata.name);
+  }
+}
+
+function newSeed({ policy, material }: Observed, revision: number): SeedBundle {
+  const { provider = 'secretbox', resources = [], deterministic } = policy.spec.etcdEncryption ?? {};
+  const inputs = { revision, provider, seed: randomBytes(32).toString('hex') };
+  const { checkValue } = deriveFor(policy, material, inputs);
+  return SeedBundle.parse({
+    ...deterministic,
+    ...inputs,
+    resources,
+    checkValue,
+    derivationAlgorithm: DERIVATION_ALGORITHM,
+  });
+}
+
+async function operationSpec(store: DocumentStore, observed: Observed, target: RunTarget): Promise<object> {
+  const { certificateAuthorities, restartWorkloads } = observed.policy.spec;
+  switch (target.run.kind) {
+    case 'certificateAuthorities':
+      return {
+        type: 'CARotation',
+        caRotation: { targets: [...new Set(certificateAuthorities?.targets)] },
+        restartWorkloads,
+      };
+    case 'serviceAccount':
+      return { type: 'KeyRotation', keyRotation: { targets: ['service-account'] }, restartWorkloads };
+    case 'etcdEncryption':
+      return { type: 'KeyRotation', keyRotation: await encryptionSpec(store, observed, target) };
+  }
+}
+
+/** A supplied or derived key reaches the engine through a secret document, which this writes. */
+async function encryptionSpec(
+  store: DocumentStore,
+  { policy, material }: Observed,
+  { run, seed, settings }: RunTarget,
+): Promise<KeyRotationSpec> {
+  const { provider, kms, resources, retainKeys = 1 } = policy.spec.etcdEncryption ?? {};
+  const spec: KeyRotationSpec = { targets: ['etcd-encryption'], provider, kms, resources, keepRetiredKeys: retainKeys };
+  const derived = seed && deriveFor(policy, material, seed);
+  const secret = derived?.secret ?? material.key;
+  if (secret === undefined) return spec;
+
+  const document = `${documentPrefix(run.operation)}${derived?.checkValue ?? settings}.yaml`;
+  const { backupKey } = material;
+  const readKeys = backupKey ? [{ ...backupKey, secret: backupKey.secret.expose() }] : [];
+  await writeTyped(store, document, { secret: secret.expose(), readKeys });
+  const pair = seed && {
+    provider: seed.provider,
+    resources: seed.resources,
+    keyName: derived?.name,
+    retainKeys: retainKeys - 1,
+    awaitApproval: true,
+  };
+  return { ...spec, ...pair, keyFrom: { document } };
+}
+
+function documentPrefix(operation: string): string {
+  return `key-for-${operation}-`;
+}
+
+/** Removes the key documents of a run that has ended. */
+export async function removeKeyDocuments(store: DocumentStore, operation: string): Promise<void> {
+  for (const name of await store.listDocuments()) {
+    if (name.startsWith(documentPrefix(operation))) await store.removeDocument(name);
+  }
+}
+
+/** Tells the other side of a pair about this one. */
+export async function publishReport(
+  { client }: ControllerContext,
+  observed: Observed,
+  status: PolicyClusterStatus,
+): Promise<void> {
+  const side = observed.clusters.find(({ name }) => name === status.name)?.side;
+  if (side === undefined || status.pair === undefined) return;
+  const { revision, phase, checkValue } = status.pair;
+  const facts = {
+    ...side,
+    activeRevision: status.revision,
+    revision,
+    ...(phase && { phase }),
+    ...(checkValue && { checkValue }),
+  };
+  const before = observed.reports.find(({ member }) => member === side.member);
+  if (isDeepStrictEqual(before, { ...facts, changedAt: before?.changedAt })) return;
+  // Later than the previous report even if the clock went back.
+  const changedAt = new Date(Math.max(observed.now, before ? Date.parse(before.changedAt) + 1 : 0)).toISOString();
+  await writeReport(client, observed.policy.metadata, { ...facts, changedAt });
+}

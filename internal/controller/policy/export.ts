@@ -1,0 +1,63 @@
+import { hash } from 'node:crypto';
+import {
+  BUNDLE_EXPORTED_ANNOTATION,
+  POLICY_LABEL,
+  type RotationPolicy,
+  TALOS_CLUSTER,
+} from '../../../api/v1alpha1/resources/index.ts';
+import type { KubeObject } from '../../../pkg/kube/index.ts';
+import { backUpRegistered } from '../../operations/export/registered.ts';
+import type { ObservedCluster } from '../../policy/index.ts';
+import { labelsFor, objectsOf, openKubernetesStore, SECRET } from '../../store/kubernetes/index.ts';
+import type { PolicyContext } from './context.ts';
+
+const EXPORT_KEY = 'secrets.yaml.age';
+/** A digest of the bundle's fingerprint and the recipients. */
+const CONTENT_ANNOTATION = 'ichor.maesh.dev/export-of';
+
+/** Keeps the Secret `CLUSTER-export` current while the cluster is idle, whoever rotated it. */
+export async function exportIfStale(
+  context: PolicyContext,
+  policy: RotationPolicy,
+  { name, operations, rival }: ObservedCluster,
+): Promise<void> {
+  const { client } = context;
+  const { namespace } = policy.metadata;
+  const recipients = policy.spec.export?.recipients;
+  const cluster = context.clusters.get({ namespace, name });
+  if (recipients === undefined || cluster === undefined || rival !== undefined) return;
+  if (operations.some(({ status }) => status.phase !== 'Completed')) return;
+  const checked = [
+    policy.metadata.name,
+    ...recipients,
+    ...operations.map(({ metadata }) => metadata.uid).sort(),
+  ].join();
+  if (context.exported.get(cluster) === checked) return;
+
+  const store = openKubernetesStore(context.management, cluster.metadata);
+  const secrets = objectsOf<KubeObject>(client, SECRET, namespace);
+  const path = `${name}-export`;
+  const present = await secrets.get(path);
+  if (present !== undefined && present.metadata.labels?.[POLICY_LABEL] !== policy.metadata.name) {
+    throw new Error(`Secret ${path} was not created by this policy, so the export does not replace it`);
+  }
+  // Read before the bundle: if that changes in between, the export counts as stale and is repeated.
+  const fingerprint = await store.backupFingerprint((await store.readBundle()).bundle);
+  const content = hash('sha256', [fingerprint, ...recipients].join());
+  if (present?.metadata.annotations?.[CONTENT_ANNOTATION] !== content) {
+    const { bytes } = await backUpRegistered({ client, store }, { path, recipients });
+    const labels = { ...labelsFor(name, 'export'), [POLICY_LABEL]: policy.metadata.name };
+    const fields = {
+      metadata: { labels, annotations: { [CONTENT_ANNOTATION]: content } },
+      data: { [EXPORT_KEY]: Buffer.from(bytes).toString('base64') },
+    };
+    await (present === undefined ? secrets.create(path, fields) : secrets.patch(present, fields));
+    context.events.record(policy, { type: 'Normal', reason: 'BundleExported', note: `updated Secret ${path}` });
+  }
+  if (cluster.metadata.annotations?.[BUNDLE_EXPORTED_ANNOTATION] !== fingerprint) {
+    await objectsOf(client, TALOS_CLUSTER, namespace).patch(name, {
+      metadata: { annotations: { [BUNDLE_EXPORTED_ANNOTATION]: fingerprint } },
+    });
+  }
+  context.exported.set(cluster, checked);
+}

@@ -1,0 +1,80 @@
+import { hash } from 'node:crypto';
+import type { DeterministicSpec, EncryptionPolicy } from '../../../api/v1alpha1/resources/index.ts';
+import type { KubeClient } from '../../../pkg/kube/index.ts';
+import { type EncryptionLayout, isLocalKey, readLayout } from '../../../pkg/machineconfig/index.ts';
+import { type ClusterContext, firstAnswer } from '../../operations/cluster-view.ts';
+import type { ObservedCluster } from '../../policy/index.ts';
+import { writerFor } from '../../rotation/keys/resources.ts';
+import { objectsOf } from '../../store/kubernetes/index.ts';
+import type { Material } from './material.ts';
+
+/** What a policy reads from a Talos cluster itself. */
+export type LiveFacts = Pick<ObservedCluster, 'side' | 'matchesSettings' | 'kmsKeyChanged' | 'unavailable'>;
+
+async function viaKubernetes<T>({ view }: ClusterContext, work: (client: KubeClient) => Promise<T>): Promise<T> {
+  return view.session.anyKube(await view.controlPlanes(), work);
+}
+
+/** A cluster is the Standby while the marker exists in it. */
+export async function detectSide(
+  cluster: ClusterContext,
+  name: string,
+  { standbyMarker }: DeterministicSpec,
+): Promise<LiveFacts> {
+  const { kind, namespace } = standbyMarker;
+  const type = { kind, apiVersion: kind === 'ConfigMap' ? 'v1' : 'apps/v1', plural: `${kind.toLowerCase()}s` };
+  const marker = await viaKubernetes(cluster, (client) =>
+    objectsOf<{ spec?: { replicas?: number } }>(client, type, namespace).get(standbyMarker.name),
+  );
+  const { bundle } = await cluster.store.readBundle();
+  const role = marker === undefined || marker.spec?.replicas === 0 ? 'Active' : 'Standby';
+  return { side: { role, member: `${name}-${hash('sha256', bundle.clusterId).slice(0, 8)}` } };
+}
+
+/** Whether a cluster can be adopted as it is. */
+export async function compareSettings(
+  { view }: ClusterContext,
+  spec: EncryptionPolicy,
+  material: Material,
+): Promise<LiveFacts> {
+  const layout = await firstAnswer(await view.controlPlanes(), (machine) =>
+    view.session.talos(machine, async (client) =>
+      readLayout((await client.configuration('active')).config.expose(), machine.name),
+    ),
+  );
+  return { matchesSettings: matchesSettings(layout, spec, material) };
+}
+
+/** With a backup key or a KMS, only a rewrite establishes which key the objects are under. */
+export function matchesSettings(
+  layout: EncryptionLayout,
+  { provider, resources = [] }: EncryptionPolicy,
+  { key, backupKey }: Material,
+): boolean {
+  if (backupKey !== undefined) return false;
+  return ['secrets', ...resources].every((resource) => {
+    const writer = writerFor(layout, resource);
+    return (
+      isLocalKey(writer) && writer.provider === (provider ?? writer.provider) && (key?.equals(writer.secret) ?? true)
+    );
+  });
+}
+
+/** Whether the KMS plugin has moved on from the key that the objects were last verified under. */
+export async function compareKmsKey(cluster: ClusterContext, provider: string, keyId: string): Promise<LiveFacts> {
+  const metrics = await viaKubernetes(cluster, (client) =>
+    client.request<string>({ method: 'GET', path: '/metrics', reply: 'text', doing: 'read the KMS key ID' }),
+  );
+  return { kmsKeyChanged: kmsKeyChanged(metrics, provider, keyId) };
+}
+
+/** kube-apiserver publishes a hash of each key ID that the plugin has reported, and when it last did. */
+export function kmsKeyChanged(metrics: string, provider: string, keyId: string): boolean {
+  const samples = metrics.matchAll(
+    /^apiserver_envelope_encryption_key_id_hash_status_last_timestamp_seconds\{(.*)\} (\S+)$/gm,
+  );
+  const [latest] = [...samples]
+    .filter(([, labels]) => labels?.includes(`provider_name="${provider}"`))
+    .sort((a, b) => Number(b[2]) - Number(a[2]));
+  return latest !== undefined && !latest[0].includes(`key_id_hash="sha256:${hash('sha256', keyId)}"`);
+}

@@ -1,0 +1,169 @@
+import { hash } from 'node:crypto';
+import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import {
+  type OperationResource,
+  type RotationPolicy,
+  RUN_KINDS,
+  TALOS_OPERATION,
+  type TalosCluster,
+} from '../../../api/v1alpha1/resources/index.ts';
+import { type LabelSelector, selects } from '../../../pkg/kube/index.ts';
+import { type ClusterContext, createClusterView } from '../../operations/cluster-view.ts';
+import { OperationError } from '../../operations/error.ts';
+import { readPairObjects } from '../../operations/policy/pair-objects.ts';
+import type { ObservedCluster, PolicyObservation } from '../../policy/index.ts';
+import { objectsOf, openKubernetesStore } from '../../store/kubernetes/index.ts';
+import { parseUnlessRejected } from '../../store/kubernetes/operations.ts';
+import type { PolicyContext } from './context.ts';
+import { compareKmsKey, compareSettings, detectSide, type LiveFacts } from './live.ts';
+import { deriveFor, type Material, readMaterial, settingsDigest } from './material.ts';
+
+/** An observation, with the keys that only its actions need. */
+export interface Observed extends PolicyObservation {
+  readonly material: Material;
+}
+
+type Inputs = Omit<Observed, 'now' | 'clusters'>;
+
+const CLUSTERS_AT_ONCE = 8;
+
+export async function observePolicy(context: PolicyContext, policy: RotationPolicy): Promise<Observed> {
+  const inputs = await readInputs(context, policy);
+  const selected = context.clusters.list().filter((cluster) => isSelected(policy, cluster));
+  const names = [
+    ...new Set([...(policy.spec.clusters.names ?? []), ...selected.map(({ metadata }) => metadata.name)]),
+  ].sort();
+  const clusters: ObservedCluster[] = [];
+  while (names.length > 0) {
+    clusters.push(
+      ...(await Promise.all(names.splice(0, CLUSTERS_AT_ONCE).map((name) => observeCluster(context, inputs, name)))),
+    );
+  }
+  return { ...inputs, clusters, now: context.clock.now() };
+}
+
+async function readInputs({ client }: PolicyContext, policy: RotationPolicy): Promise<Inputs> {
+  const spec = policy.spec.etcdEncryption;
+  const none = { policy, seeds: [], reports: [] };
+  try {
+    const material = await readMaterial(client, policy);
+    const inputs = { ...none, material, settings: spec && settingsDigest(spec, material) };
+    if (spec?.deterministic === undefined) return inputs;
+    const { seeds, reports } = await readPairObjects(client, policy.metadata);
+    const observed = seeds.map((bundle) => ({
+      bundle,
+      checkValue: deriveFor(policy, material, bundle).checkValue,
+      settings: settingsDigest({ ...spec, provider: bundle.provider, resources: bundle.resources }, material),
+    }));
+    return { ...inputs, seeds: observed, reports };
+  } catch (error) {
+    if (error instanceof OperationError) return { ...none, material: {}, problem: error.message };
+    throw error;
+  }
+}
+
+function isSelected({ metadata, spec }: RotationPolicy, cluster: TalosCluster): boolean {
+  const { namespace, name, labels = {} } = cluster.metadata;
+  const { names = [], selector } = spec.clusters;
+  return (
+    namespace === metadata.namespace && (names.includes(name) || selects(selector as LabelSelector | undefined, labels))
+  );
+}
+
+/** The oldest policy wins, even while it is suspended. */
+function rivalOf({ policies }: PolicyContext, policy: RotationPolicy, cluster: TalosCluster): string | undefined {
+  const rank = ({ metadata }: RotationPolicy): string => `${metadata.creationTimestamp} ${metadata.name}`;
+  return policies
+    .list()
+    .filter((other) => other.metadata.name !== policy.metadata.name && rank(other) < rank(policy))
+    .find((other) => isSelected(other, cluster) && RUN_KINDS.some((kind) => other.spec[kind] && policy.spec[kind]))
+    ?.metadata.name;
+}
+
+async function observeCluster(context: PolicyContext, inputs: Inputs, name: string): Promise<ObservedCluster> {
+  const { policy } = inputs;
+  const cluster = context.clusters.get({ namespace: policy.metadata.namespace, name });
+  const operations = await operationsOf(context, policy, name);
+  const tag = hash('sha256', `${policy.metadata.uid}/${name}`).slice(0, 8);
+  const known = { name, tag, operations, status: cluster?.status };
+  if (cluster === undefined || cluster.metadata.deletionTimestamp !== undefined) {
+    return { ...known, unavailable: `TalosCluster ${name} does not exist or is being deleted` };
+  }
+  return {
+    ...known,
+    rival: rivalOf(context, policy, cluster),
+    ...(await liveFacts(context, inputs, cluster, operations)),
+  };
+}
+
+/** The current operation comes from the API server: missing from a cache that is behind, it would look deleted. */
+async function operationsOf(
+  context: PolicyContext,
+  { metadata: { namespace }, status }: RotationPolicy,
+  name: string,
+): Promise<TalosOperation[]> {
+  const current = status?.clusters.find((each) => each.name === name)?.current?.operation;
+  const fresh =
+    current && (await objectsOf<OperationResource>(context.client, TALOS_OPERATION, namespace).get(current));
+  const cached = context.operations.ofCluster({ namespace, name }).filter(({ metadata }) => metadata.name !== current);
+  return [...cached, ...(fresh ? [fresh] : [])].flatMap((resource) => {
+    const parsed = context.parsed.get(resource) ?? parseUnlessRejected(resource);
+    context.parsed.set(resource, parsed);
+    return parsed;
+  });
+}
+
+/** The role is read every time. Everything else is read once for each new status of the TalosCluster. */
+async function liveFacts(
+  context: PolicyContext,
+  { policy, material, settings }: Inputs,
+  cluster: TalosCluster,
+  operations: readonly TalosOperation[],
+): Promise<LiveFacts> {
+  const spec = policy.spec.etcdEncryption;
+  const { name } = cluster.metadata;
+  if (spec === undefined || settings === undefined) return {};
+  const { deterministic } = spec;
+  if (deterministic !== undefined) return ask(context, cluster, (live) => detectSide(live, name, deterministic));
+
+  const isReady = cluster.status?.conditions.some(({ type, status }) => type === 'Ready' && status === 'True');
+  if (!isReady || operations.some(({ status }) => status.phase !== 'Completed')) return {};
+  if (policy.status?.clusters.find((each) => each.name === name)?.settings === undefined) {
+    return askOnce(context, cluster, settings, (live) => compareSettings(live, spec, material));
+  }
+  const [last] = operations
+    .filter(({ status }) => status.keyRotation?.targets.includes('etcd-encryption'))
+    .sort((a, b) => Date.parse(b.status.completedAt ?? '') - Date.parse(a.status.completedAt ?? ''));
+  const { activeKey, kmsKeyID } = last?.status.keyRotation ?? {};
+  if (activeKey?.provider !== 'kms' || !kmsKeyID) return {};
+  return askOnce(context, cluster, `${last?.metadata.uid}`, (live) => compareKmsKey(live, activeKey.name, kmsKeyID));
+}
+
+type Question = (cluster: ClusterContext) => Promise<LiveFacts>;
+
+async function askOnce(
+  context: PolicyContext,
+  cluster: TalosCluster,
+  topic: string,
+  question: Question,
+): Promise<LiveFacts> {
+  const known = context.answers.get(cluster);
+  if (known?.topic === topic) return known.facts;
+  const facts = await ask(context, cluster, question);
+  context.answers.set(cluster, { topic, facts });
+  return facts;
+}
+
+async function ask(
+  { management, connections, clock }: PolicyContext,
+  cluster: TalosCluster,
+  question: Question,
+): Promise<LiveFacts> {
+  const store = openKubernetesStore(management, cluster.metadata);
+  using view = createClusterView({ store, connections, clock });
+  try {
+    return await question({ store, view, clock });
+  } catch (error) {
+    return { unavailable: (error as Error).message.slice(0, 300) };
+  }
+}

@@ -1,0 +1,124 @@
+import { isDeepStrictEqual } from 'node:util';
+import {
+  type Resource,
+  ROTATION_POLICY,
+  type RotationPolicy,
+  type RotationPolicyStatus,
+} from '../../../api/v1alpha1/resources/index.ts';
+import { isKubeError } from '../../../pkg/kube/index.ts';
+import { decidePolicy, type PolicyDecision } from '../../policy/index.ts';
+import { StaleOperationError } from '../../store/index.ts';
+import { objectsOf, openKubernetesStore } from '../../store/kubernetes/index.ts';
+import type { ControllerContext, Reconciler } from '../context.ts';
+import { startInformer } from '../informer.ts';
+import { keyOf } from '../queue.ts';
+import { act, publishReport, removeKeyDocuments } from './act.ts';
+import type { PolicyContext } from './context.ts';
+import { exportIfStale } from './export.ts';
+import { registerPolicyMetrics } from './metrics.ts';
+import { type Observed, observePolicy } from './observe.ts';
+
+/** A fleet changes many objects a second. They share one reconcile. */
+const DEBOUNCE_MS = 500;
+/** Secrets, seed bundles, roles and timers are polled. */
+const BUSY_POLL_MS = 5_000;
+const IDLE_POLL_MS = 15_000;
+
+/**
+ * Turns RotationPolicies into TalosOperations. It runs on every replica without a Lease: a run is claimed by a status
+ * update that only one replica can win, and its operation has a name that all of them agree on.
+ */
+export function policyReconciler(shared: ControllerContext): Reconciler {
+  const policies = startInformer<RotationPolicy>(ROTATION_POLICY, shared);
+  const context: PolicyContext = {
+    ...shared,
+    policies,
+    parsed: new WeakMap(),
+    answers: new WeakMap(),
+    exported: new WeakMap(),
+  };
+  const failures = new Map<string, string>();
+  registerPolicyMetrics(context.registry, () => policies.list());
+  return {
+    name: 'policy',
+    concurrency: 4,
+    watch(enqueue) {
+      const inNamespace = (changed: Resource): void => {
+        for (const { metadata } of policies.list())
+          if (metadata.namespace === changed.metadata.namespace) enqueue(metadata);
+      };
+      policies.onChange(({ metadata }) => enqueue(metadata));
+      context.clusters.onChange(inNamespace);
+      context.operations.onChange(inNamespace);
+    },
+    async reconcile(name) {
+      await policies.synced;
+      await context.clock.sleep(DEBOUNCE_MS, context.signal);
+      const policy = await objectsOf<RotationPolicy>(context.client, ROTATION_POLICY, name.namespace).get(name.name);
+      if (policy === undefined || policy.metadata.deletionTimestamp !== undefined) {
+        failures.delete(keyOf(name));
+        return undefined;
+      }
+      const observed = await observePolicy(context, policy);
+      const decision = decidePolicy({ ...observed, failure: failures.get(keyOf(name)) });
+      await storeStatus(context, policy, decision);
+      const failure = await carryOut(context, observed, decision);
+      if (failure === undefined) failures.delete(keyOf(name));
+      else failures.set(keyOf(name), failure);
+      if (failure === undefined && decision.actions.length > 0) return DEBOUNCE_MS;
+      return decision.status.clusters.every(({ state }) => state === 'UpToDate') ? IDLE_POLL_MS : BUSY_POLL_MS;
+    },
+  };
+}
+
+/** Writes even an unchanged status before an action, because the write fails if the spec has changed meanwhile. */
+async function storeStatus(
+  context: PolicyContext,
+  policy: RotationPolicy,
+  { status, actions }: PolicyDecision,
+): Promise<void> {
+  const { namespace } = policy.metadata;
+  if (actions.length === 0 && isDeepStrictEqual(JSON.parse(JSON.stringify(status)), policy.status)) return;
+  for (const { name, current } of policy.status?.clusters ?? []) {
+    const after = status.clusters.find((each) => each.name === name);
+    if (current === undefined || after === undefined || after.current?.operation === current.operation) continue;
+    await removeKeyDocuments(openKubernetesStore(context.management, { namespace, name }), current.operation).catch(
+      (error: unknown) =>
+        context.log.warn('cannot remove the key document of a finished run', {
+          operation: current.operation,
+          error: String(error),
+        }),
+    );
+  }
+  await objectsOf(context.client, ROTATION_POLICY, namespace).replaceStatus(policy, status);
+  const ready = readyOf(status);
+  if (ready?.status === 'False' && ready.reason !== readyOf(policy.status)?.reason) {
+    context.events.record(policy, { type: 'Warning', reason: ready.reason, note: ready.message });
+  }
+}
+
+function readyOf(status: RotationPolicyStatus | undefined): RotationPolicyStatus['conditions'][number] | undefined {
+  return status?.conditions.find(({ type }) => type === 'Ready');
+}
+
+/** One cluster's failure does not hold up the others. Returns the first failure. */
+async function carryOut(
+  context: PolicyContext,
+  observed: Observed,
+  { status, actions }: PolicyDecision,
+): Promise<string | undefined> {
+  if (readyOf(status)?.reason === 'InvalidPolicy') return undefined;
+  const steps = [
+    ...status.clusters.map((cluster) => () => publishReport(context, observed, cluster)),
+    ...observed.clusters.map((cluster) => () => exportIfStale(context, observed.policy, cluster)),
+    ...actions.map((action) => () => act(context, observed, action)),
+  ];
+  let failure: string | undefined;
+  for (const step of steps) {
+    await step().catch((error: Error) => {
+      const isRace = error instanceof StaleOperationError || isKubeError(error, 'conflict', 'already-exists');
+      if (!isRace) failure ??= error.message;
+    });
+  }
+  return failure;
+}
