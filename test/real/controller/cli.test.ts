@@ -2,10 +2,11 @@ import { existsSync, readFileSync } from 'node:fs';
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { TALOS_OPERATION } from '../../../api/v1alpha1/resources/index.ts';
 import { runCli } from '../../../internal/cli/run-cli.ts';
 import { createConnections } from '../../../internal/engine/index.ts';
 import { startLab } from '../../../internal/lab/index.ts';
-import { openKubernetesStore } from '../../../internal/store/kubernetes/index.ts';
+import { objectsOf, openKubernetesStore, SECRET } from '../../../internal/store/kubernetes/index.ts';
 import { createSystemClock } from '../../../pkg/clock/index.ts';
 import { aCliEnvironment, type CliOptions } from '../../builders/cli.ts';
 import { builtIchor } from '../../support/built-ichor.ts';
@@ -123,7 +124,7 @@ describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () =
     const { ichor, store, home } = user;
     await using controller = await user.startController();
     await ichor('cluster register prod --talosconfig nodes/talosconfig -n $NS --yes');
-    const { operation } = (await ichor('cluster rotate-ca -n $NS --all --yes', 5)).json;
+    const { operation } = (await ichor('cluster rotate-ca -n $NS --yes', 5)).json;
     await ichor('cluster bundle-export -n $NS --to export.yaml');
     await ichor('cluster credentials -n $NS --acknowledge');
     await eventually(async () =>
@@ -141,6 +142,37 @@ describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () =
     expect(json.certificates).toEqual(operation.status.caRotation.certificates);
     expect((await ichor('cluster status --dir recovered')).json.drift).toEqual([]);
     expect(readFileSync(join(home, 'recovered', 'secrets.yaml'), 'utf8')).not.toContain('ATTACHMENTS');
+
+    const operations = objectsOf(server.client, TALOS_OPERATION, store.namespace);
+    await operations.patch(operation.metadata.name, { metadata: { finalizers: [] } });
+    await operations.delete(operation.metadata.name);
+    await objectsOf(server.client, SECRET, store.namespace).delete('prod-bundle');
+    await ichor('cluster register prod --dir recovered -n $NS --yes');
+    await using _restarted = await user.startController();
+    await eventually(async () => {
+      const cluster = await store.readCluster();
+      expect(cluster.status?.certificates[0]?.fingerprint).toBe(json.certificates[0].new);
+      expect(conditionOf(cluster, 'Ready')?.reason).toBe('Healthy');
+    });
+  }, 600_000);
+
+  it.concurrent('rotates the encryption key after an approval, and exports the pending and the retired key', async () => {
+    await using user = await aUser();
+    const { ichor, home } = user;
+    await using _controller = await user.startController();
+    await ichor('cluster register prod --dir nodes -n $NS --yes');
+
+    await ichor('cluster rotate-key -n $NS --yes --await-approval', 5);
+    await ichor('cluster rotate-ca -n $NS --yes', 4);
+    await ichor('cluster bundle-export -n $NS --to pending.yaml');
+    expect((await ichor('cluster rotate-key -n $NS --approve')).json.end).toBe('done');
+    await ichor('cluster bundle-export -n $NS --to done.yaml');
+
+    for (const [name, file] of Object.entries({ pending: 'keyrotation.yaml', done: 'documents/retired-keys.yaml' })) {
+      await ichor(`cluster import --secrets ${name}.yaml --talosconfig nodes/talosconfig --dir ${name}`);
+      expect(existsSync(join(home, name, file)), file).toBe(true);
+    }
+    expect(existsSync(join(home, '.ichor'))).toBe(false);
   }, 600_000);
 
   it.concurrent('verifies a cluster in either store', async () => {
