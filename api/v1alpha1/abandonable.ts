@@ -19,21 +19,21 @@ export function rotationAbandonable(stage: OperationStage, targets: readonly CaT
     case 'Pending':
     case 'Accepting':
     case 'AwaitingCredentials':
-      return { abandonable: true, why: 'the old certificate authorities still issue everything' };
+      return { abandonable: true, why: 'the old CAs still issue all certificates' };
     case 'Issuing': {
       const binding = targets.filter((target) => target === 'kubernetes' || target === 'etcd');
       return binding.length === 0
-        ? { abandonable: true, why: 'the old certificate authorities are still accepted everywhere' }
+        ? { abandonable: true, why: 'every node still trusts the old CAs' }
         : {
             abandonable: false,
-            why: `certificates of the new ${binding.join(' and ')} CA are in use that cannot be taken back`,
+            why: `certificates of the new ${binding.join(' and ')} CA are already in use`,
           };
     }
     case 'Rewriting':
       return { abandonable: false, why: 'stored objects already depend on the new key' };
     case 'Dropping':
     case 'Finalizing':
-      return { abandonable: false, why: 'machines have stopped accepting the old certificate authorities' };
+      return { abandonable: false, why: 'nodes no longer trust the old CAs' };
     case 'Done':
       return { abandonable: false, why: 'the rotation is complete' };
   }

@@ -8,19 +8,19 @@ import { WORKLOAD_REASONS } from './workloads.ts';
  */
 export const REASONS = {
   // Preflight.
-  ClusterTransitioning: 'An even number of control planes tolerates no loss. Add or remove one, then start again.',
+  ClusterTransitioning: 'This rotation needs an odd number of control planes. Add or remove one, then start again.',
   AggregatorUnsupported:
-    'Talos before 1.14 has no accepted list for the aggregator CA. Upgrade, or leave the target out.',
-  VersionUnsupported: 'The machine runs a Talos version that Ichor was not proved on. Upgrade it first.',
-  CertificateRefused: 'A certificate authority did not pass the checks. The message names it and why.',
+    'Talos before 1.14 cannot trust two aggregator CAs at once. Upgrade Talos, or omit this target.',
+  VersionUnsupported: 'The node runs a Talos version that this rotation does not support. Upgrade it first.',
+  CertificateRefused: 'A CA failed validation. The message names the CA and the problem.',
   BundleMismatch: 'secrets.yaml is not the bundle of this cluster. Find the right file; nothing was changed.',
   ConfigurationRefused:
-    'The configuration of a machine has a fault for which it could not be changed later. Mend the field that the message names; nothing was changed.',
+    'The machine config of a node has a problem that would stop the rotation later. Fix the field named in the message. Nothing was changed.',
   ClocksDisagree:
-    'The clocks of a machine and of this host differ: certificates would not be valid yet for one of them. Set the one that is wrong (talosctl time shows the one of a machine), then start again.',
+    'The clocks of a node and this host differ, so new certificates would not be valid yet on one of them. Compare them with talosctl time, fix the wrong one and start again.',
   RecordLost:
-    'The rotation record is gone or was changed. Put back the one that this rotation began with; until then no machine is told anything.',
-  ForeignOperation: 'Another operation is under way on this cluster. Wait for it, or delete it.',
+    'The rotation record is missing or was modified. Restore the original. Ichor changes no node until you do.',
+  ForeignOperation: 'Another operation is in progress on this cluster. Wait for it to finish, or abort it.',
   ClusterNotFound:
     'spec.clusterRef names no usable TalosCluster in this namespace. Register the cluster, or delete the operation.',
   BundleUnavailable:
@@ -30,67 +30,68 @@ export const REASONS = {
   MachineUnknown:
     'Check that the node is running and that TCP port 50000 is open to this host or to a control plane. If the node has another address, pass --node-address.',
   MachineUntrusted:
-    'The machine refuses our certificate, or shows one that no known CA signed. Compare the fingerprints.',
+    'The node rejects the client certificate, or serves a certificate from an unknown CA. Compare the fingerprints with ichor cluster status.',
   MachineInMaintenance:
-    'The machine waits for its first configuration. Configure it from the current bundle, or remove it.',
+    'The node is in maintenance mode. Apply a config generated from the current bundle, or remove the node.',
   MachineListIncomplete:
-    'Kubernetes, etcd and discovery disagree about which machines there are. Wait, or remove what is gone. A machine without a Node (skipNodeRegistration) cannot be told: let it register, or take it out of the cluster.',
-  KubernetesUnknown: 'No API server answers. Look at the control planes; nothing is done without it.',
+    'Kubernetes, etcd and discovery list different nodes. Wait, or remove the nodes that no longer exist. Ichor cannot rotate a node without a Node object (skipNodeRegistration): let it register, or remove it from the cluster.',
+  KubernetesUnknown:
+    'No Kubernetes API server is reachable. Check the control planes. The rotation continues when one responds.',
   // Gates.
   EtcdNotWhole:
-    'etcd is not whole. Mend the member that the message names; nothing is restarted before. One whose disk was restored must be rebooted once it was told: etcd reads its trust at its start.',
-  EtcdAlarm: 'etcd raised an alarm. Free space or mend the member, then disarm it with talosctl etcd alarm disarm.',
-  EtcdPkiNotLoaded:
-    'The machine has not loaded the certificates of this stage. See its controller log (talosctl dmesg).',
-  ApiServerNotReady: 'A kube-apiserver is not ready on its own machine. See talosctl logs -k of that machine.',
+    'etcd is unhealthy. Fix the member named in the message; Ichor restarts nothing until then. If its disk was restored, reboot it after the config is applied, because etcd loads trusted CAs only at startup.',
+  EtcdAlarm: 'etcd raised an alarm. Free up space or fix the member, then run talosctl etcd alarm disarm.',
+  EtcdPkiNotLoaded: 'The node has not loaded the etcd certificates for this stage. Check its log with talosctl dmesg.',
+  ApiServerNotReady: 'kube-apiserver is not ready on a control plane. Check its log with talosctl logs -k.',
   NodeNotReady:
-    'A Node is not Ready. See kubectl describe node. Where it is Ready there, compare the clock of its machine with that of this host.',
+    'A Node is not Ready. Check it with kubectl describe node. If it is Ready there, compare its clock with the clock of this host.',
   ControlPlaneCordoned:
-    'Somebody else has cordoned a control plane and may take it away; no other one is rebooted meanwhile. Uncordon it when that work is done.',
-  ControlPlanePodNotReady: 'A control plane pod is not ready on its machine. See kubectl -n kube-system get pods.',
+    'Someone else cordoned a control plane, so Ichor will not reboot another one. Uncordon it when that maintenance is done.',
+  ControlPlanePodNotReady: 'A control plane pod is not ready. Check it with kubectl -n kube-system get pods.',
   ForeignConfiguration:
-    'The configuration was changed by someone else. Undo the change that the message names, or finish it everywhere.',
-  NotQuiescent: 'The reply to a call was lost. Nothing more is sent until that call can no longer take effect.',
+    'A machine config was changed outside Ichor. Undo the change named in the message, or finish it on every node.',
+  NotQuiescent: 'The reply to a request was lost. Ichor waits until that request can no longer take effect.',
   // Progress.
-  Starting: 'The rotation is checked before anything is written.',
-  RecordWritten: 'The new certificate authorities are stored; no machine has been told yet.',
-  ApplyingConfiguration: 'A machine is given the configuration of this stage.',
+  Starting: 'Ichor is running preflight checks.',
+  RecordWritten: 'The new CAs or keys are stored. No node has been changed yet.',
+  ApplyingConfiguration: 'Ichor is applying the config for this stage to a node.',
   ProvingMachine:
-    'A machine was given the configuration of this stage and is being proved. Where it stays so, look at what the message names on that machine, or reboot it: etcd and kube-apiserver start with this configuration then.',
-  StageProved: 'Every machine is proved at this stage.',
-  RollingControlPlanes: 'Control planes are rebooted one at a time, each behind every gate.',
+    'Ichor is verifying that a node uses its new config. If this persists, check the component named in the message, or reboot the node to restart etcd and kube-apiserver.',
+  StageProved: 'This stage is verified on every node.',
+  RollingControlPlanes: 'Control planes are rebooted one at a time, with a health check before each.',
   CordoningControlPlane: 'A control plane is being prepared for its reboot.',
   DrainingControlPlane:
-    'Pods are being moved off a control plane. A pod that a PodDisruptionBudget holds is named in the message.',
+    'A control plane is being drained. The message names any pod that a PodDisruptionBudget blocks.',
   EvacuatingStorage:
-    'The evacuation hook moves what a control plane stores away, before it is cordoned and rebooted. It is asked again until it says that this is done. Where it stays so, look at the storage system that it speaks to.',
+    'The evacuation hook is moving storage off a control plane before its reboot. If this persists, check your storage system.',
   ReadmittingStorage:
-    'The evacuation hook lets the storage of a control plane back, before its pods. It is asked again until it says that this is done. Where it stays so, look at the storage system that it speaks to.',
+    'The evacuation hook is moving storage back to a control plane. If this persists, check your storage system.',
   EvacuationHookRefused:
-    'The evacuation hook did not do what it was asked for; no further step is taken. Mend what the message names: it is asked again by itself. Another program takes its place with ichor operation continue --evacuation-hook PROGRAM; /usr/bin/true goes on without it.',
+    'The evacuation hook failed. Fix the cause, and Ichor retries it. To replace it, run ichor operation continue --evacuation-hook PROGRAM. Use /usr/bin/true to skip it.',
   RebootingEtcd:
-    'A control plane is rebooting, so that its etcd reads the certificates of this stage; then the whole cluster has to be well again. Where it stays so, mend what the message names.',
+    'A control plane is rebooting so that etcd loads the new certificates. Ichor then waits for the cluster to be healthy. If this persists, fix the problem named in the message.',
   RebootOverdue:
-    'The control plane did not come back within twenty minutes. Look at its console, or reboot it where it still runs in the boot of before; no other machine is touched.',
+    'The control plane did not come back within twenty minutes. Check its console, or reboot it yourself if it never went down. Ichor changes no other node meanwhile.',
   SettlingAggregator:
-    'Extension API servers are given time to read the new aggregator CA. Where no API server publishes it, look at the kube-apiservers.',
-  AwaitingCredentials: 'Take the new talosconfig and kubeconfig: ichor cluster credentials --acknowledge.',
-  PublishingRootCA: 'Namespaces still hold the old kube-root-ca.crt. Look at kube-controller-manager if this stays.',
+    'Ichor is giving extension API servers time to load the new aggregator CA. If the CA is never published, check the kube-apiserver logs.',
+  AwaitingCredentials: 'Switch to the new talosconfig and kubeconfig with ichor cluster credentials --acknowledge.',
+  PublishingRootCA:
+    'Some namespaces still have the old kube-root-ca.crt. If this persists, check kube-controller-manager.',
   RenewingTalosAccess:
-    'Secrets of talos.dev ServiceAccounts still hold a certificate of the old Talos CA. Talos renews them by itself; where it does not, delete the Secret that the message names, and Talos makes it anew.',
+    'Secrets of talos.dev ServiceAccounts still hold a certificate of the old Talos CA. Talos normally renews them. If it does not, delete the Secret named in the message and Talos recreates it.',
   RestartingWorkloads:
     'Workloads that started with the old CA are being restarted, a few at a time. If one is blocked, fix its rollout or replace its pods. To proceed without it, run ichor operation continue --restart-policy never.',
-  ReplacingBundle: 'secrets.yaml is replaced in one step.',
+  ReplacingBundle: 'Ichor is atomically replacing the bundle.',
   ResettingAuthentication:
-    'extension-apiserver-authentication is reset, so that the old CAs leave it. Where it does not come back, look at the kube-apiservers.',
+    'Ichor deletes extension-apiserver-authentication to remove the old CAs from it. If it is not recreated, check the kube-apiserver logs.',
   ProvingRefusal:
     'Ichor checks that every service rejects the old credentials. Check the service in the message, or open its port to this host. To skip an unreachable port, run: ichor operation continue --unreachable-endpoints report.',
   OldCredentialAccepted: 'An endpoint still accepts a certificate of the old CA. The message names it.',
-  PausedByUser: 'The operation is paused. Go on with ichor operation continue.',
-  PastPointOfNoReturn: 'It is too late to go back: the operation is deleted once it is done.',
-  Abandoning: 'The rotation is being abandoned; the old certificate authorities stay.',
-  Reverting: 'The new certificate authorities are taken back from the machines, one at a time.',
-  CallFailed: 'A call did not succeed. It is tried again; the message says which and why.',
+  PausedByUser: 'The operation is paused. Resume it with ichor operation resume.',
+  PastPointOfNoReturn: 'It is too late to roll back. The operation will be deleted after it completes.',
+  Abandoning: 'The rotation is being aborted. The cluster keeps its old CAs and keys.',
+  Reverting: 'Ichor is rolling back the nodes, one at a time.',
+  CallFailed: 'A request failed and will be retried. The message has the cause.',
   Completed: 'The rotation is complete. Restart any workloads that the message names.',
   ...KEY_REASONS,
   ...WORKLOAD_REASONS,

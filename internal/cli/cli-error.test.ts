@@ -7,7 +7,7 @@ import { explain } from './cli-error.ts';
 describe('explain', () => {
   it('says why the command ended, and not what failed on the way out', () => {
     const full = new StoreError('disk-full', 'operations/x.yaml', 'could not write it: the disk is full');
-    const lock = new StoreError('disk-full', 'lock/owner', 'could not give the lock back: the disk is full');
+    const lock = new StoreError('disk-full', 'lock/owner', 'could not release the lock: the disk is full');
 
     const { exit, message } = explain(new SuppressedError(lock, full));
 

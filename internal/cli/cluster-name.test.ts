@@ -40,7 +40,7 @@ describe('the name of a cluster', () => {
     assert.equal(await saidBy(() => checkLiveName('seed', { clusterName: async () => 'seed' })), undefined);
     assert.equal(
       (await saidBy(() => checkClusterName('staging', names)))?.message,
-      '"staging" does not match: this cluster is "prod" according to its folder and "blue" according to its talosconfig',
+      '"staging" does not match: this cluster is "prod" according to its directory and "blue" according to its talosconfig',
     );
   });
 

@@ -150,8 +150,7 @@ describe('a wait for a person', () => {
     const now = anObservation({ stage: 'AwaitingCredentials', annotations });
 
     expect(await lookAgain(now, { machines: [], before: now })).toMatchObject({
-      message:
-        'the new talosconfig and kubeconfig are ready; waiting for the acknowledgement that somebody has taken them',
+      message: 'the new talosconfig and kubeconfig are ready; waiting for you to acknowledge them',
       asked: [],
     });
   });

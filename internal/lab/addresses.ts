@@ -61,7 +61,7 @@ export async function reserveAddresses(
   throw new LabError(
     'addresses',
     `all ${BLOCKS} blocks of loopback addresses (127.77.N.10:${KUBERNETES_PORT}) are in use`,
-    'End labs that are no longer needed: ichor lab down in their directories.',
+    'Stop the labs that you no longer need with ichor lab down.',
   );
 }
 
@@ -82,9 +82,9 @@ function unusable(addresses: LabAddresses, counts: Parameters<typeof allAddresse
     'addresses',
     `the lab's machines need loopback addresses of their own, and ${addresses.endpoint} cannot be listened on (${code})`,
     [
-      'Linux has all of 127.0.0.0/8. macOS has 127.0.0.1 alone; add the others until the next boot with:',
+      'Linux has all of 127.0.0.0/8. macOS has only 127.0.0.1; add the others until the next boot with:',
       `  for address in ${list}; do sudo ifconfig lo0 alias "$address" up; done`,
-      'and take them away again with -alias in the place of alias.',
+      'To remove them, use -alias instead of alias.',
     ].join('\n'),
   );
 }

@@ -14,7 +14,7 @@ export async function askLab<T>(directory: string, request: Exclude<ControlReque
   for await (const reply of replies(directory, request)) {
     if ('value' in reply) return reply.value as T;
   }
-  throw new LabError('not-running', `the lab in ${directory} ended before it answered`);
+  throw new LabError('not-running', `the lab in ${directory} stopped before it responded`);
 }
 
 /** The lines of a lab, and with `follow` those that come until the lab ends or `signal` aborts. */
@@ -64,15 +64,15 @@ async function open(directory: string): Promise<Socket> {
     const why = existsSync(crashPath(directory)) ? `Why: ${crashPath(directory)}. ` : '';
     throw new LabError(
       'not-running',
-      `the process of the lab in ${directory} (${found.record.process.pid}) has ended without cleaning up`,
-      `${why}Remove what it left with ichor lab down, or start anew with ichor lab up.`,
+      `the process of the lab in ${directory} (${found.record.process.pid}) exited without cleaning up`,
+      `${why}Delete its files with ichor lab down, or start again with ichor lab up.`,
     );
   }
   return new Promise((resolve, reject) => {
     const socket = connect(controlPath(directory), () => resolve(socket));
     socket.once('error', (cause: NodeJS.ErrnoException) => {
       const what = `the lab in ${directory} (process ${found.record.process.pid}) does not answer: ${cause.code}`;
-      reject(new LabError('not-running', what, 'It may be starting or ending: try again.', cause));
+      reject(new LabError('not-running', what, 'It may be starting or stopping: try again.', cause));
     });
   });
 }

@@ -78,15 +78,15 @@ describe('createFaults', () => {
 
     assert.throws(() => faults.start('etcd-stop', 'w1'), {
       kind: 'usage',
-      message: 'etcd-stop is a fault of control planes; w1 is a worker',
+      message: 'etcd-stop applies only to control planes; w1 is a worker',
     });
     assert.throws(() => faults.start('alarm', 'cp1'), {
       kind: 'usage',
-      message: 'alarm is a fault of the whole cluster; it takes no machine',
+      message: 'alarm affects the whole cluster; omit the node',
     });
     assert.throws(() => faults.start('cut-off', undefined), {
       kind: 'usage',
-      message: 'name a machine: cp1, cp2, cp3, w1',
+      message: 'specify a node: cp1, cp2, cp3, w1',
     });
   });
 
@@ -138,7 +138,7 @@ describe('createFaults', () => {
     assert.equal(machineNamed(world, 'cp2').plane?.etcd.isRunning, false);
     assert.throws(() => faults.start('etcd-stop', 'cp2'), {
       kind: 'refused',
-      message: 'cp2 is not up: nothing runs there that etcd-stop could concern',
+      message: 'cp2 is down, so etcd-stop would have no effect',
     });
   });
 
@@ -172,7 +172,7 @@ describe('createFaults', () => {
 
     assert.throws(() => faults.end('cut-off', 'cp9'), {
       kind: 'usage',
-      message: 'there is no machine cp9; there are: cp1, cp2, cp3, w1',
+      message: 'unknown node cp9; valid nodes: cp1, cp2, cp3, w1',
     });
   });
 });

@@ -33,7 +33,7 @@ export interface LabFault {
 export const LAB_FAULTS: readonly LabFault[] = [
   {
     name: 'power-loss',
-    summary: 'the machine loses its power, and stays off',
+    summary: 'the node loses power and stays off',
     concerns: 'machine',
     start: (world, machine) => powerOff(world, machine, undefined),
     end: (world, machine) => powerOn(world, machine),
@@ -41,7 +41,7 @@ export const LAB_FAULTS: readonly LabFault[] = [
   },
   {
     name: 'cut-off',
-    summary: 'nobody reaches the machine over the network, although it runs',
+    summary: 'the node keeps running but is unreachable',
     concerns: 'machine',
     start: (world, machine) => setCutOff(world, machine, true),
     end: (world, machine) => setCutOff(world, machine, false),
@@ -49,7 +49,7 @@ export const LAB_FAULTS: readonly LabFault[] = [
   },
   {
     name: 'etcd-stop',
-    summary: 'etcd of the control plane crashes, and stays away',
+    summary: 'etcd crashes and stays down',
     concerns: 'controlplane',
     isOfProcess: true,
     start: stopEtcd,
@@ -58,7 +58,7 @@ export const LAB_FAULTS: readonly LabFault[] = [
   },
   {
     name: 'frozen-apiserver',
-    summary: 'kube-apiserver of the control plane takes connections and answers nothing',
+    summary: 'kube-apiserver accepts connections but never responds',
     concerns: 'controlplane',
     isOfProcess: true,
     start: (_world, machine) => setFrozen(machine, true),
@@ -79,7 +79,7 @@ export const LAB_FAULTS: readonly LabFault[] = [
   },
   {
     name: 'foreign-edit',
-    summary: 'somebody else changes the machine configuration (a comment)',
+    summary: 'another client edits the machine config (adds a comment)',
     concerns: 'machine',
     start: (world, machine) => !isEdited(machine) && editConfiguration(world, machine),
     end: editConfiguration,
@@ -99,7 +99,7 @@ export const LAB_FAULTS: readonly LabFault[] = [
   },
   {
     name: 'full-budget',
-    summary: 'disruption budgets allow no eviction, so that drains do not end',
+    summary: 'disruption budgets allow no eviction, so drains never finish',
     concerns: 'cluster',
     start: fillBudgets,
     end: restoreBudgets,
@@ -107,13 +107,13 @@ export const LAB_FAULTS: readonly LabFault[] = [
   },
   {
     name: 'cut-etcd',
-    summary: 'every connection of etcd breaks, once: what comes back is what new handshakes allow',
+    summary: 'all etcd connections drop once, forcing new TLS handshakes',
     concerns: 'cluster',
     start: (world) => world.etcd.cut(),
   },
   {
     name: 'move-leader',
-    summary: 'the leader of etcd hands over, once',
+    summary: 'etcd changes its leader once',
     concerns: 'cluster',
     start(world) {
       const leader = world.find(world.etcd.leader ?? '');
@@ -165,7 +165,7 @@ export function faultNamed(name: string): LabFault {
   if (found !== undefined) return found;
   throw new LabError(
     'usage',
-    `there is no fault "${name}"; there are: ${LAB_FAULTS.map((fault) => fault.name).join(', ')}`,
+    `unknown fault "${name}"; valid faults: ${LAB_FAULTS.map((fault) => fault.name).join(', ')}`,
   );
 }
 
@@ -203,15 +203,12 @@ export function createFaults(world: World): Faults {
       const fault = faultNamed(name);
       const machine = concerned(world, fault, machineName);
       if (current().some((each) => each.fault === name && each.machine === machine?.name)) {
-        throw new LabError(
-          'refused',
-          `${name} is in force already${machine === undefined ? '' : ` on ${machine.name}`}`,
-        );
+        throw new LabError('refused', `${name} is already active${machine === undefined ? '' : ` on ${machine.name}`}`);
       }
       const subject = machine ?? subjectOf(undefined);
       if (subject === undefined) throw new LabError('refused', 'the lab has no machine');
       if (fault.isOfProcess === true && !subject.isUp)
-        throw new LabError('refused', `${subject.name} is not up: nothing runs there that ${name} could concern`);
+        throw new LabError('refused', `${subject.name} is down, so ${name} would have no effect`);
       fault.start(world, subject);
       if (fault.end === undefined) return;
       const since = new Date(world.clock.now()).toISOString();
@@ -241,11 +238,11 @@ function concerned(
 ): SimMachine | undefined {
   if (concerns === 'cluster') {
     if (machineName === undefined) return undefined;
-    throw new LabError('usage', `${name} is a fault of the whole cluster; it takes no machine`);
+    throw new LabError('usage', `${name} affects the whole cluster; omit the node`);
   }
   const machine = machineNamed(world, machineName);
   if (concerns === 'machine' || machine.role === concerns) return machine;
-  throw new LabError('usage', `${name} is a fault of control planes; ${machine.name} is a worker`);
+  throw new LabError('usage', `${name} applies only to control planes; ${machine.name} is a worker`);
 }
 
 /** The machine of that name. Errors: `usage`, with all names. */
@@ -256,7 +253,7 @@ export function machineNamed(world: World, name: string | undefined): SimMachine
   throw new LabError(
     'usage',
     name === undefined
-      ? `name a machine: ${names.join(', ')}`
-      : `there is no machine ${name}; there are: ${names.join(', ')}`,
+      ? `specify a node: ${names.join(', ')}`
+      : `unknown node ${name}; valid nodes: ${names.join(', ')}`,
   );
 }

@@ -55,7 +55,7 @@ describe('claimDirectory', () => {
 
     await assert.rejects(claimDirectory(folder.path, NOW), {
       kind: 'directory',
-      message: `${folder.path} holds secrets.yaml of a cluster that is no lab; expected a new or an empty directory`,
+      message: `${folder.path} holds secrets.yaml of a cluster that is not a lab; expected a new or an empty directory`,
     });
 
     assert.deepEqual(readdirSync(folder.path), ['secrets.yaml']);

@@ -64,7 +64,7 @@ export async function claimDirectory(directory: string, now: number): Promise<Cl
     throw new LabError(
       'refused',
       `a lab runs in ${directory} already (process ${found.record.process.pid} on ${found.record.process.host})`,
-      'Look at it with ichor lab status, or end it with ichor lab down.',
+      'Inspect it with ichor lab status, or stop it with ichor lab down.',
     );
   }
   const isThere = existsSync(directory);
@@ -86,8 +86,8 @@ async function refuseClusters(directory: string, isThere: boolean): Promise<void
   if (held.length === 0) return;
   throw new LabError(
     'directory',
-    `${directory} holds ${held.join(', ')} of a cluster that is no lab; expected a new or an empty directory`,
-    'A lab removes its files when it ends. Name another directory; a rehearsal takes this one with --from.',
+    `${directory} holds ${held.join(', ')} of a cluster that is not a lab; expected a new or an empty directory`,
+    'A lab deletes its files when it stops. Choose another directory, and pass this one to --from to rehearse on it.',
   );
 }
 

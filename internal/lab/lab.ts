@@ -96,11 +96,11 @@ export function checkLabOptions({
   bootSeconds,
 }: Pick<LabOptions, 'controlPlanes' | 'workers' | 'bootSeconds'>): void {
   if (!Number.isInteger(controlPlanes) || controlPlanes < 1 || controlPlanes > 9)
-    throw new LabError('usage', `a lab has 1 to 9 control planes; ${controlPlanes} were asked for`);
+    throw new LabError('usage', `a lab has 1 to 9 control planes, not ${controlPlanes}`);
   if (!Number.isInteger(workers) || workers < 0 || workers > 20)
-    throw new LabError('usage', `a lab has 0 to 20 workers; ${workers} were asked for`);
+    throw new LabError('usage', `a lab has 0 to 20 workers, not ${workers}`);
   if (!(bootSeconds >= 0.5 && bootSeconds <= 120))
-    throw new LabError('usage', `machines of a lab boot in 0.5 to 120 seconds; ${bootSeconds} were asked for`);
+    throw new LabError('usage', `the boot time must be 0.5 to 120 seconds, not ${bootSeconds}`);
 }
 
 interface Serving {
@@ -189,7 +189,7 @@ async function serve({ options, host, reserved, blueprint }: Serving): Promise<L
     },
     break(fault, machine) {
       faults.start(fault, machine);
-      logs.add(machine ?? 'cluster', `broken on purpose: ${fault}`);
+      logs.add(machine ?? 'cluster', `fault injected: ${fault}`);
       lab.changed();
     },
     mend(fault, machine) {

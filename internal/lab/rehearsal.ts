@@ -172,7 +172,7 @@ function checkFits({ bundle, path }: BundleDocument, { file, view }: Found): voi
   throw new LabError(
     'directory',
     `${file} has the Talos CA ${found?.fingerprint.slice(0, 16) ?? 'none'}, and ${path} has ${bundle.talos.certificate.fingerprint.slice(0, 16)}; expected the same`,
-    'Rehearse on configurations and secrets of one cluster, at one time.',
+    'Use machine configs that were generated from this bundle.',
   );
 }
 
@@ -181,8 +181,8 @@ function checkVersion(found: readonly Found[], version: string): void {
   if (typed === undefined || Number(version.split('.')[1]) >= 14) return;
   throw new LabError(
     'directory',
-    `${typed.file} has documents that Talos knows from 1.14 on; ${version} was asked for`,
-    'Leave --talos out.',
+    `${typed.file} has documents that need Talos 1.14, but you requested ${version}`,
+    'Omit --talos.',
   );
 }
 

@@ -8,7 +8,7 @@ describe('announcementsOf', () => {
       kind: 'act',
       effect: { kind: 'forfeit-leadership', machine: 'cp1' },
       reason: 'RebootingEtcd',
-      message: 'cp1 leads etcd; asking it to hand over before its reboot',
+      message: 'cp1 is the etcd leader; transferring leadership before its reboot',
     };
 
     expect(announcementsOf(decision, 'Accepting')).toEqual([
@@ -17,7 +17,7 @@ describe('announcementsOf', () => {
         type: 'Normal',
         reason: 'RebootingEtcd',
         action: 'ForfeitLeadership',
-        note: 'cp1 leads etcd; asking it to hand over before its reboot',
+        note: 'cp1 is the etcd leader; transferring leadership before its reboot',
       },
     ]);
   });
@@ -27,7 +27,7 @@ describe('announcementsOf', () => {
       kind: 'act',
       effect: { kind: 'apply-configs', machines: ['w2', 'w3'], stage: 'Issuing' },
       reason: 'ApplyingConfiguration',
-      message: 'applying the configuration of Issuing to w2, w3',
+      message: 'applying the Issuing config to w2, w3',
     };
 
     expect(announcementsOf(decision, 'Issuing').map(({ regarding, action }) => [regarding.name, action])).toEqual([

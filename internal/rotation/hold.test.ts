@@ -86,8 +86,8 @@ describe('a block while a control plane is two stages behind', () => {
     'names it where another one is not well: %s',
     (reason) => {
       expect(hold(context, { reason, message: 'cp1 is not well' }).message).toBe(
-        'cp1 is not well; cp2 is back on old certificate authorities and may be the cause: ' +
-          'give it those of another control plane and reboot it (etcd may be without quorum until it is back)',
+        'cp1 is not well; cp2 is back on old CAs and may be the cause: ' +
+          'copy the CAs from another control plane into its config and reboot it (etcd may be without quorum until it is back)',
       );
     },
   );

@@ -46,7 +46,7 @@ function withLeftBehind(context: Context, blocker: Blocker): Blocker {
     .filter(isKnown)
     .find((machine) => isLeftBehind(context, machine));
   if (left === undefined || !MADE_UNWELL.has(blocker.reason) || blocker.machines?.includes(left.name)) return blocker;
-  const hint = `${left.name} is back on old certificate authorities and may be the cause: give it those of another control plane and reboot it (etcd may be without quorum until it is back)`;
+  const hint = `${left.name} is back on old CAs and may be the cause: copy the CAs from another control plane into its config and reboot it (etcd may be without quorum until it is back)`;
   return { ...blocker, message: `${blocker.message}; ${hint}` };
 }
 

@@ -36,7 +36,7 @@ export function metricsOf({ operation, decision, observation }: Look): string {
     gauge('stage', `The stage as a number: ${stages.map((stage, index) => `${index} ${stage}`).join(', ')}.`, [
       { labels, value: stages.indexOf(status.stage) },
     ]),
-    gauge('needs_somebody', 'Whether nothing goes on before a person does something.', [
+    gauge('needs_somebody', 'Whether the operation is waiting for user action.', [
       { labels, value: needsSomebody ? 1 : 0 },
     ]),
     gauge('rebooting', 'Whether a control plane is being rebooted.', [
@@ -51,7 +51,7 @@ export function metricsOf({ operation, decision, observation }: Look): string {
       'When the stage began, seconds since the epoch.',
       stageStartedAt === undefined ? [] : [{ labels, value: Date.parse(stageStartedAt) / 1_000 }],
     ),
-    gauge('last_look_time_seconds', 'When the cluster was looked at last, seconds since the epoch.', [
+    gauge('last_look_time_seconds', 'When the cluster was last read, seconds since the epoch.', [
       { labels, value: observation.now / 1_000 },
     ]),
     ...keyMetrics.map(({ name, help, samples }) =>

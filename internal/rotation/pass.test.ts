@@ -33,7 +33,7 @@ describe('a pass', () => {
       kind: 'act',
       effect: { kind: 'apply-config', machine: 'cp1', stage },
       reason: 'ApplyingConfiguration',
-      message: `cp1: applying the configuration of ${stage}`,
+      message: `cp1: applying the ${stage} config`,
       mark: {
         applied: [
           {
@@ -76,7 +76,7 @@ describe('a pass', () => {
     it('tells the canary of the Kubernetes CA alone before any control plane', () => {
       expect(decide(atStart('Dropping', { workers: 3 }))).toMatchObject({
         effect: { kind: 'apply-config', machine: 'w1', stage: 'Dropping', targets: ['kubernetes'] },
-        message: 'w1: applying the configuration of Dropping for the Kubernetes API CA alone',
+        message: 'w1: applying the Dropping config for the Kubernetes API CA only',
       });
     });
 
@@ -97,7 +97,7 @@ describe('a pass', () => {
 
       expect(decide(atStart('Dropping', { workers: 2, except: { w1: ahead, w2 } }))).toMatchObject({
         reason: 'ProvingMachine',
-        message: 'w2: the kubelet accepts b01db01db01d, bfbfbfbfbfbf; expected bfbfbfbfbfbf alone',
+        message: 'w2: the kubelet accepts b01db01db01d, bfbfbfbfbfbf; expected only bfbfbfbfbfbf',
       });
     });
 
@@ -106,7 +106,7 @@ describe('a pass', () => {
 
       expect(decide(atStart('Dropping', { workers: 2, except: workers }))).toMatchObject({
         effect: { kind: 'apply-config', machine: 'cp1', stage: 'Dropping' },
-        message: 'cp1: applying the configuration of Dropping',
+        message: 'cp1: applying the Dropping config',
       });
       expect(
         decide(atStart('Dropping', { workers: 2, except: { ...workers, ...done('Dropping', 'cp1', 'cp2', 'cp3') } })),
@@ -134,7 +134,7 @@ describe('a pass', () => {
     it('tells workers everything at once where the Kubernetes CA is all that they hold', () => {
       const decision = decide(atStart('Dropping', { targets: ['kubernetes', 'etcd'] }));
 
-      expect(decision).toMatchObject({ message: 'w1: applying the configuration of Dropping' });
+      expect(decision).toMatchObject({ message: 'w1: applying the Dropping config' });
       expect(decision.kind === 'act' && decision.effect).not.toHaveProperty('targets');
     });
 
@@ -210,7 +210,7 @@ describe('a pass', () => {
 
     expect(decide(atStart('Accepting', { workers: 4, except }))).toMatchObject({
       effect: { kind: 'apply-config', machine: 'w1', stage: 'Accepting' },
-      message: 'w1: applying the configuration of Accepting',
+      message: 'w1: applying the Accepting config',
     });
   });
 
@@ -233,7 +233,7 @@ describe('a pass', () => {
 
     expect(decision).toMatchObject({
       effect: { kind: 'apply-configs', machines: ['w2', 'w3', 'w4', 'w5', 'w6'], stage: 'Accepting' },
-      message: 'w2, w3, w4, w5, w6: applying the configuration of Accepting',
+      message: 'w2, w3, w4, w5, w6: applying the Accepting config',
     });
     expect(decision.kind === 'act' && decision.mark?.applied?.map((each) => each.machine)).toEqual([
       'w2',
@@ -350,12 +350,12 @@ describe('the gates of a pass', () => {
 
 describe('the kube-apiserver of before', () => {
   it.each([
-    ['2 kube-apiservers run beside one another', ['ending', 'running']],
-    ['no kube-apiserver runs', []],
+    ['2 kube-apiservers are running', ['ending', 'running']],
+    ['no kube-apiserver is running', []],
   ])('must be the only one: while %s, the machine is not told', (found, instance) => {
     expect(decide(atStart('Accepting', { except: { cp1: { instance } } }))).toMatchObject({
       reason: 'ApiServerNotReady',
-      message: `cp1: ${found}; expected one before it is told`,
+      message: `cp1: ${found}; expected exactly one before applying the config`,
     });
   });
 
@@ -388,7 +388,7 @@ describe('the kube-apiserver of before', () => {
 
     expect(decide(atStart('Issuing', { stands: 'Issuing', except }))).toMatchObject({
       reason: 'ApiServerNotReady',
-      message: 'cp2: 2 kube-apiservers run beside one another; expected one before it is told',
+      message: 'cp2: 2 kube-apiservers are running; expected exactly one before applying the config',
     });
   });
 });

@@ -120,8 +120,8 @@ function tell(context: Context, machines: readonly KnownMachine[], targets = con
         ? { kind: 'apply-config', machine: first, stage, ...part }
         : { kind: 'apply-configs', machines: names, stage, ...part },
     reason: 'ApplyingConfiguration',
-    message: `${names.join(', ')}: applying the configuration of ${stage}${
-      isPart ? ` for the ${targets.map(({ title }) => title).join(', the ')} alone` : ''
+    message: `${names.join(', ')}: applying the ${stage} config${
+      isPart ? ` for the ${targets.map(({ title }) => title).join(', the ')} only` : ''
     }`,
     mark: {
       applied: machines.reduce((applied, machine) => remember(context, applied, machine), context.status.applied),

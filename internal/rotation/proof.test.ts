@@ -26,13 +26,13 @@ describe('a machine that runs with what the stage before left', () => {
     ['talos', 'Accepting', 'w1', 'apid accepts a01da01da01d; expected a01da01da01d and afafafafafaf'],
     ['talos', 'Issuing', 'cp1', 'the Talos API is issued by a01da01da01d; expected afafafafafaf'],
     ['talos', 'Issuing', 'w1', "apid's certificate is issued by a01da01da01d; expected afafafafafaf"],
-    ['talos', 'Dropping', 'cp1', 'apid accepts a01da01da01d, afafafafafaf; expected afafafafafaf alone'],
-    ['talos', 'Dropping', 'w1', 'apid accepts a01da01da01d, afafafafafaf; expected afafafafafaf alone'],
+    ['talos', 'Dropping', 'cp1', 'apid accepts a01da01da01d, afafafafafaf; expected only afafafafafaf'],
+    ['talos', 'Dropping', 'w1', 'apid accepts a01da01da01d, afafafafafaf; expected only afafafafafaf'],
     ['kubernetes', 'Accepting', 'cp1', 'kube-apiserver accepts b01db01db01d; expected b01db01db01d and bfbfbfbfbfbf'],
     ['kubernetes', 'Accepting', 'w1', 'the kubelet accepts b01db01db01d; expected b01db01db01d and bfbfbfbfbfbf'],
     ['kubernetes', 'Issuing', 'cp1', 'the Kubernetes API is issued by b01db01db01d; expected bfbfbfbfbfbf'],
-    ['kubernetes', 'Dropping', 'cp1', 'kube-apiserver accepts b01db01db01d, bfbfbfbfbfbf; expected bfbfbfbfbfbf alone'],
-    ['kubernetes', 'Dropping', 'w1', 'the kubelet accepts b01db01db01d, bfbfbfbfbfbf; expected bfbfbfbfbfbf alone'],
+    ['kubernetes', 'Dropping', 'cp1', 'kube-apiserver accepts b01db01db01d, bfbfbfbfbfbf; expected only bfbfbfbfbfbf'],
+    ['kubernetes', 'Dropping', 'w1', 'the kubelet accepts b01db01db01d, bfbfbfbfbfbf; expected only bfbfbfbfbfbf'],
     [
       'etcd',
       'Accepting',
@@ -67,7 +67,7 @@ describe('a machine that runs with what the stage before left', () => {
       'kubernetes-aggregator',
       'Dropping',
       'cp1',
-      'the aggregation layer accepts d01dd01dd01d, dfdfdfdfdfdf; expected dfdfdfdfdfdf alone',
+      'the aggregation layer accepts d01dd01dd01d, dfdfdfdfdfdf; expected only dfdfdfdfdfdf',
     ],
   ];
 
@@ -96,7 +96,7 @@ describe('a machine that runs with the stage', () => {
   it.each([
     ['Accepting', [print('a01d')], 'a01da01da01d; expected a01da01da01d and afafafafafaf'],
     ['Issuing', [print('a01d')], 'a01da01da01d; expected a01da01da01d and afafafafafaf'],
-    ['Dropping', [print('a01d'), print('afaf')], 'a01da01da01d, afafafafafaf; expected afafafafafaf alone'],
+    ['Dropping', [print('a01d'), print('afaf')], 'a01da01da01d, afafafafafaf; expected only afafafafafaf'],
   ] as const)(
     'is not proved in %s by a certificate that a trustd ahead of it gave',
     (stage, talosRootAccepted, found) => {
@@ -190,8 +190,7 @@ describe('the kube-apiserver of a control plane that was told in this boot', () 
   it('must be the only one: while the one of before is ending, it is what answers on the port', () => {
     const expected = {
       reason: 'ProvingMachine',
-      message:
-        'cp1: its kube-apiserver of before, container container-1-, still runs beside a new one; expected the new one alone',
+      message: 'cp1: its previous kube-apiserver (container container-1-) is still running beside the new one',
       machines: ['cp1'],
     };
     for (const instance of [
@@ -345,7 +344,7 @@ describe('a machine whose disk does not hold what it runs', () => {
 
     expect(ask('cp1', { targets: ['etcd'], except: { cp1: { talos } } })).toEqual({
       reason: 'ProvingMachine',
-      message: 'cp1: the configuration that it keeps for the next boot is not the one that it runs',
+      message: 'cp1: its running config is not saved to disk',
       machines: ['cp1'],
     });
   });

@@ -18,7 +18,7 @@ export function unproved(context: Context, machine: KnownMachine): Blocker | und
   const { kubelet, configDigest, keptDigest } = machine.talos.value;
   // An apply is answered before the configuration is on the disk; with a full STATE the next boot would go back.
   if (keptDigest !== undefined && keptDigest !== configDigest) {
-    return proving(machine, 'the configuration that it keeps for the next boot is not the one that it runs');
+    return proving(machine, 'its running config is not saved to disk');
   }
   for (const target of context.targets) {
     const found = foundInstead(context, machine, target);
@@ -90,7 +90,7 @@ export function apiServerUnclear(context: Context, machine: KnownMachine): Block
   if (apiServers.length === 1 || (apiServers.length === 0 && context.leftBehind?.has(machine.name))) return undefined;
   return {
     reason: 'ApiServerNotReady',
-    message: `${machine.name}: ${apiServers.length === 0 ? 'no kube-apiserver runs' : `${apiServers.length} kube-apiservers run beside one another`}; expected one before it is told`,
+    message: `${machine.name}: ${apiServers.length === 0 ? 'no kube-apiserver is running' : `${apiServers.length} kube-apiservers are running`}; expected exactly one before applying the config`,
     machines: [machine.name],
   };
 }
@@ -108,7 +108,7 @@ function apiServerUnproved(context: Context, machine: KnownMachine): Blocker | u
         machine,
         apiServers.length === 1
           ? `its kube-apiserver is still container ${old}; expected a new one`
-          : `its kube-apiserver of before, container ${old}, still runs beside a new one; expected the new one alone`,
+          : `its previous kube-apiserver (container ${old}) is still running beside the new one`,
       );
     }
   }

@@ -53,7 +53,7 @@ describe('after a call whose reply was lost', () => {
     expect(decideAfter([lost(600)], { unknown: 'unreachable' })).toEqual({
       kind: 'blocked',
       reason: 'MachineUnknown',
-      message: 'the reply of cp2 to apply was lost, and it has not answered since',
+      message: 'the reply of cp2 to apply was lost, and it has been unreachable since',
       recheckAfterMs: 30_000,
     });
   });
@@ -114,7 +114,7 @@ describe('after a call whose reply was lost', () => {
     const observation = anObservation({ status: { inFlight: [lost(10, { machine: 'cp9' })] } });
 
     expect(decide(observation)).toMatchObject({
-      message: 'the reply of cp9 to apply was lost; the machine is no longer part of the cluster',
+      message: 'the reply of cp9 to apply was lost; the node is no longer part of the cluster',
       mark: { inFlight: [] },
     });
   });

@@ -35,13 +35,13 @@ function settle(context: Context, call: InFlight): Decision | undefined {
   }
   if (mayLand) return waitFor({ reason: 'NotQuiescent', message: what, machines: [call.machine] });
   if (machine === undefined && context.observation.machinesIncomplete === undefined) {
-    return forget(context, call, `${what}; the machine is no longer part of the cluster`);
+    return forget(context, call, `${what}; the node is no longer part of the cluster`);
   }
   // A machine that is being rebooted is expected to be silent; its own step says how long.
   if (context.status.etcdRebooting === call.machine) return undefined;
   return hold(context, {
     reason: 'MachineUnknown',
-    message: `${what}, and it has not answered since`,
+    message: `${what}, and it has been unreachable since`,
     machines: [call.machine],
   });
 }

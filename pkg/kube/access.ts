@@ -35,7 +35,7 @@ export async function mayI(
       spec: { resourceAttributes: question },
     },
     contentType: 'application/json',
-    doing: `ask whether we may ${question.verb} ${question.resource}`,
+    doing: `check permission to ${question.verb} ${question.resource}`,
     ...options,
   });
   return { allowed: review.status?.allowed === true, reason: review.status?.reason ?? '' };
@@ -51,7 +51,7 @@ export async function whoAmI(
     path: pathOf('apis', 'authentication.k8s.io', 'v1', 'selfsubjectreviews'),
     body: { apiVersion: 'authentication.k8s.io/v1', kind: 'SelfSubjectReview' },
     contentType: 'application/json',
-    doing: 'ask who we are',
+    doing: 'identify the current user',
     ...options,
   });
   return { user: review.status?.userInfo?.username ?? '', groups: review.status?.userInfo?.groups ?? [] };

@@ -42,7 +42,7 @@ export async function exchange(
   const agent = request.fresh ? createAgent(binding, { keep: false }) : kept.agent;
   const call: Call = { binding, request, phase: 'connecting', stop: new AbortController() };
   const done = new AbortController();
-  const onCancel = (): void => call.stop.abort(failed(call, 'cancelled', 'the caller gave up'));
+  const onCancel = (): void => call.stop.abort(failed(call, 'cancelled', 'the request was cancelled'));
   request.signal?.addEventListener('abort', onCancel, { once: true });
   if (request.signal?.aborted) onCancel();
   binding.clock.sleep(limits.deadlineMs, done.signal).then(

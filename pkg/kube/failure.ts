@@ -65,7 +65,7 @@ export function socketFailure(error: unknown): ConnectFailure {
     });
   }
   if (code.startsWith('ERR_SSL_') || code === 'EPROTO') {
-    return new ConnectFailure('unexpected-reply', `what answered does not speak TLS as we do (${message})`, {
+    return new ConnectFailure('unexpected-reply', `the TLS handshake failed (${message})`, {
       cause: error,
     });
   }

@@ -85,7 +85,7 @@ describe('a node that says Ready', () => {
 
   it('is not believed when it has not spoken since the boot that is waited for', () => {
     expect(whyNotReady(ready(NOON - 9_000), { now: NOON, since: NOON - 8_000 })).toBe(
-      'node cp-1 says Ready from before 2026-11-05T11:59:52.000Z; its kubelet has not spoken since',
+      'node cp-1 says Ready from before 2026-11-05T11:59:52.000Z; its kubelet has not reported since',
     );
   });
 

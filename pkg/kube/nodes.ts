@@ -97,7 +97,7 @@ export function whyNotReady(node: NodeView, bounds: ReadinessBounds): string | u
     return `node ${name} says Ready, but its kubelet renewed its Lease ${Math.round(ageMs / 1_000)} s ago`;
   }
   if (bounds.since !== undefined && leaseRenewedAt <= bounds.since) {
-    return `node ${name} says Ready from before ${new Date(bounds.since).toISOString()}; its kubelet has not spoken since`;
+    return `node ${name} says Ready from before ${new Date(bounds.since).toISOString()}; its kubelet has not reported since`;
   }
   return undefined;
 }

@@ -280,7 +280,7 @@ describe('programs with access to the Talos API', () => {
     const read = await readTalosAccess(server.client());
 
     expect(read.map((access) => [access.name, access.certificate?.fingerprint ?? access.problem])).toEqual([
-      ['bad', 'its config is no talosconfig with a client certificate'],
+      ['bad', 'its config is not a talosconfig with a client certificate'],
       ['bare', 'it has no key config'],
       ['good', certificate.fingerprint],
       ['none', 'there is no Secret yet'],

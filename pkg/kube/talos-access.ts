@@ -100,7 +100,7 @@ function certificateIn(config: string | undefined, where: string): Pick<TalosAcc
     };
     return { certificate: parseCertificate(decoded(contexts[context]?.crt ?? ''), where) };
   } catch {
-    return { certificate: undefined, problem: 'its config is no talosconfig with a client certificate' };
+    return { certificate: undefined, problem: 'its config is not a talosconfig with a client certificate' };
   }
 }
 

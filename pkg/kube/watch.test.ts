@@ -72,7 +72,7 @@ describe('a watch', () => {
     const watching = collect(server.client({ clock }).watch({ ...REQUEST, idleMs: 60_000 }), seen);
     const outcome = expect(watching).rejects.toMatchObject({
       kind: 'timeout',
-      found: 'the server has said nothing for 60000 ms',
+      found: 'the server sent nothing for 60000 ms',
     });
     await expect.poll(() => seen).toEqual(['ADDED a']);
     await clock.advance(60_000);

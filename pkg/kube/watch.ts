@@ -29,11 +29,11 @@ export async function* watchOver<T>(binding: Binding, request: WatchRequest): As
     phase: 'connecting',
   };
   const agent = createAgent(binding, { keep: false });
-  const onCancel = (): void => call.stop.abort(failed(call, 'cancelled', 'the caller gave up'));
+  const onCancel = (): void => call.stop.abort(failed(call, 'cancelled', 'the request was cancelled'));
   request.signal?.addEventListener('abort', onCancel, { once: true });
   if (request.signal?.aborted) onCancel();
   const silence = watchdog(idleMs, binding, () =>
-    call.stop.abort(failed(call, 'timeout', `the server has said nothing for ${idleMs} ms`)),
+    call.stop.abort(failed(call, 'timeout', `the server sent nothing for ${idleMs} ms`)),
   );
   try {
     const message = await send(call, agent);

@@ -57,7 +57,7 @@ describe('a rollout', () => {
 
   it.each([
     [{ paused: true }, 'its rollouts are paused'],
-    [{ updateStrategy: { type: 'OnDelete' } }, 'it replaces a pod only when somebody deletes it (OnDelete)'],
+    [{ updateStrategy: { type: 'OnDelete' } }, 'its update strategy is OnDelete'],
     [{ updateStrategy: { type: 'RollingUpdate' } }, undefined],
   ])('would with %j: %s', (spec, message) => {
     expect(whyNotRestartable(aWorkload('web', { spec }))).toBe(message);

@@ -82,8 +82,7 @@ export function restartTimeIn(annotations: Readonly<Record<string, string>> | un
 /** Why a restart would not replace pods by itself, in one clause; `undefined` when it would. */
 export function whyNotRestartable(workload: WorkloadObject): string | undefined {
   if (workload.spec.paused === true) return 'its rollouts are paused';
-  if (workload.spec.updateStrategy?.type === 'OnDelete')
-    return 'it replaces a pod only when somebody deletes it (OnDelete)';
+  if (workload.spec.updateStrategy?.type === 'OnDelete') return 'its update strategy is OnDelete';
   return undefined;
 }
 

@@ -49,7 +49,7 @@ describe('the port of kube-apiserver', () => {
   it.each(['-1', '65536', '123456', '7443.0', '0x1D13', '07443', '7_443', '+7443', 'https', '"7443"'])(
     'is an error, with its place, where %s is written',
     (text) => {
-      const found = text === '"7443"' ? 'text, which Talos takes for no number' : text;
+      const found = text === '"7443"' ? 'a string instead of a number' : text;
       const message = `expected a port, 1 to 65535 in plain digits, found ${found}`;
 
       const old = legacy(`        localAPIServerPort: ${text}\n`);

@@ -39,7 +39,7 @@ function portIn(access: Access, scalar: Scalar.Parsed | undefined, path: string)
   // Digits alone: what else Go reads as a number (0o17, 0x1F, 1_000) it may read as another one than we would.
   const port = scalar.type === 'PLAIN' && /^[1-9]\d{0,4}$/.test(text) ? Number(text) : 0;
   if (port >= 1 && port <= 65_535) return port;
-  const found = scalar.type === 'PLAIN' ? text : 'text, which Talos takes for no number';
+  const found = scalar.type === 'PLAIN' ? text : 'a string instead of a number';
   throw new MachineConfigError(
     'bad-value',
     `expected a port, 1 to 65535 in plain digits, found ${found}`,

@@ -90,11 +90,7 @@ describe('a control plane is not read', () => {
       () => plain().replace(secret(), 'AAAA'),
       'bad-value: cp-1, cluster.secretboxEncryptionSecret: secretbox key key2: expected 32 bytes, found 3',
     ],
-    [
-      'with a quote that stays open',
-      () => `${plain()}x: "y\n`,
-      'not-yaml: cp-1: the quote that begins here never ends',
-    ],
+    ['with a quote that stays open', () => `${plain()}x: "y\n`, 'not-yaml: cp-1: unterminated quoted string'],
     [
       'without machine fields',
       () => 'version: v1alpha1\nmachine:\n',
@@ -252,7 +248,7 @@ describe('aliases', () => {
       expect.objectContaining({
         kind: 'aliases',
         message: expect.stringContaining(
-          'its aliases stand for more than 200000 words; Talos refuses such a document too',
+          'its aliases expand to more than 200000 words; Talos refuses such a document too',
         ),
       }),
     );

@@ -178,7 +178,7 @@ describe('what is not rendered', () => {
         expect(refusal(aMachineConfig({ material: before }), talos(), version)).toEqual({
           kind: 'bad-change',
           field: undefined,
-          message: `cp-1: "${version}" is no Talos version; expected one like v1.14.1`,
+          message: `cp-1: "${version}" is not a Talos version; expected one like v1.14.1`,
         });
       },
     );
@@ -197,13 +197,10 @@ describe('what is not rendered', () => {
         undefined,
         undefined,
         refused('cluster.aggregatorCA', 'the aggregator CA has no list of accepted CAs before Talos 1.14'),
-        refused(
-          'cluster',
-          'the old fields hold one encryption key a provider under a fixed name, so two cannot be read at a time',
-        ),
+        refused('cluster', 'the legacy fields allow one encryption key per provider, under a fixed name'),
         refused(
           'cluster.serviceAccount.key',
-          'one service-account key signs and checks, so another one refuses every token at once',
+          'only one service-account key can be set, so replacing it would invalidate every token at once',
         ),
       ]);
     });

@@ -296,7 +296,7 @@ describe('the table of stages', () => {
 
       expect(render(before.encryption, twin)).toThrow('another secret under the name of the secretbox key key2');
       expect(render(reading, after.encryption)).toThrow(
-        'the aescbc key key1 writes in no rule, it only reads; rotate the key that writes, and drop this one when no object names it',
+        'the aescbc key key1 is only a read key; rotate the write key, and remove this one when no object uses it',
       );
     });
   });

@@ -60,7 +60,7 @@ function prove(written: Access, changes: readonly Change[], stage: RenderStage):
   for (const change of changes) {
     const { stage: reached } = rendererOf(change).stand(written, change);
     if (reached !== stage && reached !== 'NotConcerned') {
-      throw new Error(`rendering ${change.target} for ${stage} gave ${reached}; this is a fault in Ichor`);
+      throw new Error(`rendering ${change.target} for ${stage} gave ${reached}; this is a bug in Ichor`);
     }
   }
 }

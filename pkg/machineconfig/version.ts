@@ -17,7 +17,9 @@ export interface TalosVersion {
 export function parseTalosVersion(text: string, where?: string): TalosVersion {
   const match = /^v?(\d+)\.(\d+)(?:[.+-].*)?$/.exec(text);
   if (match === null) {
-    throw new MachineConfigError('bad-change', `"${text}" is no Talos version; expected one like v1.14.1`, { where });
+    throw new MachineConfigError('bad-change', `"${text}" is not a Talos version; expected one like v1.14.1`, {
+      where,
+    });
   }
   return { major: Number(match[1]), minor: Number(match[2]), text };
 }

@@ -87,7 +87,7 @@ describe('reading one certificate', () => {
 
   it('refuses bytes that are no certificate', () => {
     expect(() => parseCertificate(writePemBlock('CERTIFICATE', Buffer.from('nonsense')), 'ca.crt')).toThrow(
-      /^ca\.crt, line 1: the bytes are no X\.509 certificate: /,
+      /^ca\.crt, line 1: not an X\.509 certificate: /,
     );
   });
 
@@ -95,9 +95,7 @@ describe('reading one certificate', () => {
     const { der } = parseCertificate(os);
     const longer = writePemBlock('CERTIFICATE', new Uint8Array([...der, 5, 0]));
 
-    expect(() => parseCertificate(longer)).toThrow(
-      'line 1: the bytes are no X.509 certificate: bytes follow the certificate',
-    );
+    expect(() => parseCertificate(longer)).toThrow('line 1: not an X.509 certificate: bytes follow the certificate');
   });
 
   it('refuses a certificate that is cut off anywhere', () => {
@@ -123,7 +121,7 @@ describe('reading a certificate from its DER', () => {
       expect.objectContaining({
         name: 'PkiError',
         kind: 'invalid-certificate',
-        message: 'the bytes are no X.509 certificate: the certificate body is missing or of another type',
+        message: 'not an X.509 certificate: the certificate body is missing or of another type',
         cause: new RangeError('the certificate body is missing or of another type'),
       }),
     );
@@ -206,7 +204,7 @@ describe('reading a bundle', () => {
     ],
     'a block whose bytes are no certificate': [
       writePemBlock('CERTIFICATE', new Uint8Array([0x30, 0x00])),
-      'ca.crt, line 1: the bytes are no X.509 certificate: the certificate body is missing or of another type',
+      'ca.crt, line 1: not an X.509 certificate: the certificate body is missing or of another type',
       'invalid-certificate',
     ],
   };

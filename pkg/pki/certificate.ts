@@ -200,7 +200,7 @@ function decode(der: Uint8Array) {
     const x509 = new X509Certificate(der);
     return { x509, fields, publicKey: x509.publicKey };
   } catch (cause) {
-    throw new PkiError('invalid-certificate', `the bytes are no X.509 certificate: ${(cause as Error).message}`, {
+    throw new PkiError('invalid-certificate', `not an X.509 certificate: ${(cause as Error).message}`, {
       cause,
     });
   }

@@ -71,7 +71,7 @@ describe('an encryption key', () => {
       'cp-1.yaml: secretbox key key1: expected standard base64',
     );
     expect(() => createEncryptionKey('secretbox', 'a:b')).toThrow(
-      '"a:b" is no name for an encryption key: it holds a colon',
+      '"a:b" is not a valid encryption key name: it contains a colon',
     );
     for (const text of [`${bytes(32)}\n`, bytes(32).slice(0, -1), bytes(32).replace('c=', 'd='), 'not base64!']) {
       expect(() => parseEncryptionKey('secretbox', 'key1', text)).toThrow(

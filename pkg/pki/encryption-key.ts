@@ -34,7 +34,7 @@ export function createEncryptionKey(
   random: (bytes: number) => Uint8Array = randomBytes,
 ): EncryptionKey {
   if (name.includes(':'))
-    throw new PkiError('invalid-key', `"${name}" is no name for an encryption key: it holds a colon`);
+    throw new PkiError('invalid-key', `"${name}" is not a valid encryption key name: it contains a colon`);
   return parseEncryptionKey(provider, name, Buffer.from(random(32)).toString('base64'));
 }
 

@@ -55,7 +55,7 @@ describe('importing a CA as PEM', () => {
 
     await expect(importCa({ kind: 'pem', certificate: certificate.pem, key }, OPTIONS)).rejects.toMatchObject({
       kind: 'refused',
-      message: `own-ca: ${title} does not belong to the private key beside it; ${title} expired at 2026-11-30T00:53:20.000Z; it is 2026-11-30T00:53:20.000Z; ${title} may not sign certificates: its key usages are digitalSignature, keyCertSign is missing`,
+      message: `own-ca: ${title} does not match its private key; ${title} expired at 2026-11-30T00:53:20.000Z; it is 2026-11-30T00:53:20.000Z; ${title} may not sign certificates: its key usages are digitalSignature, keyCertSign is missing`,
     });
   });
 
@@ -65,7 +65,7 @@ describe('importing a CA as PEM', () => {
     const { pem } = ca.certificate;
 
     await expect(importCa({ kind: 'pem', certificate: leaf.certificate.pem, key: leaf.key }, OPTIONS)).rejects.toThrow(
-      'is not a CA: its basic constraints do not say so',
+      'is not a CA: its basic constraints lack CA:TRUE',
     );
     await expect(
       importCa({ kind: 'pem', certificate: pem + leaf.certificate.pem, key: ca.key }, OPTIONS),

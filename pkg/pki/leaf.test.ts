@@ -143,7 +143,7 @@ describe('issuing a leaf', () => {
     const [one, two] = [await aCa('etcd'), await aCa('etcd')];
 
     await expect(aLeaf({ certificate: one.certificate, key: two.key })).rejects.toThrow(
-      `nothing was signed: the signing CA (${one.certificate.fingerprint}) does not belong to the private key beside it`,
+      `nothing was signed: the signing CA (${one.certificate.fingerprint}) does not match its private key`,
     );
   });
 });

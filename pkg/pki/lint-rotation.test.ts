@@ -59,7 +59,7 @@ describe('the lint of a rotation', () => {
       {
         certificate: `the old etcd CA (${one.certificate.fingerprint})`,
         rule: 'key-mismatch',
-        message: `the old etcd CA (${one.certificate.fingerprint}) does not belong to the private key beside it`,
+        message: `the old etcd CA (${one.certificate.fingerprint}) does not match its private key`,
       },
     ]);
   });

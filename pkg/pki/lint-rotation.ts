@@ -59,7 +59,7 @@ export function lintRotation(changes: readonly CaChange[], options: LintRotation
 
 function lintOld(name: string, old: CaChange['old']): LintProblem[] {
   if (old.key === undefined || keyFits(old.certificate, old.key)) return [];
-  return [problem(name, old.certificate, 'key-mismatch', 'does not belong to the private key beside it')];
+  return [problem(name, old.certificate, 'key-mismatch', 'does not match its private key')];
 }
 
 /** Of 128 random bits, so many are zero only where the generator is broken, and then the key is no secret either. */

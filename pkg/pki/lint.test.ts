@@ -52,7 +52,7 @@ describe('the lint of a CA', () => {
       {
         certificate: `the new etcd CA (${one.certificate.fingerprint})`,
         rule: 'key-mismatch',
-        message: `the new etcd CA (${one.certificate.fingerprint}) does not belong to the private key beside it`,
+        message: `the new etcd CA (${one.certificate.fingerprint}) does not match its private key`,
       },
     ]);
   });
@@ -72,7 +72,7 @@ describe('the lint of a CA', () => {
     [
       'no basic constraints',
       { isCa: false },
-      'not-a-ca: the new etcd CA is not a CA: its basic constraints do not say so',
+      'not-a-ca: the new etcd CA is not a CA: its basic constraints lack CA:TRUE',
     ],
     [
       'an end in the past',
@@ -123,7 +123,7 @@ describe('the lint of a CA', () => {
 
   it('refuses a path length in what is no CA', async () => {
     expect(await problemsOf({ isCa: false, pathLength: 2 })).toEqual([
-      'not-a-ca: the new etcd CA is not a CA: its basic constraints do not say so',
+      'not-a-ca: the new etcd CA is not a CA: its basic constraints lack CA:TRUE',
       'path-length: the new etcd CA states a path length of 2 without being a CA',
     ]);
   });
@@ -146,17 +146,17 @@ describe('the lint of a CA', () => {
     const signingAlgorithm = { name: 'RSASSA-PKCS1-v1_5' };
 
     expect(await problemsOf({ keys: await rsa(1024, 'SHA-256'), signingAlgorithm })).toEqual([
-      'algorithm: the new etcd CA has a key of algorithm other:rsa-1024; allowed are ed25519, ecdsa-p256, ecdsa-p384, ecdsa-p521, rsa-2048, rsa-3072, rsa-4096',
+      'algorithm: the new etcd CA has a key of algorithm other:rsa-1024; allowed: ed25519, ecdsa-p256, ecdsa-p384, ecdsa-p521, rsa-2048, rsa-3072, rsa-4096',
     ]);
     expect(await problemsOf({ keys: await rsa(2048, 'SHA-1'), signingAlgorithm })).toEqual([
-      'algorithm: the new etcd CA is signed with algorithm 1.2.840.113549.1.1.5, after which Talos cannot issue; allowed are Ed25519, ECDSA with SHA-256, ECDSA with SHA-384, ECDSA with SHA-512, RSA with SHA-256, RSA with SHA-384, RSA with SHA-512',
+      'algorithm: the new etcd CA is signed with algorithm 1.2.840.113549.1.1.5, which Talos cannot issue certificates with; allowed: Ed25519, ECDSA with SHA-256, ECDSA with SHA-384, ECDSA with SHA-512, RSA with SHA-256, RSA with SHA-384, RSA with SHA-512',
     ]);
     expect(await problemsOf({ keys: await rsa(2048, 'SHA-256'), signingAlgorithm })).toEqual([]);
   });
 
   it('allows the algorithms that the caller allows', async () => {
     expect(await problemsOf({}, { algorithms: ['ed25519'] })).toEqual([
-      'algorithm: the new etcd CA has a key of algorithm ecdsa-p256; allowed are ed25519',
+      'algorithm: the new etcd CA has a key of algorithm ecdsa-p256; allowed: ed25519',
     ]);
   });
 

@@ -68,10 +68,7 @@ type Check = (subject: Subject) => string | undefined;
 
 /** Each rule about the certificate alone: what is wrong, or nothing. */
 const CHECKS: readonly (readonly [LintRule, Check])[] = [
-  [
-    'not-a-ca',
-    ({ certificate }) => (certificate.isCa ? undefined : 'is not a CA: its basic constraints do not say so'),
-  ],
+  ['not-a-ca', ({ certificate }) => (certificate.isCa ? undefined : 'is not a CA: its basic constraints lack CA:TRUE')],
   ['path-length', checkPathLength],
   ['expired', checkEnd],
   ['not-yet-valid', checkBeginning],
@@ -99,9 +96,7 @@ export function lintCa(
     return found === undefined ? [] : [problem(options.name, certificate, rule, found)];
   });
   if (ca.key !== undefined && !keyFits(certificate, ca.key)) {
-    problems.unshift(
-      problem(options.name, certificate, 'key-mismatch', 'does not belong to the private key beside it'),
-    );
+    problems.unshift(problem(options.name, certificate, 'key-mismatch', 'does not match its private key'));
   }
   return problems;
 }
@@ -158,11 +153,11 @@ function checkExtendedKeyUsage({ fields }: Subject): string | undefined {
 function checkAlgorithm({ certificate, fields, options }: Subject): string | undefined {
   const allowed: readonly string[] = options.algorithms ?? DEFAULT_ALGORITHMS;
   if (!allowed.includes(certificate.algorithm)) {
-    return `has a key of algorithm ${certificate.algorithm}; allowed are ${allowed.join(', ')}`;
+    return `has a key of algorithm ${certificate.algorithm}; allowed: ${allowed.join(', ')}`;
   }
   if (SIGNATURES[fields.signatureAlgorithm] !== undefined) return undefined;
   const known = Object.values(SIGNATURES).join(', ');
-  return `is signed with algorithm ${fields.signatureAlgorithm}, after which Talos cannot issue; allowed are ${known}`;
+  return `is signed with algorithm ${fields.signatureAlgorithm}, which Talos cannot issue certificates with; allowed: ${known}`;
 }
 
 function checkSelfSigned({ certificate, fields }: Subject): string | undefined {

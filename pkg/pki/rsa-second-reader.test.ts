@@ -33,7 +33,7 @@ describe('the second reading of RSA material', () => {
 
     await expect(confirmRsa(odd, 'own-ca')).rejects.toMatchObject({
       kind: 'invalid-certificate',
-      message: 'own-ca: an independent reader does not find this RSA certificate signed by its own key',
+      message: 'own-ca: a second parser cannot verify the self-signature of this RSA certificate',
     });
   });
 

@@ -25,7 +25,7 @@ export async function confirmRsa({ key, certificate }: RsaMaterial, where?: stri
   const publicKey = forge.pki.setRsaPublicKey(second.n, second.e);
   const info = Buffer.from(forge.asn1.toDer(forge.pki.publicKeyToAsn1(publicKey)).getBytes(), 'binary');
   if (sha256(info) !== keyFingerprint(key)) {
-    throw new PkiError('invalid-key', 'two independent readers find different public halves in this RSA key', {
+    throw new PkiError('invalid-key', 'two independent parsers derive different public keys from this RSA key', {
       where,
     });
   }
@@ -42,7 +42,7 @@ function confirmCertificate(forge: typeof import('node-forge'), certificate: Cer
     return read.verify(read);
   };
   if (verifies(isSelfSigned)) return;
-  const message = 'an independent reader does not find this RSA certificate signed by its own key';
+  const message = 'a second parser cannot verify the self-signature of this RSA certificate';
   throw new PkiError('invalid-certificate', message, { where });
 }
 

@@ -74,7 +74,7 @@ describe('verifying a leaf', () => {
     expect(verifyChain(leaf, roots, AT)).toEqual({
       ok: false,
       reason: 'unknown-issuer',
-      message: `certificate ${leaf.fingerprint} (CN=somebody) is not trusted: its issuer is O=etcd; trusted are O=talos, an empty name`,
+      message: `certificate ${leaf.fingerprint} (CN=somebody) is not trusted: its issuer is O=etcd; trusted CAs: O=talos, an empty name`,
     });
   });
 

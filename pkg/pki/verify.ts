@@ -47,7 +47,7 @@ export function verifyChain(leaf: Certificate, roots: readonly Certificate[], op
   const candidates = roots.filter((root) => same(readX509(root.der).subject, fields.issuer));
   if (candidates.length === 0) {
     const known = [...new Set(roots.map((root) => name(root.subject)))].sort().join(', ');
-    return refuse('unknown-issuer', leaf, `its issuer is ${name(leaf.issuer)}; trusted are ${known}`);
+    return refuse('unknown-issuer', leaf, `its issuer is ${name(leaf.issuer)}; trusted CAs: ${known}`);
   }
   const parsed = new X509Certificate(leaf.der);
   const signers = candidates.filter((candidate) => signed(parsed, candidate));

@@ -38,7 +38,7 @@ describe('the fields of a certificate', () => {
 
     await expect(anOddCertificate({ extra })).rejects.toMatchObject({
       kind: 'invalid-certificate',
-      message: 'line 1: the bytes are no X.509 certificate: extension 1.2.3.4 stands twice',
+      message: 'line 1: not an X.509 certificate: extension 1.2.3.4 appears twice',
     });
   });
 });

@@ -100,7 +100,7 @@ function readExtensions(wrapper: DerValue | undefined): ExtensionField[] {
   return childrenOf(childrenOf(wrapper)[0]).map((extension) => {
     const parts = childrenOf(extension);
     const oid = readOid(parts[0]);
-    if (seen.has(oid)) throw new RangeError(`extension ${oid} stands twice`);
+    if (seen.has(oid)) throw new RangeError(`extension ${oid} appears twice`);
     seen.add(oid);
     const critical = parts[1]?.tag === 0x01 && parts[1].content[0] !== 0;
     return { oid, critical, value: expect(parts.at(-1), 0x04, `extension ${oid}`).content };

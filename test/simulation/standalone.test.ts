@@ -11,8 +11,8 @@ describe('a worker whose kubelet does not register (skipNodeRegistration)', () =
 
     expect([result.end, status?.stage, status?.reason]).toEqual(['blocked', 'Pending', 'MachineListIncomplete']);
     expect(status?.message).toBe(
-      'without a Node, and of this cluster by discovery: w2 (10.5.1.5); expected a Node for every machine, ' +
-        'because one without it (machine.kubelet.skipNodeRegistration) is told of no stage and cut off in Dropping',
+      'discovery lists cluster members without a Node: w2 (10.5.1.5); expected a Node for every machine, ' +
+        'because one without it (machine.kubelet.skipNodeRegistration) is not rotated and loses access in Dropping',
     );
     expect(result.calls).toEqual(['store status']);
     expect(result.violations).toEqual([]);

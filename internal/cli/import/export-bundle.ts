@@ -98,7 +98,7 @@ async function stepsFor(path: string, directory: string): Promise<string[]> {
  */
 export async function checkName(name: string, { directory, store }: OpenCluster): Promise<void> {
   const talosconfig = await store.readCredential('talosconfig');
-  const folder = { name: basename(directory), by: `its folder ${directory}` };
+  const folder = { name: basename(directory), by: `its directory ${directory}` };
   // The folder is enough: a talosconfig that cannot be read does not stand in the way of a copy.
   if (folder.name === name || talosconfig === undefined) return checkClusterName(name, [folder]);
   const { context } = parseTalosconfig(await store.readTalosconfig(), join(directory, 'talosconfig'));

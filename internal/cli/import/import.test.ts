@@ -415,11 +415,11 @@ describe('ichor cluster bundle-export', () => {
     assert.deepEqual([inOther.code, ofOther.code, left], [4, 4, [['prod', 'staging'], ['secrets.yaml']]]);
     assert.equal(
       inOther.stderr,
-      `error: "staging" does not match: this cluster is "prod" according to its folder ${folder.path}/prod\nSelect the right directory with --dir, or omit NAME if this is the cluster that you meant. Nothing was changed.\n`,
+      `error: "staging" does not match: this cluster is "prod" according to its directory ${folder.path}/prod\nSelect the right directory with --dir, or omit NAME if this is the cluster that you meant. Nothing was changed.\n`,
     );
     assert.match(
       ofOther.stderr,
-      /"prod" does not match: this cluster is "staging" according to its folder .*staging and "blue" according to its talosconfig\n/,
+      /"prod" does not match: this cluster is "staging" according to its directory .*staging and "blue" according to its talosconfig\n/,
     );
     assert.deepEqual(
       right.map(({ code, stderr }) => [code, stderr]),

@@ -86,7 +86,7 @@ describe('ichor operation explain', () => {
     assert.ok(lines.includes('reason      ProvingMachine'), run.stdout);
     assert.ok(lines.includes('message     cp2: waiting for a new kube-apiserver'), run.stdout);
     assert.ok(
-      lines.some((line) => line.startsWith('what to do  A machine was given the configuration of this stage')),
+      lines.some((line) => line.startsWith('what to do  Ichor is verifying that a node uses its new config')),
       run.stdout,
     );
     assert.ok(lines.includes('runner      none; resume with ichor cluster rotate-ca'), run.stdout);
@@ -270,10 +270,10 @@ describe('ichor operation pause and continue', () => {
 
 describe('ichor operation delete', () => {
   it.each([
-    ['Issuing', ['talos', 'kubernetes'], 'certificates of the new kubernetes CA are in use that cannot be taken back'],
-    ['Issuing', ['etcd'], 'certificates of the new etcd CA are in use that cannot be taken back'],
-    ['Dropping', ['talos'], 'machines have stopped accepting the old certificate authorities'],
-    ['Finalizing', ['talos'], 'machines have stopped accepting the old certificate authorities'],
+    ['Issuing', ['talos', 'kubernetes'], 'certificates of the new kubernetes CA are already in use'],
+    ['Issuing', ['etcd'], 'certificates of the new etcd CA are already in use'],
+    ['Dropping', ['talos'], 'nodes no longer trust the old CAs'],
+    ['Finalizing', ['talos'], 'nodes no longer trust the old CAs'],
   ] as const)('refuses in %s with %j, naming the stage', async (stage, targets, why) => {
     using folder = aClusterFolder();
     const opened = await store(folder.path, stage, targets);

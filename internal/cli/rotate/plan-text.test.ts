@@ -62,7 +62,7 @@ describe('planText', () => {
     const text = planFor({ targets: ['talos'], evacuationHook: '/opt/storage' });
 
     assert.deepEqual(section(text, 'Warnings:').slice(-1), [
-      '  - The evacuation hook /opt/storage is not asked for anything: no machine is rebooted.',
+      '  - The evacuation hook /opt/storage will not run, because no node is rebooted.',
     ]);
     assert.ok(!text.includes('readmit'), text);
   });
@@ -72,7 +72,7 @@ describe('planText', () => {
 
     assert.ok(
       text.includes(
-        '\n    first, remove the old Kubernetes API CA from w1, w2\n    apply the config to cp1, cp2, cp3, w1, w2; last control plane: the one whose kube-controller-manager leads\n',
+        '\n    first, remove the old Kubernetes API CA from w1, w2\n    apply the config to cp1, cp2, cp3, w1, w2; last control plane: the kube-controller-manager leader\n',
       ),
       text,
     );
@@ -87,7 +87,7 @@ describe('planText', () => {
       checks.join('\n'),
     );
     assert.ok(
-      checks.includes('  - no other operation is under way on this cluster (before the start)'),
+      checks.includes('  - no other operation is in progress on this cluster (before the start)'),
       checks.join('\n'),
     );
   });
@@ -115,7 +115,7 @@ describe('planText', () => {
       planFor({ targets: ['talos'] })
         .split('\n')
         .at(-1),
-      'Point of no return: Dropping (machines have stopped accepting the old certificate authorities). Until then, ichor operation abort rolls the rotation back.',
+      'Point of no return: Dropping (nodes no longer trust the old CAs). Until then, ichor operation abort rolls the rotation back.',
     );
   });
 });

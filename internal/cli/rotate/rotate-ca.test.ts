@@ -500,7 +500,7 @@ describe('a machine that comes back with the disk of an earlier stage, when the 
     const [, issuing, dropping] = machine.applied;
     const [{ metadata } = { metadata: { name: '' } }] = await store.listOperations();
     const old = bundle.talos.certificate.fingerprint.slice(0, 12);
-    const why = `cp1, talos: the configuration accepts ${old}, which the operation ${metadata.name} replaced; take it out of the accepted list`;
+    const why = `cp1, talos: the configuration accepts ${old}, which the operation ${metadata.name} replaced; remove it from the accepted CAs`;
 
     machine.putBack(issuing?.config ?? '');
     const status = await run(['cluster', 'status']);

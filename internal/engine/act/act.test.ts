@@ -123,7 +123,7 @@ describe('letting pods back when a rotation is abandoned', () => {
     const { actor, removed } = without('no API server listed the Nodes');
 
     await expect(act(actor, effect)).rejects.toThrow(
-      'cp2 may still be cordoned, and cannot be let pods back: no API server listed the Nodes',
+      'cp2 may still be cordoned and cannot be uncordoned: no API server listed the Nodes',
     );
     expect(removed).toEqual([]);
   });
@@ -304,8 +304,8 @@ describe('a machine with a configuration that waits for its next boot', () => {
     const { actor, took } = keeping('staged by somebody');
 
     await expect(act(actor, effect)).rejects.toThrow(
-      'w1 keeps another configuration for its next boot than the one that it runs: somebody staged one, or tries one; ' +
-        'nothing was sent. Reboot it, wait for the trial to end, or apply the one that is wanted',
+      'w1 has a staged or trial config; ' +
+        'nothing was sent. Reboot it, wait for the trial to end, or apply the config that you want',
     );
     expect(took).toEqual([]);
   });
@@ -346,7 +346,7 @@ describe('a look that took long', () => {
     const { actor, took } = seen(60_001);
 
     await expect(act(actor, effect)).rejects.toThrow(
-      'what was seen before w1 is to be changed is 60 s old, because a machine or an API server was slow, or this process stood still; nothing was sent',
+      'the health check for changing w1 is 60 s old, because a node or an API server was slow, or this process was suspended; nothing was sent',
     );
     expect(took).toEqual([]);
   });
@@ -365,7 +365,7 @@ describe('a host that slept between its look and the call', () => {
 
   it('sends nothing: what it saw is old', async () => {
     await expect(act(anActor({ w1: 'ok' }, 3_600_000), effect)).rejects.toThrow(
-      'this host stood still for 3600 s, or its clock was set, since w1 was observed; nothing was sent',
+      'this host was suspended for 3600 s, or its clock was set, since w1 was observed; nothing was sent',
     );
   });
 

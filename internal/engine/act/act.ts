@@ -93,7 +93,7 @@ async function abandon(
     const machine = actor.observed.machines.find((each) => each.name === name);
     if (machine !== undefined) await uncordon(actor, machine);
     else if (machinesIncomplete !== undefined)
-      throw new Error(`${name} may still be cordoned, and cannot be let pods back: ${machinesIncomplete}`);
+      throw new Error(`${name} may still be cordoned and cannot be uncordoned: ${machinesIncomplete}`);
   }
   if (keepsRecord === true) return;
   await rememberAbandoned(actor);
@@ -103,7 +103,6 @@ async function abandon(
 /** The listed machine of that name. Refuses the effect if it has left the cluster. */
 export function machineOf(actor: Actor, name: string): ListedMachine {
   const machine = actor.observed.machines.find((each) => each.name === name);
-  if (machine === undefined)
-    throw new EffectRefusedError(`${name} is not in the list of machines any more; nothing was sent`);
+  if (machine === undefined) throw new EffectRefusedError(`${name} is no longer in the node list; nothing was sent`);
   return machine;
 }

@@ -33,8 +33,8 @@ export function refuseOtherKept(actor: Actor, machine: ListedMachine): void {
   const { keptDigest, configDigest } = seen.talos.value;
   if (keptDigest === undefined || keptDigest === configDigest) return;
   throw new EffectRefusedError(
-    `${machine.name} keeps another configuration for its next boot than the one that it runs: somebody staged one, or tries one; ` +
-      'nothing was sent. Reboot it, wait for the trial to end, or apply the one that is wanted',
+    `${machine.name} has a staged or trial config; ` +
+      'nothing was sent. Reboot it, wait for the trial to end, or apply the config that you want',
   );
 }
 
@@ -70,13 +70,11 @@ export async function changeConfig(
   await actor.session.talos(machine, async (client) => {
     const before = (await client.configuration('active')).config.expose();
     if (digestOf(before) !== configDigest) {
-      throw new EffectRefusedError(`the configuration of ${machine.name} changed while we looked; nothing was sent`);
+      throw new EffectRefusedError(`the configuration of ${machine.name} changed after it was read; nothing was sent`);
     }
     // The boot on record is what later proves that its etcd has started since.
     if ((await client.bootId()) !== bootId) {
-      throw new EffectRefusedError(
-        `${machine.name} is in another boot than the one that was observed; nothing was sent`,
-      );
+      throw new EffectRefusedError(`${machine.name} has rebooted since it was last read; nothing was sent`);
     }
     const where = `the configuration of ${machine.name}`;
     const options = { talosVersion: version, where };
@@ -86,7 +84,7 @@ export async function changeConfig(
     const after = (await client.configuration('active')).config.expose();
     if (after !== config) {
       throw new EffectRefusedError(
-        `the configuration of ${machine.name} is not what was sent; somebody else applied one at the same moment`,
+        `the configuration of ${machine.name} is not what was sent; another client applied one at the same time`,
       );
     }
   });
@@ -102,13 +100,13 @@ export function timeLeft(actor: Actor, machine: string): number {
   const sleptMs = actor.ports.clock.now() - now - actor.observed.aheadMs;
   if (sleptMs > LONGEST_SLEEP_MS) {
     throw new EffectRefusedError(
-      `this host stood still for ${Math.round(sleptMs / 1_000)} s, or its clock was set, since ${machine} was observed; nothing was sent`,
+      `this host was suspended for ${Math.round(sleptMs / 1_000)} s, or its clock was set, since ${machine} was observed; nothing was sent`,
     );
   }
   const ageMs = now - actor.observed.startedAt;
   if (ageMs > OLDEST_LOOK_MS) {
     throw new EffectRefusedError(
-      `what was seen before ${machine} is to be changed is ${Math.round(ageMs / 1_000)} s old, because a machine or an API server was slow, or this process stood still; nothing was sent`,
+      `the health check for changing ${machine} is ${Math.round(ageMs / 1_000)} s old, because a node or an API server was slow, or this process was suspended; nothing was sent`,
     );
   }
   const left = actor.deadline - now;

@@ -14,7 +14,7 @@ export async function askHook(
   const program = operation.spec.evacuationHook;
   const hook = actor.ports.evacuation;
   if (program === undefined || hook === undefined)
-    throw new EffectRefusedError('there is no evacuation hook that could be asked here');
+    throw new EffectRefusedError('this process cannot run evacuation hooks');
   const { outcome, found } = await hook.ask({
     ...{ program, call, address },
     machine: name,

@@ -41,9 +41,7 @@ export async function reboot(actor: Actor, machine: ListedMachine): Promise<void
   await actor.session.talos(machine, async (client) => {
     const bootId = await client.bootId();
     if (!expected?.talos.known || expected.talos.value.bootId !== bootId) {
-      throw new EffectRefusedError(
-        `${machine.name} is in another boot than the one that was observed; it was not rebooted`,
-      );
+      throw new EffectRefusedError(`${machine.name} has rebooted since it was last read; no reboot was requested`);
     }
     await client.reboot('DEFAULT', { deadlineMs: timeLeft(actor, machine.name) });
   });

@@ -63,7 +63,7 @@ describe('a configuration outside of a rotation', () => {
     async (shape) => {
       const { config, state, before, replaced } = await issuing('controlplane', shape);
       const why = (print: Fingerprint) =>
-        `the configuration accepts ${print.slice(0, 12)}, which the operation rotate-1 replaced; take it out of the accepted list`;
+        `the configuration accepts ${print.slice(0, 12)}, which the operation rotate-1 replaced; remove it from the accepted CAs`;
 
       const standing = standingOf(config, { state, replaced });
 

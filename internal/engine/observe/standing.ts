@@ -143,7 +143,7 @@ function beforeAny(view: MachineConfigView, { state, replaced }: Expected, targe
   const back = ACCEPTED[target](view).find(({ fingerprint }) => fingerprint !== expected && replaced.has(fingerprint));
   if (back !== undefined) {
     const { fingerprint } = back;
-    const why = `the configuration accepts ${fingerprint.slice(0, 12)}, which the operation ${replaced.get(fingerprint)} replaced; take it out of the accepted list`;
+    const why = `the configuration accepts ${fingerprint.slice(0, 12)}, which the operation ${replaced.get(fingerprint)} replaced; remove it from the accepted CAs`;
     return { stage: 'Foreign', why };
   }
   const found = ISSUING[target](view);

@@ -171,7 +171,7 @@ export function parseOwner(text: string): WorkloadName {
     name === undefined ||
     (kind !== 'Deployment' && kind !== 'StatefulSet' && kind !== 'DaemonSet')
   ) {
-    throw new Error(`${text} is no workload that can be restarted`);
+    throw new Error(`${text} is not a restartable workload`);
   }
   return { kind, namespace, name };
 }

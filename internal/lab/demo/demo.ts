@@ -169,7 +169,7 @@ function introduction(options: DemoOptions, { machines, directory }: LabStatus):
   const count = (role: string): number => machines.filter((machine) => machine.role === role).length;
   return [
     `A lab of ${count('controlplane')} control planes and ${count('worker')} worker runs in ${directory}.`,
-    'Its machines are simulated; their APIs, certificates and handshakes are real.',
+    'Its nodes are simulated, but their APIs, certificates and handshakes are real.',
     `To be quick, machines boot in ${bootSeconds} s and settles take ${settle.replace(/s$/, ' s')} (--settle); in production they take ${keys ? 'up to 65 minutes' : '120 s'}.`,
     `npm run ${keys ? 'test:real' : 'rotate:real'} does the same on real Talos Linux (it needs Linux, root and Go).`,
     '',

@@ -82,7 +82,7 @@ async function refusesTls(
     control: next[target],
   });
   return {
-    what: `${name}: ${what} refuses the old client certificate and takes the new one`,
+    what: `${name}: ${what} rejects the old client certificate and accepts the new one`,
     holds: refused,
     found: `old: ${probe.verdict} (${probe.detail}); new: ${control.map(({ verdict }) => verdict).join(', ')}`,
   };
@@ -102,7 +102,7 @@ async function refusesHttp(
   const after = await ask(next[target]);
   const who = target === 'kubernetes' ? 'kubeconfig' : 'front proxy';
   return {
-    what: `${name}: kube-apiserver refuses the old ${who} and takes the new one`,
+    what: `${name}: kube-apiserver rejects the old ${who} and accepts the new one`,
     holds: before === 200 && refused === 401 && after === 200,
     found: `old: ${refused}; new: ${before}, ${after}`,
   };

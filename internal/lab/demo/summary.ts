@@ -18,14 +18,14 @@ export function demoSummary(result: DemoResult): string {
           .map((line) => `  ${line}`)),
     ...stages.map(({ stage, ms }) => `  ${stage.padEnd(width)}  ${seconds(ms)}`),
     `Reboots: ${reboots.map(({ machine, times }) => `${machine} ${times}`).join(', ')}`,
-    `Requests: ${traffic.requests} by steady clients of all API servers; failed ${traffic.failed}, tried again on another server ${traffic.retried}, acknowledged writes lost ${traffic.lostWrites}`,
-    `Longest wait of a client for one answer: ${seconds(traffic.longestStallMs)}`,
+    `Requests: ${traffic.requests} across all API servers; failed ${traffic.failed}, retried on another server ${traffic.retried}, acknowledged writes lost ${traffic.lostWrites}`,
+    `Slowest request: ${seconds(traffic.longestStallMs)}`,
     `Time without any API server: ${seconds(traffic.allDown.totalMs)}`,
     ...(traffic.failed === 0 ? [] : ['First failures:', ...traffic.failures.slice(0, 5).map((line) => `  ${line}`)]),
     '',
     isWhole
       ? `${result.keys ? 'Both keys' : 'All four certificate authorities'} were replaced, and no request failed.`
-      : `The demo is not what it should be: ${exitCode === 0 ? `${failed.length} proofs failed` : 'the rotation did not end'}, ${traffic.failed} requests failed, ${traffic.lostWrites} writes were lost.`,
+      : `The demo failed: ${exitCode === 0 ? `${failed.length} checks failed` : 'the rotation did not end'}, ${traffic.failed} requests failed, ${traffic.lostWrites} writes were lost.`,
   ].join('\n');
 }
 

@@ -9,7 +9,7 @@ function kubeError(kind: KubeErrorKind, status?: number, retryAfterMs?: number):
   return new KubeError({
     ...{ kind, retryAfterMs },
     server: 'https://10.0.0.1:6443',
-    doing: 'ask who we are',
+    doing: 'identify the current user',
     found: kind,
     outcome: 'not-done',
     status,
@@ -66,7 +66,10 @@ describe('retryHandoff', () => {
       failing.catch((error: unknown) => error),
     );
 
-    assert.equal((outcome as KubeError).message, 'timeout: could not ask who we are on https://10.0.0.1:6443: timeout');
+    assert.equal(
+      (outcome as KubeError).message,
+      'timeout: could not identify the current user on https://10.0.0.1:6443: timeout',
+    );
     assert.ok(clock.monotonic() >= 585_000 && clock.monotonic() <= 600_000, String(clock.monotonic()));
   });
 

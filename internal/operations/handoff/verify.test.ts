@@ -96,7 +96,7 @@ describe('verifyCredentials', () => {
         throw new KubeError({
           kind: 'unreachable',
           server,
-          doing: 'ask who we are',
+          doing: 'identify the current user',
           found: 'ECONNREFUSED',
           outcome: 'not-done',
         });
@@ -119,7 +119,7 @@ describe('verifyCredentials', () => {
     assert.equal(tried.length, 5);
     assert.deepEqual(
       waited,
-      Array(2).fill('unreachable: could not ask who we are on https://10.0.0.1:6443: ECONNREFUSED'),
+      Array(2).fill('unreachable: could not identify the current user on https://10.0.0.1:6443: ECONNREFUSED'),
     );
   });
 

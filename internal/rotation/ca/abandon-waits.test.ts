@@ -69,7 +69,7 @@ describe('a machine whose configuration is back', () => {
   it('that is a worker is not asked what only control planes hold', () => {
     expect(deleted({ targets: ['etcd'], ...back })).toMatchObject({
       effect: UNCORDON_NOBODY,
-      message: 'abandoned in Accepting: the old certificate authorities still issue everything',
+      message: 'abandoned in Accepting: the old CAs still issue all certificates',
     });
   });
 
@@ -81,7 +81,7 @@ describe('a machine whose configuration is back', () => {
   const waiting = {
     kind: 'wait',
     reason: 'Reverting',
-    message: 'cp1: waiting for its kube-apiserver to come back with the old certificate authorities',
+    message: 'cp1: waiting for its kube-apiserver to restart with the old CAs',
     watch: ['cp1'],
   };
 
@@ -129,7 +129,7 @@ describe('a machine whose configuration is back', () => {
     const except = { cp1: { instance: 'before' }, cp2: { instance: 'before' } };
 
     expect(deleted({ ...back, except, status: { applied: [told({}, 'cp2')] } })).toMatchObject({
-      message: 'cp2: waiting for its kube-apiserver to come back with the old certificate authorities',
+      message: 'cp2: waiting for its kube-apiserver to restart with the old CAs',
     });
   });
 });
@@ -149,8 +149,8 @@ describe('letting a rotation go', () => {
   it('names who holds a new CA, and who cannot be asked, where the record is gone', () => {
     expect(deleted({ ...gone, except: { w1: { unknown: 'unreachable' } } })).toMatchObject({
       message:
-        'abandoned in Accepting: the old certificate authorities still issue everything; the record is gone, ' +
-        'so the new ones may stay on cp1, cp2, cp3, w1: put it back and rotate again, or take them out by hand',
+        'abandoned in Accepting: the old CAs still issue all certificates; the record is gone, ' +
+        'so the new ones may stay on cp1, cp2, cp3, w1: restore it and rotate again, or remove them manually',
     });
   });
 });

@@ -15,7 +15,7 @@ describe('taking the new certificate authorities back', () => {
       kind: 'act',
       effect: { kind: 'revert-config', machine: 'cp1', to: 'Before' },
       reason: 'Reverting',
-      message: 'cp1: taking the new certificate authorities back',
+      message: 'cp1: rolling back to the old CAs',
     });
   });
 
@@ -28,8 +28,7 @@ describe('taking the new certificate authorities back', () => {
         kind: 'act',
         effect: { kind: 'abandon', uncordon: [], keepsRecord: true },
         reason: 'Abandoning',
-        message:
-          'abandoned in Pending: the record and everything on the machines is of operation uid-of-before, and stays',
+        message: 'aborted in Pending: the record and the node configs belong to operation uid-of-before and were kept',
       });
     },
   );
@@ -58,7 +57,7 @@ describe('taking the new certificate authorities back', () => {
       expect(asked(0)).toEqual({
         kind: 'wait',
         reason: 'RebootingEtcd',
-        message: 'taking the new CAs back: cp2 was asked to reboot and is still in boot boot-1',
+        message: 'rolling back: cp2 was asked to reboot and is still in boot boot-1',
         recheckAfterMs: 1500,
       });
       expect(asked(299).kind).toBe('wait');
@@ -96,7 +95,7 @@ describe('taking the new certificate authorities back', () => {
     expect(deleted({ except, status: { applied: [told] } })).toMatchObject({
       kind: 'wait',
       reason: 'Reverting',
-      message: 'cp1: waiting for its kube-apiserver to come back with the old certificate authorities',
+      message: 'cp1: waiting for its kube-apiserver to restart with the old CAs',
     });
   });
 
@@ -128,7 +127,7 @@ describe('taking the new certificate authorities back', () => {
     expect(deleted({ stage: 'Issuing', targets: ['talos'], stands: 'Accepting', except })).toMatchObject({
       kind: 'wait',
       reason: 'Reverting',
-      message: 'taking the new CAs back: w1 still shows a certificate of the new Talos API CA',
+      message: 'rolling back: w1 still serves a certificate from the new Talos API CA',
       watch: ['w1'],
     });
   });
@@ -174,7 +173,7 @@ describe('taking the new certificate authorities back', () => {
     const gone = { store: { material: undefined }, status: { certificates }, stands: 'Before' } as const;
 
     expect(deleted({ ...gone, except: { cp1: { stands: 'Accepting' }, cp3: { stands: 'Issuing' } } }).message).toMatch(
-      /; the record is gone, so the new ones may stay on cp1, cp3: put it back and rotate again, or take them out by hand$/,
+      /; the record is gone, so the new ones may stay on cp1, cp3: restore it and rotate again, or remove them manually$/,
     );
     expect(deleted(gone).message).not.toContain('the record is gone');
   });
@@ -223,7 +222,7 @@ describe('a machine that cannot be asked, or asked yet, while the new CAs are ta
     expect(later(unlisted)).toMatchObject({
       effect: { kind: 'abandon' },
       message:
-        'abandoned in Accepting: the old certificate authorities still issue everything; machines that could not be listed may still trust the new ones',
+        'abandoned in Accepting: the old CAs still issue all certificates; nodes that could not be listed may still trust the new ones',
     });
   });
 
@@ -233,8 +232,7 @@ describe('a machine that cannot be asked, or asked yet, while the new CAs are ta
     expect(deleted({ stands: 'Before', except })).toMatchObject({ kind: 'wait', reason: 'MachineUnknown' });
     expect(later({ stands: 'Before', except })).toMatchObject({
       effect: { kind: 'abandon' },
-      message:
-        'abandoned in Accepting: the old certificate authorities still issue everything; w1 may still trust the new ones',
+      message: 'abandoned in Accepting: the old CAs still issue all certificates; w1 may still trust the new ones',
     });
   });
 
@@ -242,7 +240,7 @@ describe('a machine that cannot be asked, or asked yet, while the new CAs are ta
     [
       'is in the way of others that stand at Accepting',
       { except: { cp2: { talos: { etcdService: { running: true, healthy: false } } } } },
-      'taking the new CAs back: etcd on cp2 is running but not healthy; expected healthy; the new keys are kept, because cp1 still trusts their CA',
+      'rolling back: etcd on cp2 is running but not healthy; expected healthy; the new keys are kept, because cp1 still trusts their CA',
     ],
     [
       'was changed by somebody else',
@@ -274,7 +272,7 @@ describe('a machine that cannot be asked, or asked yet, while the new CAs are ta
     const decision = later({ stage: 'Issuing', ...options });
 
     expect(decision).toMatchObject({ kind: 'blocked', recheckAfterMs: 30_000 });
-    expect(decision.message).toMatch(/; the new keys are kept, because a machine may still issue with them$/);
+    expect(decision.message).toMatch(/; the new keys are kept, because a node may still issue certificates with them$/);
   });
 
   it('keeps them whatever the status says where a configuration issues with them', () => {
@@ -283,7 +281,7 @@ describe('a machine that cannot be asked, or asked yet, while the new CAs are ta
     expect(later({ stage: 'Accepting', except })).toMatchObject({
       kind: 'blocked',
       reason: 'NodeNotReady',
-      message: expect.stringMatching(/; the new keys are kept, because a machine may still issue with them$/),
+      message: expect.stringMatching(/; the new keys are kept, because a node may still issue certificates with them$/),
     });
   });
 
@@ -291,7 +289,9 @@ describe('a machine that cannot be asked, or asked yet, while the new CAs are ta
     expect(later({ stage: 'Accepting', stands: 'Before', except: { w1: { runs: 'Issuing' } } })).toMatchObject({
       kind: 'blocked',
       reason: 'Reverting',
-      message: expect.stringMatching(/^w1: .*; the new keys are kept, because a machine may still issue with them$/),
+      message: expect.stringMatching(
+        /^w1: .*; the new keys are kept, because a node may still issue certificates with them$/,
+      ),
     });
   });
 
@@ -301,7 +301,7 @@ describe('a machine that cannot be asked, or asked yet, while the new CAs are ta
     expect(later({ stage: 'Issuing', stands: 'Accepting', except })).toMatchObject({
       kind: 'blocked',
       message:
-        'taking the new CAs back: Node w1: no heartbeat; expected Ready; the new keys are kept, because cp1 still trusts their CA',
+        'rolling back: Node w1: no heartbeat; expected Ready; the new keys are kept, because cp1 still trusts their CA',
     });
   });
 
@@ -311,7 +311,7 @@ describe('a machine that cannot be asked, or asked yet, while the new CAs are ta
     const back = { stage: 'Issuing', targets: ['kubernetes-aggregator'], stands: 'Before', status, except } as const;
 
     expect(deleted(back)).toMatchObject({
-      message: 'cp1: waiting for its kube-apiserver to come back with the old certificate authorities',
+      message: 'cp1: waiting for its kube-apiserver to restart with the old CAs',
     });
     expect(later(back)).toMatchObject({ effect: { kind: 'abandon' } });
   });
@@ -330,8 +330,7 @@ describe('a machine that cannot be asked, or asked yet, while the new CAs are ta
     expect(at(299.999)).toMatchObject({ kind: 'wait', reason: 'MachineUnknown' });
     expect(at(300)).toMatchObject({
       effect: { kind: 'abandon' },
-      message:
-        'abandoned in Accepting: the old certificate authorities still issue everything; w1, w3 may still trust the new ones',
+      message: 'abandoned in Accepting: the old CAs still issue all certificates; w1, w3 may still trust the new ones',
     });
   });
 

@@ -55,14 +55,14 @@ function leaveToOthers(owner: string): Decision {
     kind: 'act',
     effect: { kind: 'abandon', uncordon: [], keepsRecord: true },
     reason: 'Abandoning',
-    message: `abandoned in Pending: the record and everything on the machines is of operation ${owner}, and stays`,
+    message: `aborted in Pending: the record and the node configs belong to operation ${owner} and were kept`,
   };
 }
 
 /** Says once that a deletion is held, and goes on. */
 function held(context: Context, why: string): Decision | undefined {
   if (conditionOf(context, 'DeletionHeld')?.status === 'True') return undefined;
-  const message = `in ${context.stage} it is too late to go back: ${why}`;
+  const message = `in ${context.stage} it is too late to roll back: ${why}`;
   return {
     kind: 'act',
     effect: { kind: 'update-status' },
@@ -83,7 +83,7 @@ function takeBack(context: Context): Decision | undefined {
   if (context.observation.store.material === undefined) return undefined;
   const restarting = context.observation.machines.find((machine) => isRestarting(context, machine));
   if (restarting !== undefined) {
-    const message = `${restarting.name}: waiting for its kube-apiserver to come back with the old certificate authorities`;
+    const message = `${restarting.name}: waiting for its kube-apiserver to restart with the old CAs`;
     return patiently(context, { reason: 'Reverting', message, machines: [restarting.name] });
   }
   const machine = furthest(context);
@@ -100,13 +100,13 @@ function takeBack(context: Context): Decision | undefined {
     (to === 'Before' && machine.role === 'worker' ? planeStillTrusting(context) : undefined) ??
     apiServerUnclear(context, machine);
   if (blocker !== undefined) {
-    return patiently(context, { ...blocker, message: `taking the new CAs back: ${blocker.message}` });
+    return patiently(context, { ...blocker, message: `rolling back: ${blocker.message}` });
   }
   return {
     kind: 'act',
     effect: { kind: 'revert-config', machine: machine.name, to },
     reason: 'Reverting',
-    message: `${machine.name}: taking the new certificate authorities back`,
+    message: `${machine.name}: rolling back to the old CAs`,
     mark: { applied: remember({ ...context, stage: STAGE_OF[to] }, context.status.applied, machine) },
   };
 }
@@ -126,7 +126,7 @@ function patiently(context: Context, blocker: Blocker): Decision | undefined {
 
 /** Why the new keys may not go. Without them nobody who holds the old CA reaches a machine that issues with a new one. */
 function whyKept(context: Context): string | undefined {
-  if (mayIssue(context)) return 'a machine may still issue with them';
+  if (mayIssue(context)) return 'a node may still issue certificates with them';
   const trusting = furthest(context) ?? stillTrusting(context)?.machine;
   return trusting === undefined ? undefined : `${trusting.name} still trusts their CA`;
 }
@@ -169,7 +169,7 @@ function stillIssuing(context: Context): Blocker | undefined {
     for (const target of context.targets) {
       const issuer = context.material[target.name]?.new.fingerprint;
       if (issuer === undefined || !target.shown(machine.talos.value.pki).includes(issuer)) continue;
-      const message = `${machine.name} still shows a certificate of the new ${target.title}`;
+      const message = `${machine.name} still serves a certificate from the new ${target.title}`;
       return { reason: 'Reverting', message, machines: [machine.name] };
     }
   }
@@ -241,7 +241,7 @@ function leftWithoutRecord({ observation, status }: Context): string {
   });
   if (holders.length === 0) return '';
   const names = holders.map(({ name }) => name).join(', ');
-  return `; the record is gone, so the new ones may stay on ${names}: put it back and rotate again, or take them out by hand`;
+  return `; the record is gone, so the new ones may stay on ${names}: restore it and rotate again, or remove them manually`;
 }
 
 function letGo(context: Context, why: string): Decision {
@@ -251,7 +251,7 @@ function letGo(context: Context, why: string): Decision {
   const names = new Set([...cordoned.map((machine) => machine.name), etcdRebooting, etcdDraining]);
   // All that answer are back: nobody is let go while one that does stands anywhere else.
   const keeping = machines.filter((machine) => !isKnown(machine));
-  const unlisted = machinesIncomplete === undefined ? [] : ['machines that could not be listed'];
+  const unlisted = machinesIncomplete === undefined ? [] : ['nodes that could not be listed'];
   const kept =
     context.observation.store.material === undefined ? [] : [...keeping.map((machine) => machine.name), ...unlisted];
   return {

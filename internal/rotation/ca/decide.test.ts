@@ -45,7 +45,7 @@ describe('the order of the stages', () => {
       effect: { kind: 'enter-stage', stage: next[stage] },
       ...(stage === 'Finalizing'
         ? { reason: 'Completed', message: 'talos: nothing is left on the old certificate authorities' }
-        : { reason: 'StageProved', message: `${stage} is proved on every machine; entering ${next[stage]}` }),
+        : { reason: 'StageProved', message: `${stage} is verified on every node; entering ${next[stage]}` }),
     });
   });
 });
@@ -215,7 +215,7 @@ describe('the end, where somebody put an older secrets.yaml back', () => {
       kind: 'blocked',
       reason: 'BundleMismatch',
       message:
-        'the rotation is done, and secrets.yaml does not hold its new CAs (talos, etcd); expected them there before the record, which holds them, is removed',
+        'the rotation is done, and secrets.yaml does not hold its new CAs (talos, etcd); Ichor keeps the record until it does',
       recheckAfterMs: 30_000,
     });
   });
@@ -233,7 +233,7 @@ describe('deleting an operation', () => {
       kind: 'act',
       effect: { kind: 'abandon', uncordon: [] },
       reason: 'Abandoning',
-      message: `abandoned in ${stage}: the old certificate authorities still issue everything`,
+      message: `abandoned in ${stage}: the old CAs still issue all certificates`,
     });
   });
 
@@ -249,15 +249,15 @@ describe('deleting an operation', () => {
       ),
     ).toMatchObject({
       effect: { kind: 'abandon' },
-      message: 'abandoned in Issuing: the old certificate authorities are still accepted everywhere',
+      message: 'abandoned in Issuing: every node still trusts the old CAs',
     });
   });
 
   it.each([
-    ['kubernetes', 'certificates of the new kubernetes CA are in use that cannot be taken back'],
-    ['etcd', 'certificates of the new etcd CA are in use that cannot be taken back'],
+    ['kubernetes', 'certificates of the new kubernetes CA are already in use'],
+    ['etcd', 'certificates of the new etcd CA are already in use'],
   ] as const)('is held in Issuing with %s, which is said once', (target, why) => {
-    const message = `in Issuing it is too late to go back: ${why}`;
+    const message = `in Issuing it is too late to roll back: ${why}`;
 
     expect(decide(anObservation({ stage: 'Issuing', targets: ['talos', target], deleted: true }))).toEqual({
       kind: 'act',
@@ -325,7 +325,7 @@ describe('a pause', () => {
     expect(decide(anObservation({ paused: true }))).toEqual({
       kind: 'wait',
       reason: 'PausedByUser',
-      message: 'paused; nothing is sent to any machine',
+      message: 'paused; no node is changed',
       recheckAfterMs: 5000,
     });
   });

@@ -69,7 +69,7 @@ function over({ observation, material }: Context): Decision {
     const names = Object.keys(material).join(', ');
     return blockedBy({
       reason: 'BundleMismatch',
-      message: `the rotation is done, and secrets.yaml does not hold its new CAs (${names}); expected them there before the record, which holds them, is removed`,
+      message: `the rotation is done, and secrets.yaml does not hold its new CAs (${names}); Ichor keeps the record until it does`,
     });
   }
   // Done was written before the record was removed; a crash between the two is finished here.
@@ -87,7 +87,7 @@ function recorded(context: Context): Decision | undefined {
 
 function paused({ observation }: Context): Decision | undefined {
   if (!observation.operation.spec.paused) return undefined;
-  return waitFor({ reason: 'PausedByUser', message: 'paused; nothing is sent to any machine' }, 5_000);
+  return waitFor({ reason: 'PausedByUser', message: 'paused; no node is changed' }, 5_000);
 }
 
 /** Which expensive parts the next observation must hold for `decide` to get on. */

@@ -93,7 +93,8 @@ describe('before a control plane is cordoned for its reboot', () => {
     expect(decide(evacuating(answered('Refused', 29)))).toEqual({
       kind: 'blocked',
       reason: 'EvacuationHookRefused',
-      message: 'cp1: /opt/storage evacuate failed: exit code 1: no such node; expected 0, or 75 while it is at work',
+      message:
+        'cp1: /opt/storage evacuate failed: exit code 1: no such node; expected 0, or 75 while it is still working',
       recheckAfterMs: 30_000,
     });
     expect(decide(evacuating(answered('Refused', 30)))).toMatchObject({
@@ -110,7 +111,7 @@ describe('before a control plane is cordoned for its reboot', () => {
     });
   });
 
-  it.each([OURS, { node: { cordoned: true } }])('is asked as well where it is cordoned already: %j', (cp1) => {
+  it.each([OURS, { node: { cordoned: true } }])('is asked as well where already cordoned: %j', (cp1) => {
     expect(decide(toRoll({}, { except: { cp1 } }))).toMatchObject({ effect: { kind: 'evacuate', machine: 'cp1' } });
   });
 
@@ -301,7 +302,7 @@ describe('a rotation that is abandoned', () => {
     expect(decide(deleted(evacuated, { store, machinesIncomplete: 'no API server listed the Nodes' }))).toEqual({
       kind: 'blocked',
       reason: 'MachineListIncomplete',
-      message: 'the storage of cp9 is to be let back, and it is in no list of machines: no API server listed the Nodes',
+      message: 'the storage of cp9 must be readmitted, but it is not in the node list: no API server listed the Nodes',
       recheckAfterMs: 30_000,
     });
   });

@@ -28,7 +28,7 @@ export function readmit(context: Context): Decision | undefined {
   if (machines.some(({ name }) => name === machine)) return ask(context, machine, 'readmit');
   // Who has left the cluster stores nothing for it any more.
   if (machinesIncomplete === undefined) return undefined;
-  const message = `the storage of ${machine} is to be let back, and it is in no list of machines: ${machinesIncomplete}`;
+  const message = `the storage of ${machine} must be readmitted, but it is not in the node list: ${machinesIncomplete}`;
   return hold(context, { reason: 'MachineListIncomplete', message });
 }
 
@@ -63,7 +63,7 @@ function ask(context: Context, machine: string, call: Call): Decision | undefine
 
 function blockerOf({ machine, call, answer }: EvacuationStatus, asked: string, isLate: boolean): Blocker {
   if (answer?.outcome === 'Refused') {
-    const message = `${machine}: ${asked} failed: ${answer.found}; expected 0, or 75 while it is at work`;
+    const message = `${machine}: ${asked} failed: ${answer.found}; expected 0, or 75 while it is still working`;
     return { reason: 'EvacuationHookRefused', message };
   }
   const reason = REASONS[call];

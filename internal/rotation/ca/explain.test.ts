@@ -16,7 +16,7 @@ describe('explain', () => {
       except: { cp3: { talos: { etcdService: { running: true, healthy: false } } } },
     });
     const history: OperationStatus['history'] = [
-      { time: ago(900), stage: 'Issuing', reason: 'StageProved', message: 'Issuing is proved on every machine' },
+      { time: ago(900), stage: 'Issuing', reason: 'StageProved', message: 'Issuing is verified on every node' },
       { time: ago(300), stage: 'Dropping', reason: 'EtcdNotWhole', message: 'etcd on cp3 is not running' },
       { time: ago(60), stage: 'Dropping', reason: 'EtcdNotWhole', message: 'etcd on cp3 is running but not healthy' },
     ];
@@ -28,15 +28,14 @@ describe('explain', () => {
       reason: 'EtcdNotWhole',
       message: 'etcd on cp3 is running but not healthy; expected healthy',
       advice:
-        'etcd is not whole. Mend the member that the message names; nothing is restarted before. One whose disk was restored must be rebooted once it was told: etcd reads its trust at its start.',
+        'etcd is unhealthy. Fix the member named in the message; Ichor restarts nothing until then. If its disk was restored, reboot it after the config is applied, because etcd loads trusted CAs only at startup.',
       needsSomebody: true,
       since: '2026-11-05T11:55:00.000Z',
       recheckAfterMs: 30_000,
       next: [
         {
           stage: 'Finalizing',
-          summary:
-            'replace secrets.yaml; reset what Kubernetes still publishes; prove that old credentials are refused',
+          summary: 'update the bundle, remove the old CAs from Kubernetes and verify that old credentials are rejected',
         },
       ],
       history,
@@ -49,7 +48,7 @@ describe('explain', () => {
     expect(explain(observation.operation, decide(observation))).toMatchObject({
       state: 'acting',
       needsSomebody: false,
-      effect: 'give cp1 the configuration of Accepting',
+      effect: 'update cp1 to the Accepting config',
     });
   });
 
@@ -60,7 +59,7 @@ describe('explain', () => {
     expect(explain(observation.operation, decide(observation))).toMatchObject({
       state: 'waiting',
       needsSomebody: true,
-      advice: 'Take the new talosconfig and kubeconfig: ichor cluster credentials --acknowledge.',
+      advice: 'Switch to the new talosconfig and kubeconfig with ichor cluster credentials --acknowledge.',
     });
   });
 
@@ -94,7 +93,7 @@ describe('explain', () => {
       state: 'waiting',
       reason: 'PausedByUser',
       message: 'paused; before, ProvingMachine: cp2: waiting',
-      advice: 'The operation is paused. Go on with ichor operation continue.',
+      advice: 'The operation is paused. Resume it with ichor operation resume.',
       needsSomebody: true,
     });
   });
@@ -141,34 +140,31 @@ describe('explain', () => {
 
 describe('the words for an effect', () => {
   it.each([
-    [
-      { kind: 'write-record', targets: ['talos', 'etcd'] },
-      'make new certificate authorities for talos, etcd and store them',
-    ],
-    [{ kind: 'update-status' }, 'write the status; nothing is sent to any machine'],
+    [{ kind: 'write-record', targets: ['talos', 'etcd'] }, 'generate new CAs for talos, etcd and store them'],
+    [{ kind: 'update-status' }, 'write the status; no node is changed'],
     [{ kind: 'enter-stage', stage: 'Issuing' }, 'enter Issuing'],
-    [{ kind: 'apply-configs', machines: ['w2', 'w3'], stage: 'Issuing' }, 'give w2, w3 the configuration of Issuing'],
-    [{ kind: 'apply-config', machine: 'cp1', stage: 'Dropping' }, 'give cp1 the configuration of Dropping'],
+    [{ kind: 'apply-configs', machines: ['w2', 'w3'], stage: 'Issuing' }, 'update w2, w3 to the Issuing config'],
+    [{ kind: 'apply-config', machine: 'cp1', stage: 'Dropping' }, 'update cp1 to the Dropping config'],
     [
       { kind: 'apply-config', machine: 'w1', stage: 'Dropping', targets: ['kubernetes'] },
-      'give w1 the configuration of Dropping for kubernetes alone',
+      'update w1 to the Dropping config for kubernetes only',
     ],
     [
       { kind: 'apply-configs', machines: ['w1', 'w2'], stage: 'Dropping', targets: ['talos', 'kubernetes'] },
-      'give w1, w2 the configuration of Dropping for talos, kubernetes alone',
+      'update w1, w2 to the Dropping config for talos, kubernetes only',
     ],
-    [{ kind: 'revert-config', machine: 'cp1', to: 'Before' }, 'take the new certificate authorities back from cp1'],
-    [{ kind: 'evacuate', machine: 'cp1' }, 'ask the evacuation hook to move the storage of cp1 away'],
-    [{ kind: 'readmit', machine: 'cp1' }, 'ask the evacuation hook to let the storage of cp1 back'],
+    [{ kind: 'revert-config', machine: 'cp1', to: 'Before' }, 'remove the new CAs from cp1'],
+    [{ kind: 'evacuate', machine: 'cp1' }, 'run the evacuation hook to move storage off cp1'],
+    [{ kind: 'readmit', machine: 'cp1' }, 'run the evacuation hook to move storage back to cp1'],
     [{ kind: 'cordon', machine: 'cp1' }, 'cordon cp1'],
     [{ kind: 'drain', machine: 'cp1' }, 'move pods off cp1'],
-    [{ kind: 'forfeit-leadership', machine: 'cp1' }, 'ask cp1 to give up the leadership of etcd'],
+    [{ kind: 'forfeit-leadership', machine: 'cp1' }, 'ask cp1 to transfer etcd leadership'],
     [{ kind: 'reboot', machine: 'cp1' }, 'reboot cp1'],
     [{ kind: 'uncordon', machine: 'cp1' }, 'uncordon cp1'],
     [{ kind: 'replace-bundle' }, 'replace secrets.yaml'],
     [
       { kind: 'reset-authentication', uid: 'u' },
-      'delete extension-apiserver-authentication, so that the API servers write it anew',
+      'delete extension-apiserver-authentication so that the API servers recreate it',
     ],
     [{ kind: 'restart-workload', owner: 'default/Deployment/web' }, 'restart default/Deployment/web'],
     [{ kind: 'complete' }, 'remove the rotation record and release the operation'],

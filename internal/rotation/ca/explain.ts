@@ -95,27 +95,27 @@ function nextOf({ spec, status: { stage, caRotation } }: TalosOperation): Explan
 export function wordsFor(effect: Effect): string {
   switch (effect.kind) {
     case 'write-record':
-      return `make new certificate authorities for ${effect.targets.join(', ')} and store them`;
+      return `generate new CAs for ${effect.targets.join(', ')} and store them`;
     case 'update-status':
-      return 'write the status; nothing is sent to any machine';
+      return 'write the status; no node is changed';
     case 'enter-stage':
       return `enter ${effect.stage}`;
     case 'apply-config':
-      return `give ${effect.machine} ${configurationOf(effect)}`;
+      return `update ${effect.machine} to ${configurationOf(effect)}`;
     case 'apply-configs':
-      return `give ${effect.machines.join(', ')} ${configurationOf(effect)}`;
+      return `update ${effect.machines.join(', ')} to ${configurationOf(effect)}`;
     case 'revert-config':
-      return `take the new certificate authorities back from ${effect.machine}`;
+      return `remove the new CAs from ${effect.machine}`;
     case 'evacuate':
-      return `ask the evacuation hook to move the storage of ${effect.machine} away`;
+      return `run the evacuation hook to move storage off ${effect.machine}`;
     case 'readmit':
-      return `ask the evacuation hook to let the storage of ${effect.machine} back`;
+      return `run the evacuation hook to move storage back to ${effect.machine}`;
     case 'cordon':
       return `cordon ${effect.machine}`;
     case 'drain':
       return `move pods off ${effect.machine}`;
     case 'forfeit-leadership':
-      return `ask ${effect.machine} to give up the leadership of etcd`;
+      return `ask ${effect.machine} to transfer etcd leadership`;
     case 'reboot':
       return `reboot ${effect.machine}`;
     case 'uncordon':
@@ -123,7 +123,7 @@ export function wordsFor(effect: Effect): string {
     case 'replace-bundle':
       return 'replace secrets.yaml';
     case 'reset-authentication':
-      return 'delete extension-apiserver-authentication, so that the API servers write it anew';
+      return 'delete extension-apiserver-authentication so that the API servers recreate it';
     case 'restart-kubelet':
       return `restart the kubelet on ${effect.machine}`;
     case 'publish-root-ca-bundle':
@@ -135,7 +135,7 @@ export function wordsFor(effect: Effect): string {
     case 'complete':
       return 'remove the rotation record and release the operation';
     case 'abandon':
-      if (effect.keepsRecord) return 'release the operation; the rotation record is not its own';
+      if (effect.keepsRecord) return 'release the operation; the rotation record belongs to another one';
       return effect.uncordon.length === 0
         ? 'remove the rotation record and release the operation'
         : `uncordon ${effect.uncordon.join(', ')}, remove the rotation record and release the operation`;
@@ -151,5 +151,5 @@ function configurationOf({
   readonly stage: OperationStage;
   readonly targets?: readonly CaTarget[];
 }): string {
-  return `the configuration of ${stage}${targets === undefined ? '' : ` for ${targets.join(', ')} alone`}`;
+  return `the ${stage} config${targets === undefined ? '' : ` for ${targets.join(', ')} only`}`;
 }

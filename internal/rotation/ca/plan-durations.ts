@@ -66,7 +66,7 @@ export function outagesOf(context: Context, stages: readonly PlanStage[], durati
     outages.push({
       what: alone
         ? 'the Kubernetes API and etcd, while the only control plane reboots'
-        : `${server} and one member of etcd, while its machine reboots`,
+        : `${server} and one etcd member, while its node reboots`,
       times: reboots,
       aboutMsEach: durations.apiServerAwayMs,
     });

@@ -54,10 +54,13 @@ export function settleText(step: Step, settings: Settings): SettleText {
     case talosAccessRenewed:
       return { text: 'the Secrets of talos.dev ServiceAccounts hold certificates of the new Talos CA', ms: 0 };
     case workloadsRestarted:
-      return { text: 'workloads that started with the old root CA are restarted, if that was asked for', ms: 0 };
+      return {
+        text: 'workloads that started with the old root CA are restarted, according to the restart policy',
+        ms: 0,
+      };
     case authenticationReset:
       return {
-        text: `extension-apiserver-authentication holds the new CAs alone, and still does after ${inSeconds(settings.authenticationWatchMs)}`,
+        text: `extension-apiserver-authentication holds only the new CAs, and still does after ${inSeconds(settings.authenticationWatchMs)}`,
         ms: settings.authenticationWatchMs,
       };
     default:

@@ -22,7 +22,7 @@ export function warningsOf(context: Context): string[] {
 function idleHook(context: Context): string[] {
   const { evacuationHook } = context.observation.operation.spec;
   if (evacuationHook === undefined || anyTarget(context, (target) => target.rolled)) return [];
-  return [`The evacuation hook ${evacuationHook} is not asked for anything: no machine is rebooted.`];
+  return [`The evacuation hook ${evacuationHook} will not run, because no node is rebooted.`];
 }
 
 function singleControlPlane(context: Context): string[] {
@@ -30,11 +30,13 @@ function singleControlPlane(context: Context): string[] {
   if (machine === undefined || others.length > 0) return [];
   if (anyTarget(context, (target) => target.rolled)) {
     return [
-      `${machine.name} is the only control plane: the Kubernetes API is away while it reboots${drainsNodes(context.observation) ? ', and its drain evicts what runs on it' : ''}.`,
+      `${machine.name} is the only control plane: the Kubernetes API is unavailable while it reboots${drainsNodes(context.observation) ? ', and its drain evicts what runs on it' : ''}.`,
     ];
   }
   if (!anyTarget(context, (target) => target.restartsApiServer)) return [];
-  return [`${machine.name} is the only control plane: the Kubernetes API is away while its kube-apiserver restarts.`];
+  return [
+    `${machine.name} is the only control plane: the Kubernetes API is unavailable while its kube-apiserver restarts.`,
+  ];
 }
 
 /** Who has no Node is cut off. One that answers is refused by a gate; the others cannot be told from those that are gone. */
@@ -42,14 +44,13 @@ function withoutNode(context: Context): string[] {
   const { unlisted } = context.observation;
   if (unlisted === undefined || !anyTarget(context, (target) => target.concerns === 'all')) return [];
   const then =
-    'A machine without a Node (machine.kubelet.skipNodeRegistration) is told of no stage, and cut off in Dropping.';
-  if (!unlisted.known)
-    return [`Nobody can say whether there are machines without a Node: ${unlisted.message}. ${then}`];
+    'A machine without a Node object (machine.kubelet.skipNodeRegistration) is not rotated, and loses access in Dropping.';
+  if (!unlisted.known) return [`Cannot check for machines without a Node: ${unlisted.message}. ${then}`];
   const silent = unlisted.value.filter(({ answers }) => !answers);
   if (silent.length === 0) return [];
   const names = silent.map(({ name, address }) => `${name} (${address})`).join(', ');
   return [
-    `Discovery names machines that have no Node and do not answer: ${names}. Be sure that they are gone. ${then}`,
+    `Discovery lists unreachable machines that have no Node: ${names}. Make sure that they no longer exist. ${then}`,
   ];
 }
 
@@ -64,6 +65,6 @@ function ownersCas(context: Context, target: TargetDescriptor): string[] {
   }
   if (found.size === 0) return [];
   return [
-    `Besides the ${target.title}, machines accept ${[...found].map(short).join(', ')}: what is accepted there stays accepted.`,
+    `Besides the ${target.title}, nodes also trust ${[...found].map(short).join(', ')}. The rotation does not remove that trust.`,
   ];
 }

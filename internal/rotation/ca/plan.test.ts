@@ -34,7 +34,7 @@ describe('the plan', () => {
       stages: [
         {
           name: 'Pending',
-          summary: 'check the cluster; make the new certificate authorities and store them',
+          summary: 'check the cluster, then generate and store the new CAs',
           done: false,
           told: [],
           reboots: [],
@@ -44,7 +44,7 @@ describe('the plan', () => {
         },
         {
           name: 'Accepting',
-          summary: 'every machine trusts the new CA; the old one issues',
+          summary: 'every node trusts the new CA; the old one still issues certificates',
           done: false,
           told: [['cp1'], ['cp2'], ['cp3']],
           reboots: ['cp1', 'cp2', 'cp3'],
@@ -54,7 +54,7 @@ describe('the plan', () => {
         },
         {
           name: 'Issuing',
-          summary: 'the new CA issues; the old one is still trusted',
+          summary: 'the new CA issues certificates; the old one is still trusted',
           done: false,
           told: [['cp1'], ['cp2'], ['cp3']],
           reboots: ['cp1', 'cp2', 'cp3'],
@@ -64,7 +64,7 @@ describe('the plan', () => {
         },
         {
           name: 'Dropping',
-          summary: 'no machine trusts the old CA any more',
+          summary: 'every node stops trusting the old CA',
           done: false,
           told: [['cp1'], ['cp2'], ['cp3']],
           reboots: ['cp1', 'cp2', 'cp3'],
@@ -74,8 +74,7 @@ describe('the plan', () => {
         },
         {
           name: 'Finalizing',
-          summary:
-            'replace secrets.yaml; reset what Kubernetes still publishes; prove that old credentials are refused',
+          summary: 'update the bundle, remove the old CAs from Kubernetes and verify that old credentials are rejected',
           done: false,
           told: [],
           reboots: [],
@@ -87,7 +86,7 @@ describe('the plan', () => {
       reboots: { atLeast: 6, atMost: 9 },
       unavailable: [
         {
-          what: 'one of 3 kube-apiservers and one member of etcd, while its machine reboots',
+          what: 'one of 3 kube-apiservers and one etcd member, while its node reboots',
           times: 6,
           aboutMsEach: 40_000,
         },
@@ -98,51 +97,51 @@ describe('the plan', () => {
       ],
       checks: {
         start: [
-          'no other operation is under way on this cluster',
-          'every machine answers, and the list of machines is complete',
-          'no machine that discovery names is without a Node',
+          'no other operation is in progress on this cluster',
+          'every node is reachable and the node list is complete',
+          'every machine in discovery has a Node',
           'the number of control planes is odd, if they are rebooted',
-          'every machine runs a Talos that can do it',
-          'old and new certificate authorities pass every check',
-          'every machine carries what secrets.yaml holds',
-          'every configuration can be changed',
-          'every machine runs the configuration that it keeps for its next boot',
-          'etcd is whole: every member healthy, a leader, one voter for each control plane, no alarm',
-          'every kube-apiserver is ready on its own machine',
-          'every Node is Ready in the boot that its machine reports',
-          'nobody else has cordoned another control plane',
-          'the clock of every machine agrees with that of this host',
+          'every node runs a supported Talos version',
+          'the old and new CAs are valid',
+          'every node matches the bundle',
+          'every machine config can be rotated',
+          'no node has a staged or trial config',
+          'etcd is healthy, with a leader, one voter per control plane and no alarms',
+          'kube-apiserver is ready on every control plane',
+          'every Node has reported Ready since its last boot',
+          'no other control plane is cordoned',
+          'the node clocks agree with this host',
         ],
         change: [
-          'every machine answers, and the list of machines is complete',
-          'nobody else changed a configuration',
-          'etcd is whole: every member healthy, a leader, one voter for each control plane, no alarm',
-          'every kube-apiserver is ready on its own machine',
-          'every Node is Ready in the boot that its machine reports',
+          'every node is reachable and the node list is complete',
+          'no config was changed outside Ichor',
+          'etcd is healthy, with a leader, one voter per control plane and no alarms',
+          'kube-apiserver is ready on every control plane',
+          'every Node has reported Ready since its last boot',
         ],
         reboot: [
-          'every machine answers, and the list of machines is complete',
-          'nobody else changed a configuration',
-          'etcd is whole: every member healthy, a leader, one voter for each control plane, no alarm',
-          'every kube-apiserver is ready on its own machine',
-          'every Node is Ready in the boot that its machine reports',
-          'nobody else has cordoned another control plane',
+          'every node is reachable and the node list is complete',
+          'no config was changed outside Ichor',
+          'etcd is healthy, with a leader, one voter per control plane and no alarms',
+          'kube-apiserver is ready on every control plane',
+          'every Node has reported Ready since its last boot',
+          'no other control plane is cordoned',
           'the number of control planes is odd, if they are rebooted',
           "every control plane holds the stage's etcd certificates",
         ],
         stage: [
-          'every machine answers, and the list of machines is complete',
-          'nobody else changed a configuration',
-          'etcd is whole: every member healthy, a leader, one voter for each control plane, no alarm',
-          'every kube-apiserver is ready on its own machine',
-          'every Node is Ready in the boot that its machine reports',
-          'no machine that discovery names is without a Node',
+          'every node is reachable and the node list is complete',
+          'no config was changed outside Ichor',
+          'etcd is healthy, with a leader, one voter per control plane and no alarms',
+          'kube-apiserver is ready on every control plane',
+          'every Node has reported Ready since its last boot',
+          'every machine in discovery has a Node',
           'every control plane pod is Ready',
         ],
       },
       pointOfNoReturn: {
         stage: 'Issuing',
-        why: 'certificates of the new etcd CA are in use that cannot be taken back',
+        why: 'certificates of the new etcd CA are already in use',
       },
       aboutMs: 387_000,
     });
@@ -187,7 +186,7 @@ describe('the plan', () => {
     it('comes last to whoever signs for kubelets, where they are about to ask for a certificate', () => {
       const last = ({ stages }: ReturnType<typeof plan>) => stages.flatMap((stage) => [stage.last ?? []].flat());
 
-      expect(last(plan(['etcd', 'kubernetes']))).toEqual(['the one whose kube-controller-manager leads']);
+      expect(last(plan(['etcd', 'kubernetes']))).toEqual(['the kube-controller-manager leader']);
       expect(dropping(['etcd', 'kubernetes'])).toHaveProperty('last');
       expect(last(plan(['talos', 'etcd']))).toEqual([]);
       expect(last(plan(['kubernetes'], { controlPlanes: 0, workers: 0 }))).toEqual([]);
@@ -217,7 +216,7 @@ describe('the plan', () => {
   it('gives no time for a stage that depends on a person', () => {
     const handOff = plan(['talos']).stages.find((stage) => stage.name === 'AwaitingCredentials');
 
-    expect(handOff?.summary).toBe('the operator takes the new talosconfig and kubeconfig');
+    expect(handOff?.summary).toBe('you switch to the new talosconfig and kubeconfig');
     expect(handOff).not.toHaveProperty('aboutMs');
   });
 
@@ -229,8 +228,8 @@ describe('the plan', () => {
       'Accepting: extension-apiserver-authentication holds the new aggregator CA, and extension API servers had 5 s to read it',
       'Issuing: the Secrets of talos.dev ServiceAccounts hold certificates of the new Talos CA',
       'Issuing: kube-root-ca.crt is the new CA in every namespace',
-      'Issuing: workloads that started with the old root CA are restarted, if that was asked for',
-      'Finalizing: extension-apiserver-authentication holds the new CAs alone, and still does after 10 s',
+      'Issuing: workloads that started with the old root CA are restarted, according to the restart policy',
+      'Finalizing: extension-apiserver-authentication holds only the new CAs, and still does after 10 s',
     ]);
   });
 
@@ -293,9 +292,9 @@ describe('the plan', () => {
   });
 
   it.each([
-    [['talos'], 'Dropping', 'machines have stopped accepting the old certificate authorities'],
-    [['kubernetes-aggregator'], 'Dropping', 'machines have stopped accepting the old certificate authorities'],
-    [['talos', 'kubernetes'], 'Issuing', 'certificates of the new kubernetes CA are in use that cannot be taken back'],
+    [['talos'], 'Dropping', 'nodes no longer trust the old CAs'],
+    [['kubernetes-aggregator'], 'Dropping', 'nodes no longer trust the old CAs'],
+    [['talos', 'kubernetes'], 'Issuing', 'certificates of the new kubernetes CA are already in use'],
   ] as const)('of %j has its point of no return at %s', (targets, stage, why) => {
     expect(plan(targets).pointOfNoReturn).toEqual({ stage, why });
   });
@@ -312,7 +311,7 @@ describe('what will not answer', () => {
     expect(plan(['kubernetes', 'etcd']).unavailable).toEqual([
       { what: 'one of 3 kube-apiservers, while it restarts', times: 9, aboutMsEach: 5_000 },
       {
-        what: 'one of 3 kube-apiservers and one member of etcd, while its machine reboots',
+        what: 'one of 3 kube-apiservers and one etcd member, while its node reboots',
         times: 6,
         aboutMsEach: 40_000,
       },
@@ -342,7 +341,7 @@ describe('what will not answer', () => {
 
 describe('the warnings', () => {
   const cutOff =
-    'A machine without a Node (machine.kubelet.skipNodeRegistration) is told of no stage, and cut off in Dropping.';
+    'A machine without a Node object (machine.kubelet.skipNodeRegistration) is not rotated, and loses access in Dropping.';
 
   it('say that nobody can tell of machines without a Node where discovery names too few', () => {
     const unlisted = {
@@ -352,7 +351,7 @@ describe('the warnings', () => {
     } as const;
 
     expect(plan(['talos'], { unlisted }).warnings[0]).toBe(
-      `Nobody can say whether there are machines without a Node: discovery names 1 of the 4 machines in the list. ${cutOff}`,
+      `Cannot check for machines without a Node: discovery names 1 of the 4 machines in the list. ${cutOff}`,
     );
     expect(plan(['etcd'], { unlisted }).warnings[0]).toBe('Take a snapshot of etcd before you start.');
   });
@@ -367,7 +366,7 @@ describe('the warnings', () => {
     } as const;
 
     expect(plan(['talos'], { unlisted }).warnings[0]).toBe(
-      `Discovery names machines that have no Node and do not answer: w9 (10.0.0.9, fd00::9). Be sure that they are gone. ${cutOff}`,
+      `Discovery lists unreachable machines that have no Node: w9 (10.0.0.9, fd00::9). Make sure that they no longer exist. ${cutOff}`,
     );
   });
 
@@ -375,10 +374,10 @@ describe('the warnings', () => {
     const alone = { controlPlanes: 1, workers: 0 };
 
     expect(plan(['etcd'], { ...alone, spec: { drain: 'Always' } }).warnings[0]).toBe(
-      'cp1 is the only control plane: the Kubernetes API is away while it reboots, and its drain evicts what runs on it.',
+      'cp1 is the only control plane: the Kubernetes API is unavailable while it reboots, and its drain evicts what runs on it.',
     );
     expect(plan(['kubernetes'], alone).warnings[0]).toBe(
-      'cp1 is the only control plane: the Kubernetes API is away while its kube-apiserver restarts.',
+      'cp1 is the only control plane: the Kubernetes API is unavailable while its kube-apiserver restarts.',
     );
     expect(plan(['talos'], alone).warnings.map((warning) => warning.split(' ').slice(0, 2).join(' '))).toEqual([
       'Every talosconfig',
@@ -397,7 +396,7 @@ describe('the warnings', () => {
 
     expect(all).toContain('Take a snapshot of etcd before you start.');
     expect(all).toContain('A pod that reads ca.crt only at startup');
-    expect(all).toContain('Extension API servers that read extension-apiserver-authentication once');
+    expect(all).toContain('Restart any extension API server that reads extension-apiserver-authentication');
     expect(all).toContain('The Secrets of talos.dev ServiceAccounts hold one CA');
   });
 
@@ -405,7 +404,7 @@ describe('the warnings', () => {
     const pki = { talosAccepted: [OLD.talos, print('eeee')] };
 
     expect(plan(['talos'], { pki }).warnings.at(-1)).toBe(
-      'Besides the Talos API CA, machines accept eeeeeeeeeeee: what is accepted there stays accepted.',
+      'Besides the Talos API CA, nodes also trust eeeeeeeeeeee. The rotation does not remove that trust.',
     );
   });
 
@@ -413,7 +412,7 @@ describe('the warnings', () => {
     const pki = { talosAccepted: [OLD.talos, print('eeee'), print('dddd')] };
 
     expect(plan(['talos'], { pki, except: { cp1: { unknown: 'unreachable' } } }).warnings.at(-1)).toBe(
-      'Besides the Talos API CA, machines accept eeeeeeeeeeee, dddddddddddd: what is accepted there stays accepted.',
+      'Besides the Talos API CA, nodes also trust eeeeeeeeeeee, dddddddddddd. The rotation does not remove that trust.',
     );
   });
 

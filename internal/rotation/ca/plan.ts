@@ -135,7 +135,7 @@ function planStage(context: Context, name: Exclude<CaStage, 'Done'>, durations: 
     ...(toldFirst === undefined ? {} : { toldFirst }),
     told,
     ...(told.length > 0 && context.targets.some((target) => target.needs[name]?.includes('controllerManager'))
-      ? { last: 'the one whose kube-controller-manager leads' }
+      ? { last: 'the kube-controller-manager leader' }
       : {}),
     reboots: reboots.map((machine) => machine.name),
     rebootsSkippable,

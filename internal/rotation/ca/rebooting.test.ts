@@ -69,7 +69,7 @@ describe('while a control plane reboots', () => {
     expect(decide({ ...gone, machines: [] })).toEqual({
       kind: 'wait',
       reason: 'RebootingEtcd',
-      message: 'cp2 is rebooting: it is in no list of machines',
+      message: 'cp2 is rebooting: it is not in the node list',
       recheckAfterMs: 1500,
     });
   });
@@ -146,8 +146,7 @@ describe('a boot that does not change', () => {
       kind: 'act',
       effect: { kind: 'update-status' },
       reason: 'RebootingEtcd',
-      message:
-        'cp2 still reports boot boot-1, and is no longer cordoned; it is drained again, then the reboot is asked for anew',
+      message: 'cp2 still reports boot boot-1, and is no longer cordoned; draining it again before retrying the reboot',
       mark: { ...GONE, etcdDraining: 'cp2' },
     });
   });
@@ -157,7 +156,7 @@ describe('a boot that does not change', () => {
       kind: 'act',
       effect: { kind: 'reboot', machine: 'cp2' },
       reason: 'RebootingEtcd',
-      message: 'cp2 still reports boot boot-1; asking again',
+      message: 'cp2 still reports boot boot-1; requesting the reboot again',
       mark: { etcdRestartedAt: '2026-11-05T12:00:00.000Z' },
     });
   });
@@ -190,7 +189,7 @@ describe('a boot that does not change', () => {
 
     expect(decide(asked(300, {}, behind))).toMatchObject({
       effect: { kind: 'reboot', machine: 'cp2' },
-      message: 'cp2 still reports boot boot-1; asking again',
+      message: 'cp2 still reports boot boot-1; requesting the reboot again',
     });
   });
 
@@ -207,7 +206,7 @@ describe('a boot that does not change', () => {
       effect: { kind: 'update-status' },
       reason: 'RebootingEtcd',
       message:
-        'cp2 still reports boot boot-1; etcd on cp3 is not running; expected Running and healthy; that machine is told first, then the reboot is asked for anew',
+        'cp2 still reports boot boot-1; etcd on cp3 is not running; expected Running and healthy; applying the config to that node before retrying the reboot',
       mark: GONE,
     });
   });
@@ -255,7 +254,7 @@ describe('a machine that was never asked', () => {
     expect(decide(asked(5_000))).toMatchObject({
       kind: 'act',
       effect: { kind: 'reboot', machine: 'cp2' },
-      message: 'cp2 still reports boot boot-1; asking again',
+      message: 'cp2 still reports boot boot-1; requesting the reboot again',
     });
   });
 });
@@ -266,7 +265,7 @@ describe('a machine that is back in another boot', () => {
       kind: 'act',
       effect: { kind: 'uncordon', machine: 'cp2' },
       reason: 'RebootingEtcd',
-      message: 'cp2 is back in another boot and etcd is whole',
+      message: 'cp2 has rebooted and etcd is healthy',
       after: { ...BACK, etcdRestarted: ['cp1', 'cp2'] },
     });
   });
@@ -321,9 +320,9 @@ describe('a machine that is back in another boot', () => {
       its,
     ],
     [
-      'its Node is Ready from the boot before',
+      'its Node last reported Ready before its reboot',
       { node: { ...OURS, bootId: 'boot-1' } },
-      'cp2 is back; Node cp2 is Ready from the boot before; expected its kubelet to report boot boot-2',
+      'cp2 is back; Node cp2 last reported Ready before its reboot; expected its kubelet to report boot boot-2',
       // Of its Node the API servers tell.
       {},
     ],
@@ -392,7 +391,7 @@ describe('a machine that is back in another boot', () => {
       kind: 'act',
       effect: { kind: 'uncordon', machine: 'cp2' },
       reason: 'RebootingEtcd',
-      message: 'cp2 came back with the configuration of an earlier stage; it is told and rebooted again',
+      message: 'cp2 came back with the configuration of an earlier stage; reapplying the config and rebooting it again',
       after: BACK,
     });
   });
@@ -402,7 +401,7 @@ describe('a machine that is back in another boot', () => {
       kind: 'act',
       effect: { kind: 'update-status' },
       reason: 'RebootingEtcd',
-      message: 'cp2 came back with the configuration of an earlier stage; it is told and rebooted again',
+      message: 'cp2 came back with the configuration of an earlier stage; reapplying the config and rebooting it again',
       after: BACK,
     });
   });

@@ -54,7 +54,7 @@ function left(name: string): Decision {
 function away(context: Context, name: string, why: Blocker | undefined): Decision {
   // It answers, so it is up: a machine that shows an unknown certificate, or has lost its configuration, is not rebooting.
   if (why !== undefined && why.reason !== 'MachineUnknown') return hold(context, why);
-  const message = `${name} is rebooting: ${why?.message ?? 'it is in no list of machines'}`;
+  const message = `${name} is rebooting: ${why?.message ?? 'it is not in the node list'}`;
   const minutes = Math.round(context.settings.rebootDeadlineMs / 60_000);
   return isOverdue(context)
     ? blockedBy({ reason: 'RebootOverdue', message: `${message}; expected it back within ${minutes} minutes` })
@@ -92,7 +92,7 @@ function sameBoot(context: Context, machine: KnownMachine): Decision {
     kind: 'act',
     effect: { kind: 'reboot', machine: machine.name },
     reason: 'RebootingEtcd',
-    message: `${message}; asking again`,
+    message: `${message}; requesting the reboot again`,
     mark: { etcdRestartedAt: timestamp(context) },
   };
 }
@@ -107,7 +107,7 @@ function takenBack(found: string): Decision {
     kind: 'act',
     effect: { kind: 'update-status' },
     reason: 'RebootingEtcd',
-    message: `${found}; that machine is told first, then the reboot is asked for anew`,
+    message: `${found}; applying the config to that node before retrying the reboot`,
     mark: MARKER_GONE,
   };
 }
@@ -118,7 +118,7 @@ function drainAgain({ name }: KnownMachine, found: string): Decision {
     kind: 'act',
     effect: { kind: 'update-status' },
     reason: 'RebootingEtcd',
-    message: `${found}, and is no longer cordoned; it is drained again, then the reboot is asked for anew`,
+    message: `${found}, and is no longer cordoned; draining it again before retrying the reboot`,
     mark: { ...MARKER_GONE, etcdDraining: name },
   };
 }
@@ -142,7 +142,7 @@ function back(context: Context, machine: KnownMachine): Decision {
         kind: 'act',
         effect,
         reason: 'RebootingEtcd',
-        message: `${machine.name} came back with the configuration of an earlier stage; it is told and rebooted again`,
+        message: `${machine.name} came back with the configuration of an earlier stage; reapplying the config and rebooting it again`,
         after: { ...MARKER_GONE, evacuation: undefined },
       }
     );
@@ -162,7 +162,7 @@ function back(context: Context, machine: KnownMachine): Decision {
     kind: 'act',
     effect,
     reason: 'RebootingEtcd',
-    message: `${machine.name} is back in another boot and etcd is whole`,
+    message: `${machine.name} has rebooted and etcd is healthy`,
     after: {
       ...MARKER_GONE,
       evacuation: undefined,

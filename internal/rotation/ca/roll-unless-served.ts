@@ -24,7 +24,7 @@ export function rollUnlessServed(context: Context): Decision | undefined {
   ) {
     return waitFor({
       reason: 'ProvingMachine',
-      message: `${first.name}: etcd is not seen to serve a certificate of the new CA on 2379 and 2380 yet`,
+      message: `${first.name}: waiting for etcd to serve a certificate from the new CA on 2379 and 2380`,
       machines: [first.name],
     });
   }

@@ -45,7 +45,7 @@ describe('the roll of a control plane, step by step', () => {
       kind: 'act',
       effect: { kind: 'drain', machine: 'cp1' },
       reason: 'DrainingControlPlane',
-      message: 'cp1: 2 pods to move, among them default/db-0, held by PodDisruptionBudget db',
+      message: 'cp1: 2 pods to evict, including default/db-0, held by PodDisruptionBudget db',
       mark: { drainTriedAt: '2026-11-05T12:00:00.000Z' },
     });
   });
@@ -55,7 +55,7 @@ describe('the roll of a control plane, step by step', () => {
       kind: 'act',
       effect: { kind: 'forfeit-leadership', machine: 'cp1' },
       reason: 'RebootingEtcd',
-      message: 'cp1 leads etcd; asking it to hand over before its reboot',
+      message: 'cp1 is the etcd leader; transferring leadership before its reboot',
       mark: { etcdForfeited: 'cp1' },
     });
   });
@@ -65,7 +65,7 @@ describe('the roll of a control plane, step by step', () => {
       kind: 'act',
       effect: { kind: 'reboot', machine: 'cp1' },
       reason: 'RebootingEtcd',
-      message: 'cp1: rebooting, so that its etcd and kube-apiserver read the certificates of Accepting',
+      message: 'cp1: rebooting so that etcd and kube-apiserver load the certificates for Accepting',
       mark: {
         etcdRebooting: 'cp1',
         etcdRebootBootID: 'boot-1',
@@ -104,7 +104,7 @@ describe('the roll of a control plane, step by step', () => {
       kind: 'act',
       effect: { kind: 'update-status' },
       reason: 'DrainingControlPlane',
-      message: 'cp1: it is cordoned already; draining it',
+      message: 'cp1: already cordoned; draining it',
       mark: { etcdDraining: 'cp1', drainStartedAt: '2026-11-05T12:00:00.000Z' },
     });
   });
@@ -132,7 +132,7 @@ describe('which control planes are rebooted', () => {
       kind: 'act',
       effect: { kind: 'update-status' },
       reason: 'RollingControlPlanes',
-      message: 'cp2 stands at this stage without a record of its boot; it will be rebooted',
+      message: 'cp2 has the config for this stage, but no reboot is recorded; it will be rebooted',
       mark: {
         applied: [
           ...applied,
@@ -201,7 +201,7 @@ describe('the gates of the roll', () => {
       'a machine that somebody else is rebooting',
       cp3({ boot: 'boot-2', node: { bootId: 'boot-1' } }),
       'NodeNotReady',
-      'Node cp3 is Ready from the boot before; expected its kubelet to report boot boot-2',
+      'Node cp3 last reported Ready before its reboot; expected its kubelet to report boot boot-2',
     ],
     [
       'a foreign edit',
@@ -272,7 +272,7 @@ describe('a drain', () => {
   it('names the first pod where nothing holds any', () => {
     const kubernetes = pods({ pod: 'default/web-1' }, { pod: 'default/web-2' });
 
-    expect(decide(draining(10, { kubernetes })).message).toBe('cp1: 2 pods to move, among them default/web-1');
+    expect(decide(draining(10, { kubernetes })).message).toBe('cp1: 2 pods to evict, including default/web-1');
   });
 
   it('stops where no API server lists them', () => {
@@ -291,7 +291,7 @@ describe('a drain', () => {
     expect(decide(draining(300, { kubernetes: held, ...tried(4) }))).toEqual({
       kind: 'wait',
       reason: 'DrainingControlPlane',
-      message: 'cp1: 1 pod to move, among them default/db-0, held by PodDisruptionBudget db',
+      message: 'cp1: 1 pod to evict, including default/db-0, held by PodDisruptionBudget db',
       recheckAfterMs: 1500,
     });
     expect(decide(draining(300, { kubernetes: held, ...tried(5) }))).toMatchObject({ effect: { kind: 'drain' } });
@@ -302,7 +302,7 @@ describe('a drain', () => {
       kind: 'blocked',
       reason: 'DrainingControlPlane',
       message:
-        'cp1: 1 pod to move, among them default/db-0, held by PodDisruptionBudget db; expected it to be empty by now',
+        'cp1: 1 pod to evict, including default/db-0, held by PodDisruptionBudget db; expected it to be empty by now',
       recheckAfterMs: 30_000,
     });
   });
@@ -313,7 +313,7 @@ describe('a drain', () => {
       effect: { kind: 'drain', machine: 'cp1' },
       reason: 'DrainingControlPlane',
       message:
-        'cp1: 1 pod to move, among them default/db-0, held by PodDisruptionBudget db; expected it to be empty by now',
+        'cp1: 1 pod to evict, including default/db-0, held by PodDisruptionBudget db; expected it to be empty by now',
       mark: { drainTriedAt: '2026-11-05T12:00:00.000Z' },
     });
   });
@@ -326,7 +326,7 @@ describe('a drain', () => {
       kind: 'act',
       effect: { kind: 'uncordon', machine: 'cp1' },
       reason: 'RollingControlPlanes',
-      message: 'cp1 was being drained and need not be rebooted any more; letting pods back',
+      message: 'cp1 was being drained but no longer needs a reboot; uncordoning it',
       after: {
         etcdDraining: undefined,
         drainStartedAt: undefined,
@@ -393,7 +393,7 @@ describe('the roll after Issuing', () => {
     expect(decide(toRoll({ except: { cp2: { served } }, status }, 'Issuing'))).toEqual({
       kind: 'wait',
       reason: 'ProvingMachine',
-      message: 'cp2: etcd is not seen to serve a certificate of the new CA on 2379 and 2380 yet',
+      message: 'cp2: waiting for etcd to serve a certificate from the new CA on 2379 and 2380',
       recheckAfterMs: 1500,
       watch: ['cp2'],
     });
@@ -474,7 +474,7 @@ describe('the roll after Issuing', () => {
 
     expect(decide({ ...observation, machines })).toMatchObject({
       kind: 'wait',
-      message: 'cp3: etcd is not seen to serve a certificate of the new CA on 2379 and 2380 yet',
+      message: 'cp3: waiting for etcd to serve a certificate from the new CA on 2379 and 2380',
     });
   });
 

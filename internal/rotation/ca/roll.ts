@@ -78,7 +78,7 @@ function markUnmarked(context: Context, machine: KnownMachine): Decision {
     kind: 'act',
     effect: { kind: 'update-status' },
     reason: 'RollingControlPlanes',
-    message: `${machine.name} stands at this stage without a record of its boot; it will be rebooted`,
+    message: `${machine.name} has the config for this stage, but no reboot is recorded; it will be rebooted`,
     // Its kube-apiserver is left out: no restart of it is to come before that reboot.
     mark: { applied: remember(context, context.status.applied, machine, { apiServer: false }) },
   };
@@ -96,7 +96,7 @@ function releaseDrained(context: Context, waiting: readonly KnownMachine[]): Dec
     kind: 'act',
     effect: isOurs ? { kind: 'uncordon', machine: name } : { kind: 'update-status' },
     reason: 'RollingControlPlanes',
-    message: `${name} was being drained and need not be rebooted any more; letting pods back`,
+    message: `${name} was being drained but no longer needs a reboot; uncordoning it`,
     after: {
       etcdDraining: undefined,
       drainStartedAt: undefined,
@@ -129,7 +129,7 @@ function prepare(context: Context, machine: KnownMachine): Decision | undefined 
       kind: 'act',
       effect: { kind: 'update-status' },
       reason: 'DrainingControlPlane',
-      message: `${name}: it is cordoned already; draining it`,
+      message: `${name}: already cordoned; draining it`,
       mark: { etcdDraining: name, drainStartedAt: timestamp(context) },
     };
   }
@@ -146,7 +146,7 @@ function drain(context: Context, name: string): Decision | undefined {
   const { pod, heldBy } = reading.value.find((each) => each.heldBy !== undefined) ?? first;
   const isLate = elapsedSince(context, context.status.drainStartedAt) > context.settings.drainDeadlineMs;
   const pods = reading.value.length === 1 ? '1 pod' : `${reading.value.length} pods`;
-  const message = `${name}: ${pods} to move, among them ${pod}${heldBy === undefined ? '' : `, held by ${heldBy}`}${isLate ? '; expected it to be empty by now' : ''}`;
+  const message = `${name}: ${pods} to evict, including ${pod}${heldBy === undefined ? '' : `, held by ${heldBy}`}${isLate ? '; expected it to be empty by now' : ''}`;
   const blocker: Blocker = { reason: 'DrainingControlPlane', message };
   // Pods need a moment to go, and a budget that is exhausted now may be free later: asked again, but not at every look.
   if (elapsedSince(context, context.status.drainTriedAt) < (isLate ? BLOCKED_RECHECK_MS : DRAIN_RETRY_MS)) {
@@ -172,7 +172,7 @@ function forfeit(context: Context, machine: KnownMachine): Decision | undefined 
     kind: 'act',
     effect: { kind: 'forfeit-leadership', machine: machine.name },
     reason: 'RebootingEtcd',
-    message: `${machine.name} leads etcd; asking it to hand over before its reboot`,
+    message: `${machine.name} is the etcd leader; transferring leadership before its reboot`,
     // Asked once, best effort: etcd hands over by itself when it stops.
     mark: { etcdForfeited: machine.name },
   };
@@ -183,7 +183,7 @@ function reboot(context: Context, machine: KnownMachine): Decision {
     kind: 'act',
     effect: { kind: 'reboot', machine: machine.name },
     reason: 'RebootingEtcd',
-    message: `${machine.name}: rebooting, so that its etcd and kube-apiserver read the certificates of ${context.stage}`,
+    message: `${machine.name}: rebooting so that etcd and kube-apiserver load the certificates for ${context.stage}`,
     mark: {
       etcdRebooting: machine.name,
       etcdRebootBootID: machine.talos.value.bootId,

@@ -8,7 +8,7 @@ export function bundleIsThisClusters(context: Context): Blocker | undefined {
     for (const target of context.targets) {
       const standing = machine.talos.value.standing[target.name];
       if (standing.stage === 'Before' || standing.stage === 'NotConcerned') continue;
-      const found = standing.stage === 'Foreign' ? standing.why : `it already stands at ${standing.stage}`;
+      const found = standing.stage === 'Foreign' ? standing.why : `it is already at stage ${standing.stage}`;
       return {
         reason: 'BundleMismatch',
         message: `${machine.name}, ${target.name}: ${found}; expected what secrets.yaml holds`,

@@ -7,7 +7,7 @@ export function configurationsFit(context: Context): Blocker | undefined {
     if (!isKnown(machine) || machine.talos.value.unfit === undefined) continue;
     return {
       reason: 'ConfigurationRefused',
-      message: `${machine.name}: its configuration cannot be changed as it is: ${machine.talos.value.unfit}`,
+      message: `${machine.name}: its config cannot be rotated: ${machine.talos.value.unfit}`,
     };
   }
   return undefined;

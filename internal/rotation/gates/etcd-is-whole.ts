@@ -35,11 +35,11 @@ interface Member {
 function memberOn(machine: MachineObservation): Member | Blocker {
   const where = `etcd on ${machine.name}`;
   const unwell = (how: string): Blocker => ({ ...notWhole(`${where} ${how}`), machines: [machine.name] });
-  if (!isKnown(machine)) return unwell('does not say how it is: the machine is unknown');
+  if (!isKnown(machine)) return unwell('has an unknown status: the node cannot be read');
   const { etcdService, etcd } = machine.talos.value;
   if (etcdService?.running !== true) return unwell('is not running; expected Running and healthy');
   if (!etcdService.healthy) return unwell('is running but not healthy; expected healthy');
-  if (etcd === undefined || !etcd.known) return unwell(`does not say how it is: ${etcd?.message ?? 'not asked'}`);
+  if (etcd === undefined || !etcd.known) return unwell(`has an unknown status: ${etcd?.message ?? 'not asked'}`);
   const { leaderId, alarms } = etcd.value;
   if (alarms.length > 0)
     return { reason: 'EtcdAlarm', message: `${where} reports ${alarms.join(', ')}; expected no alarm` };

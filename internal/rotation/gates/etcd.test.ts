@@ -38,13 +38,13 @@ describe('etcdIsWhole', () => {
     [
       'a member that does not answer',
       { etcdUnknown: 'deadline exceeded' },
-      'etcd on cp2 does not say how it is: deadline exceeded',
+      'etcd on cp2 has an unknown status: deadline exceeded',
       'cp2',
     ],
     [
       'a machine that does not answer',
       { unknown: 'unreachable' },
-      'etcd on cp2 does not say how it is: the machine is unknown',
+      'etcd on cp2 has an unknown status: the node cannot be read',
       'cp2',
     ],
     ['a member that sees no leader', { etcd: { leaderId: undefined } }, 'etcd on cp2 sees no leader', 'cp2'],
@@ -97,7 +97,7 @@ describe('etcdIsWhole', () => {
     expect(whole({ machines: instead(noService) })?.message).toBe(
       'etcd on cp2 is not running; expected Running and healthy',
     );
-    expect(whole({ machines: instead(notAsked) })?.message).toBe('etcd on cp2 does not say how it is: not asked');
+    expect(whole({ machines: instead(notAsked) })?.message).toBe('etcd on cp2 has an unknown status: not asked');
   });
 
   it.each(sick)('stops at %s', (_what, cp2, message, machine) => {

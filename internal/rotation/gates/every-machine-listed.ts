@@ -12,7 +12,7 @@ export function everyMachineListed(context: Context): Blocker | undefined {
   // What only control planes hold is in the list of etcd's members.
   if (unlisted === undefined || !anyTarget(context, (target) => target.concerns === 'all')) return undefined;
   if (!unlisted.known) {
-    const message = `discovery could not be asked for machines without a Node: ${unlisted.message}`;
+    const message = `cannot query discovery for machines without a Node: ${unlisted.message}`;
     return unlisted.why === 'unreachable' ? { reason: 'MachineListIncomplete', message } : undefined;
   }
   const found = unlisted.value.filter(({ answers }) => answers);
@@ -20,6 +20,6 @@ export function everyMachineListed(context: Context): Blocker | undefined {
   const names = found.map(({ name, address }) => `${name} (${address})`).join(', ');
   return {
     reason: 'MachineListIncomplete',
-    message: `without a Node, and of this cluster by discovery: ${names}; expected a Node for every machine, because one without it (machine.kubelet.skipNodeRegistration) is told of no stage and cut off in Dropping`,
+    message: `discovery lists cluster members without a Node: ${names}; expected a Node for every machine, because one without it (machine.kubelet.skipNodeRegistration) is not rotated and loses access in Dropping`,
   };
 }

@@ -59,8 +59,8 @@ describe('everyMachineListed', () => {
     expect(everyMachineListed(context({ unlisted }))).toEqual({
       reason: 'MachineListIncomplete',
       message:
-        'without a Node, and of this cluster by discovery: w9 (10.0.0.9), w8 (10.0.0.8); expected a Node for every machine, ' +
-        'because one without it (machine.kubelet.skipNodeRegistration) is told of no stage and cut off in Dropping',
+        'discovery lists cluster members without a Node: w9 (10.0.0.9), w8 (10.0.0.8); expected a Node for every machine, ' +
+        'because one without it (machine.kubelet.skipNodeRegistration) is not rotated and loses access in Dropping',
     });
   });
 
@@ -81,7 +81,7 @@ describe('everyMachineListed', () => {
 
     expect(everyMachineListed(context({ unlisted }))).toEqual({
       reason: 'MachineListIncomplete',
-      message: 'discovery could not be asked for machines without a Node: timeout on cp1',
+      message: 'cannot query discovery for machines without a Node: timeout on cp1',
     });
   });
 
@@ -142,9 +142,9 @@ describe('nodesReady', () => {
     ],
     ['has no Node', { node: 'none' }, 'w1 has no Node; expected one that is Ready'],
     [
-      'is Ready from the boot before, as after a loss of power',
+      'last reported Ready before its reboot, as after a loss of power',
       { boot: 'boot-2', node: { bootId: 'boot-1' } },
-      'Node w1 is Ready from the boot before; expected its kubelet to report boot boot-2',
+      'Node w1 last reported Ready before its reboot; expected its kubelet to report boot boot-2',
     ],
   ];
 
@@ -232,7 +232,7 @@ describe('nobodyCordoned', () => {
   it('stops while somebody else has cordoned a control plane', () => {
     expect(nobodyCordoned(rolled({ except: { cp2: { node: { cordoned: true } } } }))).toEqual({
       reason: 'ControlPlaneCordoned',
-      message: 'Node cp2 is cordoned, and not by this rotation; expected that nobody else takes a control plane away',
+      message: 'Node cp2 was cordoned outside this rotation and may be under maintenance',
     });
   });
 

@@ -27,8 +27,7 @@ describe('nothingStaged', () => {
 
     expect(nothingStaged(context({ stage: 'Pending', except }))).toEqual({
       reason: 'ForeignConfiguration',
-      message:
-        'w1 keeps another configuration for its next boot than the one that it runs: somebody staged one, or tries one; expected the same',
+      message: 'w1 has a staged or trial config: its saved config differs from the running one',
     });
   });
 });
@@ -44,7 +43,7 @@ describe('configurationsFit', () => {
 
     expect(configurationsFit(context({ except }))).toEqual({
       reason: 'ConfigurationRefused',
-      message: 'w1: its configuration cannot be changed as it is: line 7: machine.acceptedCAs: stands twice',
+      message: 'w1: its config cannot be rotated: line 7: machine.acceptedCAs: stands twice',
     });
   });
 });
@@ -70,7 +69,7 @@ describe('bundleIsThisClusters', () => {
 
     expect(bundleIsThisClusters(context({ stage: 'Pending', except: { w1: { standing } } }))).toEqual({
       reason: 'BundleMismatch',
-      message: 'w1, kubernetes: it already stands at Accepting; expected what secrets.yaml holds',
+      message: 'w1, kubernetes: it is already at stage Accepting; expected what secrets.yaml holds',
     });
   });
 
@@ -121,7 +120,7 @@ describe('noOtherOperation', () => {
   it('names the others', () => {
     expect(noOtherOperation(context({ store: { otherOperations: ['rotate-0', 'upgrade-3'] } }))).toEqual({
       reason: 'ForeignOperation',
-      message: 'rotate-0, upgrade-3 is under way on this cluster; expected none beside this one',
+      message: 'rotate-0, upgrade-3 is already in progress on this cluster',
     });
   });
 });
@@ -132,7 +131,7 @@ describe('recordIsKept', () => {
     (stage) => {
       expect(recordIsKept(context({ stage, store: { material: undefined } }))).toEqual({
         reason: 'RecordLost',
-        message: `the rotation record is gone in ${stage}; expected the new certificate authorities in it`,
+        message: `the rotation record with the new CAs is missing in stage ${stage}`,
       });
     },
   );

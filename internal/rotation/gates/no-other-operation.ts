@@ -7,6 +7,6 @@ export function noOtherOperation(context: Context): Blocker | undefined {
   if (others.length === 0) return undefined;
   return {
     reason: 'ForeignOperation',
-    message: `${others.join(', ')} is under way on this cluster; expected none beside this one`,
+    message: `${others.join(', ')} is already in progress on this cluster`,
   };
 }

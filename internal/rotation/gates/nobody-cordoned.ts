@@ -18,7 +18,7 @@ export function nobodyCordoned(context: Context): Blocker | undefined {
     if (found?.cordoned === true && !found.cordonedByUs) {
       return {
         reason: 'ControlPlaneCordoned',
-        message: `Node ${found.name} is cordoned, and not by this rotation; expected that nobody else takes a control plane away`,
+        message: `Node ${found.name} was cordoned outside this rotation and may be under maintenance`,
       };
     }
   }

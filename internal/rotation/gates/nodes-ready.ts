@@ -16,7 +16,7 @@ export function nodesReady(context: Context): Blocker | undefined {
     if (machine.talos.known && node.bootId !== '' && node.bootId !== machine.talos.value.bootId) {
       return {
         reason: 'NodeNotReady',
-        message: `Node ${node.name} is Ready from the boot before; expected its kubelet to report boot ${machine.talos.value.bootId}`,
+        message: `Node ${node.name} last reported Ready before its reboot; expected its kubelet to report boot ${machine.talos.value.bootId}`,
       };
     }
   }

@@ -12,7 +12,7 @@ export function nothingStaged(context: Context): Blocker | undefined {
     if (keptDigest === undefined || keptDigest === configDigest) continue;
     return {
       reason: 'ForeignConfiguration',
-      message: `${machine.name} keeps another configuration for its next boot than the one that it runs: somebody staged one, or tries one; expected the same`,
+      message: `${machine.name} has a staged or trial config: its saved config differs from the running one`,
     };
   }
   return undefined;

@@ -13,7 +13,7 @@ export function recordIsKept(context: Context): Blocker | undefined {
   if (material === undefined) {
     return {
       reason: 'RecordLost',
-      message: `the rotation record is gone in ${context.stage}; expected the new certificate authorities in it`,
+      message: `the rotation record with the new CAs is missing in stage ${context.stage}`,
     };
   }
   for (const { name, new: expected } of context.status.certificates) {

@@ -89,7 +89,7 @@ export async function writeRecordFile(at: BundleFiles, record: RotationRecord): 
     throw new StoreError(
       'exists',
       path,
-      `holds the new certificate authorities of ${nameOf(present)}. Finish or delete that operation first; nothing was changed`,
+      `holds the new CAs of ${nameOf(present)}. Finish or delete that operation first; nothing was changed`,
     );
   }
   await replaceFile(at, path, await document.seal(Buffer.from(text), path));

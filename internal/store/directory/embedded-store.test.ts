@@ -172,7 +172,7 @@ describe('a record in a store', () => {
     for (const operation of ['uid-1', 'uid-2']) {
       const other = createRotationRecord(bundle, { etcd: await aNewCa('etcd') }, { operation });
       await expect(store.writeRecord(other)).rejects.toThrow(
-        'rotation.yaml: holds the new certificate authorities of the operation with uid uid-1. Finish or delete that operation first; nothing was changed',
+        'rotation.yaml: holds the new CAs of the operation with uid uid-1. Finish or delete that operation first; nothing was changed',
       );
     }
 

@@ -107,7 +107,7 @@ async function heldLock(
           await supersede(means, directory, { next, state });
         }
       } catch (cause) {
-        throw fromFileSystem(cause, directory, { doing: 'give the lock back', outcome: 'not-done' });
+        throw fromFileSystem(cause, directory, { doing: 'release the lock', outcome: 'not-done' });
       }
       if (prepared !== undefined) await files.remove(prepared).catch(() => undefined);
       prepared = undefined;

@@ -53,7 +53,7 @@ describe('the key that encrypts objects in etcd', () => {
     expect(explainStage(withRules([entry(old)], [entry(old, fresh)]), change())).toEqual({
       stage: 'Foreign',
       reason:
-        'the encryption rules stand at different stages: KubeEtcdEncryptionConfig.config.resources[0] at Before, KubeEtcdEncryptionConfig.config.resources[1] at Accepting',
+        'the encryption rules are at different stages: KubeEtcdEncryptionConfig.config.resources[0] at Before, KubeEtcdEncryptionConfig.config.resources[1] at Accepting',
     });
   });
 
@@ -92,7 +92,7 @@ describe('the key that encrypts objects in etcd', () => {
       kind: 'bad-change',
       field: 'KubeEtcdEncryptionConfig.config.resources[0]',
       message:
-        'cp-1, KubeEtcdEncryptionConfig.config.resources[0]: the secretbox key key2 writes in no rule, it only reads; rotate the key that writes, and drop this one when no object names it',
+        'cp-1, KubeEtcdEncryptionConfig.config.resources[0]: the secretbox key key2 is only a read key; rotate the write key, and remove this one when no object uses it',
     });
   });
 
@@ -100,7 +100,7 @@ describe('the key that encrypts objects in etcd', () => {
     const config = withRules([{ identity: {} }, entry(before.encryption)]);
 
     expect(configRefusal(() => render(config, 'Accepting'))?.message).toContain(
-      'the secretbox key key2 writes in no rule',
+      'the secretbox key key2 is only a read key',
     );
   });
 

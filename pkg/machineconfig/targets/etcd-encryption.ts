@@ -81,7 +81,7 @@ function standingOf(encryption: EncryptionRules | undefined, change: EncryptionC
   const [[stage] = ['Foreign' as const], second] = [...stages];
   if (second === undefined) return { stage };
   const found = [...stages].map(([each, path]) => `${path} at ${each}`).join(', ');
-  return { stage: 'Foreign', reason: `the encryption rules stand at different stages: ${found}` };
+  return { stage: 'Foreign', reason: `the encryption rules are at different stages: ${found}` };
 }
 
 function ruleStanding(rule: EncryptionRule, change: EncryptionChange): Standing {
@@ -103,7 +103,7 @@ function ruleStanding(rule: EncryptionRule, change: EncryptionChange): Standing 
 function refuse(access: Access, encryption: EncryptionRules, change: EncryptionChange, request: RenderRequest): void {
   const field = encryption.rules[0]?.path ?? 'KubeEtcdEncryptionConfig';
   if (!knowsTypedDocuments(request.version)) {
-    const why = 'the old fields hold one encryption key a provider under a fixed name, so two cannot be read at a time';
+    const why = 'the legacy fields allow one encryption key per provider, under a fixed name';
     throw needsNewerTalos(access, request, field, why);
   }
   const place = { where: access.config.where, field };
@@ -116,7 +116,7 @@ function refuse(access: Access, encryption: EncryptionRules, change: EncryptionC
     return first !== undefined && (sameName(first, change.old) || sameName(first, change.new));
   });
   if (writes) return;
-  const message = `the ${label(change.old)} writes in no rule, it only reads; rotate the key that writes, and drop this one when no object names it`;
+  const message = `the ${label(change.old)} is only a read key; rotate the write key, and remove this one when no object uses it`;
   throw new MachineConfigError('bad-change', message, place);
 }
 

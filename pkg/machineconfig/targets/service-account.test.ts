@@ -36,7 +36,7 @@ describe('the service-account key', () => {
         aMachineConfig({ material: before }).replace(base64(before.serviceAccount.privateKey.expose()), '""'),
         change(),
       ),
-    ).toEqual({ stage: 'Foreign', reason: 'no service-account key is there' });
+    ).toEqual({ stage: 'Foreign', reason: 'no service-account key is set' });
   });
 
   it.each<[string, () => string]>([
@@ -48,7 +48,7 @@ describe('the service-account key', () => {
 
     expect(explainStage(config, change())).toEqual({
       stage: 'Foreign',
-      reason: 'no service-account key is there',
+      reason: 'no service-account key is set',
     });
     expect(drift(config, [change()], 'Accepting')).toEqual([
       {

@@ -52,7 +52,7 @@ export const serviceAccount: TargetRenderer<ServiceAccountChange> = {
     const home = serviceAccountHome(access);
     if (home === undefined) return [];
     if (!knowsTypedDocuments(request.version)) {
-      const why = 'one service-account key signs and checks, so another one refuses every token at once';
+      const why = 'only one service-account key can be set, so replacing it would invalidate every token at once';
       throw needsNewerTalos(access, request, home.path, why);
     }
     if (home.accepted === undefined) return moveToDocument(access, home, change, request);
@@ -129,7 +129,7 @@ function blockOf(key: ServiceAccountKey): Block {
 }
 
 function standingOf(home: ServiceAccountHome | undefined, change: ServiceAccountChange): Standing {
-  if (home === undefined) return { stage: 'Foreign', reason: 'no service-account key is there' };
+  if (home === undefined) return { stage: 'Foreign', reason: 'no service-account key is set' };
   const found = home.issuer;
   const entries = home.accepted?.entries ?? [];
   if (found === change.old.fingerprint) {

@@ -209,7 +209,7 @@ describe('where a CA with a list of accepted ones stands', () => {
     });
     expect(reason(bare, 'kubernetes-aggregator')).toBe('cluster.aggregatorCA holds no CA');
     expect(reason(bare, 'etcd')).toBe('cluster.etcd.ca holds no CA');
-    expect(reason(bare, 'service-account')).toBe('no service-account key is there');
+    expect(reason(bare, 'service-account')).toBe('no service-account key is set');
   });
 
   it('is Foreign where somebody put in another aggregator CA, by the name of its field', () => {

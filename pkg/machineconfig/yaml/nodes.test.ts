@@ -82,11 +82,11 @@ describe('reading a field', () => {
     ['list', 'b: 1\na: {c: d}', 'bad-value: cp-1, line 2, x.a: expected a list'],
     ['list', 'a: ""', 'bad-value: cp-1, line 1, x.a: expected a list'],
     ['scalar', 'b: 1\na: {c: d}', 'bad-value: cp-1, line 2, x.a: expected a single value'],
-    ['scalar', 'b: 1\na: b\na: c', 'duplicate-key: cp-1, line 3, x.a: the key is there twice'],
+    ['scalar', 'b: 1\na: b\na: c', 'duplicate-key: cp-1, line 3, x.a: duplicate key'],
     [
       'scalar',
       'b: &b c\na: *b',
-      'indirect-value: cp-1, line 2, x.a: the value is a YAML alias, so an edit would reach elsewhere; write it out',
+      'indirect-value: cp-1, line 2, x.a: the value is a YAML alias, so an edit would change other fields; replace it with its value',
     ],
     [
       'map',
@@ -124,7 +124,7 @@ describe('a node that is no field', () => {
     [
       'asScalar',
       'b: &b c\na: *b',
-      'cp-1, line 2, x[0]: the value is a YAML alias, so an edit would reach elsewhere; write it out',
+      'cp-1, line 2, x[0]: the value is a YAML alias, so an edit would change other fields; replace it with its value',
     ],
   ] as const)('is refused like one: %s of %j', (how, text, message) => {
     expect(fault(text, how)).toBe(message);

@@ -69,7 +69,12 @@ export function createFieldReader(source: SourceText): FieldReader {
   }
   function direct(node: AnyNode, path: string): void {
     if (isAlias(node)) {
-      refuse('indirect-value', node, path, 'the value is a YAML alias, so an edit would reach elsewhere; write it out');
+      refuse(
+        'indirect-value',
+        node,
+        path,
+        'the value is a YAML alias, so an edit would change other fields; replace it with its value',
+      );
     }
     const anchor = node?.anchor;
     if (anchor !== undefined) {
@@ -81,7 +86,7 @@ export function createFieldReader(source: SourceText): FieldReader {
   }
   function field(map: YAMLMap, key: string, path: string): Field | undefined {
     const pairs = (map.items as AnyPair[]).filter((pair) => isScalar(pair.key) && pair.key.value === key);
-    if (pairs[1] !== undefined) refuse('duplicate-key', pairs[1].key, path, 'the key is there twice');
+    if (pairs[1] !== undefined) refuse('duplicate-key', pairs[1].key, path, 'duplicate key');
     const merge = pairOf(map, '<<');
     if (merge !== undefined) {
       refuse('indirect-value', merge.key, path, 'a merge key (<<) may bring in this field; write the fields out');

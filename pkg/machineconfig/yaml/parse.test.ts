@@ -64,9 +64,9 @@ describe('the documents of a configuration', () => {
 
 describe('keys of a configuration', () => {
   it.each([
-    [`${MACHINE}x: 1\nmachine: {}\n`, 'duplicate-key: w, line 4, machine: the key is there twice'],
-    [`${MACHINE}x: 1\nx: 2\n`, 'duplicate-key: w, line 4, x: the key is there twice'],
-    [`${MACHINE}  a: 1\n  a: 2\n`, 'duplicate-key: w, line 4, machine.a: the key is there twice'],
+    [`${MACHINE}x: 1\nmachine: {}\n`, 'duplicate-key: w, line 4, machine: duplicate key'],
+    [`${MACHINE}x: 1\nx: 2\n`, 'duplicate-key: w, line 4, x: duplicate key'],
+    [`${MACHINE}  a: 1\n  a: 2\n`, 'duplicate-key: w, line 4, machine.a: duplicate key'],
     [
       `${MACHINE}<<: {}\n`,
       'indirect-value: w, line 3, <<: a merge key can bring in certificates and keys from elsewhere; write the fields out',
@@ -106,7 +106,7 @@ describe('aliases of a document', () => {
 
     expect(fault(`${MACHINE}${bomb(320)}`)).toBeUndefined();
     expect(fault(`${MACHINE}${bomb(321)}`)).toBe(
-      'aliases: w, line 4: its aliases stand for more than 200000 words; Talos refuses such a document too',
+      'aliases: w, line 4: its aliases expand to more than 200000 words; Talos refuses such a document too',
     );
   });
 });
@@ -124,7 +124,7 @@ describe('what is left out of reading', () => {
   it.each(["'", "'a", "'it''", "'''", "'a''''", '"', '"a', '"\\"', '"a\\"', '"a\\\\\\"'])(
     'may not end in the open quote %s',
     (word) => {
-      const message = 'not-yaml: w, line 3: the quote that begins here never ends';
+      const message = 'not-yaml: w, line 3: unterminated quoted string';
 
       expect(fault(`${MACHINE}other: ${word}\n`)).toBe(message);
       expect(fault(`${MACHINE}other: ${word}`)).toBe(message);
@@ -138,7 +138,7 @@ describe('what is left out of reading', () => {
     expect(fault(`${MACHINE}${left}  ca: {\ncluster: {}\n`)).toMatch(/^not-yaml: w, line (?:8|9): /);
     expect(fault(`${MACHINE}${left}  ca: *a\n`)).toBeUndefined();
     expect(fault(`${MACHINE}${left}cluster: {}\ncluster: {}\n`)).toBe(
-      'duplicate-key: w, line 9, cluster: the key is there twice',
+      'duplicate-key: w, line 9, cluster: duplicate key',
     );
   });
 

@@ -121,7 +121,7 @@ class Reader implements SkimSink {
   key(parent: string | undefined, key: string, offset: number): void {
     const path = parent === undefined ? key : `${parent}.${key}`;
     if (this.#keys.has(path)) {
-      throw new MachineConfigError('duplicate-key', 'the key is there twice', placeAt(this.#source, offset, path));
+      throw new MachineConfigError('duplicate-key', 'duplicate key', placeAt(this.#source, offset, path));
     }
     this.#keys.add(path);
     if (key === '<<') {
@@ -133,14 +133,10 @@ class Reader implements SkimSink {
   word(word: Readonly<Word>): void {
     if (word.flowDepth > MAX_DEPTH) this.#tooDeep(word.offset);
     if (isUnterminated(word)) {
-      throw new MachineConfigError(
-        'not-yaml',
-        'the quote that begins here never ends',
-        placeAt(this.#source, word.offset),
-      );
+      throw new MachineConfigError('not-yaml', 'unterminated quoted string', placeAt(this.#source, word.offset));
     }
     if (this.#weight.add(word) > MAX_ALIASED) {
-      const message = `its aliases stand for more than ${MAX_ALIASED} words; Talos refuses such a document too`;
+      const message = `its aliases expand to more than ${MAX_ALIASED} words; Talos refuses such a document too`;
       throw new MachineConfigError('aliases', message, placeAt(this.#source, word.offset));
     }
   }

@@ -46,7 +46,7 @@ describe('the text of a configuration', () => {
   ])('%j holds what readers take differently', (text, code) => {
     expect(fault(() => sourceText(text, 'cp-1'))).toMatchObject({
       kind: 'not-yaml',
-      message: `cp-1, line 3: holds the character U+${code}, which YAML readers take differently`,
+      message: `cp-1, line 3: holds the character U+${code}, which YAML parsers disagree on`,
     });
   });
 

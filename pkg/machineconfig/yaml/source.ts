@@ -46,7 +46,7 @@ export function sourceText(text: string, where?: string): SourceText {
   const odd = ODD_CHARACTERS.exec(text);
   if (odd) {
     const code = odd[0].charCodeAt(0).toString(16).toUpperCase().padStart(4, '0');
-    throw new MachineConfigError('not-yaml', `holds the character U+${code}, which YAML readers take differently`, {
+    throw new MachineConfigError('not-yaml', `holds the character U+${code}, which YAML parsers disagree on`, {
       where,
       line: lineAt(text, odd.index),
     });

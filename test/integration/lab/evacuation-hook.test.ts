@@ -183,7 +183,7 @@ describe('the evacuation hook of a rotation, on a lab', () => {
       / evacuate failed: the hook timed out after 30 s and was killed; expected 0, or 75 while/,
     );
     expect(failed.message).toMatch(
-      / readmit failed: exit code 1: no such volume; expected 0, or 75 while it is at work$/,
+      / readmit failed: exit code 1: no such volume; expected 0, or 75 while it is still working$/,
     );
     expect([failed.state, failed.needsSomebody]).toEqual(['blocked', true]);
     expect(failed.advice).toContain('ichor operation continue --evacuation-hook PROGRAM');

@@ -310,7 +310,7 @@ export const PROTOCOL: readonly Mutant[] = [
     edits: [
       edit(
         'api/v1alpha1/abandonable.ts',
-        "      return { abandonable: false, why: 'machines have stopped accepting the old certificate authorities' };",
+        "      return { abandonable: false, why: 'nodes no longer trust the old CAs' };",
         "      return { abandonable: true, why: 'mutant' };",
       ),
     ],

@@ -57,7 +57,7 @@ export const STAGE_MUTANTS: readonly Mutant[] = [
     edits: [
       edit(
         `${STAGES}/authentication-reset.ts`,
-        "  if (!reading.present) return 'extension-apiserver-authentication is not there';",
+        "  if (!reading.present) return 'extension-apiserver-authentication does not exist';",
         '  return undefined;',
       ),
     ],

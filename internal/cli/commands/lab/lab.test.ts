@@ -123,9 +123,9 @@ describe('ichor lab', () => {
       [ill.machines[0]?.etcd, ill.faults.map(({ fault, machine }) => `${fault} ${machine}`)],
       ['unhealthy', ['etcd-stop cp1']],
     );
-    assert.deepEqual([twice.code, twice.stderr], [4, 'error: etcd-stop is in force already on cp1\n']);
-    assert.deepEqual([nobody.code, nobody.stderr], [2, 'error: there is no machine cp9; there are: cp1\n']);
-    assert.match(nothing.stderr, /^error: there is no fault "gremlins"; there are: power-loss, /);
+    assert.deepEqual([twice.code, twice.stderr], [4, 'error: etcd-stop is already active on cp1\n']);
+    assert.deepEqual([nobody.code, nobody.stderr], [2, 'error: unknown node cp9; valid nodes: cp1\n']);
+    assert.match(nothing.stderr, /^error: unknown fault "gremlins"; valid faults: power-loss, /);
     assert.match(mended.stdout, /^cleared: etcd-stop on cp1 since /);
     assert.deepEqual(well.faults, []);
   });
@@ -141,7 +141,7 @@ describe('ichor lab', () => {
     const logs = await lab('logs', 'cp1');
     const nobody = await lab('logs', 'cp9');
 
-    assert.deepEqual([nobody.code, nobody.stderr], [2, 'error: there is no machine cp9; there are: cp1\n']);
+    assert.deepEqual([nobody.code, nobody.stderr], [2, 'error: unknown node cp9; valid nodes: cp1\n']);
     assert.equal(reboot.stdout, 'cp1 reboots\n');
     assert.match(logs.stdout, / cp1 {6}reboot begins\n(?:.*\n)* *.* cp1 {6}up in boot 2\n/);
   });
@@ -155,7 +155,7 @@ describe('ichor lab', () => {
     const again = await runInProcess(['lab', 'up', directory, ...SMALL]);
 
     assert.equal(dead.code, 4);
-    assert.match(dead.stderr, /has ended without cleaning up\nRemove what it left with ichor lab down/);
+    assert.match(dead.stderr, /exited without cleaning up\nDelete its files with ichor lab down/);
     assert.equal(again.code, 0, again.stderr);
     assert.match(again.stdout, /^note: deleted the leftover files of an earlier lab\n/);
   });
@@ -180,12 +180,12 @@ describe('ichor lab', () => {
     assert.equal(second.code, 4);
     assert.match(
       second.stderr,
-      /^error: a lab runs in .* already \(process \d+ on .*\)\nLook at it with ichor lab status/,
+      /^error: a lab runs in .* already \(process \d+ on .*\)\nInspect it with ichor lab status/,
     );
     assert.equal(refused.code, 6);
     assert.match(
       refused.stderr,
-      /^error: .* holds secrets\.yaml of a cluster that is no lab; expected a new or an empty directory\n/,
+      /^error: .* holds secrets\.yaml of a cluster that is not a lab; expected a new or an empty directory\n/,
     );
     assert.deepEqual(readdirSync(precious.path), ['secrets.yaml']);
     rmSync(precious.path, { recursive: true });
@@ -214,7 +214,7 @@ describe('ichor lab', () => {
   it.each([
     [['--talos', '1.15'], '--talos: a lab supports Talos 1.9 to 1.14, not "1.15"'],
     [['--boot-seconds', 'soon'], '--boot-seconds: "soon" is not a number'],
-    [['--control-planes', '0'], 'a lab has 1 to 9 control planes; 0 were asked for'],
+    [['--control-planes', '0'], 'a lab has 1 to 9 control planes, not 0'],
     [['--replace-keys'], '--replace-keys needs --from: a new lab has new keys'],
     [['--identity', 'key.txt'], '--identity needs --from: the secrets of a new lab are not encrypted'],
   ])('refuses %j and leaves nothing', async (options, message) => {

@@ -6,7 +6,7 @@ import { enter, proved, type Stage, settled } from './stage.ts';
 
 /** Every machine trusts the new certificate authorities before anything is signed by them. */
 export const accepting: Stage = {
-  summary: 'every machine trusts the new CA; the old one issues',
+  summary: 'every node trusts the new CA; the old one still issues certificates',
   steps: [
     alongside,
     pass,

@@ -25,7 +25,7 @@ export function authenticationReset(context: Context): Decision | undefined {
   }
   const wrong = whatIsWrong(context, reading.value);
   const condition = conditionOf(context, 'AuthenticationReset');
-  const message = wrong ?? 'extension-apiserver-authentication holds the new CAs alone';
+  const message = wrong ?? 'extension-apiserver-authentication holds only the new CAs';
   if ((condition?.status === 'True') !== (wrong === undefined)) return setCondition(wrong === undefined, message);
   if (wrong !== undefined) return reset(context, reading.value, message);
   const left = context.settings.authenticationWatchMs - elapsedSince(context, condition?.lastTransitionTime);
@@ -48,7 +48,7 @@ function reset(context: Context, reading: AuthenticationReading, message: string
     kind: 'act',
     effect: { kind: 'reset-authentication', uid: reading.uid },
     reason: 'ResettingAuthentication',
-    message: `${message}; deleting it, so that the API servers write it anew`,
+    message: `${message}; deleting it so that the API servers recreate it`,
   };
 }
 
@@ -65,7 +65,7 @@ function setCondition(isReset: boolean, message: string): Decision {
 }
 
 function whatIsWrong(context: Context, reading: AuthenticationReading): string | undefined {
-  if (!reading.present) return 'extension-apiserver-authentication is not there';
+  if (!reading.present) return 'extension-apiserver-authentication does not exist';
   for (const target of context.targets) {
     const expected = context.material[target.name]?.new.fingerprint;
     if (target.published === undefined || expected === undefined) continue;
@@ -78,7 +78,7 @@ function whatIsWrong(context: Context, reading: AuthenticationReading): string |
     );
     if (found.includes(expected) && found.every((each) => allowed.has(each))) continue;
     const others = [...allowed].filter((each) => each !== expected);
-    const wanted = others.length === 0 ? `${short(expected)} alone` : [expected, ...others].map(short).join(', ');
+    const wanted = others.length === 0 ? `only ${short(expected)}` : [expected, ...others].map(short).join(', ');
     return `${FILES[target.published]} of extension-apiserver-authentication holds ${found.map(short).join(', ') || 'nothing'}; expected ${wanted}`;
   }
   return undefined;

@@ -9,7 +9,7 @@ import { enter, proved, type Stage, settled } from './stage.ts';
 
 /** The operator takes the new talosconfig and kubeconfig before the old ones stop working. */
 export const awaitingCredentials: Stage = {
-  summary: 'the operator takes the new talosconfig and kubeconfig',
+  summary: 'you switch to the new talosconfig and kubeconfig',
   // The proofs of Accepting are asked again: a machine may have joined while people were away.
   steps: [alongside, repaired, acknowledged, pass, roll, proved, settled, enter(() => 'Issuing')],
 };
@@ -28,8 +28,7 @@ function acknowledged(context: Context): Decision | undefined {
   if (expected !== '' && given === expected) return undefined;
   return waitFor({
     reason: 'AwaitingCredentials',
-    message:
-      'the new talosconfig and kubeconfig are ready; waiting for the acknowledgement that somebody has taken them',
+    message: 'the new talosconfig and kubeconfig are ready; waiting for you to acknowledge them',
     // The operation says it, no machine does.
     machines: [],
   });

@@ -5,6 +5,6 @@ import { enter, proved, type Stage, settled } from './stage.ts';
 
 /** No machine trusts the old certificate authorities any more. */
 export const dropping: Stage = {
-  summary: 'no machine trusts the old CA any more',
+  summary: 'every node stops trusting the old CA',
   steps: [alongside, pass, roll, proved, settled, enter(() => 'Finalizing')],
 };

@@ -27,7 +27,7 @@ describe('Finalizing', () => {
     expect(decide(finalizing({ refusals: undefined }))).toEqual({
       kind: 'wait',
       reason: 'ProvingRefusal',
-      message: 'trying the old credentials everywhere',
+      message: 'verifying that the old credentials are rejected',
       recheckAfterMs: 1500,
     });
   });
@@ -79,7 +79,7 @@ describe('Finalizing', () => {
       effect: { kind: 'enter-stage', stage: 'Done' },
       reason: 'Completed',
       message:
-        'talos, etcd: nothing is left on the old certificate authorities; not tried, because it could not be reached: etcd client certificate at 10.0.0.2:2379: connect ETIMEDOUT',
+        'talos, etcd: nothing is left on the old certificate authorities; not verified, because unreachable: etcd client certificate at 10.0.0.2:2379: connect ETIMEDOUT',
     });
   });
 
@@ -94,7 +94,7 @@ describe('Finalizing', () => {
     expect(decide(finalizing(options))).toMatchObject({
       effect: { kind: 'enter-stage', stage: 'Done' },
       message:
-        'talos, etcd: nothing is left on the old certificate authorities; not tried, because it could not be reached: talos client certificate at 10.0.0.1:50000: connect ETIMEDOUT; etcd client certificate at 10.0.0.2:2379: connect ETIMEDOUT',
+        'talos, etcd: nothing is left on the old certificate authorities; not verified, because unreachable: talos client certificate at 10.0.0.1:50000: connect ETIMEDOUT; etcd client certificate at 10.0.0.2:2379: connect ETIMEDOUT',
     });
   });
 
@@ -122,7 +122,7 @@ describe('Finalizing', () => {
       kind: 'act',
       effect: { kind: 'uncordon', machine: 'cp2' },
       reason: 'RollingControlPlanes',
-      message: 'cp2 is still cordoned by this rotation; letting pods back',
+      message: 'cp2 is still cordoned by this rotation; uncordoning it',
     });
   });
 

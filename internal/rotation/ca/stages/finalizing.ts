@@ -10,7 +10,7 @@ import { proved, type Stage, settled } from './stage.ts';
 
 /** The bundle is replaced in one step, leftovers are removed, and every old credential is proved refused. */
 export const finalizing: Stage = {
-  summary: 'replace secrets.yaml; reset what Kubernetes still publishes; prove that old credentials are refused',
+  summary: 'update the bundle, remove the old CAs from Kubernetes and verify that old credentials are rejected',
   steps: [replaceBundle, pass, roll, proved, settled, oldCredentialsRefused, uncordonLeftovers, complete],
 };
 
@@ -28,7 +28,7 @@ function oldCredentialsRefused(context: Context): Decision | undefined {
   const { refusals } = context.observation;
   // Nothing tried is nothing refused.
   if (refusals === undefined || refusals.length === 0)
-    return waitFor({ reason: 'ProvingRefusal', message: 'trying the old credentials everywhere' });
+    return waitFor({ reason: 'ProvingRefusal', message: 'verifying that the old credentials are rejected' });
   const accepted = refusals.find((proof) => proof.outcome === 'accepted');
   if (accepted !== undefined) {
     return blockedBy({
@@ -58,7 +58,7 @@ function uncordonLeftovers(context: Context): Decision | undefined {
     kind: 'act',
     effect: { kind: 'uncordon', machine: left.name },
     reason: 'RollingControlPlanes',
-    message: `${left.name} is still cordoned by this rotation; letting pods back`,
+    message: `${left.name} is still cordoned by this rotation; uncordoning it`,
   };
 }
 
@@ -71,7 +71,7 @@ function complete(context: Context): Decision {
     effect: { kind: 'enter-stage', stage: 'Done' },
     reason: 'Completed',
     message: `${names}: ${outcomeOf(context)}${
-      left.length === 0 ? '' : `; not tried, because it could not be reached: ${left.join('; ')}`
+      left.length === 0 ? '' : `; not verified, because unreachable: ${left.join('; ')}`
     }${indirectChecks(context.observation.refusals)}`,
   };
 }

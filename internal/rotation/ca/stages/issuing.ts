@@ -5,6 +5,6 @@ import { enter, proved, type Stage, settled } from './stage.ts';
 
 /** The new certificate authorities issue; the old ones are still trusted. */
 export const issuing: Stage = {
-  summary: 'the new CA issues; the old one is still trusted',
+  summary: 'the new CA issues certificates; the old one is still trusted',
   steps: [alongside, pass, rollUnlessServed, proved, settled, enter(() => 'Dropping')],
 };

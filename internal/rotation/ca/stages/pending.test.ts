@@ -9,7 +9,7 @@ describe('Pending', () => {
       kind: 'act',
       effect: { kind: 'write-record', targets: ['talos', 'etcd'] },
       reason: 'RecordWritten',
-      message: 'storing new certificate authorities for talos, etcd',
+      message: 'storing new CAs for talos, etcd',
     });
   });
 
@@ -20,7 +20,7 @@ describe('Pending', () => {
       kind: 'act',
       effect: { kind: 'enter-stage', stage: 'Accepting' },
       reason: 'StageProved',
-      message: 'Pending is proved on every machine; entering Accepting',
+      message: 'Pending is verified on every node; entering Accepting',
     });
   });
 
@@ -77,7 +77,7 @@ describe('Pending', () => {
       kind: 'wait',
       reason: 'NotQuiescent',
       message:
-        'going on with the record of operation uid-of-before, which is gone; waiting until nothing of it can still land',
+        'resuming from the record of operation uid-of-before; waiting until its last requests can no longer take effect',
       recheckAfterMs: 1000,
     });
     expect(young(90)).toMatchObject({ kind: 'act' });
@@ -147,7 +147,7 @@ describe('Pending', () => {
       'another operation',
       { store: { otherOperations: ['upgrade-1'] } },
       'ForeignOperation',
-      'upgrade-1 is under way on this cluster; expected none beside this one',
+      'upgrade-1 is already in progress on this cluster',
     ],
   ];
 

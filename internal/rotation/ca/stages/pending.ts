@@ -8,7 +8,7 @@ import { enter, type Stage } from './stage.ts';
 
 /** Checks everything that can be checked, then freezes the targets in the record before any machine is told. */
 export const pending: Stage = {
-  summary: 'check the cluster; make the new certificate authorities and store them',
+  summary: 'check the cluster, then generate and store the new CAs',
   steps: [preflight, record, checked, adopted, enter(reached)],
 };
 
@@ -26,7 +26,7 @@ function record(context: Context): Decision | undefined {
     kind: 'act',
     effect: { kind: 'write-record', targets },
     reason: 'RecordWritten',
-    message: `storing new certificate authorities for ${targets.join(', ')}`,
+    message: `storing new CAs for ${targets.join(', ')}`,
   };
 }
 
@@ -54,7 +54,7 @@ function adopted(context: Context): Decision | undefined {
   if (blocker !== undefined) return hold(context, blocker);
   const left = ADOPTION_MS - waitedSince(context, operation.metadata.creationTimestamp);
   if (left <= 0) return undefined;
-  const message = `going on with the record of operation ${store.adoptedFrom}, which is gone; waiting until nothing of it can still land`;
+  const message = `resuming from the record of operation ${store.adoptedFrom}; waiting until its last requests can no longer take effect`;
   return waitOut({ reason: 'NotQuiescent', message }, left);
 }
 

@@ -118,8 +118,7 @@ describe('the hand-off', () => {
     expect(decide(anObservation({ stage: 'AwaitingCredentials', ...handoff('') }))).toEqual({
       kind: 'wait',
       reason: 'AwaitingCredentials',
-      message:
-        'the new talosconfig and kubeconfig are ready; waiting for the acknowledgement that somebody has taken them',
+      message: 'the new talosconfig and kubeconfig are ready; waiting for you to acknowledge them',
       recheckAfterMs: 1500,
       watch: [],
     });
@@ -299,7 +298,7 @@ describe('before the old Kubernetes CA is dropped', () => {
       kind: 'blocked',
       reason: 'RestartingWorkloads',
       message:
-        'pods that started with the old root CA cannot be restarted: default/Deployment/app (its rollouts are paused), default/DaemonSet/cni (it replaces a pod only when somebody deletes it); expected their owners to replace these pods',
+        'pods that started with the old root CA cannot be restarted: default/Deployment/app (its rollouts are paused), default/DaemonSet/cni (it replaces a pod only when somebody deletes it); replace these pods yourself',
       recheckAfterMs: 30_000,
     });
   });
@@ -326,7 +325,7 @@ describe('before the old Kubernetes CA is dropped', () => {
       kind: 'blocked',
       reason: 'RestartingWorkloads',
       message:
-        'pods that started with the old root CA cannot be restarted: default/Deployment/web (its restart has not ended after 20 minutes: 1 of 3 pods are new), default/StatefulSet/db (its restart has not ended after 20 minutes: 0 of 1 new pods are available); expected their owners to replace these pods',
+        'pods that started with the old root CA cannot be restarted: default/Deployment/web (its rollout has not finished after 20 minutes: 1 of 3 pods are new), default/StatefulSet/db (its rollout has not finished after 20 minutes: 0 of 1 new pods are available); replace these pods yourself',
       recheckAfterMs: 30_000,
     });
     // One that was under way before has twenty minutes from the new root CA on.
@@ -368,14 +367,14 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
       effect: { kind: 'reset-authentication', uid: 'uid-authentication' },
       reason: 'ResettingAuthentication',
       message:
-        'requestheader-client-ca-file of extension-apiserver-authentication holds d01dd01dd01d, dfdfdfdfdfdf; expected dfdfdfdfdfdf alone; deleting it, so that the API servers write it anew',
+        'requestheader-client-ca-file of extension-apiserver-authentication holds d01dd01dd01d, dfdfdfdfdfdf; expected only dfdfdfdfdfdf; deleting it so that the API servers recreate it',
     });
   });
 
   it('does not take a missing one for a right one', () => {
     const expected = {
       reason: 'ResettingAuthentication',
-      message: 'extension-apiserver-authentication is not there',
+      message: 'extension-apiserver-authentication does not exist',
     };
     const missing = reading({ present: false });
 
@@ -388,7 +387,7 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
   });
 
   it('writes down since when it is right', () => {
-    const message = 'extension-apiserver-authentication holds the new CAs alone';
+    const message = 'extension-apiserver-authentication holds only the new CAs';
 
     expect(decide(finalizing(right))).toEqual({
       kind: 'act',
@@ -403,7 +402,7 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
     expect(decide(finalizing(right, { conditions: [aCondition('AuthenticationReset', 'True', 100)] }))).toEqual({
       kind: 'wait',
       reason: 'ResettingAuthentication',
-      message: 'extension-apiserver-authentication holds the new CAs alone; watching it for 20 s more',
+      message: 'extension-apiserver-authentication holds only the new CAs; watching it for 20 s more',
       recheckAfterMs: 5000,
     });
     expect(decide(finalizing(right, { conditions: [aCondition('AuthenticationReset', 'True', 120)] }))).toMatchObject({
@@ -426,7 +425,7 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
     expect(decide(finalizing(holding([OLD[AGGREGATOR], NEW[AGGREGATOR]]), { except }))).toMatchObject({
       kind: 'blocked',
       reason: 'ProvingMachine',
-      message: 'cp3: the aggregation layer accepts d01dd01dd01d, dfdfdfdfdfdf; expected dfdfdfdfdfdf alone',
+      message: 'cp3: the aggregation layer accepts d01dd01dd01d, dfdfdfdfdfdf; expected only dfdfdfdfdfdf',
     });
   });
 
@@ -445,7 +444,7 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
     const pki = { aggregatorAccepted: [NEW[AGGREGATOR], owners] };
 
     expect(decide(finalizing(holding([OLD[AGGREGATOR], NEW[AGGREGATOR], owners]), { pki })).message).toBe(
-      'requestheader-client-ca-file of extension-apiserver-authentication holds d01dd01dd01d, dfdfdfdfdfdf, eeeeeeeeeeee; expected dfdfdfdfdfdf, eeeeeeeeeeee; deleting it, so that the API servers write it anew',
+      'requestheader-client-ca-file of extension-apiserver-authentication holds d01dd01dd01d, dfdfdfdfdfdf, eeeeeeeeeeee; expected dfdfdfdfdfdf, eeeeeeeeeeee; deleting it so that the API servers recreate it',
     );
   });
 
@@ -453,7 +452,7 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
     expect(decide(finalizing(holding([])))).toMatchObject({
       effect: { kind: 'reset-authentication' },
       message:
-        'requestheader-client-ca-file of extension-apiserver-authentication holds nothing; expected dfdfdfdfdfdf alone; deleting it, so that the API servers write it anew',
+        'requestheader-client-ca-file of extension-apiserver-authentication holds nothing; expected only dfdfdfdfdfdf; deleting it so that the API servers recreate it',
     });
   });
 
@@ -477,7 +476,7 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
     expect(decide(finalizing(client, { targets: ['kubernetes'] }))).toMatchObject({
       effect: { kind: 'reset-authentication', uid: 'uid-authentication' },
       message:
-        'client-ca-file of extension-apiserver-authentication holds b01db01db01d, bfbfbfbfbfbf; expected bfbfbfbfbfbf alone; deleting it, so that the API servers write it anew',
+        'client-ca-file of extension-apiserver-authentication holds b01db01db01d, bfbfbfbfbfbf; expected only bfbfbfbfbfbf; deleting it so that the API servers recreate it',
     });
   });
 

@@ -36,7 +36,7 @@ export function enter(next: (context: Context) => CaStage): Step {
       kind: 'act',
       effect: { kind: 'enter-stage', stage },
       reason: 'StageProved',
-      message: `${context.stage} is proved on every machine; entering ${stage}`,
+      message: `${context.stage} is verified on every node; entering ${stage}`,
     };
   };
 }

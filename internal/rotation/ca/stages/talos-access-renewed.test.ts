@@ -38,7 +38,7 @@ describe('before the old Talos CA is dropped', () => {
       kind: 'wait',
       reason: 'RenewingTalosAccess',
       message:
-        'Secrets with a certificate of the old Talos CA: default/backup (used by a, b, c and 1 more); expected ones of the new CA',
+        'Secrets with a certificate of the old Talos CA: default/backup (used by a, b, c and 1 more); waiting for Talos to renew them',
       recheckAfterMs: 1_500,
     });
   });
@@ -51,7 +51,7 @@ describe('before the old Talos CA is dropped', () => {
 
     assert.equal(
       message,
-      'Secrets with a certificate of the old Talos CA: default/backup (used by a, b, c), ops/exporter (used by d); expected ones of the new CA',
+      'Secrets with a certificate of the old Talos CA: default/backup (used by a, b, c), ops/exporter (used by d); waiting for Talos to renew them',
     );
   });
 
@@ -80,7 +80,7 @@ describe('before the old Talos CA is dropped', () => {
     assert.deepEqual(decision, {
       kind: 'blocked',
       reason: 'RenewingTalosAccess',
-      message: 'Secrets with a certificate of the old Talos CA: default/backup; expected ones of the new CA',
+      message: 'Secrets with a certificate of the old Talos CA: default/backup; waiting for Talos to renew them',
       recheckAfterMs: 30_000,
     });
   });

@@ -27,6 +27,6 @@ export function talosAccessRenewed(context: Context): Decision | undefined {
   );
   return hold(context, {
     reason: 'RenewingTalosAccess',
-    message: `Secrets with a certificate of the old Talos CA: ${names.join(', ')}; expected ones of the new CA`,
+    message: `Secrets with a certificate of the old Talos CA: ${names.join(', ')}; waiting for Talos to renew them`,
   });
 }

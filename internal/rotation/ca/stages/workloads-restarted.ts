@@ -77,7 +77,7 @@ function heldWhenOverdue(context: Context, { restart, ...workload }: StaleWorklo
   if (Math.min(asked, elapsedSince(context, publishedAt)) < rolloutDeadlineMs) return { ...workload, restart };
   return {
     ...workload,
-    heldBy: `its restart has not ended after ${rolloutDeadlineMs / 60_000} minutes: ${restart.message}`,
+    heldBy: `its rollout has not finished after ${rolloutDeadlineMs / 60_000} minutes: ${restart.message}`,
   };
 }
 
@@ -89,6 +89,6 @@ function held(stale: readonly StaleWorkload[]): Blocker {
   );
   return {
     reason: 'RestartingWorkloads',
-    message: `pods that started with the old root CA cannot be restarted: ${names}; expected their owners to replace these pods`,
+    message: `pods that started with the old root CA cannot be restarted: ${names}; replace these pods yourself`,
   };
 }

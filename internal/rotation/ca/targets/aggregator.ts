@@ -22,9 +22,7 @@ export const aggregator: TargetDescriptor = {
   shown: (pki) => [pki.aggregatorIssuing],
   issuing: (pki) => pki.aggregatorIssuing,
   published: 'requestheader',
-  warnings: [
-    'Extension API servers that read extension-apiserver-authentication once, at their start, must be restarted by their owners.',
-  ],
+  warnings: ['Restart any extension API server that reads extension-apiserver-authentication only at startup.'],
   needs: {
     Accepting: ['authentication'],
     AwaitingCredentials: ['authentication'],

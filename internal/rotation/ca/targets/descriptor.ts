@@ -77,7 +77,7 @@ export function proveAccepted(what: string, accepted: readonly Fingerprint[], in
   if (missing.length === 0 && !left) return undefined;
   const found = accepted.map(short).join(', ') || 'nothing';
   const expected = wanted.map((certificate) => short(certificate.fingerprint)).join(' and ');
-  return `${what} accepts ${found}; expected ${expected}${left ? ' alone' : ''}`;
+  return `${what} accepts ${found}; expected ${left ? 'only ' : ''}${expected}`;
 }
 
 /** Compares what issues with a stage: the old CA in Accepting, the new one from Issuing on. */

@@ -80,7 +80,7 @@ describe('a target', () => {
 
   it('kubernetes says which credentials end', () => {
     expect(TARGETS.kubernetes.warnings).toContain(
-      'Every kubeconfig with a certificate of the old CA stops working in Dropping; the new one is handed over before.',
+      'Every kubeconfig signed by the old CA stops working in Dropping. Ichor issues a new one first.',
     );
   });
 

@@ -31,9 +31,7 @@ export const kubernetes: TargetDescriptor = {
   shown: (pki) => [pki.kubernetesIssuing],
   issuing: (pki) => pki.kubernetesIssuing,
   published: 'client',
-  warnings: [
-    'Every kubeconfig with a certificate of the old CA stops working in Dropping; the new one is handed over before.',
-  ],
+  warnings: ['Every kubeconfig signed by the old CA stops working in Dropping. Ichor issues a new one first.'],
   needs: {
     Pending: ['rootCaBundle'],
     Accepting: ['rootCaBundle', 'stalePods'],

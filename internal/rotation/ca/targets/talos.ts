@@ -27,7 +27,7 @@ export const talos: TargetDescriptor = {
   shown: (pki) => [pki.talosIssuing, pki.apidIssuer],
   issuing: (pki) => pki.talosIssuing,
   warnings: [
-    'Every talosconfig with a certificate of the old CA stops working in Dropping; the new one is handed over before.',
+    'Every talosconfig signed by the old CA stops working in Dropping. Ichor issues a new one first.',
     'The Secrets of talos.dev ServiceAccounts hold one CA and change only in Issuing: programs in the cluster that use the Talos API may fail for a moment, and must read them again.',
   ],
   needs: { Issuing: ['talosAccess'] },
