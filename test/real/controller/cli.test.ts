@@ -6,8 +6,12 @@ import { TALOS_OPERATION } from '../../../api/v1alpha1/resources/index.ts';
 import { runCli } from '../../../internal/cli/run-cli.ts';
 import { createConnections } from '../../../internal/engine/index.ts';
 import { startLab } from '../../../internal/lab/index.ts';
+import { CLAIM, CLAIM_MS } from '../../../internal/operations/claim.ts';
+import { createClusterView } from '../../../internal/operations/cluster-view.ts';
+import { openEmbeddedStore } from '../../../internal/store/index.ts';
 import { objectsOf, openKubernetesStore, SECRET } from '../../../internal/store/kubernetes/index.ts';
 import { createSystemClock } from '../../../pkg/clock/index.ts';
+import { readLease, updateLease } from '../../../pkg/kube/index.ts';
 import { aCliEnvironment, type CliOptions } from '../../builders/cli.ts';
 import { builtIchor } from '../../support/built-ichor.ts';
 import { describeReal } from '../../support/real.ts';
@@ -53,6 +57,20 @@ async function aUser() {
     startController: () => startReplica(server.kubeconfig, ['--settle', '1s', '-n', namespace]),
     [Symbol.asyncDispose]: () => lab.close(),
   };
+}
+
+/** Skips the wait for the claim of a dead controller to expire. */
+async function expireClaim(home: string): Promise<void> {
+  const store = await openEmbeddedStore({ directory: join(home, 'recovered') });
+  using view = createClusterView({ store, connections: createConnections(), clock: createSystemClock() });
+  await eventually(async () =>
+    view.session.anyKube(await view.controlPlanes(), async (client) => {
+      const lease = await readLease(client, CLAIM);
+      if (lease === undefined) throw new Error('the controller left no claim');
+      const expired = Date.now() - CLAIM_MS;
+      await updateLease(client, lease, { ...lease, durationMs: CLAIM_MS, acquiredAt: expired, renewedAt: expired });
+    }),
+  );
 }
 
 describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () => {
@@ -136,8 +154,10 @@ describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () =
 
     await ichor('cluster register copy --secrets export.yaml --talosconfig nodes/talosconfig -n $NS --yes', 4);
     await ichor('cluster import --secrets export.yaml --talosconfig nodes/talosconfig --dir recovered');
-    // The plan is refused while the nodes restart or the controller's lock is still valid.
-    const { json } = await eventually(() => ichor('cluster rotate-ca --dir recovered --yes --follow --settle 1s'));
+    const finish = 'cluster rotate-ca --dir recovered --yes --follow --settle 1s';
+    await eventually(async () => expect((await ichor(`${finish} --dry-run`)).json.blocked).toBeNull());
+    await expireClaim(home);
+    const { json } = await ichor(finish);
 
     expect(json.certificates).toEqual(operation.status.caRotation.certificates);
     expect((await ichor('cluster status --dir recovered')).json.drift).toEqual([]);
