@@ -2,7 +2,10 @@ import { expect, it } from 'vitest';
 import { createManualClock } from '../../test/builders/manual-clock.ts';
 import { createQueue } from './queue.ts';
 
-function setUp(work: (name: string, sleep: (ms: number) => Promise<void>) => Promise<number | undefined>) {
+function setUp(
+  work: (name: string, sleep: (ms: number) => Promise<void>) => Promise<number | undefined>,
+  isBusy = false,
+) {
   const clock = createManualClock();
   const stop = new AbortController();
   const starts: string[] = [];
@@ -10,6 +13,7 @@ function setUp(work: (name: string, sleep: (ms: number) => Promise<void>) => Pro
     clock,
     signal: stop.signal,
     concurrency: 1,
+    measureLoad: () => () => isBusy,
     reconcile({ name }) {
       starts.push(`${name}@${clock.monotonic()}`);
       return work(name, (ms) => clock.sleep(ms));
@@ -35,6 +39,13 @@ it('passes the slot of a stuck reconcile on', async () => {
   await add('stuck', 'b', 'c');
   await clock.advance(60_000);
   expect(starts).toEqual(['stuck@0', 'b@2000', 'c@2100']);
+});
+
+it('keeps the slot while the process is short of CPU', async () => {
+  const { add, clock, starts } = setUp((_, sleep) => sleep(9_000).then(() => undefined), true);
+  await add('a', 'b');
+  await clock.advance(60_000);
+  expect(starts).toEqual(['a@0', 'b@9000']);
 });
 
 it('backs off after failures, and starts nothing after shutdown', async () => {

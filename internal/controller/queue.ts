@@ -1,3 +1,4 @@
+import { performance } from 'node:perf_hooks';
 import type { Clock } from '../../pkg/clock/index.ts';
 import type { ObjectName } from '../store/kubernetes/index.ts';
 
@@ -14,6 +15,8 @@ export interface QueueOptions {
   readonly clock: Clock;
   readonly signal: AbortSignal;
   readonly concurrency: number;
+  /** Starts a measurement. Its result says whether the process has been short of CPU since. */
+  readonly measureLoad?: () => () => boolean;
   /** Returns the milliseconds until the next run, or nothing to wait for a change. A failure is retried with backoff. */
   reconcile(object: ObjectName): Promise<number | undefined>;
 }
@@ -32,8 +35,13 @@ export function pause(clock: Clock, ms: number, signal: AbortSignal): Promise<vo
   return clock.sleep(ms, signal).catch(() => undefined);
 }
 
+function measureEventLoop(): () => boolean {
+  const start = performance.eventLoopUtilization();
+  return () => performance.eventLoopUtilization(start).utilization > 0.5;
+}
+
 export function createQueue(options: QueueOptions): WorkQueue {
-  const { clock, signal } = options;
+  const { clock, signal, measureLoad = measureEventLoop } = options;
   const waiting = new Map<string, ObjectName>();
   const running = new Map<string, Promise<void>>();
   const addedAgain = new Set<string>();
@@ -60,11 +68,19 @@ export function createQueue(options: QueueOptions): WorkQueue {
         key,
         run(key, object).finally(() => finished.abort()),
       );
-      void pause(clock, SLOT_MS, finished.signal).then(() => {
-        free += 1;
-        dispatch();
-      });
+      void holdSlot(finished.signal);
     }
+  }
+
+  /** If reconciles are slow for lack of CPU, starting more would only make all of them time out. */
+  async function holdSlot(finished: AbortSignal): Promise<void> {
+    for (;;) {
+      const wasBusy = measureLoad();
+      await pause(clock, SLOT_MS, finished);
+      if (finished.aborted || !wasBusy()) break;
+    }
+    free += 1;
+    dispatch();
   }
 
   async function run(key: string, object: ObjectName): Promise<void> {

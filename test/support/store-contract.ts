@@ -72,6 +72,7 @@ export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>):
     expect(bundle.talos.certificate.fingerprint).toBe(record.targets.talos?.certificate.fingerprint);
     expect(previous && bundleFingerprint(previous)).toBe(expected);
     await holder.settlePrevious(choice);
+    expect((await other.readArchive?.())?.map(bundleFingerprint)).toEqual(choice === 'Archive' ? [expected] : []);
     expect((await other.readState()).previous).toBeUndefined();
     await holder.removeRecord();
     await holder.removeRecord();

@@ -1,12 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
-import { openBundle } from '../../../pkg/bundle/index.ts';
 import type { KubeClient } from '../../../pkg/kube/index.ts';
 import type { BundleCache, BundleFiles } from '../directory/bundle-files.ts';
 import { StoreError } from '../error.ts';
 import { checkStored, fileSecrets, type SecretObject } from './file-secrets.ts';
 import { memoryFiles } from './memory-files.ts';
 import { labelsFor, type ObjectName, objectsOf, retryOnConflict, SECRET } from './objects.ts';
+import { openPlainBundle } from './plain-bundle.ts';
 
 /** The bundle, the replaced bundle and the two records. */
 const KEY_MATERIAL = /^(secrets|rotation|keyrotation)\./;
@@ -66,7 +66,7 @@ export function bundleSecret(
         Object.entries(secret.data ?? {}).map(([key, value]) => [join(directory, key), Buffer.from(value, 'base64')]),
       );
       const files = memoryFiles(contents);
-      const result = await work({ files, directory, uniqueName, cache, credentials: {}, open: openBundle });
+      const result = await work({ files, directory, uniqueName, cache, credentials: {}, open: openPlainBundle });
       await commit(secret, directory, contents);
       return result;
     });

@@ -5,11 +5,12 @@ import {
   type TalosCluster,
   TalosClusterSpec,
 } from '../../../api/v1alpha1/resources/index.ts';
-import { exportFingerprint, openBundle, type SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { exportFingerprint, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import type { KubeClient } from '../../../pkg/kube/index.ts';
 import { StoreError } from '../error.ts';
 import type { SecretObject } from './file-secrets.ts';
 import { labelsFor, type ObjectName, objectsOf, SECRET } from './objects.ts';
+import { openPlainBundle } from './plain-bundle.ts';
 
 const BUNDLE_KEY = 'secrets.yaml';
 
@@ -73,14 +74,14 @@ async function ensureSecret(
 ): Promise<void> {
   const secrets = objectsOf<SecretObject>(client, SECRET, namespace);
   const path = `Secret ${namespace}/${secretName}`;
-  const given = await openBundle(bundle, { path: BUNDLE_KEY });
+  const given = await openPlainBundle(bundle, { path: BUNDLE_KEY });
   const present = await secrets.get(secretName);
   if (present === undefined) {
     const data = { [BUNDLE_KEY]: Buffer.from(bundle).toString('base64') };
     await secrets.create(secretName, { metadata: { labels: labelsFor(name, 'bundle') }, data });
     return;
   }
-  const stored = await openBundle(Buffer.from(present.data?.[BUNDLE_KEY] ?? '', 'base64'), { path });
+  const stored = await openPlainBundle(Buffer.from(present.data?.[BUNDLE_KEY] ?? '', 'base64'), { path });
   if (backupFingerprint(stored.bundle) !== backupFingerprint(given.bundle)) {
     throw new StoreError(
       'exists',

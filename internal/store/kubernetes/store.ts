@@ -29,6 +29,7 @@ import { documentStore } from './documents.ts';
 import { fileSecrets } from './file-secrets.ts';
 import { listForCluster, type ObjectName, objectsOf } from './objects.ts';
 import { operationStore } from './operations.ts';
+import { ageFilesOnly } from './plain-bundle.ts';
 import { type RetryPolicy, withRetry } from './retry.ts';
 
 export interface KubernetesStoreOptions extends ObjectName {
@@ -116,7 +117,7 @@ export function openKubernetesStore(
     },
 
     readArchive: async () =>
-      openArchive(fileSecrets(client, options, 'archive'), (await secret(readBundleFile)).bundle),
+      openArchive(ageFilesOnly(fileSecrets(client, options, 'archive')), (await secret(readBundleFile)).bundle),
     readBundle: () => secret(readBundleFile),
     async readState() {
       const state = await secret(readClusterState);

@@ -10,6 +10,7 @@ import {
   openKubernetesStore,
   parseOperation,
   registerCluster,
+  SECRET,
   withRetry,
 } from '../../../internal/store/kubernetes/index.ts';
 import { createRotationRecord } from '../../../pkg/bundle/index.ts';
@@ -67,6 +68,16 @@ describeReal("Ichor's API on a real API server", { tools: MANAGEMENT_TOOLS }, ()
     });
     const store = openKubernetesStore(server, { namespace: created.metadata.namespace, name: 'staging' });
     expect([await store.listOperations(), await store.deleteOperation('minimal')]).toEqual([[], undefined]);
+  });
+
+  it('refuses to decrypt a SOPS file in the bundle Secret', async () => {
+    const cluster = await newCluster();
+    await registerCluster(server.client, { ...cluster, bundle: await (await aBundleDocument()).write() });
+    const stringData = {
+      'secrets.yaml': 'sops:\n  mac: ENC[AES256_GCM,data:AA==,iv:AA==,tag:AA==,type:str]\n  version: 3.9.0\n',
+    };
+    await objectsOf(server.client, SECRET, cluster.namespace).patch('prod-bundle', { stringData });
+    await expect(openKubernetesStore(server, cluster).readState()).rejects.toThrow('Store it decrypted');
   });
 
   it('accepts the example', async () => {
