@@ -49,6 +49,9 @@ export async function openTab(browser: Browser, url: string): Promise<Tab> {
     if (new URL(request.url()).origin !== new URL(url).origin) problems.push(`request to ${request.url()}`);
   });
   await page.goto(url);
+  async function showPage(cause: unknown): Promise<never> {
+    throw new Error(`the page shows:\n${await page.locator('body').ariaSnapshot()}\n${problems.join('\n')}`, { cause });
+  }
   const press = (name: string): Promise<void> => page.getByRole('button', { name, exact: true }).click();
   return {
     page,
@@ -58,16 +61,9 @@ export async function openTab(browser: Browser, url: string): Promise<Tab> {
       await press(name);
       await page.getByRole('alertdialog').getByRole('button', { name }).click();
     },
-    see: (text) =>
-      page
-        .getByText(text)
-        .first()
-        .waitFor()
-        .catch(async (cause: unknown) => {
-          throw new Error(`the page does not show ${text}:\n${await page.textContent('body')}`, { cause });
-        }),
+    see: (text) => page.getByText(text).first().waitFor().catch(showPage),
     async download(name) {
-      const [download] = await Promise.all([page.waitForEvent('download'), press(name)]);
+      const [download] = await Promise.all([page.waitForEvent('download'), press(name)]).catch(showPage);
       return download.path();
     },
     async inspect(name) {

@@ -82,7 +82,7 @@ function Progress({ operation }: { operation: Operation }): ReactNode {
           )}
           <Replacements operation={operation} />
           {hasHandoff(operation.stages) && stage !== 'AwaitingCredentials' && state !== 'Abandoning' && (
-            <Credentials operation={operation} />
+            <Credentials key={stage} operation={operation} />
           )}
         </div>
         <History entries={operation.history} />
