@@ -7,4 +7,5 @@ export type {
   PolicyObservation,
   RunTarget,
 } from './model.ts';
+export { derivedRevision } from './pair.ts';
 export { runAnnotations } from './track.ts';

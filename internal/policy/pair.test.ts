@@ -154,6 +154,19 @@ describe('the Standby', () => {
     expect([world.step(), world.status()?.current?.revision]).toEqual([['create a'], 3]);
   });
 
+  it('finishes a run with a random key first, and then joins at revision 1', () => {
+    const world = side('Active');
+    world.edit({ etcdEncryption: {} });
+    world.step();
+    world.edit(spec('manual'));
+    world.cluster().side = { role: 'Standby', member: 'a-1' };
+    world.seeds = [aSeed(1)];
+
+    expect([world.step(), world.status()?.pair?.phase]).toEqual([[], 'Preparing']);
+    world.complete();
+    expect([world.step(), world.status()?.current?.revision]).toEqual([['create a'], 1]);
+  });
+
   it('can approve its prepared revision after a failover', () => {
     const world = loaded('Standby');
     world.cluster().side = { role: 'Active', member: 'a-1' };

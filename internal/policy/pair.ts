@@ -2,9 +2,12 @@ import {
   APPROVE_ANNOTATION,
   type PairReport,
   type PairStatus,
+  type PolicyClusterStatus,
   RUN_ANNOTATIONS,
 } from '../../api/v1alpha1/resources/index.ts';
 import { blocked, type ObservedSeed, type PolicyObservation, type Tracked, type Verdict, waiting } from './model.ts';
+
+const HAS_KEY: readonly string[] = ['Prepared', 'Activating', 'Active'];
 
 /** One side of an Active/Standby pair. */
 export interface Side {
@@ -25,16 +28,14 @@ export function sideOf(observation: PolicyObservation, tracked: Tracked): Side |
   const role = cluster.side?.role ?? 'Unknown';
   const peers = reports.filter(({ member }) => member !== cluster.side?.member);
   const next = status.current?.revision ?? nextRevision(observation, tracked, peers);
-  const seedAt = (revision: number): ObservedSeed | undefined =>
-    seeds.find(({ bundle }) => bundle.revision === revision);
-  const seed = seedAt(next);
+  const seed = seeds.find(({ bundle }) => bundle.revision === next);
   const blocker = roleBlocker(observation, tracked, peers) ?? mismatch(observation, seed);
   const side = { next, seed, blocker, peers };
   if (seed === undefined && status.current?.revision === undefined) {
-    const checkValue = seedAt(status.revision)?.bundle.checkValue;
+    const { checkValue } = status;
     return {
       ...side,
-      status: { role, revision: status.revision, checkValue, phase: checkValue ? 'Active' : undefined },
+      status: { role, revision: derivedRevision(status), checkValue, phase: checkValue ? 'Active' : undefined },
     };
   }
   const phase = phaseOf(tracked, seed);
@@ -42,11 +43,16 @@ export function sideOf(observation: PolicyObservation, tracked: Tracked): Side |
   return { ...side, status: { role, revision: next, phase, checkValue: seed?.checkValue, standby } };
 }
 
+/** Revisions with random keys do not count: each side numbered those on its own. */
+export function derivedRevision({ revision, checkValue }: PolicyClusterStatus): number {
+  return checkValue === undefined ? 0 : revision;
+}
+
 /** A side that is behind catches up to the other's active revision: the objects were rewritten under that one. */
 function nextRevision({ seeds }: PolicyObservation, { status }: Tracked, peers: readonly PairReport[]): number {
   // A revision is issued only after the previous one has completed.
   const completed = (seeds.at(-1)?.bundle.revision ?? 0) - 1;
-  const least = Math.max(status.revision + 1, completed, ...peers.map(({ activeRevision }) => activeRevision));
+  const least = Math.max(derivedRevision(status) + 1, completed, ...peers.map(({ activeRevision }) => activeRevision));
   return seeds.find(({ bundle }) => bundle.revision >= least)?.bundle.revision ?? least;
 }
 
@@ -79,6 +85,8 @@ function mismatch({ policy }: PolicyObservation, seed: ObservedSeed | undefined)
 function phaseOf({ operation, status, cluster }: Tracked, seed: ObservedSeed | undefined): PairStatus['phase'] {
   if (seed !== undefined && seed.checkValue !== seed.bundle.checkValue) return 'Failed';
   if (operation === undefined || status.current?.revision === undefined) return 'Preparing';
+  // A run from before the policy became deterministic has a random key.
+  if (status.current.checkValue === undefined) return 'Preparing';
   if (!operation.spec.keyRotation?.awaitApproval) return 'Activating';
   const { generation, annotations, deletionTimestamp } = operation.metadata;
   // After the target is swapped, the status describes the previous key until the engine has seen the change.
@@ -95,7 +103,7 @@ function standbyOf(peers: readonly PairReport[], seed: ObservedSeed | undefined)
   if (peers.length === 0) return 'Unknown';
   const current = peers.filter(({ revision }) => revision === seed?.bundle.revision);
   if (current.some(({ checkValue }) => checkValue && checkValue !== seed?.bundle.checkValue)) return 'Mismatch';
-  const prepared = current.filter(({ phase }) => phase === 'Prepared' || phase === 'Activating' || phase === 'Active');
+  const prepared = current.filter(({ phase, checkValue }) => checkValue && phase && HAS_KEY.includes(phase));
   return prepared.length === peers.length ? 'Prepared' : 'NotPrepared';
 }
 

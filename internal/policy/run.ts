@@ -110,6 +110,7 @@ function pairAction(
 ): PolicyAction | undefined {
   const { operation } = tracked;
   const cluster = tracked.cluster.name;
+  if (operation !== undefined && base.run.checkValue === undefined) return undefined;
   if (side.blocker !== undefined || side.status.phase === 'Activating') return undefined;
   if (side.seed === undefined) {
     const isTaken = side.peers.some(({ activeRevision }) => activeRevision >= side.next);

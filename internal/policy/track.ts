@@ -78,6 +78,7 @@ function follow(status: PolicyClusterStatus, operation: TalosOperation): PolicyC
     operation: name,
     revision: Number.parseInt(annotations[RUN_ANNOTATIONS.revision] ?? '', 10) || undefined,
     settings: annotations[RUN_ANNOTATIONS.settings],
+    checkValue: annotations[RUN_ANNOTATIONS.checkValue],
     state: operationAbandonable(operation).abandonable ? 'Created' : 'Committed',
   };
   const next = { ...status, ...deployment(status, run, operation), runs: runNumber(operation), current: run };
@@ -104,7 +105,7 @@ function deployment(
 }
 
 function complete(status: PolicyClusterStatus, run: PolicyRun, completedAt: string): PolicyClusterStatus {
-  const { kind, operation, startedAt, revision, settings } = run;
+  const { kind, operation, startedAt, revision, settings, checkValue } = run;
   return {
     ...status,
     current: undefined,
@@ -113,6 +114,7 @@ function complete(status: PolicyClusterStatus, run: PolicyRun, completedAt: stri
     ...(revision !== undefined && {
       revision,
       settings,
+      checkValue,
       nodes: status.nodes?.map(({ name }) => ({ name, state: 'Success', revision })),
       migration: { state: 'Success', revision, resources: status.migration?.resources ?? [], completedAt },
     }),

@@ -35,6 +35,7 @@ const PolicyRun = z.object({
   startedAt,
   revision: z.int().optional().describe('The revision of the encryption key that it rolls out.'),
   settings: z.string().optional().describe('Digest of the encryption settings that it rolls out.'),
+  checkValue: z.string().optional().describe('The key check value, if its key is derived.'),
   state: z.enum(['Claimed', 'Created', 'Committed']).describe('`Committed` is past the point of no return.'),
   approveAt: Time.optional().describe('When timed approval is due.'),
 });
@@ -60,6 +61,7 @@ const PolicyClusterStatus = z.object({
   adoptedAt: Time.describe('When the policy first selected it. The first interval counts from here.'),
   revision: z.int().describe('Revision of the encryption key. The adopted key is 0.'),
   settings: z.string().optional().describe('Digest of the encryption settings in effect.'),
+  checkValue: z.string().optional().describe('The key check value, if the current key is derived.'),
   runs: z.int().describe('How many operations the policy has started.'),
   current: PolicyRun.optional().describe('The run in progress.'),
   lastRuns: z

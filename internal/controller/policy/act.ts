@@ -10,7 +10,7 @@ import {
   TALOS_OPERATION,
 } from '../../../api/v1alpha1/resources/index.ts';
 import { createSeedBundle, writeReport } from '../../operations/policy/pair-objects.ts';
-import { type PolicyAction, type RunTarget, runAnnotations } from '../../policy/index.ts';
+import { derivedRevision, type PolicyAction, type RunTarget, runAnnotations } from '../../policy/index.ts';
 import type { DocumentStore } from '../../store/index.ts';
 import { objectsOf, openKubernetesStore } from '../../store/kubernetes/index.ts';
 import { writeTyped } from '../../store/typed-document.ts';
@@ -135,7 +135,7 @@ export async function publishReport(
   const { revision, phase, checkValue } = status.pair;
   const facts = {
     ...side,
-    activeRevision: status.revision,
+    activeRevision: derivedRevision(status),
     revision,
     ...(phase && { phase }),
     ...(checkValue && { checkValue }),
