@@ -15,6 +15,7 @@ import {
 } from '../../../internal/store/kubernetes/index.ts';
 import { type ManagementCluster, startManagementCluster } from '../../real/controller/management.ts';
 import { type Replica, startReplica } from '../../real/controller/replica.ts';
+import { usageOf } from '../process-usage.ts';
 import type { ServedLab } from './labs.ts';
 
 const LABS_PER_PROCESS = 200;
@@ -46,12 +47,6 @@ async function addClusters(
       await registerCluster(server.client, { namespace, name: `c${first + index}`, endpoints, bundle });
     }
   }
-}
-
-function usageOf({ child }: Replica): { cpuSeconds: number; peakMB: number } {
-  const stat = readFileSync(`/proc/${child.pid}/stat`, 'utf8').split(') ').at(-1)?.split(' ') ?? [];
-  const peakKiB = Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`, 'utf8'))?.[1]);
-  return { cpuSeconds: (Number(stat[11]) + Number(stat[12])) / 100, peakMB: Math.round((peakKiB * 1_024) / 1e6) };
 }
 
 async function secondsUntil(isReached: () => Promise<boolean>, intervalMs = 250): Promise<number> {

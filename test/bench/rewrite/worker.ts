@@ -1,0 +1,56 @@
+// One measured client, in its own process so that its memory and CPU time are its own.
+import { readFile } from 'node:fs/promises';
+import { createSystemClock } from '../../../pkg/clock/index.ts';
+import { objectsUnder, takeCensus } from '../../../pkg/etcd/index.ts';
+import {
+  createKubeClient,
+  fromKubeconfig,
+  type KubeObject,
+  listAll,
+  migrateSlice,
+  rewriteSlice,
+} from '../../../pkg/kube/index.ts';
+import { forEachIndex, snapshotOf, toTheEnd } from '../../real/data/encrypted-plane.ts';
+
+const [method = '', directory = '', etcdUrl = '', keyName = ''] = process.argv.slice(2);
+const client = createKubeClient(
+  await fromKubeconfig(await readFile(`${directory}/kubeconfig`, 'utf8'), { where: 'kubeconfig' }),
+);
+const options = { resources: ['secrets'], clock: createSystemClock(), budgetMs: 5_000 };
+const path = '/api/v1/namespaces/default/secrets';
+
+const METHODS: Readonly<Record<string, () => Promise<unknown>>> = {
+  ichor: () => toTheEnd((progress) => rewriteSlice(client, { ...options, progress })),
+  migration: () => toTheEnd((progress) => migrateSlice(client, { ...options, progress, id: keyName })),
+  async put() {
+    const { items } = await listAll<KubeObject>(client, { path, doing: 'list' });
+    await forEachIndex(items.length, (index) => {
+      const body = items[index];
+      return client.request({
+        method: 'PUT',
+        path: `${path}/${body?.metadata.name}`,
+        body,
+        contentType: 'application/json',
+        doing: 'put',
+      });
+    });
+  },
+  async census() {
+    const census = await takeCensus({ snapshot: () => snapshotOf({ directory, etcdUrl }) });
+    return objectsUnder(census, { provider: 'secretbox', keyName }).count;
+  },
+};
+
+const start = performance.now();
+const result = await METHODS[method]?.();
+const { maxRSS, userCPUTime, systemCPUTime } = process.resourceUsage();
+const seconds = (performance.now() - start) / 1_000;
+process.stdout.write(
+  JSON.stringify({
+    result,
+    seconds,
+    cpuSeconds: (userCPUTime + systemCPUTime) / 1e6,
+    megabytes: (maxRSS * 1_024) / 1e6,
+  }),
+);
+client.close();
