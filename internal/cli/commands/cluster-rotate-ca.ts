@@ -26,7 +26,7 @@ Workers are not rebooted.
 
 Run the command again to resume an interrupted rotation with the same new CAs.
 The rotation keeps its options unless you set them again.
-Take an etcd snapshot first (talosctl etcd snapshot).`,
+Take an etcd snapshot first (ichor etcd backup now).`,
   argument: { name: '[NAME]', summary: 'the TalosCluster, or the cluster name that the nodes must report' },
   options: [
     {

@@ -21,8 +21,8 @@ import { operationList } from './operation-list.ts';
 import { operationPause } from './operation-pause.ts';
 import { operationReport } from './operation-report.ts';
 import { operationRetireNode } from './operation-retire-node.ts';
-import { ui } from './ui.ts';
 import { POLICY_COMMANDS } from './policy.ts';
+import { ui } from './ui.ts';
 import { version } from './version.ts';
 
 /** The nouns that group commands. */

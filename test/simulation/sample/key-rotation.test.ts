@@ -12,7 +12,7 @@ import {
   storeConfiguration,
   storedObjects,
 } from '../../../internal/simulator/index.ts';
-import { readLayout, renderLayout } from '../../../pkg/machineconfig/index.ts';
+import { layoutPatch, readLayout, renderLayout } from '../../../pkg/machineconfig/index.ts';
 import { createEncryptionKey, signToken } from '../../../pkg/pki/index.ts';
 import { KEY_CHECKERS } from '../harness/checkers/keys.ts';
 import { type Checker, type Moment, type RunResult, run, type Scenario, singleFaults } from '../harness/index.ts';
@@ -171,6 +171,15 @@ describe('a key rotation', () => {
       },
     });
     expect(result.store.texts.get('retired-keys.yaml')).toContain('key3');
+  });
+
+  it('retires a key that only the store has, as after a restore', async () => {
+    const newer = createEncryptionKey('aesgcm', 'newer');
+    const patch = layoutPatch([{ resources: ['secrets'], ciphers: [newer] }]);
+    const result = await rotate(keyRotation('1+0', {}), {
+      before: ({ store }) => store.texts.set('encryption-patch.yaml', patch),
+    });
+    expect(result.store.texts.get('retired-keys.yaml')).toContain(newer.secret.expose());
   });
 
   it('swaps its target while it waits for approval, and ignores a later change', async () => {
