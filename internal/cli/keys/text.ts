@@ -29,8 +29,8 @@ export function keyPlanText({ value: plan, spec }: KeyRotationPlan): string {
   return textOf([
     head,
     `  Control planes  ${plan.controlPlanes.join(', ')}`,
-    encryption && `  Encryption      ${encryption.from} to ${encryption.to}, for ${encryption.resources.join(', ')}`,
-    encryption && `  Keys removed    ${encryption.removes.join(', ') || 'none'}`,
+    encryption && `  New write key   ${encryption.to} for ${encryption.resources.join(', ')}`,
+    encryption && `  Old keys        ${encryption.removes.length === 0 ? 'none is removed' : `${encryption.removes.join(', ')} (removed in Dropping)`}`,
     '',
     ...plan.stages.filter(({ name }) => name !== 'Pending').map(stageLine),
     '',
