@@ -13,7 +13,8 @@ describeReal('a controller that rotates the keys of its own 1+0 cluster', NEEDS,
     await using cluster = await selfHostingCluster({ controlPlanes: 1, workers: 0, name: 'own' });
     await using directory = await operatorDirectory(cluster);
     await installChart(cluster, { replicas: 1 });
-    const kubectl = async (line: string): Promise<string> => succeeded(line, await cluster.kubectl(['-n', NAMESPACE, ...line.split(' ')]));
+    const kubectl = async (line: string): Promise<string> =>
+      succeeded(line, await cluster.kubectl(['-n', NAMESPACE, ...line.split(' ')]));
     async function ichor(command: string, ...args: string[]): Promise<void> {
       const target = [cluster.name, '--kubeconfig', cluster.kubeconfigFile, '-n', NAMESPACE, '--yes'];
       const running = startIchor(['cluster', command, ...target, ...args], { home: directory.path });
@@ -27,8 +28,7 @@ describeReal('a controller that rotates the keys of its own 1+0 cluster', NEEDS,
     expect(await kubectl('get pods -o name')).not.toContain(pod);
     await kubectl('wait --for=condition=EtcdDataEncryptionUpToDate talosoperation --all');
     await kubectl('wait --for=condition=BundleBackupStale taloscluster --all');
-    const files = Object.keys(JSON.parse(await kubectl('get secret own-bundle -o jsonpath={.data}')));
-    expect(files).toContain('encryption-patch.yaml');
-    expect(files).not.toContain('keyrotation.yaml');
+    expect(await kubectl('get secrets -o name')).toContain('own.document.encryption-patch-yaml');
+    expect(await kubectl('describe secret own-bundle')).not.toContain('keyrotation.yaml');
   }, 1_500_000);
 });

@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import type { AuditEntry } from '../../internal/engine/index.ts';
 import {
@@ -13,7 +13,7 @@ import {
 } from '../../pkg/kube/index.ts';
 import { Secret } from '../../pkg/pki/index.ts';
 import { type OperatorDirectory, operatorDirectory } from '../e2e/cluster-directory.ts';
-import { readAudit, startIchor, untilAudit } from '../e2e/ichor-process.ts';
+import { type IchorProcess, readAudit, startIchor, untilAudit } from '../e2e/ichor-process.ts';
 import type { TalosCluster } from '../talos/cluster.ts';
 import { regenerateConfiguration } from '../talos/configuration.ts';
 import { BUSY_ATTEMPT_MS, kubeconfigCredentials, startTraffic } from '../talos/traffic.ts';
@@ -101,10 +101,17 @@ export function keyRotationSuite(cluster: () => TalosCluster): void {
 async function rotateWithKills(home: string): Promise<string> {
   // --settle bounds the wait for the tokens of pods that no rollout replaces.
   const args = ['cluster', 'rotate-key', '--all', '--yes', '--restart-workloads', '--settle', '1s', '--dir', home];
+  function start(): IchorProcess {
+    const ichor = startIchor(args, { home });
+    // A blocked rotation never exits, so its progress must be in the log before the test times out.
+    ichor.child.stderr?.on('data', (chunk: Buffer) => process.stderr.write(chunk));
+    onTestFinished(() => ichor.kill9());
+    return ichor;
+  }
   let output = '';
   for (const { stage, effect, phase } of KILLS) {
     const seen = readAudit(home).length;
-    const ichor = startIchor(args, { home });
+    const ichor = start();
     await untilAudit(
       home,
       ichor,
@@ -115,7 +122,7 @@ async function rotateWithKills(home: string): Promise<string> {
     expect(await ichor.ended, `${stage}: ${ichor.output()}`).toBe(137);
     output += ichor.output();
   }
-  const ichor = startIchor(args, { home });
+  const ichor = start();
   expect(await ichor.ended, ichor.output()).toBe(0);
   return output + ichor.output();
 }

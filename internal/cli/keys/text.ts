@@ -30,7 +30,8 @@ export function keyPlanText({ value: plan, spec }: KeyRotationPlan): string {
     head,
     `  Control planes  ${plan.controlPlanes.join(', ')}`,
     encryption && `  New write key   ${encryption.to} for ${encryption.resources.join(', ')}`,
-    encryption && `  Old keys        ${encryption.removes.length === 0 ? 'none is removed' : `${encryption.removes.join(', ')} (removed in Dropping)`}`,
+    encryption &&
+      `  Old keys        ${encryption.removes.length === 0 ? 'none is removed' : `${encryption.removes.join(', ')} (removed in Dropping)`}`,
     '',
     ...plan.stages.filter(({ name }) => name !== 'Pending').map(stageLine),
     '',
@@ -90,7 +91,7 @@ export function keySummaryText(status: KeyRotationStatus): string {
     'Next steps:',
     '  - Replace every copy of the bundle, and regenerate saved machine configs. An old config would restore the old keys.',
     status.needsPatch &&
-      '  - Add encryption-patch.yaml to every control plane config that you generate. It is in documents/, or in the bundle Secret.',
+      '  - Add encryption-patch.yaml to every control plane config that you generate. It is in documents/, or in the Secret CLUSTER.document.encryption-patch-yaml.',
     '  - Back up the new bundle with ichor cluster bundle-export.',
     status.activeKey &&
       '  - Run ichor etcd backup now. Older snapshots need the retired key, which the export includes.',
