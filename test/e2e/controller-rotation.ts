@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { rename } from 'node:fs/promises';
+import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parse } from 'yaml';
@@ -7,9 +7,11 @@ import type { OperationStatus } from '../../api/v1alpha1/index.ts';
 import { createKubeClient, fromKubeconfig } from '../../pkg/kube/index.ts';
 import { ROOT } from '../architecture/sources.ts';
 import { sayOnStderr as say } from '../support/clock-lines.ts';
+import { folderOf } from '../support/folder.ts';
 import { succeeded } from '../talos/clients.ts';
 import type { TalosCluster } from '../talos/cluster.ts';
 import { BUSY_ATTEMPT_MS, startTraffic, type TrafficReport } from '../talos/traffic.ts';
+import { waitFor } from '../talos/wait.ts';
 import { operatorDirectory } from './cluster-directory.ts';
 import { startIchor } from './ichor-process.ts';
 import { credentialsIn } from './kubeconfig-credentials.ts';
@@ -86,11 +88,15 @@ export async function rotateWithController(
   await ichor('credentials', '--credentials-dir', directory.path, '--acknowledge');
   await directory.handBack();
   await followUntil(cluster, 'Completed');
+  await waitFor('the operation to release its finalizer', 120_000, async () => {
+    const operation = JSON.parse(succeeded('read the operation', await cluster.kubectl(['get', '--raw', OPERATION])));
+    return !operation.metadata.finalizers?.length;
+  });
   const wallMs = performance.now() - started;
 
-  await ichor('bundle-export', '--to', join(directory.path, 'exported.yaml'));
-  await rename(join(directory.path, 'exported.yaml'), join(directory.path, 'secrets.yaml'));
-  await directory.handBack();
+  await using exported = await folderOf({});
+  await ichor('bundle-export', '--to', join(exported.path, 'bundle.yaml'));
+  await copyFile(join(exported.path, 'bundle.yaml'), cluster.secretsFile);
   return {
     traffic: await traffic.stop(),
     wallMs,
