@@ -499,6 +499,9 @@ spec:
                       settings:
                         description: Digest of the encryption settings in effect.
                         type: string
+                      checkValue:
+                        description: The key check value, if the current key is derived.
+                        type: string
                       runs:
                         description: How many operations the policy has started.
                         type: integer
@@ -530,6 +533,9 @@ spec:
                             type: integer
                           settings:
                             description: Digest of the encryption settings that it rolls out.
+                            type: string
+                          checkValue:
+                            description: The key check value, if its key is derived.
                             type: string
                           state:
                             description: "`Committed` is past the point of no return."
