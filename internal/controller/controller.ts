@@ -26,6 +26,9 @@ const RECONCILERS: readonly ((context: ControllerContext) => Reconciler)[] = [
 /** How soon to reconcile again after another writer came first. */
 const AFTER_CONFLICT_MS = 500;
 
+/** How long a shutdown waits for the current steps. After that it is a crash, which the next holder resumes from. */
+const SHUTDOWN_MS = 10_000;
+
 /** One running replica. Disposing of it lets the current steps finish and releases the Leases. */
 export interface Controller extends AsyncDisposable {
   readonly context: ControllerContext;
@@ -82,8 +85,14 @@ export function startController(options: ControllerOptions): Controller {
     context,
     isReady: () => isSynced && !signal.aborted,
     async [Symbol.asyncDispose]() {
+      if (signal.aborted) return;
       stopping.abort();
-      await Promise.all([...queues.values()].map((queue) => queue.drained()));
+      const drained = Promise.all([...queues.values()].map((queue) => queue.drained())).then(() => true);
+      const until = clock.monotonic() + SHUTDOWN_MS;
+      // Only work under a Lease is worth waiting for. A read of an unreachable node would delay the drain of our own.
+      do {
+        if (await Promise.race([drained, clock.sleep(500)])) return;
+      } while (context.leases.held() > 0 && clock.monotonic() < until);
     },
   };
 }

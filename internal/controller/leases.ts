@@ -97,9 +97,9 @@ export function createLeases(client: KubeClient, clock: Clock, identity: string)
       async [Symbol.asyncDispose]() {
         lost.abort();
         await keeping;
-        held -= 1;
         // Deletes only the version that we wrote. If that fails, the Lease expires.
         await deleteLease(client, lease, CALL).catch(() => undefined);
+        held -= 1;
       },
     };
   }

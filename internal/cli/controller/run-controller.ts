@@ -47,6 +47,8 @@ export async function runController({ options, environment }: Invocation): Promi
   log.info('shutting down');
   // The probes keep answering until the current steps have finished.
   await controller[Symbol.asyncDispose]();
+  // Calls to nodes that do not answer would keep the process alive until their deadlines.
+  setTimeout(() => process.exit(0), 500).unref();
   return 'ok';
 }
 
