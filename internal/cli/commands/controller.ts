@@ -36,7 +36,9 @@ export const controller: Command = {
     },
   ],
   async run(invocation) {
+    // Reading this installs the signal handlers. Until then, process 1 of a container ignores SIGTERM.
+    const { interrupted } = invocation.environment;
     const { runController } = await import('../controller/run-controller.ts');
-    return runController(invocation);
+    return interrupted.aborted ? 'ok' : runController(invocation);
   },
 };
