@@ -25,13 +25,13 @@ describe('the name of a cluster', () => {
     };
 
     assert.equal(await saidBy(() => checkLiveName(undefined, view)), undefined);
-    assert.equal(await saidBy(() => checkClusterName(undefined, [{ name: 'seed', by: 'its folder' }])), undefined);
+    assert.equal(await saidBy(() => checkClusterName(undefined, [{ name: 'seed', by: 'its directory' }])), undefined);
     assert.deepEqual(asked, []);
   });
 
   it('is one of those that it has', async () => {
     const names = [
-      { name: 'prod', by: 'its folder' },
+      { name: 'prod', by: 'its directory' },
       { name: 'blue', by: 'its talosconfig' },
     ];
 

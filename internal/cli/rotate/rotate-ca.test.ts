@@ -509,7 +509,7 @@ describe('a machine that comes back with the disk of an earlier stage, when the 
     const mended = await run(['cluster', 'status']);
     const free = await run([...ROTATE, '--dry-run']);
 
-    assert.ok(status.stdout.includes(`drift:\n  ${why}\n`), status.stdout);
+    assert.ok(status.stdout.includes(`drift:\n  cp1, talos: still accepts the retired CA ${old}`), status.stdout);
     assert.ok(next.stdout.includes(`a rotation would not start: ${why}`), next.stdout);
     assert.match(mended.stdout, /^no drift$/m);
     assert.doesNotMatch(free.stdout, /would not start/);

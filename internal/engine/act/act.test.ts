@@ -3,6 +3,7 @@ import { Secret } from '../../../pkg/pki/index.ts';
 import { TalosError } from '../../../pkg/talos/index.ts';
 import { aPod } from '../../../test/builders/kube-objects.ts';
 import { anOperation } from '../../../test/builders/rotation.ts';
+import { documentsIn } from '../../store/documents.ts';
 import { digestOf } from '../observe/standing.ts';
 import { firstSuccess } from '../reach/kube-clients.ts';
 import { act } from './act.ts';
@@ -98,7 +99,7 @@ describe('letting pods back when a rotation is abandoned', () => {
     const removed: string[] = [];
     const actor = anActor({ w1: 'ok' });
     const observation = { ...actor.observed.observation, machinesIncomplete };
-    const store = { removeRecord: async () => void removed.push('record') };
+    const store = { ...documentsIn(new Map()), removeRecord: async () => void removed.push('record') };
     const ports = { ...actor.ports, store };
     return { removed, actor: { ...actor, ports, observed: { ...actor.observed, observation } } as unknown as Actor };
   }

@@ -82,7 +82,7 @@ describe('ichor lab', () => {
     ]);
 
     assert.match(stdout, /^cluster lab in /);
-    assert.match(stdout, /\ncp1 {6}controlplane {2}1\.14\.1 {2}Ready {2}Before Before Before Before\n/);
+    assert.match(stdout, /\ncp1 {6}controlplane {2}1\.14\.1 {2}Ready {2}( +in sync){4}\n/);
   });
 
   it('gives a shell in which this ichor works on the lab, whatever it was started as', async () => {
@@ -207,7 +207,7 @@ describe('ichor lab', () => {
 
     assert.deepEqual(
       [run.code, run.stderr],
-      [6, `error: the age identity ${folder.path}/none cannot be read\nCheck --identity.\n`],
+      [6, `error: the age identity ${folder.path}/none does not exist\nCheck --identity.\n`],
     );
   });
 
