@@ -89,6 +89,9 @@ export async function startLab(options: LabOptions): Promise<Lab> {
   }
 }
 
+/** The most workers that a lab can have. */
+export const MAX_WORKERS = 20;
+
 /** Errors: {@link LabError} `usage` for what no lab can be. */
 export function checkLabOptions({
   controlPlanes,
@@ -97,8 +100,8 @@ export function checkLabOptions({
 }: Pick<LabOptions, 'controlPlanes' | 'workers' | 'bootSeconds'>): void {
   if (!Number.isInteger(controlPlanes) || controlPlanes < 1 || controlPlanes > 9)
     throw new LabError('usage', `a lab has 1 to 9 control planes, not ${controlPlanes}`);
-  if (!Number.isInteger(workers) || workers < 0 || workers > 20)
-    throw new LabError('usage', `a lab has 0 to 20 workers, not ${workers}`);
+  if (!Number.isInteger(workers) || workers < 0 || workers > MAX_WORKERS)
+    throw new LabError('usage', `a lab has 0 to ${MAX_WORKERS} workers, not ${workers}`);
   if (!(bootSeconds >= 0.5 && bootSeconds <= 120))
     throw new LabError('usage', `the boot time must be 0.5 to 120 seconds, not ${bootSeconds}`);
 }

@@ -7,7 +7,8 @@ import { readingFile } from './directory/text-file.ts';
 import type { DocumentStore } from './documents.ts';
 import { StoreError } from './error.ts';
 
-const NAME = 'config-apply.yaml';
+/** It holds no secret and is not encrypted: an abort must work for a user who cannot encrypt for every recipient. */
+export const REPAIR_DOCUMENT = 'config-apply.yaml';
 
 const Strings = z.array(z.string());
 
@@ -25,14 +26,14 @@ const Stored = z.object({
 
 /** The state of `ichor config apply`; empty if none is stored. */
 export async function readRepairRecord(store: DocumentStore): Promise<RepairRecord> {
-  const text = await store.readDocument(NAME);
+  const text = await store.readDocument(REPAIR_DOCUMENT);
   if (text === undefined) return { abandoned: [], rebootRequired: [], sent: {} };
-  const parsed = Stored.safeParse(readingFile(NAME, () => parseYaml(text)));
+  const parsed = Stored.safeParse(readingFile(REPAIR_DOCUMENT, () => parseYaml(text)));
   if (parsed.success) return parsed.data;
-  throw new StoreError('malformed', NAME, `is damaged: ${z.prettifyError(parsed.error)}`);
+  throw new StoreError('malformed', REPAIR_DOCUMENT, `is damaged: ${z.prettifyError(parsed.error)}`);
 }
 
 /** Stores it durably. */
 export function writeRepairRecord(store: DocumentStore, record: RepairRecord): Promise<void> {
-  return store.writeDocument(NAME, stringify(record));
+  return store.writeDocument(REPAIR_DOCUMENT, stringify(record));
 }

@@ -24,9 +24,13 @@ export function readAgeHeader(bytes: Uint8Array, path: string): AgeHeader | unde
   return { armored, stanzas: stanzas.filter((name) => !name.endsWith('-grease')) };
 }
 
-/** The binary file inside the text form. Strict: RFC 7468 with lines of 64 characters, as age itself demands. */
+/** The binary file inside the text form. Lines have 64 characters (RFC 7468); white space around them is ignored. */
 export function decodeArmor(bytes: Uint8Array, path: string): Uint8Array {
-  const lines = Buffer.from(bytes).toString('latin1').trim().split(/\r?\n/);
+  const lines = Buffer.from(bytes)
+    .toString('latin1')
+    .trim()
+    .split(/[\r\n]+/)
+    .map((line) => line.trim());
   const body = lines.slice(1, -1);
   const isWhole = lines[0] === ARMOR_BEGIN && lines.at(-1) === ARMOR_END && body.length > 0;
   const isBase64 = body.every(

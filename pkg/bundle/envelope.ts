@@ -206,7 +206,7 @@ async function sealFile(plain: Uint8Array, credentials: AgeCredentials, path: st
 }
 
 function identitiesOf(credentials: AgeCredentials): string[] {
-  const lines = credentials.identity?.expose().split(/\r?\n/) ?? [];
+  const lines = credentials.identity?.expose().split(/[\r\n]/) ?? [];
   return [...new Set(lines.map((line) => line.trim()).filter((line) => line !== '' && !line.startsWith('#')))];
 }
 

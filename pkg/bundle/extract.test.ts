@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { aBundleDocument, aNewCa, bundleFixture } from '../../test/builders/bundle.ts';
 import { aMachineConfig, someMaterial } from '../../test/builders/machine-config.ts';
 import { aTerraformState } from '../../test/builders/terraform.ts';
+import { Secret } from '../pki/index.ts';
 import { encodeText } from '../yaml/index.ts';
 import { type ExtractOptions, extractBundle } from './extract.ts';
 
@@ -26,6 +27,13 @@ describe('extractBundle', () => {
 
     expect((await extract(state, { trust })).text).toBe(prod);
     await expect(extract(state)).rejects.toThrow('holds 2 different bundles');
+  });
+
+  it.each([' \n', '\r'])('reads an armored age file and an identity whose lines end in %j', async (end) => {
+    const pasted = (name: string): string => bundleFixture(name).toString().replaceAll('\n', end);
+    const identity = Secret.of('age-identity', pasted('identity.txt'));
+
+    expect((await extract(pasted('secrets-identity-armored.age'), { identity })).kind).toBe('bundle');
   });
 
   it('reads a Cluster API Secret', async () => {
@@ -56,6 +64,7 @@ describe('extractBundle', () => {
   it.each([
     ['tofu state pull', '{"encrypted_data": "AAAA", "encryption_version": "v0"}'],
     ['without a talos_machine_secrets resource', '{"version": 4, "resources": []}'],
+    ['not valid JSON', '{"resources": [{"type": "talos_machine_secrets",}]}'],
     ['use the Secret CLUSTER-talos', 'kind: Secret\ndata: {tls.crt: AAAA}'],
     ['is a talm node file', '# talm: nodes=["cp1"]\nmachine: {type: controlplane}'],
     ['talm init --decrypt', 'certs:\n  os:\n    key: ENC[AGE,data:AAAA]'],

@@ -89,6 +89,9 @@ function whyUnusable(text: string, json: unknown): string | undefined {
   if (fieldAt(json, 'resources') !== undefined) {
     return 'is a Terraform state without a talos_machine_secrets resource. Check the workspace';
   }
+  if (json === undefined && text.includes('"talos_machine_secrets"')) {
+    return 'is a Terraform state that is not valid JSON. Use the unmodified output of terraform state pull';
+  }
   if (/^\s*# talm:/.test(text)) return 'is a talm node file. Use the secrets.yaml at the top of the talm project';
   return undefined;
 }

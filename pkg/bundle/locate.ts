@@ -76,7 +76,7 @@ function isTerraformBundle(map: YAMLMap): boolean {
 
 function describeStranger(root: YAMLMap): string {
   const expected = 'expected the output of talosctl gen secrets, or Terraform machine_secrets';
-  if (root.has('machine') || root.has('apiVersion')) {
+  if (root.has('machine') || root.get('apiVersion') === 'v1alpha1') {
     return `is a machine configuration; ${expected}. Use ichor cluster import to extract the bundle`;
   }
   if (root.has('contexts')) return `is a talosconfig; ${expected}`;

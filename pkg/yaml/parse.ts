@@ -18,7 +18,7 @@ export function parseDocuments(text: string, schema: YamlSchema = 'core'): Docum
   let first: YamlError | undefined;
   const refuse: Refuse = (problem, offset) => {
     // The composer catches errors and reports them again for each enclosing collection.
-    first ??= new YamlError(problem, lineAt(text, offset));
+    first ??= new YamlError(pasteProblem(text, offset) ?? problem, lineAt(text, offset));
     throw first;
   };
   const documents: Document.Parsed[] = [];
@@ -96,6 +96,13 @@ function createComposer(schema: YamlSchema, refuse: Refuse): Composer {
   };
   Reflect.set(composer, 'onError', onError);
   return composer;
+}
+
+/** Faults from copying text out of a web page or a chat, for which the parser's own reason is no help. */
+function pasteProblem(text: string, offset: number): string | undefined {
+  if (text.startsWith('```')) return 'starts with a Markdown code fence';
+  const isNear = text.slice(Math.max(0, offset - 80), offset + 80).includes(':\u00A0');
+  return isNear ? 'has a non-breaking space after a colon' : undefined;
 }
 
 function invalid(code: string): string {

@@ -1,11 +1,4 @@
-import {
-  BUNDLE_OPTIONS,
-  type Command,
-  OUTPUT_OPTION,
-  RECIPIENT_OPTION,
-  TAKE_OVER_OPTION,
-  TARGET_OPTIONS,
-} from '../command.ts';
+import { BUNDLE_OPTIONS, type Command, OUTPUT_OPTION, TAKE_OVER_OPTION, TARGET_OPTIONS } from '../command.ts';
 
 /** `ichor config apply` */
 export const configApply: Command = {
@@ -22,7 +15,6 @@ and reboots the control planes one at a time. Run the same command again to resu
     { flags: '--trust-retired-ca', summary: 'also repair nodes that authenticate with a retired Talos CA' },
     { flags: '--skip-reboots', summary: 'list the nodes that need a reboot, and leave it to you' },
     ...BUNDLE_OPTIONS,
-    RECIPIENT_OPTION,
     TAKE_OVER_OPTION,
     OUTPUT_OPTION,
   ],

@@ -24,7 +24,7 @@ export async function takeLease(
     throw new CliError('locked', `${await store.leaseHolder()} is working on this cluster`, 'Wait for it to finish.');
   }
   return {
-    store: openKubernetesStore({ client }, { ...name, lock }),
+    store: Object.assign(openKubernetesStore({ client }, { ...name, lock }), { access: store.access }),
     [Symbol.asyncDispose]: () => lock[Symbol.asyncDispose](),
   };
 }

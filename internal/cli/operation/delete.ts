@@ -9,7 +9,7 @@ import { flag, type Invocation } from '../command.ts';
 import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { holderOf, lockCluster } from '../open-cluster.ts';
-import { openTarget, type Target } from '../open-target.ts';
+import { commandFor, openTarget, type Target } from '../open-target.ts';
 import { checkRunOptions } from '../rotate/check-options.ts';
 import { runRotation } from '../rotate/run.ts';
 
@@ -67,6 +67,11 @@ async function rollBack(invocation: Invocation, cluster: Target, name: string): 
   }
   const settled = await settleLeftovers(cluster, environment.clock.now());
   if (settled !== undefined) output.say(settled);
+  if (last?.status.caRotation.targets.includes('etcd')) {
+    output.say(
+      `etcd may trust the new CA until it restarts. To finish, run: ${commandFor(invocation, cluster, 'config apply')}`,
+    );
+  }
   await output.result({ operation: name, deleted: true }, `${name} was aborted and rolled back`);
   return 'ok';
 }

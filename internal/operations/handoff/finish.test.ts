@@ -226,6 +226,17 @@ describe('settleLeftovers', () => {
     assert.deepEqual(namesWithBackups(folder.path), ['secrets.yaml', 'talosconfig', 'talosconfig.backup']);
   });
 
+  it('keeps a user’s own talosconfig.old as a backup, whatever it holds', async () => {
+    using folder = aClusterFolder();
+    const files = credentialFiles(folder.path);
+    await files.write({ talosconfig: await aTalosconfig((await aBundleDocument()).bundle.talos, MADE_AT) });
+    writeFileSync(join(folder.path, 'talosconfig.old'), '{{ not YAML');
+
+    await settleLeftovers({ store: await openEmbeddedStore({ directory: folder.path }), files }, MADE_AT);
+
+    assert.deepEqual(namesWithBackups(folder.path), ['secrets.yaml', 'talosconfig', 'talosconfig.backup']);
+  });
+
   it('does nothing where nothing was left', async () => {
     using folder = aClusterFolder();
 

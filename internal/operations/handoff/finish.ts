@@ -112,7 +112,10 @@ function wasAbandoned(
   texts: { current: CredentialTexts; old: CredentialTexts },
   now: number,
 ): boolean {
-  const [current, old] = [acceptance(bundle, texts.current, now), acceptance(bundle, texts.old, now)];
+  const current = acceptance(bundle, texts.current, now);
+  // Working credentials stay, whatever is in *.old: it may be the user's own file, in any format.
+  if (current[0] === true && current[1] !== false) return false;
+  const old = acceptance(bundle, texts.old, now);
   return !old.includes(false) && current.some((works, index) => works === false || (!works && old[index]));
 }
 

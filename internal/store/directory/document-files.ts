@@ -7,6 +7,7 @@ import {
   refuseOverwrite,
 } from '../documents.ts';
 import { StoreError } from '../error.ts';
+import { REPAIR_DOCUMENT } from '../repair-record.ts';
 import { ensureDirectory, removeFile, replaceFile } from './atomic-file.ts';
 import { type BundleFiles, readBundleFile } from './bundle-files.ts';
 
@@ -28,7 +29,7 @@ export function createDocumentFiles(at: BundleFiles): DocumentStore {
     const known = unsealed.get(name);
     if (known !== undefined && Buffer.compare(known.bytes, bytes) === 0) return known.text;
     const bundle = await readBundleFile(at);
-    const text = Buffer.from(await bundle.unseal(bytes, path)).toString('utf8');
+    const text = Buffer.from(name === REPAIR_DOCUMENT ? bytes : await bundle.unseal(bytes, path)).toString('utf8');
     unsealed.set(name, { bytes, text });
     return text;
   }
@@ -40,7 +41,8 @@ export function createDocumentFiles(at: BundleFiles): DocumentStore {
       if (options?.create === true) refuseOverwrite(path, await readDocument(name), text);
       const bundle = await readBundleFile(at);
       await ensureDirectory(at.files, dirname(path));
-      await replaceFile(at, path, await bundle.seal(Buffer.from(text), path));
+      const plain = Buffer.from(text);
+      await replaceFile(at, path, name === REPAIR_DOCUMENT ? plain : await bundle.seal(plain, path));
       if ((await readDocument(name)) !== text) {
         throw new StoreError('io', path, 'reads back differently from what was written', { outcome: 'unknown' });
       }

@@ -128,6 +128,8 @@ describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () =
       credentials: Array(2).fill({ standing: expect.stringMatching(/^valid/) }),
     });
 
+    await eventually(async () => expect(await store.readArchive()).toHaveLength(1));
+
     const stale = async () => conditionOf(await store.readCluster(), 'BundleBackupStale')?.status;
     await eventually(async () => expect(await stale()).toBe('True'));
     await ichor('cluster bundle-export prod -n $NS --to backup.yaml');
@@ -193,6 +195,21 @@ describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () =
       expect(existsSync(join(home, name, file)), file).toBe(true);
     }
     expect(existsSync(join(home, '.ichor'))).toBe(false);
+  }, 600_000);
+
+  it.concurrent('finishes the revert of an aborted etcd rotation with config apply', async () => {
+    await using user = await aUser();
+    const { ichor, store } = user;
+    await using _controller = await user.startController();
+    await ichor('cluster register prod --dir nodes -n $NS --yes');
+    await ichor('cluster rotate-ca -n $NS --ca talos,etcd --yes', 5);
+    expect((await ichor('operation abort -n $NS --yes')).text).toContain('ichor config apply');
+    expect((await ichor('cluster status -n $NS --check', 11)).json.rebootRequired).toEqual(['cp1']);
+
+    expect((await eventually(() => ichor('config apply -n $NS --yes'))).text).toContain('rebooting cp1');
+
+    await ichor('cluster status -n $NS --check');
+    expect(await store.leaseHolder()).toBeUndefined();
   }, 600_000);
 
   it.concurrent('verifies a cluster in either store', async () => {

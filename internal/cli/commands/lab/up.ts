@@ -8,6 +8,7 @@ import {
   type Rehearsal,
   runLab,
 } from '../../../lab/index.ts';
+import { MAX_WORKERS } from '../../../lab/lab.ts';
 import { CliError } from '../../cli-error.ts';
 import { flag, type Invocation, text } from '../../command.ts';
 import type { ExitName } from '../../exit-codes.ts';
@@ -97,7 +98,7 @@ function optionsOf(invocation: Invocation, directory: string, rehearsal: Rehears
   return {
     directory,
     controlPlanes: planes ?? rehearsal?.controlPlanes ?? 3,
-    workers: workers ?? rehearsal?.workers ?? 1,
+    workers: workers ?? Math.min(rehearsal?.workers ?? 1, MAX_WORKERS),
     talosVersion: versionOf(text(options, 'talos') ?? rehearsal?.talosVersion ?? '1.14'),
     bootSeconds: numberOf(invocation, 'bootSeconds', '--boot-seconds') ?? 5,
     ...(rehearsal === undefined ? {} : { blueprint: rehearsal.blueprint }),
