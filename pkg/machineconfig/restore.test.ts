@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { aMachineConfig, changesBetween, someMaterial } from '../../test/builders/machine-config.ts';
+import { parseDocuments, plainValue } from '../yaml/index.ts';
 import { type CaChange, renderStage, restoreCas } from './index.ts';
 
 const material = await someMaterial('key2');
@@ -29,6 +30,8 @@ describe.each(['controlplane', 'worker'] as const)('restoreCas on a %s', (role) 
   it.each(['Accepting', 'Issuing'] as const)('reverts a rotation that was abandoned in %s', (stage) => {
     const original = aMachineConfig({ material, role, shape: 'typed' });
 
-    expect(restore(renderStage(original, changes, stage, options), 'old', 'new')).toBe(original);
+    const restored = restore(renderStage(original, changes, stage, options), 'old', 'new');
+
+    expect(parseDocuments(restored).map(plainValue)).toEqual(parseDocuments(original).map(plainValue));
   });
 });

@@ -64,11 +64,13 @@ function restoreOne(access: Access, { target, ca }: CurrentCa, revoked: readonly
     }
     edits.push(...issuing.set(writeCertificates([ca.certificate, ...others]), ca.key));
   }
-  if (accepted !== undefined && revoked.some((id) => holds(accepted.entries, { id }))) {
+  // A CA that issues again no longer needs its entry in the accepted list.
+  const unwanted = edits.length > 0 ? [...revoked, block.id] : revoked;
+  if (accepted !== undefined && unwanted.some((id) => holds(accepted.entries, { id }))) {
     // A typed worker document has only the list, so the current CA takes the place of the first revoked one.
     const missing = issuing === undefined && !holds(accepted.entries, block) ? [block] : [];
     const entries = accepted.entries.map((entry) =>
-      entry.flatMap((each) => (revoked.includes(each.id) ? missing.splice(0) : [each])),
+      entry.flatMap((each) => (unwanted.includes(each.id) ? missing.splice(0) : [each])),
     );
     edits.push(...accepted.arrange({ entries, added: [] }));
   }

@@ -42,8 +42,9 @@ export async function runRepair(repairer: Repairer, run: RepairRun): Promise<Rep
     const isStuck = ports.clock.monotonic() - progressAt > DEFAULT_SETTINGS.rebootDeadlineMs;
     if (decision.kind === 'refuse' || isStuck) return { last: step.input, blocked: decision.message };
     const line = decision.kind === 'act' ? decision.message : `waiting: ${decision.message}`;
-    if (line !== lastLine) say(line);
-    lastLine = line;
+    const withoutDurations = line.replace(/\d+ s\b/g, '');
+    if (withoutDurations !== lastLine) say(line);
+    lastLine = withoutDurations;
     await carryOut(step, decision, run);
   }
 }
