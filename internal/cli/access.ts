@@ -1,7 +1,9 @@
+import { delimiter, join, resolve } from 'node:path';
 import { isAddress, joinAddress, splitAddress } from '../../pkg/net/index.ts';
 import type { ClusterAccess } from '../store/index.ts';
 import { CliError } from './cli-error.ts';
 import { list, type OptionValues, text } from './command.ts';
+import type { CliEnvironment } from './environment.ts';
 
 /** Reads `--k8s-endpoint` and `--node-address`. Errors: `usage`. */
 export function accessOf(options: OptionValues): ClusterAccess {
@@ -11,6 +13,12 @@ export function accessOf(options: OptionValues): ClusterAccess {
     ...(endpoint !== undefined && { kubernetesEndpoint: readEndpoint(endpoint) }),
     ...(pairs !== undefined && { nodeAddresses: readAddresses(pairs) }),
   };
+}
+
+/** The kubeconfig files that kubectl would read in this environment. */
+export function defaultKubeconfigsOf({ env, homeDirectory, workingDirectory }: CliEnvironment): string[] {
+  const paths = env.KUBECONFIG ? env.KUBECONFIG.split(delimiter) : [join(homeDirectory, '.kube', 'config')];
+  return paths.filter((path) => path !== '').map((path) => resolve(workingDirectory, path));
 }
 
 function readEndpoint(given: string): string {

@@ -119,11 +119,19 @@ export const RECIPIENT_OPTION: OptionSpec = {
   isList: true,
 };
 
+/** Options for commands that connect to the nodes. */
+export const ACCESS_OPTIONS: readonly OptionSpec[] = [
+  {
+    flags: '--k8s-endpoint <url>',
+    summary: 'Kubernetes API address to use when the control planes have no direct route',
+  },
+  { flags: '--node-address <pairs>', summary: 'Talos API addresses of nodes, as NODE=HOST[:PORT],...', isList: true },
+];
+
 /** The option that says what becomes of endpoints that nobody here can try at the end. */
 export const UNREACHABLE_OPTION: OptionSpec = {
   flags: '--unreachable-endpoints <choice>',
-  summary:
-    'if the final check of old credentials cannot reach an endpoint: wait for it (hold) or finish and list it (report)',
+  summary: 'for ports that this host cannot reach: hold until they open, or report and skip them',
   choices: ['hold', 'report'],
 };
 

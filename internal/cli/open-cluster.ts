@@ -6,6 +6,7 @@ import { defaultTalosconfigPath } from '../../pkg/talos/index.ts';
 import { decodeText, YAML_LIMITS } from '../../pkg/yaml/index.ts';
 import { type CredentialFiles, credentialFiles } from '../operations/handoff/credential-files.ts';
 import { createProcesses, type EmbeddedStore, findBundle, type LockOwner, StoreError } from '../store/index.ts';
+import { accessOf, defaultKubeconfigsOf } from './access.ts';
 import { CliError } from './cli-error.ts';
 import { flag, type Invocation, list, text } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
@@ -53,7 +54,13 @@ export function defaultTalosconfigOf({ env, homeDirectory, workingDirectory }: C
 export async function openCluster(invocation: Invocation, { purpose, bundle }: OpenOptions): Promise<OpenCluster> {
   const { environment, output } = invocation;
   const directory = directoryOf(invocation);
-  const location = { directory, defaultTalosconfig: defaultTalosconfigOf(environment), clock: environment.clock };
+  const location = {
+    directory,
+    defaultTalosconfig: defaultTalosconfigOf(environment),
+    defaultKubeconfigs: defaultKubeconfigsOf(environment),
+    access: accessOf(invocation.options),
+    clock: environment.clock,
+  };
   let credentials = await credentialsOf(invocation);
   const first = await environment.openStore({ ...location, credentials });
   for (const repair of first.repairs) output.people.write(`note: ${repair}\n`);

@@ -73,8 +73,12 @@ export async function runnerOf(target: Target): Promise<Runner | undefined> {
 /** The options that select the same cluster again. */
 export function selectionOf({ options }: Pick<Invocation, 'options'>, target: Target): string[] {
   const selection = target.kind === 'directory' ? ['--dir', target.directory] : target.selection;
-  const identity = text(options, 'identity');
-  return [...selection, ...(identity === undefined ? [] : ['--identity', identity])];
+  const flags = { '--identity': 'identity', '--k8s-endpoint': 'k8sEndpoint', '--node-address': 'nodeAddress' };
+  const repeated = Object.entries(flags).flatMap(([flag, name]) => {
+    const value = text(options, name);
+    return value === undefined ? [] : [flag, value];
+  });
+  return [...selection, ...repeated];
 }
 
 /** A command to suggest for this cluster, safe to paste. */

@@ -22,7 +22,7 @@ const LONG: ReadonlySet<string> = new Set([
  * reads these limits when it starts and ignores them later, and `#!` lines cannot
  * carry them everywhere.
  */
-const FLAGS = ['--max-semi-space-size=4', '--initial-old-space-size=16', '--heap-growing-percent=25'];
+export const SMALL_HEAP_FLAGS = ['--max-semi-space-size=4', '--initial-old-space-size=16', '--heap-growing-percent=25'];
 
 /**
  * Lets a long command begin anew, in the same process, with a small heap. Returns
@@ -35,5 +35,5 @@ export function beginWithSmallHeap(host: Host): void {
   // A node that was replaced under us could not be started again, and that ends the process.
   if (!isLong || isSet || host.execve === undefined || !existsSync(host.execPath)) return;
   const [, ...args] = host.argv;
-  host.execve(host.execPath, [host.execPath, ...FLAGS, ...host.execArgv, ...args], host.env);
+  host.execve(host.execPath, [host.execPath, ...SMALL_HEAP_FLAGS, ...host.execArgv, ...args], host.env);
 }

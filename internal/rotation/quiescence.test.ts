@@ -49,6 +49,11 @@ describe('after a call whose reply was lost', () => {
     expect(decideAfter([lost(-30)], { boot: 'boot-2' })).toMatchObject({ mark: { inFlight: [] } });
   });
 
+  it.each(['boot-1', 'boot-2'])('a proxied call is waited for a minute longer, with the node in %s', (boot) => {
+    expect(decideAfter([lost(69, { via: 'cp1' })], { boot })).toMatchObject({ kind: 'wait', reason: 'NotQuiescent' });
+    expect(decideAfter([lost(70, { via: 'cp1' })], { boot })).toMatchObject({ mark: { inFlight: [] } });
+  });
+
   it('a machine that does not answer may still do it: nothing is sent to any', () => {
     expect(decideAfter([lost(600)], { unknown: 'unreachable' })).toEqual({
       kind: 'blocked',

@@ -30,7 +30,8 @@ function settle(context: Context, call: InFlight): Decision | undefined {
   const mayLand = mayStillLand(context, call);
   const known = machine !== undefined && isKnown(machine);
   const what = `the reply of ${call.machine} to ${call.call} was lost`;
-  if (known && (!mayLand || machine.talos.value.bootId !== call.bootID)) {
+  // A proxying apid can reconnect and deliver the call to the next boot.
+  if (known && (!mayLand || (call.via === undefined && machine.talos.value.bootId !== call.bootID))) {
     return forget(context, call, `${what}; it can no longer take effect`);
   }
   if (mayLand) return waitFor({ reason: 'NotQuiescent', message: what, machines: [call.machine] });

@@ -95,7 +95,7 @@ export interface World<M extends Issuer = Issuer> {
 
 /** Addresses of the machines of a search: nothing listens there. */
 function addressOf(role: 'controlplane' | 'worker', number: number): string {
-  return `10.5.${role === 'controlplane' ? 0 : 1}.${number}`;
+  return `10.5.${role === 'controlplane' ? 0 : 1 + (number >> 8)}.${number & 255}`;
 }
 
 /** A healthy cluster that has been up for long, for a search: CAs out of the stock, time that passes by itself. */

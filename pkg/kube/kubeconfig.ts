@@ -88,15 +88,26 @@ export async function fromKubeconfig(text: string, options: KubeconfigOptions = 
   };
 }
 
-/** Where the current context connects, without reading its credentials. Throws a KubeconfigError. */
-export function serverOfKubeconfig(
+/**
+ * Where a kubeconfig reaches the cluster that has one of these CA fingerprints, preferring the current context.
+ * Reads no credentials. Throws a KubeconfigError.
+ */
+export async function serverOfKubeconfig(
   text: string,
-  where: string,
-): Pick<KubeClientOptions, 'server' | 'serverName' | 'proxy'> {
-  const { cluster } = select(text, where, undefined);
-  const url = URL.parse(cluster.server ?? '');
-  if (url?.protocol !== 'https:') throw new KubeconfigError(where, 'the cluster has no https:// server');
-  return { server: url.origin, serverName: cluster['tls-server-name'], proxy: cluster['proxy-url'] || undefined };
+  { where, directory, cas }: { readonly where: string; readonly directory: string; readonly cas: readonly string[] },
+): Promise<Pick<KubeClientOptions, 'server' | 'serverName' | 'proxy'> | undefined> {
+  const config = readYaml(text, where);
+  const current = config.contexts?.find(({ name }) => name === config['current-context'])?.context?.cluster;
+  const entries = (config.clusters ?? []).toSorted((a, b) => Number(b.name === current) - Number(a.name === current));
+  for (const { cluster } of entries) {
+    const url = URL.parse(cluster?.server ?? '');
+    if (!cluster || url?.protocol !== 'https:') continue;
+    // Other clusters in the file may have no CA.
+    const trust = await readTrust(cluster, where, directory).catch(() => []);
+    if (!trust.some(({ fingerprint }) => cas.includes(fingerprint))) continue;
+    return { server: url.origin, serverName: cluster['tls-server-name'], proxy: cluster['proxy-url'] || undefined };
+  }
+  return undefined;
 }
 
 function select(text: string, where: string, wanted: string | undefined) {

@@ -1,4 +1,5 @@
 import { joinAddress, splitAddress } from '../net/index.ts';
+import type { TalosContext } from './talosconfig.ts';
 
 /** Port of the Talos API (`constants.ApidPort`). */
 export const APID_PORT = 50_000;
@@ -9,4 +10,10 @@ export function addressOfEndpoint(endpoint: string): string {
   const url = endpoint.startsWith('https://') ? URL.parse(endpoint) : null;
   const address = url === null ? splitAddress(endpoint, APID_PORT) : splitAddress(url.host, 443);
   return address.port === APID_PORT ? address.host : joinAddress(address);
+}
+
+/** The `proxy-url` of a talosconfig context. */
+export function proxyOfContext({ rest }: Pick<TalosContext, 'rest'>): string | undefined {
+  const proxy = rest['proxy-url'];
+  return typeof proxy === 'string' && proxy !== '' ? proxy : undefined;
 }

@@ -1,6 +1,6 @@
 // Public: what other parts of Ichor build on.
 export { createTalosMachine, type TalosMachineOptions } from './client.ts';
-export { APID_PORT, addressOfEndpoint } from './endpoint.ts';
+export { APID_PORT, addressOfEndpoint, proxyOfContext } from './endpoint.ts';
 export { type CallOutcome, isTalosError, TalosError, type TalosErrorKind } from './errors.ts';
 export { type CertificatesOfKey, publicKeyFingerprint } from './fields.ts';
 export type {

@@ -1,4 +1,4 @@
-import { BUNDLE_OPTIONS, type Command, OUTPUT_OPTION, TARGET_OPTIONS } from '../command.ts';
+import { ACCESS_OPTIONS, BUNDLE_OPTIONS, type Command, OUTPUT_OPTION, TARGET_OPTIONS } from '../command.ts';
 
 /** `ichor cluster credentials` */
 export const clusterCredentials: Command = {
@@ -18,6 +18,7 @@ It never changes a CA.`,
       summary: 'comma-separated control plane addresses, if there is no talosconfig',
       isList: true,
     },
+    ...ACCESS_OPTIONS,
     ...BUNDLE_OPTIONS,
     OUTPUT_OPTION,
   ],

@@ -1,5 +1,6 @@
 import type { CaTarget } from '../../../api/v1alpha1/index.ts';
 import {
+  ACCESS_OPTIONS,
   BUNDLE_OPTIONS,
   type Command,
   EVACUATION_HOOK_OPTION,
@@ -61,9 +62,14 @@ Take an etcd snapshot first (ichor etcd backup now).`,
       flags: '--settle <duration>',
       summary: 'settle time, 1s to 120s (default: 120s); for labs only, and repeat it when resuming',
     },
-    { ...UNREACHABLE_OPTION, summary: `${UNREACHABLE_OPTION.summary} (default: hold)` },
+    { ...UNREACHABLE_OPTION, summary: `${UNREACHABLE_OPTION.summary} (default: verify indirectly)` },
+    {
+      flags: '--worker-batch-size <count>',
+      summary: 'workers to update at once after the first (default: a tenth of them, at least 5)',
+    },
     EVACUATION_HOOK_OPTION,
     TAKE_OVER_OPTION,
+    ...ACCESS_OPTIONS,
     ...BUNDLE_OPTIONS,
     RECIPIENT_OPTION,
     { flags: '--log <file>', summary: 'append every decision to this file as JSON lines', completes: 'file' },

@@ -1,4 +1,4 @@
-import { BUNDLE_OPTIONS, type Command, OUTPUT_OPTION, TARGET_OPTIONS } from '../command.ts';
+import { ACCESS_OPTIONS, BUNDLE_OPTIONS, type Command, OUTPUT_OPTION, TARGET_OPTIONS } from '../command.ts';
 
 /** `ichor cluster status` */
 export const clusterStatus: Command = {
@@ -9,7 +9,7 @@ export const clusterStatus: Command = {
     ...TARGET_OPTIONS,
     { flags: '--check', summary: 'exit with code 11 on drift, an unreadable node or a certificate near expiry' },
     { flags: '--expiry-days <days>', summary: 'with --check: how near an expiry must be to fail (default: 30)' },
-    ...BUNDLE_OPTIONS,
+    ...ACCESS_OPTIONS, ...BUNDLE_OPTIONS,
     OUTPUT_OPTION,
   ],
   async run(invocation) {

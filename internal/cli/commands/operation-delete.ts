@@ -1,4 +1,5 @@
 import {
+  ACCESS_OPTIONS,
   BUNDLE_OPTIONS,
   type Command,
   OUTPUT_OPTION,
@@ -25,6 +26,7 @@ and the etcd CA, and Dropping for the other CAs.`,
     VERBOSE_OPTION,
     { flags: '-y, --yes', summary: 'skip the confirmation prompt' },
     TAKE_OVER_OPTION,
+    ...ACCESS_OPTIONS,
     ...BUNDLE_OPTIONS,
     RECIPIENT_OPTION,
     OUTPUT_OPTION,

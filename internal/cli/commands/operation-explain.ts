@@ -1,4 +1,4 @@
-import { BUNDLE_OPTIONS, type Command, OUTPUT_OPTION, TARGET_OPTIONS } from '../command.ts';
+import { ACCESS_OPTIONS, BUNDLE_OPTIONS, type Command, OUTPUT_OPTION, TARGET_OPTIONS } from '../command.ts';
 
 /** `ichor operation explain` */
 export const operationExplain: Command = {
@@ -8,6 +8,7 @@ export const operationExplain: Command = {
   options: [
     ...TARGET_OPTIONS,
     { flags: '--stored', summary: 'use only the stored status; do not contact the nodes' },
+    ...ACCESS_OPTIONS,
     ...BUNDLE_OPTIONS,
     OUTPUT_OPTION,
   ],

@@ -1,4 +1,4 @@
-import { BUNDLE_OPTIONS, type Command, OUTPUT_OPTION, TARGET_OPTIONS } from '../command.ts';
+import { ACCESS_OPTIONS, BUNDLE_OPTIONS, type Command, OUTPUT_OPTION, TARGET_OPTIONS } from '../command.ts';
 
 /** `ichor operation retire-node` */
 export const operationRetireNode: Command = {
@@ -12,7 +12,7 @@ the other control planes do not form a quorum. Replace the node after the rotati
     { flags: '--cancel', summary: 'withdraw the request for a node that has come back' },
     { flags: '-y, --yes', summary: 'skip the confirmation prompt' },
     ...TARGET_OPTIONS,
-    ...BUNDLE_OPTIONS,
+    ...ACCESS_OPTIONS, ...BUNDLE_OPTIONS,
     OUTPUT_OPTION,
   ],
   async run(invocation) {

@@ -1,4 +1,4 @@
-import { BUNDLE_OPTIONS, type Command, DIRECTORY_OPTION, RECIPIENT_OPTION } from '../command.ts';
+import { ACCESS_OPTIONS, BUNDLE_OPTIONS, type Command, DIRECTORY_OPTION, RECIPIENT_OPTION } from '../command.ts';
 
 /** `ichor ui` */
 export const ui: Command = {
@@ -10,7 +10,7 @@ export const ui: Command = {
     DIRECTORY_OPTION,
     { flags: '--port <port>', summary: 'port to listen on (default: any free port)' },
     { flags: '--settle <duration>', summary: 'for rehearsals: shorten the two-minute waits (1s to 120s)' },
-    ...BUNDLE_OPTIONS,
+    ...ACCESS_OPTIONS, ...BUNDLE_OPTIONS,
     RECIPIENT_OPTION,
   ],
   async run(invocation) {

@@ -13,6 +13,7 @@ import {
   withRetry,
 } from '../../store/kubernetes/index.ts';
 import { loadKubeconfig } from '../../store/kubernetes/kubeconfig.ts';
+import { accessOf } from '../access.ts';
 import { CliError, explain } from '../cli-error.ts';
 import { flag, type Invocation, text } from '../command.ts';
 import { managementOptions, selectCluster, withAdvice } from './select-cluster.ts';
@@ -108,6 +109,7 @@ function registered(
     { client, followRotation: (key, state) => management.followRotation(key, state) },
     { namespace, name },
   );
+  const access = accessOf(options);
   const flags = {
     '--kubeconfig': text(options, 'kubeconfig'),
     '--context': text(options, 'context'),
@@ -117,7 +119,8 @@ function registered(
   };
   return {
     kind: 'controller',
-    store,
+    // The flags apply to this command's own connections, not to the controller's.
+    store: { ...store, access: async () => ({ ...(await store.access()), ...access }) },
     client,
     resource,
     context,

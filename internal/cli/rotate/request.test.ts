@@ -127,3 +127,13 @@ describe('specOf', () => {
     });
   });
 });
+
+describe('--worker-batch-size', () => {
+  it('goes into the spec', () => {
+    assert.equal(specOf(readRequest({ workerBatchSize: '20' }, '/')).workerBatchSize, 20);
+  });
+
+  it.each(['0', '501', '1.5', '10%'])('rejects %s', (workerBatchSize) => {
+    assert.throws(() => readRequest({ workerBatchSize }, '/'), /from 1 to 500/);
+  });
+});

@@ -36,6 +36,7 @@ export function readRequest(options: OptionValues, workingDirectory: string): Ro
     ...workloadOptionsOf(options),
     ...(previousBundle !== undefined && { previousBundle: previousBundle === 'remove' ? 'Remove' : 'Archive' }),
     ...unreachableOf(options),
+    ...batchSizeOf(text(options, 'workerBatchSize')),
     ...evacuationHookOf(options, workingDirectory),
   };
   return {
@@ -73,4 +74,10 @@ function settleOf(given: string | undefined): { readonly settleMs?: number } {
     'usage',
     `--settle: expected 1s to ${DEFAULT_SETTINGS.aggregatorSettleMs / 1_000}s; "${given}" was given`,
   );
+}
+
+function batchSizeOf(given: string | undefined): Pick<OperationSpec, 'workerBatchSize'> {
+  if (given === undefined) return {};
+  if (/^[1-9]\d*$/.test(given) && Number(given) <= 500) return { workerBatchSize: Number(given) };
+  throw new CliError('usage', `--worker-batch-size: expected a number from 1 to 500, got "${given}"`);
 }

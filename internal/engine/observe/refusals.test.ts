@@ -3,10 +3,13 @@ import { type CertificateAndKey, issueLeaf } from '../../../pkg/pki/index.ts';
 import type { TlsProbe } from '../../../pkg/talos/index.ts';
 import { aBundleDocument } from '../../../test/builders/bundle.ts';
 import { aCa, anOddCertificate, MADE_AT } from '../../../test/builders/certificates.ts';
+import { aMachine } from '../../../test/builders/machine.ts';
+import { NEW, OLD } from '../../../test/builders/rotation-material.ts';
 import type { RefusalProof } from '../../rotation/observation.ts';
 import type { IssueLeaf } from '../identities.ts';
-import type { HttpsOutcome } from '../ports.ts';
-import { observeRefusals, type RefusalInput } from './refusals.ts';
+import type { Connections, HttpsOutcome } from '../ports.ts';
+import { locate, observeRefusals, type RefusalInput, unreachableEndpoints } from './refusals.ts';
+import { REPORTS, reportsOnlyNew } from './reported.ts';
 
 /** What apid (50000) and trustd (50001) of one control plane say to the old Talos CA. */
 async function said(
@@ -171,5 +174,30 @@ describe('where old credentials for the Kubernetes API are tried', () => {
         'old client certificate at kubelet of cp1 (10.0.0.1:10250): refused: HTTP 401',
       ],
     });
+  });
+});
+
+describe('etcd on its own subnet', () => {
+  it('is probed at the address that it advertises', async () => {
+    const machines = [locate(aMachine({ etcd: { addresses: ['2001:db8::1'] } }))];
+    const probeTls = async ({ host }: { host: string }) => ({ verdict: 'unreachable', detail: host, chain: [] });
+
+    const [client] = await unreachableEndpoints({
+      connections: { probeTls } as unknown as Connections,
+      machines,
+      targets: ['etcd'],
+    });
+
+    expect(client?.text).toBe('etcd of cp1 ([2001:db8::1]:2379): 2001:db8::1');
+  });
+
+  it.each([
+    ['Dropping', true, true],
+    ['Issuing', true, false],
+    ['Dropping', false, false],
+  ] as const)('with the trust of %s and health %s is verified indirectly: %s', (stands, healthy, expected) => {
+    const machine = aMachine({ targets: ['etcd'], stands, talos: { etcdService: { running: true, healthy } } });
+
+    expect(reportsOnlyNew(REPORTS.etcd, machine, { old: OLD.etcd, new: NEW.etcd })).toBe(expected);
   });
 });

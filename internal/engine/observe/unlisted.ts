@@ -36,6 +36,9 @@ interface Candidate extends UnlistedMachine {
 /** How long one answer may take: every look waits for it. */
 const ASK_MS = 3_000;
 
+/** As long as for the other reads of a control plane, which run at the same time and may be proxied. */
+const LIST_MS = 10_000;
+
 /** After how long one that did not answer is asked again. Machines that an autoscaler has removed stay in discovery for half an hour. */
 const ASK_AGAIN_MS = 30_000;
 
@@ -68,7 +71,7 @@ async function candidatesOf(input: UnlistedInput): Promise<Reading<readonly Cand
   const { session, machines } = input;
   const planes = machines.filter(({ role }) => role === 'controlplane');
   const readings = await Promise.all(
-    planes.map((each) => readingOf(() => session.talos(each, (it) => it.list(MEMBER, { deadlineMs: ASK_MS })))),
+    planes.map((each) => readingOf(() => session.talos(each, (it) => it.list(MEMBER, { deadlineMs: LIST_MS })))),
   );
   const members = new Map(
     readings.flatMap((each) => (each.known ? each.value.map((member) => [member.metadata.id, member] as const) : [])),

@@ -6,7 +6,10 @@ import type { MachineRef, Network } from './network.ts';
 import type { Route } from './routes.ts';
 
 /** Probes that are open at once. */
-export const MAX_PROBES = 64;
+const MAX_PROBES = 64;
+
+/** apid, trustd, etcd and the kubelet. Any other port is a kube-apiserver's. */
+const NODE_PORTS: ReadonlySet<number> = new Set([APID_PORT, 50_001, 2379, 2380, 10_250]);
 
 /** How long a port that has only ever dropped packets is skipped. Each try costs a timeout. */
 export const SKIP_FILTERED_MS = 60_000;
@@ -23,6 +26,9 @@ export function createRoutedConnections(
   const inTurn = createLimiter(MAX_PROBES);
   const ports = new Map<string, 'open' | { readonly probe: TlsProbe; readonly until: number }>();
 
+  const proxyFor = (port: number): string | undefined =>
+    network.access[NODE_PORTS.has(port) ? 'talosProxy' : 'kubernetesProxy'];
+
   function translate(host: string, port: number): { readonly host: string; readonly port: number } {
     const node = [...network.nodes.values()].find(({ address }) => address === host);
     const route = node && routeOf(node);
@@ -38,7 +44,7 @@ export function createRoutedConnections(
     const key = joinAddress(target);
     const known = ports.get(key);
     if (typeof known === 'object' && clock.monotonic() < known.until) return known.probe;
-    const { talosProxy: proxy } = network.access;
+    const proxy = proxyFor(options.port);
     const probe = await inTurn(() => connections.probeTls({ servername: options.host, proxy, ...options, ...target }));
     const isFiltered = probe.verdict === 'timeout' && probe.chain.length === 0;
     if (probe.chain.length > 0) ports.set(key, 'open');
@@ -58,7 +64,7 @@ export function createRoutedConnections(
     probeTls,
     probeHttps(probe) {
       const { host: address, port } = translate(probe.address, probe.port);
-      return inTurn(() => connections.probeHttps({ proxy: network.access.kubernetesProxy, ...probe, address, port }));
+      return inTurn(() => connections.probeHttps({ proxy: proxyFor(probe.port), ...probe, address, port }));
     },
   };
 }

@@ -6,10 +6,10 @@ import { isEndpoint, keyOf, type MachineRef, type Network } from './network.ts';
 import { defaultRoute, isSameRoute, type Route, routesTo } from './routes.ts';
 
 /** Workers that are connected at once. Control planes don't count, so they never queue behind workers. */
-export const MAX_WORKER_CONNECTIONS = 32;
+const MAX_WORKER_CONNECTIONS = 32;
 
 /** Time for one route to answer during a search. */
-const SEARCH_MS = 5_000;
+const SEARCH_MS = 10_000;
 
 /** After this long on a detour, a node that was once reached on its default route is tried there again. */
 const DETOUR_MS = 60_000;

@@ -9,7 +9,7 @@ import {
 } from '../../../pkg/bundle/index.ts';
 import { isOmniEndpoint, type MachineConfigView, readMachineConfig } from '../../../pkg/machineconfig/index.ts';
 import { type CertificateAndKey, issueLeaf, talosAdminProfile } from '../../../pkg/pki/index.ts';
-import { addressOfEndpoint, isTalosError, type TalosContext } from '../../../pkg/talos/index.ts';
+import { addressOfEndpoint, isTalosError, proxyOfContext, type TalosContext } from '../../../pkg/talos/index.ts';
 import type { Connections } from '../../engine/index.ts';
 import { checkClusterName } from '../cluster-name.ts';
 import { firstAnswer } from '../cluster-view.ts';
@@ -95,7 +95,7 @@ async function readConfig({ connections, context }: ImportTarget): Promise<{ con
     throw new OperationError('directory', 'the talosconfig has no endpoints', advice);
   }
   return firstAnswer(endpoints.map(addressOfEndpoint), async (address) => {
-    const client = connections.talos({ name: address, address, trust, credentials });
+    const client = connections.talos({ name: address, address, trust, credentials, proxy: proxyOfContext(context) });
     try {
       return { config: (await client.configuration('active')).config.expose(), address };
     } finally {

@@ -1,33 +1,42 @@
-import { KubeconfigError, serverOfKubeconfig } from '../../../pkg/kube/index.ts';
-import { PkiError } from '../../../pkg/pki/index.ts';
-import { parseTalosconfig, TalosconfigError } from '../../../pkg/talos/index.ts';
+import { dirname } from 'node:path';
+import { serverOfKubeconfig } from '../../../pkg/kube/index.ts';
+import { parseTalosconfig, proxyOfContext } from '../../../pkg/talos/index.ts';
 import type { ClusterAccess } from '../access.ts';
-import { StoreError } from '../error.ts';
+import { knownCas } from '../known-cas.ts';
 import type { ClusterStore } from '../store.ts';
+import type { StoreFileSystem } from './file-system.ts';
+import { readTextFile } from './text-file.ts';
 
-/** The proxies and the API server that the user's talosconfig and kubeconfig name. */
+/**
+ * The proxies and the API server in the talosconfig, and in the first of `kubeconfigs` that has this cluster.
+ * Ichor can reissue both files, so a missing or damaged one is skipped.
+ */
 export async function readAccess(
-  store: Pick<ClusterStore, 'readTalosconfig' | 'readCredential'>,
+  store: ClusterStore,
+  files: StoreFileSystem,
+  kubeconfigs: readonly string[],
 ): Promise<ClusterAccess> {
-  const talos = await ifUsable(async () => parseTalosconfig(await store.readTalosconfig(), 'talosconfig'));
-  const kube = await ifUsable(async () =>
-    serverOfKubeconfig((await store.readCredential('kubeconfig')) ?? '', 'kubeconfig'),
-  );
-  const proxy = talos?.contexts[talos.context]?.rest['proxy-url'];
-  return {
-    talosProxy: typeof proxy === 'string' && proxy !== '' ? proxy : undefined,
-    kubernetesProxy: kube?.proxy,
-    kubeconfigServer: kube && { server: kube.server, serverName: kube.serverName },
-  };
+  const talosProxy = await readTalosProxy(store).catch(() => undefined);
+  for (const path of kubeconfigs) {
+    const found = await readServer(store, files, path).catch(() => undefined);
+    if (found === undefined) continue;
+    const { proxy: kubernetesProxy, ...kubeconfigServer } = found;
+    return { talosProxy, kubernetesProxy, kubeconfigServer };
+  }
+  return { talosProxy };
 }
 
-/** Ichor can reissue both files, so a missing or damaged one must not keep it from connecting. */
-async function ifUsable<T>(read: () => Promise<T>): Promise<T | undefined> {
-  try {
-    return await read();
-  } catch (error) {
-    if ([StoreError, TalosconfigError, KubeconfigError, PkiError].some((kind) => error instanceof kind))
-      return undefined;
-    throw error;
-  }
+async function readTalosProxy(store: ClusterStore): Promise<string | undefined> {
+  const { context, contexts } = parseTalosconfig(await store.readTalosconfig(), 'talosconfig');
+  return contexts[context] && proxyOfContext(contexts[context]);
+}
+
+async function readServer(
+  store: ClusterStore,
+  files: StoreFileSystem,
+  path: string,
+): ReturnType<typeof serverOfKubeconfig> {
+  const text = await readTextFile(files, path);
+  if (text === undefined) return undefined;
+  return serverOfKubeconfig(text, { where: path, directory: dirname(path), cas: await knownCas(store) });
 }

@@ -48,6 +48,8 @@ export interface EmbeddedStoreOptions {
   readonly credentials?: BundleCredentials;
   /** The talosconfig that talosctl would use. Read only if the directory has none. */
   readonly defaultTalosconfig?: string;
+  /** The kubeconfigs that kubectl would use. Searched for the API server's address after the directory's own. */
+  readonly defaultKubeconfigs?: readonly string[];
   /** Addresses from the command line. */
   readonly access?: ClusterAccess;
   readonly clock?: Clock;
@@ -91,7 +93,7 @@ export async function openEmbeddedStore(options: EmbeddedStoreOptions): Promise<
 class DirectoryStore implements EmbeddedStore {
   readonly directory: string;
   readonly repairs: readonly string[];
-  readonly #access: ClusterAccess | undefined;
+  readonly #reach: Pick<EmbeddedStoreOptions, 'access' | 'defaultKubeconfigs'>;
   readonly #files: StoreFileSystem;
   readonly #means: LockMeans;
   readonly #writeLock: WriteLock;
@@ -110,7 +112,7 @@ class DirectoryStore implements EmbeddedStore {
     const uniqueName = () => Buffer.from(random(8)).toString('hex');
     this.directory = directory;
     this.repairs = repairs;
-    this.#access = options.access;
+    this.#reach = options;
     this.#files = files;
     this.#means = { files, processes, uniqueName, now };
     this.#writeLock = createWriteLock({ ...this.#means, clock }, join(directory, 'lock', 'write'));
@@ -164,7 +166,9 @@ class DirectoryStore implements EmbeddedStore {
   }
 
   async access(): Promise<ClusterAccess> {
-    return { ...(await readAccess(this)), ...this.#access };
+    const { access, defaultKubeconfigs = [] } = this.#reach;
+    const kubeconfigs = [credentialPath(this.directory, 'kubeconfig'), ...defaultKubeconfigs];
+    return { ...(await readAccess(this, this.#files, kubeconfigs)), ...access };
   }
 
   readBundle() {

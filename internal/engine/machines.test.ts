@@ -1,0 +1,35 @@
+import { describe, expect, it } from 'vitest';
+import { listMachines } from './machines.ts';
+import type { Session } from './session.ts';
+
+function list(node: object, discovered: readonly string[] = [], nodeAddresses = {}) {
+  const session = {
+    network: { access: { nodeAddresses } },
+    anyKube: async () => [{ name: 'w1', internalIps: [], ...node }],
+    talos: async () => [{ metadata: { id: 'w1' }, spec: { addresses: discovered } }],
+  } as unknown as Session;
+  return listMachines(session, [], ['cp1.example']);
+}
+
+describe('the address of a node', () => {
+  it('is its first InternalIP, with the others as alternatives', async () => {
+    const { machines } = await list({ internalIps: ['2001:db8::1', '192.0.2.1'], externalIps: ['203.0.113.1'] });
+
+    expect(machines).toMatchObject([{ address: '2001:db8::1', otherAddresses: ['192.0.2.1', '203.0.113.1'] }]);
+  });
+
+  it.each([
+    ['its ExternalIP', () => list({ externalIps: ['203.0.113.1'] })],
+    ['from discovery', () => list({}, ['203.0.113.1'])],
+    ["the user's", () => list({}, [], { w1: '203.0.113.1:50443' })],
+  ])('is %s without an InternalIP, and must be verified', async (_what, run) => {
+    expect(await run()).toMatchObject({
+      machines: [{ address: '203.0.113.1', mayBeShared: true }],
+      incomplete: undefined,
+    });
+  });
+
+  it('is reported as missing otherwise', async () => {
+    expect((await list({})).incomplete).toContain('Nodes without an address: w1');
+  });
+});

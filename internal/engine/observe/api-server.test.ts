@@ -1,0 +1,43 @@
+import { describe, expect, it } from 'vitest';
+import type { Session } from '../session.ts';
+import { readApiServer } from './api-server.ts';
+
+const CP1 = { name: 'cp1', address: '192.0.2.1' };
+const CP2 = { name: 'cp2', address: '192.0.2.2' };
+const HEALTHY = {
+  mayBeFirewalled: true,
+  ready: true,
+  running: ['abc'],
+  startedAt: 0,
+  serving: [CP1.address, CP2.address],
+};
+
+function read(overrides: Partial<typeof HEALTHY>) {
+  const { mayBeFirewalled, running, serving, ...pod } = { ...HEALTHY, ...overrides };
+  const session = {
+    kube: () => Promise.reject(new Error('no route')),
+    mayBeFirewalled: () => mayBeFirewalled,
+    talos: async () => ({ spec: { ...pod, containerId: 'containerd://abcdef' } }),
+    anyKube: async () => serving,
+    network: { controlPlanes: () => [CP1, CP2] },
+  } as unknown as Session;
+  return readApiServer({ session, machine: CP1, running, now: 60_000 });
+}
+
+describe('an API server without a direct route', () => {
+  it('is ready if its pod is ready and it serves the kubernetes Service', async () => {
+    expect(await read({})).toEqual({ ready: true, message: 'ok', indirect: true });
+  });
+
+  it.each([
+    ['it has answered directly before', { mayBeFirewalled: false }],
+    ['its pod is not ready', { ready: false }],
+    ['the pod status is of the previous container', { running: ['123'] }],
+    ['the previous container still runs', { running: ['abc', '123'] }],
+    ['it has just started', { startedAt: 50_000 }],
+    ['it is missing from the Service', { serving: [CP2.address] }],
+    ['the Service is empty', { serving: [] }],
+  ])('is unknown if %s', async (_why, overrides) => {
+    await expect(read(overrides)).rejects.toThrow('no route');
+  });
+});
