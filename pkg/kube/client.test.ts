@@ -245,7 +245,7 @@ describe('a call that fails', () => {
     frozen.close();
 
     expect(error).toMatchObject({ kind: 'timeout', outcome: 'not-done' });
-    expect(error.found).toBe('TCP was connected and the TLS handshake was not answered within 50 ms');
+    expect(error.found).toBe('the TLS handshake did not complete within 50 ms');
   });
 
   it('was not done when the connection is closed before TLS is there', async () => {
@@ -374,7 +374,7 @@ describe('a client that presents a certificate', () => {
     const error = await failureOf(server.client().request(WRITE));
 
     expect(error).toMatchObject({ kind: 'untrusted-client', outcome: 'not-done', transient: false });
-    expect(error.found).toContain('the server refused our client certificate');
+    expect(error.found).toContain('the server rejected the client certificate');
   });
 
   it('can use a key under the label that Talos gives Ed25519 keys', async () => {

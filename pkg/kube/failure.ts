@@ -49,7 +49,7 @@ export function connectFailure(error: unknown, state: ConnectState): Error {
   if (error === 'deadline') {
     const within = `within ${state.connectDeadlineMs} ms`;
     return state.connected
-      ? new ConnectFailure('timeout', `TCP was connected and the TLS handshake was not answered ${within}`, {})
+      ? new ConnectFailure('timeout', `the TLS handshake did not complete ${within}`, {})
       : new ConnectFailure('unreachable', `no TCP connection ${within}`, {});
   }
   if (isUnverified(error)) return unverified(error, state.trust);
@@ -60,7 +60,7 @@ export function connectFailure(error: unknown, state: ConnectState): Error {
 export function socketFailure(error: unknown): ConnectFailure {
   const { code, message } = codeOf(error);
   if (REFUSED_CLIENT.test(code)) {
-    return new ConnectFailure('untrusted-client', `the server refused our client certificate (${code})`, {
+    return new ConnectFailure('untrusted-client', `the server rejected the client certificate (${code})`, {
       cause: error,
     });
   }
@@ -79,7 +79,7 @@ function unverified(error: Unverified, trust: readonly Certificate[]): ConnectFa
   const found =
     error.wrongName === undefined
       ? `${who} does not verify (${code}) against the trusted CAs ${trust.map((ca) => ca.fingerprint).join(', ')}`
-      : `${who} is not for ${error.expectedName}; it is for ${error.peer?.subjectAltName ?? 'no name at all'}`;
+      : `${who} is not for ${error.expectedName}; it is for ${error.peer?.subjectAltName ?? 'no name'}`;
   return new ConnectFailure('untrusted-server', found, {
     ...(presented === undefined ? {} : { presented }),
     issuerAmbiguous: WRONG_ISSUER.has(code),

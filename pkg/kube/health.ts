@@ -20,7 +20,7 @@ export async function readApiServerHealth(client: KubeClient, options: CallOptio
     query: { verbose: true },
     reply: 'text',
     alsoAccept: [500],
-    doing: 'ask /readyz',
+    doing: 'check /readyz',
     ...options,
   });
   // One line a check, `[+]ping ok` or `[-]etcd failed: reason withheld`, and a last line that sums up.

@@ -34,7 +34,7 @@ export function pluginCredentials(
       await (await loading).applyToHTTPSOptions(options);
       const resolved = readOptions(options);
       if (resolved.token === undefined && resolved.certificatePem === undefined) {
-        throw new Error('neither a token nor a certificate was given');
+        throw new Error('the plugin returned no token and no certificate');
       }
       return resolved;
     },

@@ -64,7 +64,7 @@ describe('a watch', () => {
     expect(seen).toEqual(['ADDED a']);
   });
 
-  it('ends with a timeout when the server has said nothing for too long, as over a half-open connection', async () => {
+  it('ends with a timeout when no data from the server for too long, as over a half-open connection', async () => {
     const clock = createManualClock();
     await using server = await startKubeServer({ answer: () => (response) => response.write(event('ADDED', 'a')) });
     const seen: string[] = [];

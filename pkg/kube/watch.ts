@@ -61,7 +61,7 @@ export async function* watchOver<T>(binding: Binding, request: WatchRequest): As
         kind: 'cancelled',
         server: binding.server,
         doing: request.doing,
-        found: 'the watch is over',
+        found: 'the watch ended',
         outcome: 'not-done',
       }),
     );

@@ -85,7 +85,7 @@ export async function probeTls(options: TlsProbeOptions): Promise<TlsProbe> {
       chain,
     });
   } catch (error) {
-    const found = judgeFailure(error, signal, 'no byte after the handshake');
+    const found = judgeFailure(error, signal, 'no response after the handshake');
     return end({ ...found, verdict: found.verdict === 'unreachable' ? 'closed' : found.verdict, chain });
   } finally {
     socket.reset();
@@ -106,7 +106,7 @@ function firstBytes(socket: TLSSocket, signal: AbortSignal): Promise<void> {
   signal.addEventListener('abort', abort, { once: true });
   socket.once('data', () => resolve());
   socket.on('error', reject);
-  socket.once('close', () => reject(Object.assign(new Error('closed without a byte'), { code: 'ECONNRESET' })));
+  socket.once('close', () => reject(Object.assign(new Error('closed without a response'), { code: 'ECONNRESET' })));
   socket.write(socket.alpnProtocol === 'h2' ? HTTP2_PREFACE : HTTP1_REQUEST);
   return promise.finally(() => signal.removeEventListener('abort', abort));
 }

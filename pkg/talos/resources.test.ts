@@ -251,11 +251,11 @@ describe('key material', () => {
   it.each([
     [{ resources: 'x' }, 'etcdEncryptionConfig.resources is a string, not a list'],
     [{ resources: ['x'] }, 'etcdEncryptionConfig.resources[0] is a string, not a map'],
-    [{ resources: [{ resources: [1] }] }, 'etcdEncryptionConfig.resources[0].resources is a number, not a text'],
+    [{ resources: [{ resources: [1] }] }, 'etcdEncryptionConfig.resources[0].resources is a number, not a string'],
     [{ resources: [{ providers: { a: 1 } }] }, 'etcdEncryptionConfig.resources[0].providers is a map, not a list'],
     [
       { resources: [{ providers: [{ secretbox: { keys: [{ name: 'a', secret: 12345 }] } }] }] },
-      'etcdEncryptionConfig.resources[0].providers[0].secretbox.keys[0].secret is a number, not a text',
+      'etcdEncryptionConfig.resources[0].providers[0].secretbox.keys[0].secret is a number, not a string',
     ],
   ])('of an encryption configuration that kube-apiserver could not read is told by place: %j', (config, message) => {
     const spec = KubernetesRootSpec.fromPartial({ etcdEncryptionConfig: config });

@@ -25,7 +25,7 @@ interface FromMachine {
 export function only<T extends FromMachine>(invoker: Invoker, kind: CallKind, messages: readonly T[]): T {
   const [message] = messages;
   if (message === undefined || messages.length > 1) {
-    const detail = `expected the answer of one machine, got ${messages.length}`;
+    const detail = `expected a reply from one node, got ${messages.length}`;
     throw invoker.failure(kind, new TransportFailure('malformed', 'unknown', detail));
   }
   refuseError(invoker, kind, message);

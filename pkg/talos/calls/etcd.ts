@@ -43,7 +43,7 @@ export function createEtcdCalls({ invoker, deadlines }: CallContext): TalosEtcd 
       const reply = await invoker.unary(MachineServiceService.etcdStatus, Empty.create(), kind, options);
       const status = only(invoker, kind, reply.messages).memberStatus;
       if (status === undefined) {
-        throw invoker.failure(kind, new TransportFailure('malformed', 'not-done', 'the reply holds no status'));
+        throw invoker.failure(kind, new TransportFailure('malformed', 'not-done', 'the reply has no status'));
       }
       return {
         memberId: memberId(status.memberId),

@@ -25,7 +25,7 @@ export function createIdentityCalls({ invoker, deadlines }: CallContext): Pick<T
         };
       } catch {
         // Without the cause: nothing of the reply may be quoted.
-        const detail = 'the reply holds no certificate that can be read';
+        const detail = 'the reply has no valid certificate';
         throw invoker.failure(kind, new TransportFailure('malformed', 'not-done', detail));
       }
     },

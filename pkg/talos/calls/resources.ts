@@ -67,7 +67,7 @@ export function createResourceCalls({ invoker, deadlines }: CallContext): Resour
           if (seen !== undefined) yield seen;
         }
       }
-      throw invoker.failure(call, new TransportFailure('interrupted', 'not-done', 'the machine ended the watch'));
+      throw invoker.failure(call, new TransportFailure('interrupted', 'not-done', 'the node ended the watch'));
     },
   };
 }
@@ -86,7 +86,7 @@ function readEvent<Spec>(
     case EventType.BOOTSTRAPPED:
       return { type: 'bootstrapped' };
     case EventType.ERRORED:
-      return new TransportFailure('interrupted', 'not-done', event.error ?? 'the watch failed on the machine');
+      return new TransportFailure('interrupted', 'not-done', event.error ?? 'the watch failed on the node');
     default:
       return undefined;
   }
@@ -94,7 +94,7 @@ function readEvent<Spec>(
 
 function readResource<Spec>(kind: ResourceKind<Spec>, resource: ProtoResource | undefined): Resource<Spec> {
   const metadata = resource?.metadata;
-  if (metadata === undefined || resource?.spec === undefined) throw new Error('the reply holds no resource');
+  if (metadata === undefined || resource?.spec === undefined) throw new Error('the reply has no resource');
   return {
     metadata: {
       namespace: metadata.namespace,

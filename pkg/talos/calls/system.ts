@@ -29,7 +29,7 @@ export function createSystemCalls(
     const receivedAt = now();
     const seconds = Number.parseFloat(uptime.toString('latin1'));
     if (!Number.isFinite(seconds)) {
-      throw invoker.failure(kind, new TransportFailure('malformed', 'not-done', `${UPTIME_FILE} holds no number`));
+      throw invoker.failure(kind, new TransportFailure('malformed', 'not-done', `${UPTIME_FILE} is not a number`));
     }
     return { remote: Number(bootTime) * 1000 + seconds * 1000, sentAt, receivedAt };
   }

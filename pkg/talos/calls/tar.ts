@@ -17,7 +17,7 @@ export function readTarEntry(archive: Buffer, name: string): Buffer {
     if (entry === '') break;
     const size = Number.parseInt(text(header, SIZE), 8);
     const content = archive.subarray(at + BLOCK_BYTES, at + BLOCK_BYTES + size);
-    if (!(content.length === size)) throw new Error(`the content of ${entry} is cut off`);
+    if (!(content.length === size)) throw new Error(`the content of ${entry} is truncated`);
     if (entry === name) return content;
     at += BLOCK_BYTES + Math.ceil(size / BLOCK_BYTES) * BLOCK_BYTES;
   }

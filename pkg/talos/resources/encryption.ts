@@ -75,7 +75,7 @@ function listIn(map: Unchecked, field: string, where: string): readonly unknown[
 }
 
 function textOf(value: unknown, where: string): string {
-  if (typeof value !== 'string') throw new Error(`${where} is ${kindOf(value)}, not a text`);
+  if (typeof value !== 'string') throw new Error(`${where} is ${kindOf(value)}, not a string`);
   return value;
 }
 
