@@ -1,6 +1,7 @@
 import type { KeyTarget } from '../../../api/v1alpha1/index.ts';
 import {
-  ACCESS_OPTIONS, BUNDLE_OPTIONS,
+  ACCESS_OPTIONS,
+  BUNDLE_OPTIONS,
   type Command,
   OUTPUT_OPTION,
   RECIPIENT_OPTION,
@@ -66,7 +67,8 @@ Needs Talos 1.14 and Kubernetes 1.34 or later. Run the same command to resume.`,
     ...clusterRotateCa.options.filter(({ flags }) => SHARED.test(flags)),
     ...TARGET_OPTIONS,
     TAKE_OVER_OPTION,
-    ...ACCESS_OPTIONS, ...BUNDLE_OPTIONS,
+    ...ACCESS_OPTIONS,
+    ...BUNDLE_OPTIONS,
     RECIPIENT_OPTION,
     OUTPUT_OPTION,
   ],

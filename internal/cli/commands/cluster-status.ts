@@ -9,7 +9,8 @@ export const clusterStatus: Command = {
     ...TARGET_OPTIONS,
     { flags: '--check', summary: 'exit with code 11 on drift, an unreadable node or a certificate near expiry' },
     { flags: '--expiry-days <days>', summary: 'with --check: how near an expiry must be to fail (default: 30)' },
-    ...ACCESS_OPTIONS, ...BUNDLE_OPTIONS,
+    ...ACCESS_OPTIONS,
+    ...BUNDLE_OPTIONS,
     OUTPUT_OPTION,
   ],
   async run(invocation) {

@@ -1,4 +1,4 @@
-import { ACCESS_OPTIONS, BUNDLE_OPTIONS, type Command, OUTPUT_OPTION, TARGET_OPTIONS } from '../command.ts';
+import { BUNDLE_OPTIONS, type Command, OUTPUT_OPTION, TARGET_OPTIONS } from '../command.ts';
 
 /** `ichor cluster verify` */
 export const clusterVerify: Command = {
@@ -28,7 +28,7 @@ Steps: before, etcd, etcd-after, aggregator, interrupted, hand-off, machine-off,
       flags: '--kill-controller <command>',
       summary: 'shell command that kills the controller, for the step "interrupted"',
     },
-    ...ACCESS_OPTIONS, ...BUNDLE_OPTIONS,
+    ...BUNDLE_OPTIONS,
     OUTPUT_OPTION,
   ],
   async run(invocation) {

@@ -12,7 +12,8 @@ the other control planes do not form a quorum. Replace the node after the rotati
     { flags: '--cancel', summary: 'withdraw the request for a node that has come back' },
     { flags: '-y, --yes', summary: 'skip the confirmation prompt' },
     ...TARGET_OPTIONS,
-    ...ACCESS_OPTIONS, ...BUNDLE_OPTIONS,
+    ...ACCESS_OPTIONS,
+    ...BUNDLE_OPTIONS,
     OUTPUT_OPTION,
   ],
   async run(invocation) {

@@ -10,7 +10,8 @@ export const ui: Command = {
     DIRECTORY_OPTION,
     { flags: '--port <port>', summary: 'port to listen on (default: any free port)' },
     { flags: '--settle <duration>', summary: 'for rehearsals: shorten the two-minute waits (1s to 120s)' },
-    ...ACCESS_OPTIONS, ...BUNDLE_OPTIONS,
+    ...ACCESS_OPTIONS,
+    ...BUNDLE_OPTIONS,
     RECIPIENT_OPTION,
   ],
   async run(invocation) {
