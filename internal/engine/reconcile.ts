@@ -27,7 +27,7 @@ import { evidenceOf } from './report/evidence.ts';
 import { changeOf, isNews, statusOf } from './report/report.ts';
 import { createSession, type Readers, type Session } from './session.ts';
 import { messageOf } from './unknown.ts';
-import { type Resting, stillWaiting, type Waiting, watchedFor } from './waiting.ts';
+import { pacedRecheck, type Resting, stillWaiting, type Waiting, watchedFor } from './waiting.ts';
 
 /** How one engine is made. */
 export interface EngineOptions {
@@ -124,7 +124,7 @@ async function reconcile(shell: Shell, name: string): Promise<Reconciled | undef
 
 async function rest(shell: Shell, operation: TalosOperation, { decision, observation }: Resting): Promise<Reconciled> {
   const stored = await write(shell, observation, operation, { decision, patch: undefined });
-  const recheckAfterMs = decision.kind === 'done' ? undefined : decision.recheckAfterMs;
+  const recheckAfterMs = decision.kind === 'done' ? undefined : pacedRecheck(decision, observation);
   return { decision, observation, operation: stored, recheckAfterMs };
 }
 

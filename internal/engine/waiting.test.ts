@@ -5,7 +5,7 @@ import { DEFAULT_SETTINGS } from '../rotation/context.ts';
 import type { Effect } from '../rotation/decision.ts';
 import type { Observation } from '../rotation/observation.ts';
 import type { Observed } from './observe/observe.ts';
-import { stillWaiting, watchedFor } from './waiting.ts';
+import { pacedRecheck, stillWaiting, watchedFor } from './waiting.ts';
 
 const applied = [wasTold('cp2', 'Accepting', { bootID: 'boot-1', apiServerInstance: 'old', appliedAt: ago(5) })];
 
@@ -187,4 +187,14 @@ describe('whom a decision leaves to be looked at alone', () => {
     expect(watchedFor({ ...wait, kind: 'blocked' })).toBeUndefined();
     expect(watchedFor({ kind: 'done', reason: 'Completed', message: '' })).toBeUndefined();
   });
+});
+
+it.each([
+  [50, {}, 1_500],
+  [500, {}, 15_000],
+  [500, { watch: ['w1'] }, 1_500],
+])('polls %i nodes during the wait %j every %i ms', (nodes, watch, expected) => {
+  const wait = { kind: 'wait', reason: 'RestartingWorkloads', message: '', recheckAfterMs: 1_500, ...watch } as const;
+
+  expect(pacedRecheck(wait, { machines: Array(nodes) })).toBe(expected);
 });

@@ -1,6 +1,6 @@
 import type { TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { Settings } from '../rotation/context.ts';
-import { type Decision, SETTLE_RECHECK_MS } from '../rotation/decision.ts';
+import { type Decision, RECHECK_MS, SETTLE_RECHECK_MS } from '../rotation/decision.ts';
 import type { Observation } from '../rotation/observation.ts';
 import type { Memory, Observed } from './observe/observe.ts';
 import { typeOf } from './operation-types.ts';
@@ -78,4 +78,19 @@ export async function stillWaiting(
 /** How long ago the look began, milliseconds, by the clock that says more: a monotonic one stands still while the host sleeps. */
 function ageOf({ startedAt, aheadMs }: Observed, { ports, memory, operation }: StillWaitingInput): number {
   return Math.max(memory.time.now(operation) - startedAt, ports.clock.now() - aheadMs - startedAt);
+}
+
+/** Clusters up to this size are observed as often as a decision asks. */
+const UNPACED_NODES = 50;
+
+/**
+ * When to observe again. A wait that names no node reads them all, and one for a DaemonSet also lasts longer with every
+ * node. Larger clusters are therefore polled less often, or the calls would grow with the square of their size.
+ */
+export function pacedRecheck(
+  decision: Extract<Decision, { kind: 'wait' | 'blocked' }>,
+  { machines }: Pick<Observation, 'machines'>,
+): number {
+  const isCheap = machines.length <= UNPACED_NODES || (decision.kind === 'wait' && decision.watch !== undefined);
+  return Math.max(decision.recheckAfterMs, isCheap ? 0 : (RECHECK_MS * machines.length) / UNPACED_NODES);
 }

@@ -1,4 +1,11 @@
-import { BUNDLE_OPTIONS, type Command, OUTPUT_OPTION, RECIPIENT_OPTION, TARGET_OPTIONS } from '../command.ts';
+import {
+  ACCESS_OPTIONS,
+  BUNDLE_OPTIONS,
+  type Command,
+  OUTPUT_OPTION,
+  RECIPIENT_OPTION,
+  TARGET_OPTIONS,
+} from '../command.ts';
 
 const COMMON = [...TARGET_OPTIONS, ...BUNDLE_OPTIONS, OUTPUT_OPTION];
 const CLUSTER = { name: '[NAME]', summary: 'name of the cluster' };
@@ -18,6 +25,7 @@ export const BACKUP_COMMANDS: readonly Command[] = [
       },
       { flags: '--keep <count>', summary: 'afterwards, delete all but this many of the newest backups' },
       RECIPIENT_OPTION,
+      ...ACCESS_OPTIONS,
       ...COMMON,
     ],
     run: async (invocation) => (await import('../backup/backup.ts')).backupNow(invocation),

@@ -90,6 +90,29 @@ describe('verifyCredentials', () => {
     assert.deepEqual(closed, opened);
   });
 
+  it('says that an endpoint without a route was not verified, and does not wait for it', async () => {
+    const { connections } = await someConnections((server) => {
+      if (server !== 'https://api.home:6443') return ['system:masters'];
+      throw new KubeError({ kind: 'unreachable', server, doing: 'ask', found: 'EHOSTUNREACH', outcome: 'not-done' });
+    });
+    const options = { connections, controlPlanes: PLANES, clock: createManualClock(), onWaiting: () => assert.fail() };
+
+    const tried = await verifyCredentials(await someCredentials(), options);
+
+    assert.match(tried.at(-1) ?? '', /api.home:6443\) was not verified: EHOSTUNREACH/);
+  });
+
+  it('checks permissions on Kubernetes 1.27, which has no SelfSubjectReview', async () => {
+    const request = async ({ path }: { path: string }) => {
+      if (path.endsWith('/selfsubjectaccessreviews')) return { status: { allowed: true } };
+      throw new KubeError({ kind: 'discovery', server: '', doing: 'ask', found: '404', outcome: 'not-done' });
+    };
+    const connections = { kube: () => ({ request, close: () => undefined }) } as unknown as Connections;
+    const options = { connections, controlPlanes: [], clock: createManualClock(), onWaiting: () => assert.fail() };
+
+    assert.match(String(await verifyCredentials(await someCredentials(), options)), /as an administrator/);
+  });
+
   it('waits for an API server that restarts', async () => {
     const { connections } = await someConnections((server, attempt) => {
       if (server === 'https://10.0.0.1:6443' && attempt < 3) {

@@ -1,9 +1,12 @@
 import { fromKubeconfig, readApiServerHealth } from '../../../pkg/kube/index.ts';
 import { locate, userEndpoint } from '../../engine/index.ts';
-import { firstOf } from '../../rotation/indirect.ts';
+import { someNames } from '../../rotation/names.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import type { CaRotationRequest } from '../request.ts';
+
+/** Enough for every port of a small cluster. */
+const NAMED = 20;
 
 type Machines = readonly MachineObservation[];
 
@@ -25,7 +28,7 @@ export function routeWarnings({ session }: Pick<ClusterView, 'session'>, machine
   const hidden = machines.filter(({ apiServer }) => apiServer?.known === true && apiServer.value.indirect === true);
   const explicit = machines.length === 0 ? [] : Object.keys(session.network.access.nodeAddresses ?? {});
   const warn = (names: readonly string[], text: (list: string) => string): string[] =>
-    names.length === 0 ? [] : [text(firstOf(names))];
+    names.length === 0 ? [] : [text(someNames(names, NAMED))];
   return [
     ...warn(
       explicit.filter((name) => !machines.some((machine) => machine.name === name)),
@@ -54,7 +57,8 @@ async function closedPorts(
 ): Promise<string[]> {
   const found = await view.unreachableEndpoints(machines.map(locate), targets);
   if (found.length === 0) return [];
-  const closed = `This host cannot reach ${firstOf(found.map(({ text }) => text.replace(/\): .*/s, ')')))}.`;
+  const places = found.map(({ text }) => text.replace(/\): .*/s, ')'));
+  const closed = `This host cannot reach ${someNames(places, NAMED)}.`;
   if (unreachableEndpoints !== 'Hold') return [`${closed} These are verified indirectly, from what each node reports.`];
   const isEtcdHidden = found.some(({ port }) => port === 2379 || port === 2380);
   return [
