@@ -1,4 +1,11 @@
-import { BUNDLE_OPTIONS, type Command, OUTPUT_OPTION, TAKE_OVER_OPTION, TARGET_OPTIONS } from '../command.ts';
+import {
+  ACCESS_OPTIONS,
+  BUNDLE_OPTIONS,
+  type Command,
+  OUTPUT_OPTION,
+  TAKE_OVER_OPTION,
+  TARGET_OPTIONS,
+} from '../command.ts';
 
 /** `ichor config apply` */
 export const configApply: Command = {
@@ -14,6 +21,7 @@ and reboots the control planes one at a time. Run the same command again to resu
     { flags: '--yes', summary: 'do not ask for confirmation' },
     { flags: '--trust-retired-ca', summary: 'also repair nodes that authenticate with a retired Talos CA' },
     { flags: '--skip-reboots', summary: 'list the nodes that need a reboot, and leave it to you' },
+    ...ACCESS_OPTIONS,
     ...BUNDLE_OPTIONS,
     TAKE_OVER_OPTION,
     OUTPUT_OPTION,
