@@ -53,7 +53,7 @@ export async function listen(address: ListenAddress, handler: RequestHandler, lo
   return {
     port: (server.address() as net.AddressInfo).port,
     async [Symbol.asyncDispose]() {
-      const closed = once(server.close(), 'close');
+      const closed = new Promise((resolve) => server.close(resolve));
       for (const socket of sockets) socket.destroy();
       await closed;
     },
