@@ -11,6 +11,7 @@ import { type Cluster, ClusterSchema } from '../../proto/generated/ichor/v1/clus
 import { type Operation, OperationSchema } from '../../proto/generated/ichor/v1/operation_pb.ts';
 import { replacementsOf } from '../engine/report/evidence.ts';
 import type { ClusterOverview, ClusterRef, FleetCluster, NodeOverview } from '../operations/fleet/fleet.ts';
+import { staleWorkloadsOf } from '../operations/stale-workloads.ts';
 import { NODE_STAGES, nodeProgressOf, type Stop, stageProgressOf, standingOf } from '../operations/status/progress.ts';
 
 function timestampOf(time: string | undefined): Timestamp | undefined {
@@ -56,6 +57,7 @@ export function operationMessage(
     stages: stageProgressOf(operation),
     staleWorkloads: status.caRotation.staleWorkloads?.owners ?? [],
     staleWorkloadCount: status.caRotation.staleWorkloads?.total ?? 0,
+    staleWorkloadAdvice: staleWorkloadsOf(operation)?.advice ?? '',
     etcdRestarted: status.caRotation.etcdRestarted,
     rewrite: rewrite && { rewritten: rewrite.done, total: rewrite.total },
     replacements: replacementsOf(operation).map((each) => ({

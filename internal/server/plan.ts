@@ -17,6 +17,7 @@ import { OperationError } from '../operations/error.ts';
 import { keyRotationSpec, planKeyRotation } from '../operations/keys/plan.ts';
 import { planCaRotation } from '../operations/plan/plan.ts';
 import { type CaRotationRequest, caRotationRequest, settingsOf } from '../operations/request.ts';
+import type { StaleCopy } from '../operations/stale-copies.ts';
 import { startCaRotation, startOperation } from '../operations/start.ts';
 import type { Settings } from '../rotation/context.ts';
 import { RESTART_MS } from '../rotation/keys/plan.ts';
@@ -53,6 +54,11 @@ function targetsIn<T extends string>(field: string, given: readonly string[], kn
     );
   }
   return given.length === 0 ? undefined : known.filter((name) => given.includes(name));
+}
+
+export function staleCopyWarning({ what, refresh, export: file }: StaleCopy): string {
+  const command = file === undefined ? '' : ` ichor cluster bundle-export --format ${file.format} --to FILE`;
+  return `${what} will still hold the old keys. ${refresh}${command}`;
 }
 
 function seconds(ms: number): number {

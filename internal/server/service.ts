@@ -20,7 +20,7 @@ import type { Access } from './access/access.ts';
 import { type Admitted, createGate, type Gate } from './access/gate.ts';
 import { createSlots, type Slots } from './limits.ts';
 import { clusterMessage, operationMessage, operationResponse } from './messages.ts';
-import { planRequested } from './plan.ts';
+import { planRequested, staleCopyWarning } from './plan.ts';
 import { watchOperation } from './watch.ts';
 
 export interface ServiceOptions {
@@ -104,8 +104,11 @@ function lifecycle(shared: Shared) {
   const { gate, settleMs } = shared;
   return {
     async planOperation(request, context) {
-      using live = connect(shared, await gate.admit(request, context, { verb: 'create' }), context);
-      return (await planRequested(live, request, settleMs)).response;
+      const call = await gate.admit(request, context, { verb: 'create' });
+      using live = connect(shared, call, context);
+      const { response } = await planRequested(live, request, settleMs);
+      response.plan?.warnings.push(...(await call.cluster.staleCopies()).map(staleCopyWarning));
+      return response;
     },
     async createOperation(request, context) {
       const call = await gate.admit(request, context, { verb: 'create' });

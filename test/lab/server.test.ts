@@ -140,6 +140,7 @@ describe('operations over the API', () => {
 
     expect(caTargets).toEqual(['talos', 'kubernetes']);
     expect(plan).toMatchObject({ maxReboots: 0, pointOfNoReturn: { stage: 'Issuing' } });
+    expect(plan?.warnings.at(-1)).toContain('will still hold the old keys');
     expect(plan?.downtimeSeconds).toBeGreaterThan(0);
   });
 

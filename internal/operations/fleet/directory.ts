@@ -4,7 +4,9 @@ import { caOf } from '../../../pkg/bundle/index.ts';
 import { messageOf } from '../../engine/unknown.ts';
 import { createClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
+import { isBundleBackupStale } from '../export/directory.ts';
 import { findOperation } from '../operations.ts';
+import { COPIES_ELSEWHERE, staleCopiesOf } from '../stale-copies.ts';
 import { clusterStatus } from '../status/status.ts';
 import { createDirectoryRunner, type DirectoryOptions } from './directory-runner.ts';
 import {
@@ -73,8 +75,8 @@ export function createDirectoryFleet(options: DirectoryOptions): Fleet & AsyncDi
       problem,
       materials: [...cas, ...keyMaterials(operations)],
       activeOperation: activeOperationOf(operations, stop),
-      // Only the controller tracks exports and policies.
-      backupStale: false,
+      backupStale: await isBundleBackupStale({ store, directory: store.directory }),
+      // Policies need the controller.
       pendingApprovals: [],
     };
   }
@@ -86,6 +88,7 @@ export function createDirectoryFleet(options: DirectoryOptions): Fleet & AsyncDi
     store,
     files: options.files,
     overview,
+    staleCopies: async () => [...(await staleCopiesOf(store.directory, await store.readBundle())), COPIES_ELSEWHERE],
     nodes: async () => latestSurvey(NODE_LIST_MAX_AGE_MS).nodes,
     peek: (operation) => findOperation(store, operation),
     approve: () =>

@@ -3,6 +3,7 @@ import { replacementsOf } from '../../engine/report/evidence.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import type { CredentialFiles } from '../handoff/credential-files.ts';
 import { isUnderWay } from '../operations.ts';
+import type { StaleCopy } from '../stale-copies.ts';
 import { type OperationState, type Stop, standingOf } from '../status/progress.ts';
 
 export interface ClusterRef {
@@ -30,6 +31,8 @@ export interface FleetCluster extends ClusterRef {
   /** The credentials that a hand-off updates, in a directory. */
   readonly files?: CredentialFiles;
   overview(): Promise<ClusterOverview>;
+  /** The copies of the secrets that a rotation does not update. */
+  staleCopies(): Promise<readonly StaleCopy[]>;
   /** Control planes first. Like `peek` and `stop`, it is cheap enough to call several times a second. */
   nodes(): Promise<readonly NodeOverview[]>;
   /** An operation for display. It may lag behind the store. Errors: `not-found`. */

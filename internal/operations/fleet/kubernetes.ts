@@ -10,6 +10,7 @@ import { StoreError } from '../../store/index.ts';
 import { type Management, type ObjectName, openKubernetesStore, parseOperation } from '../../store/kubernetes/index.ts';
 import { OperationError } from '../error.ts';
 import { approveRevision, getPolicy, pendingApproval } from '../policy/approve.ts';
+import { COPIES_ELSEWHERE } from '../stale-copies.ts';
 import {
   activeOperationOf,
   type ClusterOverview,
@@ -83,6 +84,7 @@ function openCluster(
     store,
     bundleSecret: resource.spec.bundleSecretRef.name,
     overview: async () => overviewOf(resource, operations(), schedulesOf(policies.list())),
+    staleCopies: async () => [COPIES_ELSEWHERE],
     nodes: async () =>
       machines
         .ofCluster({ namespace, name })

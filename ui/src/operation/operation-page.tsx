@@ -76,7 +76,7 @@ function Progress({ operation }: { operation: Operation }): ReactNode {
           <NodeGrid operation={operation} />
           {operation.staleWorkloadCount > 0 && (
             <Notice tone="warning" title={`Ichor did not restart ${count(operation.staleWorkloadCount, 'workload')}`}>
-              <p>A pod that read the Kubernetes CA only at start needs a restart to trust the new one.</p>
+              <p>{operation.staleWorkloadAdvice}</p>
               <Lines lines={operation.staleWorkloads} />
             </Notice>
           )}
