@@ -85,14 +85,16 @@ function Fleet({ clusters, filter }: { clusters: readonly Cluster[]; filter: str
       {matching.length === 0 && <Empty title="No matching clusters">Change or clear the filter.</Empty>}
       <Paged key={filter} items={matching} size={10} label="clusters">
         {(page) =>
-          page.map((cluster) => <ClusterCard key={`${cluster.namespace}/${cluster.name}`} cluster={cluster} />)
+          page.map((cluster) => (
+            <ClusterCard key={`${cluster.namespace}/${cluster.name}`} cluster={cluster} peers={page} />
+          ))
         }
       </Paged>
     </>
   );
 }
 
-function ClusterCard({ cluster }: { cluster: Cluster }): ReactNode {
+function ClusterCard({ cluster, peers }: { cluster: Cluster; peers: readonly Cluster[] }): ReactNode {
   const { namespace, name, activeOperation, nextRunAt } = cluster;
   const target = { namespace, cluster: name };
   return (
@@ -112,7 +114,7 @@ function ClusterCard({ cluster }: { cluster: Cluster }): ReactNode {
         )}
         <p className="muted">{nextRunAt === undefined ? 'No scheduled run' : `Next run: ${dateTime(nextRunAt)}`}</p>
       </div>
-      <Timeline materials={cluster.materials} />
+      <Timeline materials={cluster.materials} scale={peers.flatMap(({ materials }) => materials)} />
     </article>
   );
 }

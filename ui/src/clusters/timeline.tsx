@@ -31,13 +31,16 @@ function axisOf(materials: readonly Material[], now: number): Axis {
 /** The lifetime of every CA and key on one axis: solid up to today, pale up to the expiry. */
 export function Timeline({
   materials,
+  scale = materials,
   isDetailed = false,
 }: {
   materials: readonly Material[];
+  /** What the axis has to fit, when several timelines share one. */
+  scale?: readonly Material[];
   isDetailed?: boolean;
 }): ReactNode {
   if (materials.length === 0) return <p className="muted">The secrets bundle has not been read yet.</p>;
-  const axis = axisOf(materials, Date.now());
+  const axis = axisOf(scale, Date.now());
   return (
     <div className="timeline">
       <div className="lifetime axis" aria-hidden="true">
