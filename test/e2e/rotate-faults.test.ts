@@ -102,24 +102,25 @@ describeReal('one rotation of four CAs of 3+1 through every fault of the harness
 
     expect(rotation.touched().filter(({ effect }) => effect === 'reboot')).toEqual([]);
     succeeded('disarm', await cluster.talosctl(['etcd', 'alarm', 'disarm'], { node: cp2.address }));
-    await rotation.moment({ effect: 'reboot', phase: 'before', stage: 'Accepting', machine: 'cp1' });
+    await rotation.moment({ effect: 'reboot', phase: 'before', stage: 'Accepting' });
   });
 
   it('a power loss of one control plane between two reboots: the other one stays up', PATIENT, async () => {
-    await rotation.moment({ effect: 'uncordon', phase: 'after', outcome: 'ok', stage: 'Accepting', machine: 'cp1' });
+    await rotation.moment({ effect: 'uncordon', phase: 'after', outcome: 'ok', stage: 'Accepting' });
+    const first = rotation.touched().find(({ effect }) => effect === 'reboot')?.machine ?? '';
     // Not one that is still to be rebooted: that boot would be the one that it needs.
-    await cluster.machine('cp1').powerOff();
+    await cluster.machine(first).powerOff();
 
-    await rotation.reason('MachineUnknown', 'cp1');
+    await rotation.reason('MachineUnknown', first);
 
     // It may have been cordoned in the same moment; what counts is that it runs.
     expect(rotation.touched().filter(({ effect }) => effect === 'reboot')).toHaveLength(1);
-    await cluster.machine('cp1').powerOn();
-    await rotation.moment({ effect: 'uncordon', phase: 'after', outcome: 'ok', stage: 'Accepting', machine: 'cp2' });
+    await cluster.machine(first).powerOn();
+    await rotation.moment({ effect: 'uncordon', phase: 'after', outcome: 'ok', stage: 'Accepting' });
   });
 
   it('a control plane that was replaced by an empty one is told and rebooted again', PATIENT, async () => {
-    await rotation.moment({ effect: 'uncordon', phase: 'after', outcome: 'ok', stage: 'Accepting', machine: 'cp3' });
+    await rotation.moment({ effect: 'uncordon', phase: 'after', outcome: 'ok', stage: 'Accepting' });
     const member = await etcdMember('cp3');
     await cluster.machine('cp3').replace();
     // As on metal: the member that is gone must be removed before the new one can join.

@@ -51,6 +51,7 @@ const MOMENTS: readonly Moment[] = [
   { entry: { effect: 'enter-stage', phase: 'before', stage: 'Issuing' } },
   { entry: { effect: 'apply-config', phase: 'before', stage: 'Dropping' } },
   { entry: { effect: 'apply-config', phase: 'after', stage: 'Dropping' } },
+  { entry: { effect: 'reset-authentication', phase: 'before' } },
   { entry: { effect: 'drain', phase: 'after', stage: 'Dropping' } },
   { entry: { effect: 'reboot', phase: 'after', stage: 'Dropping' } },
   { entry: { effect: 'uncordon', phase: 'before', stage: 'Dropping' } },
@@ -59,7 +60,6 @@ const MOMENTS: readonly Moment[] = [
   { file: /^secrets\.previous-/ },
   // What comes next, whether the kill before fell before or after the replacement.
   { entry: { phase: 'after', stage: 'Finalizing' } },
-  { entry: { effect: 'reset-authentication', phase: 'before' } },
   { entry: { effect: 'enter-stage', phase: 'before', stage: 'Finalizing' } },
   { entry: { effect: 'complete', phase: 'before' } },
 ];
@@ -68,7 +68,7 @@ describeReal('four CAs of 3+1, with the process killed again and again', NEEDS, 
   it(`ends as if it had not been killed ${MOMENTS.length} times`, async () => {
     const program = await buildIchor();
     await using cluster = await talosCluster({ controlPlanes: 3, workers: 1, name: 'kills31' });
-    await pinPod(cluster, 'cp1');
+    for (const { name } of cluster.controlPlanes) await pinPod(cluster, name);
     await using directory = await operatorDirectory(cluster);
     const before = await takeBefore(cluster);
     const kubeconfig = join(directory.path, 'kubeconfig');
@@ -129,11 +129,12 @@ async function certificatesIn(
 
 /** A pod that can run on one control plane only, so that its drains have something to move. */
 async function pinPod(cluster: TalosCluster, machine: string): Promise<void> {
-  const labels = { app: 'pinned' };
+  const name = `pinned-${machine}`;
+  const labels = { app: name };
   const manifest = {
     apiVersion: 'apps/v1',
     kind: 'Deployment',
-    metadata: { name: 'pinned', namespace: 'default' },
+    metadata: { name, namespace: 'default' },
     spec: {
       replicas: 1,
       selector: { matchLabels: labels },
@@ -149,6 +150,6 @@ async function pinPod(cluster: TalosCluster, machine: string): Promise<void> {
     },
   };
   succeeded('apply the pinned pod', await cluster.kubectl(['apply', '-f', '-'], { input: JSON.stringify(manifest) }));
-  const wait = ['--request-timeout=0', 'wait', 'deployment/pinned', '--for=condition=Available', '--timeout=120s'];
+  const wait = ['--request-timeout=0', 'wait', `deployment/${name}`, '--for=condition=Available', '--timeout=120s'];
   succeeded('the pinned pod to run', await cluster.kubectl(wait, { timeoutMs: 130_000 }));
 }

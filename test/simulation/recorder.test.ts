@@ -71,7 +71,7 @@ describe('a recorded rotation', () => {
 
     expect(scenarioOf(recording, 1)).toEqual({
       ...scenario,
-      spec: { restartWorkloads: 'Never', previousBundle: 'Remove', rootCaBundle: 'Publish' },
+      spec: { restartWorkloads: 'Never', previousBundle: 'Remove', drain: 'Auto', rootCaBundle: 'Publish' },
     });
   });
 });

@@ -28,6 +28,7 @@ export function scenarioOf({ machines, options, talosVersion, shape }: Recording
     spec: {
       restartWorkloads: options.restartWorkloads,
       previousBundle: options.previousBundle,
+      drain: 'Auto',
       rootCaBundle: options.rootCaBundle ?? 'Skip',
     },
   };

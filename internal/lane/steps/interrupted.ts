@@ -74,7 +74,8 @@ async function startAndAwait(
   fits: (line: AuditLine) => boolean,
 ): Promise<Awaited> {
   const seen = from ?? (await context.audit()).length;
-  const run = context.ichor.start(rotateArgs(['etcd']));
+  // The step follows the cordon, which a single node gets only on request.
+  const run = context.ichor.start([...rotateArgs(['etcd']), '--drain', 'always']);
   const { audit, clock } = context;
   return { run, line: await untilAudit({ audit, clock, seen, fits, over: () => run.isOver() }) };
 }

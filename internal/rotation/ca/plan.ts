@@ -127,7 +127,7 @@ function planStage(context: Context, name: Exclude<CaStage, 'Done'>, durations: 
     ((toldFirst?.machines.length ?? 0) + Math.max(0, told.length - controlPlanes(context).length)) *
       durations.workerMs +
     rebooted * durations.rebootMs +
-    waits.reduce((sum, wait) => sum + wait.ms, 0);
+    Math.max(0, waits.reduce((sum, wait) => sum + wait.ms, 0) - overlapMs(context, name, durations));
   return {
     name,
     summary: STAGES[name].summary,
@@ -143,6 +143,12 @@ function planStage(context: Context, name: Exclude<CaStage, 'Done'>, durations: 
     waits: waits.map((wait) => wait.text),
     ...(name === 'AwaitingCredentials' ? {} : { aboutMs }),
   };
+}
+
+/** The settle periods of Accepting and Finalizing start before a round of reboots and pass during it. */
+function overlapMs(context: Context, name: CaStage, { rebootMs }: Durations): number {
+  const overlaps = (name === 'Accepting' || name === 'Finalizing') && anyTarget(context, (target) => target.rolled);
+  return overlaps ? controlPlanes(context).length * rebootMs : 0;
 }
 
 /** As `roll` and `rebooting` go. */

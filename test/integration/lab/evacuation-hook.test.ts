@@ -103,7 +103,19 @@ describe('the evacuation hook of a rotation, on a lab', () => {
 
   /** A rotation of the etcd CA in a process of its own. */
   function rotating(...args: string[]): { child: ChildProcess; ended: Promise<number | null>; printed: () => string } {
-    const words = ['cluster', 'rotate-ca', '--ca', 'etcd', '--yes', '--follow', '--dir', directory, ...args];
+    const words = [
+      'cluster',
+      'rotate-ca',
+      '--ca',
+      'etcd',
+      '--drain',
+      'always',
+      '--yes',
+      '--follow',
+      '--dir',
+      directory,
+      ...args,
+    ];
     const child = spawn(process.execPath, [program, ...words], { env: env(), stdio: ['ignore', 'pipe', 'pipe'] });
     let text = '';
     for (const stream of [child.stdout, child.stderr])
@@ -141,7 +153,17 @@ describe('the evacuation hook of a rotation, on a lab', () => {
 
   it('is looked at by a dry run, and not asked', async () => {
     await behave();
-    const dry = await ichor('cluster', 'rotate-ca', '--ca', 'etcd', '--dry-run', '--evacuation-hook', hook);
+    const dry = await ichor(
+      'cluster',
+      'rotate-ca',
+      '--ca',
+      'etcd',
+      '--drain',
+      'always',
+      '--dry-run',
+      '--evacuation-hook',
+      hook,
+    );
     await chmod(hook, 0o600);
     const refused = await ichor('cluster', 'rotate-ca', '--ca', 'etcd', '--dry-run', '--evacuation-hook', hook);
     await chmod(hook, 0o700);

@@ -146,7 +146,8 @@ export async function run(scenario: Scenario, options: RunOptions): Promise<RunR
   );
   const watch = createWatch({ world, store, scenario, faults, checkers: options.checkers.map((make) => make()) });
   if (options.beside !== undefined) await world.clock.run(options.beside(world, store));
-  store.create(NAME, { ...scenario.spec, caRotation: { targets: [...scenario.targets] } });
+  // Single-node scenarios are the cheap way to search the cordon and the drain, so they drain by default.
+  store.create(NAME, { drain: 'Always', ...scenario.spec, caRotation: { targets: [...scenario.targets] } });
   schedule(world, store, NAME, scenario.happenings ?? []);
   let seen = 0;
   world.clock.onEvent = () => {

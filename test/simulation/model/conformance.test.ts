@@ -74,7 +74,7 @@ describe('what the program does is a way of the model', () => {
     const { violations, fired, calls } = await follow(REFUSED_REPETITION);
 
     expect(violations).toEqual([]);
-    expect(fired.map(({ at }) => calls[at])).toEqual(['Reboot cp1']);
+    expect(fired.map(({ at }) => calls[at])).toEqual(['Reboot cp2']);
   });
 });
 

@@ -110,10 +110,11 @@ function roll(state: State, model: Model, isMeant: (index: number) => boolean): 
   const waiting = among.filter((index) => needsReboot(state, index, model));
   const isHeld = state.draining !== NOBODY && !waiting.includes(state.draining);
   if (isHeld && rules.release) return [decide(DOING.release, state.draining)];
-  const next = waiting.includes(state.draining) ? state.draining : waiting[0];
-  if (next === undefined) return undefined;
+  // The first is passed over if it leads etcd, which is not in the model.
+  const next = waiting.includes(state.draining) ? [state.draining] : waiting.slice(0, 2);
+  if (next.length === 0) return undefined;
   const isFree = !rules.gateBeforeReboot || (isWhole(state) && isLoaded(state, { isBehindAsked: true }));
-  return isFree ? prepare(state, next, model) : [];
+  return isFree ? next.flatMap((index) => prepare(state, index, model)) : [];
 }
 
 function needsReboot(state: State, index: number, { rules }: Model): boolean {

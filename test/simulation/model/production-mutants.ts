@@ -41,8 +41,8 @@ const FOUND: readonly Followed[] = [
         ),
       ],
     },
-    // The second reboot of cp1 is asked for while it takes seven minutes to go down.
-    scenarios: [{ ...SLOW, faults: [{ at: 27, outcome: 'refused' }] }],
+    // The second reboot of cp2 is asked for while it takes seven minutes to go down.
+    scenarios: [{ ...SLOW, faults: [{ at: 25, outcome: 'refused' }] }],
   },
   {
     mutant: {

@@ -58,13 +58,13 @@ function unprepared({ world, scenario }: Moment, { machine: name }: AskedReboot)
   return lost === undefined ? undefined : why(`while the Node of ${lost.name} is lost`);
 }
 
-/** A node must be drained unless the spec says otherwise, or it is the only one and the spec does not insist. */
+/** A node must be drained unless the scenario says `Never`, or `Auto` on a single node. */
 function whyUndrained(
   { world, scenario }: Pick<Moment, 'world' | 'scenario'>,
   { name, node }: SimMachine,
 ): string | undefined {
   const drain = scenario.spec?.drain;
-  if (drain === 'Never' || (drain !== 'Always' && registered(world).length === 1)) return undefined;
+  if (drain === 'Never' || (drain === 'Auto' && registered(world).length === 1)) return undefined;
   if (node?.unschedulable !== true) return 'and was not cordoned';
   const pod = world.kubernetes.workloads.pods.find((each) => each.owner === 'Deployment' && each.node === name);
   return pod === undefined ? undefined : `while ${pod.name} runs on it`;
