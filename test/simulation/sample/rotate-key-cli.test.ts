@@ -101,6 +101,17 @@ describe('ichor cluster rotate-key', () => {
     expect(world.etcd.members).toHaveLength(2);
   });
 
+  it('explains a waiting rotation and abandons it', async () => {
+    const { ichor, world, path } = await aCluster(1);
+    const { operation } = JSON.parse(exited(await ichor('cluster rotate-key --all --yes --await-approval -o json'), 'handoff'));
+    expect(exited(await ichor('operation explain'))).toMatch(/--approve.*Rewriting/s);
+    exited(await ichor('cluster status'));
+
+    exited(await ichor(`operation delete ${operation.metadata.name} --yes`));
+    expect(world.planes()[0]?.config).not.toContain('name: ichor-');
+    expect(readdirSync(path)).not.toContain('keyrotation.yaml');
+  });
+
   it.each([
     '--key etcd',
     '--all --key service-account',
