@@ -1,6 +1,7 @@
 import type { TalosOperation } from '../../api/v1alpha1/index.ts';
-import { decide } from '../rotation/ca/decide.ts';
+import { typeOf } from '../engine/operation-types.ts';
 import { type Explanation, explain } from '../rotation/ca/explain.ts';
+import { DEFAULT_SETTINGS } from '../rotation/context.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { isUnderWay } from './operations.ts';
 
@@ -20,7 +21,8 @@ export async function diagnoseOperation(operation: TalosOperation, view?: Cluste
   if (view === undefined || !isUnderWay(operation))
     return { explanation: explain(operation), source: { looked: 'stored' } };
   try {
-    return { explanation: explain(operation, decide(await view.observe(operation))), source: { looked: 'now' } };
+    const decision = typeOf(operation).decide(await view.observe(operation), DEFAULT_SETTINGS);
+    return { explanation: explain(operation, decision), source: { looked: 'now' } };
   } catch (error) {
     const problem = error instanceof Error ? error.message : String(error);
     return { explanation: explain(operation), source: { looked: 'stored', problem } };

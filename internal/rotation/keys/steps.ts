@@ -132,7 +132,9 @@ function rewritten({ record, status, step, shared, observation }: KeyContext): D
   // A new process retries at once: the operator has probably fixed something.
   const isDue =
     elapsedSince(shared, rewrite.finishedAt) >= retryMs || Date.parse(rewrite.finishedAt) < observation.watchedSince;
-  if (isDue) return perform(effect, 'Migrating');
   const causes = rewrite.failed.slice(0, 3).map(({ object, message }) => `${object}: ${message}`);
-  return blockedBy({ reason: 'MigrationFailed', message: [rewrite.remaining, ...causes].join('; ') });
+  const message = [rewrite.remaining, ...causes].join('; ');
+  return isDue
+    ? acting(effect, 'Migrating', `retrying; ${message}`)
+    : blockedBy({ reason: 'MigrationFailed', message });
 }

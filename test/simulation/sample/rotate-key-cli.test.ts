@@ -103,7 +103,9 @@ describe('ichor cluster rotate-key', () => {
 
   it('explains a waiting rotation and abandons it', async () => {
     const { ichor, world, path } = await aCluster(1);
-    const { operation } = JSON.parse(exited(await ichor('cluster rotate-key --all --yes --await-approval -o json'), 'handoff'));
+    const { operation } = JSON.parse(
+      exited(await ichor('cluster rotate-key --all --yes --await-approval -o json'), 'handoff'),
+    );
     expect(exited(await ichor('operation explain'))).toMatch(/--approve.*Rewriting/s);
     exited(await ichor('cluster status'));
 
