@@ -3,6 +3,7 @@ import { checkDeletable, requestDeletion } from '../../operations/delete.ts';
 import { settleLeftovers } from '../../operations/handoff/finish.ts';
 import { findOperation, isUnderWay } from '../../operations/operations.ts';
 import { DEFAULT_SETTINGS } from '../../rotation/context.ts';
+import { KEY_RECORD_DOCUMENT } from '../../store/index.ts';
 import { createSilentLogger } from '../../telemetry/index.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation } from '../command.ts';
@@ -63,6 +64,11 @@ async function rollBack(invocation: Invocation, cluster: Target, name: string): 
       { operation: name, deleted: true, recordKept: true },
       `${name} deleted. Kept rotation.yaml: nodes may already use its CAs. Finish that rotation with ichor cluster rotate-ca`,
     );
+    return 'ok';
+  }
+  if (last?.spec.type === 'KeyRotation' && (await store.listDocuments()).includes(KEY_RECORD_DOCUMENT)) {
+    const text = `${name} deleted. Kept ${KEY_RECORD_DOCUMENT}: nodes may already use its keys. Finish that rotation with ichor cluster rotate-key`;
+    await output.result({ operation: name, deleted: true, recordKept: true }, text);
     return 'ok';
   }
   const settled = await settleLeftovers(cluster, environment.clock.now());
