@@ -22,7 +22,9 @@ const REFUSED = { message: 'cp3: kube-apiserver is not ready: unreachable: ECONN
 const RESTART = [{ message: 'cp3: kube-apiserver is still container 0123' }, REFUSED];
 
 it('prints an expected wait once, and its details only with --verbose', () => {
-  expect(linesFor(RESTART)).toEqual(['waiting for kube-apiserver on cp3']);
+  expect(linesFor([{ reason: 'StageProved', message: 'entering Issuing' }, ...RESTART])).toEqual([
+    'waiting for kube-apiserver on cp3',
+  ]);
   expect(linesFor(RESTART, true)).toEqual(RESTART.map(({ message }) => `ProvingMachine: ${message}`));
 });
 

@@ -89,6 +89,7 @@ export function createStepPrinter(output: Output, clock: Clock): (step: Step) =>
       );
     }
     if (step.isBlocked || output.verbose) printInFull(step);
-    else printOnce(briefly(step));
+    // The heading of the next stage already says that this one is verified.
+    else if (step.reason !== 'StageProved') printOnce(briefly(step));
   };
 }

@@ -38,8 +38,7 @@ export function planText(plan: NamedPlan): string {
 }
 
 function stageLines(stage: PlanStage): string[] {
-  const about =
-    stage.aboutMs === undefined ? 'until you switch to the new credentials' : `about ${duration(stage.aboutMs)}`;
+  const about = stage.aboutMs === undefined ? 'no time limit' : `about ${duration(stage.aboutMs)}`;
   return [
     `  ${stage.name}: ${stage.summary} (${about})`,
     ...(stage.toldFirst === undefined

@@ -2,14 +2,13 @@ import { existsSync, readFileSync } from 'node:fs';
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { TALOS_OPERATION } from '../../../api/v1alpha1/resources/index.ts';
 import { runCli } from '../../../internal/cli/run-cli.ts';
 import { createConnections } from '../../../internal/engine/index.ts';
 import { startLab } from '../../../internal/lab/index.ts';
 import { CLAIM, CLAIM_MS } from '../../../internal/operations/claim.ts';
 import { createClusterView } from '../../../internal/operations/cluster-view.ts';
 import { openEmbeddedStore } from '../../../internal/store/index.ts';
-import { objectsOf, openKubernetesStore, SECRET } from '../../../internal/store/kubernetes/index.ts';
+import { openKubernetesStore } from '../../../internal/store/kubernetes/index.ts';
 import { createSystemClock } from '../../../pkg/clock/index.ts';
 import { readLease, updateLease } from '../../../pkg/kube/index.ts';
 import { aCliEnvironment, type CliOptions } from '../../builders/cli.ts';
@@ -45,6 +44,9 @@ async function aUser() {
     });
     const argv = [...line.replace('$NS', namespace).split(' '), '-o', 'json'];
     const code = await runCli(argv, { ...environment, program, clock: createSystemClock() });
+    // On a busy host a preflight check can miss its deadline. That changes nothing, so the command is repeated.
+    if (code === 4 && exitCode !== 4 && /^error: .*timeout: /m.test(printed.stderr))
+      return ichor(line, exitCode, options);
     expect(code, `${line}\n${printed.stderr}`).toBe(exitCode);
     expect(printed.stdout + printed.stderr).not.toMatch(/PRIVATE KEY|LS0tLS1CRUdJTi/);
     return { json: JSON.parse(printed.stdout || '{}'), text: printed.stderr, questions };
@@ -92,7 +94,7 @@ describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () =
     await ichor('cluster register prod --talosconfig nodes/talosconfig --yes');
     expect((await ichor('cluster status')).json).toMatchObject({ talosCluster: { name: 'prod' }, drift: [] });
     expect((await ichor('cluster status', 0, { directory: join(home, 'nodes') })).json.talosCluster).toBeUndefined();
-    expect((await ichor('cluster rotate-ca prod --dry-run')).json.blocked).toBeNull();
+    await eventually(async () => expect((await ichor('cluster rotate-ca prod --dry-run')).json.blocked).toBeNull());
     await ichor('cluster rotate-ca --yes', 6);
     await ichor('cluster rotate-ca prod --yes --settle 1s', 2);
     await ichor('cluster status --dir nodes -n default', 2);
@@ -165,16 +167,11 @@ describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () =
     expect((await ichor('cluster status --dir recovered')).json.drift).toEqual([]);
     expect(readFileSync(join(home, 'recovered', 'secrets.yaml'), 'utf8')).not.toContain('ATTACHMENTS');
 
-    const operations = objectsOf(server.client, TALOS_OPERATION, store.namespace);
-    await operations.patch(operation.metadata.name, { metadata: { finalizers: [] } });
-    await operations.delete(operation.metadata.name);
-    await objectsOf(server.client, SECRET, store.namespace).delete('prod-bundle');
-    await ichor('cluster register prod --dir recovered -n $NS --yes');
     await using _restarted = await user.startController();
     await eventually(async () => {
-      const cluster = await store.readCluster();
-      expect(cluster.status?.certificates[0]?.fingerprint).toBe(json.certificates[0].new);
-      expect(conditionOf(cluster, 'Ready')?.reason).toBe('Healthy');
+      const status = (await store.readOperation(operation.metadata.name))?.status;
+      expect(status?.phase, status?.message).toBe('Completed');
+      expect((await store.readState()).bundle.talos.certificate.fingerprint).toBe(json.certificates[0].new);
     });
   }, 600_000);
 

@@ -53,14 +53,14 @@ function restartNext(context: Context, stale: readonly StaleWorkload[]): Decisio
   if (next === undefined || isEarly || restarting.length >= context.settings.restartsAtOnce) {
     return waitFor({
       reason: 'RestartingWorkloads',
-      message: `restarting ${restarting.map((workload) => workload.owner).join(', ')}; ${stale.length} workloads left`,
+      message: `restarting ${restarting.map((workload) => workload.owner).join(', ')}; ${stale.length} workload${stale.length === 1 ? '' : 's'} left`,
     });
   }
   return {
     kind: 'act',
     effect: { kind: 'restart-workload', owner: next.owner },
     reason: 'RestartingWorkloads',
-    message: `${next.owner}: ${next.pods} pods started with the old root CA; restarting it`,
+    message: `${next.owner}: ${next.pods} pod${next.pods === 1 ? '' : 's'} started with the old root CA; restarting it`,
   };
 }
 
