@@ -80,7 +80,7 @@ export function routeRequest({
 
 /**
  * Plans every layout of a rotation. Nodes at two neighbouring positions can always read what the other writes. If an
- * old key has the new key's name, the new key first takes a temporary one (docs/adr/0020-temporary-key-name.md).
+ * old key has the new key's name, the new key first takes a temporary one (docs/adr/0012-temporary-key-name.md).
  *
  * @throws {KeyConflictError}
  */
