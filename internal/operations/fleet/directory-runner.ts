@@ -52,7 +52,8 @@ export function createDirectoryRunner(options: DirectoryOptions): DirectoryRunne
         (value) => runToEnd(options, nameOf(value)),
         () => undefined,
       )
-      .finally(() => store.releaseLock())
+      .catch(onFailure)
+      .then(() => store.releaseLock())
       .catch(onFailure)
       .finally(() => {
         running = undefined;
