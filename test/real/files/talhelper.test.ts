@@ -66,7 +66,9 @@ describeReal('a talhelper repository', { tools: ['talosctl'], programs: ['sops',
 
     const talosconfig = join(cwd, 'talos', 'clusterconfig', 'talosconfig');
     const [node] = parse(readFileSync(talosconfig, 'utf8')).contexts.lab.endpoints;
-    const running = await sh(`"$TALOSCTL" --talosconfig ${talosconfig} -n ${node} read /system/state/config.yaml`);
+    const running = await sh(
+      `"$TALOSCTL" --talosconfig ${talosconfig} -n ${node} get machineconfig v1alpha1 -o 'jsonpath={.spec}'`,
+    );
     const generated = await sh(`sops decrypt talos/talsecret.sops.yaml |
       "$TALOSCTL" gen config lab https://${node}:6443 --with-secrets /dev/stdin --output-types controlplane --output -`);
     expect(bundleFields(bundlePartsOf(generated, 'generated'))).toEqual(
