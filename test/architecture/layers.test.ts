@@ -70,7 +70,9 @@ describe('import cycles', () => {
 
 describe('the pure core', () => {
   it('touches no clock, randomness, environment, files, network or timers', () => {
-    const core = readSources(['internal/rotation', 'api/v1alpha1']).filter((source) => !source.path.endsWith('.test.ts'));
+    const core = readSources(['internal/rotation', 'api/v1alpha1']).filter(
+      (source) => !source.path.endsWith('.test.ts'),
+    );
 
     expect(purityViolations(core)).toEqual([]);
   });
