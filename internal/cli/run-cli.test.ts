@@ -129,10 +129,10 @@ describe('runCli', () => {
   it('has an option for the format wherever something is printed', async () => {
     const without = COMMANDS.filter(({ options }) => !options.some(({ flags }) => flags === '-o, --output <format>'));
 
-    // These print no result.
+    // These print no result, or a signed document that has its own --format.
     assert.deepEqual(
       without.map(({ path }) => path.join(' ')),
-      ['controller', 'lab shell'],
+      ['operation report', 'controller', 'lab shell', 'ui'],
     );
   });
 

@@ -18,7 +18,7 @@ const HOW = { bundle: true, names: 'operation', readOnly: true } as const;
 export async function reportOperation(invocation: Invocation): Promise<ExitName> {
   const { argument, options, environment } = invocation;
   if (options.verify !== undefined) return verify(invocation);
-  refuseOptions(options, ['ca', 'caFingerprint'], 'needs --verify');
+  refuseOptions(options, ['caFile', 'caFingerprint'], 'needs --verify');
   await using target = await openTarget(invocation, HOW);
   const cluster =
     target.kind === 'directory' ? basename(target.directory) : `${target.store.namespace}/${target.store.name}`;
@@ -46,19 +46,19 @@ async function verify(invocation: Invocation): Promise<ExitName> {
 async function trustedCas(invocation: Invocation): Promise<string[]> {
   const { options, environment } = invocation;
   if (options.caFingerprint !== undefined) {
-    refuseOptions(options, ['ca'], 'cannot be combined with --ca-fingerprint');
+    refuseOptions(options, ['caFile'], 'cannot be combined with --ca-fingerprint');
     const fingerprint = String(options.caFingerprint).replaceAll(':', '').toLowerCase();
     if (!/^[0-9a-f]{64}$/.test(fingerprint))
       throw new CliError('usage', '--ca-fingerprint must be 64 hexadecimal digits');
     return [fingerprint];
   }
-  if (options.ca !== undefined) {
-    return parseCertificates((await readOption(invocation, 'ca')).toString(), '--ca').map(
+  if (options.caFile !== undefined) {
+    return parseCertificates((await readOption(invocation, 'caFile')).toString(), '--ca-file').map(
       ({ fingerprint }) => fingerprint,
     );
   }
   await using target = await openTarget(invocation, { ...HOW, readOnly: false }).catch((cause: unknown) => {
-    const advice = 'Pass --ca or --ca-fingerprint, or select the cluster with --dir or --cluster.';
+    const advice = 'Pass --ca-file or --ca-fingerprint, or select the cluster with --dir or --cluster.';
     throw new CliError('usage', `no CA to verify against: ${messageOf(cause)}`, advice, cause);
   });
   return certificatesOf((await target.store.readState()).bundle, environment.clock.now()).map(
@@ -70,8 +70,8 @@ async function readOption({ options, environment }: Invocation, name: string): P
   const path = resolve(environment.workingDirectory, String(options[name]));
   const limit = MAX_FILE_MIB * 2 ** 20;
   const bytes = await buffer(createReadStream(path, { end: limit })).catch((cause: unknown) => {
-    throw new CliError('usage', `--${name}: cannot read ${path}: ${messageOf(cause)}`);
+    throw new CliError('usage', `cannot read ${path}: ${messageOf(cause)}`);
   });
-  if (bytes.length > limit) throw new CliError('usage', `--${name}: ${path} is larger than ${MAX_FILE_MIB} MiB`);
+  if (bytes.length > limit) throw new CliError('usage', `${path} is larger than ${MAX_FILE_MIB} MiB`);
   return bytes;
 }

@@ -43,7 +43,7 @@ export function reportHtml(report: Report): string {
     ...table('Nodes', report.nodes, { name: 'Name', role: 'Role', talos: 'Talos', kubernetes: 'Kubernetes' }),
     ...table('Actions in the web UI and API', report.userActions, { time: 'Time', message: 'Action' }),
     '<h2>Signature</h2><p>A browser does not check the signature of this page. Get the CA certificate from the',
-    "cluster's owner and run <code>ichor operation report --verify FILE --ca CA.crt</code>.</p>",
+    "cluster's owner and run <code>ichor operation report --verify FILE --ca-file CA.crt</code>.</p>",
     '</main></body></html>',
     '',
   ].join('\n');

@@ -161,7 +161,7 @@ describe('ichor operation report', () => {
 
     for (const trust of [
       ['--dir', folder.path],
-      ['--ca', ca],
+      ['--ca-file', ca],
       ['--ca-fingerprint', fingerprint256],
     ]) {
       expect(await run('--verify', file, ...trust)).toMatchObject({
@@ -177,7 +177,7 @@ describe('ichor operation report', () => {
     [['--verify', import.meta.filename, '--dir', folder.path], 'no readable signature'],
     [['--verify', '/dev/zero'], 'larger than 16 MiB'],
     [['--verify', 'missing.json'], 'cannot read'],
-    [['--ca', ca], '--ca needs --verify'],
+    [['--ca-file', ca], '--ca-file needs --verify'],
   ])('explains bad input %#', async (words, message) => {
     const { code, stderr } = await run(...words);
 

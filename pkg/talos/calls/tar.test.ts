@@ -32,10 +32,10 @@ describe('readTarEntry', () => {
     [
       'content that is cut off',
       anEntry('kubeconfig', 'hello').subarray(0, 514),
-      'the content of kubeconfig is cut off',
+      'the content of kubeconfig is truncated',
     ],
     ['an empty archive', Buffer.alloc(0), 'there is no entry kubeconfig'],
-    ['a size that is no number', Buffer.from(`kubeconfig${'\0'.repeat(114)}zzz`.padEnd(600, '\0')), 'is cut off'],
+    ['a size that is no number', Buffer.from(`kubeconfig${'\0'.repeat(114)}zzz`.padEnd(600, '\0')), 'is truncated'],
   ])('refuses %s', (_name, archive, message) => {
     expect(() => readTarEntry(archive, 'kubeconfig')).toThrow(message);
   });
