@@ -33,6 +33,8 @@ export interface ApiServer extends Running {
   storageKeys: readonly StorageKey[];
   /** The same keys, by the resources that they encrypt. */
   storageRules: readonly StorageRule[];
+  /** The keys that Talos has rendered since it started. The same config again causes no second restart. */
+  dueKeys?: readonly StorageKey[] | undefined;
   /** The machine config that it started with. */
   config: string;
   /** What it signs and verifies service-account tokens with. */

@@ -87,7 +87,9 @@ export function takeUp(world: World, machine: SimMachine): void {
   const { plane } = machine;
   if (plane === undefined) return;
   // The view names the encryption keys but lacks their bytes.
-  const hasOtherKeys = JSON.stringify(storageKeysOf(machine.config)) !== JSON.stringify(plane.apiServer.storageKeys);
+  const keys = storageKeysOf(machine.config);
+  const hasOtherKeys = JSON.stringify(keys) !== JSON.stringify(plane.apiServer.dueKeys ?? plane.apiServer.storageKeys);
+  plane.apiServer.dueKeys = keys;
   if (hasOtherKeys || others.has('kubernetes') || before.kubernetesKey !== next.kubernetesKey) {
     bump(machine, 'KubernetesRoot', 'KubernetesSecrets', 'KubernetesDynamicCerts', 'SecretStatus');
     restartStaticPods(world, machine);
@@ -254,6 +256,7 @@ function startPods(world: World, machine: SimMachine): void {
   plane.apiServer.isFrozen = false;
   plane.apiServer.storageRules = storageRulesOf(machine.config);
   plane.apiServer.storageKeys = storageKeysOf(machine.config);
+  plane.apiServer.dueKeys = undefined;
   plane.apiServer.config = machine.config;
   plane.apiServer.tokenKeys = machine.view.serviceAccount;
   plane.controllerManager.rootCa = machine.taken.kubernetes?.issuing;
