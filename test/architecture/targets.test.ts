@@ -7,6 +7,7 @@ function targetNamesOutside(sources: readonly Source[]): string[] {
   const names = [...CA_TARGETS, 'etcd-encryption', 'service-account'];
   return sources
     .filter((source) => !source.path.startsWith('internal/rotation/ca/targets/') && !source.path.endsWith('.test.ts'))
+    .filter((source) => source.path !== 'internal/rotation/keys/targets.ts')
     .flatMap((source) =>
       names
         .filter((name) => withoutComments(source.text).includes(`'${name}'`))

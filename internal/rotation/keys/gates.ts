@@ -7,6 +7,7 @@ import { BEFORE_CHANGE } from '../gates/index.ts';
 import { ciphersOf } from './adopt.ts';
 import type { KeyContext, KeyNode } from './context.ts';
 import { indexesOf } from './position.ts';
+import { changesEncryption } from './targets.ts';
 
 /** Every control plane answered, and its keys could be read. */
 export function everyNodeRead({ shared, observation }: KeyContext): Blocker | undefined {
@@ -47,7 +48,7 @@ export function whyNotLoaded({ targets, record }: KeyContext, node: KeyNode): st
   if (!server.known) return `cannot query its API server: ${server.message}`;
   const { configHash, startedAt, tokenKeys } = server.value;
   if (startedAt === undefined) return 'its API server does not report process_start_time_seconds';
-  if (targets.includes('etcd-encryption')) {
+  if (changesEncryption(targets)) {
     if (!file.known) return `cannot read its encryption config: ${file.message}`;
     if (file.value.layoutDigest !== layoutDigest) return 'Talos has not written the encryption config yet';
     if (configHash === undefined)

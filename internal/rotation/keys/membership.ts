@@ -34,15 +34,18 @@ function changeOf(member: Member, expected: readonly Member[], found: readonly M
   if (member.memberID !== '' && member.memberID !== before.memberID) {
     return `${member.name} was replaced: it is etcd member ${member.memberID}, and was ${before.memberID}`;
   }
-  const upgraded = (['talos', 'kubernetes'] as const).find(
-    (part) =>
-      !['', before[part]].includes(member[part]) && found.some((other) => !['', member[part]].includes(other[part])),
-  );
-  return (
-    upgraded &&
-    `an upgrade is in progress: ${member.name} went from ${upgraded} ${before[upgraded]} to ${member[upgraded]}`
-  );
+  for (const [part, versionOf] of Object.entries(VERSIONS)) {
+    const [was, is] = [versionOf(before), versionOf(member)];
+    const isPartial = !['', was].includes(is) && found.some((other) => !['', is].includes(versionOf(other)));
+    if (isPartial) return `an upgrade is in progress: ${member.name} went from ${part} ${was} to ${is}`;
+  }
+  return undefined;
 }
+
+const VERSIONS: Readonly<Record<string, (member: Member) => string>> = {
+  Talos: ({ talos }) => talos,
+  Kubernetes: ({ kubernetes }) => kubernetes,
+};
 
 function etcdMemberIds({ nodes }: KeyContext): Set<string> {
   return new Set(

@@ -19,6 +19,7 @@ import { PLACEHOLDER, planEncryption, preflight } from './preflight.ts';
 import { keyedResources, writerFor } from './resources.ts';
 import { finalLayout, keysLost, layoutAt, needsPatch } from './route.ts';
 import { STEP_STAGES, unpublishedIssuer } from './steps.ts';
+import { changesEncryption, changesSigner } from './targets.ts';
 import { tokenWaitMs } from './tokens.ts';
 
 /** A typical time from an apply until the new API server is verified. */
@@ -78,12 +79,12 @@ export function planKeys(context: KeyContext): KeyPlan {
   const refusal: Blocker | undefined = observation.record.known
     ? preflight(context)
     : { reason: 'RecordLost', message: observation.record.message };
-  const canPlan = refusal === undefined && targets.includes('etcd-encryption');
+  const canPlan = refusal === undefined && changesEncryption(targets);
   const encryption = canPlan ? (record?.encryption ?? planEncryption(context, PLACEHOLDER)) : undefined;
   const steps = KEY_STEPS.filter((step) => positionsOf({ encryption }).includes(step));
   const controlPlanes = observation.machines.map(({ name }) => name);
   const holders = observation.tokens?.known && spec.oldTokens !== 'Invalidate' ? observation.tokens.value.holders : [];
-  const overlapMs = targets.includes('service-account') ? (spec.tokenOverlapSeconds ?? 0) * 1_000 : 0;
+  const overlapMs = changesSigner(targets) ? (spec.tokenOverlapSeconds ?? 0) * 1_000 : 0;
   return {
     targets,
     controlPlanes,

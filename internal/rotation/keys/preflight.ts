@@ -11,6 +11,7 @@ import { clusterHealthy, everyNodeRead, noForeignKeys, whyNotLoaded } from './ga
 import { memberOf } from './membership.ts';
 import type { EncryptionPlan } from './observation.ts';
 import { layoutAt, type NewKey, planRoute, routeRequest } from './route.ts';
+import { changesEncryption, changesSigner } from './targets.ts';
 
 /** Stands in for the new key while a route is only checked or shown. */
 export const PLACEHOLDER: NewKey['secret'] = Secret.of('encryption-key', Buffer.alloc(32).toString('base64'));
@@ -57,7 +58,7 @@ export function planEncryption(
 /** The requested encryption change is possible from the nodes' current keys. */
 export function routeExists(context: KeyContext): Blocker | undefined {
   try {
-    if (context.targets.includes('etcd-encryption')) planEncryption(context, PLACEHOLDER);
+    if (changesEncryption(context.targets)) planEncryption(context, PLACEHOLDER);
     return undefined;
   } catch (error) {
     if (error instanceof KeyConflictError) return { reason: 'KeyConflict', message: error.message };
@@ -91,7 +92,7 @@ function kubernetesSupported({ nodes }: KeyContext): Blocker | undefined {
 }
 
 function signerInBundle({ targets, nodes, observation }: KeyContext): Blocker | undefined {
-  if (!targets.includes('service-account')) return undefined;
+  if (!changesSigner(targets)) return undefined;
   const other = nodes.find(({ keys }) => keys.value.serviceAccount?.issuer !== observation.bundleSigner);
   return (
     other && {

@@ -8,6 +8,7 @@ import { survivingPodsReady } from './gates.ts';
 import { indexesOf, positionsOf } from './position.ts';
 import { ROLLOUT_REASONS, rollOut, UNVERIFIED } from './rollout.ts';
 import { isRemoval, POSITIONS } from './route.ts';
+import { changesSigner } from './targets.ts';
 import { oldTokensGone, overlapOver } from './tokens.ts';
 
 /** The stage in which each config is rolled out. */
@@ -100,11 +101,7 @@ function entered(stage: KeyStage): KeyRule {
 
 /** The external issuer whose published keys the operator must update before the new key signs, unless the spec says how to wait. */
 export function unpublishedIssuer({ spec, targets, nodes }: KeyContext): string | undefined {
-  if (
-    !targets.includes('service-account') ||
-    spec.awaitApproval !== undefined ||
-    spec.tokenOverlapSeconds !== undefined
-  )
+  if (!changesSigner(targets) || spec.awaitApproval !== undefined || spec.tokenOverlapSeconds !== undefined)
     return undefined;
   return nodes.map(({ keys }) => keys.value.externalIssuer).find((issuer) => issuer !== undefined);
 }
