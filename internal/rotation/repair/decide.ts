@@ -1,5 +1,6 @@
 import type { CaTarget } from '../../../api/v1alpha1/index.ts';
 import { descriptorsOf } from '../ca/targets/index.ts';
+import { CUTS_OFF, READ_AT_START, RESTARTS_NOTHING } from '../ca/targets/repair.ts';
 import { isKnown, type KnownMachine } from '../context.ts';
 import { apiServersReady } from '../gates/api-servers-ready.ts';
 import { etcdIsWhole } from '../gates/etcd-is-whole.ts';
@@ -9,9 +10,6 @@ import { needingReboot, revokedOn, usesRevoked, whyUnrepairable } from './drift.
 import { isQuietSince, waitForGates } from './gates.ts';
 import type { RepairDecision, RepairInput, SentConfig } from './model.ts';
 import { continueReboot, isServing, startReboot } from './reboot.ts';
-
-/** A node that uses a revoked CA for one of these is cut off from the rest of the cluster. */
-const CUTS_OFF: readonly CaTarget[] = ['kubernetes', 'etcd'];
 
 /**
  * The next step in bringing nodes back to the bundle. Nodes that a revoked CA has cut off come first, because the
@@ -52,10 +50,9 @@ function awaitSent(input: RepairInput): RepairDecision | undefined {
 function reconnect(input: RepairInput): RepairDecision | undefined {
   const { machines, machinesIncomplete } = input.observation;
   const known = machines.filter(isKnown);
-  const machine = known.find((each) => usesRevoked(input, each, [...CUTS_OFF, 'talos']));
+  const machine = known.find((each) => usesRevoked(input, each, [...CUTS_OFF, ...RESTARTS_NOTHING]));
   if (machine === undefined) return undefined;
-  // Changing the Talos CA alone restarts nothing.
-  if (!usesRevoked(input, machine, CUTS_OFF)) return restore(input, machine, ['talos']);
+  if (!usesRevoked(input, machine, CUTS_OFF)) return restore(input, machine, RESTARTS_NOTHING);
   const affected = [
     ...known.filter((each) => usesRevoked(input, each, CUTS_OFF)),
     ...sentConfigs(input).map(([each]) => each),
@@ -111,7 +108,7 @@ function restore(input: RepairInput, machine: KnownMachine, only?: readonly CaTa
   if (unfit !== undefined)
     return { kind: 'refuse', message: `the config of ${machine.name} cannot be changed: ${unfit}` };
   const targets = only ?? [...new Set(revokedOn(input, machine).map(({ target }) => target))];
-  const mayNeedReboot = usesRevoked(input, machine, ['etcd']);
+  const mayNeedReboot = usesRevoked(input, machine, READ_AT_START);
   // A kubelet that was cut off may never have replaced the kube-apiserver, which then already has the right files.
   const restarts =
     descriptorsOf(targets).some((each) => each.restartsApiServer) && !usesRevoked(input, machine, CUTS_OFF);

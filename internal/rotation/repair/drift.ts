@@ -1,6 +1,6 @@
 import { CA_TARGETS, type CaTarget } from '../../../api/v1alpha1/index.ts';
+import { HELD_CAS, READ_AT_START } from '../ca/targets/repair.ts';
 import { isKnown, type KnownMachine } from '../context.ts';
-import type { PkiReading } from '../observation.ts';
 import type { RepairInput } from './model.ts';
 
 /** A revoked CA on a node. */
@@ -11,18 +11,10 @@ export interface RevokedCa {
   readonly isInUse: boolean;
 }
 
-/** For each target, the issuing CA (absent on most workers), then the accepted ones. */
-const CAS: Readonly<Record<CaTarget, (pki: PkiReading) => readonly (string | undefined)[]>> = {
-  talos: (pki) => [pki.talosIssuing, ...pki.talosRootAccepted],
-  kubernetes: (pki) => [pki.kubernetesIssuing, ...pki.kubernetesAccepted, ...pki.kubeletAccepted],
-  etcd: (pki) => pki.etcdTrusted,
-  'kubernetes-aggregator': (pki) => [pki.aggregatorIssuing, ...pki.aggregatorAccepted],
-};
-
 /** The retired and abandoned CAs that a node still has. */
 export function revokedOn({ revoked, current }: RepairInput, machine: KnownMachine): RevokedCa[] {
   return CA_TARGETS.flatMap((target) => {
-    const held = CAS[target](machine.talos.value.pki);
+    const held = HELD_CAS[target](machine.talos.value.pki);
     return [...revoked.keys()]
       .filter((fingerprint) => held.includes(fingerprint))
       .map((fingerprint) => ({
@@ -55,7 +47,7 @@ export function needingReboot(input: RepairInput): KnownMachine[] {
   return input.observation.machines.filter(isKnown).filter((machine) => {
     const { bootId, pki } = machine.talos.value;
     const trustsBoth =
-      CAS.etcd(pki).includes(input.current.etcd) && pki.etcdTrusted.some((ca) => input.revoked.has(ca));
+      HELD_CAS.etcd(pki).includes(input.current.etcd) && pki.etcdTrusted.some((ca) => input.revoked.has(ca));
     return trustsBoth || input.record.rebootRequired.includes(bootId);
   });
 }
@@ -69,7 +61,7 @@ export function whyUnrepairable(input: RepairInput): string | undefined {
     if (input.record.sent[bootId] !== undefined) continue;
     const explained = revokedOn(input, machine).map(({ target }) => target);
     const unknown = CA_TARGETS.find((target) => {
-      const [issuing = input.current[target]] = CAS[target](pki);
+      const [issuing = input.current[target]] = HELD_CAS[target](pki);
       if (issuing !== input.current[target] && !input.revoked.has(issuing)) return true;
       return standing[target].stage === 'Foreign' && !explained.includes(target);
     });
@@ -89,7 +81,8 @@ export function whyUnrepairable(input: RepairInput): string | undefined {
  */
 function holdsRevokedQuorum(input: RepairInput, machine: KnownMachine): boolean {
   const { etcd } = machine.talos.value;
-  if (!usesRevoked(input, machine, ['etcd']) || etcd?.known !== true || etcd.value.leaderId === undefined) return false;
+  if (!usesRevoked(input, machine, READ_AT_START) || etcd?.known !== true || etcd.value.leaderId === undefined)
+    return false;
   const onCurrent = input.observation.machines
     .filter(isKnown)
     .filter(({ talos }) => talos.value.pki.etcdTrusted[0] === input.current.etcd);
