@@ -22,7 +22,7 @@ describe('an operation that is removed by force, with its record left, and begun
       const records = result.calls.filter((call) => call === 'store record').length;
       if (failures.length > 0 || records !== 1) failed.push({ at, records, failures });
       const entered = result.store.audit.flatMap(
-        ({ message }) => /^Pending is proved .* entering (\w+)$/.exec(message ?? '')?.[1] ?? [],
+        ({ message }) => /^Pending is verified .* entering (\w+)$/.exec(message ?? '')?.[1] ?? [],
       );
       resumedIn.add(entered.at(-1));
     }

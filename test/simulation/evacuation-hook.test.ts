@@ -28,7 +28,9 @@ describe('an evacuation hook', () => {
 
     expect(failuresOf(scenario, result)).toEqual([]);
     const once = ['evacuate', 'cordon', 'drain', 'reboot', 'readmit', 'uncordon'];
-    for (const machine of ['cp1', 'cp2', 'cp3']) expect(around(result, machine)).toEqual([...once, ...once]);
+    // cp1 leads at first, so it ends one roll and begins the next, with no pods left to drain.
+    expect(around(result, 'cp1')).toEqual([...once, ...once.filter((effect) => effect !== 'drain')]);
+    for (const machine of ['cp2', 'cp3']) expect(around(result, machine)).toEqual([...once, ...once]);
   });
 
   it('is asked for nothing where none is set', async () => {
