@@ -1,9 +1,9 @@
-import { isAtLeast } from '../../../../api/v1alpha1/index.ts';
+import { isAtLeast, type TalosOperation } from '../../../../api/v1alpha1/index.ts';
 import { type Context, elapsedSince, type Settings, timestamp } from '../../context.ts';
 import { type Decision, waitFor, waitOut } from '../../decision.ts';
 import { hold } from '../../hold.ts';
 import { someNames } from '../../names.ts';
-import type { Observation, RootCaBundleReading } from '../../observation.ts';
+import type { KubernetesObservation, RootCaBundleReading } from '../../observation.ts';
 import { CALL_DEADLINE_MS } from '../../quiescence.ts';
 
 /** Time between two writes. Until API servers enforce a new policy, kube-controller-manager reverts each one. */
@@ -24,7 +24,10 @@ export function projectionMs(settings: Settings): number {
 export function bundleInUse({
   operation,
   kubernetes,
-}: Pick<Observation, 'operation' | 'kubernetes'>): RootCaBundleReading | undefined {
+}: {
+  readonly operation: TalosOperation;
+  readonly kubernetes: KubernetesObservation;
+}): RootCaBundleReading | undefined {
   const reading = kubernetes.rootCaBundle;
   if (operation.spec.rootCaBundle === 'Skip' || !reading?.known || reading.value.policy === 'unsupported')
     return undefined;
