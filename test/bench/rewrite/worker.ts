@@ -22,6 +22,8 @@ const path = '/api/v1/namespaces/default/secrets';
 const METHODS: Readonly<Record<string, () => Promise<unknown>>> = {
   ichor: () => toTheEnd((progress) => rewriteSlice(client, { ...options, progress })),
   migration: () => toTheEnd((progress) => migrateSlice(client, { ...options, progress, id: keyName })),
+  'warm-up': () =>
+    toTheEnd((progress) => migrateSlice(client, { ...options, resources: ['configmaps'], progress, id: keyName })),
   async put() {
     const { items } = await listAll<KubeObject>(client, { path, doing: 'list' });
     await forEachIndex(items.length, (index) => {
