@@ -160,7 +160,7 @@ describe('a replacement in an encrypted bundle', () => {
     };
 
     await expect(closing([me ?? '', me ?? ''])).rejects.toThrow(`is encrypted for ${too}, which is missing`);
-    await expect(closing([me ?? '', other ?? ''])).rejects.toThrow(`is encrypted for ${too}, which the recipients do`);
+    await expect(closing([me ?? '', other ?? ''])).rejects.toThrow(`is encrypted for ${too}, which is missing`);
     await expect(closing([...people, other ?? ''])).rejects.toThrow('for 2 recipients and 3 are known here');
     expect(isAgeEncrypted(await closing(people.toReversed()), path)).toBe(true);
   });
