@@ -204,7 +204,6 @@ function connect(
   return {
     store,
     view,
-    connections,
     clock,
     signal,
     say: (line) => log.warn(line),

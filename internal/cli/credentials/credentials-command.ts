@@ -91,13 +91,9 @@ async function handOver(
   acknowledged: string | undefined,
 ): Promise<void> {
   const { environment, output } = invocation;
-  const connections = await environment.connections();
   const { clock, interrupted } = environment;
   const say = (line: string): void => output.say(line);
-  const tried = await offerCredentials(
-    { store: cluster.store, view, connections, clock, signal: interrupted, say },
-    cluster.files,
-  );
+  const tried = await offerCredentials({ store: cluster.store, view, clock, signal: interrupted, say }, cluster.files);
   for (const line of tried) say(line);
   if (acknowledged === undefined) {
     say(

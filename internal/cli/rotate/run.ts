@@ -118,9 +118,8 @@ async function runHere(context: RunContext, name: string): Promise<RunOutcome> {
 async function handOff(context: RunContext, say: (line: string) => void, name: string): Promise<boolean> {
   const { environment, view, cluster, output } = context;
   const { store, files } = cluster;
-  const connections = await environment.connections();
   const { clock, interrupted: signal } = environment;
-  const tried = await offerCredentials({ store, view, connections, clock, signal, say }, files);
+  const tried = await offerCredentials({ store, view, clock, signal, say }, files);
   say(`New credentials verified and written to ${files.path('talosconfig')}.new and ${files.path('kubeconfig')}.new`);
   if (output.verbose) for (const line of tried) say(`  ${line}`);
   for (const line of workloadLines(await store.readOperation(name))) say(line);

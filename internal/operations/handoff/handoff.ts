@@ -1,6 +1,5 @@
 import { HANDOFF_ANNOTATION, handoffToken, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
-import type { Connections } from '../../engine/index.ts';
 import { type ClusterStore, knownCas, StaleOperationError } from '../../store/index.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
@@ -16,7 +15,6 @@ import { routesOf, verifyCredentials } from './verify.ts';
 export interface HandoffOptions {
   readonly store: ClusterStore;
   readonly view: ClusterView;
-  readonly connections: Connections;
   readonly clock: Clock;
   readonly signal: AbortSignal;
   /** Prints one line for people. */
