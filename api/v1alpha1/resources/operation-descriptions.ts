@@ -14,6 +14,10 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'spec.keyRotation.keyFrom': 'The stored document that supplies the new key. Defaults to a random key.',
   'spec.keyRotation.awaitApproval': 'While true, the rotation waits at the end of Accepting.',
   'spec.keyRotation.rewrite': 'How stored objects are rewritten, and at most how many per second.',
+  'spec.keyRotation.rewrite.backend': 'Whether Ichor (`Direct`, the default) or Kubernetes rewrites the objects.',
+  'spec.keyRotation.rewrite.perSecond': 'The most objects to rewrite per second.',
+  'spec.keyRotation.kms.timeoutSeconds': 'How long an API server waits for the plugin.',
+  'spec.keyRotation.keepRetiredKeys': 'How many retired keys the store keeps for restoring backups. Defaults to 8.',
   'spec.keyRotation.tokenOverlapSeconds':
     'The least time to publish the new service-account key before it signs, and to accept the old one afterwards.',
   'spec.keyRotation.oldTokens':
@@ -28,7 +32,8 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
     'Whether a control plane is cordoned and drained before its reboot. Auto (the default) skips a single-node cluster.',
   'spec.previousBundle': 'Whether the replaced bundle is kept, encrypted, in a Secret of its own.',
   'spec.unreachableEndpoints':
-    'What to do if the final check cannot reach an endpoint: wait (`Hold`, the default), or name it and finish (`Report`).',
+    'By default, a port that Ichor cannot reach is verified from what its node reports. `Hold` waits for a direct check. `Report` also finishes if the node reports nothing.',
+  'spec.workerBatchSize': 'Workers to update at once after the canary. Defaults to a tenth of them, and at least 5.',
   'spec.evacuationHook':
     'Absolute path of a program that moves storage off a control plane before its reboot. The controller runs only programs that its administrator allowed.',
   'status.observedGeneration': 'The generation that this status describes.',

@@ -38,7 +38,10 @@ Needs Talos 1.14 and Kubernetes 1.34 or later. Run the same command to resume.`,
     },
     { flags: '--kms <name=endpoint>', summary: 'encrypt with this KMS v2 plugin' },
     { flags: '--resources <names>', summary: 'more resources to encrypt, comma-separated', isList: true },
-    { flags: '--key-name <name>', summary: 'name of the new encryption key (default: key2, as talosctl names it)' },
+    {
+      flags: '--key-name <name>',
+      summary: 'name of the new encryption key (default: key2 for a lone secretbox key, otherwise a unique name)',
+    },
     { flags: '--retain-keys <count>', summary: 'old encryption keys to leave on the nodes for reading (default: 0)' },
     {
       flags: '--rewriter <name>',

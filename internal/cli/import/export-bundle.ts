@@ -12,6 +12,7 @@ import { backUpRegistered, type RegisteredBackup } from '../../operations/export
 import { terraformSteps } from '../../operations/export/terraform-steps.ts';
 import { isPlainFileThere } from '../../operations/handoff/private-file.ts';
 import { readOrigin } from '../../operations/import/origin.ts';
+import { ENCRYPTION_PATCH_DOCUMENT } from '../../store/documents.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
@@ -37,6 +38,11 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
   const backup = format === 'original' ? await backUp(cluster, how) : undefined;
   const exported = backup ?? (await exportBundle(cluster.store, how));
   const { bytes, encrypted, fingerprint, certificates } = exported;
+  if (backup === undefined && (await cluster.store.listDocuments()).includes(ENCRYPTION_PATCH_DOCUMENT)) {
+    environment.stderr.write(
+      `warning: this format omits ${ENCRYPTION_PATCH_DOCUMENT}. A control plane config generated without that patch cannot read the cluster's Secrets.\n`,
+    );
+  }
   if (path === undefined) {
     environment.stdout.write(Buffer.from(bytes).toString('utf8'));
     return 'ok';

@@ -45,7 +45,10 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
   if (rebootRequired.length > 0)
     lines.push(`Reboot required, so that etcd reloads its CAs: ${rebootRequired.join(', ')}`);
   if (live.operation === null && drift.length + rebootRequired.length > 0) {
-    lines.push(`To bring the nodes back to the bundle, run: ${commandFor(invocation, cluster, 'config apply')}`);
+    lines.push(
+      'If the cluster was rotated from elsewhere, this bundle is out of date: use the newer one.',
+      `Otherwise, bring the nodes back to this bundle: ${commandFor(invocation, cluster, 'config apply')}`,
+    );
   }
   lines.push(...(failed ?? []).map((line) => `Check failed: ${line}`));
   await output.result({ ...status, failedChecks: failed }, lines.join('\n'));

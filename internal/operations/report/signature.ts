@@ -91,7 +91,7 @@ export async function verifyReport(file: Buffer, trusted: readonly string[]): Pr
   if (!trusted.includes(ca.fingerprint)) {
     throw invalid(
       `it was signed under an untrusted CA (SHA-256 ${ca.fingerprint})`,
-      'If the CA has been rotated since, pass the earlier CA certificate with --ca.',
+      'If the CA has been rotated since, name the earlier CA with --ca-file or --ca-fingerprint.',
     );
   }
   return { caFingerprint: ca.fingerprint, signedAt: signer.validFromDate.toISOString() };
