@@ -143,6 +143,7 @@ spec:
                           maxLength: 256
                           pattern: ^unix:\/\/\/[!-~]+$
                         timeoutSeconds:
+                          description: How long an API server waits for the plugin.
                           type: integer
                           minimum: 1
                           maximum: 300
@@ -165,6 +166,7 @@ spec:
                       minimum: 0
                       maximum: 32
                     keepRetiredKeys:
+                      description: How many retired keys the store keeps for restoring backups. Defaults to 8.
                       type: integer
                       minimum: 1
                       maximum: 32
@@ -185,11 +187,13 @@ spec:
                       type: object
                       properties:
                         backend:
+                          description: Whether Ichor (`Direct`, the default) or Kubernetes rewrites the objects.
                           type: string
                           enum:
                             - Direct
                             - StorageVersionMigration
                         perSecond:
+                          description: The most objects to rewrite per second.
                           type: integer
                           minimum: 0
                           exclusiveMinimum: true
@@ -245,12 +249,13 @@ spec:
                     - Archive
                     - Remove
                 unreachableEndpoints:
-                  description: "What to do if the final check cannot reach an endpoint: wait (`Hold`, the default), or name it and finish (`Report`)."
+                  description: By default, a port that Ichor cannot reach is verified from what its node reports. `Hold` waits for a direct check. `Report` also finishes if the node reports nothing.
                   type: string
                   enum:
                     - Hold
                     - Report
                 workerBatchSize:
+                  description: Workers to update at once after the canary. Defaults to a tenth of them, and at least 5.
                   type: integer
                   minimum: 1
                   maximum: 500
