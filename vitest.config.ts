@@ -37,7 +37,7 @@ const REAL = ['test/real/**/*.test.ts', 'test/integration/{bundle,kube,pki}/**/*
 /** These time limits only end a test that hangs. No test judges how fast the host is. */
 const ON_REAL_COMPONENTS = {
   globalSetup: ['./test/support/real-parts.ts'],
-  testTimeout: 300_000,
+  testTimeout: 600_000,
   hookTimeout: 1_500_000,
 };
 

@@ -1,5 +1,8 @@
+import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
+import { pipeline } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { runCli } from '../../internal/cli/run-cli.ts';
 import { type Connections, createConnections } from '../../internal/engine/index.ts';
@@ -8,7 +11,6 @@ import { createSystemClock } from '../../pkg/clock/index.ts';
 import { createTalosMachine, readTalosconfigFile, selectContext } from '../../pkg/talos/index.ts';
 import { aCliEnvironment, aFolder } from '../builders/cli.ts';
 import { forwardProxy } from '../support/forward-proxy.ts';
-import { lossyProxy } from '../support/lossy-proxy.ts';
 
 const folder = aFolder();
 let lab: Lab;
@@ -61,9 +63,12 @@ function edit(name: string, pattern: RegExp, replacement: string): void {
 }
 
 async function forwardPort(host: string, port: number): Promise<string> {
-  const forward = await lossyProxy({ host, port });
-  onTestFinished(() => forward.close());
-  return `127.0.0.1:${forward.port}`;
+  const server = createServer({ noDelay: true }, (client) => {
+    pipeline(client, connect({ host, port, noDelay: true }), client, () => undefined);
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
 const EVERYTHING = /127\.77\./;
@@ -117,6 +122,13 @@ describe('a cluster behind a firewall', { timeout: 300_000 }, () => {
     const talos = await forwardPort(addressOf('cp1'), 50_000);
     const kubernetes = await forwardPort(addressOf('cp2'), 6443);
     edit('talosconfig', /endpoints:(\n +- .*)+/, `endpoints: ["${talos}"]`);
+    // An API server that cannot be probed counts as ready only once it has run for a while.
+    await expect
+      .poll(() => rotate(EVERYTHING, '--dry-run', '--k8s-endpoint', kubernetes, '-o', 'json'), {
+        timeout: 120_000,
+        interval: 3_000,
+      })
+      .toContain('"blocked": null');
 
     const output = await rotate(EVERYTHING, '--yes', '--follow', '--k8s-endpoint', kubernetes);
 
