@@ -25,6 +25,10 @@ describe('the schedule', () => {
     expect(world.step()).toEqual(['create a']);
   });
 
+  it('restarts system workloads by default, as an operation does', () => {
+    expect(adopted().policy.spec.restartWorkloads).toBe('System');
+  });
+
   it('makes up for many missed runs with one', () => {
     const world = adopted();
 

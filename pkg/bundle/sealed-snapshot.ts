@@ -27,7 +27,9 @@ export async function* openSnapshot(path: string, bundle: SecretsBundle): AsyncG
   try {
     yield* await decrypter.decrypt(ReadableStream.from<Uint8Array>(file));
   } catch {
-    const why = file.errored?.message ?? 'it is damaged or belongs to another cluster';
+    const why =
+      file.errored?.message ??
+      'it is damaged, belongs to another cluster, or was taken before cluster.id or cluster.secret changed and needs the bundle from that time';
     throw new BundleError('wrong-key', { path }, `cannot be decrypted: ${why}`);
   } finally {
     file.destroy();

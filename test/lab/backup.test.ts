@@ -27,7 +27,7 @@ describe('ichor etcd backup', () => {
       bootSeconds: 0.5,
     });
     key = lab.world.bundle.secretboxEncryptionSecret?.expose() ?? '';
-    addSecrets(lab.world, 300);
+    addSecrets(lab.world, 2_000);
   });
 
   afterAll(async () => {
@@ -64,7 +64,7 @@ describe('ichor etcd backup', () => {
     const second = await json<Backup>(folder, 'etcd backup now --keep 1');
 
     expect(second.keys).toMatchObject([
-      { provider: 'secretbox', name: 'key2', objects: 300 + lab.world.kubernetes.secrets.size },
+      { provider: 'secretbox', name: 'key2', objects: 2_000 + lab.world.kubernetes.secrets.size },
     ]);
     expect(await readFile(second.path, 'latin1')).not.toContain('/registry/');
     expect((await stat(second.path)).mode & 0o777).toBe(0o600);
@@ -109,6 +109,19 @@ describe('ichor etcd backup', () => {
 
     expect([code === 0, stderr]).toEqual([false, expect.stringContaining('secretbox:key2')]);
     expect(await readdir(folder.path)).not.toContain('db.patch.yaml');
+  });
+
+  it('says so when a changed cluster secret no longer opens a backup', async () => {
+    using folder = await backedUp();
+    const file = join(folder.path, 'secrets.yaml');
+    expect((await ichor(folder, 'etcd backup list')).stdout).toMatch(/ \d+ KiB .* ok$/m);
+
+    await writeFile(file, (await readFile(file, 'utf8')).replace(lab.world.bundle.clusterSecret.expose(), key));
+
+    expect((await ichor(folder, 'etcd backup list')).stdout).toContain('does not open');
+    expect((await ichor(folder, `etcd backup decrypt ${folder.backup.name} --to db`)).stderr).toContain(
+      'cluster.secret changed',
+    );
   });
 
   it('keeps a key that only the nodes have', async () => {

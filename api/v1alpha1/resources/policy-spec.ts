@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { EncryptedResource, KeyRotationSpec, LOCAL_PROVIDERS } from '../key-rotation.ts';
 import { CA_TARGETS } from '../targets.ts';
 import { ShortName } from './common.ts';
+import { OperationResourceSpec } from './operation.ts';
 
 /** Whole days, hours, minutes and seconds: `7d`, `168h0m0s`. */
 const Duration = z
@@ -111,10 +112,9 @@ export const RotationPolicySpec = z.object({
     })
     .optional()
     .describe('Rotates CAs. The credentials hand-off still waits for a person.'),
-  restartWorkloads: z
-    .enum(['Never', 'Rolling'])
-    .default('Never')
-    .describe('Passed to CA and service-account rotations.'),
+  restartWorkloads: OperationResourceSpec.shape.restartWorkloads.describe(
+    'Passed to CA and service-account rotations.',
+  ),
   windows: z
     .array(
       z.object({

@@ -26,7 +26,7 @@ function keysText(keys: readonly NeededKey[]): string {
 }
 
 function sizeText({ bytes }: Backup): string {
-  return `${(bytes / 2 ** 20).toFixed(1)} MiB`;
+  return bytes < 2 ** 20 ? `${Math.ceil(bytes / 1_024)} KiB` : `${(bytes / 2 ** 20).toFixed(1)} MiB`;
 }
 
 async function checkTarget({ argument }: Invocation, target: Target): Promise<void> {
@@ -83,9 +83,10 @@ export async function backupList(invocation: Invocation): Promise<ExitName> {
   return 'ok';
 }
 
-function stateText({ missingKeys, fileFound, path }: ListedBackup): string {
+function stateText({ missingKeys, fileFound, opens, path }: ListedBackup): string {
   if (missingKeys.length > 0) return `missing keys: ${keysText(missingKeys)}`;
-  return fileFound ? 'ok' : `no file at ${path}`;
+  if (!fileFound) return `no file at ${path}`;
+  return opens ? 'ok' : 'does not open with this cluster.id and cluster.secret';
 }
 
 /** `ichor etcd backup decrypt` */

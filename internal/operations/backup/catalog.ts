@@ -1,6 +1,8 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { basename } from 'node:path';
+import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { openSnapshot } from '../../../pkg/bundle/sealed-snapshot.ts';
 import { Backup, type NeededKey, readBackups, writeBackups } from '../../store/backup-catalog.ts';
 import { OperationError } from '../error.ts';
 import { readPrivateFile } from '../handoff/private-file.ts';
@@ -9,6 +11,8 @@ import { type BackupStore, missingKeys, readKeyring } from './backup-keys.ts';
 /** A listed backup, and whether it can be restored from here. */
 export interface ListedBackup extends Backup {
   readonly fileFound: boolean;
+  /** Whether the current bundle decrypts the start of the file. */
+  readonly opens: boolean;
   readonly missingKeys: readonly NeededKey[];
 }
 
@@ -20,11 +24,24 @@ export function manifestPath(path: string): string {
 /** Oldest first. */
 export async function listBackups(store: BackupStore): Promise<ListedBackup[]> {
   const keyring = await readKeyring(store);
-  return (await readBackups(store)).map((backup) => ({
-    ...backup,
-    fileFound: existsSync(backup.path),
-    missingKeys: missingKeys(backup, keyring),
-  }));
+  const { bundle } = await store.readBundle();
+  const listed: ListedBackup[] = [];
+  for (const backup of await readBackups(store)) {
+    const fileFound = existsSync(backup.path);
+    const opens = fileFound && (await opensWith(backup.path, bundle));
+    listed.push({ ...backup, fileFound, opens, missingKeys: missingKeys(backup, keyring) });
+  }
+  return listed;
+}
+
+async function opensWith(path: string, bundle: SecretsBundle): Promise<boolean> {
+  try {
+    await using chunks = openSnapshot(path, bundle);
+    await chunks.next();
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** The record of the snapshot with this digest: from the list, or else from beside its file. */
