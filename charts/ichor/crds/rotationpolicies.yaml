@@ -344,11 +344,13 @@ spec:
                       pattern: ^([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,9}s)?$
                 restartWorkloads:
                   description: Passed to CA and service-account rotations.
-                  default: Never
+                  default: System
                   type: string
                   enum:
                     - Never
                     - Rolling
+                    - System
+                    - Wait
                 windows:
                   description: "When rotations may start. A rotation continues after its window closes. Default: any time."
                   maxItems: 16
