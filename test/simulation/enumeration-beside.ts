@@ -21,13 +21,7 @@ export interface EnumerationEnd {
 }
 
 /** Past this no plan is begun any more, and the enumeration fails as cut short, s. */
-const WITHIN_S = 5_400;
-
-/**
- * Past this a computer is so slow that the rest of the half of 3+2 is left out, which is said, s: 1+0 and 3+0 are
- * gone through whole.
- */
-const REST_WITHIN_S = 3_900;
+const WITHIN_S = 14_400;
 
 /**
  * Global set-up of the `enumeration` project: begins the complete enumeration with the
@@ -38,7 +32,7 @@ export function setup(project: TestProject): () => void {
   const directory = mkdtempSync(join(tmpdir(), 'ichor-enumeration-'));
   const path = join(directory, 'end.json');
   const program = fileURLToPath(new URL('enumerate.ts', import.meta.url));
-  const times = ['--seconds', String(WITHIN_S), '--seconds-for-the-rest', String(REST_WITHIN_S)];
+  const times = ['--seconds', String(WITHIN_S)];
   const child = startAtLowestPriority([process.execPath, program, '--while-open', ...times]);
   let output = '';
   const end = (code: number | null): void => {
