@@ -1,17 +1,18 @@
 import type { Context } from '../../context.ts';
-import { blockedBy, type Decision, waitFor } from '../../decision.ts';
+import { blockedBy, type Decision, waitFor, waitOut } from '../../decision.ts';
 import { hold } from '../../hold.ts';
 import { indirectChecks } from '../../indirect.ts';
 import { someNames } from '../../names.ts';
 import type { RefusalProof } from '../../observation.ts';
 import { pass } from '../../pass.ts';
+import { CALL_DEADLINE_MS } from '../../quiescence.ts';
 import { roll } from '../roll.ts';
 import { proved, type Stage, settled } from './stage.ts';
 
 /** The bundle is replaced in one step, leftovers are removed, and every old credential is proved refused. */
 export const finalizing: Stage = {
   summary: 'update the bundle, remove the old CAs from Kubernetes and verify that old credentials are rejected',
-  steps: [replaceBundle, pass, roll, proved, settled, oldCredentialsRefused, uncordonLeftovers, complete],
+  steps: [replaceBundle, pass, roll, proved, settled, oldCredentialsRefused, uncordonLeftovers, quiet, complete],
 };
 
 function replaceBundle(context: Context): Decision | undefined {
@@ -63,6 +64,17 @@ function uncordonLeftovers(context: Context): Decision | undefined {
 }
 
 /** Done is written first; the record goes after it, so that a crash between the two is only finished again. */
+/** A process that lost the lock in this stage may still be rewriting kube-root-ca.crt, which must not outlast the operation. */
+function quiet({ observation: { now, watchedSince }, settings, status }: Context): Decision | undefined {
+  const hasTakenOver = watchedSince > Date.parse(status.stageStartedAt ?? '');
+  const left = watchedSince + CALL_DEADLINE_MS + settings.quiescenceMarginMs - now;
+  if (status.rootCaBundle === undefined || !hasTakenOver || left <= 0) return undefined;
+  return waitOut(
+    { reason: 'NotQuiescent', message: "waiting until the previous process's writes can no longer take effect" },
+    left,
+  );
+}
+
 function complete(context: Context): Decision {
   const names = context.targets.map((target) => target.name).join(', ');
   const left = untried(context).map(({ what, message }) => `${what}: ${message}`);

@@ -132,3 +132,14 @@ describe('nodes and workloads', () => {
     expect(warnings.join().includes('Reboot these workers')).toBe(needed);
   });
 });
+
+describe('a process that takes over in Finalizing', () => {
+  it.each([
+    [5_000, 'NotQuiescent'],
+    [60_000, 'Completed'],
+  ])('after %i ms reports %s, because its predecessor may still be removing the bundle', (watchedMs, reason) => {
+    const status = { stageStartedAt: ago(600), rootCaBundle: { state: 'Removed', changedAt: ago(300) } } as const;
+
+    expect(decide(observed(NONE, { stage: 'Finalizing', status, watchedMs }))).toMatchObject({ reason });
+  });
+});
