@@ -9,13 +9,16 @@ describe('an operation that is removed by force, with its record left, and begun
   const base = plain('3+1', CA_TARGETS);
 
   it('goes on where the machines stand, with the same keys, whenever that was', async () => {
-    const { took } = await simulate(base);
+    const { took, calls } = await simulate(base);
     const moments = Array.from({ length: 16 }, (_, index) => Math.floor((took * (index + 1)) / 17));
+    // Finalizing takes no virtual time, so a crash keeps the operation there for the last moment.
+    const crash = { at: calls.indexOf('store bundle'), outcome: 'crash-after' } as const;
+    moments.push(took + 500);
 
     const failed: unknown[] = [];
     const resumedIn = new Set<string | undefined>();
     for (const at of moments) {
-      const scenario = { ...base, happenings: [{ at, what: 'begin-anew' as const }] };
+      const scenario = { ...base, faults: at > took ? [crash] : [], happenings: [{ at, what: 'begin-anew' as const }] };
       const result = await simulate(scenario);
       const failures = failuresOf(scenario, result);
       // One record for the whole of it: no third CA was made.

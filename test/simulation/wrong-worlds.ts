@@ -137,6 +137,6 @@ export const WRONG_WORLDS: readonly WrongWorld[] = [
         'steps: [pass, roll, proved, settled, replaceBundle, oldCredentialsRefused,',
       ),
     ],
-    shows: /recorded replace-bundle in Finalizing, replayed reset-authentication in Finalizing/,
+    shows: /recorded replace-bundle in Finalizing, replayed remove-root-ca-bundle in Finalizing/,
   },
 ];
