@@ -19,6 +19,20 @@ const withoutChildProcess: Plugin = {
   },
 };
 
+/** An ES import of a built-in module runs all its lazy getters, and those load many more modules at start-up. */
+const lazyBuiltins: Plugin = {
+  name: 'lazy-builtins',
+  setup({ onResolve, onLoad }) {
+    const atStartUp = /\/(node_modules\/commander\/|internal\/cli\/(run-cli|small-heap|process-environment)\.ts)/;
+    onResolve({ filter: /^node:/ }, ({ path, importer }) =>
+      atStartUp.test(importer) ? { path, namespace: 'builtin' } : undefined,
+    );
+    onLoad({ filter: /.*/, namespace: 'builtin' }, ({ path }) => ({
+      contents: `module.exports = process.getBuiltinModule('${path}');`,
+    }));
+  },
+};
+
 const { version } = JSON.parse(await readFile(new URL('package.json', import.meta.url), 'utf8')) as { version: string };
 
 // Tests that need only the CLI pass --no-ui.
@@ -33,7 +47,7 @@ await build({
   entryNames: 'ichor',
   chunkNames: 'chunks/[name]-[hash]',
   splitting: true,
-  plugins: [withoutChildProcess],
+  plugins: [withoutChildProcess, lazyBuiltins],
   bundle: true,
   minify: true,
   keepNames: true,
@@ -48,12 +62,10 @@ await build({
   banner: {
     js: [
       '#!/usr/bin/env node',
-      "import { createRequire as ichorRequire } from 'node:module';",
-      "import { dirname as ichorDirname } from 'node:path';",
-      "import { fileURLToPath as ichorPath } from 'node:url';",
-      'const require = ichorRequire(import.meta.url);',
-      'const __filename = ichorPath(import.meta.url);',
-      'const __dirname = ichorDirname(__filename);',
+      // Every chunk runs this. A Node.js too old for it must still reach the version check.
+      "const require = globalThis.process.getBuiltinModule?.('node:module').createRequire(import.meta.url);",
+      'const __filename = import.meta.filename;',
+      'const __dirname = import.meta.dirname;',
     ].join('\n'),
   },
 });

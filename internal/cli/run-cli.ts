@@ -15,7 +15,9 @@ import { createOutput, mayColor, type OutputFormat } from './output.ts';
  */
 export async function runCli(argv: readonly string[], environment: CliEnvironment): Promise<number> {
   let exit: ExitName = 'ok';
-  const program = createProgram(environment, (ended) => {
+  // Registering every option of every command would slow each start.
+  const named = COMMANDS.filter(({ path }) => path.every((word, index) => word === argv[index]));
+  const program = createProgram(named.length > 0 ? named : COMMANDS, environment, (ended) => {
     exit = ended;
   });
   try {
@@ -62,7 +64,11 @@ function helpAsOption(program: CommanderCommand, argv: readonly string[]): strin
   return [...words, '--help'];
 }
 
-function createProgram(environment: CliEnvironment, ended: (exit: ExitName) => void): CommanderCommand {
+function createProgram(
+  commands: readonly Command[],
+  environment: CliEnvironment,
+  ended: (exit: ExitName) => void,
+): CommanderCommand {
   const program = new CommanderCommand('ichor')
     .description('Rotates the CAs and keys of a running Talos Linux cluster.')
     .version(`ichor ${environment.version}`, '--version', 'show the version of ichor')
@@ -83,7 +89,7 @@ function createProgram(environment: CliEnvironment, ended: (exit: ExitName) => v
     const above = groups.get(words.slice(0, -1).join(' ')) ?? program;
     groups.set(noun, inherit(above, above.command(words.at(-1) ?? '')).description(summary));
   }
-  for (const command of COMMANDS) {
+  for (const command of commands) {
     const parent = groups.get(command.path.slice(0, -1).join(' '));
     if (parent === undefined)
       throw new Error(`the command ${command.path.join(' ')} has a noun that NOUNS does not list`);
