@@ -30,7 +30,7 @@ resources:
     cpu: 100m
     memory: 192Mi
   limits:
-    memory: 512Mi
+    memory: 768Mi
 
 priorityClassName: ""
 nodeSelector: {}
