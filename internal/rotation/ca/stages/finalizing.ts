@@ -63,18 +63,18 @@ function uncordonLeftovers(context: Context): Decision | undefined {
   };
 }
 
-/** Done is written first; the record goes after it, so that a crash between the two is only finished again. */
 /** A process that lost the lock in this stage may still be rewriting kube-root-ca.crt, which must not outlast the operation. */
 function quiet({ observation: { now, watchedSince }, settings, status }: Context): Decision | undefined {
   const hasTakenOver = watchedSince > Date.parse(status.stageStartedAt ?? '');
   const left = watchedSince + CALL_DEADLINE_MS + settings.quiescenceMarginMs - now;
   if (status.rootCaBundle === undefined || !hasTakenOver || left <= 0) return undefined;
   return waitOut(
-    { reason: 'NotQuiescent', message: "waiting until the previous process's writes can no longer take effect" },
+    { reason: 'NotQuiescent', message: 'waiting until writes by the previous process can no longer take effect' },
     left,
   );
 }
 
+/** Done is written first; the record goes after it, so that a crash between the two is only finished again. */
 function complete(context: Context): Decision {
   const names = context.targets.map((target) => target.name).join(', ');
   const left = untried(context).map(({ what, message }) => `${what}: ${message}`);
