@@ -25,6 +25,8 @@ export interface Session {
    * that answered with Retry-After (429 under load, 503 while it starts or stops) is not asked before that time.
    */
   kube<T>(machine: MachineRef, work: (client: KubeClient) => Promise<T>): Promise<T>;
+  /** Like `kube`, through a port-forward to the API server's pod. Needs the node's kubelet and any reachable API server. */
+  tunnelledKube<T>(machine: MachineRef, work: (client: KubeClient) => Promise<T>): Promise<T>;
   /** Runs cluster-wide `work` on the first of these API servers that succeeds, or else through the user's endpoints. */
   anyKube<T>(ask: readonly MachineRef[], work: (client: KubeClient) => Promise<T>): Promise<T>;
   /** Whether this failure of `kube` may mean that there is no route: the API server has never answered this session. */
@@ -62,6 +64,7 @@ export function createSession(
   return {
     talos: (machine, work) => talos.run(machine, work),
     kube: (machine, work) => kube.own(machine, work),
+    tunnelledKube: (machine, work) => kube.tunnelled(machine, work),
     anyKube: (ask, work) => kube.any(ask, work),
     mayBeFirewalled: (machine, error) => kube.mayBeFirewalled(machine, error),
     via: (machine) => talos.routeOf(machine).via,

@@ -1,8 +1,10 @@
+import type { Duplex } from 'node:stream';
 import type { Clock } from '../clock/index.ts';
 import { createSystemClock } from '../clock/index.ts';
 import type { Certificate, PrivateKeyPem, Secret } from '../pki/index.ts';
 import { type Binding, createAgent } from './connect.ts';
 import { exchange } from './exchange.ts';
+import { forwardPort, type PodPort } from './port-forward.ts';
 import { readReply } from './reply.ts';
 import { createTurns } from './turns.ts';
 import { watchOver } from './watch.ts';
@@ -43,6 +45,8 @@ export interface KubeClientOptions {
   readonly serverName?: string | undefined;
   /** URL of an HTTP, HTTPS or SOCKS5 proxy. */
   readonly proxy?: string | undefined;
+  /** Opens each connection in place of TCP and the proxy. The server is verified inside it as usual. */
+  readonly tunnel?: Binding['tunnel'];
   /** Longest time for one call, connection and whole reply included, in ms; 30,000 when absent. */
   readonly deadlineMs?: number | undefined;
   /** Longest time to a finished TLS handshake, in ms; 5,000 when absent. */
@@ -124,6 +128,8 @@ export interface KubeClient {
   request<T = unknown>(request: KubeRequest): Promise<T>;
   /** Events until the server ends the watch, the signal aborts or an error is thrown (`expired`: list again). */
   watch<T>(request: WatchRequest): AsyncIterable<WatchEvent<T>>;
+  /** Connects to a port of a pod. The signal cancels the attempt; the caller destroys the stream. */
+  forwardPort?(target: PodPort, signal: AbortSignal): Promise<Duplex>;
   /** Closes every connection. Calls in flight fail. */
   close(): void;
 }
@@ -154,6 +160,7 @@ export function createKubeClient(options: KubeClientOptions): KubeClient {
       return readReply(binding.server, request, await exchange(binding, kept, request, limits)) as T;
     },
     watch: (request) => watchOver(binding, request),
+    forwardPort: (target, signal) => forwardPort(binding, target, signal),
     close() {
       binding.closing.abort(new Error('the client was closed'));
       kept.agent.destroy();
@@ -179,6 +186,7 @@ function bind(options: KubeClientOptions): Binding {
     credentials: options.credentials,
     serverName: options.serverName,
     proxy: options.proxy,
+    tunnel: options.tunnel,
     connectDeadlineMs: options.connectDeadlineMs ?? CONNECT_DEADLINE_MS,
     clock: options.clock ?? createSystemClock(),
     closing: new AbortController(),

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { Agent } from 'node:https';
-import { isIP, type Socket } from 'node:net';
+import { isIP } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { checkServerIdentity, connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls';
 import type { Clock } from '../clock/index.ts';
@@ -19,6 +19,7 @@ export interface Binding {
   readonly credentials: Credentials;
   readonly serverName: string | undefined;
   readonly proxy: string | undefined;
+  readonly tunnel: ((signal: AbortSignal) => Promise<Duplex>) | undefined;
   readonly connectDeadlineMs: number;
   readonly clock: Clock;
   /** Aborted once, when the client is closed. */
@@ -87,9 +88,10 @@ async function openOnce(binding: Binding, identity: ClientIdentity, trust: reado
     () => stop.abort('deadline'),
     () => undefined,
   );
-  let socket: Socket | undefined;
+  let socket: Duplex | undefined;
   try {
-    socket = await dial(binding, stop.signal);
+    socket = await (binding.tunnel?.(stop.signal) ?? dial(binding, stop.signal));
+    if (socket.errored) throw socket.errored;
     return await handshake(socket, binding.serverName ?? binding.host, secureContext, stop.signal);
   } catch (error) {
     socket?.destroy();
@@ -106,7 +108,7 @@ async function openOnce(binding: Binding, identity: ClientIdentity, trust: reado
 }
 
 async function handshake(
-  socket: Socket,
+  socket: Duplex,
   expectedName: string,
   secureContext: SecureContext,
   signal: AbortSignal,

@@ -37,7 +37,7 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
     '@bufbuild/protobuf',
     'yaml',
   ],
-  'pkg/kube': ['pkg/kube', 'pkg/yaml', 'pkg/net', 'pkg/pki', 'pkg/clock', '@kubernetes/client-node', 'yaml'],
+  'pkg/kube': ['pkg/kube', 'pkg/yaml', 'pkg/net', 'pkg/pki', 'pkg/clock', '@kubernetes/client-node', 'ws', 'yaml'],
   'internal/rotation': ['internal/rotation', 'api', 'pkg/pki', 'pkg/machineconfig'],
   'internal/telemetry': ['internal/telemetry', 'api', 'pkg', 'pino'],
   'internal/store': ['internal/store', 'api', 'pkg', 'internal/rotation', '@kubernetes/client-node', 'zod', 'yaml'],

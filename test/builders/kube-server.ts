@@ -48,6 +48,8 @@ export interface KubeServer {
 /** How the server is set up. */
 export interface KubeServerOptions {
   readonly answer: (request: SeenRequest) => Answer | Promise<Answer>;
+  /** Takes requests for a WebSocket. */
+  readonly upgrade?: (request: IncomingMessage, socket: Socket, head: Buffer) => void;
   /** Signs the server's certificate; a new Kubernetes CA when absent. */
   readonly ca?: CertificateAndKey;
   /** The whole server certificate, instead of one for 127.0.0.1 by `ca`. */
@@ -91,6 +93,7 @@ export async function startKubeServer(options: KubeServerOptions): Promise<KubeS
     // A test that answers with an error, or a client that goes away, is a broken connection.
     serve(request, response).catch(() => response.destroy());
   });
+  if (options.upgrade) server.on('upgrade', options.upgrade);
   const url = await listen(server);
   const clients: KubeClient[] = [];
   return {

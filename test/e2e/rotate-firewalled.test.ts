@@ -41,4 +41,34 @@ describeReal('a rotation behind a firewall', NEEDS, () => {
     expect(output).toContain('No direct route to kube-apiserver on cp2, cp3');
     expect(cluster.machines.map((machine) => machine.boots())).toEqual([3, 3, 3]);
   }, 2_400_000);
+
+  it('verifies the keys of every API server through the one that is reachable', async () => {
+    await using cluster = await talosCluster({ controlPlanes: 3, workers: 0, name: 'wallkeys' });
+    await using directory = await operatorDirectory(cluster);
+    await cluster.kubectl(['create', 'secret', 'generic', 'kept', '--from-literal', 'value=kept']);
+    const wall = await firewall(cluster, { cp2: 'all', cp3: 'all' });
+
+    const flags = [
+      '--dir',
+      directory.path,
+      '--all',
+      '--old-tokens',
+      'invalidate',
+      '--settle',
+      '1s',
+      '--yes',
+      '-o',
+      'json',
+    ];
+    const ichor = startIchor(['cluster', 'rotate-key', ...flags], { home: directory.path });
+
+    expect(await ichor.ended, ichor.output()).toBe(0);
+    expect(ichor.output()).toContain('the API servers on cp1, cp2, cp3 write with secretbox');
+    expect(ichor.output()).toContain('reject tokens of the old key');
+    await wall[Symbol.asyncDispose]();
+    await expectHealthy(cluster);
+    expect((await cluster.kubectl(['get', 'secret', 'kept', '-o', 'jsonpath={.data.value}'])).stdout).toBe(
+      btoa('kept'),
+    );
+  }, 2_400_000);
 });

@@ -8,6 +8,7 @@ import type { MachineObservation, TalosReading } from '../../rotation/observatio
 import { digestOf } from '../observe/standing.ts';
 import type { Session } from '../session.ts';
 import { readingOf } from '../unknown.ts';
+import { onOwnServer } from './own-server.ts';
 import type { KeyTools } from './tools.ts';
 
 const ENCRYPTION_FILE = '/system/secrets/kubernetes/kube-apiserver/encryptionconfig.yaml';
@@ -70,11 +71,9 @@ async function readServer(
 ): Promise<ServerKeys> {
   const { apiServer } = machine;
   if (apiServer?.known !== true || !apiServer.value.ready) throw new Error('it is not ready');
-  if (apiServer.value.indirect)
-    throw new Error('a key rotation needs a route to each API server, not only to the load balancer');
   const at = clock.monotonic();
   if (cache.server?.of === process && at - cache.server.at < SERVER_REUSE_MS) return cache.server.value;
-  const value = await session.kube(machine, async (client) => ({
+  const value = await onOwnServer(session, machine, async (client) => ({
     ...(await readServerMetrics(client)),
     tokenKeys: withTokenKeys ? await readTokenKeys(client) : [],
   }));

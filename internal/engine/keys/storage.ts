@@ -15,6 +15,7 @@ import { someNames } from '../../rotation/names.ts';
 import type { EffectResult } from '../operation-type.ts';
 import { type KeyActor, nowOf, passed, routeOf, viaAnyServer } from './actor.ts';
 import { type TestSecrets, testSecretsOf } from './fixture.ts';
+import { onOwnServer } from './own-server.ts';
 
 /** Enough for etcd's largest supported database over a slow link. */
 const SNAPSHOT_DEADLINE_MS = 1_800_000;
@@ -101,14 +102,14 @@ async function probeServers(actor: KeyActor, writer: Cipher): Promise<Probed> {
   const secrets = secretsOf(actor);
   const probes = context.nodes.map((node) => ({ node, name: secrets.probe(node.name) }));
   for (const { node, name } of probes) {
-    await session.kube(node, async (client) => {
+    await onOwnServer(session, node, async (client) => {
       await secrets.remove(client, name);
       await secrets.create(client, name);
     });
   }
   let hasFixture = true;
   for (const node of context.nodes) {
-    await session.kube(node, async (client) => {
+    await onOwnServer(session, node, async (client) => {
       hasFixture &&= await secrets.read(client, secrets.fixture);
       for (const { name } of probes) await secrets.read(client, name);
     });

@@ -4,6 +4,7 @@ import { claimsOf, isTokenOf, type ServiceAccountKey, signToken } from '../../..
 import { SIGNER_STAGES } from '../../rotation/keys/position.ts';
 import type { EffectResult } from '../operation-type.ts';
 import { type KeyActor, passed, storedRecord } from './actor.ts';
+import { onOwnServer } from './own-server.ts';
 
 type Age = 'old' | 'new';
 
@@ -25,7 +26,7 @@ export async function verifyTokens(actor: KeyActor, step: KeyStep): Promise<Effe
   };
   const times: number[] = [];
   for (const node of context.nodes)
-    times.push(await session.kube(node, (client) => check(client, node.name, expected)));
+    times.push(await onOwnServer(session, node, (client) => check(client, node.name, expected)));
   const names = context.nodes.map(({ name }) => name).join(', ');
   const message = `the API servers on ${names} sign with the ${expected.signer} key, accept tokens of the new key and ${expected.acceptsOld ? 'accept' : 'reject'} tokens of the old key`;
   return passed(

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { type fromKubeconfig, isKubeError, type KubeClient } from '../../../pkg/kube/index.ts';
+import { type fromKubeconfig, isKubeError, type KubeClient, type KubeClientOptions } from '../../../pkg/kube/index.ts';
 import type { readApiServerPort } from '../../../pkg/machineconfig/index.ts';
 import { joinAddress, splitAddress } from '../../../pkg/net/index.ts';
 import type { ClusterAccess } from '../../store/index.ts';
@@ -29,6 +29,9 @@ export function userEndpoint({ kubernetesEndpoint, kubeconfigServer }: ClusterAc
   // A DNS name stays: a load balancer may route by it.
   return { server: kubernetesEndpoint, serverName: isIP(host) === 0 ? undefined : SERVICE_NAME };
 }
+
+/** Long enough to try several API servers for the port-forward. */
+const TUNNEL_CONNECT_MS = 20_000;
 
 type Work<T> = (client: KubeClient) => Promise<T>;
 
@@ -74,6 +77,25 @@ export class KubeClients {
     const isPreferred = this.#hasFallback || network.access.kubernetesEndpoint !== undefined;
     const goesFirst = isPreferred && unheard.length === ask.length;
     return firstSuccess(goesFirst ? [...fallbacks, ...direct] : [...direct, ...fallbacks], none);
+  }
+
+  /** Runs `work` against the API server on this control plane, through a port-forward by any API server that answers. */
+  tunnelled<T>(machine: MachineRef, work: Work<T>): Promise<T> {
+    const tunnel: KubeClientOptions['tunnel'] = async (signal) => {
+      const target = {
+        namespace: 'kube-system',
+        pod: `kube-apiserver-${machine.name}`,
+        port: await this.#portOf(machine),
+      };
+      const rank = (each: MachineRef): number => (this.#serverOf(each).hasAnswered ? 0 : 1);
+      const planes = this.#with.network.controlPlanes().toSorted((a, b) => rank(a) - rank(b));
+      return this.any(planes, async (client) => {
+        if (client.forwardPort === undefined) throw new Error('this client cannot forward ports');
+        return client.forwardPort(target, signal);
+      });
+    };
+    const route = { tunnel, connectDeadlineMs: TUNNEL_CONNECT_MS };
+    return this.#server(`tunnel to ${keyOf(machine)}`).run(() => this.#open(machine, undefined, route), work);
   }
 
   /** Whether this failure may mean that there is no route, as opposed to a server that is down. */
@@ -136,22 +158,24 @@ export class KubeClients {
     });
   }
 
-  async #open(machine: MachineRef, given?: KubeAddress): Promise<KubeClient> {
+  async #open(machine: MachineRef, given?: KubeAddress, route?: Partial<KubeClientOptions>): Promise<KubeClient> {
     const { talos, readers, connections, clock } = this.#with;
     const text = await talos.run(machine, (client) => client.kubeconfig());
     const { server, serverName } = given ?? (await this.#addressOf(machine));
     const options = await readers.kubeconfig(text.expose(), { server, where: `the kubeconfig of ${machine.name}` });
-    return connections.kube({ ...options, serverName, clock });
+    return connections.kube({ ...options, ...route, serverName, clock });
   }
 
   async #addressOf(machine: MachineRef): Promise<KubeAddress> {
-    const port = this.#ports.get(keyOf(machine)) ?? (await this.#readPort(machine));
+    const port = await this.#portOf(machine);
     const { host } = splitAddress(machine.address, port);
     const serverName = isEndpoint(machine, this.#with.network) ? SERVICE_NAME : undefined;
     return { server: `https://${joinAddress({ host, port })}`, serverName };
   }
 
-  async #readPort(machine: MachineRef): Promise<number> {
+  async #portOf(machine: MachineRef): Promise<number> {
+    const known = this.#ports.get(keyOf(machine));
+    if (known !== undefined) return known;
     const { config } = await this.#with.talos.run(machine, (client) => client.configuration('active'));
     const port = this.#with.readers.apiServerPort(config.expose(), `the configuration of ${machine.name}`);
     this.#ports.set(keyOf(machine), port);

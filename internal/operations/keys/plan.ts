@@ -3,11 +3,12 @@ import { storageMigrationApi, withDryRun } from '../../../pkg/kube/index.ts';
 import { Secret } from '../../../pkg/pki/index.ts';
 import { testSecretsOf } from '../../engine/keys/fixture.ts';
 import { createKeyMaterial, renderKeys } from '../../engine/keys/material.ts';
+import { onOwnServer } from '../../engine/keys/own-server.ts';
 import { DEFAULT_SETTINGS, type Settings } from '../../rotation/context.ts';
 import { type KeyContext, keyContextOf } from '../../rotation/keys/context.ts';
 import { type KeyPlan, planKeys } from '../../rotation/keys/plan.ts';
 import { positionsOf } from '../../rotation/keys/position.ts';
-import { type ClusterContext, firstAnswer } from '../cluster-view.ts';
+import type { ClusterContext } from '../cluster-view.ts';
 import { draftOperation, type SpecChange } from '../operations.ts';
 
 /** A planned key rotation. `startOperation` takes it as it is. */
@@ -44,7 +45,7 @@ export async function planKeyRotation(
   const value = planKeys(context);
   let blocked = value.refusal && { message: value.refusal.message, advice: adviceFor(value.refusal.reason) };
   if (blocked === undefined && context.spec.rewrite?.backend === 'StorageVersionMigration') {
-    const api = await firstAnswer(planes, (node) => view.session.kube(node, storageMigrationApi));
+    const api = await view.session.anyKube(planes, storageMigrationApi);
     if (api === undefined)
       blocked = { message: 'the cluster does not serve StorageVersionMigration', advice: 'Use the built-in rewriter.' };
   }
@@ -77,7 +78,7 @@ export async function dryRunKeyRotation(
       results.push({ machine: node.name, step, warnings });
     }
     if (material.encryption !== undefined)
-      await view.session.kube(node, (client) => secrets.create(withDryRun(client), secrets.fixture));
+      await onOwnServer(view.session, node, (client) => secrets.create(withDryRun(client), secrets.fixture));
   }
   return results;
 }
