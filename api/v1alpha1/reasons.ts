@@ -26,6 +26,8 @@ export const REASONS = {
   BundleUnavailable:
     'The bundle Secret is missing or invalid. Restore it, including the rotation record if there was one. Ichor changes no node until then.',
   InvalidSpec: 'The controller does not accept this operation. Fix the field that the message names.',
+  NameReused:
+    'An operation with this name has already completed on this cluster, so this one does not run. Delete it. To rotate again, use another name.',
   // Reading.
   MachineUnknown:
     'Check that the node is running and that TCP port 50000 is open to this host or to a control plane. If the node has another address, pass --node-address.',

@@ -1,3 +1,4 @@
+import type { TalosCluster } from '../../api/v1alpha1/resources/index.ts';
 import {
   createLease,
   deleteLease,
@@ -16,6 +17,11 @@ export const CLAIM_MS = 75_000;
 
 /** All directories are one owner, because a directory may move between paths and hosts. Its own lock protects it. */
 export const DIRECTORY_OWNER = 'directory';
+
+/** The owner that stands for a registered cluster. */
+export function controllerOwner({ metadata }: TalosCluster): string {
+  return `TalosCluster/${metadata.namespace}/${metadata.name}@${metadata.uid}`;
+}
 
 const CALL = { deadlineMs: 5_000 };
 
@@ -45,6 +51,11 @@ export function claimRefusal(
     `this cluster has an unfinished rotation from ${who}. Finish or delete it there. ` +
     `If it no longer exists, run: kubectl -n ${CLAIM.namespace} delete lease ${CLAIM.name}`
   );
+}
+
+/** Describes another owner's unfinished rotation, if there is one. */
+export async function foreignClaim(client: KubeClient, owner: string, now: number): Promise<string | undefined> {
+  return claimRefusal(await readLease(client, CLAIM, CALL), { owner, rotation: '' }, now);
 }
 
 /** Takes or renews the claim, or returns why not. */

@@ -95,3 +95,8 @@ export async function readSuppliedKey(store: DocumentStore, name: string): Promi
     readKeys: document.readKeys.map((key) => parseEncryptionKey(key.provider, key.name, key.secret, name)),
   };
 }
+
+/** The uid of the operation that wrote the record. Works on a record that is otherwise damaged. */
+export async function readKeyRecordOwner(store: Pick<DocumentStore, 'readDocument'>): Promise<string | undefined> {
+  return (await store.readDocument(KEY_RECORD_DOCUMENT))?.match(/^operation: "?([\w-]+)/m)?.[1];
+}

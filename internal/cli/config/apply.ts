@@ -1,3 +1,4 @@
+import { controllerOwner, DIRECTORY_OWNER } from '../../operations/claim.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
 import { type ApplyPlan, type ApplyRequest, applyConfigs, planConfigApply } from '../../operations/config/apply.ts';
 import { flag, type Invocation } from '../command.ts';
@@ -17,7 +18,8 @@ export async function runConfigApply(invocation: Invocation): Promise<ExitName> 
       ? await (await import('./lease.ts')).takeLease(cluster, environment)
       : undefined;
   const ports = { store: (leased ?? cluster).store, connections: await environment.connections(), clock };
-  const plan = await planConfigApply(ports, request);
+  const owner = cluster.kind === 'controller' ? controllerOwner(await cluster.store.readCluster()) : DIRECTORY_OWNER;
+  const plan = await planConfigApply(ports, request, owner);
   const { identity, blocked } = plan;
   if (identity !== undefined)
     checkClusterName(expectedName(cluster, invocation), [{ name: identity.name, by: 'its control planes' }]);

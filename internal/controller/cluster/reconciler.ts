@@ -16,7 +16,7 @@ import { rotating, type Verdict, verdict } from '../conditions.ts';
 import type { ControllerContext, Reconciler } from '../context.ts';
 import { clusterOf } from '../informer.ts';
 import { syncMachines } from '../machine/sync.ts';
-import { isRunning } from '../operation/order.ts';
+import { isRunning, isSetAside } from '../operation/order.ts';
 import { backupVerdict, certificatesOf, driftVerdict, expiryVerdict, type Nodes, readyVerdict } from './status.ts';
 
 const NOT_READY_MS = 30_000;
@@ -75,7 +75,8 @@ async function refresh(
   observedInputs: string,
 ): Promise<void> {
   const { metadata, status: before } = cluster;
-  const running = context.operations.ofCluster(metadata).find(isRunning);
+  const started = context.operations.ofCluster(metadata).filter(isRunning);
+  const running = started.find((each) => !isSetAside(each)) ?? started[0];
   const inProgress = running && running.status?.stage !== 'Pending' ? rotating(parseOperation(running)) : undefined;
   const { certificates, bundleFingerprint, problem } = await readBundle(store, before);
   const nodes = problem ? { machines: [], machinesIncomplete: problem.message } : await readNodes(context, store);

@@ -1,4 +1,4 @@
-import { type Reason, ROTATION_FINALIZER } from '../../../api/v1alpha1/index.ts';
+import { type OperationStatus, type Reason, ROTATION_FINALIZER } from '../../../api/v1alpha1/index.ts';
 import {
   COMPLETED_ANNOTATION,
   type OperationResource,
@@ -24,6 +24,15 @@ export function isRunning(operation: OperationResource): boolean {
   return finalizers.includes(ROTATION_FINALIZER) || (operation.status?.phase !== 'Completed' && !deletionTimestamp);
 }
 
+/** A key rotation that is blocked in its preflight. It has changed no node, so other operations may go first. */
+export function isSetAside({
+  status,
+}: {
+  readonly status?: Pick<OperationStatus, 'phase' | 'stage' | 'keyRotation'> | undefined;
+}): boolean {
+  return status?.keyRotation !== undefined && status.stage === 'Pending' && status.phase === 'Paused';
+}
+
 /** A completed operation that was recreated without its status, as backup tools do. */
 export function isRestored({ status, metadata }: OperationResource): boolean {
   return status === undefined && metadata.annotations?.[COMPLETED_ANNOTATION] !== undefined;
@@ -35,6 +44,7 @@ export function obstacleOf(
   cluster: TalosCluster | undefined,
   allowedHooks: readonly string[],
 ): Obstacle | undefined {
+  if (operation.status?.reason === 'NameReused') return { reason: 'NameReused', message: operation.status.message };
   try {
     parseOperation(operation);
   } catch (error) {
@@ -56,11 +66,20 @@ export function hookRefusal(allowedHooks: readonly string[]): string {
   return `is not allowed by the controller's administrator (allowed: ${allowedHooks.join(', ') || 'none'})`;
 }
 
-/** The operation that is running or, if none is, the oldest that can start. */
+/** What orders the operations that are set aside. */
+export interface Turns {
+  /** The uid of the operation whose pending keys are stored. It keeps its place, because they belong to this bundle. */
+  readonly keyOwner?: string | undefined;
+  /** The uid of the operation that ran last. */
+  readonly last?: string | undefined;
+}
+
+/** The operation that is running, or else the oldest that can start, or else those that are set aside, in turn. */
 export function nextOperation(
   operations: readonly OperationResource[],
   cluster: TalosCluster | undefined,
   allowedHooks: readonly string[],
+  { keyOwner, last }: Turns = {},
 ): OperationResource | undefined {
   const rank = ({ metadata }: OperationResource): string => `${metadata.creationTimestamp} ${metadata.name}`;
   const ordered = operations.toSorted((a, b) => (rank(a) < rank(b) ? -1 : 1));
@@ -69,5 +88,12 @@ export function nextOperation(
     !isRestored(each) &&
     !each.metadata.deletionTimestamp &&
     !obstacleOf(each, cluster, allowedHooks);
-  return ordered.find(isRunning) ?? ordered.find(canStart);
+  const running = ordered.filter(isRunning);
+  return (
+    running.find((each) => !isSetAside(each)) ??
+    running.find(({ metadata }) => metadata.uid === keyOwner || metadata.deletionTimestamp !== undefined) ??
+    ordered.find(canStart) ??
+    running[running.findIndex(({ metadata }) => metadata.uid === last) + 1] ??
+    running[0]
+  );
 }

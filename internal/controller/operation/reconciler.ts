@@ -24,7 +24,9 @@ import type { HeldLease } from '../leases.ts';
 import { keyOf, pause } from '../queue.ts';
 import { reportObstacle } from './obstacle.ts';
 import { isPending, nextOperation, type Obstacle } from './order.ts';
+import { reusedName } from './reused-name.ts';
 import { runEngine } from './run.ts';
+import { keyOwnerAmong } from './turns.ts';
 
 /** How often a standby replica reads the Lease. */
 const STANDBY_MS = 2_000;
@@ -53,8 +55,10 @@ export function operationReconciler(context: ControllerContext): Reconciler {
       await using lease = await leases.tryAcquire(clusterLease(name));
       if (lease === undefined) return STANDBY_MS;
       const stop = AbortSignal.any([signal, lease.lost]);
+      let last: string | undefined;
       while (!stop.aborted) {
-        if (!(await runNext({ ...context, signal: stop }, name, lease))) return undefined;
+        last = await runNext({ ...context, signal: stop }, name, lease, last);
+        if (last === undefined) return undefined;
       }
       context.log.info(signal.aborted ? 'releasing the Lease' : 'lost the Lease', { cluster: keyOf(name) });
       return 0;
@@ -62,24 +66,39 @@ export function operationReconciler(context: ControllerContext): Reconciler {
   };
 }
 
-/** Returns false if there is nothing left to run. Reads from the API server: the cache may predate the last holder's writes. */
-async function runNext(context: ControllerContext, name: ObjectName, lease: HeldLease): Promise<boolean> {
+/** Returns the uid of the operation that ran, if any. Reads from the API server: the cache may predate the last holder's writes. */
+async function runNext(
+  context: ControllerContext,
+  name: ObjectName,
+  lease: HeldLease,
+  last: string | undefined,
+): Promise<string | undefined> {
   const { client, clock, signal } = context;
   const clusters = objectsOf<TalosCluster>(client, TALOS_CLUSTER, name.namespace);
   const operations = objectsOf<OperationResource>(client, TALOS_OPERATION, name.namespace);
   const cluster = await clusters.get(name.name);
-  const next = nextOperation(await listForCluster(operations, name.name), cluster, context.allowedHooks);
-  if (cluster) await setFinalizer(clusters, cluster, CLUSTER_FINALIZER, next !== undefined);
-  if (next === undefined) return false;
-
   const store = openKubernetesStore(context.management, {
     ...name,
     lock: lease,
     retry: { clock, signal, windowMs: 15_000 },
   });
+  const listed = await listForCluster(operations, name.name);
+  const next = nextOperation(listed, cluster, context.allowedHooks, {
+    last,
+    keyOwner: await keyOwnerAmong(store, listed),
+  });
+  if (cluster) await setFinalizer(clusters, cluster, CLUSTER_FINALIZER, next !== undefined);
+  if (next === undefined) return undefined;
+
+  const { uid } = next.metadata;
   try {
     // An operation without a usable bundle stays pending, so that it can simply be deleted.
     await store.readState();
+    const reused = isPending(next) && (await reusedName(store, next));
+    if (reused) {
+      await reportObstacle(context, next, reused);
+      return uid;
+    }
     const operation = parseOperation(await setFinalizer(operations, next, ROTATION_FINALIZER, true));
     if (isPending(next)) {
       const started = { phase: 'InProgress', reason: 'Starting', message: 'running preflight checks' } as const;
@@ -87,14 +106,14 @@ async function runNext(context: ControllerContext, name: ObjectName, lease: Held
     }
     await runEngine(context, store, next);
   } catch (error) {
-    if (signal.aborted) return true;
+    if (signal.aborted) return uid;
     const obstacle = obstacleFrom(error, name);
     const current = obstacle && (await operations.get(next.metadata.name));
     if (!obstacle || !current) throw error;
     await reportObstacle(context, current, obstacle);
     await pause(clock, BLOCKED_MS, signal);
   }
-  return true;
+  return uid;
 }
 
 /** Nothing for errors that a retry resolves. */

@@ -2,6 +2,7 @@ import { tmpdir } from 'node:os';
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { OperationResource } from '../../../api/v1alpha1/resources/index.ts';
 import { type EngineStore, type EvacuationHook, type Reconciled, saysTheSame } from '../../engine/index.ts';
+import { controllerOwner } from '../../operations/claim.ts';
 import { createEvacuationHook } from '../../operations/hook/evacuation-hook.ts';
 import { driveOperation } from '../../operations/run.ts';
 import type { Observation } from '../../rotation/observation.ts';
@@ -12,6 +13,7 @@ import { noteRebootRequired } from '../machine/reboot-required.ts';
 import { keyOf } from '../queue.ts';
 import { nodesAheadOfStatus } from './catch-up.ts';
 import { hookRefusal } from './order.ts';
+import { shouldYield } from './turns.ts';
 
 /** Runs the engine on one operation until it ends or the context's signal aborts. */
 export async function runEngine(
@@ -21,6 +23,7 @@ export async function runEngine(
 ): Promise<void> {
   const { clock, connections, settings, signal, log } = context;
   const { name, uid } = resource.metadata;
+  const startedAt = clock.monotonic();
   const report = progressReporter(context, store, resource);
   const engineStore: EngineStore = {
     ...store,
@@ -69,13 +72,14 @@ export async function runEngine(
       ports: { clock, connections, store: engineStore, evacuation: allowedHooksOnly(context), beforeEffect },
       settings,
       signal,
-      owner: `TalosCluster/${keyOf(store)}@${(await store.readCluster()).metadata.uid}`,
+      owner: controllerOwner(await store.readCluster()),
       // The engine logs every reconcile. The reporter logs only changes.
       log: { ...log, info: () => undefined },
       async onLook(reconciled) {
         report(reconciled);
         if (nodesAheadOfStatus(reconciled.observation) === 'all') await catchUp(reconciled.operation);
         await noteRebootRequired(context, store, reconciled);
+        if (await shouldYield(context, store, reconciled.operation, clock.monotonic() - startedAt)) return true;
         // Another controller's finalizer may keep an abandoned operation in existence.
         return reconciled.operation.metadata.finalizers.length === 0;
       },

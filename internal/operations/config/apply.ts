@@ -3,6 +3,8 @@ import { type RepairRun, runRepair } from '../../engine/repair/run.ts';
 import { isKnown } from '../../rotation/context.ts';
 import { decideRepair } from '../../rotation/repair/decide.ts';
 import { needingReboot } from '../../rotation/repair/drift.ts';
+import { foreignClaim } from '../claim.ts';
+import { createClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { type ConfigPorts, type DriftReport, inspectDrift, isRotating, repairOperation } from './inspect.ts';
 
@@ -22,10 +24,12 @@ export interface ApplyPlan extends DriftReport {
 }
 
 /** Finds the drift and checks that it can be repaired. Changes nothing. Errors: `refused` during a rotation. */
-export async function planConfigApply(ports: ConfigPorts, request: ApplyRequest): Promise<ApplyPlan> {
+export async function planConfigApply(ports: ConfigPorts, request: ApplyRequest, owner: string): Promise<ApplyPlan> {
   if (await isRotating(ports.store)) {
     throw new OperationError('refused', 'a rotation is in progress', 'Finish it or abandon it first.');
   }
+  const elsewhere = await rotationElsewhere(ports, owner);
+  if (elsewhere !== undefined) throw new OperationError('refused', elsewhere, 'Nothing was changed.');
   const report = await inspectDrift(ports);
   const { record, observation } = report.input;
   const decision = decideRepair({ ...report.input, skipReboots: request.skipReboots });
@@ -40,6 +44,18 @@ export async function planConfigApply(ports: ConfigPorts, request: ApplyRequest)
       ? new OperationError('refused', decision.message, 'Nothing was changed.')
       : objection(report, request),
   };
+}
+
+async function rotationElsewhere(ports: ConfigPorts, owner: string): Promise<string | undefined> {
+  using view = createClusterView(ports);
+  try {
+    return await view.session.anyKube(await view.controlPlanes(), (client) =>
+      foreignClaim(client, owner, ports.clock.now()),
+    );
+  } catch {
+    // The repair may be what brings the Kubernetes API back.
+    return undefined;
+  }
 }
 
 function objection({ keyDrift, onRetiredCa }: DriftReport, request: ApplyRequest): OperationError | undefined {

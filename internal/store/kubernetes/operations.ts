@@ -127,6 +127,7 @@ function isReleased({ metadata }: TalosOperation): boolean {
 
 /** An invalid operation that never started must not stop the cluster's other operations. */
 export function parseUnlessRejected(resource: OperationResource): TalosOperation[] {
+  if (resource.status?.reason === 'NameReused') return [];
   try {
     return [parseOperation(resource)];
   } catch (error) {

@@ -4,6 +4,7 @@ import { TALOS_CLUSTER } from '../../../api/v1alpha1/resources/index.ts';
 import { getCluster, objectsOf } from '../../../internal/store/kubernetes/index.ts';
 import { createRotationRecord, writeRotationRecord } from '../../../pkg/bundle/index.ts';
 import { createCa } from '../../../pkg/pki/index.ts';
+import { startIchor } from '../../e2e/ichor-process.ts';
 import { conditionOf, eventually, startManagedLab } from '../../real/controller/managed-lab.ts';
 import { MANAGEMENT_TOOLS, type ManagementCluster, startManagementCluster } from '../../real/controller/management.ts';
 import { type Replica, startReplica } from '../../real/controller/replica.ts';
@@ -39,12 +40,17 @@ describeReal('the life of an operation under two replicas', { tools: MANAGEMENT_
     await lab.untilCondition('BundleBackupStale', 'BundleChanged');
     await eventually(async () => expect(await store.leaseHolder()).toBeUndefined());
 
-    // Neither a changed spec nor a copy without status starts the finished operation again.
+    // No changed spec, copy without status or recreated manifest starts the finished operation again.
     const { metadata } = await operations.patch('rotate', { spec: { previousBundle: 'Remove' } });
     await lab.apply('restored', {}, { annotations: metadata.annotations });
     await eventually(async () =>
       expect(conditionOf(await operations.get('restored'), 'Complete')?.status).toBe('True'),
     );
+    await operations.delete('rotate');
+    await lab.untilGone('rotate');
+    await lab.apply('rotate');
+    await until('rotate', { phase: 'Pending', reason: 'NameReused' });
+    await eventually(async () => expect(await store.leaseHolder()).toBeUndefined());
     const { bundle, record } = await store.readState();
     expect([bundle.talos.certificate.fingerprint, record]).toEqual([certificates[0]?.new, undefined]);
   });
@@ -62,6 +68,23 @@ describeReal('the life of an operation under two replicas', { tools: MANAGEMENT_
     await eventually(async () =>
       expect(await (await replica.get('/metrics')).text()).toMatch(/migration_state\{.*"Completed"\} 1/),
     );
+  });
+
+  it.concurrent('runs other operations while a key rotation fails its preflight, and returns to it', async () => {
+    await using lab = await startManagedLab(server);
+    const keyRotation = { keyFrom: { document: 'supplied.yaml' } };
+    await lab.apply('keys', { type: 'key-rotation', caRotation: undefined, keyRotation });
+    await lab.until('keys', { phase: 'Paused', reason: 'KeyConflict' });
+
+    await lab.apply('rotate');
+    await lab.untilCondition('Ready', 'CARotationInProgress');
+    const secret = btoa('k'.repeat(32));
+    await lab.store.writeDocument('supplied.yaml', JSON.stringify({ secret, readKeys: [] }));
+    await lab.acknowledge('rotate');
+    await lab.until('rotate', { phase: 'Completed' });
+    await lab.until('keys', { phase: 'Completed' });
+
+    expect((await lab.store.readState()).bundle.secretboxEncryptionSecret?.expose()).toBe(secret);
   });
 
   it.concurrent('abandons a deleted rotation, and names the node whose etcd must restart', async () => {
@@ -146,6 +169,10 @@ describeReal('the life of an operation under two replicas', { tools: MANAGEMENT_
     await store.deleteOperation('local');
     await run('hand-off');
     await lab.until('rotate', { reason: 'AwaitingCredentials' });
+    const repair = startIchor(['config', 'apply', '--dry-run', '--dir', lab.lab.directory], {
+      home: lab.lab.directory,
+    });
+    expect([await repair.ended, repair.output()]).toEqual([4, expect.stringContaining('from the controller')]);
     await create();
     await expect(run('hand-off')).rejects.toThrow('from the controller');
     expect((await store.readState()).record).toBeUndefined();
