@@ -99,6 +99,7 @@ export { coversResource, resolveResources, type StoredResource } from './stored-
 export { SYSTEM_ROLES, type SystemRole } from './system-role.ts';
 export { listTalosAccess, readTalosAccess, type TalosAccess, type TalosAccessSecret } from './talos-access.ts';
 export { parseTime, toMicroTime, toTime } from './times.ts';
+export { restoreTokenFiles } from './token-files.ts';
 export { acceptsToken, listTokenSecrets, readTokenKeys, requestToken, tokenLifetimes } from './tokens.ts';
 export { createTurns, type Turns } from './turns.ts';
 export {

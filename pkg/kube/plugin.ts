@@ -1,6 +1,7 @@
 import type { RequestOptions } from 'node:https';
 import { parsePrivateKey, Secret } from '../pki/index.ts';
 import type { Credentials, ResolvedCredentials } from './client.ts';
+import { restoreTokenFiles } from './token-files.ts';
 
 /**
  * Credentials that a kubeconfig only refers to: an exec plugin (cloud logins), an auth provider, a token file, key files.
@@ -20,6 +21,7 @@ export function pluginCredentials(
     const { KubeConfig } = await import('@kubernetes/client-node');
     const config = new KubeConfig();
     config.loadFromString(kubeconfig);
+    restoreTokenFiles(config, kubeconfig, about.directory ?? '.');
     if (about.context !== undefined) config.setCurrentContext(about.context);
     if (about.directory !== undefined) config.makePathsAbsolute(about.directory);
     return config;
@@ -43,7 +45,7 @@ export function pluginCredentials(
 
 function readOptions(options: RequestOptions): ResolvedCredentials {
   const headers = options.headers as Readonly<Record<string, string | undefined>> | undefined;
-  const token = headers?.Authorization?.replace(/^Bearer /, '');
+  const token = headers?.Authorization?.replace(/^Bearer /, '').trim();
   const certificatePem = options.cert === undefined ? undefined : String(options.cert);
   return {
     ...(token === undefined || token === '' ? {} : { token: Secret.of('bearer-token', token) }),

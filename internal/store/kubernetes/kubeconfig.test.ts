@@ -1,7 +1,8 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
+import { fromKubeconfig } from '../../../pkg/kube/index.ts';
 import { aNewCa } from '../../../test/builders/bundle.ts';
 import { loadKubeconfig } from './kubeconfig.ts';
 
@@ -42,6 +43,23 @@ it('supports a gateway with a path and a public certificate', async () => {
   const { prefix, options } = await loadKubeconfig({ ...source, context: 'b' });
   expect(prefix).toBe('/k8s/clusters/b');
   expect(options.trust.length).toBeGreaterThan(50);
+});
+
+it('reads a tokenFile beside the kubeconfig, without its newline', async () => {
+  const text = readFileSync(join(workingDirectory, 'a'), 'utf8').replace(
+    '"token":"a"',
+    '"token":"a","tokenFile":"token"',
+  );
+  write('with-file', text);
+  write('one.crt', certificate.pem);
+  write('token', 'from-the-file\n');
+
+  for (const { credentials } of [
+    (await loadKubeconfig({ ...source, kubeconfig: 'with-file' })).options,
+    await fromKubeconfig(text.replace('ca.crt', 'one.crt'), { directory: workingDirectory }),
+  ]) {
+    expect(credentials.kind === 'plugin' && (await credentials.resolve()).token?.expose()).toBe('from-the-file');
+  }
 });
 
 it.each([

@@ -1,10 +1,10 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
-import { delimiter, join, resolve } from 'node:path';
+import { delimiter, dirname, join, resolve } from 'node:path';
 import { getCACertificates } from 'node:tls';
 import type { Cluster, KubeConfig } from '@kubernetes/client-node';
-import { fromKubeconfig, type KubeClientOptions, KubeconfigError } from '../../../pkg/kube/index.ts';
+import { fromKubeconfig, type KubeClientOptions, KubeconfigError, restoreTokenFiles } from '../../../pkg/kube/index.ts';
 import { scanCertificates } from '../../../pkg/pki/index.ts';
 
 /** Selects the management cluster as kubectl does: the flag, `KUBECONFIG`, `~/.kube/config`, then the pod's account. */
@@ -59,6 +59,7 @@ export async function loadKubeconfig(source: KubeconfigSource): Promise<LoadedKu
 function readInto(config: KubeConfig, file: string): KubeConfig {
   try {
     config.loadFromFile(file, { onInvalidEntry: 'filter' });
+    restoreTokenFiles(config, readFileSync(file, 'utf8'), dirname(file));
     return config;
   } catch (error) {
     // The parser's message quotes the file, which may hold a key.
