@@ -6,6 +6,7 @@ export const KEY_REASONS = {
     'Every API server must run the same Kubernetes version, 1.34 or later. Run or finish talosctl upgrade-k8s, then start again.',
   KeyConflict:
     'The encryption configs cannot be combined safely, or the requested key cannot be used. Fix what the message names. Never rename a key: its name is part of every object that it encrypted.',
+  KmsPluginMissing: 'Start the KMS plugin on every control plane, on the host network. No node was changed.',
   MembershipChanged:
     'A control plane joined, left or was upgraded during the rotation. Undo the join, or finish the upgrade on every control plane. For a permanently lost node, run ichor operation retire-node.',
   KeysStored: 'The new keys are stored. No node uses them yet.',

@@ -47,15 +47,23 @@ describeReal(
     }
 
     /** kube-apiserver uses the node's network, so it reaches an abstract socket there without a mount. */
-    function startPlugin(name: string): ChildProcessWithoutNullStreams {
+    async function startPlugin(name: string): Promise<ChildProcessWithoutNullStreams> {
       const network = `--net=/proc/${cluster.machine('cp1').pids('etcd')[0]}/ns/net`;
       const plugin = spawn('nsenter', [network, process.execPath, join(import.meta.dirname, 'kms-plugin.ts'), name]);
       plugins.push(plugin);
+      await expect.poll(() => readFile(`/proc/${plugin.pid}/net/unix`, 'utf8'), PATIENCE).toContain(`@${name}`);
       return plugin;
     }
 
+    it('refuses in the plan if nothing listens at an abstract socket', async () => {
+      const running = start('cluster rotate-key --yes --kms absent=unix:///@absent');
+
+      expect(await running.ended).toBe(4);
+      expect(running.output()).toContain('no KMS plugin listens at unix:///@absent on cp1');
+    });
+
     it('does not write with a KMS plugin that is down, and can be abandoned', async () => {
-      const running = start('cluster rotate-key --yes --verbose --kms absent=unix:///@absent');
+      const running = start('cluster rotate-key --yes --verbose --kms absent=unix:///absent.sock');
       await vi.waitFor(() => expect(running.output()).toContain('kms-provider'), PATIENCE);
       running.kill9();
       await running.ended;
@@ -65,14 +73,14 @@ describeReal(
     });
 
     it('moves to a KMS plugin, follows its key ID, and moves to another', async () => {
-      const plugin = startPlugin('first');
+      const plugin = await startPlugin('first');
       expect(await ichor('cluster rotate-key --yes -o yaml --kms first=unix:///@first')).toContain('kmsKeyID: first-1');
 
       plugin.kill('SIGHUP');
       await vi.waitFor(() => expect(String(plugin.stdout.read())).toContain('first-2'), PATIENCE);
       expect(await ichor('cluster rotate-key --yes -o yaml')).toContain('kmsKeyID: first-2');
 
-      startPlugin('second');
+      await startPlugin('second');
       expect(await ichor('cluster rotate-key --yes -o yaml --kms second=unix:///@second')).toContain(
         'kmsKeyID: second-1',
       );

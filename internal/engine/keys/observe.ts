@@ -6,6 +6,7 @@ import { readKeyRecord, readSuppliedKey } from '../../store/key-record.ts';
 import { viaAny } from '../observe/kubernetes.ts';
 import { type Memory, type Observed, type ObserveInput, observe } from '../observe/observe.ts';
 import { readingOf } from '../unknown.ts';
+import { nodesWithoutPlugin } from './kms-socket.ts';
 import { type NodeCache, observeNodeKeys } from './observe-node.ts';
 import { readOldTokens } from './observe-tokens.ts';
 import { KEY_TOOLS } from './tools.ts';
@@ -36,10 +37,12 @@ export async function observeKeys(input: ObserveInput): Promise<Observed> {
     withTokenKeys && needsTokens(operation)
       ? await viaAny({ session, ask: machines }, (client) => readOldTokens(client, operation, bundle.serviceAccount))
       : undefined;
+  const kms = stage === 'Pending' ? operation.spec.keyRotation?.kms : undefined;
+  const withoutKmsPlugin = kms && (await nodesWithoutPlugin(session, machines, kms.endpoint));
   const earlier = operation.status.keyRotation === undefined ? latestHistory(await store.listOperations()) : [];
   const observation: KeyObservation = {
     ...base.observation,
-    ...{ machines, record, supplied, tokens, earlier },
+    ...{ machines, record, supplied, tokens, earlier, withoutKmsPlugin },
     bundleSigner: bundle.serviceAccount.fingerprint,
     now: memory.time.now(operation),
   };

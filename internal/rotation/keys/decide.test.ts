@@ -115,6 +115,15 @@ describe('decideKeys', () => {
     );
   });
 
+  it('does not start while a control plane lacks the KMS plugin', () => {
+    const kms = { name: 'vault', endpoint: 'unix:///@vault' };
+    const observation = seen('Pending', [keysAt('Before'), keysAt('Before')], {}, { kms });
+
+    expect(decided({ ...observation, withoutKmsPlugin: ['cp3'] })).toBe(
+      'blocked KmsPluginMissing: no KMS plugin listens at unix:///@vault on cp3',
+    );
+  });
+
   it.each<[Partial<ServerKeys>, RegExp]>([
     [{}, /^act ReadOnlyDeploy: .* on cp2/],
     [{ configHash: 'Before' }, /^wait .*cp1: .*not loaded the current encryption config/],

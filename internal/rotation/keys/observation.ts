@@ -85,6 +85,8 @@ export interface KeyObservation extends Observation {
   /** The key history of the cluster's previous rotation. */
   readonly earlier: KeyRotationStatus['history'];
   readonly tokens: Reading<OldTokens> | undefined;
+  /** Control planes that are known not to run the requested KMS plugin. Read during the preflight. */
+  readonly withoutKmsPlugin?: readonly string[] | undefined;
 }
 
 /** Whether an observation is that of a key rotation. */

@@ -28,6 +28,7 @@ export function preflight(context: KeyContext): Blocker | undefined {
       kubernetesSupported,
       ...(context.record === undefined ? [signerInBundle, routeExists] : [noForeignKeys]),
       keysLoaded,
+      kmsPluginRuns,
     ],
     context,
   );
@@ -108,4 +109,12 @@ function keysLoaded(context: KeyContext): Blocker | undefined {
     if (why !== undefined) return { reason: 'ApiServerNotReady', message: `${node.name}: ${why}` };
   }
   return undefined;
+}
+
+function kmsPluginRuns({ observation: { withoutKmsPlugin = [] }, spec }: KeyContext): Blocker | undefined {
+  if (withoutKmsPlugin.length === 0) return undefined;
+  return {
+    reason: 'KmsPluginMissing',
+    message: `no KMS plugin listens at ${spec.kms?.endpoint} on ${withoutKmsPlugin.join(', ')}`,
+  };
 }
