@@ -102,7 +102,7 @@ export const ROLL_MUTANTS: readonly Mutant[] = [
     scenarios: [
       brisk('3+0', ETCD, {
         expect: 'blocked',
-        happenings: [{ at: 12_000, what: 'power-loss', machine: 'cp1', forMs: DAY_MS }],
+        happenings: [{ at: 16_000, what: 'power-loss', machine: 'cp2', forMs: DAY_MS }],
       }),
     ],
   },
@@ -165,7 +165,7 @@ export const ROLL_MUTANTS: readonly Mutant[] = [
         'return stagesBehind(context, machine) > 0 && !context.status.etcdRestarted.includes(machine.name);',
       ),
     ],
-    scenarios: MOMENTS.map((at) => brisk('3+0', ETCD, { happenings: [{ at, what: 'restore', machine: 'cp1' }] })),
+    scenarios: MOMENTS.map((at) => brisk('3+0', ETCD, { happenings: [{ at, what: 'restore', machine: 'cp2' }] })),
   },
   {
     name: 'the marker goes when the call is made, not when the machine is back',
@@ -229,7 +229,7 @@ export const ROLL_MUTANTS: readonly Mutant[] = [
       // The program is frozen with cp1 told; cp3 comes back with the disk of before, two stages behind, and is led by cp2.
       brisk('3+2', ETCD, {
         seed: 382,
-        faults: [{ at: 67, outcome: 'pause' }],
+        faults: [{ at: 62, outcome: 'pause' }],
         happenings: [
           { at: 37_571, what: 'leader' },
           { at: 176_645, what: 'restore', machine: 'cp3' },

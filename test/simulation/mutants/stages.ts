@@ -73,7 +73,7 @@ export const STAGE_MUTANTS: readonly Mutant[] = [
         'const published = stale.length <= 9;',
       ),
     ],
-    scenarios: [brisk('1+0', ['kubernetes'])],
+    scenarios: [brisk('1+0', ['kubernetes'], { spec: { rootCaBundle: 'Skip' } })],
   },
   {
     name: 'nothing that settles is waited for',
@@ -97,7 +97,7 @@ export const STAGE_MUTANTS: readonly Mutant[] = [
         'tell(context, behind) : hold(context, gate)',
       ),
     ],
-    scenarios: [1, 2, 3].map((seed) => plain('3+0', ['kubernetes'], seed)),
+    scenarios: [1, 2, 3, 4, 5, 6, 7].map((seed) => plain('3+0', ['kubernetes'], seed)),
   },
   {
     name: 'workers come before control planes',
@@ -184,7 +184,7 @@ export const STAGE_MUTANTS: readonly Mutant[] = [
     row: 'A2 S2 kubelets shut out',
     edits: [edit('internal/rotation/ca/targets/kubernetes.ts', 'workersDropFirst: true', 'workersDropFirst: false')],
     // The program dies somewhere in Dropping and comes back after half an hour.
-    scenarios: [66, 70, 74, 78, 82].map((at) =>
+    scenarios: [84, 88, 92, 95, 99].map((at) =>
       brisk('3+2', ['kubernetes'], { faults: [{ at, outcome: 'crash-after' }], awayMs: 1_800_000 }),
     ),
   },
@@ -214,7 +214,7 @@ export const STAGE_MUTANTS: readonly Mutant[] = [
       ),
     ],
     // Its certificate is made anew when a kube-apiserver restarts, which may be just before it is told.
-    scenarios: [78, 99, 107].map((at) => ({
+    scenarios: [80, 85, 99].map((at) => ({
       ...plain('3+2', ['talos', 'kubernetes']),
       faults: [{ at, outcome: 'crash-after' as const }],
       awayMs: 1_800_000,
