@@ -23,8 +23,9 @@ export async function driftWithHistory(
 ): Promise<Pick<CheckedStatus, 'drift' | 'rebootRequired'>> {
   const { store } = ports;
   const hasHistory = (await store.listOperations()).length > 0 || (await readRepairRecord(store)).abandoned.length > 0;
-  if ((await isRotating(store)) || (!hasHistory && live.drift.length === 0))
-    return { drift: live.drift, rebootRequired: [] };
+  // Keys can differ without any history here: after a restore, or a rotation from another directory.
+  const isWorthReading = live.cluster !== null || hasHistory || live.drift.length > 0;
+  if ((await isRotating(store)) || !isWorthReading) return { drift: live.drift, rebootRequired: [] };
   const { drift, keyDrift, rebootRequired } = await inspectDrift(ports);
   return { drift: [...drift, ...keyDrift], rebootRequired };
 }

@@ -53,6 +53,22 @@ function exited({ code, stdout, stderr }: CliRun, expected: keyof typeof EXIT_CO
   return stdout;
 }
 
+describe('ichor cluster status --check', () => {
+  it('finds another encryption key in a directory that has never rotated', async () => {
+    const { ichor, path, read } = await aCluster(1);
+    exited(await ichor('cluster status --check --expiry-days 0'));
+    const otherKey = Buffer.alloc(32, 7).toString('base64');
+    writeFileSync(
+      join(path, 'secrets.yaml'),
+      read('secrets.yaml').replace(/(?<=secretboxencryptionsecret: ).*/, otherKey),
+    );
+
+    expect(exited(await ichor('cluster status --check --expiry-days 0'), 'check-failed')).toContain(
+      'etcd-encryption: does not have the current key',
+    );
+  });
+});
+
 describe('ichor cluster rotate-key', () => {
   it('changes nothing in a dry run, and says what the rotation needs', async () => {
     const { ichor, world, path } = await aCluster(1);
