@@ -231,7 +231,7 @@ async function conclude(
       say: (line) => output.say(line),
     });
   }
-  const summary = await withStaleCopies(rotation.summary(outcome), 'summary', { options }, cluster);
+  const summary = await withStaleCopies(rotation.summary(outcome, cluster), 'summary', { options }, cluster);
   await output.result({ end, operation, plan, ...summary.value }, summary.text);
   return 'ok';
 }

@@ -66,6 +66,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     const done = await run([...ROTATE, '--yes', '--follow', '--metrics-file', metrics]);
 
     assert.equal(done.code, 0, done.stderr + done.stdout);
+    assert.ok(done.stdout.includes(`run: ichor cluster credentials --merge --dir ${folder.path}\n`), done.stdout);
     assert.match(readFileSync(metrics, 'utf8'), /stage="Done",phase="Completed",state="done",reason="Completed"\} 1\n/);
     const after = (await store.readBundle()).bundle;
     assert.notEqual(after.talos.certificate.fingerprint, bundle.talos.certificate.fingerprint);

@@ -6,6 +6,7 @@ import { settingsOf } from '../../operations/request.ts';
 import { checkResumable, startCaRotation } from '../../operations/start.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
+import { commandFor } from '../open-target.ts';
 import { workloadLines } from '../workloads-text.ts';
 import { completionText } from './completion.ts';
 import { dryRunText } from './dry-run-text.ts';
@@ -24,9 +25,12 @@ export function rotateCa(invocation: Invocation): Promise<ExitName> {
     settings: settingsOf(request),
     plan: (context) => shownPlan(context, request),
     checkResumable: (operation) => checkResumable(operation, request),
-    summary({ operation, observation }) {
+    summary({ operation, observation }, cluster) {
       const value = completionOf(operation, observation);
-      return { value, text: [completionText(value), ...workloadLines(operation)].join('\n') };
+      // With a controller, --merge could switch kubectl away from the management cluster.
+      const merge =
+        cluster.kind === 'directory' ? commandFor(invocation, cluster, 'cluster credentials --merge') : undefined;
+      return { value, text: [completionText(value, merge), ...workloadLines(operation)].join('\n') };
     },
   });
 }

@@ -3,6 +3,7 @@ import type { ClusterContext } from '../../operations/cluster-view.ts';
 import type { SpecChange } from '../../operations/operations.ts';
 import type { RunOutcome } from '../../operations/run.ts';
 import type { Settings } from '../../rotation/context.ts';
+import type { Target } from '../open-target.ts';
 import type { RotateFlags } from './request.ts';
 
 /** A result as data for `-o json` and `-o yaml`, and as text. */
@@ -39,5 +40,5 @@ export interface Rotation {
   /** The change to a resumed operation, if it is more than `request.given`. */
   resumed?(operation: TalosOperation): SpecChange;
   /** Describes the completed rotation. The outcome has no observation if a controller ran it. */
-  summary(outcome: RunOutcome): Shown;
+  summary(outcome: RunOutcome, cluster: Target): Shown;
 }
