@@ -18,7 +18,7 @@ const PROOFS_MS = 15_000;
 /** Tells how long a rotation will still take, from how long its steps took so far. */
 export interface Estimator {
   /** Takes note of a picture and says what is left, in ms; people's own time is not in it. */
-  look(picture: Picture, now: number): number;
+  look(picture: Picture, now: number): number | undefined;
 }
 
 /** What is known before anything was measured in this run, in ms. */
@@ -61,6 +61,8 @@ export function createEstimator({
   let isWaitingForPeople = false;
   return {
     look(picture, now) {
+      // This wait can take hours, and its message has its own countdown.
+      if (picture.reason === 'AwaitingTokens') return undefined;
       if (picture.leftMs !== undefined) return picture.leftMs;
       const counts = remaining(picture);
       measure(counts, now);

@@ -169,12 +169,19 @@ describe('the estimate', () => {
 
   it('starts from what reboots of this cluster took before, and from the settles of this run', () => {
     const rolled = pictureOf(aLook('', { controlPlanes: 1, workers: 0, targets: ['etcd', 'kubernetes-aggregator'] }));
-    const left = createEstimator().look(rolled, 0);
+    const left = createEstimator().look(rolled, 0) ?? 0;
 
     assert.equal(
-      createEstimator({ rebootMs: 90_000, settleMs: 2_000 }).look(rolled, 0) - left,
-      2 * 30_000 - 2 * 118_000,
+      createEstimator({ rebootMs: 90_000, settleMs: 2_000 }).look(rolled, 0),
+      left + 2 * 30_000 - 2 * 118_000,
     );
+  });
+
+  it('gives no estimate while a key rotation waits for old tokens', () => {
+    const picture = { ...onePlane(0), leftMs: 135_000 };
+
+    assert.equal(createEstimator().look(picture, 0), 135_000);
+    assert.equal(createEstimator().look({ ...picture, reason: 'AwaitingTokens' }, 0), undefined);
   });
 
   it('does not count the time that a person takes', () => {

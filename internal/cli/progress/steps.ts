@@ -10,7 +10,7 @@ export interface Step extends Pick<OperationStatus, 'stage' | 'reason' | 'messag
   /** The node names that the message may mention. */
   readonly nodes: readonly string[];
   /** The estimated time to completion, if known. */
-  readonly leftMs?: number;
+  readonly leftMs?: number | undefined;
 }
 
 /** The step that a stored status describes. */
