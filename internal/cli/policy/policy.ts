@@ -1,6 +1,5 @@
 import { resolve } from 'node:path';
 import { stringify } from 'yaml';
-import type { PolicyClusterStatus, RotationPolicy } from '../../../api/v1alpha1/resources/index.ts';
 import { readLimited, readProblem } from '../../../pkg/files/index.ts';
 import type { KubeClient } from '../../../pkg/kube/index.ts';
 import { decodeText, parseYaml } from '../../../pkg/yaml/index.ts';
@@ -12,7 +11,7 @@ import { flag, type Invocation, text } from '../command.ts';
 import { countOption } from '../count-option.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { managementOptions, withAdvice } from '../kubernetes/select-cluster.ts';
-import { textTable } from '../text-table.ts';
+import { statusText } from './status-text.ts';
 
 const MAX_IMPORT_BYTES = 1024 * 1024;
 
@@ -30,44 +29,15 @@ async function onPolicy<T>(
 
 /** `ichor policy status` */
 export async function policyStatus(invocation: Invocation): Promise<ExitName> {
-  const policies = await onPolicy(invocation, async (client, at) =>
-    at.name === '' ? listPolicies(client, at.namespace) : [await getPolicy(client, at)],
-  );
+  const { namespace, policies } = await onPolicy(invocation, async (client, at) => ({
+    namespace: at.namespace,
+    policies: at.name === '' ? await listPolicies(client, at.namespace) : [await getPolicy(client, at)],
+  }));
   await invocation.output.result(
     { policies: policies.map(({ metadata, status }) => ({ name: metadata.name, ...status })) },
-    policies.map(policyText).join('\n\n') || 'No RotationPolicy in this namespace.',
+    statusText(namespace, policies),
   );
   return 'ok';
-}
-
-function policyText({ metadata, status }: RotationPolicy): string {
-  if (status === undefined) return `${metadata.name}: no status yet. Is the controller running?`;
-  const notable = status.conditions.filter(
-    (each) => each.type === 'Ready' || (each.type === 'BundleBackupStale' && each.status === 'True'),
-  );
-  const rows = status.clusters.map((each) => [
-    each.name,
-    String(each.revision),
-    each.state,
-    each.nextRun?.replace(/\.\d+/, '') ?? '-',
-    each.message,
-  ]);
-  return [
-    ...notable.map(({ reason, message }) => `${metadata.name}: ${reason}: ${message}`),
-    textTable([['CLUSTER', 'REVISION', 'STATE', 'NEXT RUN', 'DETAIL'], ...rows]),
-    ...status.clusters.flatMap(pairText),
-  ].join('\n');
-}
-
-function pairText({ name, pair, current }: PolicyClusterStatus): string[] {
-  if (pair === undefined) return [];
-  const parts = [
-    `role ${pair.role}`,
-    pair.phase && `revision ${pair.revision} is ${pair.phase}`,
-    pair.checkValue && `key check value ${pair.checkValue}`,
-    pair.standby && current?.approveAt && `timed approval at ${current.approveAt}`,
-  ];
-  return [`${name}: ${parts.filter(Boolean).join(', ')}`];
 }
 
 /** `ichor policy approve` */

@@ -1,0 +1,41 @@
+import type { PolicyClusterStatus, RotationPolicy } from '../../../api/v1alpha1/resources/index.ts';
+import { textTable } from '../text-table.ts';
+
+type Shown = Pick<RotationPolicy, 'status'> & { readonly metadata: { readonly name: string } };
+
+/** The policies of one namespace, for a terminal. */
+export function statusText(namespace: string, policies: readonly Shown[]): string {
+  if (policies.length === 0) return `No RotationPolicy in namespace ${namespace}. Choose another with -n.`;
+  return policies.map((policy) => policyText(namespace, policy)).join('\n\n');
+}
+
+function policyText(namespace: string, { metadata, status }: Shown): string {
+  if (status === undefined)
+    return `${metadata.name}: no status yet. Check that a controller is running and watches namespace ${namespace}.`;
+  const notable = status.conditions.filter(
+    (each) => each.type === 'Ready' || (each.type === 'BundleBackupStale' && each.status === 'True'),
+  );
+  const rows = status.clusters.map((each) => [
+    each.name,
+    String(each.revision),
+    each.state,
+    each.nextRun?.replace(/\.\d+/, '') ?? '-',
+    each.message,
+  ]);
+  return [
+    ...notable.map(({ reason, message }) => `${metadata.name}: ${reason}: ${message}`),
+    textTable([['CLUSTER', 'REVISION', 'STATE', 'NEXT RUN', 'DETAIL'], ...rows]),
+    ...status.clusters.flatMap(pairText),
+  ].join('\n');
+}
+
+function pairText({ name, pair, current }: PolicyClusterStatus): string[] {
+  if (pair === undefined) return [];
+  const parts = [
+    `role ${pair.role}`,
+    pair.phase && `revision ${pair.revision} is ${pair.phase}`,
+    pair.checkValue && `key check value ${pair.checkValue}`,
+    pair.standby && current?.approveAt && `timed approval at ${current.approveAt}`,
+  ];
+  return [`${name}: ${parts.filter(Boolean).join(', ')}`];
+}
