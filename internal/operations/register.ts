@@ -5,6 +5,7 @@ import type { ClusterStore } from '../store/index.ts';
 import { openKubernetesStore, type Registration, registerCluster } from '../store/kubernetes/index.ts';
 import { OperationError } from './error.ts';
 import { hasPendingRotation, readKeyDocuments, splitAttachments } from './export/attachments.ts';
+import { mergeDocuments } from './export/merge-documents.ts';
 import { hasUnfinishedRotation } from './operations.ts';
 
 /** A cluster to hand to the controller. */
@@ -23,9 +24,7 @@ export async function registerWithController(
   if (hasPendingRotation(attachments)) throw unfinishedRotation();
   const cluster = await registerCluster(client, { ...registration, bundle });
   const store = openKubernetesStore({ client }, registration);
-  for (const [name, text] of from === undefined ? attachments : await readKeyDocuments(from)) {
-    if ((await store.readDocument(name)) === undefined) await store.writeDocument(name, text, { create: true });
-  }
+  await mergeDocuments(store, from === undefined ? attachments : await readKeyDocuments(from));
   return cluster;
 }
 

@@ -35,7 +35,7 @@ export function checkDocumentName(name: string, where: string): void {
   );
 }
 
-/** Keeps documents in a map, for the simulator and for tests. */
+/** Keeps documents in a map, as for an export or the simulator. */
 export function documentsIn(texts: Map<string, string>): DocumentStore {
   return {
     readDocument: async (name) => texts.get(name),

@@ -86,8 +86,26 @@ export async function retireKeys(
     ...[...new Set(all.map(cipherFingerprint))].slice(0, keep),
     ...(await readBackups(store)).flatMap((backup) => backup.keys.map(({ fingerprint }) => fingerprint)),
   ]);
-  await writeTyped(store, RETIRED_KEYS_DOCUMENT, {
-    keys: all.filter((key) => kept.has(cipherFingerprint(key))).map((key) => ({ ...key, secret: key.secret.expose() })),
+  await writeRetiredKeys(
+    store,
+    all.filter((key) => kept.has(cipherFingerprint(key))),
+  );
+}
+
+/** Adds keys that were retired elsewhere, and discards none. Idempotent. */
+export async function addRetiredKeys(store: DocumentStore, keys: readonly RetiredKey[]): Promise<void> {
+  const before = await readRetiredKeys(store);
+  const added = keys.filter((key) => !before.some((other) => isSame(other, key)));
+  if (added.length === 0) return;
+  await writeRetiredKeys(
+    store,
+    [...before, ...added].sort((a, b) => b.retiredAt.localeCompare(a.retiredAt)),
+  );
+}
+
+function writeRetiredKeys(store: DocumentStore, keys: readonly RetiredKey[]): Promise<void> {
+  return writeTyped(store, RETIRED_KEYS_DOCUMENT, {
+    keys: keys.map((key) => ({ ...key, secret: key.secret.expose() })),
   });
 }
 

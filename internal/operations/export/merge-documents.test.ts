@@ -1,0 +1,33 @@
+import { expect, it } from 'vitest';
+import { createEncryptionKey } from '../../../pkg/pki/index.ts';
+import { readBackups, writeBackups } from '../../store/backup-catalog.ts';
+import { documentsIn, ENCRYPTION_PATCH_DOCUMENT } from '../../store/documents.ts';
+import { readRetiredKeys, retireKeys } from '../../store/retired-keys.ts';
+import { mergeDocuments } from './merge-documents.ts';
+
+async function documentsOf(name: string, now: number) {
+  const texts = new Map<string, string>();
+  const backup = { name, takenAt: new Date(now).toISOString(), path: '', node: '', bytes: 0, sha256: '' };
+  await retireKeys(documentsIn(texts), [createEncryptionKey('secretbox', 'key2')], { now, operation: name });
+  await writeBackups(documentsIn(texts), [{ ...backup, rules: [], keys: [] }]);
+  return texts;
+}
+
+it('keeps the keys and backups of both sides, in order and once', async () => {
+  const store = documentsIn(await documentsOf('earlier', 1_000));
+  const incoming = await documentsOf('later', 2_000);
+
+  await mergeDocuments(store, incoming);
+  await mergeDocuments(store, incoming);
+
+  expect((await readRetiredKeys(store)).map(({ operation }) => operation)).toEqual(['later', 'earlier']);
+  expect((await readBackups(store)).map(({ name }) => name)).toEqual(['earlier', 'later']);
+});
+
+it('changes nothing if the encryption patches differ', async () => {
+  const stored = new Map([[ENCRYPTION_PATCH_DOCUMENT, 'a']]);
+  const incoming = (await documentsOf('later', 2_000)).set(ENCRYPTION_PATCH_DOCUMENT, 'b');
+
+  await expect(mergeDocuments(documentsIn(stored), incoming)).rejects.toThrow('different content');
+  expect([...stored.values()]).toEqual(['a']);
+});

@@ -1,0 +1,22 @@
+import { readBackups, writeBackups } from '../../store/backup-catalog.ts';
+import { type DocumentStore, documentsIn, ENCRYPTION_PATCH_DOCUMENT } from '../../store/documents.ts';
+import { addRetiredKeys, readRetiredKeys } from '../../store/retired-keys.ts';
+import type { Attachments } from './attachments.ts';
+
+/**
+ * Adds key documents to a store that may have some from an earlier registration. Neither side loses a key or a backup.
+ * Errors: `exists`, before any write, if the store has another encryption patch.
+ */
+export async function mergeDocuments(store: DocumentStore, documents: Attachments): Promise<void> {
+  const patch = documents.get(ENCRYPTION_PATCH_DOCUMENT);
+  if (patch !== undefined) await store.writeDocument(ENCRYPTION_PATCH_DOCUMENT, patch, { create: true });
+  const source = documentsIn(new Map(documents));
+  await addRetiredKeys(store, await readRetiredKeys(source));
+  const listed = await readBackups(store);
+  const added = (await readBackups(source)).filter(({ name }) => !listed.some((each) => each.name === name));
+  if (added.length === 0) return;
+  await writeBackups(
+    store,
+    [...listed, ...added].sort((a, b) => a.takenAt.localeCompare(b.takenAt)),
+  );
+}
