@@ -1,4 +1,4 @@
-import { cp, readdir, readFile, stat, truncate, writeFile } from 'node:fs/promises';
+import { cp, readdir, readFile, rename, stat, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -99,6 +99,16 @@ describe('ichor etcd backup', () => {
       encrypted: true,
     });
     expect(await readFile(join(folder.path, 'again'), 'utf8')).not.toContain('ATTACHMENTS');
+  });
+
+  it('asks for the path of a backup that was moved', async () => {
+    using folder = await backedUp();
+    await rename(folder.backup.path, join(folder.path, 'moved'));
+
+    expect((await ichor(folder, `etcd backup decrypt ${folder.backup.name} --to db`)).stderr).toContain(
+      'Pass the path',
+    );
+    expect((await ichor(folder, 'etcd backup decrypt moved --to db')).code).toBe(0);
   });
 
   it('names a missing key and writes no patch with the wrong one', async () => {

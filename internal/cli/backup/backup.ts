@@ -5,6 +5,7 @@ import {
   deleteBackup,
   type ListedBackup,
   listBackups,
+  movedBackup,
   pruneBackups,
   unknownBackup,
 } from '../../operations/backup/catalog.ts';
@@ -99,7 +100,7 @@ export async function backupDecrypt(invocation: Invocation): Promise<ExitName> {
   if (target.kind === 'directory') await refuseOwnFile(to, target.directory);
   const listed = (await readBackups(target.store)).find(({ name }) => name === argument);
   const from = listed?.path ?? resolve(environment.workingDirectory, argument);
-  if (listed === undefined && !existsSync(from)) throw unknownBackup(argument);
+  if (!existsSync(from)) throw listed ? movedBackup(listed) : unknownBackup(argument);
 
   const result = await decryptBackup(target.store, { from, to });
 

@@ -83,3 +83,11 @@ export async function pruneBackups(store: BackupStore, keep: number): Promise<st
 export function unknownBackup(name: string): OperationError {
   return new OperationError('not-found', `backup "${name}" not found`, 'See "ichor etcd backup list".');
 }
+
+export function movedBackup({ name, path }: Backup): OperationError {
+  return new OperationError(
+    'not-found',
+    `backup "${name}" is no longer at ${path}`,
+    'Pass the path of a copy instead of the name.',
+  );
+}
