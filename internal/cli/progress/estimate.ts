@@ -69,7 +69,10 @@ export function createEstimator({
       isWaitingForPeople =
         picture.isBlocked || picture.reason === 'AwaitingCredentials' || picture.reason === 'PausedByUser';
       const steps = (['plane', 'worker', 'roll'] as const).map((step) => counts[step] * costOf(step));
-      return steps.reduce((sum, each) => sum + each, 0) + settles(picture, settleMs);
+      // Each settle period runs during one round of reboots.
+      const planes = picture.rows.filter(({ role }) => role === 'controlplane').length;
+      const overlapMs = picture.targets.includes('etcd') ? planes * costOf('roll') : 0;
+      return steps.reduce((sum, each) => sum + each, 0) + settles(picture, Math.max(0, settleMs - overlapMs));
     },
   };
 }

@@ -173,7 +173,8 @@ describe('the estimate', () => {
 
     assert.equal(
       createEstimator({ rebootMs: 90_000, settleMs: 2_000 }).look(rolled, 0),
-      left + 2 * 30_000 - 2 * 118_000,
+      // The reboots take 30 s more each, and no part of a settle period outlasts them.
+      left + 2 * 30_000 - 2 * 60_000,
     );
   });
 
