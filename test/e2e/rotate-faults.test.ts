@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
 import { CA_TARGETS } from '../../api/v1alpha1/index.ts';
 import { caOf } from '../../pkg/bundle/index.ts';
 import { describeReal } from '../support/real.ts';
@@ -123,6 +123,14 @@ describeReal('one rotation of four CAs of 3+1 through every fault of the harness
     await rotation.moment({ effect: 'uncordon', phase: 'after', outcome: 'ok', stage: 'Accepting' });
     const member = await etcdMember('cp3');
     await cluster.machine('cp3').replace();
+    // cp3 may have been the leader, and a proposal that etcd forwards to a dead leader is lost.
+    await vi.waitFor(
+      async () => {
+        const { leaderId } = await asAdministrator(talosconfig(), cluster.machine('cp1'), (node) => node.etcd.status());
+        expect([await etcdMember('cp1'), await etcdMember('cp2')]).toContain(leaderId);
+      },
+      { timeout: 120_000, interval: 200 },
+    );
     // As on metal: the member that is gone must be removed before the new one can join.
     const removed = await cluster.talosctl(['etcd', 'remove-member', member], { node: cluster.machine('cp1').address });
     succeeded('remove the member', removed);
