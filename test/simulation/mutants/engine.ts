@@ -80,7 +80,13 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
   {
     name: 'the wall clock measures what is waited for',
     row: 'H2 C3',
-    edits: [edit('internal/engine/observe/observe.ts', 'now: memory.time.now(operation),', 'now: ports.clock.now(),')],
+    edits: [
+      edit(
+        'internal/engine/observe/observe.ts',
+        'now: memory.time.now(operation),\n    watchedSince',
+        'now: ports.clock.now(), watchedSince',
+      ),
+    ],
     scenarios: [plain('1+0', ['kubernetes-aggregator'])].map((each) => ({
       ...each,
       happenings: [{ at: 60_000, what: 'clock' as const, byMs: -3 * HOUR_MS }],

@@ -8,7 +8,7 @@ const ROLL = 'internal/rotation/ca/roll.ts';
 
 /** In {@link roll}: a moment at which cp1 is being drained, and the call that reboots it. */
 const DRAINING_AT = 2_200;
-const REBOOT_CALL = 23;
+const REBOOT_CALL = 21;
 
 function roll(...happenings: Happening[]): Scenario {
   return brisk('3+0', ['etcd'], { happenings });
@@ -39,8 +39,8 @@ export const MAINTENANCE_MUTANTS: readonly Mutant[] = [
     scenarios: [
       {
         ...roll(
-          { at: 63_600, what: 'pause', forMs: 30_000 },
-          { at: 63_700, what: 'upgrade', machine: 'cp3', to: '1.14.1' },
+          { at: 58_500, what: 'pause', forMs: 30_000 },
+          { at: 58_600, what: 'upgrade', machine: 'cp3', to: '1.14.1' },
         ),
         shape: 'legacy',
         talosVersion: '1.13.2',
@@ -56,7 +56,11 @@ export const MAINTENANCE_MUTANTS: readonly Mutant[] = [
         RENDERING,
         'const config = rendered(() => render(sent.get(machine.name) ?? before, options));\nsent.set(machine.name, config);',
       ),
-      edit(APPLY, 'async function changeConfig(', 'const sent = new Map();\nasync function changeConfig('),
+      edit(
+        APPLY,
+        'export async function changeConfig(',
+        'const sent = new Map();\nexport async function changeConfig(',
+      ),
     ],
     scenarios: [KEY_ROTATED],
   },
@@ -108,14 +112,14 @@ export const MAINTENANCE_MUTANTS: readonly Mutant[] = [
         '(node.metadata.annotations?.[CORDONED_BY] ?? request.owner) !== request.owner',
       ),
     ],
-    scenarios: [roll({ at: DRAINING_AT, what: 'cordon', node: 'cp1', forMs: 40_000 })],
+    scenarios: [roll({ at: DRAINING_AT, what: 'cordon', node: 'cp2', forMs: 40_000 })],
   },
   {
     name: 'the marker of an older Ichor is overdue at once, and its reboot never asked for again',
     row: 'L1f',
     edits: [edit(REBOOTING, 'etcdRebootSince ?? etcdRestartedAt', 'etcdRebootSince')],
     scenarios: [
-      { ...roll({ at: 4_100, what: 'older-status', forMs: 1_000 }), faults: [{ at: REBOOT_CALL, outcome: 'dropped' }] },
+      { ...roll({ at: 3_700, what: 'older-status', forMs: 1_000 }), faults: [{ at: REBOOT_CALL, outcome: 'dropped' }] },
     ],
   },
   {
@@ -152,6 +156,6 @@ export const MAINTENANCE_MUTANTS: readonly Mutant[] = [
         'node !== undefined && !node.cordoned && context.status.etcdDraining !== name',
       ),
     ],
-    scenarios: [roll({ at: DRAINING_AT, what: 'recreate-node', node: 'cp1' })],
+    scenarios: [roll({ at: DRAINING_AT, what: 'recreate-node', node: 'cp2' })],
   },
 ];

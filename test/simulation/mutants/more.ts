@@ -199,7 +199,7 @@ export const MORE_MUTANTS: readonly Mutant[] = [
         "given === 'configured' ? 6443 : given",
       ),
     ],
-    scenarios: [brisk('1+0', ['kubernetes'], { apiServerPorts: [7443] })],
+    scenarios: [brisk('1+0', ['kubernetes'], { apiServerPorts: [7443], spec: { unreachableEndpoints: 'Hold' } })],
   },
   {
     name: 'new credentials are tried on port 6443, wherever the API server is',

@@ -123,7 +123,7 @@ export const TRUST_MUTANTS: readonly Mutant[] = [
 
 const ABANDON = 'internal/rotation/ca/abandon.ts';
 /** The call that takes the new CA back from the first control plane. */
-const REVERT = 18;
+const REVERT = 19;
 
 /** A rotation of the Talos CA that is deleted while a machine is away or unwell for longer than anybody is patient. */
 function whileAway(topology: string, away: Happening): Scenario {
