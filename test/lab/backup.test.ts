@@ -95,6 +95,7 @@ describe('ichor etcd backup', () => {
     await json(folder, `etcd backup decrypt ${folder.backup.path} --to db --dir new --identity identity`);
 
     expect(await readFile(join(folder.path, 'db.patch.yaml'), 'utf8')).toContain(key);
+    expect((await json(folder, 'cluster status --dir new --identity identity')).bundleBackupStale).toBeUndefined();
     expect(await json(folder, 'cluster bundle-export --to again --dir new --identity identity')).toMatchObject({
       encrypted: true,
     });

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { type BundleDocument, bundleFromParts, openBundle } from '../../../pkg/bundle/index.ts';
 import { decodeText } from '../../../pkg/yaml/index.ts';
+import { documentsIn } from '../../store/documents.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { readRetiredKeys } from '../../store/retired-keys.ts';
 import { readPrivateFile, writePrivateFile } from '../handoff/private-file.ts';
@@ -51,6 +52,12 @@ async function exportWith(
   const exported = await exportDocument(await openBundle(Buffer.from(attach(text, attachments)), { path }), options);
   if (recipients !== undefined) return exported;
   return { ...exported, bytes: await document.seal(exported.bytes, path), encrypted: document.encrypted };
+}
+
+/** Records that a new directory's retired keys are in the export that it is imported from. */
+export async function recordImported(directory: string, attachments: Attachments): Promise<void> {
+  const times = (await readRetiredKeys(documentsIn(new Map(attachments)))).map(({ retiredAt }) => retiredAt);
+  if (times.length > 0) await writePrivateFile(join(directory, MARKER), `${times.sort().at(-1)}\n`);
 }
 
 /** Whether a rotation has changed a CA or key since the last export. */

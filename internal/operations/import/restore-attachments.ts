@@ -4,6 +4,7 @@ import { documentPath } from '../../store/directory/document-files.ts';
 import { isDocumentName } from '../../store/documents.ts';
 import { OperationError } from '../error.ts';
 import { splitAttachments } from '../export/attachments.ts';
+import { recordImported } from '../export/directory.ts';
 import { isPlainFileThere, writeKeyFile } from '../handoff/private-file.ts';
 
 /**
@@ -35,5 +36,6 @@ export async function restoreAttachments(
   }
   const envelope = recipients === undefined ? document : createEnvelope({ recipients }, { armored: true });
   for (const { path, text } of files) await writeKeyFile(path, await envelope.seal(Buffer.from(text), path));
+  await recordImported(directory, attachments);
   return envelope.seal(bundle, join(directory, 'secrets.yaml'));
 }
