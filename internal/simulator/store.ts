@@ -13,7 +13,7 @@ import {
   writeRotationRecord,
 } from '../../pkg/bundle/index.ts';
 import { type AuditEntry, type ClusterState, type EngineStore, StaleOperationError } from '../engine/index.ts';
-import { refuseOverwrite } from '../store/index.ts';
+import { checkCondition } from '../store/index.ts';
 import { type FaultPlan, never, type SimProcess } from './faults.ts';
 import type { Mint } from './mint.ts';
 import { type Documents, stockOf } from './stock.ts';
@@ -162,7 +162,7 @@ function openStore(
     listDocuments: () => read(() => [...store.texts.keys()].sort()),
     writeDocument: (name, text, options) =>
       write(name, () => {
-        if (options?.create === true) refuseOverwrite(name, store.texts.get(name), text);
+        checkCondition(name, store.texts.get(name), text, options);
         store.texts.set(name, text);
       }),
     removeDocument: (name) =>

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { DocumentStore } from './documents.ts';
-import { readTyped, writeTyped } from './typed-document.ts';
+import { readTyped, updateTyped } from './typed-document.ts';
 
 /** The list of a cluster's etcd backups. */
 export const BACKUPS_DOCUMENT = 'backups.yaml';
@@ -39,12 +39,29 @@ export const Backup = z.object({
 
 export type Backup = z.infer<typeof Backup>;
 
+const Catalog = z.object({ backups: z.array(Backup) });
+
 /** Oldest first. */
 export async function readBackups(store: Pick<DocumentStore, 'readDocument'>): Promise<Backup[]> {
-  return (await readTyped(store, BACKUPS_DOCUMENT, z.object({ backups: z.array(Backup) })))?.backups ?? [];
+  return (await readTyped(store, BACKUPS_DOCUMENT, Catalog))?.backups ?? [];
 }
 
-/** Replaces the list. */
-export function writeBackups(store: DocumentStore, backups: readonly Backup[]): Promise<void> {
-  return writeTyped(store, BACKUPS_DOCUMENT, { backups });
+/** Lists the backups whose names are not listed yet. */
+export function addBackups(store: DocumentStore, backups: readonly Backup[]): Promise<void> {
+  return updateTyped(store, BACKUPS_DOCUMENT, Catalog, (catalog) => {
+    const listed = catalog?.backups ?? [];
+    const added = backups.filter(({ name }) => !listed.some((each) => each.name === name));
+    if (added.length === 0) return undefined;
+    return { backups: [...listed, ...added].sort((a, b) => a.takenAt.localeCompare(b.takenAt)) };
+  });
+}
+
+/** Idempotent. */
+export function unlistBackup(store: DocumentStore, name: string): Promise<void> {
+  return updateTyped(
+    store,
+    BACKUPS_DOCUMENT,
+    Catalog,
+    (catalog) => catalog && { backups: catalog.backups.filter((each) => each.name !== name) },
+  );
 }

@@ -6,14 +6,22 @@ export const KEY_RECORD_DOCUMENT = 'keyrotation.yaml';
 /** The config patch that regenerated machine configs need when the bundle cannot describe the cluster's encryption. */
 export const ENCRYPTION_PATCH_DOCUMENT = 'encryption-patch.yaml';
 
+/** What a write expects to find. A document that already holds the new text satisfies both. */
+export interface WriteCondition {
+  /** No document. Errors: `exists`. */
+  readonly create?: boolean;
+  /** This text. Errors: `conflict`. */
+  readonly replaces?: string;
+}
+
 /**
  * Named YAML documents that are as secret as the bundle and are protected in the same way. Writes do not need the
  * cluster lock, but a store that has lost the lock refuses them.
  */
 export interface DocumentStore {
   readDocument(name: string): Promise<string | undefined>;
-  /** Atomic, durable and read back. With `create`, fails with `exists` if the document holds a different text. */
-  writeDocument(name: string, text: string, options?: { readonly create?: boolean }): Promise<void>;
+  /** Atomic, durable and read back. */
+  writeDocument(name: string, text: string, options?: WriteCondition): Promise<void>;
   /** Idempotent. */
   removeDocument(name: string): Promise<void>;
   /** Sorted by name. */
@@ -41,7 +49,7 @@ export function documentsIn(texts: Map<string, string>): DocumentStore {
     readDocument: async (name) => texts.get(name),
     async writeDocument(name, text, options) {
       checkDocumentName(name, 'memory');
-      if (options?.create === true) refuseOverwrite(name, texts.get(name), text);
+      checkCondition(name, texts.get(name), text, options);
       texts.set(name, text);
     },
     async removeDocument(name) {
@@ -51,8 +59,19 @@ export function documentsIn(texts: Map<string, string>): DocumentStore {
   };
 }
 
-/** The check behind `create`. Errors: `exists`. */
-export function refuseOverwrite(where: string, present: string | undefined, text: string): void {
-  if (present === undefined || present === text) return;
-  throw new StoreError('exists', where, 'already exists with different content. Nothing was changed');
+/** A store calls this in the same atomic step as the write. */
+export function checkCondition(
+  where: string,
+  present: string | undefined,
+  text: string,
+  { create, replaces }: WriteCondition = {},
+): void {
+  if (present === text) return;
+  if (create === true && present !== undefined)
+    throw new StoreError('exists', where, 'already exists with different content. Nothing was changed');
+  if (replaces !== undefined && present !== replaces) throw changedMeanwhile(where);
+}
+
+export function changedMeanwhile(where: string): StoreError {
+  return new StoreError('conflict', where, 'was changed by another process at the same time. Try again');
 }

@@ -16,13 +16,13 @@ export type { HeldLock, LockOwner } from './directory/lock.ts';
 export { isOperationName } from './directory/operation-files.ts';
 export { createProcesses, type Liveness, type Processes, type ProcessIdentity } from './directory/process-identity.ts';
 export {
+  checkCondition,
   checkDocumentName,
   type DocumentStore,
   documentsIn,
   ENCRYPTION_PATCH_DOCUMENT,
   isDocumentName,
   KEY_RECORD_DOCUMENT,
-  refuseOverwrite,
 } from './documents.ts';
 export { fromFileSystem, StaleOperationError, StoreError, type StoreErrorKind, type WriteOutcome } from './error.ts';
 export { currentCas, knownCas } from './known-cas.ts';

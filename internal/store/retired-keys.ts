@@ -6,7 +6,7 @@ import { cipherFingerprint, isLocalKey, layoutFrom } from '../../pkg/machineconf
 import { type EncryptionKey, parseEncryptionKey } from '../../pkg/pki/index.ts';
 import { readBackups } from './backup-catalog.ts';
 import { type DocumentStore, ENCRYPTION_PATCH_DOCUMENT } from './documents.ts';
-import { readTyped, writeTyped } from './typed-document.ts';
+import { readTyped, updateTyped } from './typed-document.ts';
 
 /** The encryption keys that were removed from the nodes. Older etcd snapshots need them. */
 export const RETIRED_KEYS_DOCUMENT = 'retired-keys.yaml';
@@ -47,7 +47,10 @@ export async function readCurrentKeys(
 
 /** Newest first. */
 export async function readRetiredKeys(store: Pick<DocumentStore, 'readDocument'>): Promise<RetiredKey[]> {
-  const document = await readTyped(store, RETIRED_KEYS_DOCUMENT, RetiredKeys);
+  return keysIn(await readTyped(store, RETIRED_KEYS_DOCUMENT, RetiredKeys));
+}
+
+function keysIn(document: z.infer<typeof RetiredKeys> | undefined): RetiredKey[] {
   return (document?.keys ?? []).map((key) => ({
     ...key,
     ...parseEncryptionKey(key.provider, key.name, key.secret, RETIRED_KEYS_DOCUMENT),
@@ -67,45 +70,45 @@ export async function retireKeys(
     keep = KEPT_KEYS,
   }: { readonly now: number; readonly operation: string; readonly keep?: number | undefined },
 ): Promise<void> {
-  const before = await readRetiredKeys(store);
-  const added = keys
-    .filter((key, index) => keys.findIndex((other) => isSame(other, key)) === index)
-    .filter((key) => !before.some((other) => isSame(other, key) && other.operation === operation))
-    .map(({ provider, name, secret }) => ({
-      provider,
-      name,
-      secret,
-      retiredAt: new Date(now).toISOString(),
-      operation,
-    }));
-  if (added.length === 0) return;
+  await updateRetiredKeys(store, async (before) => {
+    const added = keys
+      .filter((key, index) => keys.findIndex((other) => isSame(other, key)) === index)
+      .filter((key) => !before.some((other) => isSame(other, key) && other.operation === operation))
+      .map(({ provider, name, secret }) => ({
+        provider,
+        name,
+        secret,
+        retiredAt: new Date(now).toISOString(),
+        operation,
+      }));
+    if (added.length === 0) return undefined;
 
-  const all = [...added, ...before.filter((key) => !added.some((other) => isSame(other, key)))];
-  const kept = new Set([
-    ...keys.map(cipherFingerprint),
-    ...[...new Set(all.map(cipherFingerprint))].slice(0, keep),
-    ...(await readBackups(store)).flatMap((backup) => backup.keys.map(({ fingerprint }) => fingerprint)),
-  ]);
-  await writeRetiredKeys(
-    store,
-    all.filter((key) => kept.has(cipherFingerprint(key))),
-  );
+    const all = [...added, ...before.filter((key) => !added.some((other) => isSame(other, key)))];
+    const kept = new Set([
+      ...keys.map(cipherFingerprint),
+      ...[...new Set(all.map(cipherFingerprint))].slice(0, keep),
+      ...(await readBackups(store)).flatMap((backup) => backup.keys.map(({ fingerprint }) => fingerprint)),
+    ]);
+    return all.filter((key) => kept.has(cipherFingerprint(key)));
+  });
 }
 
 /** Adds keys that were retired elsewhere, and discards none. Idempotent. */
 export async function addRetiredKeys(store: DocumentStore, keys: readonly RetiredKey[]): Promise<void> {
-  const before = await readRetiredKeys(store);
-  const added = keys.filter((key) => !before.some((other) => isSame(other, key)));
-  if (added.length === 0) return;
-  await writeRetiredKeys(
-    store,
-    [...before, ...added].sort((a, b) => b.retiredAt.localeCompare(a.retiredAt)),
-  );
+  await updateRetiredKeys(store, async (before) => {
+    const added = keys.filter((key) => !before.some((other) => isSame(other, key)));
+    if (added.length === 0) return undefined;
+    return [...before, ...added].sort((a, b) => b.retiredAt.localeCompare(a.retiredAt));
+  });
 }
 
-function writeRetiredKeys(store: DocumentStore, keys: readonly RetiredKey[]): Promise<void> {
-  return writeTyped(store, RETIRED_KEYS_DOCUMENT, {
-    keys: keys.map((key) => ({ ...key, secret: key.secret.expose() })),
+function updateRetiredKeys(
+  store: DocumentStore,
+  change: (before: readonly RetiredKey[]) => Promise<RetiredKey[] | undefined>,
+): Promise<void> {
+  return updateTyped(store, RETIRED_KEYS_DOCUMENT, RetiredKeys, async (document) => {
+    const keys = await change(keysIn(document));
+    return keys && { keys: keys.map((key) => ({ ...key, secret: key.secret.expose() })) };
   });
 }
 

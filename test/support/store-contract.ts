@@ -1,13 +1,15 @@
 import { beforeEach, expect, it } from 'vitest';
 import { HANDOFF_ANNOTATION, pendingStatus, ROTATION_FINALIZER } from '../../api/v1alpha1/index.ts';
+import { addBackups, readBackups } from '../../internal/store/backup-catalog.ts';
 import { type ClusterStore, StaleOperationError } from '../../internal/store/index.ts';
+import { readRetiredKeys, retireKeys } from '../../internal/store/retired-keys.ts';
 import {
   bundleFingerprint,
   createRotationRecord,
   type RotationRecord,
   writeRotationRecord,
 } from '../../pkg/bundle/index.ts';
-import { createServiceAccountKey } from '../../pkg/pki/index.ts';
+import { createEncryptionKey, createServiceAccountKey } from '../../pkg/pki/index.ts';
 import { aNewCa, bundleFixture } from '../builders/bundle.ts';
 
 /** Two stores of the same new cluster. Only `holder` has the lock. */
@@ -88,12 +90,32 @@ export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>):
   it.each(['keyrotation.yaml', 'retired-keys.yaml'])('stores the document %s', async (name) => {
     await holder.writeDocument(name, 'a: 1\n', { create: true });
     await expect(holder.writeDocument(name, 'a: 2\n', { create: true })).rejects.toMatchObject({ kind: 'exists' });
+    await expect(holder.writeDocument(name, 'a: 2\n', { replaces: 'a: 0\n' })).rejects.toMatchObject({
+      kind: 'conflict',
+    });
+    await holder.writeDocument(name, 'a: 2\n', { replaces: 'a: 1\n' });
     await holder.writeDocument(name, 'a: 3\n');
     expect([await other.listDocuments(), await other.readDocument(name)]).toEqual([[name], 'a: 3\n']);
     await holder.removeDocument(name);
     await holder.removeDocument(name);
     expect([await other.listDocuments(), await other.readDocument(name)]).toEqual([[], undefined]);
     await expect(holder.writeDocument('secrets.yaml', '')).rejects.toMatchObject({ kind: 'malformed' });
+  });
+
+  it('keeps every retired key and backup that processes add at the same time', async () => {
+    const names = ['a', 'b', 'c', 'd', 'e', 'f'];
+    const backup = { path: '', takenAt: '', node: '', bytes: 0, sha256: '', rules: [], keys: [] };
+    await Promise.all(
+      names.flatMap((name, index) => {
+        const store = index % 2 === 0 ? holder : other;
+        return [
+          retireKeys(store, [createEncryptionKey('secretbox', name)], { now: 0, operation: name }),
+          addBackups(store, [{ ...backup, name }]),
+        ];
+      }),
+    );
+    expect((await readRetiredKeys(other)).map(({ name }) => name).sort()).toEqual(names);
+    expect((await readBackups(other)).map(({ name }) => name).sort()).toEqual(names);
   });
 
   it('creates pending operations with valid, unique names and lists them in order', async () => {

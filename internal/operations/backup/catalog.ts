@@ -3,7 +3,7 @@ import { rm } from 'node:fs/promises';
 import { basename } from 'node:path';
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { openSnapshot } from '../../../pkg/bundle/sealed-snapshot.ts';
-import { Backup, type NeededKey, readBackups, writeBackups } from '../../store/backup-catalog.ts';
+import { Backup, type NeededKey, readBackups, unlistBackup } from '../../store/backup-catalog.ts';
 import { OperationError } from '../error.ts';
 import { readPrivateFile } from '../handoff/private-file.ts';
 import { type BackupStore, missingKeys, readKeyring } from './backup-keys.ts';
@@ -59,25 +59,26 @@ export async function recordOf(store: BackupStore, path: string, sha256: string)
 
 /** Deletes a backup's files and unlists it, which releases its keys at the next rotation. Errors: `not-found`. */
 export async function deleteBackup(store: BackupStore, name: string): Promise<Backup> {
-  const backups = await readBackups(store);
-  const backup = backups.find((each) => each.name === name);
+  const backup = (await readBackups(store)).find((each) => each.name === name);
   if (backup === undefined) throw unknownBackup(name);
+  await remove(store, backup);
+  return backup;
+}
+
+async function remove(store: BackupStore, backup: Backup): Promise<void> {
+  const { name } = backup;
   // The list may be shared through a controller, so it must not be able to name any other file on this host.
   if (basename(backup.path) === `${name}.db.age`) {
     for (const path of [backup.path, manifestPath(backup.path)]) await rm(path, { force: true });
   }
-  await writeBackups(
-    store,
-    backups.filter((each) => each !== backup),
-  );
-  return backup;
+  await unlistBackup(store, name);
 }
 
 /** Deletes all but the newest `keep` backups, and returns their names. */
 export async function pruneBackups(store: BackupStore, keep: number): Promise<string[]> {
-  const names = (await readBackups(store)).slice(0, -keep).map(({ name }) => name);
-  for (const name of names) await deleteBackup(store, name);
-  return names;
+  const old = (await readBackups(store)).slice(0, -keep);
+  for (const backup of old) await remove(store, backup);
+  return old.map(({ name }) => name);
 }
 
 export function unknownBackup(name: string): OperationError {

@@ -8,7 +8,7 @@ import {
   layoutDigest,
   readLayout,
 } from '../../../pkg/machineconfig/index.ts';
-import { type Backup, readBackups, writeBackups } from '../../store/backup-catalog.ts';
+import { addBackups, type Backup, readBackups } from '../../store/backup-catalog.ts';
 import { retireKeys } from '../../store/retired-keys.ts';
 import { type ClusterContext, firstAnswer } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
@@ -86,7 +86,7 @@ export async function saveBackup(
   const unknown = localKeys(layout).filter((key) => !keyring.has(cipherFingerprint(key)));
   await retireKeys(store, unknown, { now, operation: name, keep: Number.POSITIVE_INFINITY });
   await writePrivateFile(manifestPath(path), `${JSON.stringify(backup, undefined, 2)}\n`);
-  await writeBackups(store, [...(await readBackups(store)), backup]);
+  await addBackups(store, [backup]);
   return backup;
 }
 

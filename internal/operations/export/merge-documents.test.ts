@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { createEncryptionKey } from '../../../pkg/pki/index.ts';
-import { readBackups, writeBackups } from '../../store/backup-catalog.ts';
+import { addBackups, readBackups } from '../../store/backup-catalog.ts';
 import { documentsIn, ENCRYPTION_PATCH_DOCUMENT } from '../../store/documents.ts';
 import { readRetiredKeys, retireKeys } from '../../store/retired-keys.ts';
 import { mergeDocuments } from './merge-documents.ts';
@@ -9,7 +9,7 @@ async function documentsOf(name: string, now: number) {
   const texts = new Map<string, string>();
   const backup = { name, takenAt: new Date(now).toISOString(), path: '', node: '', bytes: 0, sha256: '' };
   await retireKeys(documentsIn(texts), [createEncryptionKey('secretbox', 'key2')], { now, operation: name });
-  await writeBackups(documentsIn(texts), [{ ...backup, rules: [], keys: [] }]);
+  await addBackups(documentsIn(texts), [{ ...backup, rules: [], keys: [] }]);
   return texts;
 }
 

@@ -1,4 +1,4 @@
-import { readBackups, writeBackups } from '../../store/backup-catalog.ts';
+import { addBackups, readBackups } from '../../store/backup-catalog.ts';
 import { type DocumentStore, documentsIn, ENCRYPTION_PATCH_DOCUMENT } from '../../store/documents.ts';
 import { addRetiredKeys, readRetiredKeys } from '../../store/retired-keys.ts';
 import type { Attachments } from './attachments.ts';
@@ -12,11 +12,5 @@ export async function mergeDocuments(store: DocumentStore, documents: Attachment
   if (patch !== undefined) await store.writeDocument(ENCRYPTION_PATCH_DOCUMENT, patch, { create: true });
   const source = documentsIn(new Map(documents));
   await addRetiredKeys(store, await readRetiredKeys(source));
-  const listed = await readBackups(store);
-  const added = (await readBackups(source)).filter(({ name }) => !listed.some((each) => each.name === name));
-  if (added.length === 0) return;
-  await writeBackups(
-    store,
-    [...listed, ...added].sort((a, b) => a.takenAt.localeCompare(b.takenAt)),
-  );
+  await addBackups(store, await readBackups(source));
 }

@@ -1,10 +1,10 @@
 import { dirname, join } from 'node:path';
 import {
+  checkCondition,
   checkDocumentName,
   type DocumentStore,
   isDocumentName,
   KEY_RECORD_DOCUMENT,
-  refuseOverwrite,
 } from '../documents.ts';
 import { StoreError } from '../error.ts';
 import { REPAIR_DOCUMENT } from '../repair-record.ts';
@@ -38,7 +38,7 @@ export function createDocumentFiles(at: BundleFiles): DocumentStore {
     readDocument,
     async writeDocument(name, text, options) {
       const path = documentPath(at.directory, name);
-      if (options?.create === true) refuseOverwrite(path, await readDocument(name), text);
+      if (options !== undefined) checkCondition(path, await readDocument(name), text, options);
       const bundle = await readBundleFile(at);
       await ensureDirectory(at.files, dirname(path));
       const plain = Buffer.from(text);

@@ -1,6 +1,6 @@
 import type { V1Secret } from '@kubernetes/client-node';
 import type { KubeClient, KubeObject } from '../../../pkg/kube/index.ts';
-import { refuseOverwrite } from '../documents.ts';
+import { changedMeanwhile, checkCondition, type WriteCondition } from '../documents.ts';
 import { StoreError } from '../error.ts';
 import { labelsFor, type ObjectName, objectsOf, retryOnConflict, SECRET, selectorOf } from './objects.ts';
 
@@ -9,7 +9,7 @@ export type SecretObject = KubeObject & Pick<V1Secret, 'data' | 'immutable'>;
 /** Files that accumulate. Each has its own Secret, so that the bundle Secret stays far below the limit of 1 MiB. */
 export interface FileSecrets {
   read(name: string): Promise<Buffer | undefined>;
-  write(name: string, bytes: Uint8Array, options?: { readonly create?: boolean }): Promise<void>;
+  write(name: string, bytes: Uint8Array, options?: WriteCondition): Promise<void>;
   remove(name: string): Promise<void>;
   list(): Promise<string[]>;
 }
@@ -30,9 +30,17 @@ export function fileSecrets(client: KubeClient, cluster: ObjectName, kind: 'arch
         const encoded = Buffer.from(bytes).toString('base64');
         const fields = { metadata: { labels }, data: { [name]: encoded } };
         const present = await secrets.get(secretName(name));
-        if (options?.create) refuseOverwrite(where, present?.data?.[name], encoded);
-        await (present ? secrets.patch(present, fields) : secrets.create(secretName(name), fields));
-        checkStored(where, await secrets.get(secretName(name)), fields.data);
+        const replaces =
+          options?.replaces === undefined ? {} : { replaces: Buffer.from(options.replaces).toString('base64') };
+        checkCondition(where, present?.data?.[name], encoded, { ...options, ...replaces });
+        checkStored(
+          where,
+          await (present ? secrets.patch(present, fields) : secrets.create(secretName(name), fields)),
+          fields.data,
+        );
+        const stored = await secrets.get(secretName(name));
+        if (options !== undefined && stored?.data?.[name] !== encoded) throw changedMeanwhile(where);
+        checkStored(where, stored, fields.data);
       }),
     remove: (name) => secrets.delete(secretName(name)),
     list: async () => (await secrets.list(selectorOf(labels))).flatMap(({ data }) => Object.keys(data ?? {})),
