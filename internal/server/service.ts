@@ -16,12 +16,12 @@ import { findOperation, operationName } from '../operations/operations.ts';
 import { setOperationPaused } from '../operations/pause.ts';
 import { createReport } from '../operations/report/report.ts';
 import type { Logger } from '../telemetry/index.ts';
-import type { Access } from './access/access.ts';
+import type { Access, Caller } from './access/access.ts';
 import { type Admitted, createGate, type Gate } from './access/gate.ts';
 import { createSlots, type Slots } from './limits.ts';
 import { clusterMessage, operationMessage, operationResponse } from './messages.ts';
 import { planRequested, staleCopyWarning } from './plan.ts';
-import { watchOperation } from './watch.ts';
+import { watchCluster, watchClusters, watchOperation } from './watch.ts';
 
 export interface ServiceOptions {
   readonly fleet: Fleet;
@@ -56,17 +56,18 @@ export function createService({ fleet, access, ...options }: ServiceOptions): Se
       version: options.version,
     }),
     ...reading(shared),
+    ...watching(shared),
     ...lifecycle(shared),
     ...confirmations(shared),
   };
 }
 
 function reading({ gate, clock, version, slowCalls }: Shared) {
-  const streams = createSlots('open streams', { total: 64, perUser: 16 });
   return {
-    listClusters: async ({ namespace }, context) => ({
-      clusters: (await gate.list(namespace, context)).map(clusterMessage),
-    }),
+    async listClusters({ namespace }, context) {
+      const { list } = await gate.admitToList(namespace, context, 'list');
+      return { clusters: (await list()).map(clusterMessage) };
+    },
     async getCluster(request, context) {
       const { cluster } = await gate.admit(request, context, { verb: 'get', resource: 'talosclusters' });
       return { cluster: clusterMessage(await cluster.overview()), nodes: [...(await cluster.nodes())] };
@@ -80,14 +81,6 @@ function reading({ gate, clock, version, slowCalls }: Shared) {
       const { cluster } = await gate.admit(request, context, { verb: 'get' });
       return operationResponse(cluster, await findOperation(cluster.store, request.name));
     },
-    async *watchOperation(request, context) {
-      const { caller, cluster } = await gate.admit(request, context, { verb: 'watch' });
-      using slot = streams.take(caller.name);
-      // A generator that is suspended at a yield when its client leaves is never resumed.
-      context.signal.throwIfAborted();
-      context.signal.addEventListener('abort', () => slot[Symbol.dispose]());
-      yield* watchOperation(cluster, request.name, { clock, signal: context.signal });
-    },
     async getReport(request, context) {
       const { caller, cluster } = await gate.admit(request, context, { verb: 'get' });
       using _slot = slowCalls.take(caller.name);
@@ -96,6 +89,39 @@ function reading({ gate, clock, version, slowCalls }: Shared) {
         { store: cluster.store, clock },
         { name: request.name, cluster: title, ichorVersion: version },
       );
+    },
+  } satisfies Partial<Service>;
+}
+
+function watching({ gate, clock }: Shared) {
+  const streams = createSlots('open streams', { total: 64, perUser: 16 });
+  function takeSlot(caller: Caller, { signal }: HandlerContext): Disposable {
+    signal.throwIfAborted();
+    const slot = streams.take(caller.name);
+    // A generator that is suspended at a yield when its client leaves is never resumed.
+    signal.addEventListener('abort', () => slot[Symbol.dispose]());
+    return slot;
+  }
+  return {
+    async *watchClusters({ namespace }, context) {
+      const { caller, list } = await gate.admitToList(namespace, context, 'watch');
+      using _slot = takeSlot(caller, context);
+      yield* watchClusters(list, { clock, signal: context.signal });
+    },
+    async *watchCluster(request, context) {
+      const { caller, cluster } = await gate.admit(
+        request,
+        context,
+        { verb: 'watch', resource: 'talosclusters' },
+        { verb: 'watch' },
+      );
+      using _slot = takeSlot(caller, context);
+      yield* watchCluster(cluster, { clock, signal: context.signal });
+    },
+    async *watchOperation(request, context) {
+      const { caller, cluster } = await gate.admit(request, context, { verb: 'watch' });
+      using _slot = takeSlot(caller, context);
+      yield* watchOperation(cluster, request.name, { clock, signal: context.signal });
     },
   } satisfies Partial<Service>;
 }

@@ -1,32 +1,101 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { Clock } from '../../pkg/clock/index.ts';
-import type { Operation } from '../../proto/generated/ichor/v1/operation_pb.ts';
-import type { FleetCluster } from '../operations/fleet/fleet.ts';
-import { operationMessage } from './messages.ts';
+import type {
+  WatchClusterResponseSchema,
+  WatchClustersResponseSchema,
+  WatchOperationResponseSchema,
+} from '../../proto/generated/ichor/v1/service_pb.ts';
+import { type ClusterOverview, type FleetCluster, newestFirst } from '../operations/fleet/fleet.ts';
+import { clusterMessage, operationMessage } from './messages.ts';
 
-const POLL_MS = 200;
+const OPERATION_POLL_MS = 200;
+const CLUSTER_POLL_MS = 500;
 const HEARTBEAT_MS = 10_000;
 
 /** The client reconnects and is authorized again, which bounds how long a revoked user keeps watching. */
 const LIFETIME_MS = 60_000;
 
-/** Yields an operation when it changes, and an empty heartbeat when it does not. A slow reader skips states. */
+export interface Watcher {
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+}
+
 export async function* watchOperation(
   cluster: FleetCluster,
   name: string,
-  { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
-): AsyncIterable<{ operation?: Operation }> {
+  watcher: Watcher,
+): AsyncIterable<MessageInitShape<typeof WatchOperationResponseSchema>> {
+  const states = changes(
+    () => Promise.all([cluster.peek(name), cluster.stop(), cluster.nodes()]),
+    OPERATION_POLL_MS,
+    watcher,
+  );
+  for await (const state of states) yield state === undefined ? {} : { operation: operationMessage(cluster, ...state) };
+}
+
+export async function* watchCluster(
+  cluster: FleetCluster,
+  watcher: Watcher,
+): AsyncIterable<MessageInitShape<typeof WatchClusterResponseSchema>> {
+  const states = changes(
+    () => Promise.all([cluster.overview(), cluster.nodes(), cluster.operations(), cluster.stop()]),
+    CLUSTER_POLL_MS,
+    watcher,
+  );
+  for await (const state of states) {
+    if (state === undefined) {
+      yield {};
+      continue;
+    }
+    const [overview, nodes, operations, stop] = state;
+    yield {
+      cluster: clusterMessage(overview),
+      nodes: [...nodes],
+      operations: operations.toSorted(newestFirst).map((each) => operationMessage(cluster, each, stop)),
+    };
+  }
+}
+
+/** In a large fleet some cluster changes every second, so the whole list is sent only when its members change. */
+export async function* watchClusters(
+  list: () => Promise<readonly ClusterOverview[]>,
+  watcher: Watcher,
+): AsyncIterable<MessageInitShape<typeof WatchClustersResponseSchema>> {
+  let sent: readonly ClusterOverview[] | undefined;
+  for await (const clusters of changes(list, CLUSTER_POLL_MS, watcher)) {
+    if (clusters === undefined) {
+      yield {};
+      continue;
+    }
+    const complete = !isDeepStrictEqual(clusters.map(nameOf), sent?.map(nameOf));
+    const changed = clusters.filter((each, index) => complete || !isDeepStrictEqual(each, sent?.[index]));
+    sent = clusters;
+    yield { clusters: changed.map(clusterMessage), complete };
+  }
+}
+
+function nameOf({ namespace, name }: ClusterOverview): string {
+  return `${namespace}/${name}`;
+}
+
+/** Yields a state when it changes, and `undefined` as a heartbeat when it does not. A slow reader skips states. */
+async function* changes<State extends object>(
+  read: () => Promise<State>,
+  everyMs: number,
+  { clock, signal }: Watcher,
+): AsyncIterable<State | undefined> {
   const startedAt = clock.monotonic();
   let sentAt = startedAt;
-  let sent: unknown;
+  let sent: State | undefined;
   while (clock.monotonic() - startedAt < LIFETIME_MS) {
-    const state = await Promise.all([cluster.peek(name), cluster.stop(), cluster.nodes()]);
+    const state = await read();
     const hasChanged = !isDeepStrictEqual(state, sent);
     if (hasChanged || clock.monotonic() - sentAt >= HEARTBEAT_MS) {
       sent = state;
       sentAt = clock.monotonic();
-      yield hasChanged ? { operation: operationMessage(cluster, ...state) } : {};
+      yield hasChanged ? state : undefined;
     }
-    await clock.sleep(POLL_MS, signal);
+    await clock.sleep(everyMs, signal);
   }
 }

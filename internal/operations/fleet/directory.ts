@@ -90,6 +90,7 @@ export function createDirectoryFleet(options: DirectoryOptions): Fleet & AsyncDi
     overview,
     staleCopies: async () => [...(await staleCopiesOf(store.directory, await store.readBundle())), COPIES_ELSEWHERE],
     nodes: async () => latestSurvey(NODE_LIST_MAX_AGE_MS).nodes,
+    operations: () => store.listOperations(),
     peek: (operation) => findOperation(store, operation),
     approve: () =>
       Promise.reject(

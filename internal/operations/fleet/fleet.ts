@@ -35,6 +35,8 @@ export interface FleetCluster extends ClusterRef {
   staleCopies(): Promise<readonly StaleCopy[]>;
   /** Control planes first. Like `peek` and `stop`, it is cheap enough to call several times a second. */
   nodes(): Promise<readonly NodeOverview[]>;
+  /** The operations for display. They may lag behind the store. */
+  operations(): Promise<readonly TalosOperation[]>;
   /** An operation for display. It may lag behind the store. Errors: `not-found`. */
   peek(name: string): Promise<TalosOperation>;
   /** Set if no process would run an unfinished operation. */

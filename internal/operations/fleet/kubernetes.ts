@@ -64,15 +64,20 @@ export function createKubernetesFleet(options: KubernetesFleetOptions): Fleet {
     },
     async open({ namespace, cluster: name }) {
       await synced;
-      const cluster = clusters.get({ namespace, name });
-      if (cluster === undefined) throw new OperationError('not-found', `TalosCluster ${namespace}/${name} not found`);
+      const cluster = findCluster(clusters, { namespace, name });
       return openCluster(options, cluster, () => operationsOf(cluster.metadata));
     },
   };
 }
 
+function findCluster(clusters: Cache<TalosCluster>, { namespace, name }: ObjectName): TalosCluster {
+  const cluster = clusters.get({ namespace, name });
+  if (cluster === undefined) throw new OperationError('not-found', `TalosCluster ${namespace}/${name} not found`);
+  return cluster;
+}
+
 function openCluster(
-  { management, machines, policies }: KubernetesFleetOptions,
+  { management, clusters, machines, policies }: KubernetesFleetOptions,
   resource: TalosCluster,
   operations: () => TalosOperation[],
 ): FleetCluster {
@@ -83,13 +88,15 @@ function openCluster(
     cluster: name,
     store,
     bundleSecret: resource.spec.bundleSecretRef.name,
-    overview: async () => overviewOf(resource, operations(), schedulesOf(policies.list())),
+    overview: async () =>
+      overviewOf(findCluster(clusters, resource.metadata), operations(), schedulesOf(policies.list())),
     staleCopies: async () => [COPIES_ELSEWHERE],
     nodes: async () =>
       machines
         .ofCluster({ namespace, name })
         .map(nodeOf)
         .sort((a, b) => compare(a.role, b.role) || compare(a.name, b.name)),
+    operations: async () => operations(),
     async peek(wanted) {
       // A new operation may not be in the cache yet.
       const found =

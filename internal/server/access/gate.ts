@@ -16,12 +16,22 @@ export interface Admitted {
   readonly cluster: FleetCluster;
 }
 
+/** A caller who may see the clusters of the request's namespace. */
+export interface AdmittedToList {
+  readonly caller: Caller;
+  readonly list: () => Promise<readonly ClusterOverview[]>;
+}
+
 /** The handlers' only way to the fleet, so that none of them can skip the access check. */
 export interface Gate {
   identify(context: HandlerContext): Promise<Caller>;
-  list(namespace: string, context: HandlerContext): Promise<readonly ClusterOverview[]>;
+  admitToList(namespace: string, context: HandlerContext, verb: 'list' | 'watch'): Promise<AdmittedToList>;
   /** Authorizes before any lookup, so that a refusal does not reveal what exists. */
-  admit(request: ClusterRef & { readonly name?: string }, context: HandlerContext, right: Right): Promise<Admitted>;
+  admit(
+    request: ClusterRef & { readonly name?: string },
+    context: HandlerContext,
+    ...rights: [Right, ...Right[]]
+  ): Promise<Admitted>;
 }
 
 const [group = ''] = API_VERSION.split('/');
@@ -30,17 +40,24 @@ export function createGate(access: Access, fleet: Fleet): Gate {
   const identify: Gate['identify'] = async ({ requestHeader }) => access.authenticate(bearerToken(requestHeader));
   return {
     identify,
-    async list(asked, context) {
+    async admitToList(asked, context, verb) {
       const namespace = asked || (fleet.namespace ?? '');
       const caller = await identify(context);
       if (namespace !== '') checkNames({ namespace });
-      await caller.authorize({ verb: 'list', group, resource: 'talosclusters', namespace });
-      return fleet.list(namespace);
+      await caller.authorize({ verb, group, resource: 'talosclusters', namespace });
+      return { caller, list: () => fleet.list(namespace) };
     },
-    async admit({ namespace, cluster, name }, context, { verb, resource = 'talosoperations' }) {
+    async admit({ namespace, cluster, name }, context, ...rights) {
       const caller = await identify(context);
       checkNames(fleet.kind === 'kubernetes' ? { namespace, cluster, name } : { name });
-      await caller.authorize({ verb, group, resource, namespace, name: resource === 'talosclusters' ? cluster : name });
+      for (const { verb, resource = 'talosoperations' } of rights)
+        await caller.authorize({
+          verb,
+          group,
+          resource,
+          namespace,
+          name: resource === 'talosclusters' ? cluster : name,
+        });
       return { caller, cluster: await fleet.open({ namespace, cluster }) };
     },
   };

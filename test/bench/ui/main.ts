@@ -82,6 +82,23 @@ await measure('a change on screen, 500 nodes', 21, async (index) => {
     await painted(watching, message);
   });
 });
+await watching.goto(`${ui.url}/#token=${token}`);
+await painted(watching, 'View rotation');
+await measure('a change on screen, 1,000 clusters', 21, async (index) => {
+  await setTimeout(index * 25);
+  const stage = index % 2 === 0 ? 'Issuing' : 'Dropping';
+  return timed(async () => {
+    operation = await store.updateOperation(operation, { status: { ...status, stage } });
+    await painted(watching, stage);
+  });
+});
+await watching.goto(`${ui.url}/clusters/${namespace}/${large.name}#token=${token}`);
+await painted(watching, 'View rotation');
+await measure("a change on screen, a cluster's page", 7, async (index) => {
+  await setTimeout(index * 75);
+  const name = `queued-${index}`;
+  return timed(() => store.createOperation({ name, spec }).then(() => painted(watching, name)));
+});
 await watching.close();
 
 for (const [name, path, text] of [

@@ -1,8 +1,8 @@
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { APPROVE_ANNOTATION, ROTATION_POLICY } from '../../../api/v1alpha1/resources/index.ts';
+import { APPROVE_ANNOTATION, ROTATION_POLICY, TALOS_CLUSTER } from '../../../api/v1alpha1/resources/index.ts';
 import { getPolicy } from '../../../internal/operations/policy/approve.ts';
-import { openKubernetesStore } from '../../../internal/store/kubernetes/index.ts';
+import { objectsOf, openKubernetesStore } from '../../../internal/store/kubernetes/index.ts';
 import { anOperation } from '../../builders/rotation.ts';
 import { apiClient, callEveryRoute } from '../../support/api-client.ts';
 import { describeReal } from '../../support/real.ts';
@@ -28,6 +28,8 @@ const READS = [
   'getSession',
   'listClusters',
   'getCluster',
+  'watchClusters',
+  'watchCluster',
   'getOperation',
   'listOperations',
   'watchOperation',
@@ -163,11 +165,38 @@ describeReal("the controller's web UI", { tools: MANAGEMENT_TOOLS, programs: ['c
       await enter(tab, 'Token', await createUser(server.client, { namespace: home, name: 'viewer' }, VIEWER));
       await tab.see('Choose a namespace');
       await enter(tab, 'Namespace', namespace);
-      await tab.see(`cannot list talosclusters in namespace ${namespace}`);
+      await tab.see(`cannot watch talosclusters in namespace ${namespace}`);
       await enter(tab, 'Namespace', home);
       await tab.see('No clusters');
       await tab.inspect('empty');
 
+      expect(tab.problems).toEqual([]);
+    });
+
+    it('follows clusters as they are added, changed and removed', async () => {
+      const home = await server.newNamespace();
+      const clusters = objectsOf(server.client, TALOS_CLUSTER, home);
+      const token = await createUser(server.client, { namespace: home, name: 'viewer' }, VIEWER);
+      await using tab = await openTab(browser, `${ui.url}/#token=${token}`);
+      const link = (name: string) => tab.page.getByRole('link', { name, exact: true });
+      await enter(tab, 'Namespace', home);
+      await tab.see('No clusters');
+
+      for (const name of ['east', 'west']) await createCluster(server.client, { namespace: home, name });
+      await link('west').waitFor();
+      const east = { namespace: home, name: 'east' };
+      await openKubernetesStore(server, east).createOperation({ name: 'rotate', spec: anOperation().spec });
+      await tab.see('View rotation');
+      expect(await link('west').count()).toBe(1);
+      await clusters.delete('west');
+      await link('west').waitFor({ state: 'detached' });
+
+      await link('east').click();
+      await link('rotate').waitFor();
+      await createMachine(server.client, east, 'w7');
+      await tab.see('w7');
+      await clusters.delete('east');
+      await tab.see(`TalosCluster ${home}/east not found`);
       expect(tab.problems).toEqual([]);
     });
 

@@ -1,5 +1,5 @@
 import { ConnectError } from '@connectrpc/connect';
-import { useCallback, useEffect, useState } from 'react';
+import { useCallback, useEffect, useState, useSyncExternalStore } from 'react';
 import { isRefusal } from './client.ts';
 
 /** Neither field: loading. Both: the connection was lost, and `data` is the last known state. */
@@ -16,33 +16,42 @@ const RETRY_MS = 1_500;
 /** A server whose node reboots closes no connection, so a stream with no heartbeat for this long is lost. */
 const SILENCE_MS = 25_000;
 
-/** Follows a memoized source, and opens it again `againMs` after it ends or soon after it fails. */
-export function useStream<T>(source: Source<T>, againMs: number): Remote<T> {
-  const [remote, setRemote] = useState<Remote<T>>({});
+/**
+ * Follows a memoized source, and opens it again `againMs` after it ends or soon after it fails. A hidden tab closes it,
+ * because over HTTP/1.1 all tabs share six connections.
+ */
+export function useStream<T>(source: Source<T>, againMs = 100): Remote<T> {
+  const [remote, setRemote] = useState<Remote<T> & { readonly source?: Source<T> }>({});
+  const isHidden = useSyncExternalStore(onVisibilityChange, () => document.hidden);
   useEffect(() => {
+    if (isHidden) return undefined;
     const unmounted = new AbortController();
     let timer: number | undefined;
     async function open(): Promise<void> {
       let waitMs = againMs;
       try {
-        await consume(source, unmounted.signal, (data) => setRemote({ data }));
+        await consume(source, unmounted.signal, (data) => setRemote({ source, data }));
       } catch (cause) {
         if (unmounted.signal.aborted) return;
         const error = ConnectError.from(cause);
-        if (isRefusal(error)) return setRemote({ error });
-        setRemote(({ data }) => ({ data, error }));
+        if (isRefusal(error)) return setRemote({ source, error });
+        setRemote((last) => ({ source, data: last.source === source ? last.data : undefined, error }));
         waitMs = RETRY_MS;
       }
       if (!unmounted.signal.aborted) timer = window.setTimeout(() => void open(), waitMs);
     }
-    setRemote({});
     void open();
     return () => {
       unmounted.abort();
       clearTimeout(timer);
     };
-  }, [source, againMs]);
-  return remote;
+  }, [source, againMs, isHidden]);
+  return remote.source === source ? remote : {};
+}
+
+function onVisibilityChange(listener: () => void): () => void {
+  document.addEventListener('visibilitychange', listener);
+  return () => document.removeEventListener('visibilitychange', listener);
 }
 
 async function consume<T>(source: Source<T>, signal: AbortSignal, onData: (data: T) => void): Promise<void> {
@@ -61,7 +70,7 @@ async function consume<T>(source: Source<T>, signal: AbortSignal, onData: (data:
 }
 
 /** Calls a memoized function repeatedly. */
-export function usePoll<T>(load: (signal: AbortSignal) => Promise<T>, everyMs = 3_000): Remote<T> {
+export function usePoll<T>(load: (signal: AbortSignal) => Promise<T>, everyMs: number): Remote<T> {
   const source = useCallback(
     async function* (signal: AbortSignal) {
       yield await load(signal);

@@ -3,7 +3,7 @@ import { Link } from 'react-aria-components';
 import type { Cluster, Node } from '../../../proto/generated/ichor/v1/cluster_pb.ts';
 import type { Operation } from '../../../proto/generated/ichor/v1/operation_pb.ts';
 import { api, type ClusterRef } from '../api/client.ts';
-import { usePoll } from '../api/hooks.ts';
+import { useStream } from '../api/hooks.ts';
 import { ConfirmButton } from '../components/controls.tsx';
 import { Badge, Lines, Notice, StateBadge } from '../components/feedback.tsx';
 import { Card, Empty, Page } from '../components/layout.tsx';
@@ -17,17 +17,14 @@ import { ClusterBadges } from './cluster-badges.tsx';
 import { Timeline } from './timeline.tsx';
 
 export function ClusterPage({ target }: { target: ClusterRef }): ReactNode {
-  const load = useCallback(
-    async (signal: AbortSignal) => {
-      const [{ cluster, nodes }, { operations }] = await Promise.all([
-        api.getCluster(target, { signal }),
-        api.listOperations(target, { signal }),
-      ]);
-      return cluster && { cluster, nodes, operations };
+  const watch = useCallback(
+    async function* (signal: AbortSignal) {
+      for await (const { cluster, nodes, operations } of api.watchCluster(target, { signal }))
+        yield cluster && { cluster, nodes, operations };
     },
     [target],
   );
-  const remote = usePoll(load);
+  const remote = useStream(watch);
   const cluster = remote.data?.cluster;
   const active = cluster?.activeOperation;
   const action =

@@ -3,13 +3,14 @@ import { type ReactNode, useCallback, useState } from 'react';
 import { Input, Link, SearchField } from 'react-aria-components';
 import type { Cluster } from '../../../proto/generated/ichor/v1/cluster_pb.ts';
 import { api } from '../api/client.ts';
-import { usePoll } from '../api/hooks.ts';
+import { useStream } from '../api/hooks.ts';
 import { Empty, Figures, Page } from '../components/layout.tsx';
 import { Loaded } from '../components/loaded.tsx';
 import { Paged } from '../components/paged.tsx';
 import { dateTime, words } from '../format.ts';
 import { clusterPath, operationPath } from '../routes.ts';
 import { ClusterBadges } from './cluster-badges.tsx';
+import { clusterLists } from './cluster-lists.ts';
 import { EXPIRY_WARNING_DAYS, expiryTone, needsAttention } from './findings.ts';
 import { Timeline } from './timeline.tsx';
 
@@ -18,8 +19,8 @@ const NAMESPACE_KEY = 'ichor.namespace';
 export function ClustersPage({ hasNamespaces }: { hasNamespaces: boolean }): ReactNode {
   const [namespace, setNamespace] = useState(() => (hasNamespaces && localStorage.getItem(NAMESPACE_KEY)) || '');
   const [filter, setFilter] = useState('');
-  const remote = usePoll(
-    useCallback((signal: AbortSignal) => api.listClusters({ namespace }, { signal }), [namespace]),
+  const remote = useStream(
+    useCallback((signal: AbortSignal) => clusterLists(api.watchClusters({ namespace }, { signal })), [namespace]),
   );
   function choose(value: string): void {
     localStorage.setItem(NAMESPACE_KEY, value.trim());
@@ -48,7 +49,7 @@ export function ClustersPage({ hasNamespaces }: { hasNamespaces: boolean }): Rea
         </Empty>
       ) : (
         <Loaded remote={remote}>
-          {({ clusters }) => <Fleet clusters={clusters} filter={filter.trim().toLowerCase()} />}
+          {(clusters) => <Fleet clusters={clusters} filter={filter.trim().toLowerCase()} />}
         </Loaded>
       )}
     </Page>

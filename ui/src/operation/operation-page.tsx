@@ -23,7 +23,7 @@ export function OperationPage({ target }: { target: OperationRef }): ReactNode {
     },
     [target],
   );
-  const remote = useStream<Operation>(watch, 100);
+  const remote = useStream<Operation>(watch);
   const action = useAction();
   const { data, error } = remote;
   return (

@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file ichor/v1/service.proto.
  */
 export const file_ichor_v1_service: GenFile = /*@__PURE__*/
-  fileDesc("ChZpY2hvci92MS9zZXJ2aWNlLnByb3RvEghpY2hvci52MSITChFHZXRTZXNzaW9uUmVxdWVzdCJCChJHZXRTZXNzaW9uUmVzcG9uc2USDAoEdXNlchgBIAEoCRINCgVzdG9yZRgCIAEoCRIPCgd2ZXJzaW9uGAMgASgJIigKE0xpc3RDbHVzdGVyc1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJIjsKFExpc3RDbHVzdGVyc1Jlc3BvbnNlEiMKCGNsdXN0ZXJzGAEgAygLMhEuaWNob3IudjEuQ2x1c3RlciI3ChFHZXRDbHVzdGVyUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDwoHY2x1c3RlchgCIAEoCSJXChJHZXRDbHVzdGVyUmVzcG9uc2USIgoHY2x1c3RlchgBIAEoCzIRLmljaG9yLnYxLkNsdXN0ZXISHQoFbm9kZXMYAiADKAsyDi5pY2hvci52MS5Ob2RlIn4KFFBsYW5PcGVyYXRpb25SZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIPCgdjbHVzdGVyGAIgASgJEhIKCmNhX3RhcmdldHMYAyADKAkSEwoLa2V5X3RhcmdldHMYBCADKAkSGQoRcmVzdGFydF93b3JrbG9hZHMYBSABKAgiXgoVUGxhbk9wZXJhdGlvblJlc3BvbnNlEhIKCmNhX3RhcmdldHMYASADKAkSEwoLa2V5X3RhcmdldHMYAiADKAkSHAoEcGxhbhgDIAEoCzIOLmljaG9yLnYxLlBsYW4igAEKFkNyZWF0ZU9wZXJhdGlvblJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg8KB2NsdXN0ZXIYAiABKAkSEgoKY2FfdGFyZ2V0cxgDIAMoCRITCgtrZXlfdGFyZ2V0cxgEIAMoCRIZChFyZXN0YXJ0X3dvcmtsb2FkcxgFIAEoCCJBChdDcmVhdGVPcGVyYXRpb25SZXNwb25zZRImCglvcGVyYXRpb24YASABKAsyEy5pY2hvci52MS5PcGVyYXRpb24iOwoVTGlzdE9wZXJhdGlvbnNSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIPCgdjbHVzdGVyGAIgASgJIkEKFkxpc3RPcGVyYXRpb25zUmVzcG9uc2USJwoKb3BlcmF0aW9ucxgBIAMoCzITLmljaG9yLnYxLk9wZXJhdGlvbiJHChNHZXRPcGVyYXRpb25SZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIPCgdjbHVzdGVyGAIgASgJEgwKBG5hbWUYAyABKAkiPgoUR2V0T3BlcmF0aW9uUmVzcG9uc2USJgoJb3BlcmF0aW9uGAEgASgLMhMuaWNob3IudjEuT3BlcmF0aW9uIkkKFVdhdGNoT3BlcmF0aW9uUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDwoHY2x1c3RlchgCIAEoCRIMCgRuYW1lGAMgASgJIkAKFldhdGNoT3BlcmF0aW9uUmVzcG9uc2USJgoJb3BlcmF0aW9uGAEgASgLMhMuaWNob3IudjEuT3BlcmF0aW9uIkkKFVBhdXNlT3BlcmF0aW9uUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDwoHY2x1c3RlchgCIAEoCRIMCgRuYW1lGAMgASgJIkAKFlBhdXNlT3BlcmF0aW9uUmVzcG9uc2USJgoJb3BlcmF0aW9uGAEgASgLMhMuaWNob3IudjEuT3BlcmF0aW9uIkwKGENvbnRpbnVlT3BlcmF0aW9uUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDwoHY2x1c3RlchgCIAEoCRIMCgRuYW1lGAMgASgJIkMKGUNvbnRpbnVlT3BlcmF0aW9uUmVzcG9uc2USJgoJb3BlcmF0aW9uGAEgASgLMhMuaWNob3IudjEuT3BlcmF0aW9uIkoKFkRlbGV0ZU9wZXJhdGlvblJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg8KB2NsdXN0ZXIYAiABKAkSDAoEbmFtZRgDIAEoCSIZChdEZWxldGVPcGVyYXRpb25SZXNwb25zZSJJChVHZXRDcmVkZW50aWFsc1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg8KB2NsdXN0ZXIYAiABKAkSDAoEbmFtZRgDIAEoCSJqChZHZXRDcmVkZW50aWFsc1Jlc3BvbnNlEhMKC3RhbG9zY29uZmlnGAEgASgJEhIKCmt1YmVjb25maWcYAiABKAkSEAoIdmVyaWZpZWQYAyADKAkSFQoNaGFuZG9mZl90b2tlbhgEIAEoCSJoCh1BY2tub3dsZWRnZUNyZWRlbnRpYWxzUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDwoHY2x1c3RlchgCIAEoCRIMCgRuYW1lGAMgASgJEhUKDWhhbmRvZmZfdG9rZW4YBCABKAkiSAoeQWNrbm93bGVkZ2VDcmVkZW50aWFsc1Jlc3BvbnNlEiYKCW9wZXJhdGlvbhgBIAEoCzITLmljaG9yLnYxLk9wZXJhdGlvbiJEChBHZXRSZXBvcnRSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIPCgdjbHVzdGVyGAIgASgJEgwKBG5hbWUYAyABKAkiLwoRR2V0UmVwb3J0UmVzcG9uc2USDAoEanNvbhgBIAEoCRIMCgRodG1sGAIgASgJIl8KGUFwcHJvdmVLZXlSZXZpc2lvblJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg8KB2NsdXN0ZXIYAiABKAkSDAoEbmFtZRgDIAEoCRIQCghyZXZpc2lvbhgEIAEoBSIcChpBcHByb3ZlS2V5UmV2aXNpb25SZXNwb25zZTKLCgoPUm90YXRpb25TZXJ2aWNlEkcKCkdldFNlc3Npb24SGy5pY2hvci52MS5HZXRTZXNzaW9uUmVxdWVzdBocLmljaG9yLnYxLkdldFNlc3Npb25SZXNwb25zZRJNCgxMaXN0Q2x1c3RlcnMSHS5pY2hvci52MS5MaXN0Q2x1c3RlcnNSZXF1ZXN0Gh4uaWNob3IudjEuTGlzdENsdXN0ZXJzUmVzcG9uc2USRwoKR2V0Q2x1c3RlchIbLmljaG9yLnYxLkdldENsdXN0ZXJSZXF1ZXN0GhwuaWNob3IudjEuR2V0Q2x1c3RlclJlc3BvbnNlElAKDVBsYW5PcGVyYXRpb24SHi5pY2hvci52MS5QbGFuT3BlcmF0aW9uUmVxdWVzdBofLmljaG9yLnYxLlBsYW5PcGVyYXRpb25SZXNwb25zZRJWCg9DcmVhdGVPcGVyYXRpb24SIC5pY2hvci52MS5DcmVhdGVPcGVyYXRpb25SZXF1ZXN0GiEuaWNob3IudjEuQ3JlYXRlT3BlcmF0aW9uUmVzcG9uc2USTQoMR2V0T3BlcmF0aW9uEh0uaWNob3IudjEuR2V0T3BlcmF0aW9uUmVxdWVzdBoeLmljaG9yLnYxLkdldE9wZXJhdGlvblJlc3BvbnNlElMKDkxpc3RPcGVyYXRpb25zEh8uaWNob3IudjEuTGlzdE9wZXJhdGlvbnNSZXF1ZXN0GiAuaWNob3IudjEuTGlzdE9wZXJhdGlvbnNSZXNwb25zZRJVCg5XYXRjaE9wZXJhdGlvbhIfLmljaG9yLnYxLldhdGNoT3BlcmF0aW9uUmVxdWVzdBogLmljaG9yLnYxLldhdGNoT3BlcmF0aW9uUmVzcG9uc2UwARJTCg5QYXVzZU9wZXJhdGlvbhIfLmljaG9yLnYxLlBhdXNlT3BlcmF0aW9uUmVxdWVzdBogLmljaG9yLnYxLlBhdXNlT3BlcmF0aW9uUmVzcG9uc2USXAoRQ29udGludWVPcGVyYXRpb24SIi5pY2hvci52MS5Db250aW51ZU9wZXJhdGlvblJlcXVlc3QaIy5pY2hvci52MS5Db250aW51ZU9wZXJhdGlvblJlc3BvbnNlElYKD0RlbGV0ZU9wZXJhdGlvbhIgLmljaG9yLnYxLkRlbGV0ZU9wZXJhdGlvblJlcXVlc3QaIS5pY2hvci52MS5EZWxldGVPcGVyYXRpb25SZXNwb25zZRJTCg5HZXRDcmVkZW50aWFscxIfLmljaG9yLnYxLkdldENyZWRlbnRpYWxzUmVxdWVzdBogLmljaG9yLnYxLkdldENyZWRlbnRpYWxzUmVzcG9uc2USawoWQWNrbm93bGVkZ2VDcmVkZW50aWFscxInLmljaG9yLnYxLkFja25vd2xlZGdlQ3JlZGVudGlhbHNSZXF1ZXN0GiguaWNob3IudjEuQWNrbm93bGVkZ2VDcmVkZW50aWFsc1Jlc3BvbnNlEl8KEkFwcHJvdmVLZXlSZXZpc2lvbhIjLmljaG9yLnYxLkFwcHJvdmVLZXlSZXZpc2lvblJlcXVlc3QaJC5pY2hvci52MS5BcHByb3ZlS2V5UmV2aXNpb25SZXNwb25zZRJECglHZXRSZXBvcnQSGi5pY2hvci52MS5HZXRSZXBvcnRSZXF1ZXN0GhsuaWNob3IudjEuR2V0UmVwb3J0UmVzcG9uc2ViBnByb3RvMw", [file_ichor_v1_cluster, file_ichor_v1_operation, file_ichor_v1_plan]);
+  fileDesc("ChZpY2hvci92MS9zZXJ2aWNlLnByb3RvEghpY2hvci52MSITChFHZXRTZXNzaW9uUmVxdWVzdCJCChJHZXRTZXNzaW9uUmVzcG9uc2USDAoEdXNlchgBIAEoCRINCgVzdG9yZRgCIAEoCRIPCgd2ZXJzaW9uGAMgASgJIigKE0xpc3RDbHVzdGVyc1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJIjsKFExpc3RDbHVzdGVyc1Jlc3BvbnNlEiMKCGNsdXN0ZXJzGAEgAygLMhEuaWNob3IudjEuQ2x1c3RlciI3ChFHZXRDbHVzdGVyUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDwoHY2x1c3RlchgCIAEoCSJXChJHZXRDbHVzdGVyUmVzcG9uc2USIgoHY2x1c3RlchgBIAEoCzIRLmljaG9yLnYxLkNsdXN0ZXISHQoFbm9kZXMYAiADKAsyDi5pY2hvci52MS5Ob2RlIikKFFdhdGNoQ2x1c3RlcnNSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCSJOChVXYXRjaENsdXN0ZXJzUmVzcG9uc2USIwoIY2x1c3RlcnMYASADKAsyES5pY2hvci52MS5DbHVzdGVyEhAKCGNvbXBsZXRlGAIgASgIIjkKE1dhdGNoQ2x1c3RlclJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg8KB2NsdXN0ZXIYAiABKAkiggEKFFdhdGNoQ2x1c3RlclJlc3BvbnNlEiIKB2NsdXN0ZXIYASABKAsyES5pY2hvci52MS5DbHVzdGVyEh0KBW5vZGVzGAIgAygLMg4uaWNob3IudjEuTm9kZRInCgpvcGVyYXRpb25zGAMgAygLMhMuaWNob3IudjEuT3BlcmF0aW9uIn4KFFBsYW5PcGVyYXRpb25SZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIPCgdjbHVzdGVyGAIgASgJEhIKCmNhX3RhcmdldHMYAyADKAkSEwoLa2V5X3RhcmdldHMYBCADKAkSGQoRcmVzdGFydF93b3JrbG9hZHMYBSABKAgiXgoVUGxhbk9wZXJhdGlvblJlc3BvbnNlEhIKCmNhX3RhcmdldHMYASADKAkSEwoLa2V5X3RhcmdldHMYAiADKAkSHAoEcGxhbhgDIAEoCzIOLmljaG9yLnYxLlBsYW4igAEKFkNyZWF0ZU9wZXJhdGlvblJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg8KB2NsdXN0ZXIYAiABKAkSEgoKY2FfdGFyZ2V0cxgDIAMoCRITCgtrZXlfdGFyZ2V0cxgEIAMoCRIZChFyZXN0YXJ0X3dvcmtsb2FkcxgFIAEoCCJBChdDcmVhdGVPcGVyYXRpb25SZXNwb25zZRImCglvcGVyYXRpb24YASABKAsyEy5pY2hvci52MS5PcGVyYXRpb24iOwoVTGlzdE9wZXJhdGlvbnNSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIPCgdjbHVzdGVyGAIgASgJIkEKFkxpc3RPcGVyYXRpb25zUmVzcG9uc2USJwoKb3BlcmF0aW9ucxgBIAMoCzITLmljaG9yLnYxLk9wZXJhdGlvbiJHChNHZXRPcGVyYXRpb25SZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIPCgdjbHVzdGVyGAIgASgJEgwKBG5hbWUYAyABKAkiPgoUR2V0T3BlcmF0aW9uUmVzcG9uc2USJgoJb3BlcmF0aW9uGAEgASgLMhMuaWNob3IudjEuT3BlcmF0aW9uIkkKFVdhdGNoT3BlcmF0aW9uUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDwoHY2x1c3RlchgCIAEoCRIMCgRuYW1lGAMgASgJIkAKFldhdGNoT3BlcmF0aW9uUmVzcG9uc2USJgoJb3BlcmF0aW9uGAEgASgLMhMuaWNob3IudjEuT3BlcmF0aW9uIkkKFVBhdXNlT3BlcmF0aW9uUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDwoHY2x1c3RlchgCIAEoCRIMCgRuYW1lGAMgASgJIkAKFlBhdXNlT3BlcmF0aW9uUmVzcG9uc2USJgoJb3BlcmF0aW9uGAEgASgLMhMuaWNob3IudjEuT3BlcmF0aW9uIkwKGENvbnRpbnVlT3BlcmF0aW9uUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDwoHY2x1c3RlchgCIAEoCRIMCgRuYW1lGAMgASgJIkMKGUNvbnRpbnVlT3BlcmF0aW9uUmVzcG9uc2USJgoJb3BlcmF0aW9uGAEgASgLMhMuaWNob3IudjEuT3BlcmF0aW9uIkoKFkRlbGV0ZU9wZXJhdGlvblJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg8KB2NsdXN0ZXIYAiABKAkSDAoEbmFtZRgDIAEoCSIZChdEZWxldGVPcGVyYXRpb25SZXNwb25zZSJJChVHZXRDcmVkZW50aWFsc1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg8KB2NsdXN0ZXIYAiABKAkSDAoEbmFtZRgDIAEoCSJqChZHZXRDcmVkZW50aWFsc1Jlc3BvbnNlEhMKC3RhbG9zY29uZmlnGAEgASgJEhIKCmt1YmVjb25maWcYAiABKAkSEAoIdmVyaWZpZWQYAyADKAkSFQoNaGFuZG9mZl90b2tlbhgEIAEoCSJoCh1BY2tub3dsZWRnZUNyZWRlbnRpYWxzUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDwoHY2x1c3RlchgCIAEoCRIMCgRuYW1lGAMgASgJEhUKDWhhbmRvZmZfdG9rZW4YBCABKAkiSAoeQWNrbm93bGVkZ2VDcmVkZW50aWFsc1Jlc3BvbnNlEiYKCW9wZXJhdGlvbhgBIAEoCzITLmljaG9yLnYxLk9wZXJhdGlvbiJEChBHZXRSZXBvcnRSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIPCgdjbHVzdGVyGAIgASgJEgwKBG5hbWUYAyABKAkiLwoRR2V0UmVwb3J0UmVzcG9uc2USDAoEanNvbhgBIAEoCRIMCgRodG1sGAIgASgJIl8KGUFwcHJvdmVLZXlSZXZpc2lvblJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg8KB2NsdXN0ZXIYAiABKAkSDAoEbmFtZRgDIAEoCRIQCghyZXZpc2lvbhgEIAEoBSIcChpBcHByb3ZlS2V5UmV2aXNpb25SZXNwb25zZTKwCwoPUm90YXRpb25TZXJ2aWNlEkcKCkdldFNlc3Npb24SGy5pY2hvci52MS5HZXRTZXNzaW9uUmVxdWVzdBocLmljaG9yLnYxLkdldFNlc3Npb25SZXNwb25zZRJNCgxMaXN0Q2x1c3RlcnMSHS5pY2hvci52MS5MaXN0Q2x1c3RlcnNSZXF1ZXN0Gh4uaWNob3IudjEuTGlzdENsdXN0ZXJzUmVzcG9uc2USRwoKR2V0Q2x1c3RlchIbLmljaG9yLnYxLkdldENsdXN0ZXJSZXF1ZXN0GhwuaWNob3IudjEuR2V0Q2x1c3RlclJlc3BvbnNlElIKDVdhdGNoQ2x1c3RlcnMSHi5pY2hvci52MS5XYXRjaENsdXN0ZXJzUmVxdWVzdBofLmljaG9yLnYxLldhdGNoQ2x1c3RlcnNSZXNwb25zZTABEk8KDFdhdGNoQ2x1c3RlchIdLmljaG9yLnYxLldhdGNoQ2x1c3RlclJlcXVlc3QaHi5pY2hvci52MS5XYXRjaENsdXN0ZXJSZXNwb25zZTABElAKDVBsYW5PcGVyYXRpb24SHi5pY2hvci52MS5QbGFuT3BlcmF0aW9uUmVxdWVzdBofLmljaG9yLnYxLlBsYW5PcGVyYXRpb25SZXNwb25zZRJWCg9DcmVhdGVPcGVyYXRpb24SIC5pY2hvci52MS5DcmVhdGVPcGVyYXRpb25SZXF1ZXN0GiEuaWNob3IudjEuQ3JlYXRlT3BlcmF0aW9uUmVzcG9uc2USTQoMR2V0T3BlcmF0aW9uEh0uaWNob3IudjEuR2V0T3BlcmF0aW9uUmVxdWVzdBoeLmljaG9yLnYxLkdldE9wZXJhdGlvblJlc3BvbnNlElMKDkxpc3RPcGVyYXRpb25zEh8uaWNob3IudjEuTGlzdE9wZXJhdGlvbnNSZXF1ZXN0GiAuaWNob3IudjEuTGlzdE9wZXJhdGlvbnNSZXNwb25zZRJVCg5XYXRjaE9wZXJhdGlvbhIfLmljaG9yLnYxLldhdGNoT3BlcmF0aW9uUmVxdWVzdBogLmljaG9yLnYxLldhdGNoT3BlcmF0aW9uUmVzcG9uc2UwARJTCg5QYXVzZU9wZXJhdGlvbhIfLmljaG9yLnYxLlBhdXNlT3BlcmF0aW9uUmVxdWVzdBogLmljaG9yLnYxLlBhdXNlT3BlcmF0aW9uUmVzcG9uc2USXAoRQ29udGludWVPcGVyYXRpb24SIi5pY2hvci52MS5Db250aW51ZU9wZXJhdGlvblJlcXVlc3QaIy5pY2hvci52MS5Db250aW51ZU9wZXJhdGlvblJlc3BvbnNlElYKD0RlbGV0ZU9wZXJhdGlvbhIgLmljaG9yLnYxLkRlbGV0ZU9wZXJhdGlvblJlcXVlc3QaIS5pY2hvci52MS5EZWxldGVPcGVyYXRpb25SZXNwb25zZRJTCg5HZXRDcmVkZW50aWFscxIfLmljaG9yLnYxLkdldENyZWRlbnRpYWxzUmVxdWVzdBogLmljaG9yLnYxLkdldENyZWRlbnRpYWxzUmVzcG9uc2USawoWQWNrbm93bGVkZ2VDcmVkZW50aWFscxInLmljaG9yLnYxLkFja25vd2xlZGdlQ3JlZGVudGlhbHNSZXF1ZXN0GiguaWNob3IudjEuQWNrbm93bGVkZ2VDcmVkZW50aWFsc1Jlc3BvbnNlEl8KEkFwcHJvdmVLZXlSZXZpc2lvbhIjLmljaG9yLnYxLkFwcHJvdmVLZXlSZXZpc2lvblJlcXVlc3QaJC5pY2hvci52MS5BcHByb3ZlS2V5UmV2aXNpb25SZXNwb25zZRJECglHZXRSZXBvcnQSGi5pY2hvci52MS5HZXRSZXBvcnRSZXF1ZXN0GhsuaWNob3IudjEuR2V0UmVwb3J0UmVzcG9uc2ViBnByb3RvMw", [file_ichor_v1_cluster, file_ichor_v1_operation, file_ichor_v1_plan]);
 
 /**
  * @generated from message ichor.v1.GetSessionRequest
@@ -141,6 +141,104 @@ export const GetClusterResponseSchema: GenMessage<GetClusterResponse> = /*@__PUR
   messageDesc(file_ichor_v1_service, 5);
 
 /**
+ * @generated from message ichor.v1.WatchClustersRequest
+ */
+export type WatchClustersRequest = Message<"ichor.v1.WatchClustersRequest"> & {
+  /**
+   * Empty means every namespace that the controller watches.
+   *
+   * @generated from field: string namespace = 1;
+   */
+  namespace: string;
+};
+
+/**
+ * Describes the message ichor.v1.WatchClustersRequest.
+ * Use `create(WatchClustersRequestSchema)` to create a new message.
+ */
+export const WatchClustersRequestSchema: GenMessage<WatchClustersRequest> = /*@__PURE__*/
+  messageDesc(file_ichor_v1_service, 6);
+
+/**
+ * Empty in the heartbeat that follows ten seconds without a change.
+ *
+ * @generated from message ichor.v1.WatchClustersResponse
+ */
+export type WatchClustersResponse = Message<"ichor.v1.WatchClustersResponse"> & {
+  /**
+   * @generated from field: repeated ichor.v1.Cluster clusters = 1;
+   */
+  clusters: Cluster[];
+
+  /**
+   * True if `clusters` is the whole list: at the start, and when a cluster was added or removed.
+   *
+   * @generated from field: bool complete = 2;
+   */
+  complete: boolean;
+};
+
+/**
+ * Describes the message ichor.v1.WatchClustersResponse.
+ * Use `create(WatchClustersResponseSchema)` to create a new message.
+ */
+export const WatchClustersResponseSchema: GenMessage<WatchClustersResponse> = /*@__PURE__*/
+  messageDesc(file_ichor_v1_service, 7);
+
+/**
+ * @generated from message ichor.v1.WatchClusterRequest
+ */
+export type WatchClusterRequest = Message<"ichor.v1.WatchClusterRequest"> & {
+  /**
+   * @generated from field: string namespace = 1;
+   */
+  namespace: string;
+
+  /**
+   * @generated from field: string cluster = 2;
+   */
+  cluster: string;
+};
+
+/**
+ * Describes the message ichor.v1.WatchClusterRequest.
+ * Use `create(WatchClusterRequestSchema)` to create a new message.
+ */
+export const WatchClusterRequestSchema: GenMessage<WatchClusterRequest> = /*@__PURE__*/
+  messageDesc(file_ichor_v1_service, 8);
+
+/**
+ * Empty in the heartbeat that follows ten seconds without a change.
+ *
+ * @generated from message ichor.v1.WatchClusterResponse
+ */
+export type WatchClusterResponse = Message<"ichor.v1.WatchClusterResponse"> & {
+  /**
+   * @generated from field: ichor.v1.Cluster cluster = 1;
+   */
+  cluster?: Cluster | undefined;
+
+  /**
+   * @generated from field: repeated ichor.v1.Node nodes = 2;
+   */
+  nodes: Node[];
+
+  /**
+   * Newest first.
+   *
+   * @generated from field: repeated ichor.v1.Operation operations = 3;
+   */
+  operations: Operation[];
+};
+
+/**
+ * Describes the message ichor.v1.WatchClusterResponse.
+ * Use `create(WatchClusterResponseSchema)` to create a new message.
+ */
+export const WatchClusterResponseSchema: GenMessage<WatchClusterResponse> = /*@__PURE__*/
+  messageDesc(file_ichor_v1_service, 9);
+
+/**
  * @generated from message ichor.v1.PlanOperationRequest
  */
 export type PlanOperationRequest = Message<"ichor.v1.PlanOperationRequest"> & {
@@ -177,7 +275,7 @@ export type PlanOperationRequest = Message<"ichor.v1.PlanOperationRequest"> & {
  * Use `create(PlanOperationRequestSchema)` to create a new message.
  */
 export const PlanOperationRequestSchema: GenMessage<PlanOperationRequest> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_service, 6);
+  messageDesc(file_ichor_v1_service, 10);
 
 /**
  * @generated from message ichor.v1.PlanOperationResponse
@@ -206,7 +304,7 @@ export type PlanOperationResponse = Message<"ichor.v1.PlanOperationResponse"> & 
  * Use `create(PlanOperationResponseSchema)` to create a new message.
  */
 export const PlanOperationResponseSchema: GenMessage<PlanOperationResponse> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_service, 7);
+  messageDesc(file_ichor_v1_service, 11);
 
 /**
  * @generated from message ichor.v1.CreateOperationRequest
@@ -249,7 +347,7 @@ export type CreateOperationRequest = Message<"ichor.v1.CreateOperationRequest"> 
  * Use `create(CreateOperationRequestSchema)` to create a new message.
  */
 export const CreateOperationRequestSchema: GenMessage<CreateOperationRequest> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_service, 8);
+  messageDesc(file_ichor_v1_service, 12);
 
 /**
  * @generated from message ichor.v1.CreateOperationResponse
@@ -266,7 +364,7 @@ export type CreateOperationResponse = Message<"ichor.v1.CreateOperationResponse"
  * Use `create(CreateOperationResponseSchema)` to create a new message.
  */
 export const CreateOperationResponseSchema: GenMessage<CreateOperationResponse> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_service, 9);
+  messageDesc(file_ichor_v1_service, 13);
 
 /**
  * @generated from message ichor.v1.ListOperationsRequest
@@ -288,7 +386,7 @@ export type ListOperationsRequest = Message<"ichor.v1.ListOperationsRequest"> & 
  * Use `create(ListOperationsRequestSchema)` to create a new message.
  */
 export const ListOperationsRequestSchema: GenMessage<ListOperationsRequest> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_service, 10);
+  messageDesc(file_ichor_v1_service, 14);
 
 /**
  * @generated from message ichor.v1.ListOperationsResponse
@@ -307,7 +405,7 @@ export type ListOperationsResponse = Message<"ichor.v1.ListOperationsResponse"> 
  * Use `create(ListOperationsResponseSchema)` to create a new message.
  */
 export const ListOperationsResponseSchema: GenMessage<ListOperationsResponse> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_service, 11);
+  messageDesc(file_ichor_v1_service, 15);
 
 /**
  * @generated from message ichor.v1.GetOperationRequest
@@ -334,7 +432,7 @@ export type GetOperationRequest = Message<"ichor.v1.GetOperationRequest"> & {
  * Use `create(GetOperationRequestSchema)` to create a new message.
  */
 export const GetOperationRequestSchema: GenMessage<GetOperationRequest> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_service, 12);
+  messageDesc(file_ichor_v1_service, 16);
 
 /**
  * @generated from message ichor.v1.GetOperationResponse
@@ -351,7 +449,7 @@ export type GetOperationResponse = Message<"ichor.v1.GetOperationResponse"> & {
  * Use `create(GetOperationResponseSchema)` to create a new message.
  */
 export const GetOperationResponseSchema: GenMessage<GetOperationResponse> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_service, 13);
+  messageDesc(file_ichor_v1_service, 17);
 
 /**
  * @generated from message ichor.v1.WatchOperationRequest
@@ -378,7 +476,7 @@ export type WatchOperationRequest = Message<"ichor.v1.WatchOperationRequest"> & 
  * Use `create(WatchOperationRequestSchema)` to create a new message.
  */
 export const WatchOperationRequestSchema: GenMessage<WatchOperationRequest> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_service, 14);
+  messageDesc(file_ichor_v1_service, 18);
 
 /**
  * @generated from message ichor.v1.WatchOperationResponse
@@ -397,7 +495,7 @@ export type WatchOperationResponse = Message<"ichor.v1.WatchOperationResponse"> 
  * Use `create(WatchOperationResponseSchema)` to create a new message.
  */
 export const WatchOperationResponseSchema: GenMessage<WatchOperationResponse> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_service, 15);
+  messageDesc(file_ichor_v1_service, 19);
 
 /**
  * @generated from message ichor.v1.PauseOperationRequest
@@ -424,7 +522,7 @@ export type PauseOperationRequest = Message<"ichor.v1.PauseOperationRequest"> & 
  * Use `create(PauseOperationRequestSchema)` to create a new message.
  */
 export const PauseOperationRequestSchema: GenMessage<PauseOperationRequest> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_service, 16);
+  messageDesc(file_ichor_v1_service, 20);
 
 /**
  * @generated from message ichor.v1.PauseOperationResponse
@@ -441,7 +539,7 @@ export type PauseOperationResponse = Message<"ichor.v1.PauseOperationResponse"> 
  * Use `create(PauseOperationResponseSchema)` to create a new message.
  */
 export const PauseOperationResponseSchema: GenMessage<PauseOperationResponse> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_service, 17);
+  messageDesc(file_ichor_v1_service, 21);
 
 /**
  * @generated from message ichor.v1.ContinueOperationRequest
@@ -468,7 +566,7 @@ export type ContinueOperationRequest = Message<"ichor.v1.ContinueOperationReques
  * Use `create(ContinueOperationRequestSchema)` to create a new message.
  */
 export const ContinueOperationRequestSchema: GenMessage<ContinueOperationRequest> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_service, 18);
+  messageDesc(file_ichor_v1_service, 22);
 
 /**
  * @generated from message ichor.v1.ContinueOperationResponse
@@ -485,7 +583,7 @@ export type ContinueOperationResponse = Message<"ichor.v1.ContinueOperationRespo
  * Use `create(ContinueOperationResponseSchema)` to create a new message.
  */
 export const ContinueOperationResponseSchema: GenMessage<ContinueOperationResponse> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_service, 19);
+  messageDesc(file_ichor_v1_service, 23);
 
 /**
  * @generated from message ichor.v1.DeleteOperationRequest
@@ -512,7 +610,7 @@ export type DeleteOperationRequest = Message<"ichor.v1.DeleteOperationRequest"> 
  * Use `create(DeleteOperationRequestSchema)` to create a new message.
  */
 export const DeleteOperationRequestSchema: GenMessage<DeleteOperationRequest> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_service, 20);
+  messageDesc(file_ichor_v1_service, 24);
 
 /**
  * @generated from message ichor.v1.DeleteOperationResponse
@@ -525,7 +623,7 @@ export type DeleteOperationResponse = Message<"ichor.v1.DeleteOperationResponse"
  * Use `create(DeleteOperationResponseSchema)` to create a new message.
  */
 export const DeleteOperationResponseSchema: GenMessage<DeleteOperationResponse> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_service, 21);
+  messageDesc(file_ichor_v1_service, 25);
 
 /**
  * @generated from message ichor.v1.GetCredentialsRequest
@@ -552,7 +650,7 @@ export type GetCredentialsRequest = Message<"ichor.v1.GetCredentialsRequest"> & 
  * Use `create(GetCredentialsRequestSchema)` to create a new message.
  */
 export const GetCredentialsRequestSchema: GenMessage<GetCredentialsRequest> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_service, 22);
+  messageDesc(file_ichor_v1_service, 26);
 
 /**
  * @generated from message ichor.v1.GetCredentialsResponse
@@ -588,7 +686,7 @@ export type GetCredentialsResponse = Message<"ichor.v1.GetCredentialsResponse"> 
  * Use `create(GetCredentialsResponseSchema)` to create a new message.
  */
 export const GetCredentialsResponseSchema: GenMessage<GetCredentialsResponse> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_service, 23);
+  messageDesc(file_ichor_v1_service, 27);
 
 /**
  * @generated from message ichor.v1.AcknowledgeCredentialsRequest
@@ -620,7 +718,7 @@ export type AcknowledgeCredentialsRequest = Message<"ichor.v1.AcknowledgeCredent
  * Use `create(AcknowledgeCredentialsRequestSchema)` to create a new message.
  */
 export const AcknowledgeCredentialsRequestSchema: GenMessage<AcknowledgeCredentialsRequest> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_service, 24);
+  messageDesc(file_ichor_v1_service, 28);
 
 /**
  * @generated from message ichor.v1.AcknowledgeCredentialsResponse
@@ -637,7 +735,7 @@ export type AcknowledgeCredentialsResponse = Message<"ichor.v1.AcknowledgeCreden
  * Use `create(AcknowledgeCredentialsResponseSchema)` to create a new message.
  */
 export const AcknowledgeCredentialsResponseSchema: GenMessage<AcknowledgeCredentialsResponse> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_service, 25);
+  messageDesc(file_ichor_v1_service, 29);
 
 /**
  * @generated from message ichor.v1.GetReportRequest
@@ -664,7 +762,7 @@ export type GetReportRequest = Message<"ichor.v1.GetReportRequest"> & {
  * Use `create(GetReportRequestSchema)` to create a new message.
  */
 export const GetReportRequestSchema: GenMessage<GetReportRequest> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_service, 26);
+  messageDesc(file_ichor_v1_service, 30);
 
 /**
  * @generated from message ichor.v1.GetReportResponse
@@ -688,7 +786,7 @@ export type GetReportResponse = Message<"ichor.v1.GetReportResponse"> & {
  * Use `create(GetReportResponseSchema)` to create a new message.
  */
 export const GetReportResponseSchema: GenMessage<GetReportResponse> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_service, 27);
+  messageDesc(file_ichor_v1_service, 31);
 
 /**
  * @generated from message ichor.v1.ApproveKeyRevisionRequest
@@ -722,7 +820,7 @@ export type ApproveKeyRevisionRequest = Message<"ichor.v1.ApproveKeyRevisionRequ
  * Use `create(ApproveKeyRevisionRequestSchema)` to create a new message.
  */
 export const ApproveKeyRevisionRequestSchema: GenMessage<ApproveKeyRevisionRequest> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_service, 28);
+  messageDesc(file_ichor_v1_service, 32);
 
 /**
  * @generated from message ichor.v1.ApproveKeyRevisionResponse
@@ -735,7 +833,7 @@ export type ApproveKeyRevisionResponse = Message<"ichor.v1.ApproveKeyRevisionRes
  * Use `create(ApproveKeyRevisionResponseSchema)` to create a new message.
  */
 export const ApproveKeyRevisionResponseSchema: GenMessage<ApproveKeyRevisionResponse> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_service, 29);
+  messageDesc(file_ichor_v1_service, 33);
 
 /**
  * Plans, starts and follows rotations. Every call needs an `Authorization: Bearer` header.
@@ -769,6 +867,26 @@ export const RotationService: GenService<{
     methodKind: "unary";
     input: typeof GetClusterRequestSchema;
     output: typeof GetClusterResponseSchema;
+  },
+  /**
+   * Sends all clusters, then those that change. Like every watch, it ends after a minute: reconnect.
+   *
+   * @generated from rpc ichor.v1.RotationService.WatchClusters
+   */
+  watchClusters: {
+    methodKind: "server_streaming";
+    input: typeof WatchClustersRequestSchema;
+    output: typeof WatchClustersResponseSchema;
+  },
+  /**
+   * Sends a cluster with its nodes and operations, then sends them again when one changes.
+   *
+   * @generated from rpc ichor.v1.RotationService.WatchCluster
+   */
+  watchCluster: {
+    methodKind: "server_streaming";
+    input: typeof WatchClusterRequestSchema;
+    output: typeof WatchClusterResponseSchema;
   },
   /**
    * Reads the cluster and describes what an operation would do. Changes nothing.
