@@ -9,6 +9,8 @@ import { CLAIM, CLAIM_MS } from '../../../internal/operations/claim.ts';
 import { createClusterView } from '../../../internal/operations/cluster-view.ts';
 import { openEmbeddedStore } from '../../../internal/store/index.ts';
 import { openKubernetesStore } from '../../../internal/store/kubernetes/index.ts';
+import { readRetiredKeys } from '../../../internal/store/retired-keys.ts';
+import { bundleFingerprint } from '../../../pkg/bundle/index.ts';
 import { createSystemClock } from '../../../pkg/clock/index.ts';
 import { readLease, updateLease } from '../../../pkg/kube/index.ts';
 import { aCliEnvironment, type CliOptions } from '../../builders/cli.ts';
@@ -192,6 +194,33 @@ describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () =
       expect(existsSync(join(home, name, file)), file).toBe(true);
     }
     expect(existsSync(join(home, '.ichor'))).toBe(false);
+  }, 600_000);
+
+  it.concurrent('finishes a key rotation from an export, and the returning controller stores the same keys', async () => {
+    await using user = await aUser();
+    const { ichor, store, home } = user;
+    await using controller = await user.startController();
+    await ichor('cluster register prod --dir nodes -n $NS --yes');
+    const before = (await store.readState()).bundle;
+    const { name } = (await ichor('cluster rotate-key -n $NS --all --yes --await-approval', 5)).json.operation.metadata;
+    await ichor('cluster bundle-export -n $NS --to export.yaml');
+    await controller[Symbol.asyncDispose]();
+
+    await ichor('cluster import --secrets export.yaml --talosconfig nodes/talosconfig --dir recovered');
+    await expireClaim(home);
+    expect((await ichor('cluster rotate-key --dir recovered --all --yes --settle 1s')).json.end).toBe('done');
+    const { bundle } = await (await openEmbeddedStore({ directory: join(home, 'recovered') })).readState();
+
+    await using _restarted = await user.startController();
+    await eventually(async () => {
+      const status = (await store.readOperation(name))?.status;
+      expect(status?.phase, status?.message).toBe('Completed');
+    });
+    expect(bundleFingerprint(bundle)).not.toBe(bundleFingerprint(before));
+    expect(bundleFingerprint((await store.readState()).bundle)).toBe(bundleFingerprint(bundle));
+    expect((await readRetiredKeys(store)).map(({ secret }) => secret.expose())).toEqual([
+      before.secretboxEncryptionSecret?.expose(),
+    ]);
   }, 600_000);
 
   it.concurrent('finishes the revert of an aborted etcd rotation with config apply', async () => {
