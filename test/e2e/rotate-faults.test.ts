@@ -126,8 +126,8 @@ describeReal('one rotation of four CAs of 3+1 through every fault of the harness
     // cp3 may have been the leader, and a proposal that etcd forwards to a dead leader is lost.
     await vi.waitFor(
       async () => {
-        const { leaderId } = await asAdministrator(talosconfig(), cluster.machine('cp1'), (node) => node.etcd.status());
-        expect([await etcdMember('cp1'), await etcdMember('cp2')]).toContain(leaderId);
+        const { leader } = await asAdministrator(talosconfig(), cluster.machine('cp1'), (node) => node.etcd.status());
+        expect([await etcdMember('cp1'), await etcdMember('cp2')]).toContain(leader);
       },
       { timeout: 120_000, interval: 200 },
     );

@@ -58,10 +58,12 @@ export function startRotation(directory: string, program: string): RunningRotati
       seen = readAudit(directory).findIndex((each, index) => index >= seen && fits(each, wanted)) + 1;
     },
     async reason(reason, about) {
+      const said = new Set<string>();
       for (;;) {
         const explained = await explain();
+        said.add(`${explained.reason}: ${explained.message}`);
         if (explained.reason === reason && explained.message.includes(about)) return explained;
-        if (isOver) throw ended(`the reason ${reason} about ${about}; the last was ${explained.reason}`);
+        if (isOver) throw ended(`the reason ${reason} about ${about}; it said:\n${[...said].join('\n')}\nand printed`);
         await sleep(EXPLAIN_EVERY_MS);
       }
     },
