@@ -10,10 +10,12 @@ import { MADE_AT } from '../../../test/builders/certificates.ts';
 import {
   aCliEnvironment,
   aClusterFolder,
+  aFolder,
   type CliOptions,
   type CliRun,
   type TestFolder,
 } from '../../../test/builders/cli.ts';
+import { aKubeconfig } from '../../../test/builders/kubeconfig.ts';
 import { createManualClock, passTime } from '../../../test/builders/manual-clock.ts';
 import { ONE_ADDRESS, oneMachine } from '../../../test/builders/one-machine.ts';
 import { anOperation } from '../../../test/builders/rotation.ts';
@@ -91,6 +93,31 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.ok(lines.includes(`  cp1: talos ${short(after.talos.certificate.fingerprint)}`), done.stdout);
     for (const key of [...keyTexts(bundle), ...keyTexts(after)]) assert.ok(!(done.stdout + done.stderr).includes(key));
   });
+
+  it.each([[[...ROTATE, '--yes', '--follow']], [['cluster', 'credentials']]])(
+    'gives new credential files the server and proxies of the default ones: %j',
+    async (argv) => {
+      using folder = aClusterFolder();
+      using home = aFolder();
+      const { bundle, run, store } = await aCluster(folder);
+      const env = { TALOSCONFIG: join(home.path, 'talosconfig'), KUBECONFIG: join(home.path, 'kubeconfig') };
+      const talosconfig = readFileSync(join(folder.path, 'talosconfig'), 'utf8');
+      rmSync(join(folder.path, 'talosconfig'));
+      writeFileSync(env.TALOSCONFIG, `${talosconfig}        proxy-url: socks5://127.0.0.1:1080\n`);
+      const server = 'https://127.0.0.1:16443\n      tls-server-name: api\n      proxy-url: http://127.0.0.1:3128';
+      writeFileSync(env.KUBECONFIG, (await aKubeconfig(bundle.kubernetes, MADE_AT, { server })).expose());
+
+      const done = await run(argv, { env });
+
+      assert.equal(done.code, 0, done.stderr + done.stdout);
+      // This store knows only the directory's files, which take precedence from now on.
+      assert.deepEqual(await store.access(), {
+        talosProxy: 'socks5://127.0.0.1:1080',
+        kubernetesProxy: 'http://127.0.0.1:3128',
+        kubeconfigServer: { server: 'https://127.0.0.1:16443', serverName: 'api' },
+      });
+    },
+  );
 
   it('ends with 5 at the hand-off when nobody can take it, and goes on once it was acknowledged', async () => {
     using folder = aClusterFolder();

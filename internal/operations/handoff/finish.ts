@@ -1,18 +1,20 @@
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { type Certificate, verifyChain } from '../../../pkg/pki/index.ts';
+import type { EngineStore } from '../../engine/index.ts';
 import { type ClusterStore, currentCas, knownCas } from '../../store/index.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import type { CredentialFiles, CredentialTexts } from './credential-files.ts';
 import { adminsOf, readEntries } from './kubeconfig-entries.ts';
 import { issuedAccess, updateKubeconfig } from './kubeconfig-text.ts';
 import { newContext } from './new-context.ts';
+import { withUserRoute } from './new-kubeconfig.ts';
 import { refreshTalosconfig, whyRenewKubeconfig } from './refresh.ts';
 import { type RetryOptions, retryHandoff } from './retry.ts';
 import { adminContextOf } from './talosconfig-text.ts';
 
 /** What bringing the credentials of a directory up to date needs. */
 export interface FinishOptions extends RetryOptions {
-  readonly store: ClusterStore;
+  readonly store: ClusterStore & Pick<EngineStore, 'access'>;
   readonly files: CredentialFiles;
   readonly view: ClusterView;
   /** Whether a kubeconfig is written where there is none. */
@@ -35,7 +37,8 @@ export async function finishCredentials(options: FinishOptions): Promise<string[
   const said: string[] = [];
   const talos = await refreshTalosconfig({
     ...held,
-    fallback: async () => newContext(options, await retryHandoff(() => view.controlPlanes(), options)),
+    fallback: async () =>
+      newContext(options, await retryHandoff(() => view.controlPlanes(), options), (await store.access?.()) ?? {}),
   });
   if (talos.said !== undefined) said.push(talos.said);
   const kubeconfig = await refreshKubeconfig(options, held);
@@ -62,7 +65,8 @@ async function refreshKubeconfig(options: FinishOptions, held: Held): Promise<st
     async () => options.view.issueKubeconfig(await options.view.controlPlanes()),
     options,
   );
-  const { text, context } = updateKubeconfig(file, issuedAccess(issued));
+  const route = (await options.store.access?.()) ?? {};
+  const { text, context } = updateKubeconfig(file, withUserRoute(issuedAccess(issued), route));
   await files.write({ kubeconfig: text });
   return `Issued an admin certificate for context "${context}" in ${file.path} (${why})`;
 }

@@ -1,5 +1,6 @@
 import { HANDOFF_ANNOTATION, handoffToken, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
+import type { EngineStore } from '../../engine/index.ts';
 import { type ClusterStore, knownCas, StaleOperationError } from '../../store/index.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
@@ -7,13 +8,14 @@ import type { CredentialFiles } from './credential-files.ts';
 import { makeCredentials } from './credentials.ts';
 import { issuedAccess, updateKubeconfig } from './kubeconfig-text.ts';
 import { newContext } from './new-context.ts';
+import { withUserRoute } from './new-kubeconfig.ts';
 import { retryHandoff } from './retry.ts';
 import { adminContextOf, updateTalosconfig } from './talosconfig-text.ts';
 import { routesOf, verifyCredentials } from './verify.ts';
 
 /** What a hand-off needs. */
 export interface HandoffOptions {
-  readonly store: ClusterStore;
+  readonly store: ClusterStore & Pick<EngineStore, 'access'>;
   readonly view: ClusterView;
   readonly clock: Clock;
   readonly signal: AbortSignal;
@@ -64,7 +66,9 @@ export async function issueCredentials(
   const known = await knownCas(store);
   const talosconfig = { text: held.talosconfig, path: files.path('talosconfig'), knownCas: known };
   const kubeconfig = { text: held.kubeconfig, path: files.path('kubeconfig'), knownCas: known };
-  const context = adminContextOf(talosconfig) ?? (await newContext(options, planes));
+  // A proxy URL may hold a password, so a download does not get this host's routes.
+  const route = (files === NO_FILES ? undefined : await store.access?.()) ?? {};
+  const context = adminContextOf(talosconfig) ?? (await newContext(options, planes, route));
   const credentials = await makeCredentials({
     state: await store.readState(),
     now: clock.now(),
@@ -78,7 +82,7 @@ export async function issueCredentials(
   });
   const texts = {
     talosconfig: updateTalosconfig(talosconfig, { ...context, ...credentials.talos }).text,
-    kubeconfig: updateKubeconfig(kubeconfig, issuedAccess(credentials.kubeconfig)).text,
+    kubeconfig: updateKubeconfig(kubeconfig, withUserRoute(issuedAccess(credentials.kubeconfig), route)).text,
   };
   return { texts, tried };
 }

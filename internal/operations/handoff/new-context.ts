@@ -1,16 +1,17 @@
 import { addressOfEndpoint, parseTalosconfig, type TalosContext } from '../../../pkg/talos/index.ts';
 import type { ListedMachine } from '../../engine/index.ts';
-import { type ClusterStore, StoreError } from '../../store/index.ts';
+import { type ClusterAccess, type ClusterStore, StoreError } from '../../store/index.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import type { NamedContext } from './talosconfig-text.ts';
 
 /**
  * A context without credentials, for a talosconfig that has none for this cluster. It gets the endpoints through which
- * the cluster was just reached, because the nodes' own addresses may be private.
+ * the cluster was just reached, because the nodes' own addresses may be private, and the user's proxy.
  */
 export async function newContext(
   { store, view }: { readonly store: ClusterStore; readonly view: ClusterView },
   planes: readonly ListedMachine[],
+  { talosProxy }: ClusterAccess,
 ): Promise<NamedContext> {
   const stored = view.givenEndpoints === undefined ? await storedContext(store) : undefined;
   const used = view.givenEndpoints ?? stored?.endpoints ?? [];
@@ -19,7 +20,7 @@ export async function newContext(
     name: await view.clusterName(),
     endpoints: used.every((endpoint) => addresses.includes(addressOfEndpoint(endpoint))) ? addresses : used,
     nodes: stored?.nodes ?? [],
-    rest: {},
+    rest: talosProxy === undefined ? {} : { 'proxy-url': talosProxy },
     trust: [],
     credentials: undefined,
   };
