@@ -4,6 +4,7 @@ import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { whoAmI } from '../../../pkg/kube/index.ts';
 import { checkLiveName } from '../../operations/cluster-name.ts';
 import { type ClusterView, createClusterView } from '../../operations/cluster-view.ts';
+import { checkCredentialFiles } from '../../operations/handoff/check-files.ts';
 import { type FinishOptions, finishCredentials, settleLeftovers } from '../../operations/handoff/finish.ts';
 import { refreshTalosconfig } from '../../operations/handoff/refresh.ts';
 import { retryHandoff } from '../../operations/handoff/retry.ts';
@@ -115,6 +116,7 @@ async function showPlan(
   { cluster, view, rotation }: Starting,
 ): Promise<ShownPlan & { readonly heading: string }> {
   const planned = await rotation.plan({ store: cluster.store, view, clock: environment.clock });
+  if (planned.hasHandoff) await checkCredentialFiles(cluster.files);
   const plan = await withStaleCopies(planned, 'plan', { options }, cluster);
   const heading = await clusterHeading(cluster, view);
   output.say(`${heading}\n${plan.text}`);

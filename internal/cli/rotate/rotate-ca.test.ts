@@ -119,6 +119,18 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     },
   );
 
+  it.each(['--dry-run', '--yes'])('refuses a kubeconfig that the hand-off could not edit, with %s', async (flag) => {
+    using folder = aClusterFolder();
+    const { run, store, machine } = await aCluster(folder);
+    writeFileSync(join(folder.path, 'kubeconfig'), 'clusters: []\nsops: {version: 3.10.0}\n', { mode: 0o600 });
+
+    const refused = await run([...ROTATE, flag]);
+
+    assert.equal(refused.code, 6);
+    assert.match(refused.stderr, /kubeconfig is encrypted with SOPS/);
+    assert.deepEqual([machine.applied, await store.listOperations()], [[], []]);
+  });
+
   it('ends with 5 at the hand-off when nobody can take it, and goes on once it was acknowledged', async () => {
     using folder = aClusterFolder();
     const { run, store } = await aCluster(folder);

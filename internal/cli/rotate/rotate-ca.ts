@@ -41,6 +41,7 @@ async function shownPlan(context: ClusterContext, request: RotateRequest): Promi
     value: plan.value,
     text: planText(plan.value),
     blocked: plan.blocked,
+    hasHandoff: plan.value.stages.some(({ name }) => name === 'AwaitingCredentials'),
     start: (name, annotations) => startCaRotation(context.store, plan, name, annotations),
     recommendation: rollingRestart(context, request, plan),
     async dryRun() {

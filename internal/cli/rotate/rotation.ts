@@ -16,6 +16,8 @@ export interface Shown {
 export interface ShownPlan extends Shown {
   /** Why the rotation cannot start now. */
   readonly blocked: { readonly message: string; readonly advice: string } | undefined;
+  /** Whether the rotation replaces the user's talosconfig and kubeconfig. */
+  readonly hasHandoff?: boolean;
   /** A better way to start, offered on a terminal once the plan is confirmed. */
   readonly recommendation?: (Pick<ShownPlan, 'start'> & { readonly question: string }) | undefined;
   dryRun(): Promise<Shown>;
