@@ -23,6 +23,7 @@ import type { Rotation, ShownPlan } from './rotation.ts';
 import { runRotation } from './run.ts';
 import { checkSealing } from './sealing.ts';
 import { withStaleCopies } from './stale.ts';
+import { storeCommandFor } from './suggest.ts';
 
 /** Plans a rotation, asks for confirmation and runs it, or resumes the one in progress. */
 export async function rotate(invocation: Invocation, rotation: Rotation): Promise<ExitName> {
@@ -43,7 +44,7 @@ export async function rotate(invocation: Invocation, rotation: Rotation): Promis
     return 'ok';
   }
   if (request.dryRun) {
-    if (underWay !== undefined) throw underWayError(underWay);
+    if (underWay !== undefined) throw underWayError(invocation, cluster, underWay);
     await checkLiveName(expectedName(cluster, invocation), view);
     const plan = await showPlan(invocation, { cluster, view, rotation });
     const { value, text } = await plan.dryRun();
@@ -97,11 +98,11 @@ async function openLog({ openLog: open }: Invocation['environment'], file: strin
   }
 }
 
-function underWayError({ metadata, status }: TalosOperation): CliError {
+function underWayError(invocation: Invocation, cluster: Target, { metadata, status }: TalosOperation): CliError {
   return new CliError(
     'refused',
     `the operation ${metadata.name} is in progress (stage ${status.stage}); a dry run is only possible before a rotation starts`,
-    `To see its state, run: ichor operation explain ${metadata.name}`,
+    `To see its state, run: ${commandFor(invocation, cluster, `operation explain ${metadata.name}`)}`,
   );
 }
 
@@ -174,7 +175,7 @@ async function resume(
     throw new CliError(
       'refused',
       `the operation ${name} is paused in stage ${stage}`,
-      `Resume it with: ichor operation continue ${name}`,
+      `Resume it with: ${storeCommandFor(invocation, cluster, `operation continue ${name}`)}`,
     );
   }
   const { clock, interrupted: signal } = environment;
@@ -202,7 +203,7 @@ async function conclude(
   if (end === 'detached') {
     output.say(
       cluster.kind === 'controller'
-        ? `Detached. The controller continues the rotation. To check on it, run: ${commandFor({ options }, cluster, 'operation get')}`
+        ? `Detached. The controller continues the rotation. To check on it, run: ${storeCommandFor({ options }, cluster, 'operation get')}`
         : 'Stopped safely. Run the same command to resume.',
     );
     await output.result({ end, operation, plan }, '');
@@ -231,6 +232,7 @@ async function conclude(
       signal: interrupted,
       makeKubeconfig: false,
       say: (line) => output.say(line),
+      command: commandFor({ options }, cluster, 'cluster credentials'),
     });
   }
   const summary = await withStaleCopies(rotation.summary(outcome, cluster), 'summary', { options }, cluster);
@@ -240,7 +242,7 @@ async function conclude(
 
 /** The rotation is complete whatever comes of this: what is in the directory works, and can be brought up to date later. */
 async function tidyCredentials(
-  options: Omit<FinishOptions, 'onWaiting'> & { readonly say: (line: string) => void },
+  options: Omit<FinishOptions, 'onWaiting'> & { readonly say: (line: string) => void; readonly command: string },
 ): Promise<void> {
   const { say } = options;
   try {
@@ -248,6 +250,6 @@ async function tidyCredentials(
     for (const line of await finishCredentials({ ...options, onWaiting })) say(line);
   } catch (error) {
     say(`warning: cannot update the local credentials: ${error instanceof Error ? error.message : String(error)}`);
-    say('They still work, but also trust the old CA. To update them, run: ichor cluster credentials');
+    say(`They still work, but also trust the old CA. To update them, run: ${options.command}`);
   }
 }

@@ -131,6 +131,23 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.deepEqual([machine.applied, await store.listOperations()], [[], []]);
   });
 
+  it('suggests commands that run from another directory, also after --k8s-endpoint', async () => {
+    using folder = aClusterFolder();
+    const { run } = await aCluster(folder);
+    writeFileSync(join(folder.path, 'imported-from.json'), '{"kind": "terraform"}');
+    const rotate = [...ROTATE, '--k8s-endpoint', ONE_ADDRESS];
+    const paste = async ({ stdout, stderr }: CliRun, command: string): Promise<void> => {
+      const [, line = ''] = new RegExp(`(?: {2}|: )ichor (${command} .*)`).exec(stdout + stderr) ?? [];
+      const pasted = await run(line.split(' '), { directory: '/nowhere' });
+      assert.equal(pasted.code, 0, `${command}: ${line}\n${pasted.stderr}`);
+    };
+
+    await paste(await run([...rotate, '--yes']), 'cluster bundle-export');
+    await run(['operation', 'pause']);
+    await paste(await run([...rotate, '--dry-run']), 'operation explain');
+    await paste(await run([...rotate, '--yes']), 'operation continue');
+  });
+
   it('ends with 5 at the hand-off when nobody can take it, and goes on once it was acknowledged', async () => {
     using folder = aClusterFolder();
     const { run, store } = await aCluster(folder);

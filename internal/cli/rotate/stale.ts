@@ -3,8 +3,9 @@ import { shellQuote, trackedByGit } from '../../../pkg/files/index.ts';
 import { COPIES_ELSEWHERE, staleCopiesOf } from '../../operations/stale-copies.ts';
 import type { Invocation } from '../command.ts';
 import type { OpenCluster } from '../open-cluster.ts';
-import { commandFor, type Target } from '../open-target.ts';
+import type { Target } from '../open-target.ts';
 import type { Shown } from './rotation.ts';
+import { storeCommandFor } from './suggest.ts';
 
 const HEADINGS = {
   plan: 'These copies will be stale after the rotation.',
@@ -25,7 +26,7 @@ export async function withStaleCopies<T extends Shown>(
     refresh,
     command:
       file &&
-      commandFor(invocation, target, `cluster bundle-export --format ${file.format} --to ${shellQuote(file.to)}`),
+      storeCommandFor(invocation, target, `cluster bundle-export --format ${file.format} --to ${shellQuote(file.to)}`),
   }));
   const lines = [
     shown.text,
