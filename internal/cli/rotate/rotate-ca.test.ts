@@ -148,6 +148,16 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     await paste(await run([...rotate, '--yes']), 'operation continue');
   });
 
+  it('warns in the plan that secrets.yaml takes precedence over a talhelper bundle', async () => {
+    using folder = aClusterFolder();
+    const { run } = await aCluster(folder);
+    writeFileSync(join(folder.path, 'talsecret.sops.yaml'), 'sops: {}\n');
+
+    const { stdout } = await run([...ROTATE, '--dry-run']);
+
+    assert.match(stdout, /new keys in secrets\.yaml, not in talsecret\.sops\.yaml\. .* move secrets\.yaml out/);
+  });
+
   it('ends with 5 at the hand-off when nobody can take it, and goes on once it was acknowledged', async () => {
     using folder = aClusterFolder();
     const { run, store } = await aCluster(folder);

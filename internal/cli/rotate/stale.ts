@@ -1,6 +1,8 @@
-import { relative } from 'node:path';
+import { existsSync } from 'node:fs';
+import { basename, join, relative } from 'node:path';
 import { shellQuote, trackedByGit } from '../../../pkg/files/index.ts';
 import { COPIES_ELSEWHERE, staleCopiesOf } from '../../operations/stale-copies.ts';
+import { BUNDLE_NAMES } from '../../store/index.ts';
 import type { Invocation } from '../command.ts';
 import type { OpenCluster } from '../open-cluster.ts';
 import type { Target } from '../open-target.ts';
@@ -37,9 +39,21 @@ export async function withStaleCopies<T extends Shown>(
       `    ${refresh}`,
       ...(command ? [`      ${command}`] : []),
     ]),
-    ...(isLocal ? await gitWarnings(target) : []),
+    ...(isLocal ? [...(await unusedBundles(target, part)), ...(await gitWarnings(target))] : []),
   ];
   return { ...shown, value: { ...shown.value, staleCopies }, text: lines.join('\n') };
+}
+
+/** A decrypted `secrets.yaml` that was left beside a SOPS bundle takes precedence over it. */
+async function unusedBundles({ directory, store }: OpenCluster, part: keyof typeof HEADINGS): Promise<string[]> {
+  const used = basename((await store.readBundle()).path);
+  const advice =
+    part === 'plan'
+      ? `If that is your source of truth, stop and move ${used} out of the directory.`
+      : `Update it from ${used} before you generate any config from it.`;
+  return BUNDLE_NAMES.filter((name) => name !== used && existsSync(join(directory, name))).map(
+    (name) => `Warning: Ichor keeps the new keys in ${used}, not in ${name}. ${advice}`,
+  );
 }
 
 /** An ignore rule has no effect on a file that is already tracked. */
