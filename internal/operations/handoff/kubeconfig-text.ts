@@ -80,6 +80,17 @@ export function updateKubeconfig(file: KubeconfigFile, fresh: KubeAccess): { tex
   return { text: editYaml(text, [...trust, ...credentials]), context: admin.context.name };
 }
 
+/** As {@link updateKubeconfig}, but adds no entry: a file without an administrator gets only the CA. */
+export function updateExistingEntries(file: KubeconfigFile, fresh: KubeAccess): string {
+  const entries = readEntries(file.text, file.path);
+  if (adminsOf(entries, file.knownCas).length > 0) return updateKubeconfig(file, fresh).text;
+  const clusters = clustersTrusting(entries, file.knownCas);
+  return editYaml(
+    file.text ?? '',
+    clusters.map((cluster) => setField('cluster', cluster, CA, fresh.cluster.fields[CA])),
+  );
+}
+
 /** The kubeconfig with another current context. */
 export function withCurrentContext(text: string, context: string): string {
   return editYaml(text, [{ path: ['current-context'], value: context }]);

@@ -177,6 +177,26 @@ describe('mergeIntoHome', () => {
     assert.equal(readdirSync(home.path).length, 6);
   });
 
+  it('updates every file of a KUBECONFIG list that has the cluster, and adds no second administrator', async () => {
+    using home = aFolder();
+    const [old, fresh] = [await someCredentials(), await someCredentials()];
+    const at = (name: string): string => join(home.path, name);
+    const filesOf = ({ source: { kubeconfig } }: typeof old): Record<string, string> => ({
+      oidc: kubeconfig
+        .replaceAll('home\n', 'oidc\n')
+        .replace(/client-certificate-data: .*\n.*/, 'token: mine')
+        .replace(/current-context: .*\n/, ''),
+      admin: kubeconfig,
+      tunnel: kubeconfig.replaceAll('home\n', 'tunnel\n').replace('10.0.0.1', '127.0.0.1'),
+    });
+    for (const [name, text] of Object.entries(filesOf(old))) writeFileSync(at(name), text);
+    const env = { KUBECONFIG: Object.keys(filesOf(old)).map(at).join(':') };
+
+    await mergeIntoHome(home.path, fresh.source, [...old.known, ...fresh.known], env);
+
+    for (const [name, text] of Object.entries(filesOf(fresh))) assert.equal(readFileSync(at(name), 'utf8'), text, name);
+  });
+
   it('does not replace a real cluster’s credentials with those of its rehearsal', async () => {
     using home = aFolder();
     const { source, known } = await someCredentials();

@@ -3,7 +3,7 @@ import { delimiter, isAbsolute, join, resolve } from 'node:path';
 import { defaultTalosconfigPath } from '../../../pkg/talos/index.ts';
 import { OperationError } from '../error.ts';
 import { adminsOf, clustersTrusting, readEntries } from './kubeconfig-entries.ts';
-import { updateKubeconfig, withCurrentContext } from './kubeconfig-text.ts';
+import { updateExistingEntries, updateKubeconfig, withCurrentContext } from './kubeconfig-text.ts';
 import { backUp, readPrivateFile, updateUserFile } from './private-file.ts';
 import { adminContextOf, contextsOf, updateTalosconfig, withSelectedContext } from './talosconfig-text.ts';
 
@@ -83,23 +83,28 @@ async function mergeKube(paths: readonly string[], added: string, knownCas: read
       return { path, text, entries: readEntries(text, path) };
     }),
   );
+  const ours = files.filter(({ entries }) => clustersTrusting(entries, knownCas).length > 0);
   const target =
-    files.find(({ entries }) => clustersTrusting(entries, knownCas).length > 0) ??
+    ours.find(({ entries }) => adminsOf(entries, knownCas).length > 0) ??
+    ours[0] ??
     files.find(({ text }) => text !== undefined) ??
     files[0];
   if (fresh === undefined || target === undefined) throw nothingToMerge('kubeconfig');
-  const servers = clustersTrusting(target.entries, knownCas).map(({ fields }) => fields.server);
-  refuseRehearsal(fresh.cluster.fields.server, servers, target.path);
+  for (const { entries, path } of ours) {
+    const servers = clustersTrusting(entries, knownCas).map(({ fields }) => fields.server);
+    refuseRehearsal(fresh.cluster.fields.server, servers, path);
+  }
   const { text, context } = updateKubeconfig(
     { ...target, knownCas, siblings: files.map((each) => each.entries) },
     fresh,
   );
   // The first file that sets current-context wins.
   const selecting = files.find((each) => each === target || each.entries.current !== '') ?? target;
-  return [...new Set([target, selecting])].map((each) => ({
-    file: fileOf(each.path, context, each.entries.current),
-    text: withCurrentContext(each === target ? text : (each.text ?? ''), context),
-  }));
+  return [...new Set([target, selecting, ...ours])].map((each) => {
+    const updated = each === target ? text : updateExistingEntries({ ...each, knownCas }, fresh);
+    if (each !== target && each !== selecting) return { file: fileOf(each.path, context, ''), text: updated };
+    return { file: fileOf(each.path, context, each.entries.current), text: withCurrentContext(updated, context) };
+  });
 }
 
 /** A lab made with `--from` starts with the real cluster's CAs, so only its addresses tell the two apart. */
