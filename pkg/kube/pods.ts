@@ -1,6 +1,7 @@
 import { type CallOptions, type KubeClient, pathOf } from './client.ts';
 import { listAll, listSome } from './lists.ts';
 import type { OwnerReference, PodObject } from './objects.ts';
+import { parseTime } from './times.ts';
 
 const PODS = pathOf('api', 'v1', 'pods');
 
@@ -64,6 +65,13 @@ export function isMirrorPod(pod: PodObject): boolean {
 /** It has run to its end; nothing of it is running. */
 export function isFinished(pod: PodObject): boolean {
   return pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed';
+}
+
+/** Since when a pod has not been ready, in ms since the epoch. `undefined` if it is ready, or if that is not known. */
+export function unreadySince({ metadata, status }: PodObject): number | undefined {
+  const ready = status?.conditions?.find(({ type }) => type === 'Ready');
+  if (ready === undefined) return status?.phase === 'Pending' ? parseTime(metadata.creationTimestamp) : undefined;
+  return ready.status === 'True' ? undefined : parseTime(ready.lastTransitionTime);
 }
 
 /** Whether the pod mounts the ConfigMap `kube-root-ca.crt`, by itself or in a projected volume (every token mount does). */

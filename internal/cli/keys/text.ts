@@ -1,6 +1,7 @@
 import type { KeyIdentity, KeyRotationStatus, KeyTarget } from '../../../api/v1alpha1/index.ts';
 import { cipherLabel } from '../../../pkg/machineconfig/index.ts';
 import type { KeyDryRunResult, KeyRotationPlan } from '../../operations/keys/plan.ts';
+import { BROKEN_WORKLOADS_CHECK } from '../../rotation/keys/broken-workloads.ts';
 import { type KeyPlan, NOT_ROTATED } from '../../rotation/keys/plan.ts';
 import { duration } from '../progress/render.ts';
 
@@ -83,10 +84,12 @@ function identityText(key: KeyIdentity): string {
 
 /** The summary of a completed key rotation. */
 export function keySummaryText(status: KeyRotationStatus): string {
+  const skipped = status.evidence?.find(({ check }) => check === BROKEN_WORKLOADS_CHECK);
   return textOf([
     `Rotated ${titleOf(status.targets)}.`,
     ...keyFacts(status).map(([label, value]) => `  ${label.padEnd(12)}${value}`),
     `Not rotated: ${NOT_ROTATED.join(', ')}.`,
+    skipped && `Warning: ${skipped.message}. Their pods get 401 until they are replaced or their token is renewed.`,
     '',
     'Next steps:',
     '  - Replace every copy of the bundle, and regenerate saved machine configs. An old config would restore the old keys.',

@@ -11,7 +11,7 @@ import { ago, anObservation } from '../../../test/builders/rotation.ts';
 import { keyContextOf } from './context.ts';
 import { decideKeys } from './decide.ts';
 import { memberOf, whyNotRetirable } from './membership.ts';
-import type { KeyMachine, KeyObservation, NodeKeys, ServerKeys } from './observation.ts';
+import type { KeyMachine, KeyObservation, NodeKeys, ServerKeys, TokenHolder } from './observation.ts';
 import { PLACEHOLDER } from './preflight.ts';
 import { layoutAt, planRoute, routeRequest } from './route.ts';
 
@@ -171,6 +171,45 @@ describe('decideKeys', () => {
     expect(decided(seen('Rewriting', [keysAt('Promote', { staleTokens }), keysAt('Promote')], status, spec))).toContain(
       expected,
     );
+  });
+});
+
+describe('restarting workloads for their tokens', () => {
+  const { now } = anObservation({});
+  const web = { owner: 'default/Deployment/web', pods: 2, restartable: true, lifetimes: [3_607] };
+  const stuck = { ...web, owner: 'default/Deployment/stuck', restart: { message: '0 of 2 new pods are available' } };
+  const unready = (pods: number, seconds: number) => ({ ...stuck, unready: { pods, since: now - seconds * 1_000 } });
+  const restarted = { ...web, restart: { ...stuck.restart, since: now - 60_000 } };
+
+  /** The decision that follows any change of the status. */
+  function decidedWith(holders: TokenHolder[], restartWorkloads: 'Rolling' | 'Never' = 'Rolling'): string {
+    const status = { step: 'Promote', convergedAt: ago(60), storageVerifiedAt: ago(30) } as const;
+    const observe = (evidence: KeyRotationStatus['evidence'] = []): KeyObservation => {
+      const { operation, ...rest } = seen('Rewriting', [keysAt('Promote'), keysAt('Promote')], { ...status, evidence });
+      return {
+        ...rest,
+        operation: { ...operation, spec: { ...operation.spec, restartWorkloads } },
+        tokens: { known: true, value: { holders, secrets: [] } },
+      };
+    };
+    const first = decideKeys(observe());
+    return decided(observe(first.kind === 'act' ? first.after?.evidence : []));
+  }
+
+  it.each<[string, TokenHolder[], RegExp]>([
+    ['skips one that was broken before', [unready(2, 300)], /^act RemovingKeys/],
+    ['waits for one that may still be starting', [unready(2, 200)], /waiting for the rollout of .*stuck/],
+    ['waits for one that broke during the rotation', [stuck], /waiting for the rollout of .*stuck/],
+    ['waits for the tokens of ready pods', [unready(1, 300)], /waiting 3547 s .*stuck \(1 of its pods were not ready/],
+    ['says what prevents a restart', [{ ...web, heldBy: 'its rollouts are paused' }], /web \(its rollouts are paused/],
+    ['is not delayed by earlier rollouts', [stuck, stuck, web], /restarting default\/Deployment\/web/],
+    ['restarts two at a time', [restarted, restarted, web], /waiting for the rollout/],
+  ])('%s', (_what, holders, expected) => {
+    expect(decidedWith(holders)).toMatch(expected);
+  });
+
+  it('skips nothing unless restarts were requested', () => {
+    expect(decidedWith([unready(2, 300)], 'Never')).toContain('waiting 3547 s');
   });
 });
 

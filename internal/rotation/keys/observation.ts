@@ -65,6 +65,8 @@ export interface KeyRecord {
 export interface TokenHolder extends StaleWorkload {
   /** The requested lifetimes of its projected tokens, in seconds. */
   readonly lifetimes: readonly number[];
+  /** How many of its pods have not been ready since before the operation, and since when that is true of them all. */
+  readonly unready?: { readonly pods: number; readonly since: number };
 }
 
 /** Where tokens of the old service-account key may be. */

@@ -11,6 +11,7 @@ import { cipherLabel, type EncryptionLayout } from '../../../pkg/machineconfig/i
 import type { Blocker } from '../decision.ts';
 import { someNames } from '../names.ts';
 import { ciphersOf } from './adopt.ts';
+import { unreadyWorkloads } from './broken-workloads.ts';
 import type { KeyContext } from './context.ts';
 import { STEP_WORDS } from './effects.ts';
 import type { EncryptionPlan } from './observation.ts';
@@ -147,11 +148,16 @@ function tokenWarnings(context: KeyContext): Warning[] {
   const { tokens } = context.observation;
   if (tokens === undefined) return [];
   const secrets = tokens.known ? tokens.value.secrets : [];
+  const unready = unreadyWorkloads(context, tokens.known ? tokens.value.holders : []).map(({ owner }) => owner);
   const issuer = unpublishedIssuer(context);
   const invalidates = context.spec.oldTokens === 'Invalidate';
   return [
     !tokens.known && `Cannot estimate the wait for tokens: ${tokens.message}`,
     invalidates && 'Pods that are not restarted get 401 from the API until their kubelet renews their token.',
+    context.shared.settings.tokenWaitLimitMs !== undefined &&
+      '--settle cuts the wait for tokens short. On a real cluster, pods that are not restarted get 401 until their token is renewed.',
+    unready.length > 0 &&
+      `These workloads have no ready pod. If that lasts, Ichor does not restart them or wait for their tokens: ${someNames(unready, 20)}.`,
     secrets.length > 0 &&
       `These token Secrets ${invalidates ? 'will stop working' : 'must be recreated during Rewriting'}: ${someNames(secrets)}.`,
     issuer &&

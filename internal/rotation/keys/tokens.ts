@@ -2,6 +2,7 @@ import { elapsedSince, type Settings, timestamp } from '../context.ts';
 import { BLOCKED_RECHECK_MS, blockedBy, type Decision, waitFor } from '../decision.ts';
 import { hold } from '../hold.ts';
 import { someNames } from '../names.ts';
+import { hasBrokenPods, nameSkipped, unreadyWorkloads } from './broken-workloads.ts';
 import { acting, type KeyContext } from './context.ts';
 import type { TokenHolder } from './observation.ts';
 
@@ -57,9 +58,11 @@ export function oldTokensGone(context: KeyContext): Decision | undefined {
       reason: 'KubernetesUnknown',
       message: `cannot list tokens: ${tokens?.message ?? 'not read'}`,
     });
-  const { holders, secrets } = tokens.value;
+  const { holders: all, secrets } = tokens.value;
+  const skipped = unreadyWorkloads(context, all).filter((holder) => hasBrokenPods(context, holder));
+  const holders = all.filter((holder) => !skipped.includes(holder));
   const left = renewalMs(holders, shared.settings) - elapsedSince(shared, status.convergedAt);
-  const restarting = restartHolders(context, holders);
+  const restarting = nameSkipped(context, skipped) ?? restartHolders(context, all);
   if (restarting !== undefined || spec.oldTokens === 'Invalidate') return restarting;
   if (secrets.length > 0) {
     return blockedBy({
@@ -72,21 +75,23 @@ export function oldTokensGone(context: KeyContext): Decision | undefined {
 }
 
 /** A workload that cannot be restarted, or whose rollout is stuck, gets its new token from the kubelet instead. */
-function restartHolders(
-  { observation, shared, status }: KeyContext,
-  holders: readonly TokenHolder[],
-): Decision | undefined {
+function restartHolders(context: KeyContext, holders: readonly TokenHolder[]): Decision | undefined {
+  const { observation, shared, status } = context;
   if (observation.operation.spec.restartWorkloads !== 'Rolling') return undefined;
   const { rolloutDeadlineMs, restartsAtOnce } = shared.settings;
   const switchedAt = observation.now - elapsedSince(shared, status.convergedAt);
   const rolling = holders.filter(
-    ({ restart }) =>
-      restart !== undefined && observation.now - Math.max(restart.since ?? 0, switchedAt) < rolloutDeadlineMs,
+    (holder) =>
+      holder.restart !== undefined &&
+      !hasBrokenPods(context, holder) &&
+      observation.now - Math.max(holder.restart.since ?? 0, switchedAt) < rolloutDeadlineMs,
   );
+  // A rollout that was unfinished before the switch may never end, and must not delay the others. Times are whole seconds.
+  const restarted = rolling.filter(({ restart }) => (restart?.since ?? 0) > switchedAt - 1_000);
   const next = holders.find(
     ({ restartable, restart, heldBy }) => restartable && restart === undefined && heldBy === undefined,
   );
-  if (next !== undefined && rolling.length < restartsAtOnce) {
+  if (next !== undefined && restarted.length < restartsAtOnce) {
     return acting(
       { kind: 'restart-workload', owner: next.owner },
       'AwaitingTokens',
@@ -125,5 +130,10 @@ function waitMore(leftMs: number, why: string): Decision {
 }
 
 function ownersOf(holders: readonly TokenHolder[]): string {
-  return someNames(holders.map(({ owner }) => owner));
+  return someNames(
+    holders.map(({ owner, heldBy, unready }) => {
+      const why = unready ? `${unready.pods} of its pods were not ready before the rotation` : heldBy;
+      return why === undefined ? owner : `${owner} (${why})`;
+    }),
+  );
 }

@@ -117,6 +117,25 @@ describe('ichor cluster rotate-key', () => {
     expect(world.etcd.members).toHaveLength(2);
   });
 
+  it('names a workload that was never ready, and does not wait for its tokens', async () => {
+    const { ichor, world } = await aCluster(1);
+    const { pods } = world.kubernetes.workloads;
+    const broken = { name: 'broken-1', uid: 'broken', app: 'broken', namespace: 'default', node: undefined };
+    pods.push({ ...(pods[0] ?? expect.unreachable()), ...broken });
+    const startedAt = world.clock.now();
+
+    const run = await ichor('cluster rotate-key --key service-account --restart-workloads --yes');
+
+    expect(exited(run)).toMatch(/Warning: skipped workloads .*default\/ReplicaSet\/broken/);
+    expect(run.stdout).toMatch(/Warning: These workloads have no ready pod.*default\/ReplicaSet\/broken/);
+    expect(world.clock.now() - startedAt).toBeLessThan(300_000);
+  });
+
+  it('warns that --settle can leave pods with rejected tokens', async () => {
+    const { ichor } = await aCluster(1);
+    expect(exited(await ichor('cluster rotate-key --all --settle 2s --dry-run'))).toContain('--settle cuts the wait');
+  });
+
   it('explains a waiting rotation and abandons it', async () => {
     const { ichor, world, path } = await aCluster(1);
     const { operation } = JSON.parse(

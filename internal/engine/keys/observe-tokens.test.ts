@@ -1,0 +1,30 @@
+import { expect, it } from 'vitest';
+import { createServiceAccountKey } from '../../../pkg/pki/index.ts';
+import { aPod } from '../../../test/builders/kube-objects.ts';
+import { startKubeServer } from '../../../test/builders/kube-server.ts';
+import { anObservation } from '../../../test/builders/rotation.ts';
+import { readOldTokens } from './observe-tokens.ts';
+
+it('counts the pods that have not been ready since before the operation', async () => {
+  const { operation } = anObservation({});
+  const startedAt = Date.parse(operation.metadata.creationTimestamp);
+  const volumes = [{ name: 'token', projected: { sources: [{ serviceAccountToken: { expirationSeconds: 3_607 } }] } }];
+  const pod = (name: string, status: 'True' | 'False', changedAt: number): object => ({
+    ...aPod(name),
+    spec: { volumes },
+    status: { conditions: [{ type: 'Ready', status, lastTransitionTime: new Date(changedAt).toISOString() }] },
+  });
+  const pods = [
+    pod('after', 'False', startedAt + 1_000),
+    pod('before', 'False', startedAt - 1_000),
+    pod('ready', 'True', startedAt - 1_000),
+  ];
+  await using server = await startKubeServer({
+    answer: ({ path }) => ({ json: { items: path.endsWith('/pods') ? pods : [] } }),
+  });
+
+  const key = await createServiceAccountKey({ algorithm: 'ecdsa-p256' });
+  const { holders } = await readOldTokens(server.client(), operation, key);
+
+  expect(holders.map(({ unready }) => unready)).toEqual([undefined, { pods: 1, since: startedAt - 1_000 }, undefined]);
+});
