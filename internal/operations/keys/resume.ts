@@ -26,9 +26,11 @@ export function resumedKeySpec(
   }
   const current = spec.keyRotation ?? {};
   const { kms: _kms, ...local } = current;
-  const leavesKms = given.provider !== undefined && given.provider !== 'kms';
+  const { keyName: _keyName, ...unnamed } = current;
+  // No flag unsets a field, so a change of provider drops the one that the new provider cannot have.
+  const kept = given.provider === 'kms' ? unnamed : local;
   const next = {
-    ...(leavesKms ? local : current),
+    ...(given.provider === undefined ? current : kept),
     ...given,
     ...(rewrite && { rewrite: { ...current.rewrite, ...rewrite } }),
   };
