@@ -11,7 +11,7 @@ function includes(pattern: string, other: string): boolean {
 }
 
 /** The rule that kube-apiserver applies to a resource. */
-function ruleFor(layout: EncryptionLayout, resource: string): LayoutRule | undefined {
+export function ruleFor(layout: EncryptionLayout, resource: string): LayoutRule | undefined {
   return layout.find(({ resources }) => resources.some((pattern) => includes(pattern, resource)));
 }
 

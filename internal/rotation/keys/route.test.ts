@@ -39,6 +39,9 @@ describe('planRoute', () => {
   it.each<[EncryptionLayout, KeyRotationSpec, string, boolean]>([
     [secrets(IDENTITY), {}, 'secrets=secretbox:key2 identity', false],
     [secrets(key('key1', 1, 'aescbc')), { provider: 'secretbox' }, 'secrets=secretbox:key2', false],
+    [secrets(key('key1', 1, 'aescbc'), IDENTITY), {}, 'secrets=secretbox:key2 identity', false],
+    [secrets(key('key1', 1, 'aescbc')), { provider: 'aescbc' }, 'secrets=aescbc:key-4bb06f8e4e3a', true],
+    [secrets(key('mine', 1, 'aescbc')), {}, 'secrets=aescbc:key-4bb06f8e4e3a', true],
     [secrets(KMS), { provider: 'secretbox' }, 'secrets=secretbox:key2', false],
     [secrets(KMS), {}, 'secrets=kms:vault', true],
     [
@@ -66,6 +69,13 @@ describe('planRoute', () => {
   ])('reaches the expected final layout (%#)', (before, spec, expected, isPatched) => {
     const final = finalLayout(planRoute(before, spec, NEW));
     expect([textOf(final), needsPatch(final)]).toEqual([expected, isPatched]);
+  });
+
+  it('can follow a KMS key ID if Secrets are not in the first rule', () => {
+    const before = [{ resources: ['configmaps'], ciphers: [OLD] }, ...secrets(OLD)];
+    const moved = finalLayout(planRoute(before, { kms: KMS }, NEW));
+
+    expect(finalLayout(planRoute(moved, {}, NEW))).toEqual(moved);
   });
 
   it.each<[string, EncryptionLayout, KeyRotationSpec]>([

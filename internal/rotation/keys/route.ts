@@ -8,7 +8,7 @@ import {
 } from '../../../pkg/machineconfig/index.ts';
 import type { EncryptionKey } from '../../../pkg/pki/index.ts';
 import { ciphersOf, clashes, distinct, includesCipher, KeyConflictError, refuseSharedNames } from './adopt.ts';
-import { selectRules, writerFor } from './resources.ts';
+import { ruleFor, selectRules, writerFor } from './resources.ts';
 
 /** The only key name that `talosctl gen config` produces. */
 export const TALOS_KEY_NAME = 'key2';
@@ -96,7 +96,8 @@ export function planRoute(before: EncryptionLayout, spec: KeyRotationSpec, key: 
     );
   }
   const rules = selectRules(before, spec.resources ?? []);
-  const home = rules.findIndex(({ encrypts }) => encrypts);
+  // The next rotation takes the current provider from this rule, so it must be the one with the plain KMS name.
+  const home = rules.findIndex(({ resources }) => resources === ruleFor(rules, 'secrets')?.resources);
 
   const steps = rules.map(({ ciphers, encrypts }, index): readonly (readonly Cipher[])[] => {
     const plain = ciphers.filter(({ provider }) => provider === 'identity');
@@ -121,12 +122,17 @@ export function planRoute(before: EncryptionLayout, spec: KeyRotationSpec, key: 
 }
 
 function targetOf(current: Cipher, spec: KeyRotationSpec, { secret, readKeys }: NewKey): Cipher {
-  const provider = spec.provider ?? (spec.kms === undefined ? current.provider : 'kms');
+  const provider = spec.provider ?? (spec.kms === undefined ? defaultProvider(current) : 'kms');
   if (provider === 'kms') return kmsOf(current, spec);
   if (spec.kms !== undefined) throw new KeyConflictError(`kms is set, but the provider is ${provider}`);
   const key = { provider: provider === 'identity' ? 'secretbox' : provider, name: TALOS_KEY_NAME, secret } as const;
   const isGenerated = key.provider === 'secretbox' && !spec.retainKeys && readKeys.length === 0;
   return { ...key, name: spec.keyName ?? (isGenerated ? TALOS_KEY_NAME : `key-${shortId(key)}`) };
+}
+
+/** Clusters from before Talos 1.3 have aescbc `key1`, which nobody chose and talosctl no longer generates. */
+function defaultProvider(current: Cipher): Cipher['provider'] {
+  return cipherLabel(current) === 'aescbc:key1' ? 'secretbox' : current.provider;
 }
 
 function kmsOf(current: Cipher, { kms, keyName, keyFrom }: KeyRotationSpec): Cipher {
