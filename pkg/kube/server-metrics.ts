@@ -10,6 +10,8 @@ export interface ServerMetrics {
   readonly configHash: string | undefined;
   /** Requests with an extended token that the client should have reloaded. */
   readonly staleTokens: number;
+  /** By KMS provider, the SHA-256 of the key ID that its plugin reported last. */
+  readonly kmsKeys: Readonly<Record<string, string>>;
 }
 
 /** A cluster with many CRDs has tens of megabytes of metrics. */
@@ -33,5 +35,14 @@ export async function readServerMetrics(client: KubeClient): Promise<ServerMetri
     startedAt: startedAt > 0 ? Math.floor(startedAt) : undefined,
     configHash: find(/^apiserver_encryption_config_controller_last_config_info\{.*\bhash="sha256:([0-9a-f]{64})"/m),
     staleTokens: Number(find(/^serviceaccount_stale_tokens_total (\S+)/m) ?? 0),
+    kmsKeys: structuredClone(kmsKeysIn(text)),
   };
+}
+
+function kmsKeysIn(text: string): Record<string, string> {
+  const samples = text.matchAll(
+    /^apiserver_envelope_encryption_key_id_hash_status_last_timestamp_seconds\{.*\bkey_id_hash="sha256:(\w+)".*\bprovider_name="([^"]+)".*\} (\S+)$/gm,
+  );
+  const oldestFirst = [...samples].sort((a, b) => Number(a[3]) - Number(b[3]));
+  return Object.fromEntries(oldestFirst.map(([, key = '', provider = '']) => [provider, key]));
 }

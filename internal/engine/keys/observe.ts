@@ -1,6 +1,7 @@
 import { isAtLeast, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { keyStatusOf } from '../../rotation/keys/context.ts';
 import type { KeyMachine, KeyObservation } from '../../rotation/keys/observation.ts';
+import { routeRequest } from '../../rotation/keys/route.ts';
 import { type MachineObservation, NO_NEEDS } from '../../rotation/observation.ts';
 import { readKeyRecord, readSuppliedKey } from '../../store/key-record.ts';
 import { viaAny } from '../observe/kubernetes.ts';
@@ -37,7 +38,10 @@ export async function observeKeys(input: ObserveInput): Promise<Observed> {
     withTokenKeys && needsTokens(operation)
       ? await viaAny({ session, ask: machines }, (client) => readOldTokens(client, operation, bundle.serviceAccount))
       : undefined;
-  const kms = stage === 'Pending' ? operation.spec.keyRotation?.kms : undefined;
+  const spec = operation.spec.keyRotation ?? {};
+  const isRetargeted =
+    stage === 'Accepting' && record.known && record.value?.encryption?.request !== routeRequest(spec);
+  const kms = stage === 'Pending' || isRetargeted ? spec.kms : undefined;
   const withoutKmsPlugin = kms && (await nodesWithoutPlugin(session, machines, kms.endpoint));
   const earlier = operation.status.keyRotation === undefined ? latestHistory(await store.listOperations()) : [];
   const observation: KeyObservation = {

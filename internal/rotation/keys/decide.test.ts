@@ -28,8 +28,8 @@ const TARGET = {
 };
 const SIGNERS = { Before: [OLD], Add: [OLD, NEW], Promote: [NEW, OLD] } as const;
 
-function keysAt(position: keyof typeof SIGNERS, server: Partial<ServerKeys> = {}): NodeKeys {
-  const layout = layoutAt(route, position);
+function keysAt(position: keyof typeof SIGNERS, server: Partial<ServerKeys> = {}, of = route): NodeKeys {
+  const layout = layoutAt(of, position);
   const [issuer, ...accepted] = SIGNERS[position];
   return {
     layout,
@@ -58,10 +58,16 @@ function seen(
   [first, rest]: [NodeKeys, NodeKeys],
   status: Partial<KeyRotationStatus> = {},
   spec: KeyRotationSpec = {},
+  planned = route,
 ): KeyObservation {
   const { operation, ...base } = anObservation({ controlPlanes: 3, workers: 0 });
   const common = { targets: [...KEY_TARGETS], serviceAccount: { old: OLD, new: NEW } };
-  const encryption = { route, request: routeRequest({}), origins: [], superseded: [] };
+  const encryption = {
+    route: planned,
+    request: routeRequest(planned === route ? {} : spec),
+    origins: [],
+    superseded: [],
+  };
   const keyRotation: KeyRotationStatus = {
     ...common,
     targetKey: TARGET,
@@ -133,6 +139,26 @@ describe('decideKeys', () => {
     [{ version: 'v1.37.0' }, /^blocked MembershipChanged: an upgrade is in progress/],
   ])('verifies cp1, which reports %j, before it changes cp2', (server, expected) => {
     expect(decided(seen('Accepting', [keysAt('Add', server), keysAt('Before')]))).toMatch(expected);
+  });
+
+  it('does not change its target to a KMS plugin that a control plane lacks', () => {
+    const kms = { name: 'vault', endpoint: 'unix:///@vault' };
+    const observation = seen('Accepting', [keysAt('Add'), keysAt('Add')], {}, { kms });
+
+    expect(decided({ ...observation, withoutKmsPlugin: ['cp3'] })).toContain('blocked KmsPluginMissing');
+  });
+
+  it.each([
+    ['a', 'act WritePromote'],
+    ['b', 'blocked KeyConflict: the KMS plugin vault reports one key ID on cp1 and another on cp2, cp3'],
+  ])('switches to a KMS only if its plugins have one key: a and %s', (other, expected) => {
+    const spec = { kms: { name: 'vault', endpoint: 'unix:///@vault' } };
+    const toKms = planRoute(layoutAt(route, 'Before'), spec, { secret: PLACEHOLDER, readKeys: [] });
+    const keys = (vault: string): NodeKeys => keysAt('Add', { kmsKeys: { vault } }, toKms);
+
+    expect(decided(seen('Accepting', [keys('a'), keys(other)], { convergedAt: ago(1) }, spec, toKms))).toContain(
+      expected,
+    );
   });
 
   it("does not overwrite someone else's keys", () => {

@@ -7,6 +7,7 @@ import type { Observation } from '../observation.ts';
 import { quiescence } from '../quiescence.ts';
 import { acting, firstOf, type KeyContext, type KeyRule, keyContextOf, perform } from './context.ts';
 import { everyNodeRead, noForeignKeys } from './gates.ts';
+import { kmsPluginRuns } from './kms.ts';
 import { memberOf, membershipFixed, retire } from './membership.ts';
 import { preflight, routeExists } from './preflight.ts';
 import { writerFor } from './resources.ts';
@@ -164,7 +165,7 @@ function retargeted(context: KeyContext): Decision | undefined {
   const { record, spec, step } = context;
   if (step !== 'Add' || record?.encryption === undefined || record.encryption.request === routeRequest(spec))
     return undefined;
-  const blocker = routeExists(context);
+  const blocker = routeExists(context) ?? kmsPluginRuns(context);
   return blocker === undefined
     ? { ...perform({ kind: 'write-key-record' }, 'KeysStored'), mark: UNVERIFIED }
     : blockedBy(blocker);

@@ -13,6 +13,8 @@ export interface ServerKeys {
   readonly configHash: string | undefined;
   /** Requests with a token that the client should have reloaded. */
   readonly staleTokens: number;
+  /** By KMS provider, a hash of the key ID that its plugin reported last. */
+  readonly kmsKeys?: Readonly<Record<string, string>>;
   /** Fingerprints of the service-account keys in its JWKS. Read only if that key is a target. */
   readonly tokenKeys: readonly string[];
 }
@@ -87,7 +89,7 @@ export interface KeyObservation extends Observation {
   /** The key history of the cluster's previous rotation. */
   readonly earlier: KeyRotationStatus['history'];
   readonly tokens: Reading<OldTokens> | undefined;
-  /** Control planes that are known not to run the requested KMS plugin. Read during the preflight. */
+  /** Control planes that are known not to run the requested KMS plugin. Read before a node gets it. */
   readonly withoutKmsPlugin?: readonly string[] | undefined;
 }
 

@@ -8,6 +8,7 @@ import { nothingStaged } from '../gates/nothing-staged.ts';
 import { adoptLayouts, KeyConflictError } from './adopt.ts';
 import { firstOf, type KeyContext } from './context.ts';
 import { clusterHealthy, everyNodeRead, noForeignKeys, whyNotLoaded } from './gates.ts';
+import { kmsPluginRuns } from './kms.ts';
 import { memberOf } from './membership.ts';
 import type { EncryptionPlan } from './observation.ts';
 import { layoutAt, type NewKey, planRoute, routeRequest } from './route.ts';
@@ -109,12 +110,4 @@ function keysLoaded(context: KeyContext): Blocker | undefined {
     if (why !== undefined) return { reason: 'ApiServerNotReady', message: `${node.name}: ${why}` };
   }
   return undefined;
-}
-
-function kmsPluginRuns({ observation: { withoutKmsPlugin = [] }, spec }: KeyContext): Blocker | undefined {
-  if (withoutKmsPlugin.length === 0) return undefined;
-  return {
-    reason: 'KmsPluginMissing',
-    message: `no KMS plugin listens at ${spec.kms?.endpoint} on ${withoutKmsPlugin.join(', ')}`,
-  };
 }

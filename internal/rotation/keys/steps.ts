@@ -5,6 +5,7 @@ import { hold } from '../hold.ts';
 import { acting, firstOf, type KeyContext, type KeyRule, perform } from './context.ts';
 import { STEP_WORDS } from './effects.ts';
 import { survivingPodsReady } from './gates.ts';
+import { kmsKeyShared } from './kms.ts';
 import { indexesOf, positionsOf } from './position.ts';
 import { ROLLOUT_REASONS, rollOut, UNVERIFIED } from './rollout.ts';
 import { isRemoval, POSITIONS } from './route.ts';
@@ -22,7 +23,7 @@ export const STEP_STAGES: Readonly<Record<KeyStep, KeyStage>> = {
 
 /** What must follow each rollout before the next one starts. */
 const AFTER_ROLLOUT: Readonly<Record<KeyStep, readonly KeyRule[]>> = {
-  Add: [approved, overlapOver],
+  Add: [sameKmsKey, approved, overlapOver],
   Promote: [entered('Rewriting'), rewritten, oldTokensGone, overlapOver],
   Remove: [entered('Finalizing')],
   PromoteFinalName: [rewritten],
@@ -104,6 +105,11 @@ export function unpublishedIssuer({ spec, targets, nodes }: KeyContext): string 
   if (!changesSigner(targets) || spec.awaitApproval !== undefined || spec.tokenOverlapSeconds !== undefined)
     return undefined;
   return nodes.map(({ keys }) => keys.value.externalIssuer).find((issuer) => issuer !== undefined);
+}
+
+function sameKmsKey(context: KeyContext): Decision | undefined {
+  const blocker = kmsKeyShared(context);
+  return blocker && blockedBy(blocker);
 }
 
 function approved(context: KeyContext): Decision | undefined {
