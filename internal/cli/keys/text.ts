@@ -67,10 +67,12 @@ export function keyFacts({
   targetKey,
   serviceAccount,
   rewrite,
+  kmsKeyID,
 }: KeyRotationStatus): (readonly [string, string])[] {
   const facts = [
     activeKey && (['Active key', identityText(activeKey)] as const),
     targetKey && (['Target key', identityText(targetKey)] as const),
+    kmsKeyID ? (['KMS key ID', kmsKeyID] as const) : undefined,
     serviceAccount &&
       (['Token key', `${serviceAccount.old.slice(0, 12)} to ${serviceAccount.new.slice(0, 12)}`] as const),
     rewrite && (['Rewritten', `${rewrite.done} of ${rewrite.total} objects`] as const),
@@ -84,6 +86,10 @@ function identityText(key: KeyIdentity): string {
 
 /** The summary of a completed key rotation. */
 export function keySummaryText(status: KeyRotationStatus): string {
+  const oldKey =
+    status.history[0]?.from?.provider === 'kms'
+      ? 'the previous KMS key, which Ichor cannot save: keep it in the KMS'
+      : 'the retired key, which the export includes';
   const skipped = status.evidence?.find(({ check }) => check === BROKEN_WORKLOADS_CHECK);
   return textOf([
     `Rotated ${titleOf(status.targets)}.`,
@@ -93,10 +99,10 @@ export function keySummaryText(status: KeyRotationStatus): string {
     '',
     'Next steps:',
     '  - Replace every copy of the bundle, and regenerate saved machine configs. An old config would restore the old keys.',
+    status.needsPatch === false && '  - If you generate configs with a patch that sets encryption keys, remove it.',
     status.needsPatch &&
-      '  - Add encryption-patch.yaml to every control plane config that you generate. It is in documents/, or in the Secret CLUSTER.document.encryption-patch-yaml.',
+      '  - Add encryption-patch.yaml to every control plane config that you generate, in place of any earlier encryption patch. It is in documents/, or in the Secret CLUSTER.document.encryption-patch-yaml.',
     '  - Back up the new bundle with ichor cluster bundle-export.',
-    status.activeKey &&
-      '  - Run ichor etcd backup now. Older snapshots need the retired key, which the export includes.',
+    status.activeKey && `  - Run ichor etcd backup now. Older snapshots need ${oldKey}.`,
   ]);
 }

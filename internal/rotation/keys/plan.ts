@@ -7,7 +7,7 @@ import {
   type KeyTarget,
   type OperationStage,
 } from '../../../api/v1alpha1/index.ts';
-import { cipherLabel, type EncryptionLayout } from '../../../pkg/machineconfig/index.ts';
+import { cipherLabel, type EncryptionLayout, layoutDigest } from '../../../pkg/machineconfig/index.ts';
 import type { Blocker } from '../decision.ts';
 import { someNames } from '../names.ts';
 import { ciphersOf } from './adopt.ts';
@@ -18,7 +18,7 @@ import type { EncryptionPlan } from './observation.ts';
 import { positionsOf } from './position.ts';
 import { PLACEHOLDER, planEncryption, preflight } from './preflight.ts';
 import { keyedResources, writerFor } from './resources.ts';
-import { finalLayout, keysLost, layoutAt, needsPatch } from './route.ts';
+import { finalLayout, keysLost, layoutAt, needsPatch, POSITIONS } from './route.ts';
 import { STEP_STAGES, unpublishedIssuer } from './steps.ts';
 import { changesEncryption, changesSigner } from './targets.ts';
 import { tokenWaitMs } from './tokens.ts';
@@ -84,6 +84,7 @@ export function planKeys(context: KeyContext): KeyPlan {
   const encryption = canPlan ? (record?.encryption ?? planEncryption(context, PLACEHOLDER)) : undefined;
   const steps = KEY_STEPS.filter((step) => positionsOf({ encryption }).includes(step));
   const controlPlanes = observation.machines.map(({ name }) => name);
+  const restarts = steps.filter((step) => changesConfig(targets, encryption, step)).length * controlPlanes.length;
   const holders = observation.tokens?.known && spec.oldTokens !== 'Invalidate' ? observation.tokens.value.holders : [];
   const overlapMs = changesSigner(targets) ? (spec.tokenOverlapSeconds ?? 0) * 1_000 : 0;
   return {
@@ -95,8 +96,8 @@ export function planKeys(context: KeyContext): KeyPlan {
       steps: steps.filter((step) => STEP_STAGES[step] === name),
     })),
     ...(encryption && { encryption: encryptionOf(encryption, steps) }),
-    apiServerRestarts: steps.length * controlPlanes.length,
-    aboutMs: steps.length * controlPlanes.length * RESTART_MS,
+    apiServerRestarts: restarts,
+    aboutMs: restarts * RESTART_MS,
     tokenWaitMs: overlapMs + Math.max(overlapMs, tokenWaitMs(holders, shared.settings)),
     warnings: [...clusterWarnings(context, encryption), ...tokenWarnings(context)].filter(
       (each) => typeof each === 'string',
@@ -105,6 +106,13 @@ export function planKeys(context: KeyContext): KeyPlan {
     pointOfNoReturn: { stage: 'Issuing' },
     ...(refusal && { refusal }),
   };
+}
+
+/** Following a KMS plugin's new key ID changes no config. */
+function changesConfig(targets: readonly KeyTarget[], encryption: EncryptionPlan | undefined, step: KeyStep): boolean {
+  if (encryption === undefined || changesSigner(targets)) return true;
+  const previous = encryption.route[POSITIONS.indexOf(step) - 1] ?? [];
+  return layoutDigest(previous) !== layoutDigest(layoutAt(encryption.route, step));
 }
 
 function encryptionOf({ route }: EncryptionPlan, steps: readonly KeyStep[]): NonNullable<KeyPlan['encryption']> {
@@ -130,6 +138,7 @@ type Warning = string | false | undefined;
 
 function clusterWarnings({ nodes, record }: KeyContext, encryption: EncryptionPlan | undefined): Warning[] {
   const final = encryption === undefined ? [] : finalLayout(encryption.route);
+  const before = encryption === undefined ? [] : layoutAt(encryption.route, 'Before');
   return [
     record && 'An earlier operation left keyrotation.yaml. This one continues with its keys and targets.',
     nodes.length === 1 && 'With one control plane, the Kubernetes API is unavailable during each restart.',
@@ -138,6 +147,11 @@ function clusterWarnings({ nodes, record }: KeyContext, encryption: EncryptionPl
       'The control planes have different encryption keys. Each gets all of them first.',
     needsPatch(final) &&
       'A config generated from the bundle alone will not be able to read the stored objects. Ichor writes encryption-patch.yaml; add it to every control plane config that you generate.',
+    needsPatch(before) &&
+      layoutDigest(before) !== layoutDigest(final) &&
+      'If a config patch sets the current keys, stop using it after the rotation. A config generated with it will not be able to read the stored objects.',
+    ciphersOf(before).some(({ provider }) => provider === 'kms') &&
+      'Keep the current KMS plugin and its key until the rotation is complete. Older etcd snapshots need that key, and Ichor cannot save it.',
     ciphersOf(final).some(({ provider }) => provider === 'aesgcm') &&
       'An aesgcm key is safe for about 200,000 writes. Rotate it on a schedule.',
     'Do not apply generated machine configs, add control planes or upgrade until the rotation is complete.',

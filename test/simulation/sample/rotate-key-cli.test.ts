@@ -131,6 +131,23 @@ describe('ichor cluster rotate-key', () => {
     expect(world.clock.now() - startedAt).toBeLessThan(300_000);
   });
 
+  it('says which KMS key and which patch a restore or a generated config needs', async () => {
+    const { ichor } = await aCluster(1);
+    exited(await ichor('cluster rotate-key --yes --kms vault=unix:///run/kms.sock'));
+    expect(exited(await ichor('cluster rotate-key --dry-run'))).toContain('\n0 API server restarts');
+
+    const back = exited(await ichor('cluster rotate-key --yes --provider secretbox'));
+    expect(back).toContain('Warning: If a config patch sets the current keys, stop using it');
+    expect(back).toContain('a patch that sets encryption keys, remove it');
+    expect(back).toContain('Older snapshots need the previous KMS key');
+  });
+
+  it('changes its target from a named key to a KMS during Accepting', async () => {
+    const { ichor } = await aCluster(1);
+    exited(await ichor('cluster rotate-key --yes --await-approval --key-name mine'), 'handoff');
+    expect(exited(await ichor('cluster rotate-key --approve --kms vault=unix:///run/kms.sock'))).toContain('kms:vault');
+  });
+
   it('warns that --settle can leave pods with rejected tokens', async () => {
     const { ichor } = await aCluster(1);
     expect(exited(await ichor('cluster rotate-key --all --settle 2s --dry-run'))).toContain('--settle cuts the wait');
