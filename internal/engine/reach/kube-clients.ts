@@ -130,13 +130,17 @@ export class KubeClients {
   }
 
   async #direct<T>(machine: MachineRef, work: Work<T>): Promise<T> {
-    const { clock, network } = this.#with;
-    await network.load();
-    const server = this.#serverOf(machine);
+    await this.#with.network.load();
+    return this.#unlessFiltered(this.#serverOf(machine), () => this.#open(machine), work);
+  }
+
+  /** While another address works, one that has only ever dropped packets is not waited for on every call. */
+  async #unlessFiltered<T>(server: KubeServer, open: () => Promise<KubeClient>, work: Work<T>): Promise<T> {
+    const { clock } = this.#with;
     const { timedOut } = server;
     const isFiltered = this.#hasFallback && !server.hasAnswered && timedOut !== undefined;
     if (isFiltered && clock.monotonic() - timedOut.at < SKIP_FILTERED_MS) throw timedOut.error;
-    return server.run(() => this.#open(machine), work);
+    return server.run(open, work);
   }
 
   /** Only addresses that the user gave: the server in a kubeconfig that a node issues is never dialled. */
@@ -149,7 +153,9 @@ export class KubeClients {
     const given = userEndpoint(network.access);
     if (given !== undefined) {
       const opens = issuers.map((issuer) => () => this.#open(issuer, given));
-      attempts.unshift(() => this.#server(given.server).run(() => firstSuccess(opens, undefined), work));
+      attempts.unshift(() =>
+        this.#unlessFiltered(this.#server(given.server), () => firstSuccess(opens, undefined), work),
+      );
     }
     return attempts.map((attempt) => async () => {
       const result = await attempt();

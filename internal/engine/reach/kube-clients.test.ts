@@ -1,0 +1,50 @@
+import { expect, it } from 'vitest';
+import { KubeError, type KubeRequest } from '../../../pkg/kube/index.ts';
+import { createManualClock } from '../../../test/builders/manual-clock.ts';
+import type { Connections } from '../ports.ts';
+import { KubeClients, type Readers } from './kube-clients.ts';
+import { createNetwork } from './network.ts';
+import { SKIP_FILTERED_MS } from './routed-connections.ts';
+import type { TalosClients } from './talos-clients.ts';
+
+const CP1 = { name: 'cp1', address: 'cp1.internal', role: 'controlplane' } as const;
+const VIP = 'https://vip.internal:6443';
+const PUBLIC = 'https://public.example:6443';
+
+it("does not wait for a kubeconfig's filtered server on every call while an endpoint answers", async () => {
+  const dialled: string[] = [];
+  const kube = ({ server }: { readonly server: string }) => ({
+    async request(): Promise<string> {
+      dialled.push(server);
+      if (server === PUBLIC) return server;
+      throw new KubeError({ kind: 'timeout', server, doing: 'connect', found: 'no answer', outcome: 'not-done' });
+    },
+  });
+  const network = createNetwork({
+    endpoints: async () => ['public.example'],
+    access: async () => ({ kubeconfigServer: { server: VIP } }),
+  });
+  network.nodes = new Map([[CP1.name, CP1]]);
+  const text = { expose: () => '' };
+  const node = { kubeconfig: async () => text, configuration: async () => ({ config: text }) };
+  const clock = createManualClock();
+  const clients = new KubeClients({
+    clock,
+    network,
+    connections: { kube } as unknown as Connections,
+    talos: {
+      routeOf: ({ address }: typeof CP1) => ({ address }),
+      run: (_: unknown, work: (client: typeof node) => unknown) => work(node),
+    } as unknown as TalosClients,
+    readers: { kubeconfig: async (_: string, options: object) => options, apiServerPort: () => 6443 } as Readers,
+  });
+  async function call(): Promise<string[]> {
+    await clients.any([CP1], (client) => client.request({} as KubeRequest));
+    return dialled.splice(0);
+  }
+
+  expect(await call()).toEqual(['https://cp1.internal:6443', VIP, PUBLIC]);
+  expect(await call()).toEqual([PUBLIC]);
+  await clock.advance(SKIP_FILTERED_MS);
+  expect(await call()).toEqual([VIP, PUBLIC]);
+});
