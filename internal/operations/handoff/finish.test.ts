@@ -207,7 +207,7 @@ describe('settleLeftovers', () => {
 
     const said = await settleLeftovers(await open(folder.path), MADE_AT);
 
-    assert.equal(said, 'restored the credentials from before the abandoned rotation');
+    assert.match(said ?? '', /^restored the credentials from before the abandoned rotation\. .* with --merge again$/);
     assert.equal((await files.read()).talosconfig, before);
   });
 
