@@ -15,7 +15,7 @@ import { waitFor } from '../talos/wait.ts';
 import { operatorDirectory } from './cluster-directory.ts';
 import { startIchor } from './ichor-process.ts';
 import { credentialsIn } from './kubeconfig-credentials.ts';
-import { installChart, killPod, NAMESPACE } from './self-hosted.ts';
+import { describePods, installChart, killPod, NAMESPACE } from './self-hosted.ts';
 
 const EXAMPLE = join(ROOT, 'docs/examples/ca-rotation.yaml');
 const { metadata, spec } = parse(readFileSync(EXAMPLE, 'utf8'));
@@ -131,14 +131,5 @@ async function followUntil(
     if (status.reason === reason) return;
     onStatus?.(status, (await get<{ spec: { holderIdentity?: string } }>(LEASE))?.spec.holderIdentity);
   }
-  const logs = await cluster.kubectl([
-    '-n',
-    NAMESPACE,
-    'logs',
-    '-l',
-    'app.kubernetes.io/name=ichor',
-    '--tail=30',
-    '--prefix',
-  ]);
-  throw new Error(`the operation stalled at "${last.line}"\n${logs.stdout}${logs.stderr}`);
+  throw new Error(`the operation stalled at "${last.line}"\n${await describePods(cluster)}`);
 }

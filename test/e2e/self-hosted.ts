@@ -37,7 +37,21 @@ export async function installChart(cluster: TalosCluster, values: object): Promi
     cluster,
     ['install', 'ichor', 'charts/ichor', '--values', '-'],
     JSON.stringify({ image: { repository: 'ichor/controller' }, ...values }),
-  );
+  ).catch(async (error: Error) => {
+    throw new Error(`${error.message}\n${await describePods(cluster)}`);
+  });
+}
+
+/** What explains a controller that is not ready. It reaches the API through kube-proxy. */
+export async function describePods(cluster: TalosCluster): Promise<string> {
+  const lines = [
+    'get pods --all-namespaces -o wide',
+    `-n ${NAMESPACE} get events`,
+    `-n ${NAMESPACE} logs -l app.kubernetes.io/name=ichor --tail=30 --prefix`,
+    '-n kube-system logs -l k8s-app=kube-proxy --tail=10 --prefix',
+  ];
+  const results = await Promise.all(lines.map((line) => cluster.kubectl(line.split(' '))));
+  return results.map(({ stdout, stderr }) => stdout + stderr).join('\n');
 }
 
 export async function uninstallChart(cluster: TalosCluster): Promise<void> {
