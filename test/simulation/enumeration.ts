@@ -30,6 +30,7 @@ export const COMPLETE: readonly Part[] = [
 const EVERYTHING: readonly Part[] = [
   ...['1+0', '1+1', '3+0', '3+2', '5+0'].map((topology): Part => ({ topology, share: 1, of: 'calls' })),
   ...['3+0', '3+2', '5+0'].map((topology): Part => ({ topology, share: 1, of: 'reboots', targets: [['etcd']] })),
+  ...['1+0', '3+0'].map((topology): Part => ({ topology, share: 1, of: 'keys' })),
 ];
 
 /** Sets of targets by what they are called on the command line: those of a release, those that it leaves out, or both. */
