@@ -2,7 +2,7 @@ import { join, resolve } from 'node:path';
 import type { TalosCluster } from '../../../api/v1alpha1/resources/index.ts';
 import type { KubeClient, KubeClientOptions } from '../../../pkg/kube/index.ts';
 import { type CredentialFiles, credentialFiles } from '../../operations/handoff/credential-files.ts';
-import { authoritiesFor } from '../../operations/handoff/credentials.ts';
+import type { ClusterAccess } from '../../store/index.ts';
 import {
   connectManagement,
   type KubernetesStore,
@@ -17,7 +17,7 @@ import { accessOf } from '../access.ts';
 import { CliError, explain } from '../cli-error.ts';
 import { flag, type Invocation, text } from '../command.ts';
 import { managementOptions, selectCluster, withAdvice } from './select-cluster.ts';
-import { withHandoffFallback } from './self-hosted.ts';
+import { selfHostedAccess, withHandoffFallback } from './self-hosted.ts';
 
 /** A TalosCluster that was opened for one command. The controller runs its operations. */
 export interface RegisteredCluster extends AsyncDisposable {
@@ -110,6 +110,7 @@ function registered(
     { namespace, name },
   );
   const access = accessOf(options);
+  const ownRoute = async (): Promise<ClusterAccess | undefined> => selfHostedAccess(route, await store.readState());
   const flags = {
     '--kubeconfig': text(options, 'kubeconfig'),
     '--context': text(options, 'context'),
@@ -120,7 +121,7 @@ function registered(
   return {
     kind: 'controller',
     // The flags apply to this command's own connections, not to the controller's.
-    store: { ...store, access: async () => ({ ...(await store.access()), ...access }) },
+    store: { ...store, access: async () => ({ ...(await store.access()), ...(await ownRoute()), ...access }) },
     client,
     resource,
     context,
@@ -128,10 +129,7 @@ function registered(
     selection: Object.entries(flags).flatMap(([option, value]) => (value === undefined ? [] : [option, value])),
     directory,
     files: credentialFiles(directory),
-    async isSelfHosted() {
-      const { trust } = authoritiesFor(await store.readState(), 'kubernetes');
-      return trust.some((ca) => route.trust.some(({ fingerprint }) => fingerprint === ca.fingerprint));
-    },
+    isSelfHosted: async () => (await ownRoute()) !== undefined,
     [Symbol.asyncDispose]: async () => client.close(),
   };
 }

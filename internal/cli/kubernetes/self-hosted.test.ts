@@ -1,8 +1,9 @@
 import { expect, it } from 'vitest';
+import { aBundleDocument } from '../../../test/builders/bundle.ts';
 import { aCa } from '../../../test/builders/certificates.ts';
 import { type KubeServer, startKubeServer } from '../../../test/builders/kube-server.ts';
 import { aKubeconfig } from '../../../test/builders/kubeconfig.ts';
-import { withHandoffFallback } from './self-hosted.ts';
+import { selfHostedAccess, withHandoffFallback } from './self-hosted.ts';
 
 const now = Date.now();
 const [oldCa, newCa] = [await aCa('talos', { now }), await aCa('kubernetes', { now })];
@@ -34,4 +35,16 @@ it.each([
 
   await expect(call(server, ca)).rejects.toMatchObject({ kind: 'untrusted-server' });
   expect(server.seen).toEqual([]);
+});
+
+it("takes the user's server and proxy as the route to a cluster only if it hosts the controller", async () => {
+  const { bundle } = await aBundleDocument();
+  const state = { bundle, previous: undefined, record: undefined };
+  const route = { server: 'https://127.0.0.1:16443', serverName: 'api', proxy: 'http://127.0.0.1:3128' };
+
+  expect(selfHostedAccess({ ...route, trust: [bundle.kubernetes.certificate] }, state)).toEqual({
+    kubeconfigServer: { server: 'https://127.0.0.1:16443', serverName: 'api' },
+    kubernetesProxy: 'http://127.0.0.1:3128',
+  });
+  expect(selfHostedAccess({ ...route, trust: [oldCa.certificate] }, state)).toBeUndefined();
 });

@@ -6,7 +6,23 @@ import {
   type KubeRequest,
 } from '../../../pkg/kube/index.ts';
 import type { CredentialFiles } from '../../operations/handoff/credential-files.ts';
+import { authoritiesFor } from '../../operations/handoff/credentials.ts';
+import type { ClusterAccess } from '../../store/index.ts';
 import { isTrustError } from '../../store/kubernetes/connection.ts';
+import type { ClusterState } from '../../store/store.ts';
+
+/**
+ * The user's route to the controller's API server, if that server belongs to the cluster with this state. New
+ * kubeconfigs must keep that route. `undefined` for a separate management cluster.
+ */
+export function selfHostedAccess(
+  { server, serverName, proxy, trust }: Pick<KubeClientOptions, 'server' | 'serverName' | 'proxy' | 'trust'>,
+  state: ClusterState,
+): ClusterAccess | undefined {
+  const own = authoritiesFor(state, 'kubernetes').trust;
+  if (!own.some((ca) => trust.some(({ fingerprint }) => fingerprint === ca.fingerprint))) return undefined;
+  return { kubeconfigServer: { server, serverName }, kubernetesProxy: proxy };
+}
 
 /**
  * Keeps a command connected while it rotates the CA of the cluster that runs the controller. The user's kubeconfig stops
