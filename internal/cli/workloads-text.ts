@@ -6,7 +6,7 @@ export function staleWorkloadLines(stale: StaleWorkloads | undefined): string[] 
   if (stale === undefined) return [];
   const more = stale.total - stale.items.length;
   return [
-    `These workloads may not have loaded the new Kubernetes CA. ${stale.advice}`,
+    `These workloads may not have loaded the new Kubernetes CA. ${stale.advice} Run the commands in this cluster's kubectl context.`,
     ...stale.items.map(
       ({ owner, command }) => `  ${command ?? `# ${owner.replaceAll(/\p{C}/gu, '?')}: recreate its pods`}`,
     ),

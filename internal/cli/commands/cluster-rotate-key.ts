@@ -33,7 +33,7 @@ Needs Talos 1.14 and Kubernetes 1.34 or later. Run the same command to resume.`,
     { flags: '--all', summary: 'rotate both keys' },
     {
       flags: '--provider <name>',
-      summary: 'encryption provider (default: the current one)',
+      summary: 'encryption provider (default: the current one; aescbc key1 becomes secretbox)',
       choices: ['secretbox', 'aescbc', 'aesgcm', 'kms'],
     },
     { flags: '--kms <name=endpoint>', summary: 'encrypt with this KMS v2 plugin' },
