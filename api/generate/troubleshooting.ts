@@ -7,12 +7,13 @@ const ALERTS = {
   IchorRotationStuck:
     'Run `ichor operation explain` and look up its reason on this page. A rotation that waits for a hand-off or an approval also fires this alert.',
   IchorRotationFailing:
-    'The operation is blocked. Run `ichor operation explain` and fix the cause. The operation then resumes by itself.',
+    'The operation is blocked or cannot start. Run `ichor operation explain` and fix the cause. The operation then resumes by itself.',
   IchorRotationOverdue:
     "Read the cluster's reason in the RotationPolicy's `status.clusters`. The usual causes are a stopped rollout and a short maintenance window.",
   IchorNodeDeploymentFailed:
     "The node's kube-apiserver has not loaded the new key. Run `ichor operation explain`, and read that API server's log with `talosctl logs -k`.",
   IchorPolicyInvalid: '`kubectl describe rotationpolicy` names the field or Secret to fix.',
+  IchorPolicyBlocked: 'Run `ichor policy status`, and look up the reason of the blocked cluster on this page.',
   IchorApprovalPending:
     'Check that the Standby reports `Prepared`, then [approve the revision](guides/disaster-recovery.md) on the Active.',
   IchorTimedApprovalSoon: 'To stop the timer, switch the policy to manual approval. Otherwise there is nothing to do.',

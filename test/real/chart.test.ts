@@ -40,7 +40,11 @@ const ALERTS = {
     { 'operation_stage_start_time_seconds{': 0, 'operation_info{phase="Completed",': 1 },
   ],
   IchorRotationFailing: [
-    { 'operation_info{phase="Paused",reason="CallFailed",': 1 },
+    {
+      'operation_info{operation="a",phase="Paused",reason="CallFailed",': 1,
+      'operation_info{operation="b",phase="Pending",reason="BundleUnavailable",': 1,
+    },
+    { 'operation_info{phase="Pending",reason="ForeignOperation",': 1 },
     { 'operation_info{phase="Paused",reason="PausedByUser",': 1 },
   ],
   IchorRotationOverdue: [
@@ -50,6 +54,7 @@ const ALERTS = {
   ],
   IchorNodeDeploymentFailed: [{ 'policy_node_deploy_failed{': 1 }, { 'policy_node_deploy_failed{': 0 }],
   IchorPolicyInvalid: [{ 'policy_valid{': 0 }, { 'policy_valid{': 1 }],
+  IchorPolicyBlocked: [{ 'policy_cluster_blocked{': 1 }, { 'policy_cluster_blocked{': 0 }],
   IchorApprovalPending: [{ 'policy_approval_pending{': 1 }, { 'policy_approval_pending{': 0 }],
   IchorTimedApprovalSoon: [
     { 'policy_approval_deadline_timestamp_seconds{': NOW + 590 },
@@ -130,7 +135,9 @@ describeReal('the Helm chart', { programs: ['helm', 'promtool'] }, () => {
         {
           expr: 'count by (alertname, cluster_namespace) (ALERTS{alertstate="firing"})',
           eval_time: `${NOW}s`,
-          exp_samples: [{ labels: `{alertname="${alert}",cluster_namespace="0"}`, value: 1 }],
+          exp_samples: [
+            { labels: `{alertname="${alert}",cluster_namespace="0"}`, value: alert === 'IchorRotationFailing' ? 2 : 1 },
+          ],
         },
       ],
     }));

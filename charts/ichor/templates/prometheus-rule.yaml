@@ -26,7 +26,8 @@ spec:
             runbook_url: {{ print $runbook "#ichorrotationstuck" | quote }}
         - alert: IchorRotationFailing
           expr: |
-            max by (cluster_namespace, cluster, operation) (ichor_operation_info{phase="Paused", reason!="PausedByUser"}) == 1
+            max by (cluster_namespace, cluster, operation) (ichor_operation_info{phase="Paused", reason!="PausedByUser"}
+            or ichor_operation_info{phase="Pending", reason=~"BundleUnavailable|ClusterNotFound|InvalidSpec|CallFailed"}) == 1
           for: 10m
           labels: { severity: critical }
           annotations:
@@ -57,6 +58,14 @@ spec:
           annotations:
             summary: A RotationPolicy is invalid and rotates nothing.
             runbook_url: {{ print $runbook "#ichorpolicyinvalid" | quote }}
+        - alert: IchorPolicyBlocked
+          expr: |
+            max by (cluster_namespace, cluster, policy) (ichor_policy_cluster_blocked) == 1
+          for: 15m
+          labels: { severity: warning }
+          annotations:
+            summary: A cluster of a RotationPolicy needs attention.
+            runbook_url: {{ print $runbook "#ichorpolicyblocked" | quote }}
         - alert: IchorApprovalPending
           expr: |
             max by (cluster_namespace, cluster) (ichor_policy_approval_pending) == 1
