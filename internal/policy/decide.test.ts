@@ -67,6 +67,17 @@ describe('the schedule', () => {
     expect(world.status()?.current).toMatchObject({ operation: 'a-etcd-t-1', revision: 1 });
   });
 
+  it('reports a run whose operation cannot be created, and keeps trying', () => {
+    const world = adopted();
+    world.step(WEEK, { crash: true });
+    world.failure = 'exceeded quota';
+
+    expect(world.step(2 * HOUR, { crash: true })).toEqual(['create a']);
+    expect(world.status()).toMatchObject({ state: 'Blocked', message: 'a-etcd-t-1 was not created: exceeded quota' });
+    world.edit({ suspend: true });
+    expect([world.step(), world.status()?.reason]).toEqual([[], 'Suspended']);
+  });
+
   it('starts only in a window, in its time zone and across the change to summer time', () => {
     const world = adopted({
       etcdEncryption: { interval: '27d' },
@@ -163,6 +174,19 @@ describe('a change of the settings', () => {
     expect(world.step()).toEqual(['create a']);
   });
 
+  it('is needed after a manual rotation replaced a supplied key, which is not put back', () => {
+    const world = new PolicyWorld({ etcdEncryption: { keySecretRef: { name: 'mine' } } });
+    world.rotateManually();
+    expect([world.step(), world.step(), world.status()?.state]).toEqual([[], [], 'UpToDate']);
+
+    world.rotateManually('a', 'after-adoption');
+    expect([world.step(), world.step(WEEK), world.status()?.reason]).toEqual([[], [], 'KeyReplaced']);
+    world.settings = 'second';
+    expect(world.step()).toEqual(['create a']);
+    world.complete();
+    expect([world.step(), world.status()?.state]).toEqual([[], 'UpToDate']);
+  });
+
   it('includes a new KMS key ID', () => {
     const world = adopted();
     world.cluster().kmsKeyChanged = true;
@@ -200,6 +224,20 @@ describe('a fleet', () => {
     expect([world.step(afterMs), world.status('c')?.reason]).toEqual([[], 'RolloutStopped']);
     world.complete('a');
     expect(world.step()).toEqual(['create c']);
+  });
+
+  it.each([
+    ['InProgress', ['create canary']],
+    ['Paused', ['retarget a']],
+  ] as const)('gives new settings to the canary first, unless a cluster is blocked (%s)', (phase, actions) => {
+    const world = adopted({ rollout }, ['a', 'canary']);
+    world.step(WEEK);
+    world.complete('canary');
+    expect(world.step(2 * HOUR)).toEqual(['create a']);
+    world.report('a', { stage: 'Accepting', phase });
+    world.settings = 'second';
+
+    expect(world.step()).toEqual(actions);
   });
 
   it('rotates the canary early when only another cluster is due', () => {

@@ -16,8 +16,11 @@ export function dueRotations(observation: PolicyObservation, tracked: Tracked): 
   const { now, settings, policy } = observation;
   const { etcdEncryption, serviceAccount } = policy.spec;
   const encryption = tracked.cluster.side?.role === 'Standby' ? undefined : etcdEncryption;
+  // The Standby cannot read what the Active writes with a manually rotated key.
+  const isOffPair = encryption?.deterministic !== undefined && tracked.status.replacedBy !== undefined;
   const isChanged =
-    encryption !== undefined && (tracked.status.settings !== settings || tracked.cluster.kmsKeyChanged === true);
+    encryption !== undefined &&
+    (tracked.status.settings !== settings || tracked.cluster.kmsKeyChanged === true || isOffPair);
   // A change keeps the time at which it was first due, so that a late one shows as overdue.
   const changedAt = Math.min(now, Date.parse(tracked.status.nextRun ?? '') || now);
   const interval = encryption?.keySecretRef === undefined ? encryption?.interval : undefined;

@@ -185,3 +185,60 @@ it.each([
 
   expect([world.step(), world.status()?.message]).toEqual([[], message]);
 });
+
+describe('after revision 1', () => {
+  function completed(role: PairRole, checkValue = CHECK_VALUE): PolicyWorld {
+    const world = loaded(role);
+    world.complete();
+    world.reports = peer({
+      role: role === 'Active' ? 'Standby' : 'Active',
+      phase: 'Active',
+      activeRevision: 1,
+      checkValue,
+    });
+    expect(world.step()).toEqual([]);
+    return world;
+  }
+
+  it('a manual rotation on the Active makes a new revision due', () => {
+    const world = completed('Active');
+    world.rotateManually();
+
+    expect([world.step(), world.step(), world.status()?.current?.revision]).toEqual([
+      ['create-seed a'],
+      ['create a'],
+      2,
+    ]);
+    world.complete();
+    expect([world.step(), world.status()?.state]).toEqual([[], 'UpToDate']);
+  });
+
+  it('a manual rotation on the Standby makes it load the revision again', () => {
+    const world = completed('Standby');
+    world.rotateManually();
+
+    expect([world.step(), world.status()?.current?.revision]).toEqual([['create a'], 1]);
+    world.report('a', { stage: 'Accepting', reason: 'WaitingApproval' });
+    expect(world.step()).toEqual(['approve a']);
+    world.complete();
+    expect([world.step(), world.status()?.state]).toEqual([[], 'UpToDate']);
+  });
+
+  it('an Active whose Standby completed it with another key says so, and still issues the next one', () => {
+    const world = completed('Active', 'ffffffffffffffff');
+
+    expect(world.status()).toMatchObject({ state: 'Blocked', reason: 'KeyCheckMismatch' });
+    expect(world.step(168 * HOUR)).toEqual(['create-seed a']);
+  });
+
+  it("such a Standby loads the Active's key once it has that seed bundle", () => {
+    const checkValue = 'ffffffffffffffff';
+    const world = completed('Standby', checkValue);
+    expect(world.status()?.reason).toBe('KeyCheckMismatch');
+    world.seeds = [{ ...aSeed(1, checkValue), bundle: { ...aSeed(1).bundle, checkValue } }];
+
+    expect([world.step(), world.status()?.current?.revision]).toEqual([['create a'], 1]);
+    world.complete();
+    expect([world.step(), world.status()?.state]).toEqual([[], 'UpToDate']);
+  });
+});

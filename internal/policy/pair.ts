@@ -49,11 +49,19 @@ export function derivedRevision({ revision, checkValue }: PolicyClusterStatus): 
 }
 
 /** A side that is behind catches up to the other's active revision: the objects were rewritten under that one. */
-function nextRevision({ seeds }: PolicyObservation, { status }: Tracked, peers: readonly PairReport[]): number {
+function nextRevision({ seeds }: PolicyObservation, tracked: Tracked, peers: readonly PairReport[]): number {
   // A revision is issued only after the previous one has completed.
   const completed = (seeds.at(-1)?.bundle.revision ?? 0) - 1;
-  const least = Math.max(derivedRevision(status) + 1, completed, ...peers.map(({ activeRevision }) => activeRevision));
+  const own = derivedRevision(tracked.status) + (mustRepeat(seeds, tracked) ? 0 : 1);
+  const least = Math.max(own, completed, ...peers.map(({ activeRevision }) => activeRevision));
   return seeds.find(({ bundle }) => bundle.revision >= least)?.bundle.revision ?? least;
+}
+
+/** Whether a Standby lacks the key of the revision that it has completed. */
+function mustRepeat(seeds: readonly ObservedSeed[], { status, cluster }: Tracked): boolean {
+  const seed = seeds.find(({ bundle }) => bundle.revision === derivedRevision(status));
+  if (cluster.side?.role !== 'Standby' || seed === undefined) return false;
+  return status.replacedBy !== undefined || seed.bundle.checkValue !== status.checkValue;
 }
 
 function roleBlocker(

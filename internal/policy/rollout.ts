@@ -5,6 +5,7 @@ import { blocked, type PolicyObservation, type Tracked, type Verdict, waiting } 
 import { sideOf } from './pair.ts';
 import { claim, runVerdict } from './run.ts';
 import { firstOpenTime, timestamp } from './time.ts';
+import { wrongKey } from './wrong-key.ts';
 
 const RETRY_AFTER_ABORT_MS = 3_600_000;
 const UP_TO_DATE: Verdict = { state: 'UpToDate', reason: 'Scheduled', message: 'no rotation is due' };
@@ -34,7 +35,7 @@ export function rollOut(observation: PolicyObservation, clusters: readonly Track
   let running = [...results.values()].filter(({ status }) => status.current !== undefined).length;
   for (const candidate of candidates.toSorted((a, b) => (a.due[0]?.at ?? now) - (b.due[0]?.at ?? now))) {
     const turn = turnOf(observation, candidate, { clusters, candidates });
-    if (turn === undefined) settle(candidate.tracked, UP_TO_DATE);
+    if (turn === undefined) settle(candidate.tracked, wrongKey(observation, candidate.tracked) ?? UP_TO_DATE);
     else if (gate !== undefined) settle(candidate.tracked, gate);
     else if (typeof turn !== 'string') settle(candidate.tracked, turn);
     else if (running >= maxParallel)

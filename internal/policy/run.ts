@@ -7,6 +7,7 @@ import {
   type RunTarget,
   type Tracked,
   type Verdict,
+  waiting,
 } from './model.ts';
 import { isApproved, pairVerdict, type Side, sideOf } from './pair.ts';
 import { durationMs, timestamp } from './time.ts';
@@ -55,7 +56,7 @@ export function runVerdict(observation: PolicyObservation, tracked: Tracked, run
   const side = run.kind === 'etcdEncryption' ? sideOf(observation, tracked) : undefined;
   const ofPair = side && pairVerdict(side);
   if (ofPair !== undefined) return ofPair;
-  if (operation === undefined) return { state: 'Rotating', reason: 'Rotating', message: `creating ${run.operation}` };
+  if (operation === undefined) return claimVerdict(observation, run);
   const { phase, stage, reason, message } = operation.status;
   const { progressDeadline } = observation.policy.spec.rollout;
   if (!WITHOUT_DEADLINE.includes(reason)) {
@@ -72,6 +73,15 @@ export function runVerdict(observation: PolicyObservation, tracked: Tracked, run
     reason: 'Rotating',
     message: `${run.operation} is in ${stage}${isQueued ? '; a settings change is queued' : ''}`,
   };
+}
+
+/** No metric of an operation can report one that is never created. */
+function claimVerdict({ policy: { spec }, now, failure }: PolicyObservation, run: PolicyRun): Verdict {
+  if (spec.suspend) return waiting('Suspended', 'the policy is suspended');
+  if (failure !== undefined && now - Date.parse(run.startedAt) > durationMs(spec.rollout.progressDeadline)) {
+    return blocked('PolicyActionFailed', `${run.operation} was not created: ${failure.slice(0, 300)}`);
+  }
+  return { state: 'Rotating', reason: 'Rotating', message: `creating ${run.operation}` };
 }
 
 function lastProgress({ metadata, status }: TalosOperation): number {
@@ -96,7 +106,10 @@ export function runAction(observation: PolicyObservation, tracked: Tracked): Pol
   const side = isEncryption ? sideOf(observation, tracked) : undefined;
   if (side !== undefined) return pairAction(observation, tracked, side, target);
   if (operation === undefined) return { kind: 'create', cluster, target };
-  return run.settings !== target.settings && canRetarget(operation)
+  // New settings go to the canary first. A blocked cluster takes them at once, because it keeps the canary from starting.
+  const { canary = cluster } = observation.policy.spec.rollout;
+  const mayLead = canary === cluster || tracked.status.state === 'Blocked';
+  return run.settings !== target.settings && mayLead && canRetarget(operation)
     ? { kind: 'retarget', cluster, operation, target }
     : undefined;
 }

@@ -22,9 +22,19 @@ export function track({ policy, now, settings }: PolicyObservation, cluster: Obs
   }
   const operation = own.find(({ metadata }) => metadata.name === status.current?.operation);
   if (operation === undefined) status = withoutOperation(status, now);
-  if (status.settings === undefined && cluster.matchesSettings) status = { ...status, settings };
   const lastRuns = newestOfEachKind([...status.lastRuns, ...cluster.operations.flatMap(completedRuns)]);
+  const { keySecretRef, deterministic } = policy.spec.etcdEncryption ?? {};
+  if (keySecretRef || deterministic) status = withManualRotation(status, lastRuns);
+  if (status.settings === undefined && cluster.matchesSettings) status = { ...status, settings };
   return { cluster, operation, status: { ...status, lastRuns } };
+}
+
+/** The policy's own runs are in the status by now, so a newer one in `lastRuns` was manual and has a key of its own. */
+function withManualRotation(status: PolicyClusterStatus, lastRuns: readonly LastRun[]): PolicyClusterStatus {
+  const [known, last] = [newestOfEachKind(status.lastRuns), lastRuns].map(
+    (runs) => runs.find(({ kind }) => kind === 'etcdEncryption')?.operation,
+  );
+  return status.settings === undefined || last === known ? status : { ...status, replacedBy: last };
 }
 
 function adopt(name: string, now: number): PolicyClusterStatus {
@@ -115,6 +125,7 @@ function complete(status: PolicyClusterStatus, run: PolicyRun, completedAt: stri
       revision,
       settings,
       checkValue,
+      replacedBy: undefined,
       nodes: status.nodes?.map(({ name }) => ({ name, state: 'Success', revision })),
       migration: { state: 'Success', revision, resources: status.migration?.resources ?? [], completedAt },
     }),

@@ -47,6 +47,7 @@ export function aSeed(revision: number, derivedHere: string = CHECK_VALUE): Obse
 export class PolicyWorld {
   now = Date.parse(START);
   settings = 'first';
+  failure: string | undefined;
   seeds: ObservedSeed[] = [];
   reports: PairReport[] = [];
   policy: RotationPolicy;
@@ -117,6 +118,15 @@ export class PolicyWorld {
   complete(name = 'a'): void {
     this.now += 60_000;
     this.report(name, { phase: 'Completed', stage: 'Done', completedAt: new Date(this.now).toISOString() });
+  }
+
+  /** Completes a rotation of the encryption key that the policy did not create. */
+  rotateManually(name = 'a', operationName = 'manual'): void {
+    const run = { kind: 'etcdEncryption', operation: operationName, startedAt: START, state: 'Claimed' } as const;
+    const operation = this.#operationFor({ run, number: 0, settings: undefined, seed: undefined });
+    operation.metadata.annotations = {};
+    this.cluster(name).operations = [...this.cluster(name).operations, operation];
+    this.complete(name);
   }
 
   #carryOut(action: PolicyAction): void {

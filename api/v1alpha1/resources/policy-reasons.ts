@@ -23,7 +23,9 @@ export const POLICY_REASONS = {
   RoleConflict:
     'Both sides of the pair are Active, or neither is. Check the standby marker on each. If one side is lost for good, delete its report ConfigMap.',
   KeyCheckMismatch:
-    'The sides derive different keys. Make the root Secret, `replicationGroupID` and `dimension` the same on both. If the Active had the wrong ones, also delete the pending seed bundle on both sides.',
+    'The sides derive different keys. Make the root Secret, `replicationGroupID` and `dimension` the same on both. If the Active had the wrong ones, also delete the pending seed bundle on both sides. If both sides completed the revision with different keys, delete its seed bundle on the Standby and copy the one from the Active.',
+  KeyReplaced:
+    'A manual rotation replaced the key from `keySecretRef`. The policy does not put that key back, because it may have leaked. Store a new key in the Secret, or remove `keySecretRef`.',
   SeedBundleMissing:
     'The seed bundle has not arrived. Check the replicator, or use `ichor seed export` and `ichor seed import`.',
   ApprovalPending:

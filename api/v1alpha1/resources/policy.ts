@@ -62,6 +62,7 @@ const PolicyClusterStatus = z.object({
   revision: z.int().describe('Revision of the encryption key. The adopted key is 0.'),
   settings: z.string().optional().describe('Digest of the encryption settings in effect.'),
   checkValue: z.string().optional().describe('The key check value, if the current key is derived.'),
+  replacedBy: z.string().optional().describe('The manual operation that replaced the supplied or derived key.'),
   runs: z.int().describe('How many operations the policy has started.'),
   current: PolicyRun.optional().describe('The run in progress.'),
   lastRuns: z

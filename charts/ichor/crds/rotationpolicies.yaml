@@ -504,6 +504,9 @@ spec:
                       checkValue:
                         description: The key check value, if the current key is derived.
                         type: string
+                      replacedBy:
+                        description: The manual operation that replaced the supplied or derived key.
+                        type: string
                       runs:
                         description: How many operations the policy has started.
                         type: integer

@@ -1,0 +1,19 @@
+import { blocked, type PolicyObservation, type Tracked, type Verdict } from './model.ts';
+import { sideOf } from './pair.ts';
+
+/** Why a cluster with no rotation due does not have the key that it should. The next revision corrects that. */
+export function wrongKey(observation: PolicyObservation, tracked: Tracked): Verdict | undefined {
+  const { replacedBy, revision, checkValue } = tracked.status;
+  if (replacedBy !== undefined && observation.policy.spec.etcdEncryption?.keySecretRef !== undefined) {
+    return blocked('KeyReplaced', `operation ${replacedBy} replaced the key from spec.etcdEncryption.keySecretRef`);
+  }
+  // Each side issues its own seed bundle if both were Active while they could not see each other.
+  const other = sideOf(observation, tracked)?.peers.find(
+    (peer) => peer.phase === 'Active' && peer.revision === revision && peer.checkValue !== checkValue,
+  );
+  if (other === undefined || checkValue === undefined) return undefined;
+  return blocked(
+    'KeyCheckMismatch',
+    `revision ${revision} has the key check value ${checkValue} here and ${other.checkValue} on ${other.member}`,
+  );
+}
