@@ -1,7 +1,8 @@
 /** The reasons in the conditions of a TalosCluster or TalosMachine, each with what it means and what to do. */
 export const RESOURCE_REASONS = {
   Healthy: 'The Talos API answers and Kubernetes reports Ready.',
-  BundleUnavailable: 'The bundle Secret is missing or invalid. Fix or restore what the message names.',
+  BundleUnavailable:
+    'The bundle Secret is missing, invalid or was reverted to older keys. Fix or restore what the message names.',
   Unreachable:
     'The Talos or Kubernetes API does not answer or is not trusted. Check the addresses, the network and the bundle.',
   MachinesNotReady: 'At least one node is not ready. See `kubectl get talosmachines`.',

@@ -114,6 +114,7 @@ async function readBundle(
 ): Promise<Pick<TalosClusterStatus, 'certificates' | 'bundleFingerprint'> & { problem?: Verdict }> {
   try {
     const { bundle } = await store.readState();
+    await store.checkNotReverted();
     return { certificates: certificatesOf(bundle), bundleFingerprint: await store.backupFingerprint(bundle) };
   } catch (error) {
     if (!isBundleProblem(error) && !isKubeError(error, 'forbidden')) throw error;

@@ -94,6 +94,7 @@ async function runNext(
   try {
     // An operation without a usable bundle stays pending, so that it can simply be deleted.
     await store.readState();
+    if (isPending(next)) await store.checkNotReverted();
     const reused = isPending(next) && (await reusedName(store, next));
     if (reused) {
       await reportObstacle(context, next, reused);

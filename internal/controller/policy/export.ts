@@ -46,6 +46,8 @@ export async function exportIfStale(
   const content = hash('sha256', [fingerprint, ...recipients].join());
   if (present?.metadata.annotations?.[CONTENT_ANNOTATION] !== content) {
     const { bytes } = await backUpRegistered({ client, store }, { path, recipients });
+    // Older keys must never replace the export of the current ones.
+    await store.checkNotReverted();
     const labels = { ...labelsFor(name, 'export'), [POLICY_LABEL]: policy.metadata.name };
     const fields = {
       metadata: { labels, annotations: { [CONTENT_ANNOTATION]: content } },

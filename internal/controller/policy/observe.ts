@@ -105,7 +105,10 @@ async function operationsOf(
   const current = status?.clusters.find((each) => each.name === name)?.current?.operation;
   const fresh =
     current && (await objectsOf<OperationResource>(context.client, TALOS_OPERATION, namespace).get(current));
-  const cached = context.operations.ofCluster({ namespace, name }).filter(({ metadata }) => metadata.name !== current);
+  // An operation that the controller has rejected never runs, so the policy does not wait for it.
+  const cached = context.operations
+    .ofCluster({ namespace, name })
+    .filter((each) => each.metadata.name !== current && each.status?.reason !== 'InvalidSpec');
   return [...cached, ...(fresh ? [fresh] : [])].flatMap((resource) => {
     const parsed = context.parsed.get(resource) ?? parseUnlessRejected(resource);
     context.parsed.set(resource, parsed);

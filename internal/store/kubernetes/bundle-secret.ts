@@ -1,12 +1,13 @@
 import { randomBytes } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
 import type { KubeClient } from '../../../pkg/kube/index.ts';
-import type { BundleCache, BundleFiles } from '../directory/bundle-files.ts';
+import { type BundleCache, type BundleFiles, readBundleFile } from '../directory/bundle-files.ts';
 import { StoreError } from '../error.ts';
 import { checkStored, fileSecrets, type SecretObject } from './file-secrets.ts';
 import { memoryFiles } from './memory-files.ts';
-import { labelsFor, type ObjectName, objectsOf, retryOnConflict, SECRET } from './objects.ts';
+import { type ObjectName, objectsOf, retryOnConflict, SECRET } from './objects.ts';
 import { openPlainBundle } from './plain-bundle.ts';
+import { recoverySecret } from './recovery-secret.ts';
 
 /** The bundle, the replaced bundle and the two records. */
 const KEY_MATERIAL = /^(secrets|rotation|keyrotation)\./;
@@ -28,17 +29,23 @@ export function bundleSecret(
   const cache: BundleCache = { documents: new Map(), record: undefined };
   const uniqueName = (): string => randomBytes(8).toString('hex');
 
-  /** A GitOps tool or a person may revert or delete the bundle Secret, so it must not hold the only copy of a new key. */
-  async function keepCopy(wanted: ReadonlyMap<string, string | null>): Promise<void> {
-    const name = `${cluster.name}.recovery`;
-    const data = Object.fromEntries([...wanted].filter(([key, value]) => KEY_MATERIAL.test(key) && value !== null));
-    const present = await secrets.get(name);
-    const cleared = Object.fromEntries(Object.keys(present?.data ?? {}).map((key) => [key, null]));
-    if (present) await secrets.patch(present, { data: { ...cleared, ...data } });
-    else await secrets.create(name, { metadata: { labels: labelsFor(cluster.name, 'recovery') }, data });
+  async function keepCopy(secret: SecretObject, at: BundleFiles, wanted: Map<string, string | null>): Promise<void> {
+    const material = [...wanted].flatMap(([key, value]) =>
+      KEY_MATERIAL.test(key) && value !== null ? [[key, value]] : [],
+    );
+    const stored = secret.data?.['secrets.yaml'];
+    const isReplaced = stored !== undefined && stored !== wanted.get('secrets.yaml');
+    await recoverySecret(client, cluster).keep(at.directory, {
+      data: Object.fromEntries(material),
+      bundle: (await readBundleFile(at)).bundle,
+      replaces: isReplaced
+        ? (await openPlainBundle(Buffer.from(stored, 'base64'), { path: at.directory })).bundle
+        : undefined,
+    });
   }
 
-  async function commit(secret: SecretObject, directory: string, contents: Map<string, Uint8Array>): Promise<void> {
+  async function commit(secret: SecretObject, at: BundleFiles, contents: Map<string, Uint8Array>): Promise<void> {
+    const { directory } = at;
     const wanted = new Map<string, string | null>(Object.keys(secret.data ?? {}).map((key) => [key, null]));
     for (const [path, bytes] of contents) {
       if (dirname(path) === directory) wanted.set(basename(path), Buffer.from(bytes).toString('base64'));
@@ -49,7 +56,7 @@ export function bundleSecret(
     if (changes.length === 0) return;
     if (secret.immutable)
       throw new StoreError('read-only', directory, 'is immutable. Recreate it without "immutable: true"');
-    if (changes.some(([key]) => KEY_MATERIAL.test(key))) await keepCopy(wanted);
+    if (changes.some(([key]) => KEY_MATERIAL.test(key))) await keepCopy(secret, at, wanted);
     await secrets.patch(secret, { data: Object.fromEntries(changes) });
     checkStored(directory, await secrets.get(secret.metadata.name), Object.fromEntries(changes));
   }
@@ -66,8 +73,9 @@ export function bundleSecret(
         Object.entries(secret.data ?? {}).map(([key, value]) => [join(directory, key), Buffer.from(value, 'base64')]),
       );
       const files = memoryFiles(contents);
-      const result = await work({ files, directory, uniqueName, cache, credentials: {}, open: openPlainBundle });
-      await commit(secret, directory, contents);
+      const at: BundleFiles = { files, directory, uniqueName, cache, credentials: {}, open: openPlainBundle };
+      const result = await work(at);
+      await commit(secret, at, contents);
       return result;
     });
 }

@@ -6,10 +6,13 @@ import {
   COMPLETED_ANNOTATION,
   type OperationResource,
   operationFromResource,
+  POLICY_LABEL,
+  RUN_ANNOTATIONS,
   statusForResource,
   TALOS_OPERATION,
 } from '../../../api/v1alpha1/resources/index.ts';
 import { isKubeError, type KubeClient } from '../../../pkg/kube/index.ts';
+import { routeRequest } from '../../rotation/keys/route.ts';
 import { StaleOperationError, StoreError } from '../error.ts';
 import type { ClusterStore, OperationChange } from '../store.ts';
 import { listForCluster, type ObjectName, type Objects, objectsOf } from './objects.ts';
@@ -50,6 +53,7 @@ export function operationStore(client: KubeClient, cluster: ObjectName): Operati
     },
     async updateOperation(operation, change) {
       const { name } = operation.metadata;
+      checkPairRevision(operation, change, `TalosOperation ${cluster.namespace}/${name}`);
       try {
         return await update(objects, operation, change);
       } catch (error) {
@@ -64,6 +68,17 @@ export function operationStore(client: KubeClient, cluster: ObjectName): Operati
       return (await readOperation(name)) ?? { ...before, metadata: { deletionTimestamp, ...before.metadata } };
     },
   };
+}
+
+/** Only the policy knows the role and what the other side has loaded. It sets new annotations with a new key. */
+function checkPairRevision({ metadata, spec }: TalosOperation, change: OperationChange, where: string): void {
+  const [before, after] = [spec.keyRotation, change.spec?.keyRotation];
+  if (!metadata.annotations[RUN_ANNOTATIONS.checkValue] || !before?.awaitApproval) return;
+  if (after === undefined || change.annotations?.[RUN_ANNOTATIONS.settings] !== undefined) return;
+  if (after.awaitApproval && routeRequest(after) === routeRequest(before)) return;
+  const command = `ichor policy approve ${metadata.annotations[POLICY_LABEL]}`;
+  const problem = `is a revision of an Active/Standby pair, so only its policy may approve or change it. On the Active, run: ${command}`;
+  throw new StoreError('conflict', where, problem);
 }
 
 /**

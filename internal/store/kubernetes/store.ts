@@ -18,7 +18,7 @@ import {
   settlePreviousFiles,
   writeRecordFile,
 } from '../directory/bundle-files.ts';
-import { ENCRYPTION_PATCH_DOCUMENT } from '../documents.ts';
+import { ENCRYPTION_PATCH_DOCUMENT, KEY_RECORD_DOCUMENT } from '../documents.ts';
 import { StoreError } from '../error.ts';
 import type { ClusterStore, CredentialName } from '../store.ts';
 import { auditStore } from './audit.ts';
@@ -30,6 +30,7 @@ import { fileSecrets } from './file-secrets.ts';
 import { listForCluster, type ObjectName, objectsOf } from './objects.ts';
 import { operationStore } from './operations.ts';
 import { ageFilesOnly } from './plain-bundle.ts';
+import { recoverySecret } from './recovery-secret.ts';
 import { type RetryPolicy, withRetry } from './retry.ts';
 
 export interface KubernetesStoreOptions extends ObjectName {
@@ -46,6 +47,8 @@ export interface KubernetesStore extends ClusterStore, ObjectName {
   access(): Promise<ClusterAccess>;
   /** The controller replica that the cluster's Lease names. */
   leaseHolder(): Promise<string | undefined>;
+  /** Errors: `conflict` if the Secret went back to a bundle that a finished rotation replaced. */
+  checkNotReverted(): Promise<void>;
   /** Identifies what a backup must hold: this bundle and the documents with further keys. */
   backupFingerprint(bundle: SecretsBundle): Promise<string>;
   /** Records that this bundle was exported, which clears `BundleBackupStale` if it is the current one. */
@@ -111,6 +114,13 @@ export function openKubernetesStore(
       return { nodeAddresses: Object.fromEntries(overrides), kubernetesEndpoint: cluster.spec.kubernetesEndpoint };
     },
     leaseHolder: async () => (await readLease(client, clusterLease(options)))?.holder || undefined,
+    checkNotReverted: () =>
+      secret(async (at) => {
+        // A record holds the newer keys, and its rotation writes them to the bundle again.
+        const files = await at.files.list(at.directory);
+        if (files.includes('rotation.yaml') || files.includes(KEY_RECORD_DOCUMENT)) return;
+        await recoverySecret(client, options).refuseReplaced(at.directory, (await readBundleFile(at)).bundle);
+      }),
     async markExported(bundle) {
       const annotations = { [BUNDLE_EXPORTED_ANNOTATION]: await fingerprint(bundle) };
       await objectsOf(client, TALOS_CLUSTER, namespace).patch(name, { metadata: { annotations } });

@@ -2,7 +2,13 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { type OperationResource, TALOS_OPERATION } from '../../../api/v1alpha1/resources/index.ts';
+import {
+  type OperationResource,
+  POLICY_LABEL,
+  RUN_ANNOTATIONS,
+  TALOS_OPERATION,
+} from '../../../api/v1alpha1/resources/index.ts';
+import { changeSpec } from '../../../internal/operations/operations.ts';
 import {
   connectManagement,
   type Objects,
@@ -11,9 +17,10 @@ import {
   parseOperation,
   registerCluster,
   SECRET,
+  type SecretObject,
   withRetry,
 } from '../../../internal/store/kubernetes/index.ts';
-import { createRotationRecord } from '../../../pkg/bundle/index.ts';
+import { bundleFingerprint, createRotationRecord } from '../../../pkg/bundle/index.ts';
 import { createSystemClock } from '../../../pkg/clock/index.ts';
 import { whoAmI } from '../../../pkg/kube/index.ts';
 import { aBundleDocument, aNewCa } from '../../builders/bundle.ts';
@@ -57,6 +64,50 @@ describeReal("Ichor's API on a real API server", { tools: MANAGEMENT_TOOLS }, ()
     );
     const bundle = await document.replace({ etcd: await aNewCa('etcd') }).write();
     await expect(registerCluster(server.client, { ...cluster, bundle })).rejects.toMatchObject({ kind: 'exists' });
+  });
+
+  it('keeps the new keys in the recovery Secret when the bundle Secret is reverted after a rotation', async () => {
+    const cluster = await newCluster();
+    const document = await aBundleDocument();
+    const { bundle } = document;
+    await registerCluster(server.client, { ...cluster, bundle: await document.write() });
+    const store = openKubernetesStore(server, { ...cluster, lock: { isHeld: () => true } });
+    const secrets = objectsOf<SecretObject>(server.client, SECRET, cluster.namespace);
+    const dataOf = async (name: string) => (await secrets.get(name))?.data;
+    const inGit = await dataOf('prod-bundle');
+    const etcd = await aNewCa('etcd');
+    const record = createRotationRecord(bundle, { etcd });
+    await store.writeRecord(record);
+    await store.replaceBundle(bundleFingerprint(bundle), { etcd });
+
+    // While the record exists, the rotation can still repair the bundle, and cannot end without that.
+    await secrets.patch('prod-bundle', { data: inGit });
+    await store.checkNotReverted();
+    await expect(store.removeRecord()).rejects.toThrow('prod.recovery');
+    await store.replaceBundle(bundleFingerprint(bundle), { etcd });
+    await store.settlePrevious('Remove');
+    await store.removeRecord();
+    const rotated = await dataOf('prod-bundle');
+
+    await secrets.patch('prod-bundle', { data: inGit });
+    await expect(store.checkNotReverted()).rejects.toThrow('holds a bundle that a rotation has replaced');
+    await expect(store.writeRecord(record)).rejects.toThrow('prod.recovery');
+    expect(await dataOf('prod.recovery')).toEqual(rotated);
+    await secrets.patch('prod-bundle', { data: rotated });
+    await store.checkNotReverted();
+  });
+
+  it("leaves the approval and the key of a pair's revision to its policy", async () => {
+    const keyRotation = { awaitApproval: true, provider: 'secretbox' } as const;
+    const annotations = { [POLICY_LABEL]: 'pair', [RUN_ANNOTATIONS.checkValue]: '0123456789abcdef' };
+    const spec = { ...minimal, type: 'key-rotation', keyRotation };
+    const created = await operations.create('revision', { metadata: { annotations }, spec });
+    const store = openKubernetesStore(server, { namespace: created.metadata.namespace, name: 'prod' });
+    const change = (fields: object) => changeSpec(store, 'revision', { keyRotation: { ...keyRotation, ...fields } });
+
+    await expect(change({ awaitApproval: false })).rejects.toThrow('ichor policy approve pair');
+    await expect(change({ provider: 'aescbc' })).rejects.toThrow('only its policy');
+    expect((await change({ rewrite: { perSecond: 5 } })).spec.keyRotation?.rewrite).toEqual({ perSecond: 5 });
   });
 
   it("fills in defaults, ignores other tools' metadata and hides other clusters' operations", async () => {

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { armor, Decrypter, generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { afterAll, beforeAll, expect, it, onTestFailed } from 'vitest';
-import { ROTATION_POLICY } from '../../../api/v1alpha1/resources/index.ts';
+import { ROTATION_POLICY, TALOS_CLUSTER } from '../../../api/v1alpha1/resources/index.ts';
 import type { Lab } from '../../../internal/lab/index.ts';
 import { storedObjects } from '../../../internal/simulator/index.ts';
 import { restartStaticPods } from '../../../internal/simulator/transitions.ts';
@@ -37,6 +37,8 @@ describeReal('a RotationPolicy', { tools: MANAGEMENT_TOOLS }, () => {
     const { store, secrets, operations, lab } = managed;
     await using replica = await startReplica(server.kubeconfig, ['-n', store.namespace]);
     onTestFailed(() => console.log(replica.log()));
+    const inGit = (await secrets.get('lab-bundle'))?.data;
+    await managed.apply('rejected', { evacuationHook: '/usr/bin/true' });
     const identity = await generateX25519Identity();
     const policy = await applyPolicy(server, store, {
       etcdEncryption: {},
@@ -50,7 +52,7 @@ describeReal('a RotationPolicy', { tools: MANAGEMENT_TOOLS }, () => {
     expect(conditionOf(await policy.read(), 'Ready')?.message).toContain(
       'spec.etcdEncryption.keySecretRef: Secret mine must hold 32 bytes',
     );
-    expect(await operations.list()).toEqual([]);
+    expect((await operations.list()).map(({ status }) => status?.reason)).toEqual(['InvalidSpec']);
 
     // The API server stays down after its first restart, which holds the operation in Accepting.
     const release = holdApiServers(lab);
@@ -92,6 +94,18 @@ describeReal('a RotationPolicy', { tools: MANAGEMENT_TOOLS }, () => {
     expect(await (await replica.get('/metrics')).text()).toMatch(/^ichor_policy_revision\{.*cluster="lab"\} 1$/m);
     expect((await policy.ichor('policy status')).stdout).toMatch(/^lab +1 +UpToDate/m);
     expect(replica.log() + JSON.stringify([await policy.read(), await operations.list()])).not.toContain(key);
+
+    // A GitOps tool puts the bundle from before the rotation back.
+    const exported = (await secrets.get('lab-export'))?.data;
+    await secrets.patch('lab-bundle', { data: inGit });
+    await objectsOf(server.client, TALOS_CLUSTER, store.namespace).patch('lab', {
+      spec: { endpoints: (await store.readCluster()).spec.endpoints.map((each) => `${each}:50000`) },
+    });
+    await managed.untilCondition('Ready', 'BundleUnavailable');
+    await eventually(async () => expect(conditionOf(await policy.read(), 'Ready')?.message).toContain('lab.recovery'));
+    expect((await secrets.get('lab-export'))?.data).toEqual(exported);
+    await managed.apply('next');
+    await managed.until('next', { phase: 'Pending', reason: 'BundleUnavailable' });
   }, 600_000);
 });
 
