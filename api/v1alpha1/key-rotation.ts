@@ -32,7 +32,7 @@ export const EncryptedResource = z
 export const KeyRotationSpec = z.strictObject({
   /** Absent or empty means etcd-encryption. */
   targets: z.array(z.enum(KEY_TARGETS)).max(KEY_TARGETS.length).optional(),
-  /** Defaults to the provider that encrypts Secrets now. */
+  /** Defaults to the provider that encrypts Secrets now, or to secretbox if the key is aescbc `key1`. */
   provider: z.enum([...LOCAL_PROVIDERS, 'kms']).optional(),
   /** The KMS v2 plugin. Required with the provider `kms`. */
   kms: z

@@ -61,7 +61,9 @@ export type DeterministicSpec = z.infer<typeof Deterministic>;
 
 const EtcdEncryption = z.object({
   interval: Duration.default('168h').describe('Time between rotations. Not used with `keySecretRef`.'),
-  provider: KeyRotationSpec.shape.provider.describe('Defaults to the current provider, or secretbox for a pair.'),
+  provider: KeyRotationSpec.shape.provider.describe(
+    'Defaults to the current provider, or to secretbox for a pair or the key aescbc `key1`.',
+  ),
   kms: KeyRotationSpec.shape.kms.describe('The KMS v2 plugin, for the provider `kms`.'),
   resources: z
     .array(EncryptedResource)

@@ -120,7 +120,7 @@ spec:
                           - etcd-encryption
                           - service-account
                     provider:
-                      description: Defaults to the provider that encrypts Secrets now.
+                      description: Defaults to the current provider, or to secretbox if the key is aescbc `key1`.
                       type: string
                       enum:
                         - secretbox
