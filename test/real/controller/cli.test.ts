@@ -8,9 +8,9 @@ import { startLab } from '../../../internal/lab/index.ts';
 import { CLAIM, CLAIM_MS } from '../../../internal/operations/claim.ts';
 import { createClusterView } from '../../../internal/operations/cluster-view.ts';
 import { openEmbeddedStore } from '../../../internal/store/index.ts';
+import { backupFingerprint } from '../../../internal/store/kubernetes/clusters.ts';
 import { openKubernetesStore } from '../../../internal/store/kubernetes/index.ts';
 import { readRetiredKeys } from '../../../internal/store/retired-keys.ts';
-import { bundleFingerprint } from '../../../pkg/bundle/index.ts';
 import { createSystemClock } from '../../../pkg/clock/index.ts';
 import { readLease, updateLease } from '../../../pkg/kube/index.ts';
 import { aCliEnvironment, type CliOptions } from '../../builders/cli.ts';
@@ -216,8 +216,8 @@ describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () =
       const status = (await store.readOperation(name))?.status;
       expect(status?.phase, status?.message).toBe('Completed');
     });
-    expect(bundleFingerprint(bundle)).not.toBe(bundleFingerprint(before));
-    expect(bundleFingerprint((await store.readState()).bundle)).toBe(bundleFingerprint(bundle));
+    expect(backupFingerprint(bundle)).not.toBe(backupFingerprint(before));
+    expect(backupFingerprint((await store.readState()).bundle)).toBe(backupFingerprint(bundle));
     expect((await readRetiredKeys(store)).map(({ secret }) => secret.expose())).toEqual([
       before.secretboxEncryptionSecret?.expose(),
     ]);
