@@ -32,7 +32,14 @@ export function createGrpcClient(
   secure: (socket: Socket) => Promise<Socket>,
   signal: AbortSignal,
 ): Client {
-  const options = { ...OPTIONS, [ADDRESS_OPTION]: { ...address, signal } };
+  const target = {
+    ...address,
+    // A closed channel may still dial. A socket created with an aborted signal connects anyway and is never destroyed.
+    get signal(): AbortSignal {
+      return signal.aborted ? AbortSignal.timeout(0) : signal;
+    },
+  };
+  const options = { ...OPTIONS, [ADDRESS_OPTION]: target };
   return new Client(`${SCHEME}:talos`, new HandshakeCredentials(secure), options);
 }
 
