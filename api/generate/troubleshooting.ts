@@ -20,7 +20,7 @@ const ALERTS = {
   IchorStandbyNotPrepared:
     'Check that the seed bundle reached the Standby, and that both sides use the same root Secret and replication group.',
   IchorCAExpiring: '[Rotate the CA](guides/rotate-cas.md) before it expires.',
-  IchorBackupStale: 'Run `ichor cluster bundle-export` and store the file outside the cluster.',
+  IchorBackupStale: 'Run `ichor cluster bundle-export --to FILE` and store the file outside the cluster.',
 };
 
 const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {

@@ -17,7 +17,7 @@ export const RESOURCE_REASONS = {
   ExpiresSoon: 'A CA expires within 90 days. Rotate it.',
   Expired: 'A CA has expired, and the certificates that it signed are refused.',
   BackupCurrent: 'The bundle is the one that was registered or last exported.',
-  BundleChanged: 'A rotation changed the bundle. Run `ichor cluster bundle-export` and replace your backup.',
+  BundleChanged: 'A rotation changed the bundle. Run `ichor cluster bundle-export --to FILE` and replace your backup.',
 } as const;
 
 export type ResourceReason = keyof typeof RESOURCE_REASONS;
