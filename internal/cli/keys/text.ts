@@ -102,7 +102,7 @@ export function keySummaryText(status: KeyRotationStatus): string {
     status.needsPatch === false && '  - If you generate configs with a patch that sets encryption keys, remove it.',
     status.needsPatch &&
       '  - Add encryption-patch.yaml to every control plane config that you generate, in place of any earlier encryption patch. It is in documents/, or in the Secret CLUSTER.document.encryption-patch-yaml.',
-    '  - Back up the new bundle with ichor cluster bundle-export --to FILE.',
+    '  - Back up the new bundle with ichor cluster bundle-export.',
     status.activeKey && `  - Run ichor etcd backup now. Older snapshots need ${oldKey}.`,
   ]);
 }

@@ -18,7 +18,7 @@ export function completionText(completion: Completion, mergeCommand: string | un
     ...(hasNewCredentials && mergeCommand !== undefined
       ? [`If talosctl or kubectl still uses the old credentials, run: ${mergeCommand}`]
       : []),
-    'The bundle has changed. Back it up with ichor cluster bundle-export --to FILE.',
+    'The bundle has changed. Back it up with ichor cluster bundle-export.',
   ].join('\n');
 }
 

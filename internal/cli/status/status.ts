@@ -87,7 +87,7 @@ function statusText(status: Status, location: string): string {
       ? 'no operation is in progress'
       : `operation ${operation.name}: ${operation.paused ? 'Paused' : operation.phase} in ${operation.stage}, ${operation.reason}: ${operation.message}`,
     ...(status.bundleBackupStale
-      ? ['BundleBackupStale: a rotation changed the bundle. Run "ichor cluster bundle-export --to FILE"']
+      ? ['BundleBackupStale: a rotation changed the bundle. Run "ichor cluster bundle-export"']
       : []),
     ...staleWorkloadLines(status.staleWorkloads),
     ...credentials.map(({ file, standing }) => `${file}: ${standing}`),
