@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { hostname } from 'node:os';
+import { setFlagsFromString } from 'node:v8';
 import { startController } from '../../controller/controller.ts';
 import { serveProbes } from '../../controller/http.ts';
 import { connectManagement } from '../../store/kubernetes/index.ts';
@@ -17,6 +18,8 @@ export async function runController({ options, environment }: Invocation): Promi
   const { env, clock, workingDirectory, interrupted, version } = environment;
   const { listen, ...flags } = controllerFlags(options);
   const uiAddress = uiAddressOf(options);
+  // On a large host, V8 lets the heap grow to several times its live size between full collections.
+  setFlagsFromString('--heap-growing-percent=25');
   const log = createStreamLogger(environment.stderr, text(options, 'logLevel') ?? 'info');
   using management = await connectManagement({
     kubeconfig: text(options, 'kubeconfig'),
