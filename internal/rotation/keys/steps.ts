@@ -1,5 +1,5 @@
 import { isAtLeast, KEY_STEPS, type KeyStage, type KeyStep } from '../../../api/v1alpha1/index.ts';
-import { elapsedSince, timestamp } from '../context.ts';
+import { timestamp } from '../context.ts';
 import { blockedBy, type Decision, SETTLE_RECHECK_MS, type StatusPatch, waitFor } from '../decision.ts';
 import { hold } from '../hold.ts';
 import { acting, firstOf, type KeyContext, type KeyRule, perform } from './context.ts';
@@ -7,6 +7,7 @@ import { STEP_WORDS } from './effects.ts';
 import { survivingPodsReady } from './gates.ts';
 import { kmsKeyShared } from './kms.ts';
 import { indexesOf, positionsOf } from './position.ts';
+import { rewritten } from './rewritten.ts';
 import { ROLLOUT_REASONS, rollOut, UNVERIFIED } from './rollout.ts';
 import { isRemoval, POSITIONS } from './route.ts';
 import { changesSigner } from './targets.ts';
@@ -29,9 +30,6 @@ const AFTER_ROLLOUT: Readonly<Record<KeyStep, readonly KeyRule[]>> = {
   PromoteFinalName: [rewritten],
   RemoveTemporaryName: [],
 };
-
-const FIRST_RETRY_MS = 15_000;
-const LONGEST_RETRY_MS = 600_000;
 
 /** Rolls the current step out, verifies it and moves on. */
 export function runStep(context: KeyContext): Decision {
@@ -120,24 +118,4 @@ function approved(context: KeyContext): Decision | undefined {
       ? 'every API server accepts the new keys; waiting for approval to use them'
       : `tokens name the external issuer ${issuer}; publish the cluster's /openid/v1/jwks there, then approve`;
   return waitFor({ reason: 'WaitingApproval', message }, SETTLE_RECHECK_MS);
-}
-
-/** Rewrites objects until etcd itself shows all of them under the write key. The rewriter's own result proves nothing. */
-function rewritten({ record, status, step, shared, observation }: KeyContext): Decision | undefined {
-  if (record?.encryption === undefined || status.storageVerifiedAt !== undefined) return undefined;
-  const { rewrite } = status;
-  const effect = { kind: 'rewrite-objects', step } as const;
-  if (rewrite === undefined) return perform(effect, 'Migrating');
-  if (rewrite.finishedAt === undefined)
-    return acting(effect, 'Migrating', `${rewrite.done} of ${rewrite.total} objects rewritten`);
-  if (rewrite.remaining === undefined) return perform({ kind: 'verify-storage', step }, 'VerifyingKeys');
-  const retryMs = Math.min(FIRST_RETRY_MS * 2 ** (rewrite.round - 1), LONGEST_RETRY_MS);
-  // A new process retries at once: the operator has probably fixed something.
-  const isDue =
-    elapsedSince(shared, rewrite.finishedAt) >= retryMs || Date.parse(rewrite.finishedAt) < observation.watchedSince;
-  const causes = rewrite.failed.slice(0, 3).map(({ object, message }) => `${object}: ${message}`);
-  const message = [rewrite.remaining, ...causes].join('; ');
-  return isDue
-    ? acting(effect, 'Migrating', `retrying; ${message}`)
-    : blockedBy({ reason: 'MigrationFailed', message });
 }
