@@ -6,7 +6,7 @@ import {
   pendingStatus,
   type TalosOperation,
 } from '../../api/v1alpha1/index.ts';
-import { KEY_RECORD_DOCUMENT } from '../store/documents.ts';
+import { JOIN_RECORD_DOCUMENT, KEY_RECORD_DOCUMENT } from '../store/documents.ts';
 import {
   type ClusterStore,
   isOperationName,
@@ -32,7 +32,8 @@ export async function hasUnfinishedRotation(store: ClusterStore): Promise<boolea
   const found =
     (await operationUnderWay(store)) ??
     (await store.readState()).record ??
-    (await store.readDocument(KEY_RECORD_DOCUMENT));
+    (await store.readDocument(KEY_RECORD_DOCUMENT)) ??
+    (await store.readDocument(JOIN_RECORD_DOCUMENT));
   return found !== undefined;
 }
 

@@ -3,6 +3,12 @@ import { StoreError } from './error.ts';
 /** The record of the key rotation in progress. */
 export const KEY_RECORD_DOCUMENT = 'keyrotation.yaml';
 
+/** The record of the join secret rotation in progress. */
+export const JOIN_RECORD_DOCUMENT = 'joinrotation.yaml';
+
+/** The documents that are stored beside the bundle, because they hold the only copy of a new secret. */
+export const RECORD_DOCUMENTS: readonly string[] = [JOIN_RECORD_DOCUMENT, KEY_RECORD_DOCUMENT];
+
 /** The config patch that regenerated machine configs need when the bundle cannot describe the cluster's encryption. */
 export const ENCRYPTION_PATCH_DOCUMENT = 'encryption-patch.yaml';
 

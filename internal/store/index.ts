@@ -22,7 +22,9 @@ export {
   documentsIn,
   ENCRYPTION_PATCH_DOCUMENT,
   isDocumentName,
+  JOIN_RECORD_DOCUMENT,
   KEY_RECORD_DOCUMENT,
+  RECORD_DOCUMENTS,
 } from './documents.ts';
 export { fromFileSystem, StaleOperationError, StoreError, type StoreErrorKind, type WriteOutcome } from './error.ts';
 export { currentCas, knownCas } from './known-cas.ts';

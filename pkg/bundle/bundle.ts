@@ -1,4 +1,12 @@
-import type { CaTarget, CertificateAndKey, EncryptionKey, Secret, ServiceAccountKey } from '../pki/index.ts';
+import {
+  type CaTarget,
+  type CertificateAndKey,
+  type ClusterIdentity,
+  type EncryptionKey,
+  type JoinSecrets,
+  Secret,
+  type ServiceAccountKey,
+} from '../pki/index.ts';
 
 /** The order in which targets are written, listed and hashed. */
 export const CA_TARGETS: readonly CaTarget[] = ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'];
@@ -8,9 +16,9 @@ export type KeyTarget = 'etcd-encryption' | 'service-account';
 
 /** Every secret of a Talos cluster: what `talosctl gen secrets` makes, read and checked. */
 export interface SecretsBundle {
-  /** An opaque text: base64 of 32 bytes, URL-safe before Talos 1.14. Never changes. */
+  /** An opaque text: base64 of 32 bytes, URL-safe before Talos 1.14. */
   readonly clusterId: string;
-  /** Base64 of 32 bytes. Never changes. */
+  /** Base64 of 32 bytes. */
   readonly clusterSecret: Secret<'cluster-secret'>;
   /** The token with which a kubelet joins: `abcdef.0123456789abcdef`. */
   readonly bootstrapToken: Secret<'token'>;
@@ -39,7 +47,21 @@ export type BundleReplacements = {
   /** Provider secretbox or aescbc: a bundle has no field for another. The name is not stored: Talos derives it. */
   readonly 'etcd-encryption'?: EncryptionKey;
   readonly 'service-account'?: ServiceAccountKey;
+  readonly join?: JoinSecrets;
 };
+
+/** All three join secrets of a bundle. */
+export function joinSecretsOf(bundle: SecretsBundle): {
+  readonly talosToken: Secret<'token'>;
+  readonly bootstrapToken: Secret<'token'>;
+  readonly clusterIdentity: ClusterIdentity;
+} {
+  return {
+    talosToken: bundle.trustdToken,
+    bootstrapToken: bundle.bootstrapToken,
+    clusterIdentity: { id: Secret.of('cluster-id', bundle.clusterId), secret: bundle.clusterSecret },
+  };
+}
 
 /** The CA of `target` in `bundle`. */
 export function caOf(bundle: SecretsBundle, target: CaTarget): CertificateAndKey {
@@ -49,8 +71,13 @@ export function caOf(bundle: SecretsBundle, target: CaTarget): CertificateAndKey
 /** The bundle that a replacement leads to, in memory only. */
 export function withReplacements(bundle: SecretsBundle, replacements: BundleReplacements): SecretsBundle {
   const { secretboxEncryptionSecret, aescbcEncryptionSecret, ...rest } = bundle;
+  const { talosToken, bootstrapToken, clusterIdentity } = replacements.join ?? {};
   return {
     ...rest,
+    clusterId: clusterIdentity?.id.expose() ?? bundle.clusterId,
+    clusterSecret: clusterIdentity?.secret ?? bundle.clusterSecret,
+    bootstrapToken: bootstrapToken ?? bundle.bootstrapToken,
+    trustdToken: talosToken ?? bundle.trustdToken,
     talos: replacements.talos ?? bundle.talos,
     kubernetes: replacements.kubernetes ?? bundle.kubernetes,
     etcd: replacements.etcd ?? bundle.etcd,

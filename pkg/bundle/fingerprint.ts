@@ -22,7 +22,7 @@ function fingerprintOf(bundle: SecretsBundle, targets: readonly CaTarget[]): Fin
 
 /**
  * The key that encrypts backups of this cluster: 32 bytes, lower-case hex. HKDF-SHA256 over the decoded cluster secret,
- * salt the cluster ID as text, info `ichor backup key v1`. No rotation changes it, because none touches ID or secret.
+ * salt the cluster ID as text, info `ichor backup key v1`. It changes with the cluster identity.
  */
 export function backupKey(bundle: Pick<SecretsBundle, 'clusterId' | 'clusterSecret'>): Secret<'backup-key'> {
   const secret = Buffer.from(bundle.clusterSecret.expose(), 'base64');

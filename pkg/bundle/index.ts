@@ -3,6 +3,7 @@ export {
   type BundleReplacements,
   CA_TARGETS,
   caOf,
+  joinSecretsOf,
   type KeyTarget,
   type SecretsBundle,
 } from './bundle.ts';
@@ -12,6 +13,13 @@ export { BundleError, type BundleErrorKind } from './error.ts';
 export { type BundleSource, extractBundle, SOURCE_KINDS } from './extract.ts';
 export { backupKey, bundleFingerprint, exportFingerprint } from './fingerprint.ts';
 export { bundlePartsOf } from './from-config.ts';
+export {
+  createJoinRotationRecord,
+  type JoinRotationRecord,
+  joinRecordStanding,
+  parseJoinRotationRecord,
+  writeJoinRotationRecord,
+} from './join-rotation-record.ts';
 export {
   createKeyRotationRecord,
   type KeyRotationRecord,

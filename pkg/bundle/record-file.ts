@@ -6,7 +6,7 @@ import type { PlacedPem } from './material.ts';
 import { parseSource, type Source, type Value, valueAt } from './source.ts';
 import { decodeBase64 } from './values.ts';
 
-/** The version of both record formats that is written, and the newest that is read. */
+/** The version of the record formats that is written, and the newest that is read. */
 export const RECORD_VERSION = 1;
 
 /** A record as text, before its entries mean anything. */
@@ -18,7 +18,7 @@ export interface RecordFile {
   readonly entries: ReadonlyMap<string, YAMLMap>;
 }
 
-/** The frame that both kinds of record have around their entries. */
+/** The frame that every kind of record has around its entries. */
 export interface RecordFrame {
   /** A comment for the person who finds the file. */
   readonly about: string;

@@ -1,6 +1,6 @@
 import { isScalar, type ParsedNode, type Scalar } from 'yaml';
-import type { EncryptionKey } from '../pki/index.ts';
-import { type BundleReplacements, CA_TARGETS, caOf, type SecretsBundle } from './bundle.ts';
+import { bootstrapTokenId, type EncryptionKey, type JoinSecrets, type Secret } from '../pki/index.ts';
+import { type BundleReplacements, CA_TARGETS, caOf, joinSecretsOf, type SecretsBundle } from './bundle.ts';
 import { BundleError } from './error.ts';
 import type { BundlePlace, FieldPath } from './layout.ts';
 import { checkReplacement, encodePem } from './material.ts';
@@ -26,7 +26,36 @@ export function replacementEdits(place: BundlePlace, bundle: SecretsBundle, repl
   }
   const encryption = replacements['etcd-encryption'];
   if (encryption !== undefined) edits.push(...encryptionEdits(place, bundle, encryption));
-  return edits;
+  return [...edits, ...joinEdits(place, bundle, replacements.join ?? {})];
+}
+
+function joinEdits(place: BundlePlace, bundle: SecretsBundle, next: JoinSecrets): Edit[] {
+  checkJoinReplacement(joinSecretsOf(bundle), next, place.source.path);
+  const { layout } = place;
+  const values: [FieldPath, Secret | undefined][] = [
+    [layout.trustdToken, next.talosToken],
+    [layout.bootstrapToken, next.bootstrapToken],
+    [layout.clusterId, next.clusterIdentity?.id],
+    [layout.clusterSecret, next.clusterIdentity?.secret],
+  ];
+  return values.flatMap(([field, value]) =>
+    value ? [editOf(place, requiredValue(place, field), value.expose())] : [],
+  );
+}
+
+/** Errors: `unchanged` if a new value, or a half of one, equals the old one. */
+export function checkJoinReplacement(old: ReturnType<typeof joinSecretsOf>, next: JoinSecrets, path: string): void {
+  const { talosToken, bootstrapToken, clusterIdentity } = next;
+  const same = {
+    'Talos token': talosToken?.equals(old.talosToken),
+    // Talos never updates the Secret of an ID, so the old token would stay valid.
+    'bootstrap token ID': bootstrapToken && bootstrapTokenId(bootstrapToken) === bootstrapTokenId(old.bootstrapToken),
+    'cluster ID': clusterIdentity?.id.equals(old.clusterIdentity.id),
+    'cluster secret': clusterIdentity?.secret.equals(old.clusterIdentity.secret),
+  };
+  const [what] = Object.entries(same).find(([, isSame]) => isSame) ?? [];
+  if (what !== undefined)
+    throw new BundleError('unchanged', { path }, `the new ${what} equals the one that it replaces`);
 }
 
 function editOf(place: BundlePlace, value: Value, text: string): Edit {

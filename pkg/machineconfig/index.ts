@@ -15,6 +15,7 @@ export {
   parseEncryptionFile,
 } from './encryption-layout.ts';
 export { MachineConfigError, type MachineConfigErrorKind, type Place } from './error.ts';
+export { readJoinSecrets, renderJoinSecrets } from './join-secrets.ts';
 export {
   drift,
   explainStage,
@@ -43,6 +44,7 @@ export type { RenderOptions } from './render.ts';
 export { layoutPatch, readLayout, renderLayout } from './render-layout.ts';
 export { restoreCas } from './restore.ts';
 export type { Role } from './role.ts';
+export { otherCredentials, usesKubeSpan } from './survey.ts';
 export { TARGETS } from './targets/index.ts';
 export { knowsTypedDocuments, parseTalosVersion, type TalosVersion } from './version.ts';
 export type {

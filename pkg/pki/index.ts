@@ -24,6 +24,19 @@ export {
 export { PkiError, type PkiErrorDetails, type PkiErrorKind } from './errors.ts';
 export { type CaSource, type ImportCaOptions, importCa } from './import.ts';
 export {
+  bootstrapTokenId,
+  type ClusterIdentity,
+  clusterIdentity,
+  JOIN_TARGETS,
+  type JoinFingerprints,
+  type JoinSecrets,
+  type JoinTarget,
+  joinFingerprints,
+  joinTargetsOf,
+  newJoinSecrets,
+  pickJoinSecrets,
+} from './join-secrets.ts';
+export {
   etcdClientProfile,
   frontProxyClientProfile,
   issueLeaf,

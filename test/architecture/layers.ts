@@ -23,7 +23,7 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
   'pkg/yaml': ['pkg/yaml', 'yaml'],
   'pkg/pki': ['pkg/pki', 'node-forge', '@peculiar/x509', 'reflect-metadata'],
   'pkg/bundle': ['pkg/bundle', 'pkg/yaml', 'pkg/pki', 'yaml', 'zod', 'age-encryption'],
-  'pkg/machineconfig': ['pkg/machineconfig', 'pkg/pki', 'yaml'],
+  'pkg/machineconfig': ['pkg/machineconfig', 'pkg/pki', 'pkg/yaml', 'yaml'],
   'pkg/net': ['pkg/net', 'socks'],
   'pkg/talos': [
     'pkg/talos',

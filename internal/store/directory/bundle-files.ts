@@ -10,6 +10,7 @@ import {
   caOf,
   createEnvelope,
   exportFingerprint,
+  joinSecretsOf,
   type openBundle,
   parseRotationRecord,
   type RotationRecord,
@@ -17,7 +18,7 @@ import {
   targetsOf,
   writeRotationRecord,
 } from '../../../pkg/bundle/index.ts';
-import { Secret } from '../../../pkg/pki/index.ts';
+import { joinFingerprints, Secret } from '../../../pkg/pki/index.ts';
 import { missingBundle, StoreError } from '../error.ts';
 import type { ClusterState } from '../store.ts';
 import { ensureDirectory, removeFile, replaceFile, replaceUserFile, type WriteMeans } from './atomic-file.ts';
@@ -203,14 +204,19 @@ async function openAt(at: BundleFiles, path: string): Promise<BundleDocument | u
 }
 
 function holdsAll(bundle: SecretsBundle, replacements: BundleReplacements): boolean {
-  if (replacements['etcd-encryption'] !== undefined || replacements['service-account'] !== undefined) return false;
-  const replaced = CA_TARGETS.filter((target) => replacements[target] !== undefined);
-  return (
-    replaced.length > 0 &&
-    replaced.every(
-      (target) => caOf(bundle, target).certificate.fingerprint === replacements[target]?.certificate.fingerprint,
-    )
-  );
+  const { 'etcd-encryption': encryption, 'service-account': signer, join: joining = {} } = replacements;
+  const held = Object.entries(joinFingerprints(joinSecretsOf(bundle))).map(String);
+  const key = encryption?.provider === 'aescbc' ? bundle.aescbcEncryptionSecret : bundle.secretboxEncryptionSecret;
+  const checks = [
+    ...CA_TARGETS.map((target) => {
+      const ca = replacements[target];
+      return ca && ca.certificate.fingerprint === caOf(bundle, target).certificate.fingerprint;
+    }),
+    encryption && key?.equals(encryption.secret) === true,
+    signer && signer.fingerprint === bundle.serviceAccount.fingerprint,
+    ...Object.entries(joinFingerprints(joining)).map((entry) => held.includes(String(entry))),
+  ];
+  return checks.includes(true) && !checks.includes(false);
 }
 
 /** Names a bundle by its CAs. */
@@ -218,10 +224,11 @@ function shortName(bundle: SecretsBundle): string {
   return exportFingerprint(bundle).slice(0, 12);
 }
 
-/** Names a bundle by its encryption and service-account keys. */
-function keysName({ secretboxEncryptionSecret, aescbcEncryptionSecret, serviceAccount }: SecretsBundle): string {
+/** Names a bundle by everything but its CAs. */
+function keysName(bundle: SecretsBundle): string {
+  const { secretboxEncryptionSecret, aescbcEncryptionSecret, serviceAccount } = bundle;
   const keys = [secretboxEncryptionSecret?.expose(), aescbcEncryptionSecret?.expose(), serviceAccount.fingerprint];
-  return hash('sha256', keys.join()).slice(0, 12);
+  return hash('sha256', [...keys, ...Object.values(joinFingerprints(joinSecretsOf(bundle)))].join()).slice(0, 12);
 }
 
 function nameOf(record: RotationRecord): string {

@@ -4,17 +4,17 @@ import {
   checkDocumentName,
   type DocumentStore,
   isDocumentName,
-  KEY_RECORD_DOCUMENT,
+  RECORD_DOCUMENTS,
 } from '../documents.ts';
 import { StoreError } from '../error.ts';
 import { REPAIR_DOCUMENT } from '../repair-record.ts';
 import { ensureDirectory, removeFile, replaceFile } from './atomic-file.ts';
 import { type BundleFiles, readBundleFile } from './bundle-files.ts';
 
-/** Where a cluster directory keeps a document: the key rotation record beside the bundle, the others in `documents/`. */
+/** Where a cluster directory keeps a document: a rotation record beside the bundle, the others in `documents/`. */
 export function documentPath(directory: string, name: string): string {
   checkDocumentName(name, directory);
-  return name === KEY_RECORD_DOCUMENT ? join(directory, name) : join(directory, 'documents', name);
+  return RECORD_DOCUMENTS.includes(name) ? join(directory, name) : join(directory, 'documents', name);
 }
 
 /** The secret documents of a cluster directory, sealed like its bundle. Callers of the writes hold the write lock. */
@@ -53,7 +53,7 @@ export function createDocumentFiles(at: BundleFiles): DocumentStore {
       if ((await at.files.facts(dirname(path))) !== undefined) await removeFile(at.files, path);
     },
     async listDocuments() {
-      const beside = (await at.files.list(at.directory)).filter((name) => name === KEY_RECORD_DOCUMENT);
+      const beside = (await at.files.list(at.directory)).filter((name) => RECORD_DOCUMENTS.includes(name));
       return [...beside, ...(await at.files.list(join(at.directory, 'documents'))).filter(isDocumentName)].sort();
     },
   };

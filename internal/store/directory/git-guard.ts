@@ -1,5 +1,6 @@
 import { join, relative } from 'node:path';
 import { excludeFromGit, gitPattern, visibleToGit } from '../../../pkg/files/index.ts';
+import { RECORD_DOCUMENTS } from '../documents.ts';
 import { fromFileSystem, StoreError } from '../error.ts';
 import { credentialPath } from './layout.ts';
 import type { Inspection } from './modes.ts';
@@ -35,7 +36,7 @@ export async function keepOutOfGit(directory: string, { ignore, plain }: GitRule
 /** The rules for everything that a rotation writes, and for the further secret files in `paths`. */
 export function storeGitRules(directory: string, bundle: Inspection, paths: readonly string[]): GitRules {
   const further = paths.map((path) => relative(directory, path));
-  const likeBundle = ['rotation.yaml', 'keyrotation.yaml', 'secrets.previous-*.yaml'];
+  const likeBundle = ['rotation.yaml', ...RECORD_DOCUMENTS, 'secrets.previous-*.yaml'];
   const credentials = (['talosconfig', 'kubeconfig'] as const)
     .map((name) => relative(directory, credentialPath(directory, name)))
     .flatMap((path) => [`${path}.new`, `${path}.old`, `${path}.backup-*`]);

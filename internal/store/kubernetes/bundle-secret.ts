@@ -9,8 +9,8 @@ import { type ObjectName, objectsOf, retryOnConflict, SECRET } from './objects.t
 import { openPlainBundle } from './plain-bundle.ts';
 import { recoverySecret } from './recovery-secret.ts';
 
-/** The bundle, the replaced bundle and the two records. */
-const KEY_MATERIAL = /^(secrets|rotation|keyrotation)\./;
+/** The bundle, the replaced bundle and the rotation records. */
+const KEY_MATERIAL = /^(secrets|rotation|keyrotation|joinrotation)\./;
 
 /** Runs `work` on one version of the bundle Secret, and stores all that it changed in one update. */
 export type BundleTransaction = <T>(work: (at: BundleFiles) => Promise<T>) => Promise<T>;

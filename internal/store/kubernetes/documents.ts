@@ -1,11 +1,11 @@
 import type { KubeClient } from '../../../pkg/kube/index.ts';
 import { createDocumentFiles } from '../directory/document-files.ts';
-import { checkDocumentName, type DocumentStore, KEY_RECORD_DOCUMENT } from '../documents.ts';
+import { checkDocumentName, type DocumentStore, RECORD_DOCUMENTS } from '../documents.ts';
 import type { BundleTransaction } from './bundle-secret.ts';
 import { fileSecrets } from './file-secrets.ts';
 import type { ObjectName } from './objects.ts';
 
-/** The key rotation record lives in the bundle Secret. Every other document has a Secret of its own. */
+/** Rotation records live in the bundle Secret. Every other document has a Secret of its own. */
 export function documentStore(client: KubeClient, cluster: ObjectName, secret: BundleTransaction): DocumentStore {
   const separate = fileSecrets(client, cluster, 'document');
   const besideBundle = <T>(work: (documents: DocumentStore) => Promise<T>): Promise<T> =>
@@ -13,7 +13,7 @@ export function documentStore(client: KubeClient, cluster: ObjectName, secret: B
 
   function isRecord(name: string): boolean {
     checkDocumentName(name, `TalosCluster ${cluster.namespace}/${cluster.name}`);
-    return name === KEY_RECORD_DOCUMENT;
+    return RECORD_DOCUMENTS.includes(name);
   }
 
   return {

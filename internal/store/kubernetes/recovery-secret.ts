@@ -1,5 +1,7 @@
-import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { hash } from 'node:crypto';
+import { joinSecretsOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import type { KubeClient } from '../../../pkg/kube/index.ts';
+import { joinFingerprints } from '../../../pkg/pki/index.ts';
 import { StoreError } from '../error.ts';
 import { backupFingerprint } from './clusters.ts';
 import type { SecretObject } from './file-secrets.ts';
@@ -33,7 +35,7 @@ export function recoverySecret(client: KubeClient, cluster: ObjectName): Recover
   const name = `${cluster.name}.recovery`;
 
   function refuse(where: string, bundle: SecretsBundle, present: SecretObject | undefined): void {
-    if (!replacedIn(present).includes(digestOf(bundle))) return;
+    if (!digestsOf(bundle).some((digest) => replacedIn(present).includes(digest))) return;
     throw new StoreError(
       'conflict',
       where,
@@ -49,7 +51,7 @@ export function recoverySecret(client: KubeClient, cluster: ObjectName): Recover
       if (replaces === undefined) refuse(where, bundle, present);
       const replaced = new Set([...(replaces ? [digestOf(replaces)] : []), ...replacedIn(present)]);
       // A rotation may return to an earlier supplied key.
-      replaced.delete(digestOf(bundle));
+      for (const digest of digestsOf(bundle)) replaced.delete(digest);
       const metadata = {
         labels: labelsFor(cluster.name, 'recovery'),
         annotations: { [REPLACED_ANNOTATION]: [...replaced].slice(0, REMEMBERED).join() },
@@ -66,5 +68,13 @@ function replacedIn(secret: SecretObject | undefined): string[] {
 }
 
 function digestOf(bundle: SecretsBundle): string {
-  return backupFingerprint(bundle).slice(0, 16);
+  return hash('sha256', backupFingerprint(bundle) + JSON.stringify(joinFingerprints(joinSecretsOf(bundle)))).slice(
+    0,
+    16,
+  );
+}
+
+/** Earlier versions stored digests that leave out the join secrets. */
+function digestsOf(bundle: SecretsBundle): string[] {
+  return [digestOf(bundle), backupFingerprint(bundle).slice(0, 16)];
 }

@@ -18,7 +18,7 @@ import {
   settlePreviousFiles,
   writeRecordFile,
 } from '../directory/bundle-files.ts';
-import { ENCRYPTION_PATCH_DOCUMENT, KEY_RECORD_DOCUMENT } from '../documents.ts';
+import { ENCRYPTION_PATCH_DOCUMENT, RECORD_DOCUMENTS } from '../documents.ts';
 import { StoreError } from '../error.ts';
 import type { ClusterStore, CredentialName } from '../store.ts';
 import { auditStore } from './audit.ts';
@@ -118,7 +118,7 @@ export function openKubernetesStore(
       secret(async (at) => {
         // A record holds the newer keys, and its rotation writes them to the bundle again.
         const files = await at.files.list(at.directory);
-        if (files.includes('rotation.yaml') || files.includes(KEY_RECORD_DOCUMENT)) return;
+        if (['rotation.yaml', ...RECORD_DOCUMENTS].some((name) => files.includes(name))) return;
         await recoverySecret(client, options).refuseReplaced(at.directory, (await readBundleFile(at)).bundle);
       }),
     async markExported(bundle) {

@@ -32,15 +32,15 @@ export interface ParsedMachineConfig extends SourceText {
 const INTEREST: Interest = {
   whole: new Set([
     ...['version', 'apiVersion', 'kind', 'name', 'issuingCA', 'acceptedCAs', 'issuer', 'accepted', 'config'],
-    ...['clusterName', 'endpoint', 'clusterID', 'apiPort'],
+    ...['clusterName', 'endpoint', 'clusterID', 'clusterSecret', 'apiPort'],
   ]),
   partial: new Map([
-    ['machine', new Set(['type', 'ca', 'acceptedCAs'])],
+    ['machine', new Set(['type', 'token', 'ca', 'acceptedCAs'])],
     [
       'cluster',
       new Set([
         ...['id', 'clusterName', 'controlPlane', 'ca', 'acceptedCAs', 'aggregatorCA', 'serviceAccount', 'etcd'],
-        ...['secretboxEncryptionSecret', 'aescbcEncryptionSecret'],
+        ...['secretboxEncryptionSecret', 'aescbcEncryptionSecret', 'secret', 'token'],
       ]),
     ],
   ]),
