@@ -1,3 +1,5 @@
+import type { EncryptionKey } from '../pki/index.ts';
+import { keyThatOpens } from './ciphertext.ts';
 import { type EtcdEntry, EtcdError, REGISTRY } from './entry.ts';
 import { bytesField } from './protobuf.ts';
 import { readSnapshot } from './snapshot.ts';
@@ -8,6 +10,14 @@ export interface StoredKey {
   readonly keyName: string;
 }
 
+/** How a value is stored. */
+export interface Storage extends StoredKey {
+  /** For KMS v2, the ID of the plugin's key. */
+  readonly kmsKeyId?: string;
+  /** The one of the census's `keys` that decrypts it. Its name may differ from `keyName`. */
+  readonly openedBy?: EncryptionKey;
+}
+
 /** A number of objects, and the etcd keys of the first few. */
 export interface ObjectCount {
   readonly count: number;
@@ -15,11 +25,9 @@ export interface ObjectCount {
 }
 
 /** The objects of one resource that are stored under one key. */
-export interface CensusGroup extends StoredKey, ObjectCount {
+export interface CensusGroup extends Storage, ObjectCount {
   /** The resource's directory in etcd: `secrets`, `minions`, `example.com/widgets`. */
   readonly directory: string;
-  /** For KMS v2, the ID of the plugin's key. */
-  readonly kmsKeyId?: string;
 }
 
 /** The live objects of etcd, counted by the key that encrypts them. */
@@ -27,7 +35,9 @@ export interface Census {
   readonly source: 'etcd' | 'snapshot';
   readonly groups: readonly CensusGroup[];
   /** How each of the etcd keys in `watch` is stored, if it exists. */
-  readonly watched: Readonly<Record<string, StoredKey>>;
+  readonly watched: Readonly<Record<string, Storage>>;
+  /** The size of the values in each directory. */
+  readonly bytes: ReadonlyMap<string, number>;
 }
 
 /** The ways to read etcd. */
@@ -36,6 +46,10 @@ export interface CensusOptions {
   readonly direct?: (() => AsyncIterable<EtcdEntry>) | undefined;
   readonly snapshot: () => AsyncIterable<Uint8Array>;
   readonly watch?: readonly string[] | undefined;
+  /** Keys to try on every value. Values that name the same key but need different ones form separate groups. */
+  readonly keys?: readonly EncryptionKey[] | undefined;
+  /** kube-apiserver's `--etcd-prefix`, with a slash at each end. Default `/registry/`. */
+  readonly prefix?: string | undefined;
 }
 
 interface GroupResource {
@@ -46,29 +60,38 @@ interface GroupResource {
 const EXAMPLES = 10;
 
 /** Counts the live objects in etcd, from a snapshot if the client port is unavailable. */
-export async function takeCensus({ direct, snapshot, watch = [] }: CensusOptions): Promise<Census> {
+export async function takeCensus(options: CensusOptions): Promise<Census> {
+  const { direct, snapshot } = options;
   try {
-    if (direct !== undefined) return { source: 'etcd', ...(await count(direct(), watch)) };
+    if (direct !== undefined) return { source: 'etcd', ...(await countEntries(direct(), options)) };
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
   }
-  return { source: 'snapshot', ...(await count(readSnapshot(snapshot()), watch)) };
+  return { source: 'snapshot', ...(await countEntries(readSnapshot(snapshot()), options)) };
 }
 
-async function count(entries: AsyncIterable<EtcdEntry>, watch: readonly string[]): Promise<Omit<Census, 'source'>> {
+/** Counts any entries as a census does. */
+export async function countEntries(
+  entries: AsyncIterable<EtcdEntry>,
+  { watch = [], keys = [], prefix = REGISTRY }: Omit<CensusOptions, 'direct' | 'snapshot'>,
+): Promise<Omit<Census, 'source'>> {
   const groups = new Map<string, Omit<CensusGroup, keyof ObjectCount> & { count: number; examples: string[] }>();
-  const watched: Record<string, StoredKey> = {};
-  for await (const { key, value } of entries) {
-    const stored = storedKeyOf(value);
-    const directory = directoryOf(key);
-    const id = `${directory}:${stored.provider}:${stored.keyName}:${stored.kmsKeyId}`;
+  const watched: Record<string, Storage> = {};
+  const bytes = new Map<string, number>();
+  for await (const entry of entries) {
+    const { key, value } = entry;
+    const openedBy = keyThatOpens(keys, entry);
+    const stored = { ...storedKeyOf(value), ...(openedBy && { openedBy }) };
+    const directory = directoryOf(key, prefix);
+    const id = `${directory}:${stored.provider}:${stored.keyName}:${stored.kmsKeyId}:${openedBy && keys.indexOf(openedBy)}`;
     const group = groups.get(id) ?? { directory, ...stored, count: 0, examples: [] };
     groups.set(id, group);
     group.count += 1;
+    bytes.set(directory, (bytes.get(directory) ?? 0) + value.length);
     if (group.examples.length < EXAMPLES) group.examples.push(key);
     if (watch.includes(key)) watched[key] = stored;
   }
-  return { groups: [...groups].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, group]) => group), watched };
+  return { groups: [...groups].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, group]) => group), watched, bytes };
 }
 
 /** Reads the prefix `k8s:enc:<provider>:<version>:<name>:`. */
@@ -93,9 +116,9 @@ function kmsKeyIdOf(message: Buffer): string {
 }
 
 /** Keys outside the registry share the empty directory. They still count towards their encryption key. */
-function directoryOf(key: string): string {
-  if (!key.startsWith(REGISTRY)) return '';
-  const [first = '', second] = key.slice(REGISTRY.length).split('/', 2);
+export function directoryOf(key: string, prefix: string): string {
+  if (!key.startsWith(prefix)) return '';
+  const [first = '', second] = key.slice(prefix.length).split('/', 2);
   return first.includes('.') || first === 'services' ? `${first}/${second}` : first;
 }
 

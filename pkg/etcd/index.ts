@@ -7,10 +7,12 @@ export {
   type ObjectCount,
   objectsNotUnder,
   objectsUnder,
+  type Storage,
   type StoredKey,
   storedKeyOf,
   takeCensus,
 } from './census.ts';
+export { keyThatOpens } from './ciphertext.ts';
 export { type EtcdEntry, EtcdError, REGISTRY } from './entry.ts';
 export { type ReadEtcdOptions, readEtcd } from './range.ts';
 export { readSnapshot, verifySnapshot } from './snapshot.ts';

@@ -18,7 +18,7 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
   'api/generate': ['api', 'zod', 'yaml'],
   proto: ['proto'],
   'pkg/clock': ['pkg/clock'],
-  'pkg/etcd': ['pkg/etcd', 'pkg/pki', 'proto', '@grpc/grpc-js', '@bufbuild/protobuf'],
+  'pkg/etcd': ['pkg/etcd', 'pkg/pki', 'proto', '@grpc/grpc-js', '@bufbuild/protobuf', '@noble/ciphers'],
   'pkg/files': ['pkg/files'],
   'pkg/yaml': ['pkg/yaml', 'yaml'],
   'pkg/pki': ['pkg/pki', 'node-forge', '@peculiar/x509', 'reflect-metadata'],
@@ -55,6 +55,7 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
     'pkg',
     'yaml',
     '@bufbuild/protobuf',
+    '@noble/ciphers',
   ],
   'internal/lab': [
     'internal/lab',
