@@ -12,8 +12,8 @@ import type { Leases } from './leases.ts';
 
 export interface ControllerOptions {
   readonly management: Management;
-  /** The only namespace to watch. All if absent. */
-  readonly namespace?: string | undefined;
+  /** The only namespaces to watch. All if absent. */
+  readonly namespaces?: readonly string[] | undefined;
   /** Unique to this process. Leases and Events name it. */
   readonly identity: string;
   readonly clock: Clock;

@@ -21,7 +21,7 @@ export interface Informer<T> {
 export interface InformerOptions {
   readonly client: KubeClient;
   /** All namespaces if absent. */
-  readonly namespace?: string | undefined;
+  readonly namespaces?: readonly string[] | undefined;
   readonly clock: Clock;
   readonly log: Logger;
   readonly signal: AbortSignal;
@@ -36,10 +36,30 @@ export function clusterOf({ metadata, spec }: Resource): ObjectName {
   return { namespace: metadata.namespace, name: clusterRef?.name ?? metadata.name };
 }
 
-/** Starts client-node's informer and supervises it: left alone, it stops for good after one failed reconnect. */
+/** Watches each namespace separately, so that it needs no right outside them. */
 export function startInformer<T extends Resource>(type: ObjectType, options: InformerOptions): Informer<T> {
+  if (options.namespaces === undefined) return startIn(undefined, type, options);
+  const informers = new Map([...new Set(options.namespaces)].map((each) => [each, startIn<T>(each, type, options)]));
+  const all = [...informers.values()];
+  return {
+    get: (name) => informers.get(name.namespace)?.get(name),
+    list: () => all.flatMap((each) => each.list()),
+    ofCluster: (cluster) => informers.get(cluster.namespace)?.ofCluster(cluster) ?? [],
+    onChange(listener) {
+      for (const each of all) each.onChange(listener);
+    },
+    synced: Promise.all(all.map(({ synced }) => synced)).then(() => undefined),
+  };
+}
+
+/** Starts client-node's informer and supervises it: left alone, it stops for good after one failed reconnect. */
+function startIn<T extends Resource>(
+  namespace: string | undefined,
+  type: ObjectType,
+  options: InformerOptions,
+): Informer<T> {
   const { client, clock, log, signal } = options;
-  const path = collectionPath(type, options.namespace);
+  const path = collectionPath(type, namespace);
   const synced = Promise.withResolvers<void>();
   const byCluster = new Map<string, Map<string, T>>();
   const list = async () => {

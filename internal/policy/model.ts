@@ -79,12 +79,21 @@ export interface RunTarget {
   readonly seed: SeedBundle | undefined;
 }
 
+/** Why a side of a pair may write with its pending key. */
+export interface Approval {
+  /** A sentence for the Event and the report. */
+  readonly text: string;
+  /** The Standby may be unable to read what the Active will write. */
+  readonly isUnconfirmed: boolean;
+}
+
 /** A write that follows the status update. Each is idempotent. */
 export type PolicyAction = { readonly cluster: string } & (
   | { readonly kind: 'create-seed'; readonly revision: number }
   | { readonly kind: 'create'; readonly target: RunTarget }
   | { readonly kind: 'retarget'; readonly target: RunTarget; readonly operation: TalosOperation }
-  | { readonly kind: 'approve' | 'prune'; readonly operation: TalosOperation }
+  | { readonly kind: 'approve'; readonly operation: TalosOperation; readonly approval: Approval }
+  | { readonly kind: 'prune'; readonly operation: TalosOperation }
 );
 
 /** The status must be stored first, on the version of the policy that was observed: that write claims the runs. */

@@ -75,6 +75,41 @@ describe('the Active', () => {
     expect([world.step(HOUR / 2 - 1), world.step(1)]).toEqual([[], actions]);
   });
 
+  it.each([
+    ['The timer approved revision 1 with no report from the Standby.', true, [], {}],
+    ['The timer approved revision 1 after the Standby reported Prepared.', false, peer(), {}],
+    [
+      'ada approved revision 1 although the Standby had not prepared it.',
+      true,
+      peer({ phase: 'Preparing' }),
+      { 'ichor.maesh.dev/approve': CHECK_VALUE, 'ichor.maesh.dev/approved-by': 'ada' },
+    ],
+    [
+      'The timer approved revision 1 after the Standby reported Prepared.',
+      false,
+      peer(),
+      { 'ichor.maesh.dev/approve': 'an earlier revision', 'ichor.maesh.dev/approved-by': 'ada' },
+    ],
+  ])('records: %s', (text, isUnconfirmed, reports, annotations) => {
+    const world = loaded('Active', 'timed-approval');
+    world.reports = reports;
+    world.policy.metadata.annotations = annotations;
+
+    world.step(HOUR);
+
+    expect(world.approvals).toEqual([{ text, isUnconfirmed }]);
+  });
+
+  it('holds the timer until the Standby reports, if the policy requires that', () => {
+    const world = loaded('Active', 'timed-approval');
+    const { deterministic } = spec('timed-approval').etcdEncryption;
+    world.edit({ etcdEncryption: { deterministic: { ...deterministic, requireStandbyReport: true } } });
+
+    expect(world.step(HOUR)).toEqual([]);
+    world.reports = peer();
+    expect(world.step()).toEqual(['approve a']);
+  });
+
   it('halts the timer on a switch to manual, and switching back affects only the next revision', () => {
     const world = loaded('Active', 'timed-approval');
     world.edit(spec('manual'));

@@ -1,5 +1,4 @@
 import {
-  APPROVE_ANNOTATION,
   type PairReport,
   type PairStatus,
   type PolicyClusterStatus,
@@ -113,25 +112,6 @@ function standbyOf(peers: readonly PairReport[], seed: ObservedSeed | undefined)
   if (current.some(({ checkValue }) => checkValue && checkValue !== seed?.bundle.checkValue)) return 'Mismatch';
   const prepared = current.filter(({ phase, checkValue }) => checkValue && phase && HAS_KEY.includes(phase));
   return prepared.length === peers.length ? 'Prepared' : 'NotPrepared';
-}
-
-/** Whether this side may start to write with the key that it has loaded. */
-export function isApproved(
-  { policy, seeds, now, clusters }: PolicyObservation,
-  { status }: Tracked,
-  side: Side,
-): boolean {
-  const { phase, standby, checkValue } = side.status;
-  if (side.blocker !== undefined || policy.spec.suspend) return false;
-  if (phase === 'Prepared') {
-    const isSuperseded = seeds.some(({ bundle }) => bundle.revision > side.next);
-    return isSuperseded || side.peers.some(({ activeRevision }) => activeRevision >= side.next);
-  }
-  if (phase !== 'WaitingApproval' || standby === 'Mismatch') return false;
-  if (policy.metadata.annotations?.[APPROVE_ANNOTATION] === checkValue) return true;
-  // A Standby that this policy selects and that has never reported is known to be unprepared.
-  const mayBePrepared = standby === 'Prepared' || (standby === 'Unknown' && clusters.length === 1);
-  return mayBePrepared && Date.parse(status.current?.approveAt ?? '') <= now;
 }
 
 /** What a side with a revision in progress is waiting for, if that is the other side or a person. */

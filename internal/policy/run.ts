@@ -1,5 +1,6 @@
 import { isAtLeast, type Reason, rolloutOf, type TalosOperation } from '../../api/v1alpha1/index.ts';
 import { type PolicyRun, RUN_ANNOTATIONS, type RunKind } from '../../api/v1alpha1/resources/index.ts';
+import { approvalOf } from './approval.ts';
 import {
   blocked,
   type PolicyAction,
@@ -9,7 +10,7 @@ import {
   type Verdict,
   waiting,
 } from './model.ts';
-import { isApproved, pairVerdict, type Side, sideOf } from './pair.ts';
+import { pairVerdict, type Side, sideOf } from './pair.ts';
 import { durationMs, timestamp } from './time.ts';
 
 const NAME_PARTS: Readonly<Record<RunKind, string>> = {
@@ -136,7 +137,8 @@ function pairAction(
   if (operation.metadata.annotations[RUN_ANNOTATIONS.checkValue] !== side.seed.checkValue && canRetarget(operation)) {
     return { kind: 'retarget', cluster, operation, target };
   }
-  return isApproved(observation, tracked, side) ? { kind: 'approve', cluster, operation } : undefined;
+  const approval = approvalOf(observation, tracked, side);
+  return approval && { kind: 'approve', cluster, operation, approval };
 }
 
 /** Until Issuing nothing is encrypted with the new key, so it can be replaced. */

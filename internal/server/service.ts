@@ -197,20 +197,21 @@ function confirmations(shared: Shared) {
       return { ...texts, verified: [...tried], handoffToken: token };
     },
     async acknowledgeCredentials(request, context) {
-      const call = await gate.admit(request, context, { verb: 'patch' });
+      const call = await gate.admit(request, context, { verb: 'acknowledge' });
       const { store, files } = call.cluster;
       using live = connect(shared, call, context);
       const operation = await confirmDownload(live, await findOperation(store, request.name), {
         token: request.handoffToken,
+        user: call.caller.name,
         files,
       });
       await call.cluster.resume(request.name);
       return record(shared, call, operation, 'acknowledged the new credentials');
     },
     async approveKeyRevision(request, context) {
-      const { caller, cluster } = await gate.admit(request, context, { verb: 'patch', resource: 'rotationpolicies' });
+      const { caller, cluster } = await gate.admit(request, context, { verb: 'approve', resource: 'rotationpolicies' });
       const { namespace, name, revision } = request;
-      await cluster.approve(name, revision);
+      await cluster.approve(name, revision, caller.name);
       log.info('user approved a key revision', { user: caller.name, namespace, policy: name, revision });
       return {};
     },

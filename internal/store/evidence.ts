@@ -8,6 +8,8 @@ const Evidence = z.object({
   uid: z.string(),
   type: z.string(),
   requestedBy: z.string().optional(),
+  /** Who or what let it pass the hand-off and the approval, one sentence each. */
+  confirmations: z.array(z.string()).optional(),
   startedAt: z.string(),
   completedAt: z.string(),
   replaced: z.array(z.object({ target: z.string(), old: z.string().optional(), new: z.string() })),

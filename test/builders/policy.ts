@@ -45,6 +45,7 @@ export function aSeed(revision: number, derivedHere: string = CHECK_VALUE): Obse
 
 /** A policy over clusters whose operations the test moves by hand. */
 export class PolicyWorld {
+  readonly approvals: object[] = [];
   now = Date.parse(START);
   settings = 'first';
   failure: string | undefined;
@@ -136,8 +137,10 @@ export class PolicyWorld {
     else if (action.kind === 'retarget') {
       action.operation.metadata.annotations = this.#operationFor(action.target).metadata.annotations;
       action.operation.metadata.generation += 1;
-    } else if (action.kind === 'approve') action.operation.spec.keyRotation = { awaitApproval: false };
-    else cluster.operations = cluster.operations.filter((each) => each !== action.operation);
+    } else if (action.kind === 'approve') {
+      action.operation.spec.keyRotation = { awaitApproval: false };
+      this.approvals.push(action.approval);
+    } else cluster.operations = cluster.operations.filter((each) => each !== action.operation);
   }
 
   #operationFor({ run, number, settings, seed }: RunTarget): TalosOperation {

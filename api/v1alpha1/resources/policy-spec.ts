@@ -48,6 +48,7 @@ const Deterministic = z.object({
   dimension: DerivationLabel.default('etcd-encryption').describe('Separates uses of one root and group.'),
   activationPolicy: z.enum(['manual', 'timed-approval']).default('manual').describe('How a revision is approved.'),
   approvalDelay: Duration.default('30m').describe('Time from the start of a revision to its timed approval.'),
+  requireStandbyReport: z.boolean().optional().describe('Forbids a timed approval while no Standby has reported.'),
   standbyMarker: z
     .object({
       kind: z.enum(['ConfigMap', 'Deployment', 'StatefulSet']).describe('A workload with 0 replicas does not count.'),
@@ -75,7 +76,9 @@ const EtcdEncryption = z.object({
     .min(2)
     .max(32)
     .default(8)
-    .describe('How many retired keys are stored for restores. A pair also keeps this many keys on its nodes.'),
+    .describe(
+      'How many retired keys are stored for restores; it sets `keepRetiredKeys` of each operation. Only a pair keeps old keys on its nodes: this many, counting the current one.',
+    ),
   keySecretRef: KeyReference.optional().describe('Your own key, raw or base64. Changing it starts a rotation.'),
   backupKey: z
     .object({

@@ -162,7 +162,7 @@ spec:
                         maxLength: 317
                         pattern: ^(\*\.\*?|(\*\.)?[a-z0-9][-a-z0-9]*(\.[a-z0-9][-a-z0-9]*)*)$
                     retainKeys:
-                      description: How many retired keys are stored for restores. A pair also keeps this many keys on its nodes.
+                      description: "How many retired keys are stored for restores; it sets `keepRetiredKeys` of each operation. Only a pair keeps old keys on its nodes: this many, counting the current one."
                       default: 8
                       type: integer
                       minimum: 2
@@ -270,6 +270,9 @@ spec:
                           minLength: 2
                           maxLength: 32
                           pattern: ^([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,9}s)?$
+                        requireStandbyReport:
+                          description: Forbids a timed approval while no Standby has reported.
+                          type: boolean
                         standbyMarker:
                           description: An object that exists only in the Standby, such as the replicator. A cluster without it is Active.
                           default:

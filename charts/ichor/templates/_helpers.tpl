@@ -18,27 +18,35 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end }}
 {{- end }}
 
-{{/* Kind and metadata of a Role or RoleBinding, or of its cluster-wide form. Takes (list $ KIND SUFFIX CLUSTER_WIDE). */}}
+{{/* The namespaces that the chart names, as a JSON list: the release's own, then those in `namespaces`. */}}
+{{- define "ichor.namespaces" -}}
+{{- if and .Values.clusterWide .Values.namespaces }}
+{{- fail "set either clusterWide or namespaces" }}
+{{- end }}
+{{- prepend (.Values.namespaces | default list) .Release.Namespace | uniq | toJson }}
+{{- end }}
+
+{{/* Kind and metadata of a Role or RoleBinding. Takes (list $ KIND SUFFIX NAMESPACE); no namespace means cluster-wide. */}}
 {{- define "ichor.rbacHeader" -}}
 {{- $root := index . 0 }}
-{{- $clusterWide := index . 3 -}}
+{{- $namespace := index . 3 -}}
 apiVersion: rbac.authorization.k8s.io/v1
-kind: {{ if $clusterWide }}Cluster{{ end }}{{ index . 1 }}
+kind: {{ if not $namespace }}Cluster{{ end }}{{ index . 1 }}
 metadata:
   name: {{ $root.Release.Name }}-{{ index . 2 }}
-  {{- if not $clusterWide }}
-  namespace: {{ $root.Release.Namespace | quote }}
+  {{- with $namespace }}
+  namespace: {{ . | quote }}
   {{- end }}
   labels: {{- include "ichor.labels" $root | nindent 4 }}
 {{- end }}
 
-{{/* Binds a role to the controller. Takes (list $ SUFFIX CLUSTER_WIDE). */}}
+{{/* Binds a role to the controller. Takes (list $ SUFFIX NAMESPACE). */}}
 {{- define "ichor.binding" -}}
 {{- $root := index . 0 -}}
 {{ include "ichor.rbacHeader" (list $root "RoleBinding" (index . 1) (index . 2)) }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
-  kind: {{ if index . 2 }}Cluster{{ end }}Role
+  kind: {{ if not (index . 2) }}Cluster{{ end }}Role
   name: {{ $root.Release.Name }}-{{ index . 1 }}
 subjects:
   - kind: ServiceAccount

@@ -34,7 +34,7 @@ spec:
             - controller
             - --log-level={{ .Values.logLevel }}
             {{- if not .Values.clusterWide }}
-            - --namespace={{ .Release.Namespace }}
+            - --namespace={{ include "ichor.namespaces" . | fromJsonArray | join "," }}
             {{- end }}
             {{- range .Values.evacuationHooks }}
             - {{ printf "--allow-evacuation-hook=%s" . | quote }}

@@ -5,8 +5,9 @@ metadata:
   namespace: {{ .Release.Namespace | quote }}
   labels:
     {{- include "ichor.labels" . | nindent 4 }}
+{{- range $namespace := ternary (list "") (include "ichor.namespaces" . | fromJsonArray) .Values.clusterWide }}
 ---
-{{ include "ichor.rbacHeader" (list . "Role" "controller" .Values.clusterWide) }}
+{{ include "ichor.rbacHeader" (list $ "Role" "controller" $namespace) }}
 rules:
   - apiGroups: [ichor.maesh.dev]
     resources: [talosclusters, rotationpolicies]
@@ -28,11 +29,12 @@ rules:
     resources: [events]
     verbs: [create]
 ---
-{{ include "ichor.binding" (list . "controller" .Values.clusterWide) }}
+{{ include "ichor.binding" (list $ "controller" $namespace) }}
+{{- end }}
 {{- if .Values.ui.enabled }}
 ---
 # The UI asks the API server who each caller is and what they may do.
-{{ include "ichor.rbacHeader" (list . "Role" "ui-auth" true) }}
+{{ include "ichor.rbacHeader" (list . "Role" "ui-auth" "") }}
 rules:
   - apiGroups: [authentication.k8s.io]
     resources: [tokenreviews]
@@ -41,5 +43,5 @@ rules:
     resources: [subjectaccessreviews]
     verbs: [create]
 ---
-{{ include "ichor.binding" (list . "ui-auth" true) }}
+{{ include "ichor.binding" (list . "ui-auth" "") }}
 {{- end }}

@@ -12,7 +12,7 @@ export const controller: Command = {
       completes: 'file',
     },
     { flags: '--context <name>', summary: 'kubeconfig context to use' },
-    { flags: '-n, --namespace <name>', summary: 'watch only this namespace (default: all)' },
+    { flags: '-n, --namespace <names>', summary: 'watch only these namespaces (default: all)', isList: true },
     { flags: '--listen <address>', summary: 'address for /metrics, /healthz and /readyz', default: ':8080' },
     { flags: '--ui-address <address>', summary: 'serve the web UI and its API on this address (default: off)' },
     { flags: '--ui-tls-cert <file>', summary: 'TLS certificate of the web UI', completes: 'file' },

@@ -5,7 +5,7 @@ import { CliError } from '../cli-error.ts';
 import { list, type OptionValues, text } from '../command.ts';
 
 export interface ControllerFlags
-  extends Pick<ControllerOptions, 'namespace' | 'settings' | 'resyncMs' | 'allowedHooks'> {
+  extends Pick<ControllerOptions, 'namespaces' | 'settings' | 'resyncMs' | 'allowedHooks'> {
   readonly listen: { readonly host: string | undefined; readonly port: number };
 }
 
@@ -19,7 +19,7 @@ export function controllerFlags(options: OptionValues): ControllerFlags {
   const settleMs = duration('--settle', text(options, 'settle'), aggregatorSettleMs);
   return {
     allowedHooks,
-    namespace: text(options, 'namespace'),
+    namespaces: list(options, 'namespace'),
     listen: listenAddress('--listen', text(options, 'listen') ?? ''),
     resyncMs: duration('--resync', text(options, 'resync'), 86_400_000) ?? 300_000,
     settings: {

@@ -43,7 +43,7 @@ export async function runController({ options, environment }: Invocation): Promi
   log.info('controller started', {
     version,
     server: management.client.server,
-    namespace: flags.namespace,
+    namespace: flags.namespaces?.join(),
     port: probes.port,
   });
   if (!interrupted.aborted) await once(interrupted, 'abort');

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import type { KeyRotationSpec } from '../../../api/v1alpha1/index.ts';
+import { APPROVAL_ANNOTATION, type KeyRotationSpec } from '../../../api/v1alpha1/index.ts';
 import {
   CLUSTER_LABEL,
   DERIVATION_ALGORITHM,
@@ -50,9 +50,18 @@ export async function act(
       await store.updateOperation(operation, { spec: { keyRotation }, annotations: runAnnotations(name, target) });
       return announce('TargetChanged', `changed the target key of ${operation.metadata.name}`);
     }
-    case 'approve':
-      await operations.patch(action.operation, { spec: { keyRotation: { awaitApproval: false } } });
-      return announce('RevisionApproved', `approved ${action.operation.metadata.name}`);
+    case 'approve': {
+      const { operation, approval } = action;
+      await operations.patch(operation, {
+        metadata: { annotations: { [APPROVAL_ANNOTATION]: approval.text } },
+        spec: { keyRotation: { awaitApproval: false } },
+      });
+      return events.record(policy, {
+        type: approval.isUnconfirmed ? 'Warning' : 'Normal',
+        reason: 'RevisionApproved',
+        note: `${operation.metadata.name}: ${approval.text}`,
+      });
+    }
     case 'prune':
       return operations.delete(action.operation.metadata.name);
   }

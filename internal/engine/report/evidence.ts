@@ -1,6 +1,7 @@
 import { REQUESTED_BY_ANNOTATION, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import type { Evidence } from '../../store/evidence.ts';
+import { confirmationsOf } from './confirmations.ts';
 
 /** The evidence for the audit report. The old keys are discarded on completion, so the probes cannot be repeated later. */
 export function evidenceOf({
@@ -15,6 +16,7 @@ export function evidenceOf({
     uid: metadata.uid,
     type: spec.type,
     requestedBy: metadata.annotations[REQUESTED_BY_ANNOTATION],
+    confirmations: confirmationsOf(operation),
     startedAt: metadata.creationTimestamp,
     completedAt: new Date(now).toISOString(),
     replaced: replacementsOf(operation),

@@ -45,7 +45,7 @@ export interface FleetCluster extends ClusterRef {
   start(create: () => Promise<TalosOperation>): Promise<TalosOperation>;
   /** Has an unfinished operation run, unless a process already runs it. */
   resume(name: string): Promise<void>;
-  approve(policy: string, revision: number): Promise<void>;
+  approve(policy: string, revision: number, user: string): Promise<void>;
 }
 
 /** Times are ISO 8601. */

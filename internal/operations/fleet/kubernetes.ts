@@ -28,7 +28,9 @@ interface Cache<T> {
   readonly synced: Promise<void>;
 }
 
-export interface KubernetesFleetOptions extends Pick<Fleet, 'namespace'> {
+export interface KubernetesFleetOptions {
+  /** The namespaces that the caches cover. All if absent. */
+  readonly namespaces?: readonly string[] | undefined;
   readonly management: Pick<Management, 'client'>;
   readonly clusters: Cache<TalosCluster>;
   readonly machines: Cache<TalosMachine>;
@@ -52,7 +54,7 @@ export function createKubernetesFleet(options: KubernetesFleetOptions): Fleet {
 
   return {
     kind: 'kubernetes',
-    namespace: options.namespace,
+    namespace: options.namespaces?.length === 1 ? options.namespaces[0] : undefined,
     async list(namespace) {
       await synced;
       const schedules = schedulesOf(policies.list());
@@ -109,7 +111,7 @@ function openCluster(
     stop: async () => undefined,
     start: (create) => create(),
     resume: () => Promise.resolve(),
-    async approve(policy, revision) {
+    async approve(policy, revision, user) {
       const at = { namespace, name: policy };
       if (pendingApproval(await getPolicy(management.client, at))?.name !== name) {
         throw new OperationError(
@@ -117,7 +119,7 @@ function openCluster(
           `policy ${policy} has no revision that waits for approval on cluster ${name}`,
         );
       }
-      await approveRevision(management.client, at, { revision });
+      await approveRevision(management.client, at, { revision, user });
     },
   };
 }

@@ -37,7 +37,11 @@ export async function downloadCredentials(
 export async function confirmDownload(
   options: HandoffOptions,
   operation: TalosOperation,
-  { token, files }: { readonly token: string; readonly files: CredentialFiles | undefined },
+  {
+    token,
+    user,
+    files,
+  }: { readonly token: string; readonly user: string; readonly files: CredentialFiles | undefined },
 ): Promise<TalosOperation> {
   const { metadata, status } = operation;
   if (status.stage !== 'AwaitingCredentials') throw notAwaiting(operation);
@@ -48,9 +52,9 @@ export async function confirmDownload(
       'Download the credentials again.',
     );
   }
-  if (files === undefined) return acknowledgeHandoff(options.store, metadata.name);
+  if (files === undefined) return acknowledgeHandoff(options.store, metadata.name, user);
   await offerCredentials(options, files);
-  return acknowledge(options.store, files, metadata.name);
+  return acknowledge(options.store, files, metadata.name, user);
 }
 
 function notAwaiting({ metadata, status }: TalosOperation): OperationError {

@@ -1,4 +1,9 @@
-import { HANDOFF_ANNOTATION, handoffToken, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import {
+  ACKNOWLEDGED_BY_ANNOTATION,
+  HANDOFF_ANNOTATION,
+  handoffToken,
+  type TalosOperation,
+} from '../../../api/v1alpha1/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import type { EngineStore } from '../../engine/index.ts';
 import { type ClusterStore, knownCas, StaleOperationError } from '../../store/index.ts';
@@ -92,13 +97,18 @@ export async function issueCredentials(
  * its new certificate authorities. The files come first: whoever finds the
  * operation acknowledged finds the credentials in place.
  */
-export async function acknowledge(store: ClusterStore, files: CredentialFiles, name: string): Promise<TalosOperation> {
+export async function acknowledge(
+  store: ClusterStore,
+  files: CredentialFiles,
+  name: string,
+  user?: string,
+): Promise<TalosOperation> {
   await files.take();
-  return acknowledgeHandoff(store, name);
+  return acknowledgeHandoff(store, name, user);
 }
 
 /** Records that the user has the new credentials. Errors: `not-found`, `refused` outside AwaitingCredentials. */
-export async function acknowledgeHandoff(store: ClusterStore, name: string): Promise<TalosOperation> {
+export async function acknowledgeHandoff(store: ClusterStore, name: string, user?: string): Promise<TalosOperation> {
   for (;;) {
     const operation = await store.readOperation(name);
     if (operation === undefined) throw new OperationError('not-found', `the operation ${name} no longer exists`);
@@ -108,9 +118,12 @@ export async function acknowledgeHandoff(store: ClusterStore, name: string): Pro
         `the operation ${name} is in stage ${operation.status.stage}; credentials can only be acknowledged in stage AwaitingCredentials`,
       );
     }
+    const token = handoffToken(operation.status.caRotation);
+    // The report names whoever acknowledged first.
+    if (operation.metadata.annotations[HANDOFF_ANNOTATION] === token) return operation;
     try {
       return await store.updateOperation(operation, {
-        annotations: { [HANDOFF_ANNOTATION]: handoffToken(operation.status.caRotation) },
+        annotations: { [HANDOFF_ANNOTATION]: token, ...(user && { [ACKNOWLEDGED_BY_ANNOTATION]: user }) },
       });
     } catch (error) {
       // The engine wrote in between; its stage is looked at again.

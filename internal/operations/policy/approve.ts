@@ -1,10 +1,11 @@
+import { APPROVED_BY_ANNOTATION } from '../../../api/v1alpha1/index.ts';
 import {
   APPROVE_ANNOTATION,
   type PolicyClusterStatus,
   ROTATION_POLICY,
   type RotationPolicy,
 } from '../../../api/v1alpha1/resources/index.ts';
-import type { KubeClient } from '../../../pkg/kube/index.ts';
+import { type KubeClient, whoAmI } from '../../../pkg/kube/index.ts';
 import { type ObjectName, objectsOf, retryOnConflict } from '../../store/kubernetes/index.ts';
 import { OperationError } from '../error.ts';
 
@@ -13,6 +14,8 @@ export interface Approval {
   readonly revision?: number | undefined;
   /** Approves although the Standby has not reported `Prepared`. */
   readonly force?: boolean | undefined;
+  /** Who approves. Defaults to the client's own user. */
+  readonly user?: string | undefined;
 }
 
 /** The policies of one namespace, or of all. */
@@ -41,7 +44,11 @@ export function approveRevision(
   return retryOnConflict(async () => {
     const policy = await getPolicy(client, at);
     const pending = checkApproval(policy, approval);
-    const annotations = { [APPROVE_ANNOTATION]: pending.pair?.checkValue };
+    const checkValue = pending.pair?.checkValue;
+    // The report names whoever approved first.
+    if (policy.metadata.annotations?.[APPROVE_ANNOTATION] === checkValue) return pending;
+    const user = approval.user ?? (await whoAmI(client)).user;
+    const annotations = { [APPROVE_ANNOTATION]: checkValue, [APPROVED_BY_ANNOTATION]: user };
     await objectsOf(client, ROTATION_POLICY, at.namespace).patch(policy, { metadata: { annotations } });
     return pending;
   });

@@ -21,6 +21,7 @@ export function reportHtml(report: Report): string {
     Cluster: report.cluster,
     Operation: `${report.operation} (${report.type}, UID ${report.uid})`,
     'Requested by': report.requestedBy ?? 'Not recorded',
+    ...(report.confirmations?.length && { Confirmed: report.confirmations.join(' ') }),
     Started: report.startedAt,
     Completed: report.completedAt,
     ...(report.objectsRewritten !== undefined && { 'Objects rewritten': `${report.objectsRewritten}` }),

@@ -5,7 +5,7 @@ import { type Access, bearerToken, type Caller } from './access.ts';
 
 /** A right on one of Ichor's resources, in the namespace of the request. */
 export interface Right {
-  readonly verb: 'get' | 'list' | 'watch' | 'create' | 'patch' | 'delete';
+  readonly verb: 'get' | 'list' | 'watch' | 'create' | 'patch' | 'delete' | 'acknowledge' | 'approve';
   /** Defaults to `talosoperations`. */
   readonly resource?: 'talosclusters' | 'rotationpolicies';
 }

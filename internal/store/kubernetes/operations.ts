@@ -1,6 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { ZodError } from 'zod';
-import { HANDOFF_ANNOTATION, ROTATION_FINALIZER, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import {
+  ACKNOWLEDGED_BY_ANNOTATION,
+  HANDOFF_ANNOTATION,
+  ROTATION_FINALIZER,
+  type TalosOperation,
+} from '../../../api/v1alpha1/index.ts';
 import {
   CLUSTER_LABEL,
   COMPLETED_ANNOTATION,
@@ -15,6 +20,7 @@ import { isKubeError, type KubeClient } from '../../../pkg/kube/index.ts';
 import { routeRequest } from '../../rotation/keys/route.ts';
 import { StaleOperationError, StoreError } from '../error.ts';
 import type { ClusterStore, OperationChange } from '../store.ts';
+import { withConfirmingUser } from './confirming-user.ts';
 import { listForCluster, type ObjectName, type Objects, objectsOf } from './objects.ts';
 
 type OperationStore = Pick<
@@ -55,7 +61,7 @@ export function operationStore(client: KubeClient, cluster: ObjectName): Operati
       const { name } = operation.metadata;
       checkPairRevision(operation, change, `TalosOperation ${cluster.namespace}/${name}`);
       try {
-        return await update(objects, operation, change);
+        return await update(objects, operation, await withConfirmingUser(client, operation, change));
       } catch (error) {
         throw isKubeError(error, 'conflict', 'not-found') ? new StaleOperationError(name) : translate(error, name);
       }
@@ -93,7 +99,8 @@ async function update(
 ): Promise<TalosOperation> {
   let current = seen;
   if (change.spec || change.annotations || change.dropHandoff) {
-    const annotations = { ...change.annotations, ...(change.dropHandoff && { [HANDOFF_ANNOTATION]: null }) };
+    const dropped = change.dropHandoff && { [HANDOFF_ANNOTATION]: null, [ACKNOWLEDGED_BY_ANNOTATION]: null };
+    const annotations = { ...change.annotations, ...dropped };
     const spec = mergePatch(seen.spec, { ...seen.spec, ...change.spec });
     current = parseOperation(await objects.patch(current, { metadata: { annotations }, spec }));
   }

@@ -49,7 +49,7 @@ const replica = stack.use(await startReplica(server.kubeconfig, ['-n', namespace
 const { signal } = stack.adopt(new AbortController(), (watching) => watching.abort());
 const operations = startInformer<OperationResource>(TALOS_OPERATION, {
   client,
-  namespace,
+  namespaces: [namespace],
   signal,
   clock: createSystemClock(),
   log: createSilentLogger(),

@@ -215,6 +215,7 @@ describeReal("the controller's web UI", { tools: MANAGEMENT_TOOLS, programs: ['c
       await eventually(async () =>
         expect((await getPolicy(server.client, { namespace, name: 'pair' })).metadata.annotations).toEqual({
           [APPROVE_ANNOTATION]: 'abc123',
+          'ichor.maesh.dev/approved-by': `system:serviceaccount:${namespace}:approver`,
         }),
       );
 

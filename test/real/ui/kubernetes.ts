@@ -29,8 +29,8 @@ const rule = (verbs: string[], resources: string[]) => ({ apiGroups: ['ichor.mae
 export const VIEWER: object[] = [rule(['get', 'list', 'watch'], ['talosclusters', 'talosoperations'])];
 export const OPERATOR: object[] = [
   ...VIEWER,
-  rule(['create', 'patch', 'delete'], ['talosoperations']),
-  rule(['patch'], ['rotationpolicies']),
+  rule(['create', 'patch', 'delete', 'acknowledge'], ['talosoperations']),
+  rule(['approve'], ['rotationpolicies']),
 ];
 
 export function secretReader(name: string): object {
@@ -90,7 +90,7 @@ export async function serveObjects(
     signal: stopping.signal,
   };
   const fleet = createKubernetesFleet({
-    namespace,
+    namespaces: namespace === undefined ? undefined : [namespace],
     management,
     clusters: startInformer(TALOS_CLUSTER, shared),
     machines: startInformer(TALOS_MACHINE, shared),
