@@ -71,7 +71,10 @@ export interface ClusterStore extends DocumentStore {
    * Needs the lock.
    */
   replaceBundle(expected: string, replacements: BundleReplacements): Promise<void>;
-  /** Archives the kept bundle, encrypted, or removes it. Idempotent. Needs the lock. */
+  /**
+   * Archives the kept bundle, encrypted, or removes it. Removing a Talos CA also revokes the earlier archives, which may
+   * hold it too. Idempotent. Needs the lock.
+   */
   settlePrevious(choice: OperationSpec['previousBundle']): Promise<void>;
   /** The archived bundles that can be decrypted. */
   readArchive(): Promise<readonly SecretsBundle[]>;

@@ -1,4 +1,5 @@
 import { createReadStream } from 'node:fs';
+import type { Secret } from '../pki/index.ts';
 import type { SecretsBundle } from './bundle.ts';
 import { BundleError } from './error.ts';
 import { backupKey } from './fingerprint.ts';
@@ -18,18 +19,25 @@ export async function* sealSnapshot(
   yield* await encrypter.encrypt(ReadableStream.from(chunks));
 }
 
-/** Decrypts a backup file as it streams. Errors: `wrong-key`. */
-export async function* openSnapshot(path: string, bundle: SecretsBundle): AsyncGenerator<Uint8Array> {
+/**
+ * Decrypts a backup file as it streams, with the bundle's backup key or one of the `earlier` ones.
+ * Errors: `wrong-key`.
+ */
+export async function* openSnapshot(
+  path: string,
+  bundle: SecretsBundle,
+  earlier: readonly Secret<'backup-key'>[] = [],
+): AsyncGenerator<Uint8Array> {
   const { Decrypter } = await import('age-encryption');
   const decrypter = new Decrypter();
-  decrypter.addPassphrase(backupKey(bundle).expose());
+  for (const key of new Set([backupKey(bundle), ...earlier].map((each) => each.expose()))) decrypter.addPassphrase(key);
   const file = createReadStream(path);
   try {
     yield* await decrypter.decrypt(ReadableStream.from<Uint8Array>(file));
   } catch {
     const why =
       file.errored?.message ??
-      'it is damaged, belongs to another cluster, or was taken before cluster.id or cluster.secret changed and needs the bundle from that time';
+      'it is damaged, belongs to another cluster, or was taken before cluster.id or cluster.secret changed outside Ichor and needs the bundle from that time';
     throw new BundleError('wrong-key', { path }, `cannot be decrypted: ${why}`);
   } finally {
     file.destroy();

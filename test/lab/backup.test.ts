@@ -6,10 +6,13 @@ import { createConnections } from '../../internal/engine/index.ts';
 import { type Lab, startLab } from '../../internal/lab/index.ts';
 import { addSecrets } from '../../internal/simulator/index.ts';
 import type { Backup } from '../../internal/store/backup-catalog.ts';
+import { retireBackupKey } from '../../internal/store/backup-keys.ts';
 import { openEmbeddedStore } from '../../internal/store/index.ts';
 import { retireKeys } from '../../internal/store/retired-keys.ts';
+import { bundleFingerprint } from '../../pkg/bundle/index.ts';
+import { openSnapshot } from '../../pkg/bundle/sealed-snapshot.ts';
 import { createSystemClock } from '../../pkg/clock/index.ts';
-import { parseEncryptionKey } from '../../pkg/pki/index.ts';
+import { newJoinSecrets, parseEncryptionKey } from '../../pkg/pki/index.ts';
 import { aClusterFolder, aFolder, type CliRun, runInProcess, type TestFolder } from '../builders/cli.ts';
 
 describe('ichor etcd backup', () => {
@@ -133,6 +136,27 @@ describe('ichor etcd backup', () => {
     expect((await ichor(folder, `etcd backup decrypt ${folder.backup.name} --to db`)).stderr).toContain(
       'cluster.secret changed',
     );
+  });
+
+  it('opens backups from before and after a new cluster identity, also from an export', async () => {
+    using folder = await backedUp();
+    const store = await openEmbeddedStore({ directory: folder.path, clock });
+    const { bundle } = await store.readBundle();
+    await store.acquireLock({ purpose: 'test' });
+    await retireBackupKey(store, bundle);
+    await store.replaceBundle(bundleFingerprint(bundle), { join: newJoinSecrets(['cluster-identity']) });
+    await store.settlePrevious('Remove');
+    await store.releaseLock();
+    const later = await json<Backup>(folder, 'etcd backup now');
+
+    await expect(openSnapshot(later.path, bundle).next()).rejects.toThrow('cannot be decrypted');
+    await json(folder, 'cluster bundle-export --to export.yaml');
+    await json(folder, 'cluster import --dir new --secrets export.yaml --talosconfig talosconfig --offline');
+    expect(await json(folder, 'etcd backup list --dir new')).toMatchObject({
+      backups: [{ opens: true }, { opens: true }],
+    });
+    await json(folder, `etcd backup decrypt ${folder.backup.name} --to db --dir new`);
+    expect(await readFile(join(folder.path, 'db.patch.yaml'), 'utf8')).toContain(key);
   });
 
   it('keeps a key that only the nodes have', async () => {

@@ -1,15 +1,24 @@
 import { beforeEach, expect, it } from 'vitest';
 import { HANDOFF_ANNOTATION, pendingStatus, ROTATION_FINALIZER } from '../../api/v1alpha1/index.ts';
 import { addBackups, readBackups } from '../../internal/store/backup-catalog.ts';
+import {
+  clusterIdDigest,
+  readBackupKeys,
+  readClusterIdDigests,
+  retireBackupKey,
+} from '../../internal/store/backup-keys.ts';
 import { type ClusterStore, StaleOperationError } from '../../internal/store/index.ts';
 import { readRetiredKeys, retireKeys } from '../../internal/store/retired-keys.ts';
 import {
+  type BundleReplacements,
+  backupKey,
   bundleFingerprint,
   createRotationRecord,
   type RotationRecord,
+  type SecretsBundle,
   writeRotationRecord,
 } from '../../pkg/bundle/index.ts';
-import { createEncryptionKey, createServiceAccountKey } from '../../pkg/pki/index.ts';
+import { createEncryptionKey, createServiceAccountKey, newJoinSecrets } from '../../pkg/pki/index.ts';
 import { aNewCa, bundleFixture } from '../builders/bundle.ts';
 
 /** Two stores of the same new cluster. Only `holder` has the lock. */
@@ -79,6 +88,40 @@ export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>):
     await holder.removeRecord();
     await holder.removeRecord();
     expect((await other.readState()).record).toBeUndefined();
+  });
+
+  async function rotate(replacements: BundleReplacements, choice: 'Archive' | 'Remove'): Promise<SecretsBundle> {
+    const { bundle } = await other.readState();
+    if (replacements.join) await retireBackupKey(holder, bundle);
+    await holder.replaceBundle(bundleFingerprint(bundle), replacements);
+    await holder.settlePrevious(choice);
+    return bundle;
+  }
+  const newIdentity = (): BundleReplacements => ({ join: newJoinSecrets(['cluster-identity']) });
+
+  it('opens every archive after the cluster identity has changed twice', async () => {
+    await rotate({ talos: await aNewCa('talos') }, 'Archive');
+    const first = await rotate(newIdentity(), 'Archive');
+    const second = await rotate(newIdentity(), 'Archive');
+
+    const ids = (await other.readArchive()).map(({ clusterId }) => clusterId);
+    expect(ids.sort()).toEqual([first.clusterId, first.clusterId, second.clusterId].sort());
+    const { bundle } = await other.readState();
+    expect((await readClusterIdDigests(other, bundle))[0]).toBe(clusterIdDigest(first));
+  });
+
+  it('trusts no archive and keeps only the backup key after removing a leaked bundle', async () => {
+    await rotate({ 'etcd-encryption': createEncryptionKey('secretbox', 'key2') }, 'Archive');
+    const leaked = await rotate({ ...newIdentity(), talos: await aNewCa('talos') }, 'Remove');
+    await retireBackupKey(holder, leaked);
+
+    expect(await other.readArchive()).toEqual([]);
+    const { bundle } = await other.readState();
+    const keys = (await readBackupKeys(other, bundle)).map((key) => key.expose());
+    expect(keys).toEqual([backupKey(bundle).expose(), backupKey(leaked).expose()]);
+    const stored = await other.readDocument('backup-keys.yaml');
+    expect(stored?.split(backupKey(leaked).expose())).toHaveLength(2);
+    for (const value of [leaked.clusterId, leaked.clusterSecret.expose()]) expect(stored).not.toContain(value);
   });
 
   it('replaces the service-account key', async () => {

@@ -5,6 +5,7 @@ import { type EncryptionLayout, isLocalKey, readLayout } from '../../../pkg/mach
 import { type ClusterContext, firstAnswer } from '../../operations/cluster-view.ts';
 import type { ObservedCluster } from '../../policy/index.ts';
 import { writerFor } from '../../rotation/keys/resources.ts';
+import { readClusterIdDigests } from '../../store/backup-keys.ts';
 import { objectsOf } from '../../store/kubernetes/index.ts';
 import type { Material } from './material.ts';
 
@@ -28,7 +29,9 @@ export async function detectSide(
   );
   const { bundle } = await cluster.store.readBundle();
   const role = marker === undefined || marker.spec?.replicas === 0 ? 'Active' : 'Standby';
-  return { side: { role, member: `${name}-${hash('sha256', bundle.clusterId).slice(0, 8)}` } };
+  // Under a new name, the cluster would take its own earlier report for a peer's.
+  const [firstIdentity] = await readClusterIdDigests(cluster.store, bundle);
+  return { side: { role, member: `${name}-${firstIdentity.slice(0, 8)}` } };
 }
 
 /** Whether a cluster can be adopted as it is. */

@@ -1,3 +1,4 @@
+import { openSnapshot } from '../../../pkg/bundle/sealed-snapshot.ts';
 import { type Census, isUnder } from '../../../pkg/etcd/index.ts';
 import {
   type Cipher,
@@ -9,6 +10,7 @@ import {
 } from '../../../pkg/machineconfig/index.ts';
 import type { EncryptionKey, EncryptionProvider } from '../../../pkg/pki/index.ts';
 import type { Backup, KeyReference, NeededKey } from '../../store/backup-catalog.ts';
+import { readBackupKeys } from '../../store/backup-keys.ts';
 import type { ClusterStore, DocumentStore } from '../../store/index.ts';
 import { readCurrentKeys, readRetiredKeys } from '../../store/retired-keys.ts';
 
@@ -23,6 +25,12 @@ export async function readKeyring(store: BackupStore): Promise<Keyring> {
   const { bundle } = await store.readBundle();
   const keys = [...(await readCurrentKeys(store, bundle)), ...(await readRetiredKeys(store))];
   return new Map(keys.map((key) => [cipherFingerprint(key), key.secret]));
+}
+
+/** Decrypts a backup file of the cluster, under whichever identity it was taken. Errors: `wrong-key`. */
+export async function* openBackup(store: BackupStore, path: string): AsyncGenerator<Uint8Array> {
+  const { bundle } = await store.readBundle();
+  yield* openSnapshot(path, bundle, await readBackupKeys(store, bundle));
 }
 
 export function localKeys(layout: EncryptionLayout): EncryptionKey[] {

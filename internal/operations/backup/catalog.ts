@@ -1,17 +1,16 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { basename } from 'node:path';
-import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
-import { openSnapshot } from '../../../pkg/bundle/sealed-snapshot.ts';
+import { BundleError } from '../../../pkg/bundle/index.ts';
 import { Backup, type NeededKey, readBackups, unlistBackup } from '../../store/backup-catalog.ts';
 import { OperationError } from '../error.ts';
 import { readPrivateFile } from '../handoff/private-file.ts';
-import { type BackupStore, missingKeys, readKeyring } from './backup-keys.ts';
+import { type BackupStore, missingKeys, openBackup, readKeyring } from './backup-keys.ts';
 
 /** A listed backup, and whether it can be restored from here. */
 export interface ListedBackup extends Backup {
   readonly fileFound: boolean;
-  /** Whether the current bundle decrypts the start of the file. */
+  /** Whether a backup key in the store decrypts the start of the file. */
   readonly opens: boolean;
   readonly missingKeys: readonly NeededKey[];
 }
@@ -24,22 +23,22 @@ export function manifestPath(path: string): string {
 /** Oldest first. */
 export async function listBackups(store: BackupStore): Promise<ListedBackup[]> {
   const keyring = await readKeyring(store);
-  const { bundle } = await store.readBundle();
   const listed: ListedBackup[] = [];
   for (const backup of await readBackups(store)) {
     const fileFound = existsSync(backup.path);
-    const opens = fileFound && (await opensWith(backup.path, bundle));
+    const opens = fileFound && (await canOpen(store, backup.path));
     listed.push({ ...backup, fileFound, opens, missingKeys: missingKeys(backup, keyring) });
   }
   return listed;
 }
 
-async function opensWith(path: string, bundle: SecretsBundle): Promise<boolean> {
+async function canOpen(store: BackupStore, path: string): Promise<boolean> {
   try {
-    await using chunks = openSnapshot(path, bundle);
+    await using chunks = openBackup(store, path);
     await chunks.next();
     return true;
-  } catch {
+  } catch (error) {
+    if (!(error instanceof BundleError)) throw error;
     return false;
   }
 }

@@ -1,11 +1,10 @@
 import { createHash } from 'node:crypto';
-import { openSnapshot } from '../../../pkg/bundle/sealed-snapshot.ts';
 import { verifySnapshot } from '../../../pkg/etcd/index.ts';
 import { layoutPatch } from '../../../pkg/machineconfig/index.ts';
 import type { NeededKey } from '../../store/backup-catalog.ts';
 import { OperationError } from '../error.ts';
 import { isPlainFileThere, writeKeyFile } from '../handoff/private-file.ts';
-import { type BackupStore, missingKeys, readKeyring, restoreLayout } from './backup-keys.ts';
+import { type BackupStore, missingKeys, openBackup, readKeyring, restoreLayout } from './backup-keys.ts';
 import { recordOf } from './catalog.ts';
 
 /** The files for a restore. */
@@ -26,10 +25,9 @@ export async function decryptBackup(
     if (await isPlainFileThere(path))
       throw new OperationError('refused', `${path} already exists`, 'Choose another --to.');
   }
-  const { bundle } = await store.readBundle();
   const hash = createHash('sha256');
   async function* hashed(): AsyncGenerator<Uint8Array> {
-    for await (const chunk of verifySnapshot(openSnapshot(from, bundle))) {
+    for await (const chunk of verifySnapshot(openBackup(store, from))) {
       hash.update(chunk);
       yield chunk;
     }

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import type { BundleDocument } from '../../../pkg/bundle/index.ts';
 import { decodeText } from '../../../pkg/yaml/index.ts';
 import { BACKUPS_DOCUMENT } from '../../store/backup-catalog.ts';
+import { BACKUP_KEYS_DOCUMENT } from '../../store/backup-keys.ts';
 import { type DocumentStore, ENCRYPTION_PATCH_DOCUMENT, RECORD_DOCUMENTS } from '../../store/documents.ts';
 import { RETIRED_KEYS_DOCUMENT } from '../../store/retired-keys.ts';
 import { OperationError } from '../error.ts';
@@ -16,7 +17,7 @@ const BEGIN = '# -----BEGIN ICHOR PRIVATE KEY ATTACHMENTS-----';
 const END = '# -----END ICHOR PRIVATE KEY ATTACHMENTS-----';
 
 const RECORDS = ['rotation.yaml', ...RECORD_DOCUMENTS];
-const KEY_DOCUMENTS = [RETIRED_KEYS_DOCUMENT, ENCRYPTION_PATCH_DOCUMENT, BACKUPS_DOCUMENT];
+const KEY_DOCUMENTS = [RETIRED_KEYS_DOCUMENT, BACKUP_KEYS_DOCUMENT, ENCRYPTION_PATCH_DOCUMENT, BACKUPS_DOCUMENT];
 
 /** Whether a file of this name travels with an export. An import writes no other name. */
 export function isAttachmentName(name: string): boolean {

@@ -1,4 +1,5 @@
 import { addBackups, readBackups } from '../../store/backup-catalog.ts';
+import { copyBackupKeys } from '../../store/backup-keys.ts';
 import { type DocumentStore, documentsIn, ENCRYPTION_PATCH_DOCUMENT } from '../../store/documents.ts';
 import { addRetiredKeys, readRetiredKeys } from '../../store/retired-keys.ts';
 import type { Attachments } from './attachments.ts';
@@ -12,5 +13,6 @@ export async function mergeDocuments(store: DocumentStore, documents: Attachment
   if (patch !== undefined) await store.writeDocument(ENCRYPTION_PATCH_DOCUMENT, patch, { create: true });
   const source = documentsIn(new Map(documents));
   await addRetiredKeys(store, await readRetiredKeys(source));
+  await copyBackupKeys(source, store);
   await addBackups(store, await readBackups(source));
 }

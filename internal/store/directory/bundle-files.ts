@@ -149,7 +149,20 @@ export async function settlePreviousFiles(at: BundleFiles, choice: 'Archive' | '
   }
 }
 
-/** An encrypted bundle stays so for the same people; a plain one can be opened by whoever holds the bundle of now. */
+/** Whether a replaced bundle that is not settled yet has another Talos CA than the current one. */
+export async function replacedTalosCa(at: BundleFiles): Promise<boolean> {
+  const { fingerprint } = (await readBundleFile(at)).bundle.talos.certificate;
+  for (const name of await previousNames(at)) {
+    const kept = await openAt(at, join(at.directory, name));
+    if (kept !== undefined && kept.bundle.talos.certificate.fingerprint !== fingerprint) return true;
+  }
+  return false;
+}
+
+/**
+ * An encrypted bundle keeps its recipients. A plain one is encrypted with the current backup key: its own cluster secret
+ * may have leaked, and it may hold secrets that are still in use.
+ */
 async function archive(at: BundleFiles, kept: BundleDocument, current: SecretsBundle): Promise<void> {
   // Key rotations leave the CAs as they are, so their archives are named by the keys.
   const name = shortName(kept.bundle) === shortName(current) ? keysName(kept.bundle) : shortName(kept.bundle);
@@ -159,7 +172,7 @@ async function archive(at: BundleFiles, kept: BundleDocument, current: SecretsBu
   const bytes = await kept.write();
   if (kept.encrypted) return replaceFile(at, path, bytes);
   const credentials = {
-    passphrase: Secret.of('passphrase', backupKey(kept.bundle).expose()),
+    passphrase: Secret.of('passphrase', backupKey(current).expose()),
     scryptWorkFactor: ARCHIVE_WORK_FACTOR,
   };
   return replaceFile(at, path, await createEnvelope(credentials, { armored: true }).seal(bytes, path));

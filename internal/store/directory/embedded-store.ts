@@ -4,13 +4,13 @@ import { type BundleCredentials, openBundle } from '../../../pkg/bundle/index.ts
 import { type Clock, createSystemClock } from '../../../pkg/clock/index.ts';
 import { addressOfEndpoint, parseTalosconfig } from '../../../pkg/talos/index.ts';
 import type { ClusterAccess } from '../access.ts';
-import { openArchive } from '../archive.ts';
+import { openArchive, revokeArchive, type WritableArchive } from '../archive.ts';
 import type { DocumentStore } from '../documents.ts';
 import { fromFileSystem, StoreError } from '../error.ts';
 import { knownCas } from '../known-cas.ts';
 import type { ClusterStore } from '../store.ts';
 import { readAccess } from './access-files.ts';
-import { clearTemporaries, removeFile, replaceUserFile } from './atomic-file.ts';
+import { clearTemporaries, removeFile, replaceFile, replaceUserFile } from './atomic-file.ts';
 import { appendAuditEntry, parseAudit } from './audit.ts';
 import {
   type BundleFiles,
@@ -18,6 +18,7 @@ import {
   readClusterState,
   removeRecordFile,
   replaceBundleFile,
+  replacedTalosCa,
   settlePreviousFiles,
   writeRecordFile,
 } from './bundle-files.ts';
@@ -192,16 +193,24 @@ class DirectoryStore implements EmbeddedStore {
   }
 
   settlePrevious(choice: 'Archive' | 'Remove') {
-    return this.#asOwner('settle the replaced bundle', () => settlePreviousFiles(this.#bundles, choice));
+    return this.#asOwner('settle the replaced bundle', async () => {
+      if (choice === 'Remove' && (await replacedTalosCa(this.#bundles))) await revokeArchive(this.#archive());
+      await settlePreviousFiles(this.#bundles, choice);
+    });
   }
 
-  async readArchive(): ReturnType<ClusterStore['readArchive']> {
+  readArchive(): ReturnType<ClusterStore['readArchive']> {
+    return openArchive(this.#archive(), this, this.#bundles.credentials);
+  }
+
+  #archive(): WritableArchive {
     const folder = join(this.directory, 'archive');
-    const files = {
+    return {
       list: () => this.#files.list(folder),
-      read: (name: string) => this.#files.read(join(folder, name)),
+      read: (name) => this.#files.read(join(folder, name)),
+      write: (name, bytes) => replaceFile(this.#bundles, join(folder, name), bytes),
+      remove: (name) => removeFile(this.#files, join(folder, name)),
     };
-    return openArchive(files, (await this.readBundle()).bundle, this.#bundles.credentials);
   }
 
   readDocument(name: string): Promise<string | undefined> {

@@ -5,8 +5,9 @@ import {
   type TalosCluster,
   TalosClusterSpec,
 } from '../../../api/v1alpha1/resources/index.ts';
-import { exportFingerprint, type SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { exportFingerprint, joinSecretsOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import type { KubeClient } from '../../../pkg/kube/index.ts';
+import { joinFingerprints } from '../../../pkg/pki/index.ts';
 import { StoreError } from '../error.ts';
 import type { SecretObject } from './file-secrets.ts';
 import { labelsFor, type ObjectName, objectsOf, SECRET } from './objects.ts';
@@ -33,6 +34,11 @@ export function backupFingerprint(bundle: SecretsBundle, documents: readonly (st
   const keys = [bundle.secretboxEncryptionSecret?.expose(), bundle.aescbcEncryptionSecret?.expose()];
   const parts = [exportFingerprint(bundle), bundle.serviceAccount.fingerprint, ...keys, ...documents];
   return createHash('sha256').update(parts.join('\n')).digest('hex');
+}
+
+/** Changes when a join secret in the bundle is rotated. */
+export function joinDigest(bundle: SecretsBundle): string {
+  return Object.values(joinFingerprints(joinSecretsOf(bundle))).join();
 }
 
 export interface Registration extends ObjectName {
@@ -82,7 +88,8 @@ async function ensureSecret(
     return;
   }
   const stored = await openPlainBundle(Buffer.from(present.data?.[BUNDLE_KEY] ?? '', 'base64'), { path });
-  if (backupFingerprint(stored.bundle) !== backupFingerprint(given.bundle)) {
+  const digestOf = (each: SecretsBundle): string => backupFingerprint(each, [joinDigest(each)]);
+  if (digestOf(stored.bundle) !== digestOf(given.bundle)) {
     throw new StoreError(
       'exists',
       path,

@@ -9,12 +9,14 @@ import {
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { type KubeClient, type KubeRequest, readLease } from '../../../pkg/kube/index.ts';
 import type { ClusterAccess } from '../access.ts';
-import { openArchive } from '../archive.ts';
+import { openArchive, revokeArchive } from '../archive.ts';
+import { BACKUP_KEYS_DOCUMENT } from '../backup-keys.ts';
 import {
   readBundleFile,
   readClusterState,
   removeRecordFile,
   replaceBundleFile,
+  replacedTalosCa,
   settlePreviousFiles,
   writeRecordFile,
 } from '../directory/bundle-files.ts';
@@ -23,7 +25,7 @@ import { StoreError } from '../error.ts';
 import type { ClusterStore, CredentialName } from '../store.ts';
 import { auditStore } from './audit.ts';
 import { type BundleTransaction, bundleSecret } from './bundle-secret.ts';
-import { backupFingerprint, clusterLease, getCluster } from './clusters.ts';
+import { backupFingerprint, clusterLease, getCluster, joinDigest } from './clusters.ts';
 import type { Management } from './connection.ts';
 import { documentStore } from './documents.ts';
 import { fileSecrets } from './file-secrets.ts';
@@ -86,8 +88,15 @@ export function openKubernetesStore(
       ? secret(work)
       : Promise.reject(new StoreError('not-locked', where, 'only the holder of its Lease may change its keys'));
   const documents = documentStore(client, options, secret);
-  const fingerprint = async (bundle: SecretsBundle): Promise<string> =>
-    backupFingerprint(bundle, await Promise.all(KEY_DOCUMENTS.map((each) => documents.readDocument(each))));
+  const archive = fileSecrets(client, options, 'archive');
+
+  async function fingerprint(bundle: SecretsBundle): Promise<string> {
+    const names = [BACKUP_KEYS_DOCUMENT, ...KEY_DOCUMENTS];
+    const [backupKeys, ...others] = await Promise.all(names.map((each) => documents.readDocument(each)));
+    // Join secrets count only after one was rotated, so the fingerprints of earlier exports stay valid.
+    return backupFingerprint(bundle, backupKeys === undefined ? others : [...others, backupKeys, joinDigest(bundle)]);
+  }
+
   const listMachines = (): Promise<readonly TalosMachine[]> =>
     listForCluster(objectsOf<TalosMachine>(client, TALOS_MACHINE, namespace), name);
   const writeCredential = (key: CredentialName, text: string): Promise<void> =>
@@ -126,8 +135,7 @@ export function openKubernetesStore(
       await objectsOf(client, TALOS_CLUSTER, namespace).patch(name, { metadata: { annotations } });
     },
 
-    readArchive: async () =>
-      openArchive(ageFilesOnly(fileSecrets(client, options, 'archive')), (await secret(readBundleFile)).bundle),
+    readArchive: () => openArchive(ageFilesOnly(archive), { ...documents, readBundle: () => secret(readBundleFile) }),
     readBundle: () => secret(readBundleFile),
     async readState() {
       const state = await secret(readClusterState);
@@ -137,7 +145,11 @@ export function openKubernetesStore(
     writeRecord: (record) => asHolder((at) => writeRecordFile(at, record)),
     removeRecord: () => asHolder(removeRecordFile),
     replaceBundle: (expected, replacements) => asHolder((at) => replaceBundleFile(at, expected, replacements)),
-    settlePrevious: (choice) => asHolder((at) => settlePreviousFiles(at, choice)),
+    settlePrevious: (choice) =>
+      asHolder(async (at) => {
+        if (choice === 'Remove' && (await replacedTalosCa(at))) await revokeArchive(archive);
+        await settlePreviousFiles(at, choice);
+      }),
 
     readCredential,
     writeCredential,
