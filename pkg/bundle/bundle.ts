@@ -92,13 +92,13 @@ type EncryptionSecrets = {
   readonly aescbcEncryptionSecret?: Secret<'encryption-key'> | undefined;
 };
 
-/** A new key takes the place of the one of its provider; where there is none, of the one of the other provider. */
+/** A new secretbox key replaces both keys. A new aescbc key replaces the aescbc key or, if there is none, the other. */
 function encryptionSecrets(
   held: EncryptionSecrets,
   key: EncryptionKey | undefined,
 ): Pick<SecretsBundle, 'secretboxEncryptionSecret' | 'aescbcEncryptionSecret'> {
   let { secretboxEncryptionSecret: secretbox, aescbcEncryptionSecret: aescbc } = held;
-  if (key?.provider === 'secretbox') [secretbox, aescbc] = [key.secret, secretbox === undefined ? undefined : aescbc];
+  if (key?.provider === 'secretbox') [secretbox, aescbc] = [key.secret, undefined];
   if (key?.provider === 'aescbc') [secretbox, aescbc] = [aescbc === undefined ? undefined : secretbox, key.secret];
   return {
     ...(secretbox === undefined ? {} : { secretboxEncryptionSecret: secretbox }),

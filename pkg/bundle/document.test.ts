@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { inspect } from 'node:util';
 import { describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
 import { aNewCa, bundleFixture } from '../../test/builders/bundle.ts';
 import { createEncryptionKey, createServiceAccountKey } from '../pki/index.ts';
 import { openBundle } from './document.ts';
@@ -186,17 +187,23 @@ describe('replacing', () => {
     expect(utf8(await other.write())).toContain(`    secretboxencryptionsecret: ${secretbox.secret.expose()}\n`);
   });
 
-  it('leaves the key of the other provider where a bundle holds both', async () => {
-    const both = fixture().replace(
-      'secrets:\n',
-      'secrets:\n    aescbcencryptionsecret: AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=\n',
-    );
-    const secretbox = createEncryptionKey('secretbox', 'key3');
+  it.each(['\n', '\r\n'])('removes the aescbc key when the secretbox key is replaced (%j)', async (eol) => {
+    const line = '    aescbcencryptionsecret: AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8= # old\n';
+    const replacement = { 'etcd-encryption': createEncryptionKey('secretbox', 'key3') };
+    const replaced = async (text: string) =>
+      utf8(await (await open(text.replaceAll('\n', eol))).replace(replacement).write());
 
-    const { bundle } = (await open(both)).replace({ 'etcd-encryption': secretbox });
+    expect(await replaced(fixture().replace('secrets:\n', `secrets:\n${line}`))).toBe(await replaced(fixture()));
+  });
 
-    expect(bundle.secretboxEncryptionSecret?.equals(secretbox.secret)).toBe(true);
-    expect(bundle.aescbcEncryptionSecret?.expose()).toBe('AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=');
+  it('empties the aescbc key of a JSON bundle', async () => {
+    const json = parse(fixture());
+    json.secrets.aescbcencryptionsecret = 'AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=';
+    const document = await open(JSON.stringify(json));
+
+    const replaced = document.replace({ 'etcd-encryption': createEncryptionKey('secretbox', 'key3') });
+
+    expect(JSON.parse(utf8(await replaced.write())).secrets.aescbcencryptionsecret).toBe('');
   });
 
   it('refuses material that equals the old, a key that does not fit, and a provider without a field', async () => {

@@ -78,10 +78,28 @@ function encryptionEdits(place: BundlePlace, bundle: SecretsBundle, key: Encrypt
   const field = place.layout[key.provider];
   const present = optionalValue(place, field);
   const text = key.secret.expose();
-  if (present !== undefined) return [editOf(place, present, text)];
+  if (present !== undefined) {
+    // talosctl would put the retired aescbc key into every config that it generates.
+    const retired = key.provider === 'secretbox' ? removeField(place, place.layout.aescbc) : [];
+    return [editOf(place, present, text), ...retired];
+  }
   const otherField = place.layout[key.provider === 'secretbox' ? 'aescbc' : 'secretbox'];
   const other = requiredValue(place, otherField);
   return [renameField(place, otherField, field), editOf(place, other, text)];
+}
+
+function removeField(place: BundlePlace, field: FieldPath): Edit[] {
+  const value = optionalValue(place, field);
+  const map = mapAt(place.map, field.slice(0, -1));
+  if (value === undefined || map === undefined) return [];
+  const { text } = place.source;
+  // Terraform expects every attribute to be present.
+  if (map.flow)
+    return [{ start: value.start, end: value.end, text: place.layout.format === 'terraform' ? 'null' : '""' }];
+  const key = map.items.find((item) => isScalar(item.key) && item.key.value === field.at(-1))?.key as ParsedNode;
+  const start = text.slice(0, key.range[0]).replace(/ +$/, '').length;
+  const restOfLine = /^.*(\r\n|\n|\r)?/.exec(text.slice(value.end - 1))?.[0] ?? '';
+  return [{ start, end: value.end - 1 + restOfLine.length, text: '' }];
 }
 
 function renameField(place: BundlePlace, from: FieldPath, to: FieldPath): Edit {
