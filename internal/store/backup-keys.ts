@@ -6,7 +6,7 @@ import type { DocumentStore } from './documents.ts';
 import { readTyped, updateTyped } from './typed-document.ts';
 
 /** The backup keys of the cluster's earlier identities. Backups and archives from that time are encrypted with them. */
-export const BACKUP_KEYS_DOCUMENT = 'backup-keys.yaml';
+export const BACKUP_KEYS_DOCUMENT = 'retired-backup-keys.yaml';
 
 const Hex = z.string().regex(/^[0-9a-f]{64}$/);
 

@@ -119,7 +119,7 @@ export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>):
     const { bundle } = await other.readState();
     const keys = (await readBackupKeys(other, bundle)).map((key) => key.expose());
     expect(keys).toEqual([backupKey(bundle).expose(), backupKey(leaked).expose()]);
-    const stored = await other.readDocument('backup-keys.yaml');
+    const stored = await other.readDocument('retired-backup-keys.yaml');
     expect(stored?.split(backupKey(leaked).expose())).toHaveLength(2);
     for (const value of [leaked.clusterId, leaked.clusterSecret.expose()]) expect(stored).not.toContain(value);
   });
