@@ -3,6 +3,7 @@ import { MUTANTS } from './mutants/index.ts';
 
 const [pattern = '', ...flags] = process.argv.slice(2);
 const chosen = MUTANTS.filter(({ name, row }) => new RegExp(pattern).test(`${name} ${row}`));
+if (chosen.length === 0) throw new Error(`no mutant matches "${pattern}"`);
 if (flags.includes('--sound')) {
   process.stdout.write(`without a mutant: ${(await soundness(chosen)) ?? 'every run ends well'}\n`);
 }
