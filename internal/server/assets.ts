@@ -46,9 +46,9 @@ export async function loadAssets(directory: string): Promise<Assets> {
     files.set(`/${name}`, { type, plain, gzipped: gzipSync(plain) });
   }
   return (path, acceptsGzip) => {
-    if (path === '/' || path.startsWith('/clusters/')) return pageReply(page);
+    if (/^\/($|policies$|clusters\/)/.test(path)) return pageReply(200, page);
     const file = files.get(path);
-    if (file === undefined) return textReply(404, 'Not found.');
+    if (file === undefined) return pageReply(404, page);
     const headers = {
       'Content-Type': file.type,
       Vary: 'Accept-Encoding',
@@ -61,11 +61,11 @@ export async function loadAssets(directory: string): Promise<Assets> {
 }
 
 /** The nonce is for the style element that React Aria adds. Trusted Types keep any string from becoming markup. */
-function pageReply(page: string): Reply {
+function pageReply(status: number, page: string): Reply {
   const nonce = randomBytes(16).toString('base64');
   const policy = `${BASE_POLICY}; script-src 'self'; style-src 'self' 'nonce-${nonce}'; img-src 'self'; connect-src 'self'; require-trusted-types-for 'script'`;
   return {
-    status: 200,
+    status,
     headers: { 'Content-Type': 'text/html; charset=utf-8', 'Content-Security-Policy': policy },
     body: page.replaceAll('__CSP_NONCE__', nonce),
   };

@@ -9,10 +9,19 @@ import {
 } from '../../api/v1alpha1/index.ts';
 import { type Cluster, ClusterSchema } from '../../proto/generated/ichor/v1/cluster_pb.ts';
 import { type Operation, OperationSchema } from '../../proto/generated/ichor/v1/operation_pb.ts';
+import { type Policy, PolicySchema } from '../../proto/generated/ichor/v1/policy_pb.ts';
 import { replacementsOf } from '../engine/report/evidence.ts';
-import type { ClusterOverview, ClusterRef, FleetCluster, NodeOverview } from '../operations/fleet/fleet.ts';
+import type {
+  ClusterOverview,
+  ClusterRef,
+  FleetCluster,
+  NodeOverview,
+  PendingApproval,
+  PolicyOverview,
+} from '../operations/fleet/fleet.ts';
 import { staleWorkloadsOf } from '../operations/stale-workloads.ts';
-import { NODE_STAGES, nodeProgressOf, type Stop, stageProgressOf, standingOf } from '../operations/status/progress.ts';
+import { type Stop, stageProgressOf, standingOf } from '../operations/status/progress.ts';
+import { nodeGrid } from './node-grid.ts';
 
 function timestampOf(time: string | undefined): Timestamp | undefined {
   return time === undefined ? undefined : timestampFromMs(Date.parse(time));
@@ -29,7 +38,30 @@ export function clusterMessage(cluster: ClusterOverview): Cluster {
       createdAt: timestampOf(each.createdAt),
       expiresAt: timestampOf(each.expiresAt),
     })),
-    pendingApprovals: cluster.pendingApprovals.map((each) => ({ ...each, approvesAt: timestampOf(each.approvesAt) })),
+    pendingApprovals: cluster.pendingApprovals.map(approvalMessage),
+    policyProblems: [...cluster.policyProblems],
+  });
+}
+
+function approvalMessage(approval: PendingApproval) {
+  return { ...approval, approvesAt: timestampOf(approval.approvesAt) };
+}
+
+export function policyMessage(policy: PolicyOverview): Policy {
+  return create(PolicySchema, {
+    ...policy,
+    clusters: policy.clusters.map((each) => ({
+      ...each,
+      pair: each.pair && {
+        ...each.pair,
+        phase: each.pair.phase ?? '',
+        checkValue: each.pair.checkValue ?? '',
+        standby: each.pair.standby ?? '',
+      },
+      lastRunAt: timestampOf(each.lastRunAt),
+      nextRunAt: timestampOf(each.nextRunAt),
+      pendingApproval: each.pendingApproval && approvalMessage(each.pendingApproval),
+    })),
   });
 }
 
@@ -67,8 +99,7 @@ export function operationMessage(
     })),
     abandonable: operationAbandonable(operation).abandonable,
     ...(nodes && {
-      nodeStages: [...NODE_STAGES],
-      nodes: nodeProgressOf(operation, nodes),
+      ...nodeGrid(operation, nodes),
       history: status.history.map((entry) => ({ ...entry, time: timestampOf(entry.time) })),
     }),
   });

@@ -1,12 +1,17 @@
+import { createContextValues } from '@connectrpc/connect';
 import { connectNodeAdapter } from '@connectrpc/connect-node';
 import { RotationService } from '../../proto/generated/ichor/v1/service_pb.ts';
+import type { Access, Caller } from './access/access.ts';
+import { AUTHENTICATE, identify } from './access/gate.ts';
 import { BASE_POLICY, builtUiDirectory, loadAssets, type Reply, textReply } from './assets.ts';
 import { translateErrors } from './errors.ts';
+import { createIntake } from './intake.ts';
 import { MAX_BODY_BYTES } from './limits.ts';
 import { type ListenAddress, type Listener, listen, type RequestHandler } from './listener.ts';
 import { createService, type ServiceOptions } from './service.ts';
 
 export interface ServerOptions extends ServiceOptions {
+  readonly access: Access;
   readonly address: ListenAddress;
   /** Defaults to the UI that was built with this program. */
   readonly uiDirectory?: string;
@@ -25,8 +30,13 @@ const HEADERS = {
 export async function startServer(options: ServerOptions): Promise<Listener> {
   const { address, access, log } = options;
   const assets = await loadAssets(options.uiDirectory ?? builtUiDirectory());
+  const intake = createIntake(access);
+  const accepted = new WeakMap<object, () => Promise<Caller>>();
   const route = connectNodeAdapter({
     routes: (router) => router.service(RotationService, createService(options)),
+    contextValues: (request) =>
+      createContextValues().set(AUTHENTICATE, accepted.get(request) ?? AUTHENTICATE.defaultValue),
+    requestGate: async (context) => void (await identify(context)),
     interceptors: [translateErrors(log)],
     readMaxBytes: MAX_BODY_BYTES,
     // A misspelled `caTargets` must not start a rotation of the default targets.
@@ -42,6 +52,9 @@ export async function startServer(options: ServerOptions): Promise<Listener> {
   });
   const scheme = 'tls' in address ? 'https' : 'http';
   const handler: RequestHandler = (request, response) => {
+    const authenticate = intake.accept(request, response);
+    if (authenticate === undefined) return;
+    accepted.set(request, authenticate);
     for (const [name, value] of Object.entries(HEADERS)) response.setHeader(name, value);
     const { origin } = request.headers;
     const host = String(request.headers[':authority'] ?? request.headers.host ?? '');

@@ -16,16 +16,16 @@ import { findOperation, operationName } from '../operations/operations.ts';
 import { setOperationPaused } from '../operations/pause.ts';
 import { createReport } from '../operations/report/report.ts';
 import type { Logger } from '../telemetry/index.ts';
-import type { Access, Caller } from './access/access.ts';
-import { type Admitted, createGate, type Gate } from './access/gate.ts';
+import type { Caller } from './access/access.ts';
+import { type Admitted, allowedMethods, createGate, type Gate, identify, readBundle } from './access/gate.ts';
+import { RIGHTS } from './access/rights.ts';
 import { createSlots, type Slots } from './limits.ts';
-import { clusterMessage, operationMessage, operationResponse } from './messages.ts';
+import { clusterMessage, operationMessage, operationResponse, policyMessage } from './messages.ts';
 import { planRequested, staleCopyWarning } from './plan.ts';
 import { watchCluster, watchClusters, watchOperation } from './watch.ts';
 
 export interface ServiceOptions {
   readonly fleet: Fleet;
-  readonly access: Access;
   readonly connections: Connections;
   readonly clock: Clock;
   readonly log: Logger;
@@ -36,7 +36,7 @@ export interface ServiceOptions {
 
 type Service = ServiceImpl<typeof RotationService>;
 
-interface Shared extends Omit<ServiceOptions, 'fleet' | 'access'> {
+interface Shared extends Omit<ServiceOptions, 'fleet'> {
   readonly gate: Gate;
   /** For calls that contact the nodes or sign something. */
   readonly slowCalls: Slots;
@@ -46,12 +46,12 @@ interface Shared extends Omit<ServiceOptions, 'fleet' | 'access'> {
 const HANDOFF_MS = 60_000;
 
 /** Each handler checks access, calls a use case and converts the result. */
-export function createService({ fleet, access, ...options }: ServiceOptions): Service {
-  const gate = createGate(access, fleet);
+export function createService({ fleet, ...options }: ServiceOptions): Service {
+  const gate = createGate(fleet);
   const shared = { ...options, gate, slowCalls: createSlots('calls in progress', { total: 16, perUser: 4 }) };
   return {
     getSession: async (_, context) => ({
-      user: (await gate.identify(context)).name,
+      user: (await identify(context)).name,
       store: fleet.kind,
       version: options.version,
     }),
@@ -71,6 +71,14 @@ function reading({ gate, clock, version, slowCalls }: Shared) {
     async getCluster(request, context) {
       const { cluster } = await gate.admit(request, context, { verb: 'get', resource: 'talosclusters' });
       return { cluster: clusterMessage(await cluster.overview()), nodes: [...(await cluster.nodes())] };
+    },
+    async listPolicies({ namespace }, context) {
+      return { policies: (await gate.listPolicies(namespace, context)).map(policyMessage) };
+    },
+    async getPermissions(request, context) {
+      const name = request.name || undefined;
+      const call = await gate.admit({ ...request, name }, context, { verb: 'get', resource: 'talosclusters' });
+      return { methods: await allowedMethods(call, name) };
     },
     async listOperations(request, context) {
       const { cluster } = await gate.admit(request, context, { verb: 'list' });
@@ -130,14 +138,14 @@ function lifecycle(shared: Shared) {
   const { gate, settleMs } = shared;
   return {
     async planOperation(request, context) {
-      const call = await gate.admit(request, context, { verb: 'create' });
+      const call = await gate.admit(request, context, RIGHTS.PlanOperation);
       using live = connect(shared, call, context);
       const { response } = await planRequested(live, request, settleMs);
       response.plan?.warnings.push(...(await call.cluster.staleCopies()).map(staleCopyWarning));
       return response;
     },
     async createOperation(request, context) {
-      const call = await gate.admit(request, context, { verb: 'create' });
+      const call = await gate.admit(request, context, RIGHTS.CreateOperation);
       using live = connect(shared, call, context);
       const plan = await planRequested(live, request, settleMs);
       // TalosOperations share a namespace with those of other clusters, and a name has at most 63 characters.
@@ -149,18 +157,18 @@ function lifecycle(shared: Shared) {
       return record(shared, call, operation, 'started the operation');
     },
     async pauseOperation(request, context) {
-      const call = await gate.admit(request, context, { verb: 'patch' });
+      const call = await gate.admit(request, context, RIGHTS.PauseOperation);
       const operation = await setOperationPaused(call.cluster.store, request.name, { paused: true });
       return record(shared, call, operation, 'paused the operation');
     },
     async continueOperation(request, context) {
-      const call = await gate.admit(request, context, { verb: 'patch' });
+      const call = await gate.admit(request, context, RIGHTS.ContinueOperation);
       const operation = await setOperationPaused(call.cluster.store, request.name, { paused: false });
       await call.cluster.resume(request.name);
       return record(shared, call, operation, 'resumed the operation');
     },
     async deleteOperation(request, context) {
-      const call = await gate.admit(request, context, { verb: 'delete' });
+      const call = await gate.admit(request, context, RIGHTS.DeleteOperation);
       const { store } = call.cluster;
       const operation = await findOperation(store, request.name);
       const outcome = await requestDeletion(store, request.name).catch(async (error: unknown) => {
@@ -180,8 +188,7 @@ function confirmations(shared: Shared) {
     async getCredentials(request, context) {
       const { caller, cluster } = await gate.admit(request, context, { verb: 'get' });
       const { namespace, name } = request;
-      // Whoever can read the bundle can issue these credentials anyway.
-      await caller.authorize({ verb: 'get', group: '', resource: 'secrets', namespace, name: cluster.bundleSecret });
+      await caller.authorize(readBundle(cluster));
       using live = connect(shared, { caller, cluster }, context);
       const { texts, tried, token } = await downloadCredentials(
         live,
@@ -197,7 +204,7 @@ function confirmations(shared: Shared) {
       return { ...texts, verified: [...tried], handoffToken: token };
     },
     async acknowledgeCredentials(request, context) {
-      const call = await gate.admit(request, context, { verb: 'acknowledge' });
+      const call = await gate.admit(request, context, RIGHTS.AcknowledgeCredentials);
       const { store, files } = call.cluster;
       using live = connect(shared, call, context);
       const operation = await confirmDownload(live, await findOperation(store, request.name), {
@@ -209,7 +216,7 @@ function confirmations(shared: Shared) {
       return record(shared, call, operation, 'acknowledged the new credentials');
     },
     async approveKeyRevision(request, context) {
-      const { caller, cluster } = await gate.admit(request, context, { verb: 'approve', resource: 'rotationpolicies' });
+      const { caller, cluster } = await gate.admit(request, context, RIGHTS.ApproveKeyRevision);
       const { namespace, name, revision } = request;
       await cluster.approve(name, revision, caller.name);
       log.info('user approved a key revision', { user: caller.name, namespace, policy: name, revision });

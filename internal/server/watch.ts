@@ -8,6 +8,7 @@ import type {
 } from '../../proto/generated/ichor/v1/service_pb.ts';
 import { type ClusterOverview, type FleetCluster, newestFirst } from '../operations/fleet/fleet.ts';
 import { clusterMessage, operationMessage } from './messages.ts';
+import { withActivity } from './node-grid.ts';
 
 const OPERATION_POLL_MS = 200;
 const CLUSTER_POLL_MS = 500;
@@ -51,7 +52,7 @@ export async function* watchCluster(
     const [overview, nodes, operations, stop] = state;
     yield {
       cluster: clusterMessage(overview),
-      nodes: [...nodes],
+      nodes: withActivity(nodes, operations),
       operations: operations.toSorted(newestFirst).map((each) => operationMessage(cluster, each, stop)),
     };
   }

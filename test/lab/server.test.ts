@@ -1,9 +1,10 @@
 import { once } from 'node:events';
 import { readFile, writeFile } from 'node:fs/promises';
 import { get } from 'node:http';
+import { type ClientHttp2Session, connect } from 'node:http2';
 import { join } from 'node:path';
 import { Code, ConnectError } from '@connectrpc/connect';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createConnections } from '../../internal/engine/connections.ts';
 import { startLab } from '../../internal/lab/lab.ts';
 import { createDirectoryFleet } from '../../internal/operations/fleet/directory.ts';
@@ -83,6 +84,64 @@ describe('the local server', () => {
     const codes = await callEveryRoute(apiClient(url, { token: given }), { cluster, name: 'x' });
 
     expect(new Set(Object.values(codes))).toEqual(new Set(['Unauthenticated']));
+  });
+
+  describe('with unfinished requests', () => {
+    /** Resolves with the status of the response, or with `reset`. */
+    function unfinished(session: ClientHttp2Session, headers: object = {}): Promise<unknown> {
+      const path = '/ichor.v1.RotationService/GetSession';
+      const stream = session.request({
+        ':method': 'POST',
+        ':path': path,
+        'content-type': 'application/json',
+        ...headers,
+      });
+      stream.write('{');
+      return new Promise((resolve) => {
+        stream.on('response', (response) => resolve(response[':status'])).on('error', () => resolve('reset'));
+      });
+    }
+    function open(): ClientHttp2Session {
+      const session = connect(url);
+      onTestFinished(() => session.destroy());
+      return session;
+    }
+
+    it.each([{}, { authorization: 'Bearer wrong' }])('refuses %j without waiting for the body', async (headers) => {
+      expect(await unfinished(open(), headers)).toBe(401);
+    });
+
+    it('bounds the token reviews in progress, and still serves a user who has signed in', async () => {
+      await api.getSession({});
+      const { authenticate } = access;
+      const reviewed = Promise.withResolvers<void>();
+      const spy = vi.spyOn(access, 'authenticate').mockImplementation(async (given) => {
+        if (given !== token) await reviewed.promise;
+        return authenticate(given);
+      });
+      onTestFinished(() => spy.mockRestore());
+      const session = open();
+
+      const replies = Array.from({ length: 100 }, (_, index) =>
+        unfinished(session, { authorization: `Bearer ${index}` }),
+      );
+      expect(await replies.at(-1)).toBe('reset');
+      expect(spy.mock.calls.length).toBeLessThanOrEqual(64);
+      expect(await api.getSession({})).toMatchObject({ user: 'operator' });
+      reviewed.resolve();
+      await Promise.all(replies);
+      await expect.poll(() => unfinished(session), PATIENT).toBe(401);
+    });
+
+    it('bounds those of one user, and frees their slots when the client leaves', async () => {
+      await api.getSession({});
+      const session = open();
+
+      const replies = Array.from({ length: 65 }, () => unfinished(session, { authorization: `Bearer ${token}` }));
+      expect(await replies.at(-1)).toBe('reset');
+      session.destroy();
+      await vi.waitFor(() => api.getSession({}), PATIENT);
+    });
   });
 
   it('refuses another Origin or Host', async () => {

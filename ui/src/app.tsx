@@ -10,6 +10,7 @@ import { Empty, Page } from './components/layout.tsx';
 import { Loaded } from './components/loaded.tsx';
 import { ThemeButton } from './components/theme-button.tsx';
 import { OperationPage } from './operation/operation-page.tsx';
+import { PoliciesPage } from './policies/policies-page.tsx';
 import { navigate, routeOf, usePath } from './routes.ts';
 import { SignIn } from './sign-in.tsx';
 
@@ -59,6 +60,8 @@ function CurrentPage({ path, hasNamespaces }: { path: string; hasNamespaces: boo
   switch (route.page) {
     case 'clusters':
       return <ClustersPage hasNamespaces={hasNamespaces} />;
+    case 'policies':
+      return <PoliciesPage />;
     case 'cluster':
       return <ClusterPage target={route.target} />;
     case 'operation':
@@ -74,6 +77,20 @@ function CurrentPage({ path, hasNamespaces }: { path: string; hasNamespaces: boo
   }
 }
 
+function Sections(): ReactNode {
+  const { page } = routeOf(usePath());
+  return (
+    <nav aria-label="Sections" className="sections">
+      <Link href="/" aria-current={page !== 'policies' && page !== 'unknown'}>
+        Clusters
+      </Link>
+      <Link href="/policies" aria-current={page === 'policies'}>
+        Policies
+      </Link>
+    </nav>
+  );
+}
+
 function Shell({ session, children }: { session?: GetSessionResponse | undefined; children: ReactNode }): ReactNode {
   return (
     <>
@@ -82,6 +99,7 @@ function Shell({ session, children }: { session?: GetSessionResponse | undefined
           <img src="/icon.svg" alt="" width="24" height="24" />
           Ichor
         </Link>
+        {session?.store === 'kubernetes' && <Sections />}
         <span className="version">{session?.version}</span>
         <span className="user">{session?.user}</span>
         <ThemeButton />

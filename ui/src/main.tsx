@@ -6,6 +6,7 @@ import './styles/base.css';
 import './styles/components.css';
 import './styles/clusters.css';
 import './styles/operation.css';
+import './styles/policies.css';
 
 adoptLaunchToken();
 addEventListener('hashchange', adoptLaunchToken);

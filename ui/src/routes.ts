@@ -2,7 +2,7 @@ import { useSyncExternalStore } from 'react';
 import type { ClusterRef, OperationRef } from './api/client.ts';
 
 export type Route =
-  | { readonly page: 'clusters' | 'unknown' }
+  | { readonly page: 'clusters' | 'policies' | 'unknown' }
   | { readonly page: 'cluster'; readonly target: ClusterRef }
   | { readonly page: 'operation'; readonly target: OperationRef };
 
@@ -19,6 +19,7 @@ export function operationPath(target: OperationRef): string {
 
 export function routeOf(path: string): Route {
   if (path === '/') return { page: 'clusters' };
+  if (path === '/policies') return { page: 'policies' };
   const [, namespace, cluster, name] = /^\/clusters\/([^/]+)\/([^/]+)(?:\/operations\/([^/]+))?\/?$/.exec(path) ?? [];
   if (namespace === undefined || cluster === undefined) return { page: 'unknown' };
   try {

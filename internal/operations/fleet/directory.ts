@@ -78,6 +78,7 @@ export function createDirectoryFleet(options: DirectoryOptions): Fleet & AsyncDi
       backupStale: await isBundleBackupStale({ store, directory: store.directory }),
       // Policies need the controller.
       pendingApprovals: [],
+      policyProblems: [],
     };
   }
 
@@ -101,6 +102,7 @@ export function createDirectoryFleet(options: DirectoryOptions): Fleet & AsyncDi
   return {
     kind: 'directory',
     list: async (namespace) => (namespace === '' ? [await overview()] : []),
+    policies: async () => [],
     async open(ref) {
       if (ref.namespace === '' && ref.cluster === name) return cluster;
       throw new OperationError(

@@ -1,4 +1,5 @@
 import { KEY_TARGETS, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import type { PolicyClusterStatus } from '../../../api/v1alpha1/resources/index.ts';
 import { replacementsOf } from '../../engine/report/evidence.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import type { CredentialFiles } from '../handoff/credential-files.ts';
@@ -19,6 +20,7 @@ export interface Fleet {
   readonly namespace?: string | undefined;
   /** An empty namespace means all. */
   list(namespace: string): Promise<readonly ClusterOverview[]>;
+  policies(namespace: string): Promise<readonly PolicyOverview[]>;
   /** Errors: `not-found`. */
   open(ref: ClusterRef): Promise<FleetCluster>;
 }
@@ -59,15 +61,40 @@ export interface ClusterOverview {
   readonly problem: string;
   readonly backupStale: boolean;
   readonly nextRunAt?: string | undefined;
-  readonly pendingApprovals: readonly {
-    readonly name: string;
-    readonly revision: number;
-    readonly message: string;
-    readonly approvesAt: string | undefined;
-  }[];
+  readonly pendingApprovals: readonly PendingApproval[];
+  /** The policies that select it and are invalid or blocked on it. */
+  readonly policyProblems: readonly { readonly name: string; readonly reason: string; readonly message: string }[];
   readonly activeOperation:
     | { readonly name: string; readonly stage: string; readonly state: OperationState }
     | undefined;
+}
+
+export interface PendingApproval {
+  /** The policy. */
+  readonly name: string;
+  readonly revision: number;
+  readonly message: string;
+  readonly approvesAt: string | undefined;
+}
+
+/** proto/ichor/v1/policy.proto describes the fields. */
+export interface PolicyOverview {
+  readonly namespace: string;
+  readonly name: string;
+  readonly schedules: { readonly targets: string[]; readonly due: string }[];
+  readonly windows: string[];
+  readonly suspended: boolean;
+  readonly observed: boolean;
+  readonly problemReason: string;
+  readonly problem: string;
+  readonly advice: string;
+  readonly activationPolicy: string;
+  readonly clusters: readonly (Pick<PolicyClusterStatus, 'name' | 'state' | 'reason' | 'message' | 'pair'> & {
+    readonly operation: string;
+    readonly lastRunAt: string | undefined;
+    readonly nextRunAt: string | undefined;
+    readonly pendingApproval: PendingApproval | undefined;
+  })[];
 }
 
 export interface MaterialOverview {

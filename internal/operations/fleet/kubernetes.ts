@@ -19,6 +19,7 @@ import {
   keyMaterials,
   type NodeOverview,
 } from './fleet.ts';
+import { findingsByCluster, type PolicyFindings, policyOverview } from './policies.ts';
 
 /** A watched copy of all objects of one type. */
 interface Cache<T> {
@@ -57,12 +58,20 @@ export function createKubernetesFleet(options: KubernetesFleetOptions): Fleet {
     namespace: options.namespaces?.length === 1 ? options.namespaces[0] : undefined,
     async list(namespace) {
       await synced;
-      const schedules = schedulesOf(policies.list());
+      const findings = findingsByCluster(policies.list());
       return clusters
         .list()
         .filter(({ metadata }) => namespace === '' || metadata.namespace === namespace)
-        .map((cluster) => overviewOf(cluster, operationsOf(cluster.metadata), schedules))
-        .sort((a, b) => compare(a.namespace, b.namespace) || compare(a.name, b.name));
+        .map((cluster) => overviewOf(cluster, operationsOf(cluster.metadata), findings))
+        .sort(byName);
+    },
+    async policies(namespace) {
+      await policies.synced;
+      return policies
+        .list()
+        .filter(({ metadata }) => namespace === '' || metadata.namespace === namespace)
+        .map(policyOverview)
+        .sort(byName);
     },
     async open({ namespace, cluster: name }) {
       await synced;
@@ -91,7 +100,7 @@ function openCluster(
     store,
     bundleSecret: resource.spec.bundleSecretRef.name,
     overview: async () =>
-      overviewOf(findCluster(clusters, resource.metadata), operations(), schedulesOf(policies.list())),
+      overviewOf(findCluster(clusters, resource.metadata), operations(), findingsByCluster(policies.list())),
     staleCopies: async () => [COPIES_ELSEWHERE],
     nodes: async () =>
       machines
@@ -126,6 +135,10 @@ function openCluster(
 
 const { compare } = new Intl.Collator('en', { numeric: true });
 
+function byName(a: ObjectName, b: ObjectName): number {
+  return compare(a.namespace, b.namespace) || compare(a.name, b.name);
+}
+
 /** One invalid object must not hide the rest of the fleet. The controller reports it in its status. */
 function parseIfValid(resource: OperationResource): TalosOperation[] {
   try {
@@ -136,32 +149,10 @@ function parseIfValid(resource: OperationResource): TalosOperation[] {
   }
 }
 
-type Schedule = Pick<ClusterOverview, 'nextRunAt' | 'pendingApprovals'>;
-
-/** By `namespace/name` of the cluster. */
-function schedulesOf(policies: readonly RotationPolicy[]): Map<string, Schedule> {
-  const schedules = new Map<string, Schedule>();
-  for (const policy of policies) {
-    const { namespace, name } = policy.metadata;
-    const pending = pendingApproval(policy);
-    for (const entry of policy.status?.clusters ?? []) {
-      const { nextRunAt, pendingApprovals = [] } = schedules.get(`${namespace}/${entry.name}`) ?? {};
-      const { pair, message, current } = entry;
-      const approvals =
-        entry === pending && pair ? [{ name, revision: pair.revision, message, approvesAt: current?.approveAt }] : [];
-      schedules.set(`${namespace}/${entry.name}`, {
-        nextRunAt: [nextRunAt, entry.nextRun].sort()[0],
-        pendingApprovals: [...pendingApprovals, ...approvals],
-      });
-    }
-  }
-  return schedules;
-}
-
 function overviewOf(
   { metadata: { namespace, name }, status }: TalosCluster,
   operations: readonly TalosOperation[],
-  schedules: Map<string, Schedule>,
+  findings: Map<string, PolicyFindings>,
 ): ClusterOverview {
   const holding = (wanted: string) =>
     (status?.conditions ?? []).filter((each) => each.type === wanted && each.status === 'True');
@@ -178,10 +169,10 @@ function overviewOf(
     checkedAt: status?.observedAt,
     drift: holding('Drifted').map(({ message }) => message),
     // The active operation is shown separately, and is no fault.
-    problem: problemIn(status?.conditions.filter(({ reason }) => !reason.endsWith('RotationInProgress'))),
+    problem: problemIn(status?.conditions.filter((each) => !isRotating(each))),
     backupStale: holding('BundleBackupStale').length > 0,
     activeOperation: activeOperationOf(operations),
-    ...(schedules.get(`${namespace}/${name}`) ?? { pendingApprovals: [] }),
+    ...(findings.get(`${namespace}/${name}`) ?? { pendingApprovals: [], policyProblems: [] }),
   };
 }
 
@@ -192,8 +183,19 @@ function nodeOf({ spec, status }: TalosMachine): NodeOverview {
     role,
     address,
     talosVersion,
-    problem: status ? problemIn(status.conditions) : 'Not checked yet',
+    problem: status ? nodeProblem(status.conditions) : 'Not checked yet',
   };
+}
+
+/** During a rotation `Ready` only says that one is running, and `Healthy` still describes the node. */
+function nodeProblem(conditions: readonly ResourceCondition[]): string {
+  if (!conditions.some(isRotating)) return problemIn(conditions);
+  const healthy = conditions.find(({ type }) => type === 'Healthy');
+  return healthy?.status === 'True' ? '' : (healthy?.message ?? 'Unknown');
+}
+
+function isRotating({ reason }: ResourceCondition): boolean {
+  return reason.endsWith('RotationInProgress');
 }
 
 function problemIn(conditions: readonly ResourceCondition[] = []): string {

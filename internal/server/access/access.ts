@@ -1,4 +1,3 @@
-import { Code, ConnectError } from '@connectrpc/connect';
 import type { AccessQuestion } from '../../../pkg/kube/access.ts';
 
 /** An authenticated user, for the duration of one call. */
@@ -6,6 +5,7 @@ export interface Caller {
   readonly name: string;
   /** Errors: PermissionDenied. */
   authorize(permission: AccessQuestion): Promise<void>;
+  may(permission: AccessQuestion): Promise<boolean>;
 }
 
 /** Decides who may use the server. */
@@ -14,12 +14,4 @@ export interface Access {
   allowsHost(host: string): boolean;
   /** Errors: Unauthenticated. */
   authenticate(token: string): Promise<Caller>;
-}
-
-/** Errors: Unauthenticated. */
-export function bearerToken(headers: Headers): string {
-  const [, token] = /^Bearer +(\S+)$/i.exec(headers.get('Authorization') ?? '') ?? [];
-  if (token === undefined)
-    throw new ConnectError('Send a token in the header "Authorization: Bearer TOKEN".', Code.Unauthenticated);
-  return token;
 }

@@ -1,14 +1,9 @@
-import { Code, ConnectError, type HandlerContext } from '@connectrpc/connect';
+import { Code, ConnectError, type ContextKey, createContextKey, type HandlerContext } from '@connectrpc/connect';
 import { API_VERSION } from '../../../api/v1alpha1/index.ts';
-import type { ClusterOverview, ClusterRef, Fleet, FleetCluster } from '../../operations/fleet/fleet.ts';
-import { type Access, bearerToken, type Caller } from './access.ts';
-
-/** A right on one of Ichor's resources, in the namespace of the request. */
-export interface Right {
-  readonly verb: 'get' | 'list' | 'watch' | 'create' | 'patch' | 'delete' | 'acknowledge' | 'approve';
-  /** Defaults to `talosoperations`. */
-  readonly resource?: 'talosclusters' | 'rotationpolicies';
-}
+import type { AccessQuestion } from '../../../pkg/kube/access.ts';
+import type { ClusterOverview, ClusterRef, Fleet, FleetCluster, PolicyOverview } from '../../operations/fleet/fleet.ts';
+import type { Caller } from './access.ts';
+import { RIGHTS, type Right } from './rights.ts';
 
 /** A caller who has the right, and the cluster that the request names. */
 export interface Admitted {
@@ -24,11 +19,11 @@ export interface AdmittedToList {
 
 /** The handlers' only way to the fleet, so that none of them can skip the access check. */
 export interface Gate {
-  identify(context: HandlerContext): Promise<Caller>;
   admitToList(namespace: string, context: HandlerContext, verb: 'list' | 'watch'): Promise<AdmittedToList>;
+  listPolicies(namespace: string, context: HandlerContext): Promise<readonly PolicyOverview[]>;
   /** Authorizes before any lookup, so that a refusal does not reveal what exists. */
   admit(
-    request: ClusterRef & { readonly name?: string },
+    request: ClusterRef & { readonly name?: string | undefined },
     context: HandlerContext,
     ...rights: [Right, ...Right[]]
   ): Promise<Admitted>;
@@ -36,31 +31,64 @@ export interface Gate {
 
 const [group = ''] = API_VERSION.split('/');
 
-export function createGate(access: Access, fleet: Fleet): Gate {
-  const identify: Gate['identify'] = async ({ requestHeader }) => access.authenticate(bearerToken(requestHeader));
+/** Authenticates a request. The server sets it, and waits for it before it reads the body. */
+export const AUTHENTICATE: ContextKey<() => Promise<Caller>> = createContextKey(() =>
+  Promise.reject(new ConnectError('The request was not authenticated.', Code.Unauthenticated)),
+);
+
+export function identify({ values }: HandlerContext): Promise<Caller> {
+  return values.get(AUTHENTICATE)();
+}
+
+export function createGate(fleet: Fleet): Gate {
+  async function admitToNamespace(asked: string, context: HandlerContext, right: Required<Right>) {
+    const namespace = asked || (fleet.namespace ?? '');
+    const caller = await identify(context);
+    if (namespace !== '') checkNames({ namespace });
+    await caller.authorize({ ...right, group, namespace });
+    return { caller, namespace };
+  }
   return {
-    identify,
     async admitToList(asked, context, verb) {
-      const namespace = asked || (fleet.namespace ?? '');
-      const caller = await identify(context);
-      if (namespace !== '') checkNames({ namespace });
-      await caller.authorize({ verb, group, resource: 'talosclusters', namespace });
+      const { caller, namespace } = await admitToNamespace(asked, context, { verb, resource: 'talosclusters' });
       return { caller, list: () => fleet.list(namespace) };
+    },
+    async listPolicies(asked, context) {
+      const { namespace } = await admitToNamespace(asked, context, { verb: 'list', resource: 'rotationpolicies' });
+      return fleet.policies(namespace);
     },
     async admit({ namespace, cluster, name }, context, ...rights) {
       const caller = await identify(context);
       checkNames(fleet.kind === 'kubernetes' ? { namespace, cluster, name } : { name });
-      for (const { verb, resource = 'talosoperations' } of rights)
-        await caller.authorize({
-          verb,
-          group,
-          resource,
-          namespace,
-          name: resource === 'talosclusters' ? cluster : name,
-        });
+      for (const right of rights) await caller.authorize(questionOf(right, { namespace, cluster }, name));
       return { caller, cluster: await fleet.open({ namespace, cluster }) };
     },
   };
+}
+
+function questionOf(
+  { verb, resource = 'talosoperations' }: Right,
+  { namespace, cluster }: ClusterRef,
+  name: string | undefined,
+): AccessQuestion {
+  // A request to create an object has no name yet.
+  const object = verb === 'create' ? undefined : name;
+  return { verb, group, resource, namespace, name: resource === 'talosclusters' ? cluster : object };
+}
+
+/** Whoever can read the bundle can issue admin credentials anyway. */
+export function readBundle({ namespace, bundleSecret }: FleetCluster): AccessQuestion {
+  return { verb: 'get', group: '', resource: 'secrets', namespace, name: bundleSecret };
+}
+
+/** The methods beyond viewing that a caller may use on this cluster, and on the named operation or policy. */
+export async function allowedMethods({ caller, cluster }: Admitted, name: string | undefined): Promise<string[]> {
+  const questions = [
+    ...Object.entries(RIGHTS).map(([method, right]) => [method, questionOf(right, cluster, name)] as const),
+    ['GetCredentials', readBundle(cluster)] as const,
+  ];
+  const answers = await Promise.all(questions.map(([, question]) => caller.may(question)));
+  return questions.filter((_, index) => answers[index]).map(([method]) => method);
 }
 
 function checkNames(fields: Readonly<Record<string, string | undefined>>): void {

@@ -34,10 +34,15 @@ export function createKubernetesAccess(client: Pick<KubeClient, 'request'>, log:
     }
   }
 
-  async function authorize({ username, uid, groups, extra }: UserInfo, permission: AccessQuestion): Promise<void> {
+  async function may({ username, uid, groups, extra }: UserInfo, permission: AccessQuestion): Promise<boolean> {
     const spec = { user: username, uid, groups, extra, resourceAttributes: permission };
     const { allowed } = await review<{ allowed: boolean }>('authorization.k8s.io/v1', 'SubjectAccessReview', spec);
-    if (allowed === true) return;
+    return allowed === true;
+  }
+
+  async function authorize(user: UserInfo, permission: AccessQuestion): Promise<void> {
+    if (await may(user, permission)) return;
+    const { username } = user;
     const { verb, resource, name, namespace } = permission;
     log.warn('access denied', { user: username, ...permission });
     const scope = namespace ? `namespace ${namespace}` : 'all namespaces';
@@ -59,7 +64,11 @@ export function createKubernetesAccess(client: Pick<KubeClient, 'request'>, log:
       if (authenticated !== true || !user?.username) {
         throw new ConnectError('Kubernetes does not accept this token. It may have expired.', Code.Unauthenticated);
       }
-      return { name: user.username, authorize: (permission) => authorize(user, permission) };
+      return {
+        name: user.username,
+        authorize: (permission) => authorize(user, permission),
+        may: (permission) => may(user, permission),
+      };
     },
   };
 }

@@ -16,7 +16,7 @@ export function createLocalAccess(user: string): Access & { readonly token: stri
           Code.Unauthenticated,
         );
       }
-      return { name: user, authorize: () => Promise.resolve() };
+      return { name: user, authorize: () => Promise.resolve(), may: async () => true };
     },
   };
 }

@@ -2,7 +2,7 @@ import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { APPROVE_ANNOTATION, ROTATION_POLICY, TALOS_CLUSTER } from '../../../api/v1alpha1/resources/index.ts';
 import { getPolicy } from '../../../internal/operations/policy/approve.ts';
-import { objectsOf, openKubernetesStore } from '../../../internal/store/kubernetes/index.ts';
+import { type ObjectName, objectsOf, openKubernetesStore } from '../../../internal/store/kubernetes/index.ts';
 import { anOperation } from '../../builders/rotation.ts';
 import { apiClient, callEveryRoute } from '../../support/api-client.ts';
 import { describeReal } from '../../support/real.ts';
@@ -12,6 +12,7 @@ import { startReplica } from '../controller/replica.ts';
 import { launchBrowser, openTab, type Tab } from './browser.ts';
 import { finish, planAndStart } from './journey.ts';
 import {
+  condition,
   createCluster,
   createMachine,
   createUser,
@@ -34,6 +35,8 @@ const READS = [
   'listOperations',
   'watchOperation',
   'getReport',
+  'listPolicies',
+  'getPermissions',
 ];
 const WRITES = [
   'planOperation',
@@ -45,6 +48,7 @@ const WRITES = [
   'approveKeyRevision',
 ];
 const MARKUP = '<b>w1</b> has <i>another</i> etcd CA';
+const INVALID = 'spec.etcdEncryption.keySecretRef: Secret mine not found';
 
 async function enter({ page }: Tab, field: string, value: string): Promise<void> {
   await page.getByLabel(field, { exact: true }).fill(value);
@@ -68,11 +72,32 @@ async function createFleet({ client }: ManagementCluster, namespace: string): Pr
     ROTATION_POLICY,
     { namespace, name: 'pair' },
     {
-      spec: { clusters: { names: ['prod'] }, etcdEncryption: {} },
+      spec: {
+        clusters: { names: ['prod'] },
+        etcdEncryption: { deterministic: { rootSecretRef: { name: 'root' }, replicationGroupID: 'a' } },
+      },
       status: {
         clusters: [
           { name: 'prod', ...waiting, adoptedAt: inDays(-30), nextRun: inDays(3), revision: 3, runs: 4, lastRuns: [] },
         ],
+      },
+    },
+  );
+  const invalid = { name: 'edge', state: 'Waiting', reason: 'InvalidPolicy', message: 'see the Ready condition' };
+  await createWithStatus(
+    client,
+    ROTATION_POLICY,
+    { namespace, name: 'weekly' },
+    {
+      spec: {
+        clusters: { names: ['edge'] },
+        etcdEncryption: {},
+        certificateAuthorities: {},
+        windows: [{ schedule: '0 4 * * SUN', duration: '4h' }],
+      },
+      status: {
+        conditions: [condition('Ready', 'False', 'InvalidPolicy', INVALID)],
+        clusters: [{ ...invalid, adoptedAt: inDays(-30), revision: 0, runs: 0, lastRuns: [] }],
       },
     },
   );
@@ -197,6 +222,63 @@ describeReal("the controller's web UI", { tools: MANAGEMENT_TOOLS, programs: ['c
       await tab.see('w7');
       await clusters.delete('east');
       await tab.see(`TalosCluster ${home}/east not found`);
+      expect(tab.problems).toEqual([]);
+    });
+
+    it('shows a viewer the policies and a pair, and no control that they cannot use', async () => {
+      const token = await createUser(server.client, { namespace, name: 'reader' }, VIEWER);
+      await using tab = await openTab(browser, `${ui.url}/#token=${token}`);
+      const { page } = tab;
+      const controls = () => page.getByRole('main').getByRole('button').allTextContents();
+      const open = async (path: string, text: string) => {
+        await Promise.all([page.waitForResponse(/GetPermissions/), page.goto(`${ui.url}${path}`)]);
+        await tab.see(text);
+      };
+      await enter(tab, 'Namespace', namespace);
+      await tab.see('Invalid policy');
+
+      await page.getByRole('link', { name: 'Policies' }).click();
+      for (const text of [INVALID, 'The Standby is prepared', 'abc123', 'you need the right approve'])
+        await tab.see(text);
+      expect(await page.locator('.figures dd').allTextContents()).toEqual(['2', '1', '2', '0']);
+      expect(await controls()).toEqual([]);
+      await tab.inspect('policies');
+
+      await open(`/clusters/${namespace}/edge`, 'The policy weekly is invalid');
+      expect(await controls()).toEqual([]);
+      await open(`/clusters/${namespace}/staging/operations/keys`, '1,250 of 2,000 objects');
+      expect(await controls()).toEqual([]);
+      expect((await page.goto(`${ui.url}/nothing`))?.status()).toBe(404);
+      await tab.see('There is no page at this address');
+      expect(tab.problems).toEqual([]);
+    });
+
+    it("shows an error once, and each node's health during a rotation", async () => {
+      const home = await server.newNamespace();
+      const [down, busy] = ['down', 'busy'].map((name) => ({ namespace: home, name })) as [ObjectName, ObjectName];
+      const error = 'no control plane answers on port 50000';
+      await createCluster(server.client, down, { ready: condition('Ready', 'False', 'Unreachable', error) });
+      const rotating = condition('Ready', 'Unknown', 'CARotationInProgress', 'operation rotate is running');
+      await createCluster(server.client, busy, { ready: rotating });
+      for (const [node, problem] of Object.entries({ cp1: '', w1: 'the disk is full', w2: 'no CNI', w3: 'no CNI' })) {
+        await createMachine(server.client, down, node, [condition('Ready', 'Unknown', 'Unreachable', error)]);
+        await createMachine(server.client, busy, node, [
+          rotating,
+          condition('Healthy', problem ? 'False' : 'True', 'NodeNotReady', problem),
+        ]);
+      }
+      const token = await createUser(server.client, { namespace: home, name: 'viewer' }, VIEWER);
+      await using tab = await openTab(browser, `${ui.url}/clusters/${home}/down#token=${token}`);
+      const health = () => tab.page.locator('tbody td:last-child').allInnerTexts();
+
+      await expect.poll(health, { timeout: 120_000 }).toEqual(Array(4).fill('Unknown'));
+      expect(await tab.page.getByText(error).count()).toBe(1);
+      await tab.page.goto(`${ui.url}/clusters/${home}/busy`);
+      await expect
+        .poll(health, { timeout: 120_000 })
+        .toEqual(['Not ready\n\nthe disk is full', 'Not ready', 'Not ready', 'Ready']);
+      expect(await tab.page.getByText('no CNI').count()).toBe(1);
+      await tab.inspect('nodes');
       expect(tab.problems).toEqual([]);
     });
 

@@ -24,6 +24,12 @@ export async function planAndStart(tab: Tab): Promise<void> {
   await page.getByRole('button', { name: 'Review plan' }).press('Enter');
   await tab.see('Your credentials will be replaced');
   await tab.see('You can abandon the rotation until Issuing starts');
+  const [warnings, start] = await Promise.all(
+    [page.getByText(/^\d+ warnings?$/), page.getByRole('button', { name: 'Start rotation' })].map((each) =>
+      each.boundingBox(),
+    ),
+  );
+  expect(warnings?.y).toBeLessThan(Math.min(start?.y ?? 0, 400));
   await tab.inspect('plan');
   await tab.press('Start rotation');
   await tab.see('Action required');

@@ -26,7 +26,9 @@ import type { ManagementCluster } from '../controller/management.ts';
 const rule = (verbs: string[], resources: string[]) => ({ apiGroups: ['ichor.maesh.dev'], verbs, resources });
 
 /** The rights that docs/guides/web-ui.md lists. */
-export const VIEWER: object[] = [rule(['get', 'list', 'watch'], ['talosclusters', 'talosoperations'])];
+export const VIEWER: object[] = [
+  rule(['get', 'list', 'watch'], ['talosclusters', 'talosoperations', 'rotationpolicies']),
+];
 export const OPERATOR: object[] = [
   ...VIEWER,
   rule(['create', 'patch', 'delete', 'acknowledge'], ['talosoperations']),
@@ -51,6 +53,10 @@ export async function createUser(
     subjects: [{ kind: 'ServiceAccount', namespace, name }],
   });
   await create('v1', 'ServiceAccount', {});
+  return tokenFor(client, { namespace, name });
+}
+
+export async function tokenFor(client: KubeClient, { namespace, name }: ObjectName): Promise<string> {
   const { status } = await client.request<{ status: { token: string } }>({
     method: 'POST',
     path: `/api/v1/namespaces/${namespace}/serviceaccounts/${name}/token`,
@@ -136,11 +142,15 @@ export async function createWithStatus(
   });
 }
 
+export function condition(type: string, status: string, reason: string, message: string): object {
+  return { type, status, reason, message, lastTransitionTime: inDays(0) };
+}
+
 /** A TalosCluster with no bundle and no running nodes. `holding` maps the conditions that are true to their messages. */
 export function createCluster(
   client: KubeClient,
   at: ObjectName,
-  { ageDays = 400, holding = {} }: { ageDays?: number; holding?: Record<string, string> } = {},
+  { ageDays = 400, holding = {}, ready }: { ageDays?: number; ready?: object; holding?: Record<string, string> } = {},
 ): Promise<void> {
   const certificates = CA_TARGETS.map((name, index) => {
     const age = index < 2 ? ageDays / 3 : ageDays;
@@ -151,13 +161,8 @@ export function createCluster(
       notAfter: inDays(3_650 - age),
     };
   });
-  const conditions = Object.entries(holding).map(([type, message]) => ({
-    type,
-    message,
-    status: 'True',
-    reason: type,
-    lastTransitionTime: inDays(0),
-  }));
+  const conditions = Object.entries(holding).map(([type, message]) => condition(type, 'True', type, message));
+  if (ready !== undefined) conditions.push(ready);
   const spec = { endpoints: ['127.0.0.1'], bundleSecretRef: { name: `${at.name}-bundle` } };
   return createWithStatus(client, TALOS_CLUSTER, at, {
     spec,
@@ -165,9 +170,14 @@ export function createCluster(
   });
 }
 
-export function createMachine(client: KubeClient, { namespace, name }: ObjectName, hostname: string): Promise<void> {
+export function createMachine(
+  client: KubeClient,
+  { namespace, name }: ObjectName,
+  hostname: string,
+  conditions: object[] = [],
+): Promise<void> {
   const role = hostname.startsWith('cp') ? 'controlplane' : 'worker';
-  const status = { nodeName: hostname, role, address: '127.0.0.1', talosVersion: '1.14.1' };
+  const status = { nodeName: hostname, role, address: '127.0.0.1', talosVersion: '1.14.1', conditions };
   return createWithStatus(
     client,
     TALOS_MACHINE,

@@ -1,19 +1,22 @@
 import { type ReactNode, useCallback } from 'react';
 import { Link } from 'react-aria-components';
-import type { Cluster, Node } from '../../../proto/generated/ichor/v1/cluster_pb.ts';
+import type { Cluster } from '../../../proto/generated/ichor/v1/cluster_pb.ts';
 import type { Operation } from '../../../proto/generated/ichor/v1/operation_pb.ts';
 import { api, type ClusterRef } from '../api/client.ts';
 import { useStream } from '../api/hooks.ts';
-import { ConfirmButton } from '../components/controls.tsx';
-import { Badge, Lines, Notice, StateBadge } from '../components/feedback.tsx';
+import { usePermissions } from '../api/permissions.ts';
+import { Lines, Notice, StateBadge } from '../components/feedback.tsx';
 import { Card, Empty, Page } from '../components/layout.tsx';
 import { Loaded } from '../components/loaded.tsx';
 import { Paged } from '../components/paged.tsx';
-import { dateTime, roleTitle } from '../format.ts';
+import { dateTime } from '../format.ts';
+import { Approval } from '../policies/approval.tsx';
 import { operationPath } from '../routes.ts';
 import { StartButton } from '../start/start-dialog.tsx';
 import { targetList } from '../targets.ts';
 import { ClusterBadges } from './cluster-badges.tsx';
+import { isInvalid } from './findings.ts';
+import { Nodes } from './nodes.tsx';
 import { Timeline } from './timeline.tsx';
 
 export function ClusterPage({ target }: { target: ClusterRef }): ReactNode {
@@ -25,11 +28,12 @@ export function ClusterPage({ target }: { target: ClusterRef }): ReactNode {
     [target],
   );
   const remote = useStream(watch);
+  const mayRotate = usePermissions(target)('CreateOperation');
   const cluster = remote.data?.cluster;
   const active = cluster?.activeOperation;
   const action =
     active === undefined ? (
-      <StartButton target={target} />
+      mayRotate && <StartButton target={target} />
     ) : (
       <Link className="button primary" href={operationPath({ ...target, name: active.name })}>
         View rotation
@@ -59,10 +63,10 @@ export function ClusterPage({ target }: { target: ClusterRef }): ReactNode {
                 </div>
               </Card>
               <Card title="Operations">
-                <Operations operations={data.operations} />
+                <Operations operations={data.operations} mayRotate={mayRotate} />
               </Card>
               <Card title="Nodes">
-                <Nodes nodes={data.nodes} />
+                <Nodes nodes={data.nodes} clusterProblem={data.cluster.problem} />
               </Card>
             </>
           )
@@ -92,28 +96,38 @@ function Notices({ cluster, target }: { cluster: Cluster; target: ClusterRef }):
           </p>
         </Notice>
       )}
-      {cluster.pendingApprovals.map(({ name, revision, message, approvesAt }) => (
-        <Notice key={name} tone="warning" icon="clock" title={`Key revision ${revision} is waiting for approval`}>
-          <p>{message}</p>
-          {approvesAt !== undefined && <p>Automatic approval: {dateTime(approvesAt)}</p>}
-          <ConfirmButton
-            label="Approve"
-            variant="primary"
-            question={`Approve key revision ${revision}?`}
-            work={() => api.approveKeyRevision({ ...target, name, revision })}
-          >
-            The cluster will start to encrypt with this key. The Standby must be prepared, or it cannot read the new
-            data.
-          </ConfirmButton>
+      {cluster.policyProblems.map((problem) => (
+        <Notice
+          key={problem.name}
+          tone="danger"
+          title={`The policy ${problem.name} is ${isInvalid(problem) ? 'invalid' : 'blocked'}`}
+        >
+          <p>{problem.message}</p>
+          <Link href="/policies">View the policies</Link>
         </Notice>
+      ))}
+      {cluster.pendingApprovals.map((approval) => (
+        <Approval key={approval.name} target={target} approval={approval} />
       ))}
     </>
   );
 }
 
-function Operations({ operations }: { operations: readonly Operation[] }): ReactNode {
+function Operations({
+  operations,
+  mayRotate,
+}: {
+  operations: readonly Operation[];
+  mayRotate: boolean | undefined;
+}): ReactNode {
   if (operations.length === 0)
-    return <Empty title="No operations yet">Choose Rotate to see a plan. Nothing changes until you start it.</Empty>;
+    return (
+      <Empty title="No operations yet">
+        {mayRotate
+          ? 'Choose Rotate to see a plan. Nothing changes until you start it.'
+          : 'Rotations of this cluster appear here.'}
+      </Empty>
+    );
   return (
     <Paged items={operations} size={10} label="operations">
       {(page) => (
@@ -136,50 +150,6 @@ function Operations({ operations }: { operations: readonly Operation[] }): React
                 <td className="wide">{dateTime(operation.createdAt)}</td>
                 <td>
                   <StateBadge state={operation.state} />
-                </td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      )}
-    </Paged>
-  );
-}
-
-function Nodes({ nodes }: { nodes: readonly Node[] }): ReactNode {
-  if (nodes.length === 0) return <Empty title="No nodes found">Nodes appear once a control plane responds.</Empty>;
-  return (
-    <Paged
-      items={nodes.toSorted((a, b) => Number(b.problem !== '') - Number(a.problem !== ''))}
-      size={25}
-      label="nodes"
-    >
-      {(page) => (
-        <table>
-          <thead>
-            <tr>
-              <th>Name</th>
-              <th>Role</th>
-              <th className="wide">Address</th>
-              <th className="wide">Talos</th>
-              <th>Status</th>
-            </tr>
-          </thead>
-          <tbody>
-            {page.map((node) => (
-              <tr key={node.name}>
-                <th scope="row">{node.name}</th>
-                <td>{roleTitle(node.role)}</td>
-                <td className="wide">
-                  <code>{node.address}</code>
-                </td>
-                <td className="wide">{node.talosVersion}</td>
-                <td>
-                  {node.problem === '' ? (
-                    <Badge tone="success">Ready</Badge>
-                  ) : (
-                    <p className="tinted warning">{node.problem}</p>
-                  )}
                 </td>
               </tr>
             ))}

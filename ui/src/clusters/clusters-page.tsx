@@ -1,11 +1,10 @@
-import { Code } from '@connectrpc/connect';
 import { type ReactNode, useCallback, useState } from 'react';
 import { Input, Link, SearchField } from 'react-aria-components';
 import type { Cluster } from '../../../proto/generated/ichor/v1/cluster_pb.ts';
 import { api } from '../api/client.ts';
 import { useStream } from '../api/hooks.ts';
 import { Empty, Figures, Page } from '../components/layout.tsx';
-import { Loaded } from '../components/loaded.tsx';
+import { LoadedList, useNamespace } from '../components/namespace-field.tsx';
 import { Paged } from '../components/paged.tsx';
 import { dateTime, words } from '../format.ts';
 import { clusterPath, operationPath } from '../routes.ts';
@@ -14,28 +13,15 @@ import { clusterLists } from './cluster-lists.ts';
 import { EXPIRY_WARNING_DAYS, expiryTone, needsAttention } from './findings.ts';
 import { Timeline } from './timeline.tsx';
 
-const NAMESPACE_KEY = 'ichor.namespace';
-
 export function ClustersPage({ hasNamespaces }: { hasNamespaces: boolean }): ReactNode {
-  const [namespace, setNamespace] = useState(() => (hasNamespaces && localStorage.getItem(NAMESPACE_KEY)) || '');
+  const [namespace, field] = useNamespace(hasNamespaces);
   const [filter, setFilter] = useState('');
   const remote = useStream(
     useCallback((signal: AbortSignal) => clusterLists(api.watchClusters({ namespace }, { signal })), [namespace]),
   );
-  function choose(value: string): void {
-    localStorage.setItem(NAMESPACE_KEY, value.trim());
-    setNamespace(value.trim());
-  }
   const filters = (
     <>
-      <SearchField
-        aria-label="Namespace"
-        defaultValue={namespace}
-        onSubmit={choose}
-        onChange={(value) => value === '' && choose('')}
-      >
-        <Input placeholder="All namespaces" />
-      </SearchField>
+      {field}
       <SearchField aria-label="Filter clusters" value={filter} onChange={setFilter}>
         <Input placeholder="Filter by name" />
       </SearchField>
@@ -43,15 +29,9 @@ export function ClustersPage({ hasNamespaces }: { hasNamespaces: boolean }): Rea
   );
   return (
     <Page title="Clusters" subtitle="The age and expiry of every CA and key" actions={hasNamespaces && filters}>
-      {remote.error?.code === Code.PermissionDenied && namespace === '' ? (
-        <Empty title="Choose a namespace">
-          You cannot list clusters in all namespaces. Type yours above and press Enter.
-        </Empty>
-      ) : (
-        <Loaded remote={remote}>
-          {(clusters) => <Fleet clusters={clusters} filter={filter.trim().toLowerCase()} />}
-        </Loaded>
-      )}
+      <LoadedList remote={remote} namespace={namespace} label="clusters">
+        {(clusters) => <Fleet clusters={clusters} filter={filter.trim().toLowerCase()} />}
+      </LoadedList>
     </Page>
   );
 }

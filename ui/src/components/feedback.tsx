@@ -44,6 +44,15 @@ export function Notice({
   );
 }
 
+/** Stands in for a control that the user may not use. */
+export function MissingRight({ to, right }: { to: string; right: string }): ReactNode {
+  return (
+    <p className="muted">
+      <Icon name="lock" /> To {to}, you need the right {right}.
+    </p>
+  );
+}
+
 const FAILURES: Readonly<Partial<Record<Code, string>>> = {
   [Code.Unauthenticated]: 'The token was rejected',
   [Code.PermissionDenied]: 'Permission denied',

@@ -2,11 +2,12 @@ import type { ReactNode } from 'react';
 import type { Operation } from '../../../proto/generated/ichor/v1/operation_pb.ts';
 import { api, refOf } from '../api/client.ts';
 import type { Action } from '../api/hooks.ts';
+import type { May } from '../api/permissions.ts';
 import { ActionButton, ConfirmButton } from '../components/controls.tsx';
 import { Icon } from '../components/icon.tsx';
 import { download } from '../download.ts';
 
-export function Actions({ operation, action }: { operation: Operation; action: Action }): ReactNode {
+export function Actions({ operation, action, may }: { operation: Operation; action: Action; may: May }): ReactNode {
   const target = refOf(operation);
   const { state, abandonable } = operation;
   const remove = () => api.deleteOperation(target);
@@ -25,30 +26,36 @@ export function Actions({ operation, action }: { operation: Operation; action: A
           <Icon name="download" />
           Report (JSON)
         </ActionButton>
-        <ConfirmButton label="Delete" variant="destructive" question="Delete this operation?" work={remove}>
-          This removes the operation and its history. The cluster does not change.
-        </ConfirmButton>
+        {may('DeleteOperation') && (
+          <ConfirmButton label="Delete" variant="destructive" question="Delete this operation?" work={remove}>
+            This removes the operation and its history. The cluster does not change.
+          </ConfirmButton>
+        )}
       </>
     );
   }
   return (
     <>
-      {state === 'Paused' || state === 'Stopped' ? (
-        <ActionButton action={action} work={() => api.continueOperation(target)} variant="primary">
-          <Icon name="play" />
-          Resume
-        </ActionButton>
-      ) : (
-        <ActionButton action={action} work={() => api.pauseOperation(target)}>
-          <Icon name="pause" />
-          Pause
-        </ActionButton>
+      {state === 'Paused' || state === 'Stopped'
+        ? may('ContinueOperation') && (
+            <ActionButton action={action} work={() => api.continueOperation(target)} variant="primary">
+              <Icon name="play" />
+              Resume
+            </ActionButton>
+          )
+        : may('PauseOperation') && (
+            <ActionButton action={action} work={() => api.pauseOperation(target)}>
+              <Icon name="pause" />
+              Pause
+            </ActionButton>
+          )}
+      {may('DeleteOperation') && (
+        <ConfirmButton label="Abandon" variant="destructive" question="Abandon this rotation?" work={remove}>
+          {abandonable
+            ? 'The cluster keeps its current CAs and keys, and the new ones are discarded.'
+            : 'This rotation has passed the point of no return, so Ichor will refuse. You can pause it instead.'}
+        </ConfirmButton>
       )}
-      <ConfirmButton label="Abandon" variant="destructive" question="Abandon this rotation?" work={remove}>
-        {abandonable
-          ? 'The cluster keeps its current CAs and keys, and the new ones are discarded.'
-          : 'This rotation has passed the point of no return, so Ichor will refuse. You can pause it instead.'}
-      </ConfirmButton>
     </>
   );
 }

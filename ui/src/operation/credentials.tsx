@@ -3,8 +3,9 @@ import type { Operation } from '../../../proto/generated/ichor/v1/operation_pb.t
 import type { GetCredentialsResponse } from '../../../proto/generated/ichor/v1/service_pb.ts';
 import { api, refOf } from '../api/client.ts';
 import { useAction } from '../api/hooks.ts';
+import type { May } from '../api/permissions.ts';
 import { ActionButton, ConfirmButton } from '../components/controls.tsx';
-import { Failure, Lines } from '../components/feedback.tsx';
+import { Failure, Lines, MissingRight } from '../components/feedback.tsx';
 import { Icon } from '../components/icon.tsx';
 import { Card } from '../components/layout.tsx';
 import { download } from '../download.ts';
@@ -12,7 +13,7 @@ import { download } from '../download.ts';
 const FILES = ['talosconfig', 'kubeconfig'] as const;
 
 /** The hand-off. The user can continue only after downloading both files. */
-export function Credentials({ operation }: { operation: Operation }): ReactNode {
+export function Credentials({ operation, may }: { operation: Operation; may: May }): ReactNode {
   const [issued, setIssued] = useState<GetCredentialsResponse>();
   const [saved, setSaved] = useState<readonly string[]>([]);
   const action = useAction();
@@ -48,25 +49,33 @@ export function Credentials({ operation }: { operation: Operation }): ReactNode 
               key={file}
               action={action}
               work={() => save(file)}
+              isDisabled={!may('GetCredentials')}
               variant={handoff === 'current' && !saved.includes(file) ? 'primary' : 'plain'}
             >
               <Icon name={saved.includes(file) ? 'check' : 'download'} />
               Download {file}
             </ActionButton>
           ))}
-          {handoff === 'current' && issued !== undefined && FILES.every((file) => saved.includes(file)) && (
-            <ConfirmButton
-              label="Continue rotation"
-              variant="primary"
-              question="Have you saved the new credentials?"
-              work={() => api.acknowledgeCredentials({ ...target, handoffToken: issued.handoffToken })}
-            >
-              Everyone who uses a talosconfig or kubeconfig from the old CAs will lose access.
-              {operation.stages.some((stage) => stage.name === 'Issuing' && stage.pointOfNoReturn) &&
-                ' After this step you cannot abandon the rotation.'}
-            </ConfirmButton>
-          )}
+          {handoff === 'current' &&
+            may('AcknowledgeCredentials') &&
+            issued !== undefined &&
+            FILES.every((file) => saved.includes(file)) && (
+              <ConfirmButton
+                label="Continue rotation"
+                variant="primary"
+                question="Have you saved the new credentials?"
+                work={() => api.acknowledgeCredentials({ ...target, handoffToken: issued.handoffToken })}
+              >
+                Everyone who uses a talosconfig or kubeconfig from the old CAs will lose access.
+                {operation.stages.some((stage) => stage.name === 'Issuing' && stage.pointOfNoReturn) &&
+                  ' After this step you cannot abandon the rotation.'}
+              </ConfirmButton>
+            )}
         </div>
+        {may('GetCredentials') === false && <MissingRight to="download them" right="get on the bundle Secret" />}
+        {handoff === 'current' && may('AcknowledgeCredentials') === false && (
+          <MissingRight to="continue the rotation" right="acknowledge on talosoperations" />
+        )}
         {issued !== undefined && issued.verified.length > 0 && (
           <details>
             <summary>Where Ichor tested them</summary>

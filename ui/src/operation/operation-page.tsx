@@ -5,6 +5,7 @@ import { Link } from 'react-aria-components';
 import type { Operation } from '../../../proto/generated/ichor/v1/operation_pb.ts';
 import { api, type OperationRef } from '../api/client.ts';
 import { useAction, useStream } from '../api/hooks.ts';
+import { type May, usePermissions } from '../api/permissions.ts';
 import { Failure, Lines, lookOf, Notice, StateBadge } from '../components/feedback.tsx';
 import { Empty, Page } from '../components/layout.tsx';
 import { Loaded } from '../components/loaded.tsx';
@@ -25,6 +26,7 @@ export function OperationPage({ target }: { target: OperationRef }): ReactNode {
   );
   const remote = useStream<Operation>(watch);
   const action = useAction();
+  const may = usePermissions(target, target.name);
   const { data, error } = remote;
   return (
     <Page
@@ -35,7 +37,7 @@ export function OperationPage({ target }: { target: OperationRef }): ReactNode {
       ]}
       badges={data && <StateBadge state={data.state} />}
       subtitle={data && subtitleOf(data)}
-      actions={data && <Actions operation={data} action={action} />}
+      actions={data && <Actions operation={data} action={action} may={may} />}
     >
       <Failure error={action.error} />
       {error?.code === Code.NotFound ? (
@@ -43,7 +45,7 @@ export function OperationPage({ target }: { target: OperationRef }): ReactNode {
           Abandoned and deleted operations are removed. <Link href={clusterPath(target)}>Go to the cluster</Link>
         </Empty>
       ) : (
-        <Loaded remote={remote}>{(operation) => <Progress operation={operation} />}</Loaded>
+        <Loaded remote={remote}>{(operation) => <Progress operation={operation} may={may} />}</Loaded>
       )}
     </Page>
   );
@@ -57,7 +59,7 @@ function subtitleOf({ keyTargets, createdAt, completedAt, requestedBy }: Operati
   ].join(' · ');
 }
 
-function Progress({ operation }: { operation: Operation }): ReactNode {
+function Progress({ operation, may }: { operation: Operation; may: May }): ReactNode {
   const { state, stage, reason, message, advice } = operation;
   const isHandoff = stage === 'AwaitingCredentials' && state !== 'Abandoning';
   return (
@@ -69,7 +71,7 @@ function Progress({ operation }: { operation: Operation }): ReactNode {
           {state !== 'Completed' && reason !== 'AwaitingCredentials' && <p className="muted">{advice}</p>}
         </Notice>
       </div>
-      {isHandoff && <Credentials operation={operation} />}
+      {isHandoff && <Credentials operation={operation} may={may} />}
       <div className="columns">
         <div className="stack">
           {operation.rewrite && <Rewrite progress={operation.rewrite} />}
@@ -82,7 +84,7 @@ function Progress({ operation }: { operation: Operation }): ReactNode {
           )}
           <Replacements operation={operation} />
           {hasHandoff(operation.stages) && stage !== 'AwaitingCredentials' && state !== 'Abandoning' && (
-            <Credentials key={stage} operation={operation} />
+            <Credentials key={stage} operation={operation} may={may} />
           )}
         </div>
         <History entries={operation.history} />

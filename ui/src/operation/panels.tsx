@@ -107,7 +107,7 @@ export function History({ entries }: { entries: readonly HistoryEntry[] }): Reac
   return (
     <Card title="History">
       {entries.length === 0 && <p className="padded muted">No events yet.</p>}
-      <Paged items={entries.toReversed()} size={6} label="events">
+      <Paged items={entries.toReversed()} size={12} label="events">
         {(page) => (
           <ol className="history">
             {page.map(({ time, stage, reason, message }) => (

@@ -24,6 +24,11 @@ export function PlanView({ plan }: { plan: Plan }): ReactNode {
           'Workloads to restart': `${workloads.length}`,
         }}
       />
+      {warnings.length > 0 && (
+        <Notice tone="warning" title={count(warnings.length, 'warning')}>
+          <Lines lines={warnings} />
+        </Notice>
+      )}
       <ol className="card plan-stages">
         {plan.stages.map((stage) => (
           <StageRow key={stage.name} stage={stage} isFinal={stage.name === pointOfNoReturn?.stage} />
@@ -47,11 +52,6 @@ export function PlanView({ plan }: { plan: Plan }): ReactNode {
                 `${service}: ${count(times, 'time')}, about ${span(secondsEach * 1_000)} each`,
             )}
           />
-        </Notice>
-      )}
-      {warnings.length > 0 && (
-        <Notice tone="warning" title={count(warnings.length, 'warning')}>
-          <Lines lines={warnings} />
         </Notice>
       )}
       {workloads.length > 0 && (

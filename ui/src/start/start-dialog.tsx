@@ -16,9 +16,8 @@ import type { PlanOperationResponse } from '../../../proto/generated/ichor/v1/se
 import { api, type ClusterRef } from '../api/client.ts';
 import { useAction } from '../api/hooks.ts';
 import { ActionButton, Checkbox } from '../components/controls.tsx';
-import { Badge, Failure } from '../components/feedback.tsx';
+import { Failure } from '../components/feedback.tsx';
 import { Icon } from '../components/icon.tsx';
-import { count } from '../format.ts';
 import { navigate, operationPath } from '../routes.ts';
 import { CAS, KEYS, targetList } from '../targets.ts';
 import { PlanView } from './plan-view.tsx';
@@ -124,7 +123,6 @@ function Steps({ target }: { target: ClusterRef }): ReactNode {
 
 function Review({ request, response, onBack }: Reviewed & { onBack: () => void }): ReactNode {
   const action = useAction();
-  const warnings = response.plan?.warnings.length ?? 0;
   const top = useRef<HTMLDivElement>(null);
   // The focus goes to the top of the plan, so that a second Enter cannot start the rotation.
   useEffect(() => top.current?.focus(), []);
@@ -142,7 +140,6 @@ function Review({ request, response, onBack }: Reviewed & { onBack: () => void }
       <div className="stack modal-foot">
         <Failure error={action.error} />
         <div className="row end">
-          {warnings > 0 && <Badge tone="warning">{count(warnings, 'warning')}</Badge>}
           <Button className="button" onPress={onBack}>
             Back
           </Button>

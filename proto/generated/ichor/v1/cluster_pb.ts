@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file ichor/v1/cluster.proto.
  */
 export const file_ichor_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChZpY2hvci92MS9jbHVzdGVyLnByb3RvEghpY2hvci52MSLTAgoHQ2x1c3RlchIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCRIlCgltYXRlcmlhbHMYAyADKAsyEi5pY2hvci52MS5NYXRlcmlhbBINCgVkcmlmdBgEIAMoCRIUCgxiYWNrdXBfc3RhbGUYBSABKAgSLwoLbmV4dF9ydW5fYXQYBiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjQKEXBlbmRpbmdfYXBwcm92YWxzGAcgAygLMhkuaWNob3IudjEuUGVuZGluZ0FwcHJvdmFsEjMKEGFjdGl2ZV9vcGVyYXRpb24YCCABKAsyGS5pY2hvci52MS5BY3RpdmVPcGVyYXRpb24SDwoHcHJvYmxlbRgJIAEoCRIuCgpjaGVja2VkX2F0GAogASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCKPAQoITWF0ZXJpYWwSDgoGdGFyZ2V0GAEgASgJEhMKC2ZpbmdlcnByaW50GAIgASgJEi4KCmNyZWF0ZWRfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi4KCmV4cGlyZXNfYXQYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wInMKD1BlbmRpbmdBcHByb3ZhbBIMCgRuYW1lGAEgASgJEhAKCHJldmlzaW9uGAIgASgFEg8KB21lc3NhZ2UYAyABKAkSLwoLYXBwcm92ZXNfYXQYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIj0KD0FjdGl2ZU9wZXJhdGlvbhIMCgRuYW1lGAEgASgJEg0KBXN0YWdlGAIgASgJEg0KBXN0YXRlGAMgASgJIlsKBE5vZGUSDAoEbmFtZRgBIAEoCRIMCgRyb2xlGAIgASgJEg8KB2FkZHJlc3MYAyABKAkSFQoNdGFsb3NfdmVyc2lvbhgEIAEoCRIPCgdwcm9ibGVtGAUgASgJYgZwcm90bzM", [file_google_protobuf_timestamp]);
+  fileDesc("ChZpY2hvci92MS9jbHVzdGVyLnByb3RvEghpY2hvci52MSKFAwoHQ2x1c3RlchIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCRIlCgltYXRlcmlhbHMYAyADKAsyEi5pY2hvci52MS5NYXRlcmlhbBINCgVkcmlmdBgEIAMoCRIUCgxiYWNrdXBfc3RhbGUYBSABKAgSLwoLbmV4dF9ydW5fYXQYBiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjQKEXBlbmRpbmdfYXBwcm92YWxzGAcgAygLMhkuaWNob3IudjEuUGVuZGluZ0FwcHJvdmFsEjMKEGFjdGl2ZV9vcGVyYXRpb24YCCABKAsyGS5pY2hvci52MS5BY3RpdmVPcGVyYXRpb24SDwoHcHJvYmxlbRgJIAEoCRIuCgpjaGVja2VkX2F0GAogASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIwCg9wb2xpY3lfcHJvYmxlbXMYCyADKAsyFy5pY2hvci52MS5Qb2xpY3lQcm9ibGVtIj4KDVBvbGljeVByb2JsZW0SDAoEbmFtZRgBIAEoCRIOCgZyZWFzb24YAiABKAkSDwoHbWVzc2FnZRgDIAEoCSKPAQoITWF0ZXJpYWwSDgoGdGFyZ2V0GAEgASgJEhMKC2ZpbmdlcnByaW50GAIgASgJEi4KCmNyZWF0ZWRfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi4KCmV4cGlyZXNfYXQYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wInMKD1BlbmRpbmdBcHByb3ZhbBIMCgRuYW1lGAEgASgJEhAKCHJldmlzaW9uGAIgASgFEg8KB21lc3NhZ2UYAyABKAkSLwoLYXBwcm92ZXNfYXQYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIj0KD0FjdGl2ZU9wZXJhdGlvbhIMCgRuYW1lGAEgASgJEg0KBXN0YWdlGAIgASgJEg0KBXN0YXRlGAMgASgJIlsKBE5vZGUSDAoEbmFtZRgBIAEoCRIMCgRyb2xlGAIgASgJEg8KB2FkZHJlc3MYAyABKAkSFQoNdGFsb3NfdmVyc2lvbhgEIAEoCRIPCgdwcm9ibGVtGAUgASgJYgZwcm90bzM", [file_google_protobuf_timestamp]);
 
 /**
  * @generated from message ichor.v1.Cluster
@@ -77,6 +77,13 @@ export type Cluster = Message<"ichor.v1.Cluster"> & {
    * @generated from field: google.protobuf.Timestamp checked_at = 10;
    */
   checkedAt?: Timestamp | undefined;
+
+  /**
+   * The policies that select this cluster and are invalid or blocked on it.
+   *
+   * @generated from field: repeated ichor.v1.PolicyProblem policy_problems = 11;
+   */
+  policyProblems: PolicyProblem[];
 };
 
 /**
@@ -85,6 +92,35 @@ export type Cluster = Message<"ichor.v1.Cluster"> & {
  */
 export const ClusterSchema: GenMessage<Cluster> = /*@__PURE__*/
   messageDesc(file_ichor_v1_cluster, 0);
+
+/**
+ * @generated from message ichor.v1.PolicyProblem
+ */
+export type PolicyProblem = Message<"ichor.v1.PolicyProblem"> & {
+  /**
+   * The RotationPolicy.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * @generated from field: string reason = 2;
+   */
+  reason: string;
+
+  /**
+   * @generated from field: string message = 3;
+   */
+  message: string;
+};
+
+/**
+ * Describes the message ichor.v1.PolicyProblem.
+ * Use `create(PolicyProblemSchema)` to create a new message.
+ */
+export const PolicyProblemSchema: GenMessage<PolicyProblem> = /*@__PURE__*/
+  messageDesc(file_ichor_v1_cluster, 1);
 
 /**
  * The public facts about one CA or key.
@@ -124,7 +160,7 @@ export type Material = Message<"ichor.v1.Material"> & {
  * Use `create(MaterialSchema)` to create a new message.
  */
 export const MaterialSchema: GenMessage<Material> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_cluster, 1);
+  messageDesc(file_ichor_v1_cluster, 2);
 
 /**
  * @generated from message ichor.v1.PendingApproval
@@ -158,7 +194,7 @@ export type PendingApproval = Message<"ichor.v1.PendingApproval"> & {
  * Use `create(PendingApprovalSchema)` to create a new message.
  */
 export const PendingApprovalSchema: GenMessage<PendingApproval> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_cluster, 2);
+  messageDesc(file_ichor_v1_cluster, 3);
 
 /**
  * @generated from message ichor.v1.ActiveOperation
@@ -187,7 +223,7 @@ export type ActiveOperation = Message<"ichor.v1.ActiveOperation"> & {
  * Use `create(ActiveOperationSchema)` to create a new message.
  */
 export const ActiveOperationSchema: GenMessage<ActiveOperation> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_cluster, 3);
+  messageDesc(file_ichor_v1_cluster, 4);
 
 /**
  * @generated from message ichor.v1.Node
@@ -228,5 +264,5 @@ export type Node = Message<"ichor.v1.Node"> & {
  * Use `create(NodeSchema)` to create a new message.
  */
 export const NodeSchema: GenMessage<Node> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_cluster, 4);
+  messageDesc(file_ichor_v1_cluster, 5);
 

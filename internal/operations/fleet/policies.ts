@@ -1,0 +1,90 @@
+import {
+  POLICY_REASONS,
+  type PolicyClusterStatus,
+  type PolicyReason,
+  type RotationPolicy,
+  type RotationPolicySpec,
+} from '../../../api/v1alpha1/resources/index.ts';
+import { pendingApproval } from '../policy/approve.ts';
+import type { ClusterOverview, PendingApproval, PolicyOverview } from './fleet.ts';
+
+export function policyOverview(policy: RotationPolicy): PolicyOverview {
+  const { metadata, spec, status } = policy;
+  const problem = problemOf(policy);
+  return {
+    namespace: metadata.namespace,
+    name: metadata.name,
+    schedules: schedulesOf(spec),
+    windows: (spec.windows ?? []).map(({ schedule, duration }) => `${schedule} (${spec.timeZone}) for ${duration}`),
+    suspended: spec.suspend,
+    observed: status?.observedGeneration === metadata.generation,
+    problemReason: problem?.reason ?? '',
+    problem: problem?.message ?? '',
+    advice: POLICY_REASONS[problem?.reason as PolicyReason] ?? '',
+    activationPolicy: spec.etcdEncryption?.deterministic?.activationPolicy ?? '',
+    clusters: (status?.clusters ?? []).map((entry) => ({
+      ...{ name: entry.name, state: entry.state, reason: entry.reason, message: entry.message, pair: entry.pair },
+      operation: entry.current?.state === 'Claimed' ? '' : (entry.current?.operation ?? ''),
+      lastRunAt: entry.lastRuns
+        .map(({ completedAt }) => completedAt)
+        .sort()
+        .at(-1),
+      nextRunAt: entry.nextRun,
+      pendingApproval: approvalOn(policy, entry),
+    })),
+  };
+}
+
+function schedulesOf({
+  etcdEncryption,
+  serviceAccount,
+  certificateAuthorities: cas,
+}: RotationPolicySpec): PolicyOverview['schedules'] {
+  return [
+    cas && {
+      targets: cas.targets,
+      due: `${cas.maxAge ? `at age ${cas.maxAge} or ` : ''}${cas.renewBefore} before expiry`,
+    },
+    etcdEncryption && {
+      targets: ['etcd-encryption'],
+      due: etcdEncryption.keySecretRef ? 'when the supplied key changes' : `every ${etcdEncryption.interval}`,
+    },
+    serviceAccount && { targets: ['service-account'], due: `every ${serviceAccount.interval}` },
+  ].filter((schedule) => schedule !== undefined);
+}
+
+function problemOf({ status }: RotationPolicy): { reason: string; message: string } | undefined {
+  return status?.conditions.find((each) => each.type === 'Ready' && each.status === 'False');
+}
+
+function approvalOn(policy: RotationPolicy, entry: PolicyClusterStatus): PendingApproval | undefined {
+  const { pair, message, current } = entry;
+  if (pair === undefined || entry !== pendingApproval(policy)) return undefined;
+  return { name: policy.metadata.name, revision: pair.revision, message, approvesAt: current?.approveAt };
+}
+
+export type PolicyFindings = Pick<ClusterOverview, 'nextRunAt' | 'pendingApprovals' | 'policyProblems'>;
+
+/** What the policies say about each cluster, by its `namespace/name`. */
+export function findingsByCluster(policies: readonly RotationPolicy[]): Map<string, PolicyFindings> {
+  const findings = new Map<string, PolicyFindings>();
+  for (const policy of policies) {
+    const { namespace, name } = policy.metadata;
+    const ready = problemOf(policy);
+    for (const entry of policy.status?.clusters ?? []) {
+      const key = `${namespace}/${entry.name}`;
+      const { nextRunAt, pendingApprovals = [], policyProblems = [] } = findings.get(key) ?? {};
+      const approval = approvalOn(policy, entry);
+      const own = entry.state === 'Blocked' ? entry : undefined;
+      const problem = ready?.reason === 'InvalidPolicy' ? ready : own;
+      findings.set(key, {
+        nextRunAt: [nextRunAt, entry.nextRun].sort()[0],
+        pendingApprovals: approval ? [...pendingApprovals, approval] : pendingApprovals,
+        policyProblems: problem
+          ? [...policyProblems, { name, reason: problem.reason, message: problem.message }]
+          : policyProblems,
+      });
+    }
+  }
+  return findings;
+}

@@ -1,0 +1,17 @@
+/** A right in the namespace of the request. */
+export interface Right {
+  readonly verb: 'get' | 'list' | 'watch' | 'create' | 'patch' | 'delete' | 'acknowledge' | 'approve';
+  /** Defaults to `talosoperations`. */
+  readonly resource?: 'talosoperations' | 'talosclusters' | 'rotationpolicies';
+}
+
+/** The right for each method that a viewer cannot call. The handlers and `GetPermissions` both read it here. */
+export const RIGHTS = {
+  PlanOperation: { verb: 'create' },
+  CreateOperation: { verb: 'create' },
+  PauseOperation: { verb: 'patch' },
+  ContinueOperation: { verb: 'patch' },
+  DeleteOperation: { verb: 'delete' },
+  AcknowledgeCredentials: { verb: 'acknowledge' },
+  ApproveKeyRevision: { verb: 'approve', resource: 'rotationpolicies' },
+} as const satisfies Record<string, Right>;

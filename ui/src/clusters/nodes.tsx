@@ -1,0 +1,82 @@
+import type { ReactNode } from 'react';
+import type { Node } from '../../../proto/generated/ichor/v1/cluster_pb.ts';
+import { Badge, type Look, Notice } from '../components/feedback.tsx';
+import { Empty } from '../components/layout.tsx';
+import { Paged } from '../components/paged.tsx';
+import { count, roleTitle } from '../format.ts';
+
+/** Problems that are a state in themselves, and need no explanation. */
+const STATES: Readonly<Record<string, Look>> = {
+  Unknown: { tone: 'neutral', icon: 'dash' },
+  'Not checked yet': { tone: 'neutral' },
+  Draining: { tone: 'info', icon: 'spinner' },
+  Rebooting: { tone: 'warning', icon: 'spinner' },
+  Unreachable: { tone: 'danger' },
+};
+
+/** Each error appears once: the cluster's is above the table, and so is one that several nodes share. */
+export function Nodes({ nodes, clusterProblem }: { nodes: readonly Node[]; clusterProblem: string }): ReactNode {
+  if (nodes.length === 0) return <Empty title="No nodes found">Nodes appear once a control plane responds.</Empty>;
+  const rows = nodes
+    .map((node) =>
+      node.problem !== '' && clusterProblem.includes(node.problem) && !(node.problem in STATES)
+        ? { ...node, problem: 'Unknown' }
+        : node,
+    )
+    .sort((a, b) => Number(b.problem !== '') - Number(a.problem !== ''));
+  const affected = new Map<string, number>();
+  for (const { problem } of rows) {
+    if (problem !== '' && !(problem in STATES)) affected.set(problem, (affected.get(problem) ?? 0) + 1);
+  }
+  return (
+    <>
+      {[...affected].map(
+        ([problem, total]) =>
+          total > 1 && (
+            <div key={problem} className="padded">
+              <Notice tone="warning" title={`${count(total, 'node')} are not ready`}>
+                <p>{problem}</p>
+              </Notice>
+            </div>
+          ),
+      )}
+      <Paged items={rows} size={25} label="nodes">
+        {(page) => (
+          <table>
+            <thead>
+              <tr>
+                <th>Name</th>
+                <th>Role</th>
+                <th className="wide">Address</th>
+                <th className="wide">Talos</th>
+                <th>Status</th>
+              </tr>
+            </thead>
+            <tbody>
+              {page.map(({ name, role, address, talosVersion, problem }) => (
+                <tr key={name}>
+                  <th scope="row">{name}</th>
+                  <td>{roleTitle(role)}</td>
+                  <td className="wide">
+                    <code>{address}</code>
+                  </td>
+                  <td className="wide">{talosVersion}</td>
+                  <td>
+                    <Health problem={problem} />
+                    {affected.get(problem) === 1 && <p className="muted">{problem}</p>}
+                  </td>
+                </tr>
+              ))}
+            </tbody>
+          </table>
+        )}
+      </Paged>
+    </>
+  );
+}
+
+function Health({ problem }: { problem: string }): ReactNode {
+  if (problem === '') return <Badge tone="success">Ready</Badge>;
+  const look = STATES[problem];
+  return look ? <Badge {...look}>{problem}</Badge> : <Badge tone="warning">Not ready</Badge>;
+}

@@ -1,0 +1,29 @@
+import type { ReactNode } from 'react';
+import type { PendingApproval } from '../../../proto/generated/ichor/v1/cluster_pb.ts';
+import { api, type ClusterRef } from '../api/client.ts';
+import { usePermissions } from '../api/permissions.ts';
+import { ConfirmButton } from '../components/controls.tsx';
+import { MissingRight, Notice } from '../components/feedback.tsx';
+import { dateTime } from '../format.ts';
+
+export function Approval({ target, approval }: { target: ClusterRef; approval: PendingApproval }): ReactNode {
+  const { name, revision, message, approvesAt } = approval;
+  const mayApprove = usePermissions(target, name)('ApproveKeyRevision');
+  return (
+    <Notice tone="warning" icon="clock" title={`Key revision ${revision} is waiting for approval`}>
+      <p className="sentence">{message}</p>
+      {approvesAt !== undefined && <p>Automatic approval: {dateTime(approvesAt)}</p>}
+      {mayApprove === false && <MissingRight to="approve it" right="approve on rotationpolicies" />}
+      {mayApprove && (
+        <ConfirmButton
+          label="Approve"
+          variant="primary"
+          question={`Approve key revision ${revision}?`}
+          work={() => api.approveKeyRevision({ ...target, name, revision })}
+        >
+          The cluster will start to encrypt with this key. The Standby must be prepared, or it cannot read the new data.
+        </ConfirmButton>
+      )}
+    </Notice>
+  );
+}

@@ -1,0 +1,155 @@
+import type { ReactNode } from 'react';
+import { Link } from 'react-aria-components';
+import type { PairSide, Policy, PolicyCluster } from '../../../proto/generated/ichor/v1/policy_pb.ts';
+import { Badge, type Look, Notice } from '../components/feedback.tsx';
+import { Paged } from '../components/paged.tsx';
+import { dateTime, words } from '../format.ts';
+import { clusterPath, operationPath } from '../routes.ts';
+import { targetTitle } from '../targets.ts';
+import { Approval } from './approval.tsx';
+
+/** Most urgent first. */
+const STATES: Readonly<Record<string, Look>> = {
+  Blocked: { tone: 'danger' },
+  Rotating: { tone: 'info', icon: 'spinner' },
+  Waiting: { tone: 'neutral' },
+  UpToDate: { tone: 'success' },
+};
+
+const STANDBY: Readonly<Record<string, string>> = {
+  Prepared: 'The Standby is prepared',
+  NotPrepared: 'The Standby is not prepared',
+  Mismatch: 'The Standby derives a different key',
+  Unknown: 'No Standby has reported',
+};
+
+export function PolicyCard({ policy }: { policy: Policy }): ReactNode {
+  const { namespace, name, schedules, windows, problem, activationPolicy, clusters } = policy;
+  const rank = ({ state }: PolicyCluster): number => Object.keys(STATES).indexOf(state);
+  return (
+    <article className="card">
+      <div className="card-head">
+        <div className="row">
+          <h2>{name}</h2>
+          <span className="muted">{namespace}</span>
+        </div>
+        <PolicyBadges policy={policy} />
+      </div>
+      <div className="padded stack">
+        {problem !== '' && (
+          <Notice tone="danger" title={words(policy.problemReason)}>
+            <p>{problem}</p>
+            <p className="muted">{policy.advice}</p>
+          </Notice>
+        )}
+        {clusters.map(
+          ({ name: cluster, pendingApproval }) =>
+            pendingApproval && <Approval key={cluster} target={{ namespace, cluster }} approval={pendingApproval} />,
+        )}
+        <dl className="facts">
+          {schedules.map(({ targets, due }) => (
+            <Fact key={targets.join()} name={targets.map(targetTitle).join(', ')} value={due} />
+          ))}
+          <Fact name="Windows" value={windows.join('; ') || 'any time'} />
+          {activationPolicy !== '' && (
+            <Fact name="Approval" value={activationPolicy === 'manual' ? 'manual' : 'timed'} />
+          )}
+        </dl>
+      </div>
+      {clusters.length > 0 && (
+        <Paged
+          items={clusters.toSorted((a, b) => rank(a) - rank(b))}
+          size={10}
+          label={`clusters of ${namespace}/${name}`}
+        >
+          {(page) => (
+            <table className="policy-clusters">
+              <thead>
+                <tr>
+                  <th>Cluster</th>
+                  <th>State</th>
+                  <th className="wide">Last rotation</th>
+                  <th className="wide">Next rotation</th>
+                </tr>
+              </thead>
+              <tbody>
+                {page.map((cluster) => (
+                  <ClusterRow key={cluster.name} namespace={namespace} cluster={cluster} />
+                ))}
+              </tbody>
+            </table>
+          )}
+        </Paged>
+      )}
+    </article>
+  );
+}
+
+function PolicyBadges({ policy: { activationPolicy, suspended, observed, problem } }: { policy: Policy }): ReactNode {
+  return (
+    <div className="row">
+      {activationPolicy !== '' && (
+        <Badge tone="info" icon="server">
+          Pair
+        </Badge>
+      )}
+      {suspended && (
+        <Badge tone="neutral" icon="pause">
+          Suspended
+        </Badge>
+      )}
+      {!observed && <Badge tone="neutral">Not checked yet</Badge>}
+      {problem !== '' && <Badge tone="danger">Needs attention</Badge>}
+      {observed && !suspended && problem === '' && <Badge tone="success">Scheduled</Badge>}
+    </div>
+  );
+}
+
+function Fact({ name, value }: { name: string; value: string }): ReactNode {
+  return (
+    <div>
+      <dt className="muted">{name}</dt>
+      <dd className="sentence">{value}</dd>
+    </div>
+  );
+}
+
+function ClusterRow({ namespace, cluster }: { namespace: string; cluster: PolicyCluster }): ReactNode {
+  const { name, state, reason, message, operation, pair, pendingApproval } = cluster;
+  const target = { namespace, cluster: name };
+  // The notices above already explain an invalid policy and a pending approval.
+  const isExplained = state === 'UpToDate' || reason === 'InvalidPolicy' || pendingApproval !== undefined;
+  return (
+    <tr>
+      <th scope="row">
+        <Link href={clusterPath(target)}>{name}</Link>
+        {pair && <p className="muted">{pair.role === 'Unknown' ? 'Role unknown' : pair.role}</p>}
+      </th>
+      <td>
+        <div className="row">
+          <Badge {...(STATES[state] ?? { tone: 'neutral' })}>{words(state)}</Badge>
+          {operation !== '' && <Link href={operationPath({ ...target, name: operation })}>View rotation</Link>}
+        </div>
+        {!isExplained && <p className="muted">{message}</p>}
+        {pair && <Revision pair={pair} />}
+      </td>
+      <td className="wide">{dateTime(cluster.lastRunAt) || '–'}</td>
+      <td className="wide">{dateTime(cluster.nextRunAt) || '–'}</td>
+    </tr>
+  );
+}
+
+function Revision({ pair: { revision, phase, checkValue, standby } }: { pair: PairSide }): ReactNode {
+  if (phase === '') return <p className="muted">No revision yet</p>;
+  return (
+    <p className="muted">
+      Revision {revision}: {words(phase).toLowerCase()}
+      {checkValue !== '' && (
+        <>
+          {' · '}Key check value <code>{checkValue}</code>
+        </>
+      )}
+      {standby !== '' && ` · ${STANDBY[standby] ?? standby}`}
+    </p>
+  );
+}
