@@ -7,6 +7,7 @@ import {
 } from '../../test/builders/machine-config.ts';
 import { aPlainWorker } from '../../test/builders/plain-worker.ts';
 import { type Change, renderStage, stageOf, type Target } from './index.ts';
+import { MOVED_COMMENT } from './new-document.ts';
 
 const TALOS = { talosVersion: 'v1.14.1' };
 
@@ -44,6 +45,30 @@ describe('a document that takes over old fields', () => {
     expect(MOVING.reduce(accepting, renderStage(config, rest, 'Accepting', TALOS))).toBe(atOnce);
   });
 
+  it.each(['kubernetes-aggregator', 'service-account'] as const)('is removed again when %s is dropped', (target) => {
+    const config = aMachineConfig({ material: before });
+
+    const dropped = renderStage(accepting(config, target), change(target), 'Dropping', TALOS);
+
+    expect(kinds(dropped)).toEqual(kinds(config));
+    expect(dropped.split('\n').sort()).toEqual(
+      renderStage(config, change(target), 'Dropping', TALOS).split('\n').sort(),
+    );
+  });
+
+  it('stays if the user has changed the token issuer in it', () => {
+    const moved = accepting(aMachineConfig({ material: before }), 'service-account');
+
+    const dropped = renderStage(
+      moved.replace(/issuerURL: .*/, 'issuerURL: https://oidc.test'),
+      change('service-account'),
+      'Dropping',
+      TALOS,
+    );
+
+    expect(dropped).toContain('issuerURL: https://oidc.test');
+  });
+
   it('begins on a line of its own, with the line ends of the text', () => {
     for (const eol of ['\n', '\r\n'] as const) {
       const config = aMachineConfig({ material: before, style: { eol, hasLastNewline: false } });
@@ -51,7 +76,7 @@ describe('a document that takes over old fields', () => {
 
       expect(kinds(rendered)).toEqual(['old', 'HostnameConfig', 'KubeAggregatorCAConfig']);
       expect(rendered).toContain(
-        `${eol}---${eol}apiVersion: v1alpha1${eol}kind: KubeAggregatorCAConfig${eol}issuingCA:${eol}`,
+        `${eol}---${eol}apiVersion: v1alpha1${eol}kind: KubeAggregatorCAConfig${eol}${MOVED_COMMENT}${eol}issuingCA:${eol}`,
       );
       expect(rendered.endsWith(eol)).toBe(true);
     }

@@ -8,6 +8,9 @@ const ORDER = ['KubeAggregatorCAConfig', 'KubeEtcdEncryptionConfig', 'KubeServic
 /** A kind of document that can take over fields of the old document. */
 export type MovableKind = (typeof ORDER)[number];
 
+/** Marks a document that Ichor added. It is stored on the nodes, so its text must not change. */
+export const MOVED_COMMENT = '# Ichor moved these values here from the v1alpha1 document.';
+
 /** Whether an edit adds a document at the end of the text, which then has to end in a newline. */
 export function isAppendedDocument({ start, text }: Edit, length: number): boolean {
   return start === length && text.startsWith('---');
@@ -19,10 +22,8 @@ export function isAppendedDocument({ start, text }: Edit, length: number): boole
  */
 export function addDocument({ config }: Access, kind: MovableKind, fields: Readonly<Record<string, Value>>): Edit {
   const { text, eol } = config;
-  const lines = Object.entries({ apiVersion: 'v1alpha1', kind, ...fields }).flatMap(([key, value]) =>
-    fieldLines(key, value, { indent: 0, step: 4 }),
-  );
-  const body = lines.join(eol) + eol;
+  const lines = Object.entries(fields).flatMap(([key, value]) => fieldLines(key, value, { indent: 0, step: 4 }));
+  const body = ['apiVersion: v1alpha1', `kind: ${kind}`, MOVED_COMMENT, ...lines, ''].join(eol);
   const later: readonly string[] = ORDER.slice(ORDER.indexOf(kind) + 1);
   const next = config.documents.find((document) => later.includes(document.kind));
   if (next === undefined) return { start: text.length, end: text.length, text: `---${eol}${body}` };

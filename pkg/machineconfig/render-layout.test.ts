@@ -49,6 +49,46 @@ describe('renderLayout', () => {
     for (const layout of LAYOUTS) expect(withoutRules(renderLayout(typed, layout, 'cp1'))).toEqual(withoutRules(typed));
   });
 
+  it.each(['\n', '\r\n'] as const)('ends with a single document if it began with one (%j)', (eol) => {
+    const single = aMachineConfig({ material, style: { ...PLAIN_STYLE, eol } });
+    const [key2, key1] = [
+      { ...box, name: 'key2' },
+      { ...cbc, name: 'key1' },
+    ];
+    const moved = renderLayout(single, [{ resources, ciphers: [box, key2, IDENTITY] }], 'cp1');
+    expect(moved).toContain('KubeEtcdEncryptionConfig');
+
+    for (const ciphers of [
+      [key2, IDENTITY],
+      [key2, key1, IDENTITY],
+    ]) {
+      const config = renderLayout(moved, [{ resources, ciphers }], 'cp1');
+      expect(readLayout(config, 'cp1')).toEqual([{ resources, ciphers }]);
+      expect(config).not.toContain('KubeEtcdEncryptionConfig');
+    }
+    const restored = renderLayout(moved, readLayout(single, 'cp1'), 'cp1');
+    expect(restored.split(eol).sort()).toEqual(single.split(eol).sort());
+  });
+
+  it('keeps the document if the fields cannot express the layout, or if the user wrote it', () => {
+    const [key2, key1] = [
+      { ...box, name: 'key2' },
+      { ...cbc, name: 'key1' },
+    ];
+    const moved = renderLayout(aMachineConfig({ material }), [{ resources, ciphers: [box, IDENTITY] }], 'cp1');
+    const generated = [{ resources, ciphers: [key2, IDENTITY] }];
+    for (const [config, layout] of [
+      [moved, [{ resources, ciphers: [key2] }]],
+      [moved, [{ resources, ciphers: [IDENTITY] }]],
+      [moved, [{ resources, ciphers: [key1, key2, IDENTITY] }]],
+      [moved, [...generated, { resources: ['configmaps'], ciphers: [key2, IDENTITY] }]],
+      [moved.replace(/^# Ichor.*\n/m, ''), generated],
+      [`${moved}futureField: true\n`, generated],
+    ] as const) {
+      expect(renderLayout(config, layout, 'cp1')).toContain('KubeEtcdEncryptionConfig');
+    }
+  });
+
   it('refuses to change the resources of a rule', () => {
     expect(() => renderLayout(typed, [{ resources: ['configmaps'], ciphers: [box] }], 'cp1')).toThrow(
       'not those of this rotation',

@@ -14,6 +14,7 @@ import { LEGACY_KEYS, readEncryption } from './encryption-rules.ts';
 import { MachineConfigError } from './error.ts';
 import { addDocument } from './new-document.ts';
 import { refuseProblems } from './problems.ts';
+import { returnFields } from './return-fields.ts';
 import { clusterOf } from './role.ts';
 import { applyEdits, type Edit } from './yaml/edits.ts';
 import { fieldLines, type Value } from './yaml/emit.ts';
@@ -46,7 +47,8 @@ function rulesOf({ config, fields }: Access): YAMLSeq | undefined {
 
 /**
  * Gives a control plane's config this layout, for Talos 1.14 or later. Only the provider entries that differ are
- * rewritten. Rules can be added or removed at the end, and the others must keep their resources.
+ * rewritten. Rules can be added or removed at the end, and the others must keep their resources. Keys
+ * that were in v1alpha1 fields return there whenever those can express the layout.
  *
  * @throws {MachineConfigError} if the result would not have exactly this layout.
  */
@@ -60,6 +62,7 @@ export function renderLayout(config: string, layout: EncryptionLayout, where: st
     const edits = editsOf(access, layout);
     if (edits.length > 0) access = accessOf(applyEdits(access.config.text, edits), where, access.known);
   }
+  access = returnFields(access, KIND);
   refuseProblems(access);
   if (isRendered()) return access.config.text;
   throw new MachineConfigError('foreign-edit', 'the encryption rules are not those of this rotation', {

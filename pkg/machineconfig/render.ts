@@ -1,8 +1,9 @@
 import { type Access, accessOf } from './access.ts';
 import { MachineConfigError } from './error.ts';
 import type { Change, RenderStage } from './model.ts';
-import { isAppendedDocument } from './new-document.ts';
+import { isAppendedDocument, type MovableKind } from './new-document.ts';
 import { refuseProblems, refuseUnknownKinds } from './problems.ts';
+import { returnFields } from './return-fields.ts';
 import { inRenderingOrder, rendererOf } from './targets/index.ts';
 import { parseTalosVersion } from './version.ts';
 import { applyEdits, type Edit } from './yaml/edits.ts';
@@ -14,6 +15,12 @@ export interface RenderOptions {
   /** The machine or file, for errors. */
   readonly where?: string;
 }
+
+/** The document that a target moves to while two of its values are accepted. */
+const MOVED_TO: Readonly<Partial<Record<Change['target'], MovableKind>>> = {
+  'kubernetes-aggregator': 'KubeAggregatorCAConfig',
+  'service-account': 'KubeServiceAccountConfig',
+};
 
 /**
  * Renders a parsed configuration; the contract is that of `renderStage`.
@@ -33,8 +40,13 @@ export function render(access: Access, changes: readonly Change[], stage: Render
   if (needsNewline) return render(accessOf(text + eol, where, access.known), changes, stage, options);
   const rendered = applyEdits(text, edits);
   if (rendered === text) return text;
-  prove(accessOf(rendered, where, access.known), changes, stage);
-  return rendered;
+  let written = accessOf(rendered, where, access.known);
+  for (const { target } of stage === 'Dropping' ? changes : []) {
+    const kind = MOVED_TO[target];
+    if (kind !== undefined) written = returnFields(written, kind);
+  }
+  prove(written, changes, stage);
+  return written.config.text;
 }
 
 function editsFor(access: Access, changes: readonly Change[], stage: RenderStage, options: RenderOptions): Edit[] {
