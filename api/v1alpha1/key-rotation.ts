@@ -51,7 +51,7 @@ export const KeyRotationSpec = z.strictObject({
   keyName: KeyName.optional(),
   /** How many previous keys stay on the nodes as read keys. Defaults to 0. */
   retainKeys: z.int().min(0).max(32).optional(),
-  /** How many retired keys the store keeps for older etcd snapshots. Defaults to 8. */
+  /** How many retired keys the store keeps for older etcd snapshots. Older ones are pruned. Defaults to all. */
   keepRetiredKeys: z.int().min(1).max(32).optional(),
   /** The secret document in the cluster's store that supplies the new key. Defaults to a random key. */
   keyFrom: z.strictObject({ document: z.string().max(128) }).optional(),

@@ -3,31 +3,46 @@ import { cipherFingerprint } from '../../pkg/machineconfig/index.ts';
 import { createEncryptionKey } from '../../pkg/pki/index.ts';
 import { addBackups, unlistBackup } from './backup-catalog.ts';
 import { documentsIn } from './documents.ts';
-import { readRetiredKeys, retireKeys } from './retired-keys.ts';
+import { pruneRetiredKeys, readRetiredKeys, retireKeys } from './retired-keys.ts';
 
 const key = (number: number) => createEncryptionKey('secretbox', 'key2', (bytes) => Buffer.alloc(bytes, number));
 
-it('keeps the last eight keys, and an older one for as long as a backup needs it', async () => {
+async function storeWith(count: number) {
   const store = documentsIn(new Map());
-  const retire = (number: number) => retireKeys(store, [key(number)], { now: 0, operation: String(number) });
-  const kept = async () => (await readRetiredKeys(store)).map(({ operation }) => Number(operation));
+  for (let number = 1; number <= count; number += 1) {
+    await retireKeys(store, [key(number)], { now: 0, operation: String(number) });
+  }
+  return { store, kept: async () => (await readRetiredKeys(store)).map(({ operation }) => Number(operation)) };
+}
+
+it('keeps every key', async () => {
+  const { store, kept } = await storeWith(40);
+  await retireKeys(store, [key(40)], { now: 0, operation: '40' });
+
+  expect(await kept()).toHaveLength(40);
+  expect((await readRetiredKeys(store)).at(-1)?.secret.expose()).toBe(key(1).secret.expose());
+});
+
+it('prunes on request, keeps the key of a listed backup, and names the pruned keys again after a resume', async () => {
+  const { store, kept } = await storeWith(5);
   const keys = [{ provider: 'secretbox', name: 'key2', fingerprint: cipherFingerprint(key(2)), objects: 1 }];
   await addBackups(store, [{ name: 'b', path: '', takenAt: '', node: '', bytes: 0, sha256: '', rules: [], keys }]);
+  const labels = (...numbers: number[]) =>
+    numbers.map((number) => expect.stringContaining(`secretbox:key2 (${cipherFingerprint(key(number)).slice(0, 8)}`));
 
-  for (let number = 1; number <= 12; number += 1) await retire(number);
-  await retire(12);
-  expect(await kept()).toEqual([12, 11, 10, 9, 8, 7, 6, 5, 2]);
-  expect((await readRetiredKeys(store)).at(-1)).toMatchObject(key(2));
+  expect(await pruneRetiredKeys(store, { keep: 2, operation: '5' })).toEqual(labels(3, 1));
+  expect(await pruneRetiredKeys(store, { keep: 2, operation: '5' })).toEqual(labels(3, 1));
+  expect(await kept()).toEqual([5, 4, 2]);
 
   await unlistBackup(store, 'b');
-  await retire(13);
-  expect(await kept()).toEqual([13, 12, 11, 10, 9, 8, 7, 6]);
+  expect(await pruneRetiredKeys(store, { keep: 2, operation: '6' })).toEqual(labels(2));
+  expect(await kept()).toEqual([5, 4]);
 });
 
 it.each(['retired-keys.yaml', 'backups.yaml'])('neither overwrites nor quotes a damaged %s', async (name) => {
   const texts = new Map([[name, 'keys: [{secret: c2VjcmV0']]);
 
-  const error = await retireKeys(documentsIn(texts), [key(1)], { now: 0, operation: 'a' }).catch(String);
+  const error = await pruneRetiredKeys(documentsIn(texts), { keep: 1, operation: 'a' }).catch(String);
 
   expect(error).toContain('is not valid YAML');
   expect(error).not.toContain('c2VjcmV0');

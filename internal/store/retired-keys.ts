@@ -2,7 +2,14 @@ import { parseAllDocuments } from 'yaml';
 import { z } from 'zod';
 import type { SecretsBundle } from '../../pkg/bundle/index.ts';
 import { LEGACY_KEYS } from '../../pkg/machineconfig/encryption-rules.ts';
-import { cipherFingerprint, isLocalKey, layoutFrom } from '../../pkg/machineconfig/index.ts';
+import {
+  cipherFingerprint,
+  cipherLabel,
+  type EncryptionLayout,
+  IDENTITY,
+  isLocalKey,
+  layoutFrom,
+} from '../../pkg/machineconfig/index.ts';
 import { type EncryptionKey, parseEncryptionKey } from '../../pkg/pki/index.ts';
 import { readBackups } from './backup-catalog.ts';
 import { type DocumentStore, ENCRYPTION_PATCH_DOCUMENT } from './documents.ts';
@@ -11,7 +18,7 @@ import { readTyped, updateTyped } from './typed-document.ts';
 /** The encryption keys that were removed from the nodes. Older etcd snapshots need them. */
 export const RETIRED_KEYS_DOCUMENT = 'retired-keys.yaml';
 
-const KEPT_KEYS = 8;
+type Reader = Pick<DocumentStore, 'readDocument'>;
 
 /** An encryption key that a rotation replaced. */
 export interface RetiredKey extends EncryptionKey {
@@ -29,24 +36,35 @@ const RetiredKeys = z.object({
       operation: z.string(),
     }),
   ),
+  /** Written together with the removal, so that an interrupted rotation still reports it. */
+  lastPruned: z.object({ operation: z.string(), keys: z.array(z.string()) }).optional(),
 });
 
 /** The keys that the bundle and the encryption patch describe the cluster with. After a restore the nodes have others. */
-export async function readCurrentKeys(
-  store: Pick<DocumentStore, 'readDocument'>,
-  bundle: SecretsBundle,
-): Promise<EncryptionKey[]> {
+export async function readCurrentKeys(store: Reader, bundle: SecretsBundle): Promise<EncryptionKey[]> {
+  return [...keysOf(bundle), ...(await readPatchRules(store)).flatMap(({ ciphers }) => ciphers.filter(isLocalKey))];
+}
+
+/** The layout of a config that is generated from the bundle, with the encryption patch if there is one. */
+export async function readCurrentLayout(store: Reader, bundle: SecretsBundle): Promise<EncryptionLayout> {
+  const rules = await readPatchRules(store);
+  return rules.length > 0 ? rules : [{ resources: ['secrets'], ciphers: [...keysOf(bundle), IDENTITY] }];
+}
+
+async function readPatchRules(store: Reader): Promise<EncryptionLayout> {
   const patch = parseAllDocuments((await store.readDocument(ENCRYPTION_PATCH_DOCUMENT)) ?? '', { schema: 'failsafe' });
-  const rules = patch.flatMap((document) => layoutFrom(document.toJS()?.config?.resources, ENCRYPTION_PATCH_DOCUMENT));
-  const inBundle = LEGACY_KEYS.flatMap(({ field, provider, name }) => {
+  return patch.flatMap((document) => layoutFrom(document.toJS()?.config?.resources, ENCRYPTION_PATCH_DOCUMENT));
+}
+
+function keysOf(bundle: SecretsBundle): EncryptionKey[] {
+  return LEGACY_KEYS.flatMap(({ field, provider, name }) => {
     const secret = bundle[field];
     return secret === undefined ? [] : [{ provider, name, secret }];
   });
-  return [...inBundle, ...rules.flatMap(({ ciphers }) => ciphers.filter(isLocalKey))];
 }
 
 /** Newest first. */
-export async function readRetiredKeys(store: Pick<DocumentStore, 'readDocument'>): Promise<RetiredKey[]> {
+export async function readRetiredKeys(store: Reader): Promise<RetiredKey[]> {
   return keysIn(await readTyped(store, RETIRED_KEYS_DOCUMENT, RetiredKeys));
 }
 
@@ -57,45 +75,55 @@ function keysIn(document: z.infer<typeof RetiredKeys> | undefined): RetiredKey[]
   }));
 }
 
-/**
- * Saves keys before they are removed from the nodes. Keeps these, the newest `keep` (default 8), and any that a listed
- * backup needs. The same bytes under two names count once. Idempotent.
- */
+/** Saves keys before they are removed from the nodes. Idempotent. */
 export async function retireKeys(
   store: DocumentStore,
   keys: readonly EncryptionKey[],
-  {
-    now,
-    operation,
-    keep = KEPT_KEYS,
-  }: { readonly now: number; readonly operation: string; readonly keep?: number | undefined },
+  { now, operation }: { readonly now: number; readonly operation: string },
 ): Promise<void> {
-  await updateRetiredKeys(store, async (before) => {
+  await updateRetiredKeys(store, (before) => {
+    const retiredAt = new Date(now).toISOString();
     const added = keys
       .filter((key, index) => keys.findIndex((other) => isSame(other, key)) === index)
       .filter((key) => !before.some((other) => isSame(other, key) && other.operation === operation))
-      .map(({ provider, name, secret }) => ({
-        provider,
-        name,
-        secret,
-        retiredAt: new Date(now).toISOString(),
-        operation,
-      }));
+      .map(({ provider, name, secret }) => ({ provider, name, secret, retiredAt, operation }));
     if (added.length === 0) return undefined;
+    return [...added, ...before.filter((key) => !added.some((other) => isSame(other, key)))];
+  });
+}
 
-    const all = [...added, ...before.filter((key) => !added.some((other) => isSame(other, key)))];
+/**
+ * Discards all keys but the newest `keep`, those that `operation` retired and those that a listed backup needs. The same
+ * bytes under two names count once. Idempotent.
+ *
+ * @returns a label for each key that this operation has discarded, now or before it was interrupted
+ */
+export async function pruneRetiredKeys(
+  store: DocumentStore,
+  { keep, operation }: { readonly keep: number; readonly operation: string },
+): Promise<readonly string[]> {
+  let labels: string[] = [];
+  await updateTyped(store, RETIRED_KEYS_DOCUMENT, RetiredKeys, async (document) => {
+    const all = keysIn(document);
     const kept = new Set([
-      ...keys.map(cipherFingerprint),
+      ...all.filter((key) => key.operation === operation).map(cipherFingerprint),
       ...[...new Set(all.map(cipherFingerprint))].slice(0, keep),
       ...(await readBackups(store)).flatMap((backup) => backup.keys.map(({ fingerprint }) => fingerprint)),
     ]);
-    return all.filter((key) => kept.has(cipherFingerprint(key)));
+    const pruned = all.filter((key) => !kept.has(cipherFingerprint(key)));
+    labels = [
+      ...(document?.lastPruned?.operation === operation ? document.lastPruned.keys : []),
+      ...pruned.map((key) => `${cipherLabel(key)} (${cipherFingerprint(key).slice(0, 8)}, retired ${key.retiredAt})`),
+    ];
+    if (pruned.length === 0) return undefined;
+    return { keys: all.filter((key) => !pruned.includes(key)).map(stored), lastPruned: { operation, keys: labels } };
   });
+  return labels;
 }
 
 /** Adds keys that were retired elsewhere, and discards none. Idempotent. */
 export async function addRetiredKeys(store: DocumentStore, keys: readonly RetiredKey[]): Promise<void> {
-  await updateRetiredKeys(store, async (before) => {
+  await updateRetiredKeys(store, (before) => {
     const added = keys.filter((key) => !before.some((other) => isSame(other, key)));
     if (added.length === 0) return undefined;
     return [...before, ...added].sort((a, b) => b.retiredAt.localeCompare(a.retiredAt));
@@ -104,12 +132,16 @@ export async function addRetiredKeys(store: DocumentStore, keys: readonly Retire
 
 function updateRetiredKeys(
   store: DocumentStore,
-  change: (before: readonly RetiredKey[]) => Promise<RetiredKey[] | undefined>,
+  change: (before: readonly RetiredKey[]) => RetiredKey[] | undefined,
 ): Promise<void> {
-  return updateTyped(store, RETIRED_KEYS_DOCUMENT, RetiredKeys, async (document) => {
-    const keys = await change(keysIn(document));
-    return keys && { keys: keys.map((key) => ({ ...key, secret: key.secret.expose() })) };
+  return updateTyped(store, RETIRED_KEYS_DOCUMENT, RetiredKeys, (document) => {
+    const keys = change(keysIn(document));
+    return keys && { ...document, keys: keys.map(stored) };
   });
+}
+
+function stored(key: RetiredKey): z.infer<typeof RetiredKeys>['keys'][number] {
+  return { ...key, secret: key.secret.expose() };
 }
 
 function isSame(a: EncryptionKey, b: EncryptionKey): boolean {

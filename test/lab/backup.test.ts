@@ -1,9 +1,11 @@
+import { createReadStream } from 'node:fs';
 import { cp, readdir, readFile, rename, stat, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createConnections } from '../../internal/engine/index.ts';
 import { type Lab, startLab } from '../../internal/lab/index.ts';
+import { saveBackup } from '../../internal/operations/backup/take.ts';
 import { addSecrets } from '../../internal/simulator/index.ts';
 import type { Backup } from '../../internal/store/backup-catalog.ts';
 import { retireBackupKey } from '../../internal/store/backup-keys.ts';
@@ -12,7 +14,8 @@ import { retireKeys } from '../../internal/store/retired-keys.ts';
 import { bundleFingerprint } from '../../pkg/bundle/index.ts';
 import { openSnapshot } from '../../pkg/bundle/sealed-snapshot.ts';
 import { createSystemClock } from '../../pkg/clock/index.ts';
-import { newJoinSecrets, parseEncryptionKey } from '../../pkg/pki/index.ts';
+import { IDENTITY } from '../../pkg/machineconfig/index.ts';
+import { createEncryptionKey, newJoinSecrets, parseEncryptionKey } from '../../pkg/pki/index.ts';
 import { aClusterFolder, aFolder, type CliRun, runInProcess, type TestFolder } from '../builders/cli.ts';
 
 describe('ichor etcd backup', () => {
@@ -159,6 +162,42 @@ describe('ichor etcd backup', () => {
     expect(await readFile(join(folder.path, 'db.patch.yaml'), 'utf8')).toContain(key);
   });
 
+  it('finds the key of a plain snapshot among keys of the same name, with or without its checksum', async () => {
+    using folder = await backedUp();
+    await json(folder, `etcd backup decrypt ${folder.backup.name} --to plain.db`);
+    const snapshot = await readFile(join(folder.path, 'plain.db'));
+    await writeFile(join(folder.path, 'copy.db'), snapshot.subarray(0, -32));
+    await writeFile(join(folder.path, 'talosctl.db'), snapshot);
+    const store = await openEmbeddedStore({ directory: folder.path, clock });
+    await retireKeys(store, [parseEncryptionKey('secretbox', 'key2', key)], { now: 1, operation: 'first' });
+    await retireKeys(store, [createEncryptionKey('secretbox', 'key2')], { now: 2, operation: 'second' });
+    await replaceKey(folder);
+
+    for (const name of ['talosctl.db', 'copy.db']) {
+      const { keys } = folder.backup;
+      expect(await json(folder, `etcd backup decrypt ${name}`)).toMatchObject({ keys, retiredKeys: keys });
+      const patch = await readFile(join(folder.path, `${name}.patch.yaml`), 'utf8');
+      expect(patch).toBe(await readFile(join(folder.path, 'plain.db.patch.yaml'), 'utf8'));
+    }
+  });
+
+  it("records the key that opens the objects, not the node's key of the same name", async () => {
+    using folder = await backedUp();
+    await json(folder, `etcd backup decrypt ${folder.backup.name} --to db`);
+    const store = await openEmbeddedStore({ directory: folder.path, clock });
+    const layout = [{ resources: ['secrets'], ciphers: [createEncryptionKey('secretbox', 'key2'), IDENTITY] }];
+    const source = {
+      node: 'cp1',
+      layout: async () => layout,
+      snapshot: () => createReadStream(join(folder.path, 'db')),
+    };
+
+    const backup = await saveBackup(store, source, { directory: folder.path, now: Date.now() });
+
+    const { rules, keys } = folder.backup;
+    expect(backup).toMatchObject({ rules, keys, keysNotLoaded: keys });
+  });
+
   it('keeps a key that only the nodes have', async () => {
     using folder = await backedUp();
     await replaceKey(folder);
@@ -180,6 +219,8 @@ describe('ichor etcd backup', () => {
     expect(await error(`decrypt ${path} --to db --dir ${other.path}`)).toContain('another cluster');
     expect(await error(`decrypt ${name} --to ${path}`)).toContain('already exists');
     expect(await error('decrypt nothing --to db')).toContain('not found');
+    expect(await error('decrypt talosconfig --to db')).toContain('not an etcd snapshot');
+    expect(await error('decrypt backups --to db')).toContain('cannot read');
     expect(await error('now --keep 0')).toContain('--keep must be');
     await truncate(path, (await stat(path)).size - 1);
     expect(await error(`decrypt ${name} --to db`)).toContain('damaged');

@@ -10,9 +10,12 @@ import {
   unknownBackup,
 } from '../../operations/backup/catalog.ts';
 import { decryptBackup } from '../../operations/backup/decrypt.ts';
+import { isPlainSnapshot } from '../../operations/backup/plain-snapshot.ts';
+import { isUnknownKey } from '../../operations/backup/snapshot-keys.ts';
 import { MAX_BACKUPS, takeBackup } from '../../operations/backup/take.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { type Backup, type NeededKey, readBackups } from '../../store/backup-catalog.ts';
+import { JOIN_RECORD_DOCUMENT } from '../../store/documents.ts';
 import { CliError } from '../cli-error.ts';
 import { type Invocation, text } from '../command.ts';
 import { countOption } from '../count-option.ts';
@@ -24,6 +27,12 @@ import { textTable } from '../text-table.ts';
 
 function keysText(keys: readonly NeededKey[]): string {
   return keys.map(keyLabel).join(', ') || 'none';
+}
+
+function countsText(keys: readonly NeededKey[]): string {
+  return (
+    keys.map((key) => `${keyLabel(key)} for ${key.objects} object${key.objects === 1 ? '' : 's'}`).join(', ') || 'none'
+  );
 }
 
 function sizeText({ bytes }: Backup): string {
@@ -51,11 +60,19 @@ export async function backupNow(invocation: Invocation): Promise<ExitName> {
 
   const backup = await takeBackup({ store, view, clock }, { directory, signal });
 
-  const unknown = backup.keys.filter(
-    ({ fingerprint, endpoint }) => fingerprint === undefined && endpoint === undefined,
-  );
-  if (unknown.length > 0)
-    output.say(`warning: some objects are stored under keys that ${backup.node} does not have: ${keysText(unknown)}`);
+  const unknown = backup.keys.filter(isUnknownKey);
+  if (unknown.length > 0) output.say(`warning: no known key opens some objects: ${countsText(unknown)}`);
+  if (backup.keysNotLoaded.length > 0) {
+    output.say(
+      `warning: ${backup.node} cannot read some objects, because its config lacks their key: ${countsText(backup.keysNotLoaded)}. ` +
+        'The backup records the right key. Check the cluster with ichor cluster status.',
+    );
+  }
+  if ((await store.listDocuments()).includes(JOIN_RECORD_DOCUMENT)) {
+    output.say(
+      'warning: a rotation of join secrets is in progress, and the old cluster secret still opens this backup. After a leak, replace it when the rotation is complete.',
+    );
+  }
   // An older backup may hold the only readable copy of those objects.
   const deleted = keep === undefined || unknown.length > 0 ? [] : await pruneBackups(store, keep);
   await output.result(
@@ -87,36 +104,50 @@ export async function backupList(invocation: Invocation): Promise<ExitName> {
 function stateText({ missingKeys, fileFound, opens, path }: ListedBackup): string {
   if (missingKeys.length > 0) return `missing keys: ${keysText(missingKeys)}`;
   if (!fileFound) return `no file at ${path}`;
-  return opens ? 'ok' : 'does not open with this cluster.id and cluster.secret';
+  return opens ? 'ok' : 'does not open with any backup key of this cluster';
 }
 
 /** `ichor etcd backup decrypt` */
 export async function backupDecrypt(invocation: Invocation): Promise<ExitName> {
   const { argument = '', options, environment, output } = invocation;
   const named = text(options, 'to');
-  if (named === undefined || named === '-') throw new CliError('usage', '--to must name a file');
-  const to = resolve(environment.workingDirectory, named);
+  const given = resolve(environment.workingDirectory, argument);
+  const needsNoFile = named === undefined && existsSync(given) && (await isPlainSnapshot(given));
+  if (!needsNoFile && (named === undefined || named === '-')) throw new CliError('usage', '--to must name a file');
+  const to = resolve(environment.workingDirectory, named ?? argument);
   await using target = await openTarget({ ...invocation, argument: undefined }, { bundle: true, readOnly: true });
   if (target.kind === 'directory') await refuseOwnFile(to, target.directory);
   const listed = (await readBackups(target.store)).find(({ name }) => name === argument);
-  const from = listed?.path ?? resolve(environment.workingDirectory, argument);
+  const from = listed?.path ?? given;
   if (!existsSync(from)) throw listed ? movedBackup(listed) : unknownBackup(argument);
 
   const result = await decryptBackup(target.store, { from, to });
 
-  const { patch, missingKeys } = result;
-  const lines = [`Snapshot: ${to}`, ...(patch ? [`Control plane patch with its keys: ${patch}`] : [])];
-  await output.result(result, [...lines, 'NOT encrypted: delete after the restore.'].join('\n'));
+  const { snapshot, patch, keys, missingKeys, retiredKeys, oldBootstrapTokens } = result;
+  const lines = [
+    `Snapshot: ${snapshot}`,
+    `Keys: ${countsText(keys)}`,
+    ...(patch ? [`Control plane patch with its keys: ${patch}`] : []),
+    'NOT encrypted: delete after the restore.',
+  ];
+  await output.result(result, lines.join('\n'));
+  if (retiredKeys.length > 0) {
+    output.say(
+      `warning: the patch brings back a retired key: ${keysText(retiredKeys)}. After the restore, run ichor cluster rotate-key.`,
+    );
+  }
+  if (oldBootstrapTokens.length > 0) {
+    output.say(
+      `warning: a restore makes an old bootstrap token valid again. Delete its Secret at once: ${oldBootstrapTokens.join(', ')}`,
+    );
+  }
   if (missingKeys.length > 0) {
-    const advice = 'Import a bundle export that was made while the backup was listed, and decrypt it with that.';
     throw new CliError(
       'refused',
       `objects in the snapshot need keys that are not here: ${keysText(missingKeys)}`,
-      advice,
+      'Import a bundle export from the time of the snapshot or later, and try again with that directory.',
     );
   }
-  if (patch === undefined)
-    output.say(`warning: no valid record at ${from}.json, so the snapshot's encryption keys are not known`);
   return 'ok';
 }
 

@@ -40,14 +40,18 @@ export const BACKUP_COMMANDS: readonly Command[] = [
   {
     path: ['etcd', 'backup', 'decrypt'],
     summary: 'write a plain snapshot, and the config patch that restores its keys',
-    details: 'The Talos cluster does not need to be running.',
-    argument: { name: '<BACKUP>', summary: 'name of a listed backup, or path of a backup file' },
-    options: [{ flags: '--to <file>', summary: 'the snapshot to write (required)', completes: 'file' }, ...COMMON],
+    details: `For a plain snapshot, such as one from talosctl, this only finds its keys and writes
+the patch. The Talos cluster does not need to be running.`,
+    argument: { name: '<BACKUP>', summary: 'name of a listed backup, or path of a backup file or plain snapshot' },
+    options: [
+      { flags: '--to <file>', summary: 'the snapshot to write (required for a backup)', completes: 'file' },
+      ...COMMON,
+    ],
     run: async (invocation) => (await import('../backup/backup.ts')).backupDecrypt(invocation),
   },
   {
     path: ['etcd', 'backup', 'delete'],
-    summary: 'delete a backup and stop keeping its keys',
+    summary: 'delete a backup',
     argument: { name: '<BACKUP>', summary: 'name of a listed backup' },
     options: [RECIPIENT_OPTION, ...COMMON],
     run: async (invocation) => (await import('../backup/backup.ts')).backupDelete(invocation),

@@ -2,6 +2,7 @@ import type { KeyIdentity, KeyRotationStatus, KeyTarget } from '../../../api/v1a
 import { cipherLabel } from '../../../pkg/machineconfig/index.ts';
 import type { KeyDryRunResult, KeyRotationPlan } from '../../operations/keys/plan.ts';
 import { BROKEN_WORKLOADS_CHECK } from '../../rotation/keys/broken-workloads.ts';
+import { PRUNED_KEYS_CHECK } from '../../rotation/keys/key-files.ts';
 import { type KeyPlan, NOT_ROTATED } from '../../rotation/keys/plan.ts';
 import { duration } from '../progress/render.ts';
 
@@ -91,11 +92,13 @@ export function keySummaryText(status: KeyRotationStatus): string {
       ? 'the previous KMS key, which Ichor cannot save: keep it in the KMS'
       : 'the retired key, which the export includes';
   const skipped = status.evidence?.find(({ check }) => check === BROKEN_WORKLOADS_CHECK);
+  const pruned = status.evidence?.find(({ check }) => check === PRUNED_KEYS_CHECK);
   return textOf([
     `Rotated ${titleOf(status.targets)}.`,
     ...keyFacts(status).map(([label, value]) => `  ${label.padEnd(12)}${value}`),
     `Not rotated: ${NOT_ROTATED.join(', ')}.`,
     skipped && `Warning: ${skipped.message}. Their pods get 401 until they are replaced or their token is renewed.`,
+    pruned && `Warning: ${pruned.message}. Snapshots that need them can only be restored with an earlier export.`,
     '',
     'Next steps:',
     '  - Replace every copy of the bundle, and regenerate saved machine configs. An old config would restore the old keys.',

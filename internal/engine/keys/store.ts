@@ -8,12 +8,14 @@ import {
   layoutPatch,
 } from '../../../pkg/machineconfig/index.ts';
 import { ciphersOf, includesCipher } from '../../rotation/keys/adopt.ts';
+import { PRUNED_KEYS_CHECK } from '../../rotation/keys/key-files.ts';
 import { writerFor } from '../../rotation/keys/resources.ts';
 import { finalLayout, keysLost, layoutAt, needsPatch, type Position } from '../../rotation/keys/route.ts';
 import { startOf } from '../../rotation/keys/steps.ts';
+import { someNames } from '../../rotation/names.ts';
 import { ENCRYPTION_PATCH_DOCUMENT, KEY_RECORD_DOCUMENT } from '../../store/index.ts';
 import { keyRecordText } from '../../store/key-record.ts';
-import { readCurrentKeys, readRetiredKeys, retireKeys } from '../../store/retired-keys.ts';
+import { pruneRetiredKeys, readCurrentKeys, readRetiredKeys, retireKeys } from '../../store/retired-keys.ts';
 import { EffectRefusedError } from '../act/effect-error.ts';
 import type { EffectResult } from '../operation-type.ts';
 import { type KeyActor, nowOf, passed, routeOf, storedRecord } from './actor.ts';
@@ -58,7 +60,20 @@ export async function releaseKeys(actor: KeyActor, position: Position): Promise<
     lost.length === 0
       ? 'no encryption key is removed'
       : `etcd holds 0 objects under ${lost.map(cipherLabel).join(', ')}`;
-  return passed(actor, `Scan of etcd before ${position}`, message, { scannedAt: nowOf(actor) });
+  const scanned = passed(actor, `Scan of etcd before ${position}`, message, { scannedAt: nowOf(actor) });
+  const pruned = position === 'Before' ? undefined : await pruneOldKeys(actor);
+  if (pruned === undefined) return scanned;
+  const others = (scanned.patch?.evidence ?? []).filter(({ check }) => check !== PRUNED_KEYS_CHECK);
+  const evidence = [...others, { check: PRUNED_KEYS_CHECK, time: nowOf(actor), message: pruned }];
+  return { found: `${message}; ${pruned}`, patch: { ...scanned.patch, evidence } };
+}
+
+/** Discards retired keys if the spec asks for it, and says which. */
+async function pruneOldKeys({ ports, context }: KeyActor): Promise<string | undefined> {
+  const keep = context.spec.keepRetiredKeys;
+  if (keep === undefined) return undefined;
+  const pruned = await pruneRetiredKeys(ports.store, { keep, operation: context.observation.operation.metadata.name });
+  return pruned.length === 0 ? undefined : `pruned the retired keys ${someNames(pruned)}`;
 }
 
 /** Snapshots from before the rotation need the old keys. */
@@ -74,7 +89,7 @@ async function saveOldKeys(actor: KeyActor): Promise<void> {
   const known = [...route.flatMap(ciphersOf), ...(await readRetiredKeys(ports.store))].map(cipherFingerprint);
   const stored = await readCurrentKeys(ports.store, actor.observed.state.bundle);
   old.push(...stored.filter((key) => !known.includes(cipherFingerprint(key))));
-  await retireKeys(ports.store, old, { now: ports.clock.now(), operation, keep: context.spec.keepRetiredKeys });
+  await retireKeys(ports.store, old, { now: ports.clock.now(), operation });
 }
 
 /** Updates the retired keys, the config patch and the bundle. Each write can be repeated. */

@@ -1,5 +1,4 @@
 import { openSnapshot } from '../../../pkg/bundle/sealed-snapshot.ts';
-import { type Census, isUnder } from '../../../pkg/etcd/index.ts';
 import {
   type Cipher,
   cipherFingerprint,
@@ -20,11 +19,14 @@ export type BackupStore = DocumentStore & Pick<ClusterStore, 'readBundle'>;
 /** Encryption keys by fingerprint. Names do not identify a key: by default every rotation ends on `key2`. */
 export type Keyring = ReadonlyMap<string | undefined, EncryptionKey['secret']>;
 
-/** The keys in the bundle, in the encryption patch and among the retired keys. */
-export async function readKeyring(store: BackupStore): Promise<Keyring> {
+/** The keys in the bundle, in the encryption patch and among the retired keys, newest first. */
+export async function readKnownKeys(store: BackupStore): Promise<EncryptionKey[]> {
   const { bundle } = await store.readBundle();
-  const keys = [...(await readCurrentKeys(store, bundle)), ...(await readRetiredKeys(store))];
-  return new Map(keys.map((key) => [cipherFingerprint(key), key.secret]));
+  return [...(await readCurrentKeys(store, bundle)), ...(await readRetiredKeys(store))];
+}
+
+export async function readKeyring(store: BackupStore): Promise<Keyring> {
+  return new Map((await readKnownKeys(store)).map((key) => [cipherFingerprint(key), key.secret]));
 }
 
 /** Decrypts a backup file of the cluster, under whichever identity it was taken. Errors: `wrong-key`. */
@@ -35,40 +37,6 @@ export async function* openBackup(store: BackupStore, path: string): AsyncGenera
 
 export function localKeys(layout: EncryptionLayout): EncryptionKey[] {
   return layout.flatMap(({ ciphers }) => ciphers.filter(isLocalKey));
-}
-
-/** Leaves out the read keys that no object is stored under. */
-export function layoutInUse(layout: EncryptionLayout, { groups }: Census): EncryptionLayout {
-  const isUsed = ({ provider, name }: Cipher): boolean =>
-    provider === 'identity' || groups.some((group) => isUnder(group, { provider, keyName: name }));
-  return layout.map((rule) => ({
-    ...rule,
-    ciphers: rule.ciphers.filter((cipher, index) => index === 0 || isUsed(cipher)),
-  }));
-}
-
-/** What a backup records about its keys. */
-export function describeKeys(layout: EncryptionLayout, { groups }: Census): Pick<Backup, 'rules' | 'keys'> {
-  const rules = layout.map(({ resources, ciphers }) => ({ resources: [...resources], keys: ciphers.map(referenceTo) }));
-  const loaded = [...new Map(rules.flatMap(({ keys }) => keys).map((key) => [JSON.stringify(key), key])).values()];
-  const needed = new Map<string, NeededKey>();
-  const need = (key: Omit<NeededKey, 'objects'>, objects: number): void => {
-    const id = JSON.stringify(key);
-    if (key.provider !== 'identity') needed.set(id, { ...key, objects: objects + (needed.get(id)?.objects ?? 0) });
-  };
-  for (const key of loaded) if (key.fingerprint !== undefined) need(key, 0);
-  for (const group of groups) {
-    const keys = loaded.filter(({ provider, name }) => isUnder(group, { provider, keyName: name }));
-    if (keys.length === 0) keys.push({ provider: group.provider, name: group.keyName });
-    for (const key of keys) need({ ...key, kmsKeyId: group.kmsKeyId }, group.count);
-  }
-  return { rules, keys: [...needed.values()] };
-}
-
-function referenceTo(cipher: Cipher): KeyReference {
-  const { provider, name } = cipher;
-  if (isLocalKey(cipher)) return { provider, name, fingerprint: cipherFingerprint(cipher) };
-  return cipher.provider === 'kms' ? { provider, name, endpoint: cipher.endpoint } : { provider, name };
 }
 
 /** For example `secretbox:key2 (1a2b3c4d)`. */

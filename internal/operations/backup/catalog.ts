@@ -51,12 +51,12 @@ export async function recordOf(store: BackupStore, path: string, sha256: string)
     const beside = Backup.parse(JSON.parse((await readPrivateFile(manifestPath(path))) ?? ''));
     return beside.sha256 === sha256 ? beside : undefined;
   } catch {
-    // The snapshot is still worth having. The caller reports that its keys are not known.
+    // The snapshot is still worth having. Its keys are found by trying them.
     return undefined;
   }
 }
 
-/** Deletes a backup's files and unlists it, which releases its keys at the next rotation. Errors: `not-found`. */
+/** Deletes a backup's files and unlists it, so that its keys may be pruned. Errors: `not-found`. */
 export async function deleteBackup(store: BackupStore, name: string): Promise<Backup> {
   const backup = (await readBackups(store)).find((each) => each.name === name);
   if (backup === undefined) throw unknownBackup(name);

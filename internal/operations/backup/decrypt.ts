@@ -1,30 +1,77 @@
 import { createHash } from 'node:crypto';
-import { verifySnapshot } from '../../../pkg/etcd/index.ts';
-import { layoutPatch } from '../../../pkg/machineconfig/index.ts';
-import type { NeededKey } from '../../store/backup-catalog.ts';
+import { countEntries } from '../../../pkg/etcd/census.ts';
+import { type EtcdEntry, readSnapshot, verifySnapshot } from '../../../pkg/etcd/index.ts';
+import { cipherFingerprint, layoutPatch } from '../../../pkg/machineconfig/index.ts';
+import { bootstrapTokenId } from '../../../pkg/pki/index.ts';
+import type { Backup, NeededKey } from '../../store/backup-catalog.ts';
+import { readCurrentKeys, readCurrentLayout } from '../../store/retired-keys.ts';
 import { OperationError } from '../error.ts';
 import { isPlainFileThere, writeKeyFile } from '../handoff/private-file.ts';
-import { type BackupStore, missingKeys, openBackup, readKeyring, restoreLayout } from './backup-keys.ts';
+import { type BackupStore, openBackup, readKeyring, readKnownKeys, restoreLayout } from './backup-keys.ts';
 import { recordOf } from './catalog.ts';
+import { isPlainSnapshot, readPlainSnapshot } from './plain-snapshot.ts';
+import { isUnknownKey, keysToTry, layoutThatReads, neededKeys } from './snapshot-keys.ts';
 
-/** The files for a restore. */
+/** The files for a restore, and what restoring them brings back. */
 export interface DecryptedBackup {
   readonly snapshot: string;
-  /** A machine config patch with the snapshot's encryption keys. Absent if they are missing or were not recorded. */
+  /** A machine config patch with the snapshot's encryption keys. Absent if none of them is known. */
   readonly patch: string | undefined;
+  readonly keys: readonly NeededKey[];
   readonly missingKeys: readonly NeededKey[];
+  /** Those of `keys` that a rotation has replaced. */
+  readonly retiredKeys: readonly NeededKey[];
+  /** The bootstrap token Secrets in a snapshot from before the bundle's token, as `namespace/name`. */
+  readonly oldBootstrapTokens: readonly string[];
 }
 
-/** Decrypts a backup file without contacting the cluster. Never replaces a file. */
-export async function decryptBackup(
-  store: BackupStore,
-  { from, to }: { readonly from: string; readonly to: string },
-): Promise<DecryptedBackup> {
+/** A snapshot to restore. The patch is written to `TO.patch.yaml`. */
+export interface DecryptRequest {
+  readonly from: string;
+  /** Where a backup is decrypted to. A plain snapshot is not copied. */
+  readonly to: string;
+}
+
+/**
+ * Prepares a backup, or a plain snapshot from another tool, for a restore. Its keys are found by trying them on its
+ * objects. Does not contact the cluster, and never replaces a file.
+ */
+export async function decryptBackup(store: BackupStore, { from, to }: DecryptRequest): Promise<DecryptedBackup> {
+  const isPlain = await isPlainSnapshot(from);
   const patch = `${to}.patch.yaml`;
-  for (const path of [to, patch]) {
+  for (const path of isPlain ? [patch] : [to, patch]) {
     if (await isPlainFileThere(path))
       throw new OperationError('refused', `${path} already exists`, 'Choose another --to.');
   }
+  const backup = isPlain ? undefined : await recordOf(store, from, await decryptTo(store, from, to));
+  const snapshot = isPlain ? from : to;
+
+  const { bundle } = await store.readBundle();
+  const tokens: string[] = [];
+  const census = await countEntries(notingTokens(readSnapshot(readPlainSnapshot(snapshot)), tokens), {
+    keys: keysToTry(await readKnownKeys(store)),
+  });
+  const recorded = backup && restoreLayout(backup, await readKeyring(store));
+  const layout = layoutThatReads(recorded ?? (await readCurrentLayout(store, bundle)), census);
+  const keys = neededKeys(layout, census).filter(({ objects }) => objects > 0);
+  const missing = keys.filter(isUnknownKey);
+  const isUseful = missing.length === 0 || missing.length < keys.length;
+  if (isUseful) await writeKeyFile(patch, layoutPatch(layout));
+
+  const current = (await readCurrentKeys(store, bundle)).map(cipherFingerprint);
+  const currentToken = `kube-system/bootstrap-token-${bootstrapTokenId(bundle.bootstrapToken)}`;
+  return {
+    snapshot,
+    patch: isUseful ? patch : undefined,
+    keys,
+    missingKeys: missing.map((key) => recordedAs(key, backup)),
+    retiredKeys: keys.filter(({ fingerprint }) => fingerprint !== undefined && !current.includes(fingerprint)),
+    oldBootstrapTokens: tokens.includes(currentToken) ? [] : tokens,
+  };
+}
+
+/** Returns the SHA-256 of the snapshot. */
+async function decryptTo(store: BackupStore, from: string, to: string): Promise<string> {
   const hash = createHash('sha256');
   async function* hashed(): AsyncGenerator<Uint8Array> {
     for await (const chunk of verifySnapshot(openBackup(store, from))) {
@@ -33,11 +80,20 @@ export async function decryptBackup(
     }
   }
   await writeKeyFile(to, hashed());
+  return hash.digest('hex');
+}
 
-  const backup = await recordOf(store, from, hash.digest('hex'));
-  if (backup === undefined) return { snapshot: to, patch: undefined, missingKeys: [] };
-  const keyring = await readKeyring(store);
-  const layout = restoreLayout(backup, keyring);
-  if (layout !== undefined) await writeKeyFile(patch, layoutPatch(layout));
-  return { snapshot: to, patch: layout && patch, missingKeys: missingKeys(backup, keyring) };
+async function* notingTokens(entries: AsyncIterable<EtcdEntry>, tokens: string[]): AsyncGenerator<EtcdEntry> {
+  for await (const entry of entries) {
+    const name = /\/secrets\/(kube-system\/bootstrap-token-[a-z0-9]{6})$/.exec(entry.key)?.[1];
+    if (name !== undefined) tokens.push(name);
+    yield entry;
+  }
+}
+
+/** A backup's record has the fingerprint of a missing key, which tells the user which export holds it. */
+function recordedAs(key: NeededKey, backup: Backup | undefined): NeededKey {
+  const isSame = ({ provider, name, objects }: NeededKey): boolean =>
+    provider === key.provider && name === key.name && objects === key.objects;
+  return backup?.keys.find(isSame) ?? key;
 }

@@ -8,14 +8,16 @@ import {
   layoutDigest,
   readLayout,
 } from '../../../pkg/machineconfig/index.ts';
-import { addBackups, type Backup, readBackups } from '../../store/backup-catalog.ts';
+import type { EncryptionKey } from '../../../pkg/pki/index.ts';
+import { addBackups, type Backup, type NeededKey, readBackups } from '../../store/backup-catalog.ts';
 import { retireKeys } from '../../store/retired-keys.ts';
 import { type ClusterContext, firstAnswer } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { removePrivateFile, writeKeyFile, writePrivateFile } from '../handoff/private-file.ts';
 import { operationName } from '../operations.ts';
-import { type BackupStore, describeKeys, layoutInUse, localKeys, readKeyring } from './backup-keys.ts';
+import { type BackupStore, localKeys, readKeyring, readKnownKeys } from './backup-keys.ts';
 import { manifestPath } from './catalog.ts';
+import { keysToTry, layoutThatReads, neededKeys, referenceTo } from './snapshot-keys.ts';
 
 /** The list must fit into one Secret. */
 export const MAX_BACKUPS = 200;
@@ -28,11 +30,16 @@ export interface BackupSource {
   snapshot(): AsyncIterable<Uint8Array>;
 }
 
+export interface TakenBackup extends Backup {
+  /** Keys that objects need and that the store has, but that the node's config lacks. */
+  readonly keysNotLoaded: readonly NeededKey[];
+}
+
 /** Backs up etcd into `directory`, from the first control plane that answers. */
 export async function takeBackup(
   { store, view, clock }: ClusterContext,
   { directory, signal }: { readonly directory: string; readonly signal: AbortSignal },
-): Promise<Backup> {
+): Promise<TakenBackup> {
   // A backup matters most when Kubernetes is down, and it only needs the Talos API.
   const planes = await view.controlPlanes().catch(async (error: unknown) => {
     const endpoints = await store.endpoints();
@@ -52,12 +59,12 @@ export async function takeBackup(
   });
 }
 
-/** Writes an encrypted snapshot, reads it back, and lists it with the keys that its objects are stored under. */
+/** Writes an encrypted snapshot, reads it back, and lists it with the keys that open its objects. */
 export async function saveBackup(
   store: BackupStore,
   source: BackupSource,
   { directory, now }: { readonly directory: string; readonly now: number },
-): Promise<Backup> {
+): Promise<TakenBackup> {
   const { bundle } = await store.readBundle();
   const { name, path } = await freeName(store, directory, now);
   const loaded = await source.layout();
@@ -71,23 +78,32 @@ export async function saveBackup(
         'Try again.',
       );
     }
-    contents = await inspect(openSnapshot(path, bundle));
+    contents = await inspect(
+      openSnapshot(path, bundle),
+      keysToTry([...localKeys(loaded), ...(await readKnownKeys(store))]),
+    );
   } catch (error) {
     await removePrivateFile(path);
     throw error;
   }
   const { census, ...size } = contents;
-  const layout = layoutInUse(loaded, census);
+  const layout = layoutThatReads(loaded, census);
   const takenAt = new Date(now).toISOString();
-  const backup = { name, path, takenAt, node: source.node, ...size, ...describeKeys(layout, census) };
+  const rules = layout.map(({ resources, ciphers }) => ({ resources: [...resources], keys: ciphers.map(referenceTo) }));
+  const backup = { name, path, takenAt, node: source.node, ...size, rules, keys: neededKeys(layout, census) };
 
   // A key that was put on the nodes by hand may exist nowhere else.
   const keyring = await readKeyring(store);
   const unknown = localKeys(layout).filter((key) => !keyring.has(cipherFingerprint(key)));
-  await retireKeys(store, unknown, { now, operation: name, keep: Number.POSITIVE_INFINITY });
+  await retireKeys(store, unknown, { now, operation: name });
   await writePrivateFile(manifestPath(path), `${JSON.stringify(backup, undefined, 2)}\n`);
   await addBackups(store, [backup]);
-  return backup;
+  const onNode = localKeys(loaded).map((key) => JSON.stringify(referenceTo(key)));
+  const keysNotLoaded = backup.keys.filter(
+    ({ provider, name, fingerprint }) =>
+      fingerprint !== undefined && !onNode.includes(JSON.stringify({ provider, name, fingerprint })),
+  );
+  return { ...backup, keysNotLoaded };
 }
 
 /** The random suffix keeps clusters apart that are backed up into one directory at the same time. */
@@ -104,10 +120,11 @@ interface Contents extends Pick<Backup, 'bytes' | 'sha256'> {
   readonly census: Census;
 }
 
-async function inspect(chunks: AsyncIterable<Uint8Array>): Promise<Contents> {
+async function inspect(chunks: AsyncIterable<Uint8Array>, keys: readonly EncryptionKey[]): Promise<Contents> {
   const hash = createHash('sha256');
   let bytes = 0;
   const census = await takeCensus({
+    keys,
     async *snapshot() {
       for await (const chunk of chunks) {
         hash.update(chunk);
