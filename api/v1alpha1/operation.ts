@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { Applied, Fingerprint, InFlight, Stage, Timestamp } from './fields.ts';
 import { KeyRotationSpec, KeyRotationStatus } from './key-rotation.ts';
+import { NODE_SPEC_FIELDS } from './nodes.ts';
 import { REASONS, type Reason } from './reasons.ts';
 import { CA_TARGETS } from './targets.ts';
 import { RootCaBundleStatus, StaleWorkloadsStatus } from './workloads.ts';
@@ -76,6 +77,8 @@ const CaRotationStatus = z.strictObject({
   etcdRebootBootID: z.string().optional(),
   /** When the reboot of this machine was first requested; the twenty minutes count from here. */
   etcdRebootSince: Timestamp.optional(),
+  /** When the latest rebooted control plane was healthy again. */
+  etcdRebootEndedAt: Timestamp.optional(),
   /** The control plane that is being cordoned and drained, and since when. */
   etcdDraining: z.string().optional(),
   drainStartedAt: Timestamp.optional(),
@@ -133,6 +136,7 @@ export const TalosOperation = z.strictObject({
      * afterwards: an absolute path on the host that runs the rotation. Absent: nothing is asked.
      */
     evacuationHook: ProgramPath.optional(),
+    ...NODE_SPEC_FIELDS,
   }),
   status: z.strictObject({
     observedGeneration: z.int().nonnegative(),

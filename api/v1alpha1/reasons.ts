@@ -1,4 +1,5 @@
 import { KEY_REASONS } from './key-reasons.ts';
+import { NODE_REASONS } from './nodes.ts';
 import { WORKLOAD_REASONS } from './workloads.ts';
 
 /**
@@ -51,7 +52,7 @@ export const REASONS = {
     'Someone else cordoned a control plane, so Ichor will not reboot another one. Uncordon it when that maintenance is done.',
   ControlPlanePodNotReady: 'A control plane pod is not ready. Check it with kubectl -n kube-system get pods.',
   ForeignConfiguration:
-    'A machine config was changed outside Ichor. Undo the change named in the message, or finish it on every node.',
+    'A machine config was changed outside Ichor. Undo the change named in the message, or finish it on every node. For a staged or trial config, apply the config that you want to keep.',
   NotQuiescent: 'The reply to a request was lost. Ichor waits until that request can no longer take effect.',
   // Progress.
   Starting: 'Ichor is running preflight checks.',
@@ -96,6 +97,7 @@ export const REASONS = {
   CallFailed: 'A request failed and will be retried. The message has the cause.',
   Completed: 'The rotation is complete. Restart any workloads that the message names.',
   ...KEY_REASONS,
+  ...NODE_REASONS,
   ...WORKLOAD_REASONS,
 } as const satisfies Record<string, string>;
 

@@ -1,3 +1,4 @@
+import { isValidityError } from '../../pkg/talos/errors.ts';
 import { OperationError } from '../operations/error.ts';
 import type { ExitName } from './exit-codes.ts';
 
@@ -84,6 +85,9 @@ function adviceAbout(error: Error & { readonly kind?: unknown; readonly path?: u
   if (name === 'BundleError' && kind === 'passphrase')
     return 'Run in a terminal to be prompted, or set ICHOR_PASSPHRASE.';
   if (name !== 'TalosError') return undefined;
+  if (isValidityError(error)) {
+    return 'A certificate has expired or is not valid yet. Compare the clock of this host with talosctl time. If it is right, renew the credentials with: ichor cluster credentials';
+  }
   if (kind === 'untrusted-server') {
     return "These credentials do not trust the node's CA. They are out of date or for another cluster.";
   }

@@ -5,8 +5,9 @@ import { type Command, flag, type OptionValues, text } from './command.ts';
 const RESTART_POLICIES = { system: 'System', rolling: 'Rolling', wait: 'Wait', never: 'Never' } as const;
 const BUNDLE_CHOICES = { publish: 'Publish', skip: 'Skip' } as const;
 const DRAIN_CHOICES = { auto: 'Auto', always: 'Always', never: 'Never' } as const;
+const REBOOT_MODES = { default: 'Default', powercycle: 'PowerCycle' } as const;
 
-/** Options that decide what a CA rotation does to pods. They can be changed while it runs. */
+/** Options that decide what a CA rotation does to pods and nodes. They can be changed while it runs. */
 export const WORKLOAD_OPTIONS: NonNullable<Command['options']> = [
   {
     flags: '--restart-policy <policy>',
@@ -23,12 +24,17 @@ export const WORKLOAD_OPTIONS: NonNullable<Command['options']> = [
     summary: 'drain a control plane before its reboot; a new rotation uses auto (not on a single node)',
     choices: Object.keys(DRAIN_CHOICES),
   },
+  {
+    flags: '--reboot-mode <mode>',
+    summary: 'how to reboot control planes; powercycle goes through the firmware instead of kexec',
+    choices: Object.keys(REBOOT_MODES),
+  },
 ];
 
 /** The spec fields set by `WORKLOAD_OPTIONS` and `--restart-workloads`. Errors: `usage`. */
 export function workloadOptionsOf(
   options: OptionValues,
-): Partial<Pick<OperationSpec, 'restartWorkloads' | 'rootCaBundle' | 'drain'>> {
+): Partial<Pick<OperationSpec, 'restartWorkloads' | 'rootCaBundle' | 'drain' | 'rebootMode'>> {
   const choice = <T>(name: string, choices: Readonly<Record<string, T>>): T | undefined =>
     choices[text(options, name) ?? ''];
   const isRolling = flag(options, 'restartWorkloads');
@@ -38,9 +44,11 @@ export function workloadOptionsOf(
   }
   const rootCaBundle = choice('rootCaBundle', BUNDLE_CHOICES);
   const drain = choice('drain', DRAIN_CHOICES);
+  const rebootMode = choice('rebootMode', REBOOT_MODES);
   return {
     ...(restartWorkloads && { restartWorkloads }),
     ...(rootCaBundle && { rootCaBundle }),
     ...(drain && { drain }),
+    ...(rebootMode && { rebootMode }),
   };
 }

@@ -1,5 +1,5 @@
 import { isKubeError } from '../../pkg/kube/index.ts';
-import { isTalosError } from '../../pkg/talos/index.ts';
+import { isTalosError, isValidityError } from '../../pkg/talos/index.ts';
 import type { Reading, UnknownWhy } from '../rotation/observation.ts';
 
 /** Runs a reading; a failure becomes an unknown with its reason, never an exception. */
@@ -7,7 +7,9 @@ export async function readingOf<T>(read: () => Promise<T>): Promise<Reading<T>> 
   try {
     return { known: true, value: await read() };
   } catch (error) {
-    return { known: false, why: whyOf(error), message: messageOf(error) };
+    const unknown = { known: false, why: whyOf(error), message: messageOf(error) } as const;
+    if (!isValidityError(error)) return unknown;
+    return { ...unknown, message: `${unknown.message}; check the clocks of this host and the node`, blamesClock: true };
   }
 }
 

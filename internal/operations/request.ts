@@ -10,6 +10,7 @@ export interface CaRotationRequest {
   readonly restartWorkloads: OperationSpec['restartWorkloads'];
   readonly rootCaBundle?: OperationSpec['rootCaBundle'];
   readonly drain?: OperationSpec['drain'];
+  readonly rebootMode?: OperationSpec['rebootMode'];
   readonly previousBundle: OperationSpec['previousBundle'];
   readonly workerBatchSize?: OperationSpec['workerBatchSize'];
   readonly unreachableEndpoints?: OperationSpec['unreachableEndpoints'];
@@ -56,6 +57,7 @@ export function specOf(request: CaRotationRequest): OperationSpec {
     restartWorkloads: request.restartWorkloads,
     ...(request.rootCaBundle !== undefined && { rootCaBundle: request.rootCaBundle }),
     ...(request.drain !== undefined && { drain: request.drain }),
+    ...(request.rebootMode !== undefined && { rebootMode: request.rebootMode }),
     previousBundle: request.previousBundle,
     ...(request.unreachableEndpoints !== undefined && { unreachableEndpoints: request.unreachableEndpoints }),
     ...(request.workerBatchSize !== undefined && { workerBatchSize: request.workerBatchSize }),

@@ -10,6 +10,7 @@ const PASSES: ReadonlySet<Reason> = new Set<Reason>([
   'MachineListIncomplete',
   'KubernetesUnknown',
   'EtcdNotWhole',
+  'TimeServerUnreachable',
   'EtcdPkiNotLoaded',
   'ApiServerNotReady',
   'NodeNotReady',
@@ -57,7 +58,7 @@ export function passesByItself(blocker: Blocker): boolean {
 
 /** Milliseconds since we last changed something that disturbs a machine. */
 export function sinceLastChange(context: Context): number {
-  const { applied, etcdRestartedAt, stageStartedAt } = context.status;
-  const times = [...applied.map((each) => each.appliedAt), etcdRestartedAt, stageStartedAt];
+  const { applied, etcdRestartedAt, etcdRebootEndedAt, stageStartedAt } = context.status;
+  const times = [...applied.map((each) => each.appliedAt), etcdRestartedAt, etcdRebootEndedAt, stageStartedAt];
   return Math.min(...times.map((time) => elapsedSince(context, time)));
 }

@@ -1,5 +1,6 @@
 import type { CaTarget, OperationStage, TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { Certificate, Fingerprint } from '../../pkg/pki/index.ts';
+import type { RebootRisks, SavedConfigReading } from './node-disk.ts';
 
 /**
  * Something that was read, or the reason why it could not be. What could not be
@@ -7,7 +8,7 @@ import type { Certificate, Fingerprint } from '../../pkg/pki/index.ts';
  */
 export type Reading<T> =
   | { readonly known: true; readonly value: T }
-  | { readonly known: false; readonly why: UnknownWhy; readonly message: string };
+  | { readonly known: false; readonly why: UnknownWhy; readonly message: string; readonly blamesClock?: true };
 
 /** Why something is unknown, as far as it changes what a person should do. */
 export type UnknownWhy = 'unreachable' | 'untrusted' | 'maintenance' | 'failed';
@@ -68,16 +69,12 @@ export interface ServiceReading {
 }
 
 /** Everything that one machine said over its own Talos API. */
-export interface TalosReading {
+export interface TalosReading extends SavedConfigReading {
   /** For example `1.14.1`. */
   readonly version: string;
   readonly bootId: string;
   /** SHA-256 of the configuration's bytes. */
   readonly configDigest: string;
-  /** SHA-256 of the configuration that the next boot will start with; absent where the machine does not show it. */
-  readonly keptDigest?: string;
-  /** The STATE partition cannot be read, so `keptDigest` shows what Talos means to write, not what it wrote. */
-  readonly hidesState?: true;
   readonly standing: Readonly<Record<CaTarget, ConfigStanding>>;
   /** Why its configuration cannot be rendered, with field and line; absent where nothing is wrong with it. */
   readonly unfit?: string;
@@ -137,6 +134,8 @@ export interface MachineObservation {
   readonly apiServer?: Reading<ApiServerReading>;
   /** `value` is absent where Kubernetes has no Node for it. */
   readonly node: Reading<NodeReading | undefined>;
+  /** Control planes only, and only in an operation that reboots them. */
+  readonly rebootRisks?: Reading<RebootRisks>;
   /** CA fingerprints of the leaves served on 2379 and 2380 over new connections; read when it decides about a roll. */
   readonly etcdServed?: Reading<{ readonly client: Fingerprint | undefined; readonly peer: Fingerprint | undefined }>;
 }
@@ -282,6 +281,7 @@ export interface Observation {
 /** Which expensive parts of the next observation a decision will ask for. */
 export interface Needs {
   readonly etcdServed: boolean;
+  readonly rebootRisks: boolean;
   readonly authentication: boolean;
   readonly rootCa: boolean;
   readonly rootCaBundle: boolean;
@@ -298,6 +298,7 @@ export interface Needs {
 /** None of the expensive parts. */
 export const NO_NEEDS: Needs = {
   etcdServed: false,
+  rebootRisks: false,
   authentication: false,
   rootCa: false,
   rootCaBundle: false,

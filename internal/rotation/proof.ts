@@ -1,6 +1,8 @@
 import type { TargetDescriptor } from './ca/targets/descriptor.ts';
 import { anyTarget, type Context, type KnownMachine } from './context.ts';
 import type { Blocker } from './decision.ts';
+import { nothingStaged } from './gates/nothing-staged.ts';
+import { UNKNOWN_DIGEST } from './node-disk.ts';
 import { CONFIG_STAGES, configStageOf, type MachineObservation } from './observation.ts';
 
 /** The record of what a machine was like before it was given this stage's configuration. */
@@ -16,6 +18,7 @@ export function appliedTo(context: Context, machine: MachineObservation) {
  */
 export function unproved(context: Context, machine: KnownMachine): Blocker | undefined {
   const { kubelet, configDigest, keptDigest } = machine.talos.value;
+  if (keptDigest === UNKNOWN_DIGEST) return nothingStaged(context);
   // An apply is answered before the configuration is on the disk; with a full STATE the next boot would go back.
   if (keptDigest !== undefined && keptDigest !== configDigest) {
     return proving(machine, 'its running config is not saved to disk');

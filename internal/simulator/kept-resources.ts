@@ -1,4 +1,5 @@
 import type { Resource } from '../../pkg/talos/index.ts';
+import { HARDWARE_RESOURCES } from './hardware.ts';
 import type { SimMachine } from './machine.ts';
 import { specOf } from './resources.ts';
 import type { World } from './world.ts';
@@ -23,6 +24,7 @@ interface Kept {
  * of is another than last time: between two changes it is read a hundred times.
  */
 export function resourceOf(world: World, machine: SimMachine, asked: ResourceAsked): Resource<unknown> | undefined {
+  if (asked.type in HARDWARE_RESOURCES) return makeResource(world, machine, asked);
   const { resources } = keptOf(machine);
   const known = resources.get(asked.type);
   if (known?.metadata.id === asked.id) return known;
@@ -54,7 +56,8 @@ function isOf(facts: Facts, { bootId, revision, taken, api, view, plane }: SimMa
 }
 
 function makeResource(world: World, machine: SimMachine, asked: ResourceAsked): Resource<unknown> | undefined {
-  const found = specOf(world, machine, asked.type);
+  const spec = HARDWARE_RESOURCES[asked.type]?.(machine.hardware);
+  const found = spec ? { name: asked.type, spec } : specOf(world, machine, asked.type);
   if (found === undefined) return undefined;
   const now = world.clock.now();
   return {

@@ -1,6 +1,7 @@
 import { type MachineConfigView, readMachineConfig } from '../../pkg/machineconfig/index.ts';
 import type { Certificate, Fingerprint } from '../../pkg/pki/index.ts';
 import { type StorageKey, type StorageRule, storageKeysOf, storageRulesOf } from './encryption.ts';
+import type { Hardware } from './hardware.ts';
 import { type Material, materialOf, type OtherInputs } from './material.ts';
 
 /** A process of a machine; another instance each time it starts. */
@@ -117,6 +118,7 @@ export interface SimMachine {
   readonly born: string;
   /** Nothing can be written to its STATE partition. */
   isStateFull: boolean;
+  readonly hardware: Hardware;
   /** How far its clock is ahead of the true time; below 0 where it is behind. */
   clockAheadMs: number;
   /** Virtual time at which apid's certificate begins: when it was signed, by the clock of the signer. */
@@ -199,6 +201,7 @@ export function createMachine(seed: MachineSeed): SimMachine {
     persistent: config,
     born: config,
     isStateFull: false,
+    hardware: {},
     clockAheadMs: 0,
     apiValidFrom: 0,
     endTrial: undefined,

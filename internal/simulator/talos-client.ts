@@ -206,6 +206,10 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
         sentAt: world.clock.now(),
         receivedAt: world.clock.now(),
       })),
+    checkTimeServer: (server, call) =>
+      read('TimeCheck', call, ({ hardware }) => {
+        if (hardware.timeServers?.[server] !== true) throw fail('TimeCheck', 'refused', 'i/o timeout');
+      }),
     configuration: (which, call) =>
       read('Get MachineConfigs', call, (machine) => {
         const { config, version } = configurationOf(machine, which);
@@ -233,9 +237,9 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
         );
       },
     },
-    reboot: (_mode, call) =>
+    reboot: (mode, call) =>
       change('Reboot', call, (machine) => {
-        beginReboot(world, machine);
+        beginReboot(world, machine, mode !== 'POWERCYCLE');
         return { actorId: `${machine.bootId}/reboot` };
       }),
     bootId: (call) => read('Get BootIDs', call, (machine) => machine.bootId),
@@ -263,7 +267,7 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
     issueClient: async () => unsupported('GenerateClientConfiguration')(),
     readFile: (path, call) =>
       read('Read', call, (machine) => {
-        if (path === CONFIGURATION_FILE) return texts.bytes(machine.persistent);
+        if (path === CONFIGURATION_FILE && !machine.hardware.hidesState) return texts.bytes(machine.persistent);
         if (ETCD_LEAF_FILE.test(path) && machine.plane !== undefined) {
           return Buffer.from(writeCertificates(world.mint.pair(machine.plane.etcdLeaf).certificates));
         }

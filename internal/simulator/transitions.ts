@@ -1,5 +1,6 @@
 import type { Fingerprint } from '../../pkg/pki/index.ts';
 import { storageKeysOf, storageRulesOf, writeSecret } from './encryption.ts';
+import { hasTime } from './hardware.ts';
 import { later } from './later.ts';
 import { bootIdOf, bump, minorOf, type SimMachine, viewOf } from './machine.ts';
 import { materialOf, type OtherInputs, prints } from './material.ts';
@@ -17,7 +18,7 @@ export function storeConfiguration(
   options: { staged: boolean },
 ): void {
   endTrial(machine);
-  if (!machine.isStateFull) machine.persistent = config;
+  if (!machine.isStateFull && machine.hardware.stateError === undefined) machine.persistent = config;
   bump(machine, 'MachineConfig/persistent');
   if (options.staged) void world.mint.learn?.(machine, config).catch(unlearned(world, machine));
   else activate(world, machine, config);
@@ -303,7 +304,7 @@ export function reachesEtcd(world: World, machine: SimMachine): boolean {
 }
 
 /** Begins a reboot: the API goes away after a moment and comes back in another boot. */
-export function beginReboot(world: World, machine: SimMachine): void {
+export function beginReboot(world: World, machine: SimMachine, usesKexec = true): void {
   if (machine.isRebooting) return;
   machine.isRebooting = true;
   world.trace(`${machine.name} reboot begins`);
@@ -311,7 +312,7 @@ export function beginReboot(world: World, machine: SimMachine): void {
     // etcd hands over by itself when it is stopped in order (`talos-behaviour` 4.1).
     world.etcd.forfeit(machine);
     endpointsChanged(world, machine);
-    powerOff(world, machine, world.timing.boot);
+    powerOff(world, machine, usesKexec && machine.hardware.hangsAfterKexec ? undefined : world.timing.boot);
   });
 }
 
@@ -339,6 +340,8 @@ export function powerOn(world: World, machine: SimMachine): void {
   machine.upSince = world.clock.now();
   machine.isRebooting = false;
   machine.bootId = bootIdOf(machine.name, machine.boot, machine.node?.uid ?? machine.name);
+  machine.version = machine.hardware.stagedVersion ?? machine.version;
+  machine.hardware.stagedVersion = undefined;
   machine.config = machine.persistent;
   machine.view = viewOf(machine.config, machine.name);
   machine.versions.clear();
@@ -347,6 +350,15 @@ export function powerOn(world: World, machine: SimMachine): void {
   if (machine.plane !== undefined) machine.plane.podsDue = false;
   renewApi(world, machine);
   world.trace(`${machine.name} up in boot ${machine.boot}`);
+  startServices(world, machine);
+}
+
+/** Starts the kubelet and etcd, once the node has the time. */
+function startServices(world: World, machine: SimMachine): void {
+  if (!hasTime(machine, world.clock.now())) {
+    later(world, machine, [1_000, 1_000], () => startServices(world, machine));
+    return;
+  }
   restartKubelet(world, machine);
   const { plane } = machine;
   if (plane === undefined) return;

@@ -1,5 +1,6 @@
 import type { Certificate } from '../../pkg/pki/index.ts';
 import type { TalosErrorKind } from '../../pkg/talos/index.ts';
+import { servesUntimely } from './hardware.ts';
 import type { SimMachine } from './machine.ts';
 import type { Mint } from './mint.ts';
 import type { World } from './world.ts';
@@ -14,7 +15,7 @@ export function refusalForTime(
   // Leaves of the stock are not signed anew when the wall clock jumps, so they are judged by a time that does not.
   const now = mint.startsAt + elapsed;
   if (elapsed < machine.apiValidFrom) return { kind: 'untrusted-server', detail: 'certificate is not yet valid' };
-  if (now >= mint.leaf(machine.api.issuer).certificate.notAfter)
+  if (now >= mint.leaf(machine.api.issuer).certificate.notAfter || servesUntimely(machine, clock.now()))
     return { kind: 'untrusted-server', detail: 'certificate has expired' };
   const there = now + machine.clockAheadMs;
   if (there >= client.notBefore && there < client.notAfter) return undefined;

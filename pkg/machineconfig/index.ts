@@ -46,6 +46,7 @@ export { restoreCas } from './restore.ts';
 export type { Role } from './role.ts';
 export { otherCredentials, usesKubeSpan } from './survey.ts';
 export { TARGETS } from './targets/index.ts';
+export { hasTimeSyncTimeout } from './time-sync.ts';
 export { knowsTypedDocuments, parseTalosVersion, type TalosVersion } from './version.ts';
 export type {
   CaView,

@@ -78,3 +78,8 @@ export class TalosError extends Error {
 export function isTalosError(error: unknown, ...kinds: readonly TalosErrorKind[]): error is TalosError {
   return error instanceof TalosError && (kinds.length === 0 || kinds.includes(error.kind));
 }
+
+/** True if either side refused a certificate for its dates. A wrong clock is the usual cause. */
+export function isValidityError(error: unknown): boolean {
+  return isTalosError(error, 'untrusted-client', 'untrusted-server') && /\bexpired\b|not.yet.valid/.test(error.detail);
+}

@@ -1,7 +1,7 @@
 // Public: what other parts of Ichor build on.
 export { createTalosMachine, type TalosMachineOptions } from './client.ts';
 export { APID_PORT, addressOfEndpoint, proxyOfContext } from './endpoint.ts';
-export { type CallOutcome, isTalosError, TalosError, type TalosErrorKind } from './errors.ts';
+export { type CallOutcome, isTalosError, isValidityError, TalosError, type TalosErrorKind } from './errors.ts';
 export { type CertificatesOfKey, publicKeyFingerprint } from './fields.ts';
 export type {
   ApplyMode,
@@ -35,6 +35,7 @@ export {
   type TlsVerdict,
 } from './probe.ts';
 export type { Resource, ResourceEvent, ResourceKind, ResourceMetadata } from './resource.ts';
+export { STAGED_UPGRADE, STATE_VOLUME, TIME_SERVERS, TIME_STATUS, type VolumeStatus } from './resources/boot.ts';
 export { type EncryptionEntry, type EncryptionKeyReference, encryptionKeyFingerprint } from './resources/encryption.ts';
 export {
   CONFIG_STATUS,

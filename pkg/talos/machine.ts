@@ -202,6 +202,8 @@ export interface TalosMachine {
 
   version(options?: CallOptions): Promise<TalosVersion>;
   time(options?: CallOptions): Promise<MachineTime>;
+  /** Has the node query an NTP server or a PTP device. Fails as `refused` if it gets no valid answer. */
+  checkTimeServer(server: string, options?: CallOptions): Promise<void>;
   /** Needs os:admin. */
   configuration(which: ConfigurationKind, options?: CallOptions): Promise<MachineConfiguration>;
   /** Needs os:admin. There is no compare-and-set: read back and compare. */

@@ -1,3 +1,5 @@
+import { NODE_DESCRIPTIONS } from '../nodes.ts';
+
 /** What `kubectl explain` and the API reference say about the fields of a TalosOperation. */
 export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'spec.type': 'What to rotate. Each type has two equivalent spellings.',
@@ -36,6 +38,7 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'spec.workerBatchSize': 'Workers to update at once after the canary. Defaults to a tenth of them, and at least 5.',
   'spec.evacuationHook':
     'Absolute path of a program that moves storage off a control plane before its reboot. The controller runs only programs that its administrator allowed.',
+  ...NODE_DESCRIPTIONS,
   'status.observedGeneration': 'The generation that this status describes.',
   'status.phase': 'Summary. `Paused` means paused by you or blocked; the reason says which.',
   'status.stage': 'The stage that the cluster is being brought to.',

@@ -264,6 +264,12 @@ spec:
                   type: string
                   maxLength: 4096
                   pattern: ^\/\P{C}*$
+                rebootMode:
+                  description: "`PowerCycle` reboots through the firmware, for machines that hang after kexec. `Default` lets Talos use kexec."
+                  type: string
+                  enum:
+                    - Default
+                    - PowerCycle
               x-kubernetes-validations:
                 - rule: "has(self.clusterRef) ? has(oldSelf.clusterRef) && self.clusterRef == oldSelf.clusterRef : !(has(oldSelf.clusterRef))"
                   message: is immutable
@@ -482,6 +488,10 @@ spec:
                       type: string
                     etcdRebootSince:
                       description: When that reboot was first requested.
+                      type: string
+                      format: date-time
+                    etcdRebootEndedAt:
+                      description: When the latest rebooted control plane was healthy again.
                       type: string
                       format: date-time
                     etcdDraining:

@@ -292,11 +292,14 @@ describe('a machine with a configuration that waits for its next boot', () => {
   const effect = { kind: 'apply-config', machine: 'w1', stage: 'Accepting' } as const;
 
   /** Somebody who acts on a worker that keeps this text for its next boot, and what was sent. */
-  function keeping(kept: string) {
+  function keeping(kept: string, isSaving?: true) {
     const took: string[] = [];
     const actor = anActor({ w1: 'ok' }, 0, took);
     const [w1] = actor.observed.observation.machines;
-    const talos = { known: true, value: { ...(w1?.talos.known && w1.talos.value), keptDigest: digestOf(kept) } };
+    const talos = {
+      known: true,
+      value: { ...(w1?.talos.known && w1.talos.value), keptDigest: digestOf(kept), isSaving },
+    };
     const observation = { ...actor.observed.observation, machines: [{ ...w1, talos }] };
     return { took, actor: { ...actor, observed: { ...actor.observed, observation } } as unknown as Actor };
   }
@@ -304,10 +307,8 @@ describe('a machine with a configuration that waits for its next boot', () => {
   it('is sent nothing: an apply would overwrite what somebody staged, and make for good what somebody tries', async () => {
     const { actor, took } = keeping('staged by somebody');
 
-    await expect(act(actor, effect)).rejects.toThrow(
-      'w1 has a staged or trial config; ' +
-        'nothing was sent. Reboot it, wait for the trial to end, or apply the config that you want',
-    );
+    await expect(act(actor, effect)).rejects.toThrow('nothing was sent: w1 has a staged or trial config');
+    await expect(act(actor, { kind: 'revert-config', machine: 'w1', to: 'Before' })).rejects.toThrow('staged or trial');
     expect(took).toEqual([]);
   });
 
@@ -319,8 +320,8 @@ describe('a machine with a configuration that waits for its next boot', () => {
     expect(took).toEqual(['w1']);
   });
 
-  it('gives the new CAs back all the same: whoever abandons a rotation must not be held by it', async () => {
-    const { actor, took } = keeping('staged by somebody');
+  it('is rolled back if the difference is only an apply that has not reached the disk', async () => {
+    const { actor, took } = keeping('older', true);
 
     await act(actor, { kind: 'revert-config', machine: 'w1', to: 'Before' });
     await act(actor, { kind: 'revert-config', machine: 'w1', to: 'Accepting' });

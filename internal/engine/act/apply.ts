@@ -1,6 +1,7 @@
 import type { CaTarget } from '../../../api/v1alpha1/index.ts';
 import type { RenderStage } from '../../../pkg/machineconfig/index.ts';
 import { Secret } from '../../../pkg/pki/index.ts';
+import { unsavedConfig } from '../../rotation/node-disk.ts';
 import type { ListedMachine } from '../machines.ts';
 import { changesOf } from '../material.ts';
 import { digestOf } from '../observe/standing.ts';
@@ -30,12 +31,8 @@ export async function applyConfig(
 export function refuseOtherKept(actor: Actor, machine: ListedMachine): void {
   const seen = actor.observed.observation.machines.find((each) => each.name === machine.name);
   if (seen?.talos.known !== true) return;
-  const { keptDigest, configDigest } = seen.talos.value;
-  if (keptDigest === undefined || keptDigest === configDigest) return;
-  throw new EffectRefusedError(
-    `${machine.name} has a staged or trial config; ` +
-      'nothing was sent. Reboot it, wait for the trial to end, or apply the config that you want',
-  );
+  const problem = unsavedConfig(machine.name, seen.talos.value);
+  if (problem !== undefined) throw new EffectRefusedError(`nothing was sent: ${problem}`);
 }
 
 async function bringTo(
@@ -66,7 +63,9 @@ export async function changeConfig(
   const seen = actor.observed.observation.machines.find((each) => each.name === machine.name);
   if (seen === undefined || !seen.talos.known)
     throw new EffectRefusedError(`${machine.name} was not observed; nothing was sent`);
-  const { version, configDigest, bootId } = seen.talos.value;
+  const { version, configDigest, bootId, isSaving } = seen.talos.value;
+  // A rollback must still reach a node whose disk is too full for our last apply.
+  if (!isSaving) refuseOtherKept(actor, machine);
   await actor.session.talos(machine, async (client) => {
     const before = (await client.configuration('active')).config.expose();
     if (digestOf(before) !== configDigest) {

@@ -43,7 +43,8 @@ export async function reboot(actor: Actor, machine: ListedMachine): Promise<void
     if (!expected?.talos.known || expected.talos.value.bootId !== bootId) {
       throw new EffectRefusedError(`${machine.name} has rebooted since it was last read; no reboot was requested`);
     }
-    await client.reboot('DEFAULT', { deadlineMs: timeLeft(actor, machine.name) });
+    const mode = actor.observed.observation.operation.spec.rebootMode === 'PowerCycle' ? 'POWERCYCLE' : 'DEFAULT';
+    await client.reboot(mode, { deadlineMs: timeLeft(actor, machine.name) });
   });
   actor.session.forget(machine);
 }

@@ -7,12 +7,10 @@ import {
   type CertificatesOfKey,
   ETCD_CERTIFICATES,
   ETCD_ROOT,
-  isTalosError,
   KUBELET_SECRETS,
   KUBERNETES_ROOT,
   OS_ROOT,
   type ServiceStatus,
-  type TalosErrorKind,
   type TalosMachine,
 } from '../../../pkg/talos/index.ts';
 import type {
@@ -30,8 +28,10 @@ import type { Session } from '../session.ts';
 import { readingOf } from '../unknown.ts';
 import { readApiServer } from './api-server.ts';
 import { clockAheadMs, type Heartbeats } from './heartbeats.ts';
+import type { RebootRiskReader } from './reboot-risks.ts';
+import { readConfigFile, readSavedConfig } from './saved-config.ts';
 import { lacksServingCertificate } from './serving-certificate.ts';
-import { type ConfigReader, digestOf, type ReplacedCas } from './standing.ts';
+import type { ConfigReader, ReplacedCas } from './standing.ts';
 
 /** Everything that the observation of one machine is made from. */
 export interface MachineInput {
@@ -45,23 +45,27 @@ export interface MachineInput {
   readonly now: number;
   /** Uids of operations whose cordons are ours: the Nodes carry them. */
   readonly owners: readonly string[];
+  /** Set if the operation reboots control planes. */
+  readonly risks?: RebootRiskReader | undefined;
 }
 
 /** Reads one machine over its own APIs; what cannot be read is unknown. */
 export async function observeMachine(input: MachineInput): Promise<MachineObservation> {
-  const { session, machine } = input;
+  const { session, machine, risks } = input;
   const isPlane = machine.role === 'controlplane';
   // At once: a Talos API that is slow would make its Lease older than it was when it was read.
   const node = machine.node === undefined ? undefined : toNode(machine.node, input);
   const talos = await readingOf(() => session.talos(machine, (client) => readTalos(client, input)));
   if (talos.known && talos.value.apiServerPort !== undefined) session.listensOn(machine, talos.value.apiServerPort);
   const via = session.via(machine);
+  const rebootRisks = isPlane && talos.known && risks && (await readingOf(() => session.talos(machine, risks)));
   return {
     ...(via !== undefined && { via }),
     name: machine.name,
     address: machine.address,
     role: machine.role,
     talos,
+    ...(rebootRisks && { rebootRisks }),
     // Asked after it was seen which one runs: before, the one that is about to end would answer for the new one.
     ...(isPlane
       ? {
@@ -95,11 +99,11 @@ async function readTalos(
   { machine, state, configs, replaced }: MachineInput,
 ): Promise<TalosReading> {
   const isPlane = machine.role === 'controlplane';
-  const [version, bootId, active, { kept, isFromDisk }, services, pki, plane] = await Promise.all([
+  const [version, bootId, active, file, services, pki, plane] = await Promise.all([
     client.version(),
     client.bootId(),
     client.configuration('active'),
-    readKept(client),
+    readConfigFile(client),
     client.services(),
     readPki(client, state, isPlane),
     isPlane ? readPlane(client) : undefined,
@@ -114,8 +118,7 @@ async function readTalos(
     version: version.tag.replace(/^v/, ''),
     bootId,
     configDigest: digest,
-    ...(kept === undefined ? {} : { keptDigest: kept === text ? digest : digestOf(kept) }),
-    ...(!isFromDisk && { hidesState: true }),
+    ...(await readSavedConfig(client, { ...active, digest }, file)),
     standing,
     ...(unfit === undefined ? {} : { unfit }),
     ...(apiServerPort === undefined ? {} : { apiServerPort }),
@@ -126,37 +129,6 @@ async function readTalos(
       ? {}
       : { etcdService: toService(services.find((service) => service.id === 'etcd')), ...plane }),
   };
-}
-
-/**
- * The configuration that the next boot starts with: the file on the STATE partition, and where the machine does not show
- * that file (Talos 1.12 and later on metal mounts STATE detached, for itself alone: `blockautomaton.WithDetached`) what was stored
- * last. `undefined` where nothing was stored in this boot: the disk then holds what was active at its start.
- */
-async function readKept(client: TalosMachine): Promise<{ kept: string | undefined; isFromDisk: boolean }> {
-  const options = { deadlineMs: KEPT_DEADLINE_MS };
-  const file = await shown(NO_FILE, async () =>
-    (await client.readFile('/system/state/config.yaml', options)).toString('utf8'),
-  );
-  const kept =
-    file ?? (await shown(['not-found'], async () => (await client.configuration('persistent')).config.expose()));
-  return { kept, isFromDisk: file !== undefined };
-}
-
-/** As long as for other readings: files have two minutes of their own, in which everything else in the picture grows old. */
-const KEPT_DEADLINE_MS = 10_000;
-
-/** How machines say that they do not show a file. Of the resource such a refusal says nothing: one may be staged. */
-const NO_FILE: readonly TalosErrorKind[] = ['not-found', 'unsupported', 'refused', 'permission'];
-
-/** What a machine shows, or nothing where it says in one of these ways that it has none to show. */
-async function shown(none: readonly TalosErrorKind[], read: () => Promise<string>): Promise<string | undefined> {
-  try {
-    return await read();
-  } catch (error) {
-    if (isTalosError(error, ...none)) return undefined;
-    throw error;
-  }
 }
 
 function toService(service: ServiceStatus | undefined): ServiceReading {

@@ -13,6 +13,7 @@ import { observeEtcdServed } from './etcd-served.ts';
 import { createHeartbeats, type Heartbeats } from './heartbeats.ts';
 import { observeKubernetes } from './kubernetes.ts';
 import { observeMachine } from './machine.ts';
+import { createRebootRiskReader, type RebootRiskReader } from './reboot-risks.ts';
 import { locate, observeRefusals } from './refusals.ts';
 import { type ConfigReader, createConfigReader, replacedBy } from './standing.ts';
 import { lookForUnlisted, type Members } from './unlisted.ts';
@@ -23,6 +24,7 @@ export interface Memory {
   machines: readonly ListedMachine[];
   readonly configs: ConfigReader;
   readonly heartbeats: Heartbeats;
+  readonly rebootRisks: RebootRiskReader;
   readonly time: OperationTime;
   readonly members: Members;
   readonly workloads: WorkloadMemory;
@@ -34,6 +36,7 @@ export function createMemory(clock: Clock, configs: ConfigReader = createConfigR
     machines: [],
     configs,
     heartbeats: createHeartbeats(clock),
+    rebootRisks: createRebootRiskReader(clock),
     time: createOperationTime(clock),
     workloads: {},
     members: { asked: new Map(), listed: new Set() },
@@ -89,9 +92,10 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
     ? lookForUnlisted({ session, clock: ports.clock, members: memory.members, machines: list.machines })
     : undefined;
   const { configs, heartbeats } = memory;
+  const risks = needs.rebootRisks ? memory.rebootRisks : undefined;
   const allowIndirect = operation.spec.unreachableEndpoints !== 'Hold';
   async function lookAt(machine: ListedMachine): Promise<MachineObservation> {
-    const seen = await observeMachine({ session, state, machine, configs, replaced, heartbeats, now, owners });
+    const seen = await observeMachine({ session, state, machine, configs, replaced, heartbeats, now, owners, risks });
     if (!needs.etcdServed || machine.role !== 'controlplane') return seen;
     const authorities = authoritiesOf(state, 'etcd');
     return { ...seen, etcdServed: await observeEtcdServed({ session, machine: seen, authorities, allowIndirect }) };

@@ -10,6 +10,7 @@ import { type KeyPlan, planKeys } from '../../rotation/keys/plan.ts';
 import { positionsOf } from '../../rotation/keys/position.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { draftOperation, type SpecChange } from '../operations.ts';
+import { untestedTalosWarnings } from '../plan/hardware-warnings.ts';
 
 /** A planned key rotation. `startOperation` takes it as it is. */
 export interface KeyRotationPlan {
@@ -42,7 +43,8 @@ export async function planKeyRotation(
   // Fails with the cause if no control plane answers.
   const planes = await view.controlPlanes();
   const context = keyContextOf(await view.observe(draftOperation(spec, clock.now())), settings);
-  const value = planKeys(context);
+  const plan = planKeys(context);
+  const value = { ...plan, warnings: [...untestedTalosWarnings(context.observation.machines), ...plan.warnings] };
   let blocked = value.refusal && { message: value.refusal.message, advice: adviceFor(value.refusal.reason) };
   if (blocked === undefined && context.spec.rewrite?.backend === 'StorageVersionMigration') {
     const api = await view.session.anyKube(planes, storageMigrationApi);

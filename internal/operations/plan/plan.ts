@@ -17,6 +17,7 @@ import { draftOperation } from '../operations.ts';
 import { type CaRotationRequest, settingsOf, specOf } from '../request.ts';
 import { drainWarnings } from './drain-warnings.ts';
 import { expiryWarnings } from './expiry-warnings.ts';
+import { SLOW_BOOT_WARNING, untestedTalosWarnings } from './hardware-warnings.ts';
 import { measuredDurations } from './measured.ts';
 import { reachabilityWarnings } from './reachability.ts';
 
@@ -60,7 +61,10 @@ export async function planCaRotation(
   const now = clock.now();
   const observation = await observeForPlan(view, asked, now);
   const request = withRecord(asked, observation);
-  const plan = planOf(observation, settingsOf(request), measuredDurations((await store.readAudit()).entries));
+  const measured = measuredDurations((await store.readAudit()).entries);
+  const plan = planOf(observation, settingsOf(request), measured);
+  // Only installed nodes hide STATE; containers boot in seconds.
+  const isMetal = observation.machines.some(({ talos }) => talos.known && talos.value.hidesState);
   const [{ warnings, podsToRestart }, closed, kubelets] = await Promise.all([
     clientsOf(view, request.targets),
     reachabilityWarnings(view, observation.machines, request),
@@ -72,7 +76,9 @@ export async function planCaRotation(
       ...expiryWarnings((await store.readState()).bundle, now),
       ...leftRecord(observation, request),
       ...settleWarning(request),
+      ...untestedTalosWarnings(observation.machines),
       ...plan.warnings,
+      ...(isMetal && plan.reboots.atMost > 0 && measured.rebootMs === undefined ? [SLOW_BOOT_WARNING] : []),
       ...(plan.reboots.atMost === 0 ? [] : await drainWarnings(view, observation)),
       ...closed,
       ...warnings,

@@ -359,8 +359,15 @@ describe('the targets', () => {
 describe('what the next observation must hold', () => {
   function needs(stage: CaStage, targets: readonly CaTarget[], options: ObservationOptions = {}) {
     const read = needsOf(anObservation({ stage, targets, ...options }));
-    return Object.entries(read).flatMap(([name, value]) => (value === true ? [name] : []));
+    return Object.entries(read).flatMap(([name, value]) => (value === true && name !== 'rebootRisks' ? [name] : []));
   }
+
+  it.each([
+    ['etcd', true],
+    ['talos', false],
+  ] as const)('the risks of a reboot, for %s: %s', (target, expected) => {
+    expect(needsOf(anObservation({ stage: 'Pending', targets: [target] })).rebootRisks).toBe(expected);
+  });
 
   it.each([
     ['Pending', ALL, ['rootCaBundle', 'unlisted', 'controlPlanePods']],

@@ -98,6 +98,7 @@ export function needsOf({ operation, store }: Pick<Observation, 'operation' | 's
   const isAsked = (part: ReadingName) => targets.some(({ needs }) => needs[caStageOf(stage)]?.includes(part));
   return {
     etcdServed: isAsked('etcdServed'),
+    rebootRisks: stage !== 'Done' && targets.some((target) => target.rolled),
     authentication: isAsked('authentication'),
     rootCa: isAsked('rootCa'),
     rootCaBundle: isAsked('rootCaBundle'),

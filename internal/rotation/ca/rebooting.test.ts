@@ -266,7 +266,7 @@ describe('a machine that is back in another boot', () => {
       effect: { kind: 'uncordon', machine: 'cp2' },
       reason: 'RebootingEtcd',
       message: 'cp2 has rebooted and etcd is healthy',
-      after: { ...BACK, etcdRestarted: ['cp1', 'cp2'] },
+      after: { ...BACK, etcdRebootEndedAt: ago(0), etcdRestarted: ['cp1', 'cp2'] },
     });
   });
 

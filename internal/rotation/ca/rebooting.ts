@@ -3,6 +3,7 @@ import { type Blocker, blockedBy, type Decision, type StatusPatch, waitFor } fro
 import { whyUnknown } from '../gates/every-machine-known.ts';
 import { AFTER_REBOOT, BEFORE_REBOOT } from '../gates/index.ts';
 import { hold, passesByItself } from '../hold.ts';
+import type { MachineObservation } from '../observation.ts';
 import { isBehind, withoutLeftBehind } from './behind.ts';
 import { drainsNodes } from './drain-policy.ts';
 import { readmit } from './evacuation.ts';
@@ -28,10 +29,16 @@ export function rebooting(context: Context): Decision | undefined {
   if (name === undefined) return undefined;
   const machine = context.observation.machines.find((each) => each.name === name);
   if (machine === undefined && context.observation.machinesIncomplete === undefined) return left(name);
-  if (machine === undefined || !isKnown(machine)) return away(context, name, machine && whyUnknown(machine));
+  if (machine === undefined || !isKnown(machine)) return away(context, name, machine && whyAway(machine));
   return machine.talos.value.bootId === context.status.etcdRebootBootID
     ? sameBoot(context, machine)
     : back(context, machine);
+}
+
+/** A board without a clock battery serves a wrongly dated certificate until NTP answers: it is still booting. */
+function whyAway(machine: MachineObservation): Blocker | undefined {
+  const why = whyUnknown(machine);
+  return why && !machine.talos.known && machine.talos.blamesClock ? { ...why, reason: 'MachineUnknown' } : why;
 }
 
 /** Whether the twenty minutes are over; a marker of an older Ichor has only the time of the request. */
@@ -166,6 +173,8 @@ function back(context: Context, machine: KnownMachine): Decision {
     after: {
       ...MARKER_GONE,
       evacuation: undefined,
+      // A slow boot must not use up the time that the other control plane pods get to become Ready.
+      etcdRebootEndedAt: timestamp(context),
       etcdRestarted: [...context.status.etcdRestarted.filter((each) => each !== machine.name), machine.name],
     },
   };

@@ -15,6 +15,8 @@ import { noOtherOperation } from './no-other-operation.ts';
 import { nobodyCordoned } from './nobody-cordoned.ts';
 import { nodesReady } from './nodes-ready.ts';
 import { nothingStaged } from './nothing-staged.ts';
+import { safeToReboot } from './safe-to-reboot.ts';
+import { stateHealthy } from './state-healthy.ts';
 import { versionsSupported } from './versions-supported.ts';
 
 /** Asked before anything is written. */
@@ -28,11 +30,13 @@ export const PREFLIGHT: readonly Gate[] = [
   bundleIsThisClusters,
   configurationsFit,
   nothingStaged,
+  stateHealthy,
   etcdIsWhole,
   apiServersReady,
   nodesReady,
   nobodyCordoned,
   clocksAgree,
+  safeToReboot,
 ];
 
 /** Asked in place of these before a rotation goes on with the record of an operation that is gone: machines stand anywhere. */
@@ -47,6 +51,7 @@ export function gatesOfStart({ observation }: Context): readonly Gate[] {
 export const BEFORE_CHANGE: readonly Gate[] = [
   everyMachineKnown,
   noForeignConfiguration,
+  stateHealthy,
   etcdIsWhole,
   apiServersReady,
   nodesReady,
@@ -56,7 +61,13 @@ export const BEFORE_CHANGE: readonly Gate[] = [
 export const TAKING_BACK: readonly Gate[] = [noForeignConfiguration, etcdIsWhole, apiServersReady, nodesReady];
 
 /** Asked before a control plane is rebooted. */
-export const BEFORE_REBOOT: readonly Gate[] = [...BEFORE_CHANGE, nobodyCordoned, etcdKeepsQuorum, etcdPkiLoaded];
+export const BEFORE_REBOOT: readonly Gate[] = [
+  ...BEFORE_CHANGE,
+  nobodyCordoned,
+  etcdKeepsQuorum,
+  etcdPkiLoaded,
+  safeToReboot,
+];
 
 /** Asked before a control plane that has rebooted is called back: letting pods on it again costs no quorum. */
 export const AFTER_REBOOT: readonly Gate[] = [...BEFORE_CHANGE, etcdPkiLoaded];
@@ -75,6 +86,8 @@ export const GATE_TEXTS: ReadonlyMap<Gate, string> = new Map([
   [bundleIsThisClusters, 'every node matches the bundle'],
   [configurationsFit, 'every machine config can be rotated'],
   [nothingStaged, 'no node has a staged or trial config'],
+  [stateHealthy, 'the STATE partition of every node is healthy'],
+  [safeToReboot, 'a node that is rebooted can reach a time server and has no staged upgrade'],
   [noForeignConfiguration, 'no config was changed outside Ichor'],
   [etcdIsWhole, 'etcd is healthy, with a leader, one voter per control plane and no alarms'],
   [apiServersReady, 'kube-apiserver is ready on every control plane'],

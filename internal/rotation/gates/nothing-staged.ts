@@ -1,19 +1,12 @@
 import { type Context, isKnown } from '../context.ts';
 import type { Blocker } from '../decision.ts';
+import { unsavedConfig } from '../node-disk.ts';
 
-/**
- * Before the start, every machine runs the configuration that it keeps for its next boot. What somebody staged, or
- * tries, is their only copy, so such a machine is told nothing: by then others would be told already.
- */
+/** Every node runs the config that it boots with next. An apply would overwrite a staged one, or make a trial permanent. */
 export function nothingStaged(context: Context): Blocker | undefined {
-  for (const machine of context.observation.machines) {
-    if (!isKnown(machine)) continue;
-    const { keptDigest, configDigest } = machine.talos.value;
-    if (keptDigest === undefined || keptDigest === configDigest) continue;
-    return {
-      reason: 'ForeignConfiguration',
-      message: `${machine.name} has a staged or trial config: its saved config differs from the running one`,
-    };
+  for (const { name, talos } of context.observation.machines.filter(isKnown)) {
+    const message = unsavedConfig(name, talos.value);
+    if (message !== undefined) return { reason: 'ForeignConfiguration', message };
   }
   return undefined;
 }

@@ -5,6 +5,7 @@ import type { Blocker } from '../decision.ts';
 import { configurationsFit } from '../gates/configurations-fit.ts';
 import { noOtherOperation } from '../gates/no-other-operation.ts';
 import { nothingStaged } from '../gates/nothing-staged.ts';
+import { stateHealthy } from '../gates/state-healthy.ts';
 import { adoptLayouts, KeyConflictError } from './adopt.ts';
 import { firstOf, type KeyContext } from './context.ts';
 import { clusterHealthy, everyNodeRead, noForeignKeys, whyNotLoaded } from './gates.ts';
@@ -24,7 +25,7 @@ export function preflight(context: KeyContext): Blocker | undefined {
       ({ shared }) => noOtherOperation(shared),
       everyNodeRead,
       talosOverlapsKeys,
-      ({ shared }) => firstBlocker([configurationsFit, nothingStaged], shared),
+      ({ shared }) => firstBlocker([configurationsFit, nothingStaged, stateHealthy], shared),
       clusterHealthy,
       kubernetesSupported,
       ...(context.record === undefined ? [signerInBundle, routeExists] : [noForeignKeys]),

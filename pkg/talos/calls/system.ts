@@ -1,5 +1,6 @@
 import { Empty } from '../../../proto/generated/google/protobuf/empty.ts';
 import { MachineServiceService, RebootRequest, RebootRequest_Mode } from '../../../proto/generated/talos/machine.ts';
+import { TimeServiceService } from '../../../proto/generated/talos/time.ts';
 import { isTalosError } from '../errors.ts';
 import type { CallOptions, MachineTime, TalosMachine } from '../machine.ts';
 import { BOOT_ID } from '../resources/machine.ts';
@@ -15,7 +16,7 @@ const UPTIME_FILE = '/proc/uptime';
 export function createSystemCalls(
   { invoker, deadlines, now }: CallContext,
   { resources, files }: { readonly resources: ResourceCalls; readonly files: FileCalls },
-): Pick<TalosMachine, 'version' | 'time' | 'reboot' | 'bootId'> {
+): Pick<TalosMachine, 'version' | 'time' | 'checkTimeServer' | 'reboot' | 'bootId'> {
   /**
    * The clock, from the kernel's boot time (whole seconds) and its age: Talos's own
    * call asks an NTP server first, which may be out of reach.
@@ -49,6 +50,11 @@ export function createSystemCalls(
     },
 
     time: kernelTime,
+
+    async checkTimeServer(server, options) {
+      const kind = { call: 'TimeCheck', deadlineMs: deadlines.readMs };
+      only(invoker, kind, (await invoker.unary(TimeServiceService.timeCheck, { server }, kind, options)).messages);
+    },
 
     async reboot(mode, options) {
       const kind = { call: `Reboot ${mode}`, deadlineMs: deadlines.changeMs, change: true };

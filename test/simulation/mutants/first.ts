@@ -56,7 +56,7 @@ export const PROTOCOL: readonly Mutant[] = [
       edit('internal/rotation/ca/decide.ts', 'quiescence, recorded, rebooting, paused', 'quiescence, recorded, paused'),
       edit(
         'internal/rotation/gates/index.ts',
-        'export const BEFORE_REBOOT: readonly Gate[] = [...BEFORE_CHANGE, nobodyCordoned, etcdKeepsQuorum, etcdPkiLoaded];',
+        'export const BEFORE_REBOOT: readonly Gate[] = [\n  ...BEFORE_CHANGE,\n  nobodyCordoned,\n  etcdKeepsQuorum,\n  etcdPkiLoaded,\n  safeToReboot,\n];',
         'export const BEFORE_REBOOT: readonly Gate[] = [];',
       ),
     ],
@@ -68,7 +68,7 @@ export const PROTOCOL: readonly Mutant[] = [
     edits: [
       edit(
         'internal/rotation/gates/index.ts',
-        'export const BEFORE_REBOOT: readonly Gate[] = [...BEFORE_CHANGE, nobodyCordoned, etcdKeepsQuorum, etcdPkiLoaded];',
+        'export const BEFORE_REBOOT: readonly Gate[] = [\n  ...BEFORE_CHANGE,\n  nobodyCordoned,\n  etcdKeepsQuorum,\n  etcdPkiLoaded,\n  safeToReboot,\n];',
         'export const BEFORE_REBOOT: readonly Gate[] = [];',
       ),
       edit(
@@ -126,7 +126,7 @@ export const PROTOCOL: readonly Mutant[] = [
       ),
       edit(
         'internal/rotation/gates/index.ts',
-        'export const BEFORE_CHANGE: readonly Gate[] = [\n  everyMachineKnown,\n  noForeignConfiguration,\n  etcdIsWhole,\n  apiServersReady,\n  nodesReady,\n];',
+        'export const BEFORE_CHANGE: readonly Gate[] = [\n  everyMachineKnown,\n  noForeignConfiguration,\n  stateHealthy,\n  etcdIsWhole,\n  apiServersReady,\n  nodesReady,\n];',
         'export const BEFORE_CHANGE: readonly Gate[] = [everyMachineKnown];',
       ),
     ],

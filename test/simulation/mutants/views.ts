@@ -5,6 +5,7 @@ import { brisk, edit, type Mutant } from './mutant.ts';
 const LISTS = 'pkg/kube/lists.ts';
 const CORDON = 'pkg/kube/cordon.ts';
 const MACHINE = 'internal/engine/observe/machine.ts';
+const SAVED_CONFIG = 'internal/engine/observe/saved-config.ts';
 
 const A_WHILE = { at: 0, forMs: 120_000 } as const;
 /** Longer than any run: what a server is like, not what it suffers from. */
@@ -92,13 +93,13 @@ export const VIEW_MUTANTS: readonly Mutant[] = [
   {
     name: 'a machine that denies one call of every look is unknown',
     row: 'E15',
-    edits: [edit(MACHINE, "'refused', 'permission'];", "'refused'];")],
+    edits: [edit(SAVED_CONFIG, "'refused', 'permission'];", "'refused'];")],
     scenarios: roll(talos('permission', { of: 'cp2', call: 'readFile', ...ALWAYS })),
   },
   {
     name: 'a kept configuration that is too large to read is none',
     row: 'E16',
-    edits: [edit(MACHINE, 'isTalosError(error, ...none)', "isTalosError(error, 'too-large', ...none)")],
+    edits: [edit(SAVED_CONFIG, 'isTalosError(error, ...kinds)', "isTalosError(error, 'too-large', ...kinds)")],
     scenarios: roll({ what: 'state-full', machine: 'cp2', ...A_WHILE }, talos('too-large', { call: 'persistent' })),
   },
   {

@@ -1,0 +1,29 @@
+import type { Context } from '../context.ts';
+import type { Blocker } from '../decision.ts';
+
+/**
+ * The next node to reboot can come back, on the same Talos version. Before the start this is asked of every control
+ * plane. The risks are only read for operations that reboot.
+ */
+export function safeToReboot({ observation, rebooted }: Context): Blocker | undefined {
+  for (const { name, rebootRisks } of observation.machines) {
+    if (rebootRisks === undefined || name !== (rebooted ?? name)) continue;
+    if (!rebootRisks.known) {
+      return { reason: 'MachineUnknown', message: `cannot check that ${name} can reboot: ${rebootRisks.message}` };
+    }
+    const { stagedUpgrade, timeProblem } = rebootRisks.value;
+    if (stagedUpgrade !== undefined) {
+      return {
+        reason: 'UpgradeStaged',
+        message: `a reboot of ${name} would install the staged upgrade ${stagedUpgrade}`,
+      };
+    }
+    if (timeProblem !== undefined) {
+      return {
+        reason: 'TimeServerUnreachable',
+        message: `${name} cannot reach any time server, so etcd would not start after a reboot (${timeProblem})`,
+      };
+    }
+  }
+  return undefined;
+}

@@ -1,0 +1,12 @@
+import { type Context, isKnown } from '../context.ts';
+import type { Blocker } from '../decision.ts';
+
+/** Every node can save a config. Talos accepts one even if STATE has failed, and loses it at the next boot. */
+export function stateHealthy(context: Context): Blocker | undefined {
+  const machine = context.observation.machines.filter(isKnown).find(({ talos }) => talos.value.stateProblem);
+  if (machine === undefined) return undefined;
+  return {
+    reason: 'StateUnhealthy',
+    message: `${machine.name} cannot save its config: the STATE volume ${machine.talos.value.stateProblem}`,
+  };
+}

@@ -1,0 +1,41 @@
+import type { SimMachine } from './machine.ts';
+
+/** What sets a physical machine apart from a container. Tests change it at any time. */
+export interface Hardware {
+  /** The config file on STATE cannot be read through the API, as from Talos 1.12. */
+  hidesState?: boolean;
+  /** Why the STATE volume has failed. A config is then accepted but not saved. */
+  stateError?: string | undefined;
+  /** The Talos version that `talosctl upgrade --stage` left for the next boot. */
+  stagedVersion?: string | undefined;
+  /** Whether each time server answers. Absent: time sync is disabled. */
+  timeServers?: Record<string, boolean>;
+  /** The board has no clock battery: after a boot its clock is wrong for this long, until NTP answers. */
+  wrongClockMs?: number;
+  /** The machine does not come back from a reboot through kexec. */
+  hangsAfterKexec?: boolean;
+}
+
+/** Whether the node has the right time. Until then Talos starts neither etcd nor the kubelet. */
+export function hasTime({ hardware, upSince }: SimMachine, now: number): boolean {
+  const { timeServers, wrongClockMs } = hardware;
+  if (wrongClockMs !== undefined && now < upSince + wrongClockMs) return false;
+  return timeServers === undefined || Object.values(timeServers).includes(true);
+}
+
+/** Whether apid serves a certificate that was dated by a wrong clock. */
+export function servesUntimely(machine: SimMachine, now: number): boolean {
+  return machine.boot > 1 && machine.hardware.wrongClockMs !== undefined && !hasTime(machine, now);
+}
+
+/** The specs of the resources that show the hardware, by type. They are never cached. */
+export const HARDWARE_RESOURCES: Readonly<Record<string, (hardware: Hardware) => unknown>> = {
+  'VolumeStatuses.block.talos.dev': ({ stateError }) => ({
+    phase: stateError === undefined ? 'ready' : 'failed',
+    error: stateError ?? '',
+  }),
+  'MetaKeys.runtime.talos.dev': ({ stagedVersion }) =>
+    stagedVersion && { image: `ghcr.io/siderolabs/installer:v${stagedVersion}` },
+  'TimeStatuses.v1alpha1.talos.dev': ({ timeServers }) => ({ syncDisabled: timeServers === undefined }),
+  'TimeServerStatuses.net.talos.dev': ({ timeServers = {} }) => ({ servers: Object.keys(timeServers) }),
+};
