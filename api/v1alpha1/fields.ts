@@ -24,6 +24,10 @@ export const Applied = z.strictObject({
   kubeletRestarted: z.boolean().optional(),
   /** It stood two stages behind: what its etcd read at the start of this boot is of neither stage. */
   leftBehind: z.boolean().optional(),
+  /** The digest of the config before an apply that changed no CA. While the node still has it, the apply has not happened. */
+  configDigest: z.string().optional(),
+  /** The node had already rebooted with this stage's CAs. */
+  rebooted: z.boolean().optional(),
   appliedAt: Timestamp,
 });
 

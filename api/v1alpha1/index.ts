@@ -27,7 +27,18 @@ export {
   ROTATION_FINALIZER,
   TalosOperation,
 } from './operation.ts';
-export { operationAbandonable, type RolloutStatus, rolloutOf, stagesOf, targetsOfOperation } from './operation-type.ts';
+export {
+  abandonableAt,
+  caTargetsOf,
+  operationAbandonable,
+  type RolloutStatus,
+  rolloutOf,
+  stagesOf,
+  type Target,
+  type TrackName,
+  targetsOfOperation,
+  tracksOf,
+} from './operation-type.ts';
 export { adviceFor, REASONS, type Reason } from './reasons.ts';
 export {
   CA_STAGES,

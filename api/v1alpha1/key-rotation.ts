@@ -145,7 +145,7 @@ export const KeyRotationStatus = z.strictObject({
   nodes: z
     .array(z.strictObject({ name: z.string(), state: z.enum(['Pending', 'Deploying', 'Success', 'Unknown']) }))
     .optional(),
-  /** The API server that must restart, with a digest of its keys and its start time before the apply. */
+  /** No longer written; `applied` says which API server must restart. */
   restart: z
     .strictObject({ machine: z.string(), keys: Fingerprint, processStartedAt: z.int(), kubeletRestarted: z.boolean() })
     .optional(),

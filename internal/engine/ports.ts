@@ -89,6 +89,8 @@ export interface Ports {
   readonly keyTools?: KeyTools;
   /** Called before each effect and its marker. Throwing ends the run with neither. */
   readonly beforeEffect?: (observation: Observation, effect: string) => Promise<void>;
+  /** Called after an effect's marker and audit entry are stored, just before the effect. Tests stop a process here. */
+  readonly afterMark?: (effect: string) => Promise<void>;
 }
 
 /**

@@ -8,11 +8,20 @@ import {
 import { renderStage } from '../../pkg/machineconfig/index.ts';
 import type { CertificateAndKey } from '../../pkg/pki/index.ts';
 import { DEFAULT_SETTINGS, type Settings } from '../rotation/context.ts';
-import { BLOCKED_RECHECK_MS, type Decision, type Effect, type StatusPatch } from '../rotation/decision.ts';
+import { decide } from '../rotation/decide.ts';
+import {
+  type Act,
+  BLOCKED_RECHECK_MS,
+  type Decision,
+  type Effect,
+  isConfigEffect,
+  machinesOf,
+  type StatusPatch,
+} from '../rotation/decision.ts';
 import type { Observation } from '../rotation/observation.ts';
 import { CALL_DEADLINE_MS } from '../rotation/quiescence.ts';
 import { writeEvidence } from '../store/evidence.ts';
-import { machineNameOf } from './act/act.ts';
+import { act } from './act/act.ts';
 import type { Actor, Render } from './act/actor.ts';
 import { type EffectOutcome, outcomeOf } from './act/effect-error.ts';
 import { newCa } from './act/store.ts';
@@ -20,12 +29,12 @@ import { countFailure, type Failures } from './failures.ts';
 import { createIdentities, type Identities, type IssueLeaf } from './identities.ts';
 import { createMemory, type Memory, type Observed } from './observe/observe.ts';
 import type { ConfigReader } from './observe/standing.ts';
-import type { EffectResult } from './operation-type.ts';
-import { typeOf } from './operation-types.ts';
 import type { Ports } from './ports.ts';
 import { evidenceOf } from './report/evidence.ts';
 import { changeOf, isNews, statusOf } from './report/report.ts';
 import { createSession, type Readers, type Session } from './session.ts';
+import type { EffectResult } from './track.ts';
+import { observeOperation } from './tracks.ts';
 import { messageOf } from './unknown.ts';
 import { pacedRecheck, type Resting, stillWaiting, type Waiting, watchedFor } from './waiting.ts';
 
@@ -111,10 +120,9 @@ async function reconcile(shell: Shell, name: string): Promise<Reconciled | undef
   const { waiting } = shell;
   const still = waiting && (await stillWaiting(waiting, { ...shell, operation }));
   if (still !== undefined) return rest(shell, operation, still);
-  const type = typeOf(operation);
-  const observed = await type.observe({ ...shell, operation });
+  const observed = await observeOperation({ ...shell, operation });
   const { observation } = observed;
-  const decision = type.decide(observation, shell.settings);
+  const decision = decide(observation, shell.settings);
   const machines = watchedFor(decision);
   shell.waiting = machines && { observed, machines };
   return decision.kind === 'act'
@@ -127,8 +135,6 @@ async function rest(shell: Shell, operation: TalosOperation, { decision, observa
   const recheckAfterMs = decision.kind === 'done' ? undefined : pacedRecheck(decision, observation);
   return { decision, observation, operation: stored, recheckAfterMs };
 }
-
-type Act = Extract<Decision, { kind: 'act' }>;
 
 /** Marks, acts, and records what became of it. */
 async function perform(shell: Shell, observed: Observed, decision: Act): Promise<Reconciled> {
@@ -147,12 +153,13 @@ async function perform(shell: Shell, observed: Observed, decision: Act): Promise
   let operation = observation.operation;
   if (Object.keys(mark).length > 0) operation = await write(shell, observation, operation, { decision, patch: mark });
   await audit(shell, decision, operation, { phase: 'before' });
+  await shell.ports.afterMark?.(effect.kind);
   const actor: Actor = { ...shell, observed, owner: operation.metadata.uid, deadline, time };
   let failure: unknown;
   let outcome: EffectOutcome = 'ok';
   let answer: EffectResult | undefined;
   try {
-    answer = await typeOf(operation).act(actor, effect, operation.status);
+    answer = (await act(actor, effect, operation.status)) ?? undefined;
     if (effect.kind === 'enter-stage' && effect.stage === 'Done') {
       await writeEvidence(shell.ports.store, evidenceOf(observation));
     }
@@ -184,6 +191,13 @@ interface Failure {
   readonly calls: RolloutStatus['inFlight'];
 }
 
+/** A reboot that was refused is requested again, behind every gate. */
+const REBOOT_MARKER_GONE: StatusPatch = {
+  etcdRebooting: undefined,
+  etcdRebootBootID: undefined,
+  etcdRebootSince: undefined,
+};
+
 /** A refused call leaves nothing behind; one whose outcome is unknown stays noted as in flight. */
 async function failed(
   shell: Shell,
@@ -195,7 +209,8 @@ async function failed(
   const refused = what.outcome === 'refused';
   const patch: StatusPatch = {
     ...(refused && what.calls.length > 0 ? { inFlight: rolloutOf(observation.operation.status).inFlight } : {}),
-    ...(refused ? typeOf(operation).unmark?.(what.decision.mark) : {}),
+    // A refused repetition says nothing about the first request, which may have arrived.
+    ...(refused && what.decision.mark?.etcdRebooting !== undefined ? REBOOT_MARKER_GONE : {}),
   };
   const machine = machineNameOf(effect);
   const message = `${effect.kind}${machine === undefined ? '' : ` on ${machine}`}: ${messageOf(what.failure)}`;
@@ -228,16 +243,8 @@ async function write(
 
 /** The calls that may still land after a lost reply: those that change a machine. */
 function callsOf(observation: Observation, effect: Effect, until: number): RolloutStatus['inFlight'] {
-  const machines =
-    effect.kind === 'apply-configs'
-      ? effect.machines
-      : effect.kind === 'apply-config' ||
-          effect.kind === 'apply-keys' ||
-          effect.kind === 'revert-config' ||
-          effect.kind === 'reboot'
-        ? [effect.machine]
-        : [];
   const isReboot = effect.kind === 'reboot';
+  const machines = isReboot || isConfigEffect(effect) ? machinesOf(effect) : [];
   const deadline = new Date(until).toISOString();
   return machines.map((name) => {
     const machine = observation.machines.find((each) => each.name === name);
@@ -268,4 +275,8 @@ async function audit(
     ...(decision.effect.kind === 'apply-configs' ? { machines: decision.effect.machines } : {}),
     ...entry,
   });
+}
+
+function machineNameOf(effect: Effect): string | undefined {
+  return 'machine' in effect ? effect.machine : undefined;
 }

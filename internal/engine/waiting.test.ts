@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ago, anObservation, NOW, type ObservationOptions, wasTold } from '../../test/builders/rotation.ts';
-import { decide } from '../rotation/ca/decide.ts';
 import { DEFAULT_SETTINGS } from '../rotation/context.ts';
+import { decide } from '../rotation/decide.ts';
 import type { Effect } from '../rotation/decision.ts';
 import type { Observation } from '../rotation/observation.ts';
 import type { Observed } from './observe/observe.ts';

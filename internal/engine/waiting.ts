@@ -1,9 +1,9 @@
 import type { TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { Settings } from '../rotation/context.ts';
-import { type Decision, RECHECK_MS, SETTLE_RECHECK_MS } from '../rotation/decision.ts';
+import { decide } from '../rotation/decide.ts';
+import { type Decision, isConfigEffect, machinesOf, RECHECK_MS, SETTLE_RECHECK_MS } from '../rotation/decision.ts';
 import type { Observation } from '../rotation/observation.ts';
 import type { Memory, Observed } from './observe/observe.ts';
-import { typeOf } from './operation-types.ts';
 import type { Ports } from './ports.ts';
 
 /** What the last whole look has left us to wait for. */
@@ -25,18 +25,7 @@ export interface Resting {
  */
 export function watchedFor(decision: Decision): readonly string[] | undefined {
   if (decision.kind === 'wait') return decision.watch;
-  if (decision.kind !== 'act') return undefined;
-  const { effect } = decision;
-  switch (effect.kind) {
-    case 'apply-configs':
-      return effect.machines;
-    case 'apply-config':
-    case 'apply-keys':
-    case 'revert-config':
-      return [effect.machine];
-    default:
-      return undefined;
-  }
+  return decision.kind === 'act' && isConfigEffect(decision.effect) ? machinesOf(decision.effect) : undefined;
 }
 
 /** What it is asked with. */
@@ -69,7 +58,6 @@ export async function stillWaiting(
     operation,
     machines: observed.observation.machines.map((old) => seen.find((each) => each?.name === old.name) ?? old),
   };
-  const { decide } = typeOf(operation);
   const decision = decide(observation, settings);
   if (decision.kind !== 'wait' || seen.includes(undefined)) return undefined;
   return decision.watch?.every((name) => machines.includes(name)) ? { decision, observation } : undefined;

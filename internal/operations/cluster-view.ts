@@ -19,7 +19,7 @@ import {
   type UnreachableEndpoint,
   unreachableEndpoints,
 } from '../engine/index.ts';
-import { typeOf } from '../engine/operation-types.ts';
+import { observeOperation } from '../engine/tracks.ts';
 import type { Observation } from '../rotation/observation.ts';
 import type { ClusterStore } from '../store/index.ts';
 import { OperationError } from './error.ts';
@@ -135,7 +135,7 @@ export function createClusterView({ store, connections, clock, endpoints: given 
       return kubeletsSignedBy(bundle.kubernetes.certificate, { connections: session.connections, machines });
     },
     async observe(operation) {
-      return (await typeOf(operation).observe({ ports, session, identities, memory, operation })).observation;
+      return (await observeOperation({ ports, session, identities, memory, operation })).observation;
     },
     [Symbol.dispose]: () => session.close(),
   };

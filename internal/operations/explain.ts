@@ -1,7 +1,7 @@
 import type { TalosOperation } from '../../api/v1alpha1/index.ts';
-import { typeOf } from '../engine/operation-types.ts';
 import { type Explanation, explain } from '../rotation/ca/explain.ts';
 import { DEFAULT_SETTINGS } from '../rotation/context.ts';
+import { decide } from '../rotation/decide.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { isUnderWay } from './operations.ts';
 
@@ -21,7 +21,7 @@ export async function diagnoseOperation(operation: TalosOperation, view?: Cluste
   if (view === undefined || !isUnderWay(operation))
     return { explanation: explain(operation), source: { looked: 'stored' } };
   try {
-    const decision = typeOf(operation).decide(await view.observe(operation), DEFAULT_SETTINGS);
+    const decision = decide(await view.observe(operation), DEFAULT_SETTINGS);
     return { explanation: explain(operation, decision), source: { looked: 'now' } };
   } catch (error) {
     const problem = error instanceof Error ? error.message : String(error);

@@ -6,7 +6,7 @@ import {
   sortCaTargets,
   type TalosOperation,
 } from '../../api/v1alpha1/index.ts';
-import { targetsOf } from '../rotation/ca/decide.ts';
+import { targetsOf } from '../rotation/ca/needs.ts';
 import type { ClusterStore } from '../store/index.ts';
 import { OperationError } from './error.ts';
 import { operationUnderWay, resumeCommand } from './operations.ts';

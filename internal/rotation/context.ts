@@ -2,8 +2,9 @@ import type { CaRotationStatus, CaStage, CaTarget } from '../../api/v1alpha1/ind
 import type { TargetDescriptor } from './ca/targets/descriptor.ts';
 import type { Blocker, Decision } from './decision.ts';
 import type { MachineObservation, Observation, Reading, TalosReading, TargetMaterial } from './observation.ts';
+import type { Track } from './track.ts';
 
-/** Durations that a caller may shorten for a rehearsal; the defaults are the ones of the design. */
+/** Durations and limits. A rehearsal may shorten them. */
 export interface Settings {
   /** Time that extension API servers get between reading the new aggregator CA and meeting it. */
   readonly aggregatorSettleMs: number;
@@ -31,9 +32,11 @@ export interface Settings {
   readonly restartsAtOnce: number;
   /** The longest wait for projected tokens to be renewed. Only a rehearsal sets it. */
   readonly tokenWaitLimitMs?: number;
+  /** The operation is stored apart from the secrets, as in a controller, so its status may be older than they are. */
+  readonly statusMayBeRestored?: boolean;
 }
 
-/** The durations of the design. */
+/** The settings for real clusters. */
 export const DEFAULT_SETTINGS: Settings = {
   aggregatorSettleMs: 120_000,
   authenticationWatchMs: 120_000,
@@ -49,21 +52,21 @@ export const DEFAULT_SETTINGS: Settings = {
   restartsAtOnce: 2,
 };
 
-/** Everything that a step, a gate or a target needs to answer its one question. */
+/** What every decision is made from. */
 export interface Context {
   readonly observation: Observation;
   readonly settings: Settings;
+  /** Rewriting counts as Issuing here, because the nodes have the same config in both. */
   readonly stage: CaStage;
+  /** The state of the rollout and of its reboots, and that of the CA track. */
   readonly status: CaRotationStatus;
+  readonly tracks: readonly Track[];
+  /** The CAs that the operation replaces, if any. */
   readonly targets: readonly TargetDescriptor[];
   readonly material: Readonly<Partial<Record<CaTarget, TargetMaterial>>>;
-  /**
-   * Machines that cannot become well before they are told, because they were left
-   * two stages behind: gates ask how all the others are. Set only while one of
-   * them is told, and while another one that was rebooted is let go.
-   */
+  /** Nodes that the gates skip, because they cannot become healthy before they get their next config. */
   readonly leftBehind?: ReadonlySet<string>;
-  /** The control plane that is to be rebooted next; set only while it is asked whether the others can do without it. */
+  /** The node that is about to reboot. Set only while the gates check that the others can do without it. */
   readonly rebooted?: string;
 }
 
@@ -102,7 +105,16 @@ export function firstBlocker(gates: readonly Gate[], context: Context): Blocker 
   return undefined;
 }
 
-/** Whether a target of this rotation has the property. */
+/** The answer of the first step that has one. */
+export function firstDecision(steps: readonly Step[], context: Context): Decision | undefined {
+  for (const step of steps) {
+    const decision = step(context);
+    if (decision !== undefined) return decision;
+  }
+  return undefined;
+}
+
+/** Whether a CA of this rotation has the property. */
 export function anyTarget(context: Context, has: (target: TargetDescriptor) => boolean): boolean {
   return context.targets.some(has);
 }

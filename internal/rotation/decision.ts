@@ -7,9 +7,47 @@ import type {
   Reason,
 } from '../../api/v1alpha1/index.ts';
 import type { KeyEffect } from './keys/effects.ts';
+import type { Position } from './keys/route.ts';
+
+/** What one apply changes. Each track has its own fields, and a track whose fields are absent changes nothing. */
+export interface ConfigChange {
+  /** The config of the CAs. */
+  readonly stage?: 'Accepting' | 'Issuing' | 'Dropping';
+  /** The CAs to change, if not all of the operation's. */
+  readonly targets?: readonly CaTarget[];
+  /** The config of the keys. */
+  readonly position?: Position;
+}
+
+/** The effects that apply a machine config. */
+export type ConfigEffect =
+  | ({ readonly kind: 'apply-config' | 'apply-keys'; readonly machine: string } & ConfigChange)
+  /** Several workers at once, after the canary. */
+  | ({ readonly kind: 'apply-configs'; readonly machines: readonly string[] } & ConfigChange)
+  /** Rolls the CAs of a node back by one stage, during an abort. */
+  | { readonly kind: 'revert-config'; readonly machine: string; readonly to: 'Accepting' | 'Before' };
+
+const CONFIG_EFFECTS: Readonly<Record<ConfigEffect['kind'], true>> = {
+  'apply-config': true,
+  'apply-keys': true,
+  'apply-configs': true,
+  'revert-config': true,
+};
+
+/** Whether an effect applies a machine config. Such a call is recorded as in flight until its outcome is known. */
+export function isConfigEffect(effect: Effect): effect is ConfigEffect {
+  return effect.kind in CONFIG_EFFECTS;
+}
+
+/** The nodes that an effect is sent to. */
+export function machinesOf(effect: Effect): readonly string[] {
+  if ('machines' in effect) return effect.machines;
+  return 'machine' in effect ? [effect.machine] : [];
+}
 
 /** One change of the world; at most one is in flight per cluster. */
 export type Effect =
+  | ConfigEffect
   | KeyEffect
   /** Make the new certificate authorities and store them durably, before any machine is told. */
   | { readonly kind: 'write-record'; readonly targets: readonly CaTarget[] }
@@ -17,22 +55,6 @@ export type Effect =
   | { readonly kind: 'update-status' }
   /** Enter a stage; an acknowledgement given before it is dropped. */
   | { readonly kind: 'enter-stage'; readonly stage: OperationStage }
-  | {
-      readonly kind: 'apply-config';
-      readonly machine: string;
-      readonly stage: 'Accepting' | 'Issuing' | 'Dropping';
-      /** What is changed; absent where every target of the rotation is. */
-      readonly targets?: readonly CaTarget[];
-    }
-  /** Several workers at once, after the canary. */
-  | {
-      readonly kind: 'apply-configs';
-      readonly machines: readonly string[];
-      readonly stage: 'Accepting' | 'Issuing' | 'Dropping';
-      readonly targets?: readonly CaTarget[];
-    }
-  /** Take the new certificate authorities back from a machine, one stage at a time; only while a rotation is abandoned. */
-  | { readonly kind: 'revert-config'; readonly machine: string; readonly to: 'Accepting' | 'Before' }
   /** Ask the evacuation hook, once; the status has its answer. */
   | { readonly kind: 'evacuate'; readonly machine: string }
   | { readonly kind: 'readmit'; readonly machine: string }
@@ -83,6 +105,9 @@ export type Decision =
     }
   | { readonly kind: 'blocked'; readonly reason: Reason; readonly message: string; readonly recheckAfterMs: number }
   | { readonly kind: 'done'; readonly reason: 'Completed' | 'Abandoning'; readonly message: string };
+
+/** The decision to perform an effect. */
+export type Act = Extract<Decision, { kind: 'act' }>;
 
 /** Why a step may not be taken now. */
 export interface Blocker {

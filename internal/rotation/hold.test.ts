@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { CaRotationStatus, Reason } from '../../api/v1alpha1/index.ts';
 import { ago, anObservation, wasTold } from '../../test/builders/rotation.ts';
-import { contextOf } from './ca/decide.ts';
 import { hold, sinceLastChange } from './hold.ts';
+import { contextOf } from './tracks.ts';
 
 /** Nothing was changed but what is said. */
 function changed(status: Partial<CaRotationStatus>) {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ago, anObservation } from '../../test/builders/rotation.ts';
-import { decide } from './ca/decide.ts';
+import { decide } from './decide.ts';
 import { metricsOf } from './metrics.ts';
 
 function metrics(observation: ReturnType<typeof anObservation>): string[] {

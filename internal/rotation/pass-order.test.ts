@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { anObservation, type ObservationOptions } from '../../test/builders/rotation.ts';
-import { contextOf, decide } from './ca/decide.ts';
+import { decide } from './decide.ts';
 import { remember } from './pass.ts';
+import { contextOf } from './tracks.ts';
 
 const sick = { kubelet: { running: true, healthy: false } };
 
@@ -30,8 +31,9 @@ describe('a pass', () => {
 
   it('remembers no kube-apiserver of a worker, nor of a control plane where none runs', () => {
     const context = contextOf(anObservation({ stands: 'Before', except: { cp1: { instance: undefined } } }));
+    const impact = { restartsApiServer: true, restartsKubelet: true, changesCas: true, isCutOff: false };
     const entries = context.observation.machines.flatMap((machine) =>
-      machine.talos.known ? remember(context, [], { ...machine, talos: machine.talos }) : [],
+      machine.talos.known ? remember(context, [], { ...machine, talos: machine.talos }, impact) : [],
     );
 
     expect(entries.map((entry) => [entry.machine, 'apiServerInstance' in entry])).toEqual([

@@ -4,8 +4,9 @@ import type { MachineOptions, Stands } from '../../test/builders/machine.ts';
 import { ago, anObservation, type ObservationOptions, wasTold } from '../../test/builders/rotation.ts';
 import { NEW } from '../../test/builders/rotation-material.ts';
 import { isBehind } from './ca/behind.ts';
-import { contextOf, decide } from './ca/decide.ts';
+import { decide } from './decide.ts';
 import { pass } from './pass.ts';
+import { contextOf } from './tracks.ts';
 
 const STEPS = [
   ['Accepting', 'Before'],

@@ -1,7 +1,5 @@
 import type { CaRotationStatus } from '../../api/v1alpha1/index.ts';
 import { workerBatchSize } from './batch-size.ts';
-import { isBehind, isLeftBehind, restartsApiServer, restartsKubelet, withoutLeftBehind } from './ca/behind.ts';
-import { kubeletRestart } from './ca/kubelet-restart.ts';
 import {
   type Context,
   controlPlanes,
@@ -11,52 +9,60 @@ import {
   timestamp,
   workers,
 } from './context.ts';
-import type { Blocker, Decision } from './decision.ts';
+import type { Blocker, Decision, Effect } from './decision.ts';
 import { everyMachineKnown } from './gates/every-machine-known.ts';
 import { BEFORE_CHANGE } from './gates/index.ts';
-import { noForeignConfiguration } from './gates/no-foreign-configuration.ts';
 import { hold } from './hold.ts';
-import { configStageOf } from './observation.ts';
-import { apiServerUnclear, appliedTo, unproved } from './proof.ts';
+import { kubeletRestart } from './kubelet-restart.ts';
+import { merged } from './merged.ts';
+import { apiServerUnclear, appliedTo, awaitsReboot, unproved } from './proof.ts';
+import { askTracks, type Change, changesFor, type Impact, isCutOff, isPending, withoutLeftBehind } from './track.ts';
 
 /**
- * Brings every machine to the stage's configuration: control planes one at a
- * time, each proved before the next (Talos does not coordinate the restarts of
- * kube-apiserver across machines), then one worker as canary, then the others a
- * few at a time. What workers drop first, they drop before that, in the same
- * manner. Asked at every look, so a machine that is new, was replaced or went back
- * reopens the stage.
+ * The one rollout. It brings every node to the current config of every track: control planes one at a time, each
+ * verified before the next (Talos does not coordinate API server restarts), then one worker as a canary, then the other
+ * workers in batches. It runs in every reconcile, so a node that is new, was replaced or went back reopens the stage.
  */
 export function pass(context: Context): Decision | undefined {
-  const unknown = firstBlocker([everyMachineKnown, noForeignConfiguration], context);
+  const unknown = everyMachineKnown(context);
   if (unknown !== undefined) return hold(context, unknown);
-  const early = passWorkers(context, droppedFirstByWorkers(context));
-  if (early !== undefined) return early;
-  return passControlPlanes(context) ?? passWorkers(context);
+  const inspected = askTracks(context, (track) => track.inspect?.(context));
+  if (inspected !== undefined) return inspected;
+  const early = askTracks(context, (track) => track.workersFirst?.(context));
+  return (early && passWorkers(context, early)) ?? passControlPlanes(context) ?? passWorkers(context, context);
 }
 
-/** Whoever was told is proved before another one is, also where one further up the list went back meanwhile. */
+/** A node that was changed is verified before another one changes, even if an earlier one went back meanwhile. */
 function passControlPlanes(context: Context): Decision | undefined {
   const all = controlPlanes(context).filter(isKnown);
-  const told = all.filter((machine) => !isBehind(context, machine));
-  // One that had been left behind is named first: until its etcd has started anew, others cannot join.
+  const pending = all.filter((machine) => isPending(context, machine));
+  const current = all.filter((machine) => !pending.includes(machine));
+  // A node that was cut off is named first: until its etcd has restarted, others cannot join.
   const wasLeft = (machine: KnownMachine): number => Number(appliedTo(context, machine)?.leftBehind === true);
-  told.sort((a, b) => wasLeft(b) - wasLeft(a));
-  const restart = told.map((machine) => kubeletRestart(context, machine)).find((each) => each !== undefined);
+  current.sort((a, b) => wasLeft(b) - wasLeft(a));
+  const restart = all.map((machine) => kubeletRestart(context, machine)).find((each) => each !== undefined);
   if (restart !== undefined) return restart;
-  const blocker = told.map((machine) => unproved(context, machine)).find((each) => each !== undefined);
-  if (blocker !== undefined) return hold(context, blocker);
-  const behind = all.filter((machine) => isBehind(context, machine));
-  const next = behind.find((machine) => isLeftBehind(context, machine)) ?? firstOf(context, behind);
+  const blocker = [
+    ...current.map((machine) => unproved(context, machine)),
+    ...pending.map((machine) => unsettled(context, machine)),
+  ].find((each) => each !== undefined);
+  if (blocker !== undefined) return context.tracks[0]?.awaitNode?.(context, blocker) ?? hold(context, blocker);
+  const next =
+    pending.find((machine) => isCutOff(context, machine)) ??
+    pending.find((machine) => changesFor(context, machine).some(({ isLagging }) => isLagging)) ??
+    firstOf(context, pending);
   if (next === undefined) return undefined;
   const gate = inTheWay(context, next);
-  return gate === undefined ? tell(context, [next]) : hold(context, gate);
+  return gate === undefined ? apply(context, [next]) : hold(context, gate);
+}
+
+function unsettled(context: Context, machine: KnownMachine): Blocker | undefined {
+  return isCutOff(context, machine) ? undefined : askTracks(context, (track) => track.unsettled?.(context, machine));
 }
 
 /**
- * Whoever signs for kubelets comes last, where kubelets are about to ask for a
- * certificate: after its kube-controller-manager has restarted there is none for
- * some 15 s, and a kubelet that waits for one cannot restart its kube-apiserver (`talos-observed`).
+ * The kube-controller-manager leader goes last if kubelets are about to request certificates. Nothing signs them for
+ * about 15 s after it restarts, and a kubelet that waits for one cannot restart its kube-apiserver.
  */
 function firstOf({ observation }: Context, behind: readonly KnownMachine[]): KnownMachine | undefined {
   const { controllerManager } = observation.kubernetes;
@@ -64,95 +70,101 @@ function firstOf({ observation }: Context, behind: readonly KnownMachine[]): Kno
   return behind.find((machine) => machine.name !== signer) ?? behind[0];
 }
 
-/** The targets that workers are told of before control planes are. */
-export function droppedFirstByWorkers({ stage, targets }: Pick<Context, 'stage' | 'targets'>): Context['targets'] {
-  return configStageOf(stage) === 'Dropping' ? targets.filter((target) => target.workersDropFirst) : [];
-}
-
-/** Brings workers there for these targets; the gates are asked for the whole rotation all the same. */
-function passWorkers(context: Context, targets = context.targets): Decision | undefined {
-  if (targets.length === 0) return undefined;
-  const part = { ...context, targets };
+/** Rolls `part` of the operation out to the workers. The gates still cover the whole operation. */
+function passWorkers(context: Context, part: Context): Decision | undefined {
   const all = workers(context).filter(isKnown);
-  const behind = all.filter((machine) => isBehind(part, machine));
-  const waiting = all.filter((machine) => !isBehind(part, machine)).map((machine) => unproved(part, machine));
+  const behind = all.filter((machine) => isPending(part, machine));
+  const waiting = all.filter((machine) => !isPending(part, machine)).map((machine) => unproved(part, machine));
   const blocker = waiting.find((each) => each !== undefined);
-  // The canary, and then every batch, is proved before the next machine is told.
   if (blocker !== undefined) return hold(context, blocker);
   const [first] = behind;
   if (first === undefined) return undefined;
-  const left = behind.find((machine) => isLeftBehind(context, machine));
+  const left = behind.find((machine) => isCutOff(context, machine));
   const gate = inTheWay(context, left ?? first);
   if (gate !== undefined) return hold(context, gate);
-  if (left !== undefined) return tell(context, [left], targets);
+  if (left !== undefined) return apply(context, [left], part);
   const isCanary = behind.length === all.length;
-  return tell(context, behind.slice(0, isCanary ? 1 : workerBatchSize(context)), targets);
+  return apply(context, behind.slice(0, isCanary ? 1 : workerBatchSize(context)), part);
 }
 
-/** What is in the way of telling this machine. */
+/** Why this node cannot be changed now. */
 function inTheWay(context: Context, machine: KnownMachine): Blocker | undefined {
-  const isAskedOfOthers = isLeftBehind(context, machine) || (machine.role === 'worker' && isAnyPlaneAlong(context));
+  const isAskedOfOthers = isCutOff(context, machine) || (machine.role === 'worker' && isAnyPlaneAlong(context));
   const asked = isAskedOfOthers ? withoutLeftBehind(context) : context;
   return firstBlocker(BEFORE_CHANGE, asked) ?? apiServerUnclear(asked, machine);
 }
 
 /**
- * Whether a control plane has kept up, to serve workers. Then they do not wait for one that was left behind: it cannot
- * become well before it is told, and in Dropping it is told after them (ADR 0009).
+ * Whether a control plane can serve the workers. If so, they do not wait for one that is cut off, which in Dropping
+ * gets its config after them (docs/adr/0009-workers-drop-the-kubernetes-ca-first.md).
  */
 function isAnyPlaneAlong(context: Context): boolean {
   return controlPlanes(context)
     .filter(isKnown)
-    .some((machine) => !isLeftBehind(context, machine));
+    .some((machine) => !isCutOff(context, machine));
 }
 
-function tell(context: Context, machines: readonly KnownMachine[], targets = context.targets): Decision {
-  const stage = configStageOf(context.stage);
-  if (stage === 'Before') throw new Error('a pass needs a stage with a configuration of its own');
+/** One apply for each node, with the changes of every track in `part`. */
+function apply(context: Context, machines: readonly KnownMachine[], part: Context = context): Decision {
+  const concerned = part.tracks.filter((track) => machines.some((machine) => track.change(part, machine)));
+  const before = askTracks({ ...part, tracks: concerned }, (track) => track.beforeApply?.(part));
+  if (before !== undefined) return before;
   const names = machines.map((machine) => machine.name);
-  const [first] = names;
-  const isPart = context.targets.some((target) => target.concerns === 'all' && !targets.includes(target));
-  const part = isPart ? { targets: targets.map(({ name }) => name) } : {};
+  const changes = machines.flatMap((machine) => changesFor(part, machine));
+  const [first] = changes;
+  if (first === undefined) throw new Error(`${names.join(', ')} needs no change`);
   return {
     kind: 'act',
-    effect:
-      names.length === 1 && first !== undefined
-        ? { kind: 'apply-config', machine: first, stage, ...part }
-        : { kind: 'apply-configs', machines: names, stage, ...part },
-    reason: 'ApplyingConfiguration',
-    message: `${names.join(', ')}: applying the ${stage} config${
-      isPart ? ` for the ${targets.map(({ title }) => title).join(', the ')} only` : ''
-    }`,
+    effect: effectOf(names, changes),
+    reason: first.reason,
+    message: first.message(names.join(', ')),
     mark: {
-      applied: machines.reduce((applied, machine) => remember(context, applied, machine), context.status.applied),
-      // Its etcd has not read what it is about to be given.
-      etcdRestarted: context.status.etcdRestarted.filter((name) => !names.includes(name)),
+      ...merged(changes.map((change) => change.mark?.(names))),
+      applied: machines.reduce(
+        (applied, machine) => remember(context, applied, machine, impactOf(changesFor(context, machine))),
+        context.status.applied,
+      ),
     },
   };
 }
 
-/**
- * Adds what is true of a machine now to the record of this stage; an entry of an
- * earlier stage is replaced. Without `apiServer` no new kube-apiserver is asked for.
- */
+function effectOf(names: readonly string[], changes: readonly Change[]): Effect {
+  const change = merged(changes.map(({ part }) => part));
+  const [machine] = names;
+  if (machine === undefined || names.length > 1) return { kind: 'apply-configs', machines: names, ...change };
+  // The audit log has a name of its own for a change of the keys alone.
+  return { kind: changes.every(({ part }) => part.position) ? 'apply-keys' : 'apply-config', machine, ...change };
+}
+
+function impactOf(changes: readonly Change[]): Impact {
+  return {
+    restartsApiServer: changes.some((change) => change.restartsApiServer),
+    restartsKubelet: changes.some((change) => change.restartsKubelet),
+    changesCas: changes.some((change) => change.changesCas),
+    isCutOff: changes.some((change) => change.isCutOff),
+  };
+}
+
+/** Records a node's state before an apply, in place of its earlier entry. Verification compares the node with it. */
 export function remember(
   context: Context,
   applied: CaRotationStatus['applied'],
   machine: KnownMachine,
-  { apiServer }: { readonly apiServer: boolean } = { apiServer: true },
+  impact: Impact,
 ): CaRotationStatus['applied'] {
-  const { bootId, kubelet, apiServers: [apiServerInstance] = [] } = machine.talos.value;
+  const { bootId, configDigest, kubelet, apiServers: [apiServerInstance] = [] } = machine.talos.value;
+  const hasRebooted = appliedTo(context, machine) !== undefined && !awaitsReboot(context, machine);
   const entry = {
     machine: machine.name,
     stage: context.stage,
     bootID: bootId,
-    ...(apiServer && apiServerInstance !== undefined && restartsApiServer(context, machine)
-      ? { apiServerInstance }
-      : {}),
-    ...(kubelet.startedAt !== undefined && restartsKubelet(context, machine)
+    ...(apiServerInstance !== undefined && impact.restartsApiServer ? { apiServerInstance } : {}),
+    ...(kubelet.startedAt !== undefined && impact.restartsKubelet
       ? { kubeletStartedAt: new Date(kubelet.startedAt).toISOString() }
       : {}),
-    ...(isLeftBehind(context, machine) ? { leftBehind: true } : {}),
+    ...(impact.isCutOff ? { leftBehind: true } : {}),
+    // A CA change always completes. The key track may withdraw its change, and adds some after the stage's reboot.
+    ...(impact.changesCas ? {} : { configDigest, ...(hasRebooted && { rebooted: true }) }),
     appliedAt: timestamp(context),
   };
   return [...applied.filter((each) => each.machine !== machine.name), entry];

@@ -3,10 +3,11 @@ import type { CaTarget } from '../../api/v1alpha1/index.ts';
 import type { MachineOptions, Stands } from '../../test/builders/machine.ts';
 import { ago, anObservation, type ObservationOptions, wasTold } from '../../test/builders/rotation.ts';
 import { material, print } from '../../test/builders/rotation-material.ts';
-import { contextOf, decide } from './ca/decide.ts';
 import { TARGETS } from './ca/targets/index.ts';
 import { isKnown } from './context.ts';
+import { decide } from './decide.ts';
 import { foundInstead, unproved } from './proof.ts';
+import { contextOf } from './tracks.ts';
 
 type Stage = 'Accepting' | 'Issuing' | 'Dropping';
 

@@ -1,35 +1,53 @@
+import type { CaRotationStatus } from '../../api/v1alpha1/index.ts';
 import type { TargetDescriptor } from './ca/targets/descriptor.ts';
-import { anyTarget, type Context, type KnownMachine } from './context.ts';
+import type { Context, KnownMachine } from './context.ts';
 import type { Blocker } from './decision.ts';
 import { nothingStaged } from './gates/nothing-staged.ts';
 import { UNKNOWN_DIGEST } from './node-disk.ts';
 import { CONFIG_STAGES, configStageOf, type MachineObservation } from './observation.ts';
+import { anyRestartsApiServer, askTracks } from './track.ts';
 
-/** The record of what a machine was like before it was given this stage's configuration. */
-export function appliedTo(context: Context, machine: MachineObservation) {
+type Applied = CaRotationStatus['applied'][number];
+
+/** The state of a node before it was last sent a config in this stage. */
+export function appliedTo(context: Context, machine: MachineObservation): Applied | undefined {
   const stage = configStageOf(context.stage);
   return context.status.applied.find((each) => each.machine === machine.name && configStageOf(each.stage) === stage);
 }
 
+/** The same, unless the node still has the config from before. No restart follows an apply that did not happen. */
+export function lastApply(context: Context, machine: KnownMachine): Applied | undefined {
+  const applied = appliedTo(context, machine);
+  return applied?.configDigest === machine.talos.value.configDigest ? undefined : applied;
+}
+
+/** Whether the node is still in the boot in which it got this stage's CAs. */
+export function awaitsReboot(context: Context, machine: KnownMachine): boolean {
+  const applied = appliedTo(context, machine);
+  return applied?.bootID === machine.talos.value.bootId && applied.rebooted !== true;
+}
+
+/** What Talos has rendered on a node in place of the secrets that a track expects. */
+export function unrendered(context: Context, machine: KnownMachine): string | undefined {
+  return askTracks(context, (track) => track.unrendered(context, machine));
+}
+
 /**
- * Why a machine that carries this stage's configuration is not proved yet: its
- * resources must hold the stage's certificates, a *new* kubelet must be well and
- * a *new* kube-apiserver answer on it where Talos restarts them.
+ * Why a node with the current config is not verified yet. Talos must have saved and rendered the config, and where it
+ * restarts the kubelet or kube-apiserver, a new one must be healthy.
  */
 export function unproved(context: Context, machine: KnownMachine): Blocker | undefined {
   const { kubelet, configDigest, keptDigest } = machine.talos.value;
   if (keptDigest === UNKNOWN_DIGEST) return nothingStaged(context);
-  // An apply is answered before the configuration is on the disk; with a full STATE the next boot would go back.
+  // Talos confirms an apply before it saves the config. With STATE full, the next boot would go back.
   if (keptDigest !== undefined && keptDigest !== configDigest) {
     return proving(machine, 'its running config is not saved to disk');
   }
-  for (const target of context.targets) {
-    const found = foundInstead(context, machine, target);
-    if (found !== undefined) return proving(machine, found);
-  }
+  const found = unrendered(context, machine);
+  if (found !== undefined) return proving(machine, found);
   if (!kubelet.running || !kubelet.healthy) return proving(machine, 'its kubelet is not running and healthy');
-  const before = appliedTo(context, machine);
-  // What it trusts it has read at its start; its resources are there a moment before it is stopped.
+  const before = lastApply(context, machine);
+  // A kubelet reads its CAs when it starts, and Talos renders them a moment before it stops the old one.
   if (isSameKubelet(machine, before)) {
     return proving(
       machine,
@@ -37,7 +55,10 @@ export function unproved(context: Context, machine: KnownMachine): Blocker | und
     );
   }
   if (machine.talos.value.lacksServingCertificate) return servingCertificatePending(context, machine);
-  return machine.role === 'controlplane' ? apiServerUnproved(context, machine) : undefined;
+  const unready = machine.role === 'controlplane' ? apiServerUnproved(context, machine) : undefined;
+  if (unready !== undefined) return unready;
+  const loaded = askTracks(context, (track) => track.unloaded?.(context, machine));
+  return loaded === undefined ? undefined : proving(machine, loaded);
 }
 
 /** Without a serving certificate, logs, exec and metrics fail on the node, so no other node may follow. */
@@ -55,13 +76,13 @@ function servingCertificatePending({ observation }: Context, { name, talos }: Kn
   };
 }
 
-function isSameKubelet(machine: KnownMachine, before: ReturnType<typeof appliedTo>): boolean {
+function isSameKubelet(machine: KnownMachine, before: Applied | undefined): boolean {
   const { bootId, kubelet } = machine.talos.value;
   if (before?.kubeletStartedAt === undefined || kubelet.startedAt === undefined) return false;
   return before.bootID === bootId && Date.parse(before.kubeletStartedAt) === Math.floor(kubelet.startedAt);
 }
 
-/** What the machine runs with for a target instead of what it should, or `undefined` when that is proved. */
+/** What the node has for one CA in place of this stage's certificates, or `undefined` if they are right. */
 export function foundInstead(context: Context, machine: KnownMachine, target: TargetDescriptor): string | undefined {
   const stage = provedAt(context, machine, target);
   const material = context.material[target.name];
@@ -70,11 +91,7 @@ export function foundInstead(context: Context, machine: KnownMachine, target: Ta
   return target.prove({ pki: machine.talos.value.pki, role: machine.role, stage, material });
 }
 
-/**
- * The stage at which a machine is asked to prove itself: the rotation's, or its
- * own where it stands further on (the status was put back to an older one). What
- * is done in a stage stays done in every later one.
- */
+/** The operation's stage, or the node's own if that is later, as it is after an older status was restored. */
 function provedAt(context: Context, machine: KnownMachine, target: TargetDescriptor): (typeof CONFIG_STAGES)[number] {
   const wanted = configStageOf(context.stage);
   const standing = machine.talos.value.standing[target.name];
@@ -82,14 +99,13 @@ function provedAt(context: Context, machine: KnownMachine, target: TargetDescrip
 }
 
 /**
- * Why a control plane may not be told now: what runs after it is compared with the
- * kube-apiserver of before, so exactly one must run. Beside one that is still ending,
- * the other would pass for a new one, and it has read nothing of what is applied.
+ * Why a control plane cannot be changed now. Exactly one kube-apiserver must be running, or a second one that has
+ * read nothing of the change would later pass for the new one.
  */
 export function apiServerUnclear(context: Context, machine: KnownMachine): Blocker | undefined {
   const { apiServers } = machine.talos.value;
-  if (apiServers === undefined || !anyTarget(context, (target) => target.restartsApiServer)) return undefined;
-  // One that was left behind may not be able to start before it is told.
+  if (apiServers === undefined || !anyRestartsApiServer(context)) return undefined;
+  // On a node that is cut off, it may be unable to start with the current config.
   if (apiServers.length === 1 || (apiServers.length === 0 && context.leftBehind?.has(machine.name))) return undefined;
   return {
     reason: 'ApiServerNotReady',
@@ -100,8 +116,8 @@ export function apiServerUnclear(context: Context, machine: KnownMachine): Block
 
 function apiServerUnproved(context: Context, machine: KnownMachine): Blocker | undefined {
   const { apiServers = [], bootId } = machine.talos.value;
-  const before = appliedTo(context, machine);
-  const restarts = anyTarget(context, (target) => target.restartsApiServer);
+  const before = lastApply(context, machine);
+  const restarts = anyRestartsApiServer(context);
   // After a reboot everything is new, whatever the container is called.
   if (restarts && before?.apiServerInstance !== undefined && before.bootID === bootId) {
     if (apiServers.length === 0) return proving(machine, 'its kube-apiserver is not running');

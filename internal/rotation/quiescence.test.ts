@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { CaRotationStatus } from '../../api/v1alpha1/index.ts';
 import type { MachineOptions } from '../../test/builders/machine.ts';
 import { ago, anObservation, type ObservationOptions, wasTold } from '../../test/builders/rotation.ts';
-import { decide } from './ca/decide.ts';
+import { decide } from './decide.ts';
 
 type Call = CaRotationStatus['inFlight'][number];
 

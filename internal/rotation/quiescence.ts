@@ -1,6 +1,6 @@
 import type { CaRotationStatus } from '../../api/v1alpha1/index.ts';
-import { type Context, isKnown } from './context.ts';
-import { type Decision, waitFor } from './decision.ts';
+import { type Context, isKnown, waitedSince } from './context.ts';
+import { type Decision, waitFor, waitOut } from './decision.ts';
 import { hold } from './hold.ts';
 
 type InFlight = CaRotationStatus['inFlight'][number];
@@ -65,4 +65,14 @@ function forget(context: Context, call: InFlight, message: string): Decision {
     message,
     mark: { inFlight: context.status.inFlight.filter((each) => each !== call) },
   };
+}
+
+/**
+ * An operation that finds the record of one that was removed by force continues with it, because nodes may already use
+ * its secrets. Nothing says which calls of that operation are still in flight, so it waits for all of them.
+ */
+export function adoption(context: Context, owner: string, waitMs: number): Decision | undefined {
+  const left = waitMs - waitedSince(context, context.observation.operation.metadata.creationTimestamp);
+  const message = `resuming from the record of operation ${owner}; waiting until its last requests can no longer take effect`;
+  return left > 0 ? waitOut({ reason: 'NotQuiescent', message }, left) : undefined;
 }

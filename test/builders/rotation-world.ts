@@ -8,8 +8,8 @@ import {
   ROTATION_FINALIZER,
   type TalosOperation,
 } from '../../api/v1alpha1/index.ts';
-import { decide } from '../../internal/rotation/ca/decide.ts';
 import type { Settings } from '../../internal/rotation/context.ts';
+import { decide } from '../../internal/rotation/decide.ts';
 import type { Decision, Effect, StatusPatch } from '../../internal/rotation/decision.ts';
 import type { Observation } from '../../internal/rotation/observation.ts';
 import { anOperation } from './rotation.ts';

@@ -1,5 +1,5 @@
 import type { TalosOperation } from '../../api/v1alpha1/index.ts';
-import { targetsOf } from '../../internal/rotation/ca/decide.ts';
+import { targetsOf } from '../../internal/rotation/ca/needs.ts';
 import { configurationOf, readEnd } from './end.ts';
 import { type ObserverOptions, startObserver } from './observer.ts';
 import type { Recording, WatchedRecording } from './recording.ts';

@@ -1,8 +1,9 @@
 import { isAtLeast, KEY_STAGES, type KeyStep } from '../../../api/v1alpha1/index.ts';
-import { keyContextOf, keyStatusOf } from '../../rotation/keys/context.ts';
+import { keyStatusOf } from '../../rotation/keys/context.ts';
 import { RESTART_MS } from '../../rotation/keys/plan.ts';
 import { positionsOf } from '../../rotation/keys/position.ts';
 import { POSITIONS } from '../../rotation/keys/route.ts';
+import { keyContextOf } from '../../rotation/tracks.ts';
 import type { Cell, Look, Picture } from '../progress/picture.ts';
 
 const CELLS = { Pending: 'todo', Deploying: 'told', Success: 'done', Unknown: 'unknown' } as const;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'vitest';
 import { anObservation, wasTold } from '../../../test/builders/rotation.ts';
-import { decide } from '../../rotation/ca/decide.ts';
+import { decide } from '../../rotation/decide.ts';
 import { remaining } from './estimate.ts';
 import { type Look, pictureOf } from './picture.ts';
 

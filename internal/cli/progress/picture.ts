@@ -1,5 +1,5 @@
 import type { CaTarget, KeyTarget, OperationStage, Reason, TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { targetsOf } from '../../rotation/ca/decide.ts';
+import { targetsOf } from '../../rotation/ca/needs.ts';
 import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
 import type { Decision } from '../../rotation/decision.ts';
 import { CONFIG_STAGES, configStageOf, type MachineObservation, type Observation } from '../../rotation/observation.ts';

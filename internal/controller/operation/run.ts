@@ -1,17 +1,16 @@
 import { tmpdir } from 'node:os';
-import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { OperationResource } from '../../../api/v1alpha1/resources/index.ts';
 import { type EngineStore, type EvacuationHook, type Reconciled, saysTheSame } from '../../engine/index.ts';
 import { controllerOwner } from '../../operations/claim.ts';
 import { createEvacuationHook } from '../../operations/hook/evacuation-hook.ts';
 import { driveOperation } from '../../operations/run.ts';
+import { nodesAheadOfStatus } from '../../rotation/ca/catch-up.ts';
 import type { Observation } from '../../rotation/observation.ts';
-import { StaleOperationError, StoreError } from '../../store/index.ts';
+import { StoreError } from '../../store/index.ts';
 import type { KubernetesStore } from '../../store/kubernetes/index.ts';
 import type { ControllerContext } from '../context.ts';
 import { noteRebootRequired } from '../machine/reboot-required.ts';
 import { keyOf } from '../queue.ts';
-import { nodesAheadOfStatus } from './catch-up.ts';
 import { hookRefusal } from './order.ts';
 import { shouldYield } from './turns.ts';
 
@@ -38,46 +37,33 @@ export async function runEngine(
       }
       await store.writeRecord(record);
     },
-    async appendAudit(entry) {
-      await store.appendAudit(entry);
-      if (context.beforeFirstReboot === undefined || entry.effect !== 'reboot') return;
-      const { entries } = await store.readAudit();
-      if (entries.filter((each) => each.operation === name && each.effect === 'reboot').length === 1)
-        context.beforeFirstReboot();
-    },
   };
 
-  /** Moves the status to where the nodes are, so that the engine verifies them and replaces the bundle. */
-  async function catchUp(operation: TalosOperation): Promise<void> {
-    const { caRotation } = operation.status;
-    const entered = { ...caRotation, etcdRestarted: [], stageStartedAt: new Date(clock.now()).toISOString() };
-    await store.updateOperation(operation, { status: { ...operation.status, stage: 'Dropping', caRotation: entered } });
+  async function afterMark(effect: string): Promise<void> {
+    if (context.beforeFirstReboot === undefined || effect !== 'reboot') return;
+    const { entries } = await store.readAudit();
+    if (entries.filter((each) => each.operation === name && each.effect === 'reboot').length === 1)
+      context.beforeFirstReboot();
   }
 
   /** An outdated stage would allow a rollback past the point of no return. */
   async function beforeEffect(observation: Observation): Promise<void> {
-    const ahead = nodesAheadOfStatus(observation);
-    if (ahead === 'none') return;
-    if (ahead === 'some') {
-      const problem =
-        'some nodes are further along than this operation. Finish the rotation from an export of the bundle';
-      throw new StoreError('locked', `TalosOperation ${name}`, problem);
-    }
-    await catchUp(observation.operation);
-    throw new StaleOperationError(name);
+    if (nodesAheadOfStatus(observation) !== 'some') return;
+    const problem =
+      'some nodes are further along than this operation. Finish the rotation from an export of the bundle';
+    throw new StoreError('locked', `TalosOperation ${name}`, problem);
   }
 
   await driveOperation(
     {
-      ports: { clock, connections, store: engineStore, evacuation: allowedHooksOnly(context), beforeEffect },
-      settings,
+      ports: { clock, connections, store: engineStore, evacuation: allowedHooksOnly(context), beforeEffect, afterMark },
+      settings: { ...settings, statusMayBeRestored: true },
       signal,
       owner: controllerOwner(await store.readCluster()),
       // The engine logs every reconcile. The reporter logs only changes.
       log: { ...log, info: () => undefined },
       async onLook(reconciled) {
         report(reconciled);
-        if (nodesAheadOfStatus(reconciled.observation) === 'all') await catchUp(reconciled.operation);
         await noteRebootRequired(context, store, reconciled);
         if (await shouldYield(context, store, reconciled.operation, clock.monotonic() - startedAt)) return true;
         // Another controller's finalizer may keep an abandoned operation in existence.

@@ -131,6 +131,8 @@ describe('letting pods back when a rotation is abandoned', () => {
 });
 
 describe('the evacuation of storage around a reboot', () => {
+  const evacuationMarked = { caRotation: { evacuation: { machine: 'cp1' } } };
+
   /** Somebody whose hook writes down what it is asked, and answers that it is at work; `spec` is of the operation. */
   function evacuating(spec: object, hasHook = true, since = 0) {
     const asked: unknown[] = [];
@@ -161,7 +163,7 @@ describe('the evacuation of storage around a reboot', () => {
     async (kind) => {
       const { actor, asked } = evacuating({ evacuationHook: '/opt/hook' });
 
-      const answer = await act(actor, { kind, machine: 'cp1' });
+      const result = await act(actor, { kind, machine: 'cp1' }, evacuationMarked);
 
       expect(asked).toEqual([
         {
@@ -173,7 +175,7 @@ describe('the evacuation of storage around a reboot', () => {
           operation: 'rotate-1',
         },
       ]);
-      expect(answer).toEqual({
+      expect(result.patch.evacuation.answer).toEqual({
         outcome: 'NotYet',
         found: 'exit code 75: 2 replicas left',
         at: '2026-11-05T12:00:00.000Z',
@@ -184,7 +186,9 @@ describe('the evacuation of storage around a reboot', () => {
   it('tells an answer from those that were heard before this process looked at all', async () => {
     const { actor } = evacuating({ evacuationHook: '/opt/hook' }, true, Date.UTC(2026, 10, 5, 12));
 
-    expect(await act(actor, { kind: 'evacuate', machine: 'cp1' })).toMatchObject({ at: '2026-11-05T12:00:00.001Z' });
+    const { patch } = await act(actor, { kind: 'evacuate', machine: 'cp1' }, evacuationMarked);
+
+    expect(patch.evacuation.answer).toMatchObject({ at: '2026-11-05T12:00:00.001Z' });
   });
 
   it.each([

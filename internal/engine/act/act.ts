@@ -1,40 +1,43 @@
-import type { Effect } from '../../rotation/decision.ts';
-import type { ListedMachine } from '../machines.ts';
-import type { HookAnswer } from '../ports.ts';
-import { rememberAbandoned } from '../repair/abandoned.ts';
-import type { Actor } from './actor.ts';
-import { applyConfig, revertConfig } from './apply.ts';
-import { EffectRefusedError, outcomeOf } from './effect-error.ts';
+import type { OperationStatus } from '../../../api/v1alpha1/index.ts';
+import { type BundleReplacements, bundleFingerprint } from '../../../pkg/bundle/index.ts';
+import { type ConfigChange, type Effect, machinesOf } from '../../rotation/decision.ts';
+import { actOnKeys } from '../keys/act.ts';
+import { keyActorOf } from '../keys/actor.ts';
+import type { EffectResult, Performed } from '../track.ts';
+import { engineTracks } from '../tracks.ts';
+import { type Actor, machineOf } from './actor.ts';
+import { changeConfig, refuseOtherKept, revertConfig } from './apply.ts';
+import { outcomeOf } from './effect-error.ts';
 import { askHook } from './evacuation.ts';
 import { restartKubelet } from './kubelet.ts';
 import { resetAuthentication, restartOwner } from './kubernetes.ts';
 import { cordon, drain, forfeitLeadership, reboot, uncordon } from './roll.ts';
 import { publishRootCaBundle, removeRootCaBundle } from './root-ca.ts';
-import { complete, replaceBundle, writeRecord } from './store.ts';
+import { writeRecord } from './store.ts';
 
-/**
- * Does one effect. Resolves when it is done for certain, with what the evacuation hook answered where it was asked;
- * whatever it throws is classified by `outcomeOf`.
- */
-export async function act(actor: Actor, effect: Effect): Promise<HookAnswer | undefined> {
-  if (effect.kind === 'evacuate' || effect.kind === 'readmit')
-    return askHook(actor, machineOf(actor, effect.machine), effect.kind);
-  await change(actor, effect);
-  return undefined;
-}
-
-async function change(actor: Actor, effect: Exclude<Effect, { readonly kind: 'evacuate' | 'readmit' }>): Promise<void> {
+/** Performs one effect, and resolves when it is certainly done. `outcomeOf` classifies what it throws. */
+export async function act(
+  actor: Actor,
+  effect: Effect,
+  marked: OperationStatus = actor.observed.observation.operation.status,
+): Promise<Performed> {
   switch (effect.kind) {
     case 'update-status':
     case 'enter-stage':
-      // The status is all there is to it, and the report writes it.
+      // The status write is the whole effect.
       return;
     case 'write-record':
       return writeRecord(actor, effect.targets);
     case 'apply-config':
-      return applyConfig(actor, machineOf(actor, effect.machine), effect);
+    case 'apply-keys':
     case 'apply-configs':
-      return applyAll(actor, effect);
+      return applyAll(actor, machinesOf(effect), effect);
+    case 'evacuate':
+    case 'readmit': {
+      const answer = await askHook(actor, machineOf(actor, effect.machine), effect.kind);
+      const { evacuation } = marked.caRotation;
+      return { found: answer.found, patch: evacuation === undefined ? {} : { evacuation: { ...evacuation, answer } } };
+    }
     case 'revert-config':
       return revertConfig(actor, machineOf(actor, effect.machine), effect.to);
     case 'cordon':
@@ -64,31 +67,53 @@ async function change(actor: Actor, effect: Exclude<Effect, { readonly kind: 'ev
     case 'abandon':
       return abandon(actor, effect);
     default:
-      throw new EffectRefusedError(`${effect.kind} belongs to another operation type`);
+      return actOnKeys(keyActorOf(actor), effect);
   }
 }
 
-/** Machine that an effect is sent to, for messages and for the in-flight note; absent where it is none. */
-export function machineNameOf(effect: Effect): string | undefined {
-  return 'machine' in effect ? effect.machine : undefined;
-}
-
-async function applyAll(actor: Actor, effect: Extract<Effect, { kind: 'apply-configs' }>): Promise<void> {
+/** Sends each node one config with the changes of every track. */
+async function applyAll(actor: Actor, names: readonly string[], change: ConfigChange): Promise<void> {
+  const tracks = engineTracks(actor.observed.observation.operation);
+  const renderers = await Promise.all(tracks.map((track) => track.renderer(actor, change)));
   const results = await Promise.allSettled(
-    effect.machines.map((name) => applyConfig(actor, machineOf(actor, name), effect)),
+    names.map(async (name) => {
+      const machine = machineOf(actor, name);
+      refuseOtherKept(actor, machine);
+      await changeConfig(actor, machine, (config, options) =>
+        renderers.reduce((text, render) => render?.(text, options) ?? text, config),
+      );
+    }),
   );
   const failures = results.flatMap((result): unknown[] => (result.status === 'rejected' ? [result.reason] : []));
   if (failures.length === 0) return;
-  // One that may still land decides, whatever the others said: the batch is noted as in flight until it cannot.
+  // If one call may still land, the whole batch stays in flight.
   throw failures.find((each) => outcomeOf(each) === 'unknown') ?? failures[0];
 }
 
-/** Every step may be done twice, and all are retried together. Only who has left the cluster needs no pods back. */
+/** Writes the new secrets of every track to the bundle in one atomic step. */
+async function replaceBundle(actor: Actor): Promise<EffectResult> {
+  const { state, observation } = actor.observed;
+  let replacements: BundleReplacements = {};
+  for (const track of engineTracks(observation.operation))
+    replacements = { ...replacements, ...(await track.replacements(actor)) };
+  if (Object.keys(replacements).length > 0)
+    await actor.ports.store.replaceBundle(bundleFingerprint(state.bundle), replacements);
+  return { patch: { saved: true } };
+}
+
+/** Removes the records and archives or removes the replaced bundle. The status write releases the finalizer. */
+async function complete(actor: Actor): Promise<void> {
+  const { operation } = actor.observed.observation;
+  for (const track of engineTracks(operation)) await track.removeRecord(actor, 'complete');
+  await actor.ports.store.settlePrevious(operation.spec.previousBundle);
+}
+
+/** Every step is safe to repeat. A node that has left the cluster is not uncordoned. */
 async function abandon(
   actor: Actor,
   { uncordon: names, keepsRecord }: Extract<Effect, { kind: 'abandon' }>,
 ): Promise<void> {
-  const { machinesIncomplete } = actor.observed.observation;
+  const { machinesIncomplete, operation } = actor.observed.observation;
   for (const name of names) {
     const machine = actor.observed.machines.find((each) => each.name === name);
     if (machine !== undefined) await uncordon(actor, machine);
@@ -96,13 +121,5 @@ async function abandon(
       throw new Error(`${name} may still be cordoned and cannot be uncordoned: ${machinesIncomplete}`);
   }
   if (keepsRecord === true) return;
-  await rememberAbandoned(actor);
-  await actor.ports.store.removeRecord();
-}
-
-/** The listed machine of that name. Refuses the effect if it has left the cluster. */
-export function machineOf(actor: Actor, name: string): ListedMachine {
-  const machine = actor.observed.machines.find((each) => each.name === name);
-  if (machine === undefined) throw new EffectRefusedError(`${name} is no longer in the node list; nothing was sent`);
-  return machine;
+  for (const track of engineTracks(operation)) await track.removeRecord(actor, 'abandon');
 }

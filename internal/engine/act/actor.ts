@@ -1,10 +1,12 @@
 import type { CaTarget } from '../../../api/v1alpha1/index.ts';
 import type { renderStage } from '../../../pkg/machineconfig/index.ts';
 import type { CertificateAndKey } from '../../../pkg/pki/index.ts';
+import type { ListedMachine } from '../machines.ts';
 import type { Observed } from '../observe/observe.ts';
 import type { OperationTime } from '../operation-time.ts';
 import type { Ports } from '../ports.ts';
 import type { Session } from '../session.ts';
+import { EffectRefusedError } from './effect-error.ts';
 
 /** How a configuration is brought to a stage. */
 export type Render = typeof renderStage;
@@ -22,4 +24,11 @@ export interface Actor {
   readonly time: OperationTime;
   readonly newCa: (target: CaTarget, now: number) => Promise<CertificateAndKey>;
   readonly render: Render;
+}
+
+/** The listed machine of that name. Refuses the effect if it has left the cluster. */
+export function machineOf(actor: Actor, name: string): ListedMachine {
+  const machine = actor.observed.machines.find((each) => each.name === name);
+  if (machine === undefined) throw new EffectRefusedError(`${name} is no longer in the node list; nothing was sent`);
+  return machine;
 }

@@ -1,5 +1,3 @@
-import type { CaTarget } from '../../../api/v1alpha1/index.ts';
-import type { RenderStage } from '../../../pkg/machineconfig/index.ts';
 import { Secret } from '../../../pkg/pki/index.ts';
 import { unsavedConfig } from '../../rotation/node-disk.ts';
 import type { ListedMachine } from '../machines.ts';
@@ -8,21 +6,6 @@ import { digestOf } from '../observe/standing.ts';
 import { messageOf } from '../unknown.ts';
 import type { Actor, Render } from './actor.ts';
 import { EffectRefusedError } from './effect-error.ts';
-
-/**
- * Reads the configuration, changes the PKI fields of the rotation (or of some of
- * its targets alone), applies it with an explicit mode and reads it back. ApplyConfiguration has no
- * compare-and-set, so a configuration that is not the one the decision was made
- * on is left alone: somebody else is editing it.
- */
-export async function applyConfig(
-  actor: Actor,
-  machine: ListedMachine,
-  { stage, targets }: { readonly stage: RenderStage; readonly targets?: readonly CaTarget[] },
-): Promise<void> {
-  refuseOtherKept(actor, machine);
-  return bringTo(actor, machine, { stage, targets });
-}
 
 /**
  * A configuration that was staged, or the one to which a machine goes back after a trial, is the only
@@ -35,26 +18,22 @@ export function refuseOtherKept(actor: Actor, machine: ListedMachine): void {
   if (problem !== undefined) throw new EffectRefusedError(`nothing was sent: ${problem}`);
 }
 
-async function bringTo(
-  actor: Actor,
-  machine: ListedMachine,
-  { stage, targets }: { readonly stage: RenderStage; readonly targets?: readonly CaTarget[] | undefined },
-): Promise<void> {
-  const changes = changesOf(actor.observed.state).filter(({ target }) => targets?.includes(target) ?? true);
-  await changeConfig(actor, machine, (before, options) => actor.render(before, changes, stage, options));
-}
-
 /**
  * Takes the new certificate authorities back. Going back to the beginning is the
  * last stage of the opposite rotation: what was new is dropped, what was old stays.
  */
 export async function revertConfig(actor: Actor, machine: ListedMachine, to: 'Accepting' | 'Before'): Promise<void> {
-  if (to === 'Accepting') return bringTo(actor, machine, { stage: 'Accepting' });
-  const opposite = changesOf(actor.observed.state).map((change) => ({ ...change, old: change.new, new: change.old }));
+  const changes = changesOf(actor.observed.state);
+  if (to === 'Accepting')
+    return changeConfig(actor, machine, (before, options) => actor.render(before, changes, 'Accepting', options));
+  const opposite = changes.map((change) => ({ ...change, old: change.new, new: change.old }));
   return changeConfig(actor, machine, (before, options) => actor.render(before, opposite, 'Dropping', options));
 }
 
-/** Applies what `render` makes of the observed config, and reads it back. */
+/**
+ * Applies what `render` makes of the observed config, with an explicit mode, and reads it back. ApplyConfiguration has
+ * no compare-and-set, so a config that has changed since the decision is left alone: someone else is editing it.
+ */
 export async function changeConfig(
   actor: Actor,
   machine: ListedMachine,

@@ -1,7 +1,7 @@
 import { CA_TARGETS, type CaTarget } from '../../../api/v1alpha1/index.ts';
-import { bundleFingerprint, createRotationRecord } from '../../../pkg/bundle/index.ts';
+import { createRotationRecord } from '../../../pkg/bundle/index.ts';
 import { type CertificateAndKey, createCa, lintRotation } from '../../../pkg/pki/index.ts';
-import { changesOf, isBundleReplaced } from '../material.ts';
+import { changesOf } from '../material.ts';
 import type { Actor } from './actor.ts';
 import { EffectRefusedError } from './effect-error.ts';
 
@@ -26,19 +26,4 @@ const BACKDATE_MS = 300_000;
 /** The default maker of new certificate authorities: Talos's own profile. */
 export function newCa(target: CaTarget, now: number): Promise<CertificateAndKey> {
   return createCa(target, { now, backdateMs: BACKDATE_MS });
-}
-
-/** Replaces every target's CA in the bundle in one atomic step. */
-export async function replaceBundle(actor: Actor): Promise<void> {
-  const { state } = actor.observed;
-  if (state.record === undefined)
-    throw new EffectRefusedError('there is no rotation record; the bundle was not touched');
-  if (isBundleReplaced(state)) return;
-  await actor.ports.store.replaceBundle(bundleFingerprint(state.bundle), state.record.targets);
-}
-
-/** The operation is over: the record goes, the kept bundle is settled, the finalizer is released by the report. */
-export async function complete(actor: Actor): Promise<void> {
-  await actor.ports.store.removeRecord();
-  await actor.ports.store.settlePrevious(actor.observed.observation.operation.spec.previousBundle);
 }

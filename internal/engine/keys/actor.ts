@@ -2,15 +2,21 @@ import type { KubeClient } from '../../../pkg/kube/index.ts';
 import type { StatusPatch } from '../../rotation/decision.ts';
 import type { KeyContext } from '../../rotation/keys/context.ts';
 import type { Route } from '../../rotation/keys/route.ts';
+import { keyContextOf } from '../../rotation/tracks.ts';
 import { readKeyRecord, type StoredKeyRecord } from '../../store/key-record.ts';
 import type { Actor } from '../act/actor.ts';
 import { EffectRefusedError } from '../act/effect-error.ts';
 import { viaAny } from '../observe/kubernetes.ts';
-import type { EffectResult } from '../operation-type.ts';
+import type { EffectResult } from '../track.ts';
 
 /** An actor, with the context that its key decision was made from. */
 export interface KeyActor extends Actor {
   readonly context: KeyContext;
+}
+
+/** Adds the key track's context to an actor. */
+export function keyActorOf(actor: Actor): KeyActor {
+  return { ...actor, context: keyContextOf(actor.observed.observation) };
 }
 
 /** The record with its keys, read again just before they are used. */

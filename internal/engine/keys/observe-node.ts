@@ -35,7 +35,8 @@ export interface NodeInput {
 
 /** Adds the keys to the observation of a control plane. */
 export async function observeNodeKeys(input: NodeInput, machine: MachineObservation): Promise<KeyMachine> {
-  const { talos } = machine;
+  const { talos, role } = machine;
+  if (role === 'worker') return { ...machine, keys: { known: false, why: 'failed', message: 'workers have no keys' } };
   return { ...machine, keys: talos.known ? await readingOf(() => readKeys(input, machine, talos.value)) : talos };
 }
 

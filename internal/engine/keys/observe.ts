@@ -2,10 +2,10 @@ import { isAtLeast, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { keyStatusOf } from '../../rotation/keys/context.ts';
 import type { KeyMachine, KeyObservation } from '../../rotation/keys/observation.ts';
 import { routeRequest } from '../../rotation/keys/route.ts';
-import { type MachineObservation, NO_NEEDS } from '../../rotation/observation.ts';
+import type { MachineObservation } from '../../rotation/observation.ts';
 import { readKeyRecord, readSuppliedKey } from '../../store/key-record.ts';
 import { viaAny } from '../observe/kubernetes.ts';
-import { type Memory, type Observed, type ObserveInput, observe } from '../observe/observe.ts';
+import type { Memory, Observed, ObserveInput } from '../observe/observe.ts';
 import { readingOf } from '../unknown.ts';
 import { nodesWithoutPlugin } from './kms-socket.ts';
 import { type NodeCache, observeNodeKeys } from './observe-node.ts';
@@ -15,22 +15,19 @@ import { KEY_TOOLS } from './tools.ts';
 /** Lives as long as the run's memory. */
 const caches = new WeakMap<Memory, Map<string, NodeCache>>();
 
-/** Observes the control planes, their keys and the key rotation record. */
-export async function observeKeys(input: ObserveInput): Promise<Observed> {
+/** Adds the keys of the control planes and the key rotation record to an observation. */
+export async function observeKeys(input: ObserveInput, base: Observed): Promise<Observed> {
   const { ports, session, memory, operation } = input;
   const { store, clock, keyTools: tools = KEY_TOOLS } = ports;
   const status = keyStatusOf(operation);
   const { stage } = operation.status;
-  const base = await observe(input, {
-    role: 'controlplane',
-    needs: { ...NO_NEEDS, controlPlanePods: stage === 'Finalizing' },
-  });
   const { bundle } = base.state;
   const record = await readingOf(() => readKeyRecord(store, bundle));
   const withTokenKeys = ((record.known && record.value?.targets) || status.targets).includes('service-account');
   const withKeys = (machine: MachineObservation): Promise<KeyMachine> =>
     observeNodeKeys({ session, clock, tools, cache: cacheOf(memory, machine.name), withTokenKeys }, machine);
-  const machines = await Promise.all(base.observation.machines.map(withKeys));
+  const all = await Promise.all(base.observation.machines.map(withKeys));
+  const machines = all.filter(({ role }) => role === 'controlplane');
 
   const source = isAtLeast(stage, 'Issuing') ? undefined : operation.spec.keyRotation?.keyFrom;
   const supplied = source && (await readingOf(() => readSuppliedKey(store, source.document)));
@@ -46,7 +43,7 @@ export async function observeKeys(input: ObserveInput): Promise<Observed> {
   const earlier = operation.status.keyRotation === undefined ? latestHistory(await store.listOperations()) : [];
   const observation: KeyObservation = {
     ...base.observation,
-    ...{ machines, record, supplied, tokens, earlier, withoutKmsPlugin },
+    ...{ machines: all, record, supplied, tokens, earlier, withoutKmsPlugin },
     bundleSigner: bundle.serviceAccount.fingerprint,
     now: memory.time.now(operation),
   };

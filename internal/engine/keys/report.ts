@@ -1,26 +1,23 @@
-import {
-  isAtLeast,
-  type KeyIdentity,
-  type KeyRotationStatus,
-  type OperationStage,
-} from '../../../api/v1alpha1/index.ts';
+import { isAtLeast, type KeyIdentity, KeyRotationStatus, type OperationStage } from '../../../api/v1alpha1/index.ts';
 import { cipherFingerprint, type EncryptionLayout } from '../../../pkg/machineconfig/index.ts';
 import type { KeyContext } from '../../rotation/keys/context.ts';
 import { isAt } from '../../rotation/keys/position.ts';
 import { keyedResources, writerFor } from '../../rotation/keys/resources.ts';
-import { whyUnverified } from '../../rotation/keys/rollout.ts';
 import { finalLayout, layoutAt, needsPatch } from '../../rotation/keys/route.ts';
-import { patched, type StatusUpdate, type TypeStatus } from '../operation-type.ts';
+import { unproved } from '../../rotation/proof.ts';
+import { keyContextOf } from '../../rotation/tracks.ts';
+import { partOf, patched, type StatusUpdate, type TrackStatus } from '../track.ts';
 
 type History = KeyRotationStatus['history'];
 
 const HISTORY_LENGTH = 5;
 
 /** The key part of the status after a decision. */
-export function reportKeys(context: KeyContext, update: StatusUpdate): TypeStatus {
+export function reportKeys(update: StatusUpdate): TrackStatus {
+  const context = keyContextOf(update.observation);
   const { operation, decision, stage, now } = update;
   const before = operation.status.keyRotation ?? { ...context.status, history: context.observation.earlier };
-  const current = patched(before, update.patch);
+  const current = patched(before, partOf(update.patch, KeyRotationStatus));
   // From Issuing on, the status names the keys that the record must hold.
   const isOpen = !isAtLeast(operation.status.stage, 'Issuing');
   const status: KeyRotationStatus = {
@@ -47,8 +44,8 @@ export function reportKeys(context: KeyContext, update: StatusUpdate): TypeStatu
 
 /** Waits, failed calls and repeated rewrite rounds are not progress, so an alert on a stuck rotation fires. */
 function isProgress({ operation, stage }: StatusUpdate, before: KeyRotationStatus, after: KeyRotationStatus): boolean {
-  const milestones = ({ step, restart, convergedAt, storageVerifiedAt }: KeyRotationStatus): string =>
-    [step, restart?.machine, convergedAt, storageVerifiedAt].join();
+  const milestones = ({ step, applied, convergedAt, storageVerifiedAt }: KeyRotationStatus): string =>
+    [step, applied.at(-1)?.machine, convergedAt, storageVerifiedAt].join();
   const hasRewritten = after.rewrite?.round === 1 && after.rewrite.done !== before.rewrite?.done;
   return stage !== operation.status.stage || hasRewritten || milestones(before) !== milestones(after);
 }
@@ -78,7 +75,7 @@ function nodesOf(context: KeyContext): NonNullable<KeyRotationStatus['nodes']> {
     const node = context.nodes.find((each) => each.name === name);
     if (node === undefined) return { name, state: 'Unknown' };
     if (!isAt(context, node, context.step)) return { name, state: 'Pending' };
-    return { name, state: whyUnverified(context, node) === undefined ? 'Success' : 'Deploying' };
+    return { name, state: unproved(context.shared, node) === undefined ? 'Success' : 'Deploying' };
   });
 }
 

@@ -2,7 +2,7 @@ import type { KeyRotationStatus, KeyStep } from '../../../api/v1alpha1/index.ts'
 import { migrateSlice, type RewriteProgress, rewriteSlice } from '../../../pkg/kube/index.ts';
 import { keyedResources } from '../../rotation/keys/resources.ts';
 import { layoutAt } from '../../rotation/keys/route.ts';
-import type { EffectResult } from '../operation-type.ts';
+import type { EffectResult } from '../track.ts';
 import { type KeyActor, nowOf, routeOf, viaAnyServer } from './actor.ts';
 
 type Rewrite = NonNullable<KeyRotationStatus['rewrite']>;

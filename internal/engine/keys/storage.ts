@@ -12,7 +12,7 @@ import { type Cipher, cipherLabel, type EncryptionLayout } from '../../../pkg/ma
 import { ciphersFor, keyedResources, writerFor } from '../../rotation/keys/resources.ts';
 import { keysLost, layoutAt, POSITIONS } from '../../rotation/keys/route.ts';
 import { someNames } from '../../rotation/names.ts';
-import type { EffectResult } from '../operation-type.ts';
+import type { EffectResult } from '../track.ts';
 import { type KeyActor, nowOf, passed, routeOf, viaAnyServer } from './actor.ts';
 import { type TestSecrets, testSecretsOf } from './fixture.ts';
 import { onOwnServer } from './own-server.ts';

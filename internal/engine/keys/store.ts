@@ -1,5 +1,5 @@
 import { KEY_STEPS } from '../../../api/v1alpha1/index.ts';
-import { bundleFingerprint } from '../../../pkg/bundle/index.ts';
+import type { BundleReplacements } from '../../../pkg/bundle/index.ts';
 import {
   type Cipher,
   cipherFingerprint,
@@ -17,7 +17,7 @@ import { ENCRYPTION_PATCH_DOCUMENT, KEY_RECORD_DOCUMENT } from '../../store/inde
 import { keyRecordText } from '../../store/key-record.ts';
 import { pruneRetiredKeys, readCurrentKeys, readRetiredKeys, retireKeys } from '../../store/retired-keys.ts';
 import { EffectRefusedError } from '../act/effect-error.ts';
-import type { EffectResult } from '../operation-type.ts';
+import type { EffectResult } from '../track.ts';
 import { type KeyActor, nowOf, passed, routeOf, storedRecord } from './actor.ts';
 import { createKeyMaterial } from './material.ts';
 import { objectsNeeding } from './storage.ts';
@@ -92,8 +92,8 @@ async function saveOldKeys(actor: KeyActor): Promise<void> {
   await retireKeys(ports.store, old, { now: ports.clock.now(), operation });
 }
 
-/** Updates the retired keys, the config patch and the bundle. Each write can be repeated. */
-export async function saveKeys(actor: KeyActor): Promise<void> {
+/** Updates the retired keys and the config patch, and returns the keys that the bundle lacks. Safe to repeat. */
+export async function saveKeys(actor: KeyActor): Promise<BundleReplacements> {
   const { store } = actor.ports;
   const { bundle } = actor.observed.state;
   const { keys, encryption, bundleReplaced } = await storedRecord(actor);
@@ -103,17 +103,11 @@ export async function saveKeys(actor: KeyActor): Promise<void> {
     if (needsPatch(layout)) await store.writeDocument(ENCRYPTION_PATCH_DOCUMENT, layoutPatch(layout));
     else await store.removeDocument(ENCRYPTION_PATCH_DOCUMENT);
   }
-  if (bundleReplaced) return;
+  if (bundleReplaced) return {};
   // A supplied key may be the one that the bundle has already.
   const { 'etcd-encryption': key, ...others } = keys;
   const isHeld = [bundle.secretboxEncryptionSecret, bundle.aescbcEncryptionSecret].some(
     (held) => held && key?.secret.equals(held),
   );
-  await store.replaceBundle(bundleFingerprint(bundle), isHeld ? others : keys);
-}
-
-/** Removes the record, unless the bundle lacks its keys, and archives or removes the replaced bundle. */
-export async function completeKeys({ ports, context }: KeyActor): Promise<void> {
-  await ports.store.settlePrevious(context.observation.operation.spec.previousBundle);
-  if (context.record?.bundleReplaced) await ports.store.removeDocument(KEY_RECORD_DOCUMENT);
+  return isHeld ? others : keys;
 }

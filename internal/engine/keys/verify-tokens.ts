@@ -2,7 +2,7 @@ import type { KeyStep } from '../../../api/v1alpha1/index.ts';
 import { acceptsToken, type KubeClient, requestToken } from '../../../pkg/kube/index.ts';
 import { claimsOf, isTokenOf, type ServiceAccountKey, signToken } from '../../../pkg/pki/index.ts';
 import { SIGNER_STAGES } from '../../rotation/keys/position.ts';
-import type { EffectResult } from '../operation-type.ts';
+import type { EffectResult } from '../track.ts';
 import { type KeyActor, passed, storedRecord } from './actor.ts';
 import { onOwnServer } from './own-server.ts';
 

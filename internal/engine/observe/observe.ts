@@ -1,7 +1,7 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { isAtLeast } from '../../../api/v1alpha1/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
-import { needsOf } from '../../rotation/ca/decide.ts';
+import { needsOf } from '../../rotation/ca/needs.ts';
 import type { MachineObservation, Needs, Observation } from '../../rotation/observation.ts';
 import { authoritiesOf, type Identities } from '../identities.ts';
 import { type ListedMachine, listMachines } from '../machines.ts';
@@ -65,10 +65,10 @@ export interface Observed {
   readonly lookAgain: (machine: string) => Promise<MachineObservation | undefined>;
 }
 
-/** Narrows an observation, which by default covers what a CA rotation needs. */
+/** Narrows an observation, which by default covers every node and what the operation's next decision needs. */
 export interface Scope {
   readonly role?: ListedMachine['role'];
-  readonly needs: Needs;
+  readonly needs?: Needs;
 }
 
 /** Looks at the store and at every machine, each over its own APIs, and at what the next decision needs beyond that. */

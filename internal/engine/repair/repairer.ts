@@ -1,7 +1,7 @@
 import { CA_TARGETS, type CaTarget, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { caOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { renderStage, restoreCas } from '../../../pkg/machineconfig/index.ts';
-import { needsOf } from '../../rotation/ca/decide.ts';
+import { needsOf } from '../../rotation/ca/needs.ts';
 import { CALL_DEADLINE_MS } from '../../rotation/quiescence.ts';
 import type { RepairEffect, RepairInput, RepairRecord } from '../../rotation/repair/model.ts';
 import { readRepairRecord } from '../../store/index.ts';

@@ -1,15 +1,18 @@
 import {
+  type CaRotationStatus,
+  KeyRotationStatus,
   type OperationCondition,
   type OperationStage,
   type OperationStatus,
   ROTATION_FINALIZER,
-  type TalosOperation,
+  TalosOperation,
 } from '../../../api/v1alpha1/index.ts';
 import type { Decision, StatusPatch } from '../../rotation/decision.ts';
+import { merged } from '../../rotation/merged.ts';
 import type { Observation } from '../../rotation/observation.ts';
-import type { TypeStatus } from '../operation-type.ts';
-import { typeOf } from '../operation-types.ts';
 import type { OperationChange } from '../ports.ts';
+import { partOf, patched, type StatusUpdate, type TrackStatus } from '../track.ts';
+import { engineTracks } from '../tracks.ts';
 
 /** How many changes of reason or message the status keeps. */
 const HISTORY_LENGTH = 50;
@@ -30,14 +33,10 @@ export function statusOf(input: StatusInput): OperationStatus {
   const { status } = operation;
   const now = new Date(observation.now).toISOString();
   const stage = input.stage ?? status.stage;
-  const { conditions = [], ...part } = typeOf(operation).report({
-    operation,
-    decision,
-    observation,
-    patch,
-    stage,
-    now,
-  });
+  const update = { operation, decision, observation, patch, stage, now };
+  const caRotation = rolloutAfter(update);
+  const reports = engineTracks(operation).map((track) => track.report(update, caRotation));
+  const conditions = reports.flatMap((report) => report.conditions ?? []);
   return {
     ...status,
     observedGeneration: operation.metadata.generation,
@@ -45,12 +44,26 @@ export function statusOf(input: StatusInput): OperationStatus {
     stage,
     reason: decision.reason,
     message: decision.message,
+    caRotation,
+    ...merged(reports),
     conditions: conditionsOf(operation, decision, conditions, now),
-    ...part,
     history: historyOf(status, { time: now, stage, reason: decision.reason, message: decision.message }),
     ...(stage === 'Done' && status.completedAt === undefined ? { completedAt: now } : {}),
   };
 }
+
+/**
+ * `caRotation` has the state of the rollout and its reboots for every operation type. A key rotation keeps the fields
+ * that both parts have in `keyRotation` alone.
+ */
+function rolloutAfter({ operation: { spec, status }, patch, stage, now }: StatusUpdate): CaRotationStatus {
+  const entered = stage === status.stage ? {} : { stageStartedAt: now, etcdRestarted: [] };
+  const fields = Object.entries(partOf({ ...entered, ...patch }, CA_STATUS) ?? {});
+  const own = spec.type === 'KeyRotation' ? fields.filter(([field]) => !(field in KeyRotationStatus.shape)) : fields;
+  return own.length === 0 ? status.caRotation : patched(status.caRotation, Object.fromEntries(own));
+}
+
+const CA_STATUS = TalosOperation.shape.status.shape.caRotation;
 
 function phaseOf(decision: Decision, stage: OperationStage): OperationStatus['phase'] {
   if (stage === 'Done') return 'Completed';
@@ -61,7 +74,7 @@ function phaseOf(decision: Decision, stage: OperationStage): OperationStatus['ph
 function conditionsOf(
   { spec, status }: TalosOperation,
   decision: Decision,
-  own: NonNullable<TypeStatus['conditions']>,
+  own: NonNullable<TrackStatus['conditions']>,
   now: string,
 ): OperationStatus['conditions'] {
   const { reason, message } = decision;

@@ -1,6 +1,6 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { keyContextOf } from '../../rotation/keys/context.ts';
 import { whyNotRetirable } from '../../rotation/keys/membership.ts';
+import { keyContextOf } from '../../rotation/tracks.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { changeSpec, findOperation } from '../operations.ts';

@@ -7,7 +7,7 @@ import {
   type TalosAccessSecret,
 } from '../../../pkg/kube/index.ts';
 import { type Certificate, verifyChain } from '../../../pkg/pki/index.ts';
-import { targetsOf } from '../../rotation/ca/decide.ts';
+import { targetsOf } from '../../rotation/ca/needs.ts';
 import { type Plan, planOf } from '../../rotation/ca/plan.ts';
 import { passesByItself } from '../../rotation/hold.ts';
 import type { Observation } from '../../rotation/observation.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ago, anObservation, type ObservationOptions, wasTold } from '../../../test/builders/rotation.ts';
-import { decide } from './decide.ts';
+import { decide } from '../decide.ts';
 
 /** A rotation that was deleted a second ago, in Accepting. */
 function deleted(options: ObservationOptions = {}) {

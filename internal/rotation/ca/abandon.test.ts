@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { CaTarget } from '../../../api/v1alpha1/index.ts';
 import { ago, anObservation, type ObservationOptions, wasTold } from '../../../test/builders/rotation.ts';
 import { material, OLD } from '../../../test/builders/rotation-material.ts';
-import { decide } from './decide.ts';
+import { decide } from '../decide.ts';
 
 /** A rotation that was deleted a second ago, in Accepting. */
 function deleted(options: ObservationOptions = {}) {

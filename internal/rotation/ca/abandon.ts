@@ -1,4 +1,4 @@
-import { isAtLeast, rotationAbandonable } from '../../../api/v1alpha1/index.ts';
+import { isAtLeast } from '../../../api/v1alpha1/index.ts';
 import { anyTarget, type Context, firstBlocker, isKnown, type KnownMachine, waitedSince } from '../context.ts';
 import { type Blocker, blockedBy, type Decision, waitFor } from '../decision.ts';
 import { everyMachineKnown } from '../gates/every-machine-known.ts';
@@ -8,30 +8,20 @@ import { CONFIG_STAGES, configStageOf, type MachineObservation } from '../observ
 import { remember } from '../pass.ts';
 import { apiServerUnclear } from '../proof.ts';
 import { mayStillLand } from '../quiescence.ts';
+import { caImpact } from './behind.ts';
 import { readmit } from './evacuation.ts';
-import { conditionOf } from './stages/condition.ts';
 import { mayHoldBundle, rootCaBundleRemoved } from './stages/root-ca-bundle.ts';
 
-/**
- * A deleted rotation is abandoned while it can be: the new certificate
- * authorities are taken back from the machines, then the record goes. Past the
- * point of no return that is said once, and the rotation goes on.
- */
-export function abandoned(context: Context): Decision | undefined {
-  const { operation } = context.observation;
-  if (operation.metadata.deletionTimestamp === undefined) return undefined;
-  const names = context.targets.map((target) => target.name);
-  const { abandonable, why } = rotationAbandonable(context.stage, names);
-  if (!abandonable) return held(context, why);
-  const { adoptedFrom } = context.observation.store;
-  if (context.stage === 'Pending' && adoptedFrom !== undefined) return leaveToOthers(adoptedFrom);
+/** Removes the new CAs from the nodes and from the pods. An adopted record's CAs are not this operation's to remove yet. */
+export function rollBack(context: Context): Decision | undefined {
+  if (context.stage === 'Pending' && context.observation.store.adoptedFrom !== undefined) return undefined;
   const late = context.status.inFlight.find((call) => mayStillLand(context, call));
   if (late !== undefined) {
     const message = `the reply of ${late.machine} to ${late.call} was lost`;
     // Time alone ends it: not even another boot does.
     return waitFor({ reason: 'NotQuiescent', message, machines: [] });
   }
-  return takeBack(context) ?? readmit(context) ?? restoreRootCa(context) ?? letGo(context, why);
+  return takeBack(context) ?? readmit(context) ?? restoreRootCa(context);
 }
 
 /** Removes the root CA bundle. If the Kubernetes API stays unavailable, the last message says how to do it by hand. */
@@ -44,33 +34,7 @@ function restoreRootCa(context: Context): Decision | undefined {
 }
 
 const BUNDLE_LEFT =
-  '; the root CA bundle could not be removed: run kubectl delete validatingadmissionpolicybinding,validatingadmissionpolicy ichor-root-ca-bundle';
-
-/**
- * Before it has gone on with another operation's record it has told nobody anything: what that
- * one did is not its to take back, and a record that may hold the only keys of machines is not its to remove.
- */
-function leaveToOthers(owner: string): Decision {
-  return {
-    kind: 'act',
-    effect: { kind: 'abandon', uncordon: [], keepsRecord: true },
-    reason: 'Abandoning',
-    message: `aborted in Pending: the record and the node configs belong to operation ${owner} and were kept`,
-  };
-}
-
-/** Says once that a deletion is held, and goes on. */
-function held(context: Context, why: string): Decision | undefined {
-  if (conditionOf(context, 'DeletionHeld')?.status === 'True') return undefined;
-  const message = `in ${context.stage} it is too late to roll back: ${why}`;
-  return {
-    kind: 'act',
-    effect: { kind: 'update-status' },
-    reason: 'PastPointOfNoReturn',
-    message,
-    conditions: [{ type: 'DeletionHeld', status: 'True', reason: 'PastPointOfNoReturn', message }],
-  };
-}
+  'the root CA bundle could not be removed: run kubectl delete validatingadmissionpolicybinding,validatingadmissionpolicy ichor-root-ca-bundle';
 
 /**
  * Takes the new certificate authorities back, one machine at a time and one
@@ -102,12 +66,13 @@ function takeBack(context: Context): Decision | undefined {
   if (blocker !== undefined) {
     return patiently(context, { ...blocker, message: `rolling back: ${blocker.message}` });
   }
+  const back = { ...context, stage: STAGE_OF[to] };
   return {
     kind: 'act',
     effect: { kind: 'revert-config', machine: machine.name, to },
     reason: 'Reverting',
     message: `${machine.name}: rolling back to the old CAs`,
-    mark: { applied: remember({ ...context, stage: STAGE_OF[to] }, context.status.applied, machine) },
+    mark: { applied: remember(back, context.status.applied, machine, caImpact(back, machine)) },
   };
 }
 
@@ -150,7 +115,7 @@ function isPatient(context: Context): boolean {
  * A control plane that was asked to reboot and is still up: a moment later it is not, and nobody else's kube-apiserver
  * restarts then. One that has not gone down in all the time after which it would be asked again was not heard.
  */
-function goingDown(context: Context): Blocker | undefined {
+export function goingDown(context: Context): Blocker | undefined {
   const { etcdRebooting, etcdRebootBootID, etcdRestartedAt } = context.status;
   const machine = context.observation.machines.find(({ name }) => name === etcdRebooting);
   if (machine === undefined || !isKnown(machine) || machine.talos.value.bootId !== etcdRebootBootID) return undefined;
@@ -232,32 +197,29 @@ function isRestarting(context: Context, machine: MachineObservation): boolean {
 }
 
 /** Without the record nothing can be taken back, but the status still says by what to know who holds a new CA. */
-function leftWithoutRecord({ observation, status }: Context): string {
-  if (observation.store.material !== undefined || status.certificates.length === 0) return '';
+function leftWithoutRecord({ observation, status }: Context): string[] {
+  if (observation.store.material !== undefined || status.certificates.length === 0) return [];
   const holders = observation.machines.filter(({ talos }) => {
     if (!talos.known) return true;
     const held: unknown[] = Object.values(talos.value.pki).flat();
     return status.certificates.some((each) => held.includes(each.new));
   });
-  if (holders.length === 0) return '';
+  if (holders.length === 0) return [];
   const names = holders.map(({ name }) => name).join(', ');
-  return `; the record is gone, so the new ones may stay on ${names}: restore it and rotate again, or remove them manually`;
+  return [
+    `the record is gone, so the new ones may stay on ${names}: restore it and rotate again, or remove them manually`,
+  ];
 }
 
-function letGo(context: Context, why: string): Decision {
-  const { machines, machinesIncomplete } = context.observation;
-  const cordoned = machines.filter((machine) => machine.node.known && machine.node.value?.cordonedByUs === true);
-  const { etcdRebooting, etcdDraining } = context.status;
-  const names = new Set([...cordoned.map((machine) => machine.name), etcdRebooting, etcdDraining]);
-  // All that answer are back: nobody is let go while one that does stands anywhere else.
-  const keeping = machines.filter((machine) => !isKnown(machine));
+/** What the rollback could not undo. Every node that answers is back, or the abort would not have ended. */
+export function leftovers(context: Context): string[] {
+  const { machines, machinesIncomplete, store } = context.observation;
+  const keeping = machines.filter((machine) => !isKnown(machine)).map(({ name }) => name);
   const unlisted = machinesIncomplete === undefined ? [] : ['nodes that could not be listed'];
-  const kept =
-    context.observation.store.material === undefined ? [] : [...keeping.map((machine) => machine.name), ...unlisted];
-  return {
-    kind: 'act',
-    effect: { kind: 'abandon', uncordon: [...names].filter((name) => name !== undefined).sort() },
-    reason: 'Abandoning',
-    message: `abandoned in ${context.stage}: ${why}${kept.length === 0 ? '' : `; ${kept.join(', ')} may still trust the new ones`}${leftWithoutRecord(context)}${mayHoldBundle(context) ? BUNDLE_LEFT : ''}`,
-  };
+  const kept = store.material === undefined ? [] : [...keeping, ...unlisted];
+  return [
+    ...(kept.length === 0 ? [] : [`${kept.join(', ')} may still trust the new ones`]),
+    ...leftWithoutRecord(context),
+    ...(mayHoldBundle(context) ? [BUNDLE_LEFT] : []),
+  ];
 }

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { anObservation, type ObservationOptions } from '../../../test/builders/rotation.ts';
 import { isKnown } from '../context.ts';
+import { contextOf } from '../tracks.ts';
 import { isBehind, isLeftBehind } from './behind.ts';
-import { contextOf } from './decide.ts';
 
 /** How the first machine stands to the stage. */
 function first(options: ObservationOptions) {

@@ -1,35 +1,35 @@
-import { type Context, isKnown, type KnownMachine } from '../context.ts';
+import type { Context, KnownMachine } from '../context.ts';
 import { CONFIG_STAGES, configStageOf } from '../observation.ts';
+import type { Impact } from '../track.ts';
 import type { TargetDescriptor } from './targets/descriptor.ts';
 
-/** Whether a machine's configuration stands before the stage for any target. */
+/** Whether a node's config is at an earlier stage for any CA. */
 export function isBehind(context: Context, machine: KnownMachine): boolean {
   return stagesBehind(context, machine) > 0;
 }
 
 /**
- * Whether a machine stands two stages behind the others, as one does whose disk
- * was restored: machines that are one stage apart understand each other, those
- * two apart do not, so it is not well and cannot become well before it is told.
+ * Whether a node is two stages behind, as it is after its disk was restored. Nodes that are one stage apart trust each
+ * other. This one cannot become healthy before it gets the current config.
  */
 export function isLeftBehind(context: Context, machine: KnownMachine): boolean {
   return stagesBehind(context, machine) > 1;
 }
 
-/** The same picture for gates that are to ask how all the others are. */
-export function withoutLeftBehind(context: Context): Context {
-  const left = context.observation.machines.filter((each) => isKnown(each) && isLeftBehind(context, each));
-  return { ...context, leftBehind: new Set(left.map((each) => each.name)) };
+/** What it does to a node to bring it to this stage, forwards or backwards. */
+export function caImpact(context: Context, machine: KnownMachine): Impact {
+  const { targets } = context;
+  return {
+    restartsApiServer: targets.some((each) => each.restartsApiServer && stagesBehindIn(context, machine, each) !== 0),
+    restartsKubelet: targets.some((each) => each.restartsKubelet && stagesBehindIn(context, machine, each) > 0),
+    changesCas: true,
+    isCutOff: isLeftBehind(context, machine),
+  };
 }
 
-/** Whether it is about to be told something for which Talos restarts its kubelet. */
-export function restartsKubelet(context: Context, machine: KnownMachine): boolean {
-  return context.targets.some((target) => target.restartsKubelet && stagesBehindIn(context, machine, target) > 0);
-}
-
-/** Whether what it is about to be told, or to go back to, is something for which Talos restarts its kube-apiserver. */
-export function restartsApiServer(context: Context, machine: KnownMachine): boolean {
-  return context.targets.some((target) => target.restartsApiServer && stagesBehindIn(context, machine, target) !== 0);
+/** The CAs that workers drop before the control planes do. */
+export function droppedFirstByWorkers({ stage, targets }: Pick<Context, 'stage' | 'targets'>): Context['targets'] {
+  return configStageOf(stage) === 'Dropping' ? targets.filter((target) => target.workersDropFirst) : [];
 }
 
 function stagesBehind(context: Context, machine: KnownMachine): number {

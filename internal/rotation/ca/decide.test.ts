@@ -2,7 +2,8 @@ import { describe, expect, it } from 'vitest';
 import type { CaStage, CaTarget } from '../../../api/v1alpha1/index.ts';
 import { aCondition, ago, anObservation, type ObservationOptions } from '../../../test/builders/rotation.ts';
 import { material } from '../../../test/builders/rotation-material.ts';
-import { decide, needsOf, targetsOf } from './decide.ts';
+import { decide } from '../decide.ts';
+import { needsOf, targetsOf } from './needs.ts';
 
 const ALL = ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'] as const;
 const UNDER_WAY = ['Accepting', 'AwaitingCredentials', 'Issuing', 'Dropping', 'Finalizing'] as const;
@@ -215,7 +216,7 @@ describe('the end, where somebody put an older secrets.yaml back', () => {
       kind: 'blocked',
       reason: 'BundleMismatch',
       message:
-        'the rotation is done, and secrets.yaml does not hold its new CAs (talos, etcd); Ichor keeps the record until it does',
+        'the rotation is done, and secrets.yaml does not hold its new secrets (talos, etcd); Ichor keeps the record until it does',
       recheckAfterMs: 30_000,
     });
   });

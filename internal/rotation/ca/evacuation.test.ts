@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { CaRotationStatus, EvacuationStatus } from '../../../api/v1alpha1/index.ts';
 import { ago, anObservation, type ObservationOptions, wasTold } from '../../../test/builders/rotation.ts';
-import { decide } from './decide.ts';
+import { decide } from '../decide.ts';
 
 const HOOK = '/opt/storage';
 const OURS = { node: { cordoned: true, cordonedByUs: true } };

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { OperationStatus, TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { ago, anObservation, anOperation, type ObservationOptions } from '../../../test/builders/rotation.ts';
-import { decide } from './decide.ts';
+import { decide } from '../decide.ts';
 import { explain, wordsFor } from './explain.ts';
 
 function withStatus(operation: TalosOperation, status: Partial<OperationStatus>): TalosOperation {

@@ -1,17 +1,16 @@
 import {
   adviceFor,
   CA_STAGES,
-  type CaTarget,
   isAtLeast,
   type OperationStage,
   type OperationStatus,
   type Reason,
   type TalosOperation,
 } from '../../../api/v1alpha1/index.ts';
-import type { Decision, Effect } from '../decision.ts';
-import { wordsForKeyEffect } from '../keys/effects.ts';
+import { type ConfigChange, type Decision, type Effect, machinesOf } from '../decision.ts';
+import { STEP_WORDS, wordsForKeyEffect } from '../keys/effects.ts';
 import { keyStagesAfter } from '../keys/plan.ts';
-import { STAGES } from './stages/index.ts';
+import { STAGE_SUMMARIES } from './stages/summaries.ts';
 import { descriptorsOf } from './targets/index.ts';
 
 /** Where an operation stands and why, as data: the one account of a decision in words, which `ichor operation explain` lays out and prints. */
@@ -88,7 +87,7 @@ function nextOf({ spec, status: { stage, caRotation } }: TalosOperation): Explan
   return CA_STAGES.filter((name) => name !== 'Done')
     .filter((name) => name !== stage && isAtLeast(name, stage))
     .filter((name) => name !== 'AwaitingCredentials' || handOff || caRotation.targets.length === 0)
-    .map((name) => ({ stage: name, summary: STAGES[name].summary }));
+    .map((name) => ({ stage: name, summary: STAGE_SUMMARIES[name] }));
 }
 
 /** What an effect does, in words. */
@@ -101,9 +100,9 @@ export function wordsFor(effect: Effect): string {
     case 'enter-stage':
       return `enter ${effect.stage}`;
     case 'apply-config':
-      return `update ${effect.machine} to ${configurationOf(effect)}`;
+    case 'apply-keys':
     case 'apply-configs':
-      return `update ${effect.machines.join(', ')} to ${configurationOf(effect)}`;
+      return wordsForApply(machinesOf(effect).join(', '), effect);
     case 'revert-config':
       return `remove the new CAs from ${effect.machine}`;
     case 'evacuate':
@@ -144,12 +143,7 @@ export function wordsFor(effect: Effect): string {
   }
 }
 
-function configurationOf({
-  stage,
-  targets,
-}: {
-  readonly stage: OperationStage;
-  readonly targets?: readonly CaTarget[];
-}): string {
-  return `the ${stage} config${targets === undefined ? '' : ` for ${targets.join(', ')} only`}`;
+function wordsForApply(nodes: string, { stage, targets, position }: ConfigChange): string {
+  if (stage === undefined && position !== undefined) return `${STEP_WORDS[position]} on ${nodes}`;
+  return `update ${nodes} to the ${stage ?? 'current'} config${targets === undefined ? '' : ` for ${targets.join(', ')} only`}`;
 }

@@ -20,14 +20,14 @@ import {
 } from '../context.ts';
 import { BEFORE_CHANGE, BEFORE_REBOOT, GATE_TEXTS, gatesOfStart, STAGE_PROVED } from '../gates/index.ts';
 import type { Observation } from '../observation.ts';
-import { droppedFirstByWorkers } from '../pass.ts';
-import { contextOf } from './decide.ts';
+import { contextOf } from '../tracks.ts';
+import { droppedFirstByWorkers } from './behind.ts';
 import { drainsNodes } from './drain-policy.ts';
 import { type Durations, durationsOf, outagesOf, type PlanOutage, tellMs } from './plan-durations.ts';
 import { isPlanned, settleText } from './plan-settles.ts';
 import { warningsOf } from './plan-warnings.ts';
-import { STAGES } from './stages/index.ts';
 import { bundleInUse } from './stages/root-ca-bundle.ts';
+import { STAGE_SUMMARIES } from './stages/summaries.ts';
 
 /** One stage as it is going to be. */
 export interface PlanStage {
@@ -130,7 +130,7 @@ function planStage(context: Context, name: Exclude<CaStage, 'Done'>, durations: 
     Math.max(0, waits.reduce((sum, wait) => sum + wait.ms, 0) - overlapMs(context, name, durations));
   return {
     name,
-    summary: STAGES[name].summary,
+    summary: STAGE_SUMMARIES[name],
     done: context.stage !== name && isAtLeast(context.stage, name),
     ...(toldFirst === undefined ? {} : { toldFirst }),
     told,

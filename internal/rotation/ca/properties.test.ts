@@ -10,12 +10,13 @@ import {
 import { type MachineOptions, pkiAt, type Stands } from '../../../test/builders/machine.ts';
 import { aCondition, ago, anObservation, type ObservationOptions, wasTold } from '../../../test/builders/rotation.ts';
 import { type Context, controlPlanes, firstBlocker, isKnown } from '../context.ts';
+import { decide } from '../decide.ts';
 import type { Decision, Effect } from '../decision.ts';
 import { BEFORE_CHANGE, BEFORE_REBOOT, STAGE_PROVED } from '../gates/index.ts';
 import { CONFIG_STAGES, configStageOf, type Observation } from '../observation.ts';
 import { unproved } from '../proof.ts';
+import { contextOf } from '../tracks.ts';
 import { isBehind } from './behind.ts';
-import { contextOf, decide } from './decide.ts';
 
 const STANDS: readonly Stands[] = CONFIG_STAGES;
 const targets = fc.subarray([...CA_TARGETS], { minLength: 1 });

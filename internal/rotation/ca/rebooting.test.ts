@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { CaRotationStatus } from '../../../api/v1alpha1/index.ts';
 import type { MachineOptions } from '../../../test/builders/machine.ts';
 import { ago, anObservation, type ObservationOptions, wasTold } from '../../../test/builders/rotation.ts';
-import { decide } from './decide.ts';
+import { decide } from '../decide.ts';
 
 const OURS = { cordoned: true, cordonedByUs: true };
 const GONE = {

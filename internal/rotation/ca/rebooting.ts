@@ -4,7 +4,8 @@ import { whyUnknown } from '../gates/every-machine-known.ts';
 import { AFTER_REBOOT, BEFORE_REBOOT } from '../gates/index.ts';
 import { hold, passesByItself } from '../hold.ts';
 import type { MachineObservation } from '../observation.ts';
-import { isBehind, withoutLeftBehind } from './behind.ts';
+import { withoutLeftBehind } from '../track.ts';
+import { isBehind } from './behind.ts';
 import { drainsNodes } from './drain-policy.ts';
 import { readmit } from './evacuation.ts';
 

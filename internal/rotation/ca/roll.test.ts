@@ -3,7 +3,7 @@ import type { CaRotationStatus } from '../../../api/v1alpha1/index.ts';
 import type { MachineOptions } from '../../../test/builders/machine.ts';
 import { ago, anObservation, type ObservationOptions, wasTold } from '../../../test/builders/rotation.ts';
 import { NEW, OLD } from '../../../test/builders/rotation-material.ts';
-import { decide } from './decide.ts';
+import { decide } from '../decide.ts';
 
 const OURS = { node: { cordoned: true, cordonedByUs: true } };
 

@@ -13,7 +13,8 @@ import { BEFORE_REBOOT } from '../gates/index.ts';
 import { hold } from '../hold.ts';
 import type { MachineObservation } from '../observation.ts';
 import { remember } from '../pass.ts';
-import { appliedTo } from '../proof.ts';
+import { appliedTo, awaitsReboot } from '../proof.ts';
+import { caImpact } from './behind.ts';
 import { drainsNodes } from './drain-policy.ts';
 import { evacuate, readmit } from './evacuation.ts';
 
@@ -36,7 +37,7 @@ export function rollOf(context: Context, among: readonly MachineObservation[]): 
   const machines = among.filter(isKnown);
   const unmarked = machines.find((machine) => appliedTo(context, machine) === undefined);
   if (unmarked !== undefined) return markUnmarked(context, unmarked);
-  const waiting = machines.filter((machine) => needsReboot(context, machine));
+  const waiting = machines.filter((machine) => awaitsReboot(context, machine));
   const release = releaseDrained(context, waiting);
   if (release !== undefined) return release;
   const { etcdDraining } = context.status;
@@ -55,17 +56,12 @@ export function rollOf(context: Context, among: readonly MachineObservation[]): 
   return prepare(context, next) ?? reboot(context, next);
 }
 
-/** Whether the machine is still in the boot in which it was given the stage's configuration. */
-function needsReboot(context: Context, machine: KnownMachine): boolean {
-  return appliedTo(context, machine)?.bootID === machine.talos.value.bootId;
-}
-
 /**
  * Whether its etcd is of no stage that the others understand: the machine came back two
  * stages behind (an old disk, another machine in its place), was told, and is in that boot yet.
  */
 export function startedTooEarly(context: Context, machine: KnownMachine): boolean {
-  return appliedTo(context, machine)?.leftBehind === true && needsReboot(context, machine);
+  return appliedTo(context, machine)?.leftBehind === true && awaitsReboot(context, machine);
 }
 
 /**
@@ -80,7 +76,12 @@ function markUnmarked(context: Context, machine: KnownMachine): Decision {
     reason: 'RollingControlPlanes',
     message: `${machine.name} has the config for this stage, but no reboot is recorded; it will be rebooted`,
     // Its kube-apiserver is left out: no restart of it is to come before that reboot.
-    mark: { applied: remember(context, context.status.applied, machine, { apiServer: false }) },
+    mark: {
+      applied: remember(context, context.status.applied, machine, {
+        ...caImpact(context, machine),
+        restartsApiServer: false,
+      }),
+    },
   };
 }
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { ObservationOptions } from '../../../test/builders/rotation.ts';
 import { anObservation } from '../../../test/builders/rotation.ts';
-import { contextOf } from '../ca/decide.ts';
 import { firstBlocker } from '../context.ts';
+import { contextOf } from '../tracks.ts';
 import { AFTER_REBOOT, BEFORE_CHANGE, BEFORE_REBOOT, PREFLIGHT, STAGE_PROVED } from './index.ts';
 
 /** Everything wrong at once; mending one thing after the other shows the order in which the gates are asked. */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { anObservation, type ObservationOptions } from '../../../test/builders/rotation.ts';
 import { aCertificate, material, print } from '../../../test/builders/rotation-material.ts';
-import { contextOf } from '../ca/decide.ts';
+import { contextOf } from '../tracks.ts';
 import { bundleIsThisClusters } from './bundle-is-this-clusters.ts';
 import { certificatesPass } from './certificates-pass.ts';
 import { configurationsFit } from './configurations-fit.ts';

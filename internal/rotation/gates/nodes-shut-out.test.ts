@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { MachineOptions } from '../../../test/builders/machine.ts';
 import { anObservation, type ObservationOptions } from '../../../test/builders/rotation.ts';
-import { contextOf } from '../ca/decide.ts';
+import { contextOf } from '../tracks.ts';
 import { nodesReady } from './nodes-ready.ts';
 
 const UNREADY: MachineOptions = { node: { ready: false } };

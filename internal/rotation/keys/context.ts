@@ -7,9 +7,8 @@ import {
   type Reason,
   type TalosOperation,
 } from '../../../api/v1alpha1/index.ts';
-import { type Context, DEFAULT_SETTINGS, isKnown, type KnownMachine, type Settings } from '../context.ts';
-import type { Decision, Effect, StatusPatch } from '../decision.ts';
-import type { Observation } from '../observation.ts';
+import { type Context, isKnown, type KnownMachine } from '../context.ts';
+import type { Act, Decision, Effect, StatusPatch } from '../decision.ts';
 import { type KeyEffect, wordsForKeyEffect } from './effects.ts';
 import {
   isKeyObservation,
@@ -25,7 +24,7 @@ export type KeyNode = KnownMachine & { readonly keys: { readonly known: true; re
 /** What every key decision is made from. */
 export interface KeyContext {
   readonly observation: KeyObservation;
-  /** For the gates, quiescence and hold that all rotations share. To them, this rotation changes no CA. */
+  /** The context of the whole operation. */
   readonly shared: Context;
   readonly spec: KeyRotationSpec;
   readonly status: KeyRotationStatus;
@@ -43,32 +42,30 @@ export function keyStatusOf({ spec, status }: TalosOperation): KeyRotationStatus
   return status.keyRotation ?? { targets: [...keyTargetsOf(spec.keyRotation)], applied: [], inFlight: [], history: [] };
 }
 
-/** Derives the context from one observation. */
-export function keyContextOf(observation: Observation, settings: Settings = DEFAULT_SETTINGS): KeyContext {
-  if (!isKeyObservation(observation)) throw new TypeError('a key rotation needs an observation of the keys');
-  const { operation } = observation;
+/** The key track's view of a context. Workers hold neither key, so it has only the control planes. */
+export function keysOf(shared: Context): KeyContext {
+  const known = views.get(shared);
+  if (known !== undefined) return known;
+  if (!isKeyObservation(shared.observation)) throw new TypeError('a key rotation needs an observation of the keys');
+  const { operation, record: reading } = shared.observation;
+  const machines = shared.observation.machines.filter(({ role }) => role === 'controlplane');
   const status = keyStatusOf(operation);
-  const { applied, inFlight, stageStartedAt } = status;
-  const { stage, caRotation } = operation.status;
-  const record = observation.record.known ? observation.record.value : undefined;
-  return {
-    observation,
-    shared: {
-      observation,
-      settings,
-      stage: stage === 'Rewriting' ? 'Issuing' : stage,
-      status: { ...caRotation, applied, inFlight, stageStartedAt },
-      targets: [],
-      material: {},
-    },
+  const record = reading.known ? reading.value : undefined;
+  const view: KeyContext = {
+    observation: { ...shared.observation, machines },
+    shared,
     spec: operation.spec.keyRotation ?? {},
     status,
     step: status.step ?? 'Add',
     targets: record?.targets ?? status.targets,
     record,
-    nodes: observation.machines.filter(isRead),
+    nodes: machines.filter(isRead),
   };
+  views.set(shared, view);
+  return view;
 }
+
+const views = new WeakMap<Context, KeyContext>();
 
 function isRead(machine: KeyMachine): machine is KeyNode {
   return isKnown(machine) && machine.keys.known;
@@ -85,8 +82,6 @@ export function firstOf<T>(
   }
   return undefined;
 }
-
-type Act = Extract<Decision, { kind: 'act' }>;
 
 /** The decision to perform an effect. */
 export function acting(effect: Effect, reason: Reason, message: string, after: StatusPatch = {}): Act {

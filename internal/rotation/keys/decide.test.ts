@@ -8,8 +8,8 @@ import {
 import { layoutDigest } from '../../../pkg/machineconfig/index.ts';
 import { createEncryptionKey, type Fingerprint } from '../../../pkg/pki/index.ts';
 import { ago, anObservation } from '../../../test/builders/rotation.ts';
-import { keyContextOf } from './context.ts';
-import { decideKeys } from './decide.ts';
+import { decide } from '../decide.ts';
+import { keyContextOf } from '../tracks.ts';
 import { memberOf, whyNotRetirable } from './membership.ts';
 import type { KeyMachine, KeyObservation, NodeKeys, ServerKeys, TokenHolder } from './observation.ts';
 import { PLACEHOLDER } from './preflight.ts';
@@ -106,11 +106,11 @@ function seen(
 }
 
 function decided(observation: KeyObservation): string {
-  const { kind, reason, message } = decideKeys(observation);
+  const { kind, reason, message } = decide(observation);
   return `${kind} ${reason}: ${message}`;
 }
 
-describe('decideKeys', () => {
+describe('decide', () => {
   it.each([
     ['v1.34.0', 'v1.34.0', 'act KeysStored'],
     ['v1.33.9', 'v1.33.9', 'blocked KubernetesUnsupported'],
@@ -218,7 +218,7 @@ describe('restarting workloads for their tokens', () => {
         tokens: { known: true, value: { holders, secrets: [] } },
       };
     };
-    const first = decideKeys(observe());
+    const first = decide(observe());
     return decided(observe(first.kind === 'act' ? first.after?.evidence : []));
   }
 

@@ -7,7 +7,6 @@ export type KeyEffect =
   | { readonly kind: 'write-key-record' }
   | { readonly kind: 'write-fixture' }
   | { readonly kind: 'remove-fixture' }
-  | { readonly kind: 'apply-keys'; readonly machine: string; readonly position: Position }
   /** Rewrites stored objects for a few seconds. */
   | { readonly kind: 'rewrite-objects'; readonly step: KeyStep }
   | { readonly kind: 'verify-tokens'; readonly step: KeyStep }
@@ -25,8 +24,6 @@ export function wordsForKeyEffect(effect: KeyEffect): string {
       return 'write a test Secret under the current key';
     case 'remove-fixture':
       return 'delete the test Secrets';
-    case 'apply-keys':
-      return `${STEP_WORDS[effect.position]} on ${effect.machine}`;
     case 'rewrite-objects':
       return 'rewrite stored objects with the new key';
     case 'verify-tokens':

@@ -1,12 +1,15 @@
 import type { Reason } from '../../../api/v1alpha1/index.ts';
-import { elapsedSince, timestamp } from '../context.ts';
-import { blockedBy, type Decision, PROVING_RECHECK_MS, type StatusPatch, waitFor } from '../decision.ts';
-import { hold, sinceLastChange } from '../hold.ts';
+import { type Context, elapsedSince, type KnownMachine } from '../context.ts';
+import { type Blocker, blockedBy, type Decision, PROVING_RECHECK_MS, type StatusPatch, waitFor } from '../decision.ts';
+import { sinceLastChange } from '../hold.ts';
 import { unproved } from '../proof.ts';
-import { acting, type KeyContext, type KeyNode, perform } from './context.ts';
-import { clusterHealthy, whyNotLoaded } from './gates.ts';
+import type { Change, Track } from '../track.ts';
+import { type KeyContext, type KeyNode, keysOf, perform } from './context.ts';
+import { STEP_WORDS } from './effects.ts';
+import { whyNotLoaded } from './gates.ts';
 import { indexesOf, isAt } from './position.ts';
 import { isRemoval, POSITIONS, type Position } from './route.ts';
+import { changesEncryption } from './targets.ts';
 
 /** The reason that an operation gives while it rolls each config out. */
 export const ROLLOUT_REASONS: Readonly<Record<Position, Reason>> = {
@@ -24,114 +27,74 @@ export const UNVERIFIED: StatusPatch = { convergedAt: undefined, storageVerified
 /** How long a scan of etcd permits the removal of keys. etcd may be restored from a backup during a long pause. */
 const SCAN_VALID_MS = 300_000;
 
-/** Time for Talos to publish the new static pods after an apply. */
-const POD_RENDER_MS = 1_500;
+type Rollout = Required<
+  Pick<Track, 'restartsApiServer' | 'change' | 'unsettled' | 'beforeApply' | 'unrendered' | 'unloaded' | 'awaitNode'>
+>;
 
-/** Brings the control planes to a position one at a time, and verifies each API server before the next one changes. */
-export function rollOut(context: KeyContext, position: Position): Decision | undefined {
-  const pending = context.nodes.filter((node) => !isAt(context, node, position));
-  const broken = pending.filter((node) => needsRepair(context, node, position));
-  // A node with an earlier config may still have a restart ahead of it, so every node must be at rest.
-  for (const node of context.nodes.filter((each) => !broken.includes(each))) {
-    const why = whyUnverified(context, node);
-    if (why !== undefined) return hurry(context, node, position) ?? awaitNode(context, node, position, why);
-  }
-  const blocker = clusterHealthy(context, broken);
-  if (blocker !== undefined) return hold(context.shared, blocker);
-  const next = broken[0] ?? pending[0];
-  return next && (release(context, position) ?? apply(context, next, position));
-}
-
-/** An API server that lacks a key in use, or that the new config has broken, only recovers through another config. */
-function needsRepair(context: KeyContext, node: KeyNode, position: Position): boolean {
-  if (node.apiServer?.known && node.apiServer.value.ready) return false;
-  const wanted = POSITIONS.indexOf(position);
-  const indexes = indexesOf(context, node);
-  const isSuperseded = indexes.includes(0) && !isAt(context, node, 'Before');
-  return isSuperseded || !indexes.includes(wanted - 1);
-}
-
-/** Why a node's API server is not yet a new, ready process with the node's keys. */
-export function whyUnverified(context: KeyContext, node: KeyNode): string | undefined {
-  if (awaitsRestart(context, node)) return `${node.name}: waiting for its API server to restart`;
-  const unready = unproved(context.shared, node);
-  if (unready !== undefined) return unready.message;
-  const running = node.talos.value.apiServers?.length ?? 0;
-  const why = running === 1 ? whyNotLoaded(context, node) : `${running} API servers are running`;
-  return why && `${node.name}: ${why}`;
-}
-
-function awaitsRestart({ status }: KeyContext, { name, talos, keys }: KeyNode): boolean {
-  const { restart } = status;
-  const before = status.applied.find(({ machine }) => machine === name);
-  const { bootId, apiServers = [] } = talos.value;
-  // With the keys of before, the apply did not happen.
-  if (restart?.machine !== name || restart.keys === keys.value.digest || before?.bootID !== bootId) return false;
-  const { server } = keys.value;
-  return (
-    apiServers.some((id) => id === before.apiServerInstance) ||
-    (server.known && server.value.startedAt === restart.processStartedAt)
-  );
-}
-
-/** A running kubelet takes about a minute to replace a static pod. A restarted one does it at once. */
-function hurry(context: KeyContext, node: KeyNode, position: Position): Decision | undefined {
-  const { restart } = context.status;
-  const { file, layoutDigest } = node.keys.value;
-  if (restart === undefined || restart.kubeletRestarted || !awaitsRestart(context, node)) return undefined;
-  if (!file.known || file.value.layoutDigest !== layoutDigest || sinceLastChange(context.shared) < POD_RENDER_MS)
-    return undefined;
+/** The key track's part in the rollout, for the position that the control planes must reach. */
+export function rolloutTo(goalOf: (context: KeyContext) => Position): Rollout {
   return {
-    ...acting(
-      { kind: 'restart-kubelet', machine: node.name },
-      ROLLOUT_REASONS[position],
-      `${node.name}: restarting the kubelet to replace the API server`,
+    restartsApiServer: () => true,
+    change: onNode((keys, node) => changeOf(keys, node, goalOf(keys))),
+    unsettled,
+    beforeApply: (context) => release(keysOf(context), goalOf(keysOf(context))),
+    unrendered: onNode(({ targets }, { keys: { value } }) =>
+      changesEncryption(targets) && value.file.known && value.file.value.layoutDigest !== value.layoutDigest
+        ? 'Talos has not written the encryption config yet'
+        : undefined,
     ),
-    mark: { restart: { ...restart, kubeletRestarted: true } },
+    unloaded: onNode((keys, node) => {
+      const running = node.talos.value.apiServers?.length ?? 0;
+      return running === 1 ? whyNotLoaded(keys, node) : `${running} API servers are running`;
+    }),
+    awaitNode: (context, blocker) =>
+      sinceLastChange(context) < context.settings.graceMs
+        ? waitFor({ ...blocker, reason: ROLLOUT_REASONS[goalOf(keysOf(context))] }, PROVING_RECHECK_MS)
+        : blockedBy({ reason: 'ApiServerNotReady', message: blocker.message }),
   };
 }
 
-function awaitNode({ shared }: KeyContext, { name }: KeyNode, position: Position, message: string): Decision {
-  return sinceLastChange(shared) < shared.settings.graceMs
-    ? waitFor({ reason: ROLLOUT_REASONS[position], message, machines: [name] }, PROVING_RECHECK_MS)
-    : blockedBy({ reason: 'ApiServerNotReady', message });
+function onNode<T>(
+  ask: (keys: KeyContext, node: KeyNode) => T | undefined,
+): (context: Context, machine: KnownMachine) => T | undefined {
+  return (context, { name }) => {
+    const keys = keysOf(context);
+    const node = keys.nodes.find((each) => each.name === name);
+    return node && ask(keys, node);
+  };
+}
+
+/** A node that lags gets the previous position first, so that it can read whatever the next node starts to write. */
+function changeOf(context: KeyContext, node: KeyNode, goal: Position): Change | undefined {
+  if (isAt(context, node, goal)) return undefined;
+  const previous = POSITIONS.indexOf(goal) - 1;
+  const indexes = indexesOf(context, node);
+  const isLagging = indexes.length > 0 && Math.max(...indexes) < previous;
+  const position = (isLagging && POSITIONS[previous]) || goal;
+  const isSuperseded = indexes.includes(0) && !isAt(context, node, 'Before');
+  const isReady = node.apiServer?.known === true && node.apiServer.value.ready;
+  return {
+    part: { position },
+    reason: ROLLOUT_REASONS[position],
+    message: (nodes) => `${STEP_WORDS[position]} on ${nodes}`,
+    restartsApiServer: true,
+    restartsKubelet: false,
+    changesCas: false,
+    isLagging,
+    // An API server that lacks a key in use, or that the new config has broken, only recovers through another config.
+    isCutOff: !isReady && (isSuperseded || !indexes.includes(previous)),
+    mark: () => ({ ...UNVERIFIED, ...(!isRemoval(goal) && { rewrite: undefined }) }),
+  };
+}
+
+/** A node with an earlier config may still have a restart ahead of it, so its API server must have loaded that config. */
+function unsettled(context: Context, machine: KnownMachine): Blocker | undefined {
+  const tracks = context.tracks.filter((track) => track.unsettled === unsettled);
+  return unproved({ ...context, tracks, status: { ...context.status, applied: [] } }, machine);
 }
 
 function release({ record, shared, status }: KeyContext, position: Position): Decision | undefined {
   if (record?.encryption === undefined || !(isRemoval(position) || position === 'Before')) return undefined;
   if (elapsedSince(shared, status.scannedAt) < SCAN_VALID_MS) return undefined;
   return perform({ kind: 'release-keys', position }, position === 'Before' ? 'Reverting' : 'VerifyingKeys');
-}
-
-function apply(
-  { shared, status, observation }: KeyContext,
-  { name, talos, keys }: KeyNode,
-  position: Position,
-): Decision {
-  const { bootId, apiServers: [apiServerInstance] = [] } = talos.value;
-  const { server, digest } = keys.value;
-  const { stage } = observation.operation.status;
-  return {
-    ...perform({ kind: 'apply-keys', machine: name, position }, ROLLOUT_REASONS[position]),
-    mark: {
-      ...UNVERIFIED,
-      ...(!isRemoval(position) && { rewrite: undefined }),
-      applied: [
-        ...status.applied.filter(({ machine }) => machine !== name),
-        {
-          machine: name,
-          stage,
-          bootID: bootId,
-          ...(apiServerInstance !== undefined && { apiServerInstance }),
-          appliedAt: timestamp(shared),
-        },
-      ],
-      restart: {
-        machine: name,
-        keys: digest,
-        processStartedAt: (server.known && server.value.startedAt) || 0,
-        kubeletRestarted: false,
-      },
-    },
-  };
 }

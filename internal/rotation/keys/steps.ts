@@ -1,14 +1,22 @@
-import { isAtLeast, KEY_STEPS, type KeyStage, type KeyStep } from '../../../api/v1alpha1/index.ts';
+import {
+  isAtLeast,
+  KEY_STEPS,
+  type KeyStage,
+  type KeyStep,
+  OPERATION_STAGES,
+  type OperationStage,
+} from '../../../api/v1alpha1/index.ts';
 import { timestamp } from '../context.ts';
-import { blockedBy, type Decision, SETTLE_RECHECK_MS, type StatusPatch, waitFor } from '../decision.ts';
+import { type Act, blockedBy, type Decision, SETTLE_RECHECK_MS, type StatusPatch, waitFor } from '../decision.ts';
 import { hold } from '../hold.ts';
 import { acting, firstOf, type KeyContext, type KeyRule, perform } from './context.ts';
 import { STEP_WORDS } from './effects.ts';
 import { survivingPodsReady } from './gates.ts';
 import { kmsKeyShared } from './kms.ts';
+import { memberOf } from './membership.ts';
 import { indexesOf, positionsOf } from './position.ts';
 import { rewritten } from './rewritten.ts';
-import { ROLLOUT_REASONS, rollOut, UNVERIFIED } from './rollout.ts';
+import { ROLLOUT_REASONS, UNVERIFIED } from './rollout.ts';
 import { isRemoval, POSITIONS } from './route.ts';
 import { changesSigner } from './targets.ts';
 import { oldTokensGone, overlapOver } from './tokens.ts';
@@ -25,27 +33,66 @@ export const STEP_STAGES: Readonly<Record<KeyStep, KeyStage>> = {
 /** What must follow each rollout before the next one starts. */
 const AFTER_ROLLOUT: Readonly<Record<KeyStep, readonly KeyRule[]>> = {
   Add: [sameKmsKey, approved, overlapOver],
-  Promote: [entered('Rewriting'), rewritten, oldTokensGone, overlapOver],
-  Remove: [entered('Finalizing')],
+  Promote: [rewritten, oldTokensGone, overlapOver],
+  Remove: [],
   PromoteFinalName: [rewritten],
   RemoveTemporaryName: [],
 };
 
-/** Rolls the current step out, verifies it and moves on. */
-export function runStep(context: KeyContext): Decision {
-  const { step, record, shared } = context;
-  const decision = rollOut(context, step) ?? firstOf([converged, ...AFTER_ROLLOUT[step]], context);
+/** What must follow the last rollout. */
+const FINAL_RULES: readonly KeyRule[] = [rewritten];
+
+/** Verifies the current step after its rollout, and moves on to the next one if that belongs to this stage. */
+export function settleStep(context: KeyContext): Decision | undefined {
+  const { step, shared, status, observation } = context;
+  const { stage } = observation.operation.status;
+  // What follows the switch to the new keys has a stage of its own.
+  const rules = step === 'Promote' && stage === 'Issuing' ? [] : AFTER_ROLLOUT[step];
+  const decision = firstOf([converged, ...rules], context);
   if (decision !== undefined) return decision;
-  const next = KEY_STEPS[KEY_STEPS.indexOf(step) + 1];
-  if (next !== undefined && positionsOf(record).includes(next)) return moveTo(context, next);
+  const next = nextStep(context);
+  if (next !== undefined) return isAtLeast(stage, STEP_STAGES[next]) ? moveTo(next) : undefined;
+  if (stage !== 'Finalizing') return undefined;
   const unready = survivingPodsReady(context);
   if (unready !== undefined) return hold(shared, unready);
-  return (
-    rewritten(context) ??
-    acting({ kind: 'update-status' }, 'VerifyingKeys', 'every API server uses the new keys', {
-      verifiedAt: timestamp(shared),
-    })
-  );
+  const unfinished = firstOf(FINAL_RULES, context);
+  if (unfinished !== undefined || status.verifiedAt !== undefined) return unfinished;
+  return acting({ kind: 'update-status' }, 'VerifyingKeys', 'every API server uses the new keys', {
+    verifiedAt: timestamp(shared),
+  });
+}
+
+function nextStep({ step, record }: KeyContext): KeyStep | undefined {
+  const next = KEY_STEPS[KEY_STEPS.indexOf(step) + 1];
+  return next !== undefined && positionsOf(record).includes(next) ? next : undefined;
+}
+
+/** Starts the first step of a stage together with that stage. */
+export function enterStage(context: KeyContext, stage: OperationStage): Act | undefined {
+  if (context.shared.stage === 'Pending')
+    return moveTo(stepOfNodes(context) ?? 'Add', { members: context.nodes.map(memberOf) });
+  const next = nextStep(context);
+  return next !== undefined && STEP_STAGES[next] === stage ? moveTo(next) : undefined;
+}
+
+/** Moves to the step that the nodes' configs call for. The stage never goes back, even if the step does. */
+export function followNodes(context: KeyContext): Decision | undefined {
+  const step = stepOfNodes(context);
+  if (step === context.step) return undefined;
+  const { shared, observation } = context;
+  // A stage is entered only if the nodes show it for every track.
+  const reached = shared.tracks.flatMap((track) => track.reached?.(shared) ?? []);
+  const stage = OPERATION_STAGES.find((each) => reached.includes(each)) ?? 'Accepting';
+  if (step === undefined || (step !== 'Add' && !isAtLeast(stage, 'Issuing') && !isAtLeast(shared.stage, 'Issuing'))) {
+    return blockedBy({
+      reason: 'ForeignConfiguration',
+      message: `a control plane is ahead of step ${context.step}, and more than one step ahead of another node or secret`,
+    });
+  }
+  const moving = moveTo(step);
+  return isAtLeast(observation.operation.status.stage, stage)
+    ? moving
+    : { ...moving, effect: { kind: 'enter-stage', stage } };
 }
 
 /** The status for the start of a step. A removal keeps the result of the rewrite that preceded it. */
@@ -53,16 +100,9 @@ export function startOf(step: KeyStep): StatusPatch {
   return { ...UNVERIFIED, step, scannedAt: undefined, ...(!isRemoval(step) && { rewrite: undefined }) };
 }
 
-/** Starts a step. The stage never goes back, even if the step does. */
-export function moveTo({ observation }: KeyContext, step: KeyStep, patch: StatusPatch = {}): Decision {
-  const stage = STEP_STAGES[step];
-  const isReached = isAtLeast(observation.operation.status.stage, stage);
-  return acting(
-    isReached ? { kind: 'update-status' } : { kind: 'enter-stage', stage },
-    ROLLOUT_REASONS[step],
-    `next step: ${STEP_WORDS[step]}`,
-    { ...startOf(step), ...patch },
-  );
+function moveTo(step: KeyStep, patch: StatusPatch = {}): Act {
+  const message = `next step: ${STEP_WORDS[step]}`;
+  return acting({ kind: 'update-status' }, ROLLOUT_REASONS[step], message, { ...startOf(step), ...patch });
 }
 
 /**
@@ -89,13 +129,6 @@ function converged({ status, step, record, shared }: KeyContext): Decision | und
   return record?.serviceAccount === undefined || record.bundleReplaced
     ? acting({ kind: 'update-status' }, ROLLOUT_REASONS[step], 'every API server has loaded its keys', after)
     : perform({ kind: 'verify-tokens', step }, 'VerifyingKeys', after);
-}
-
-function entered(stage: KeyStage): KeyRule {
-  return ({ observation }) =>
-    isAtLeast(observation.operation.status.stage, stage)
-      ? undefined
-      : acting({ kind: 'enter-stage', stage }, 'StageProved', 'every API server is verified');
 }
 
 /** The external issuer whose published keys the operator must update before the new key signs, unless the spec says how to wait. */

@@ -1,7 +1,7 @@
-import { contextOf } from '../ca/decide.ts';
 import { type Context, firstBlocker, type Gate } from '../context.ts';
 import { noForeignConfiguration } from '../gates/no-foreign-configuration.ts';
 import { CALL_DEADLINE_MS } from '../quiescence.ts';
+import { contextOf } from '../tracks.ts';
 import type { RepairDecision, RepairInput } from './model.ts';
 
 /** How long a call whose reply was lost can still take effect, even through a proxying apid. */

@@ -1,7 +1,7 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { createIdentities, createMemory, createSession, observe } from '../../../internal/engine/index.ts';
-import { decide } from '../../../internal/rotation/ca/decide.ts';
 import { DEFAULT_SETTINGS } from '../../../internal/rotation/context.ts';
+import { decide } from '../../../internal/rotation/decide.ts';
 import type { Observation } from '../../../internal/rotation/observation.ts';
 import { writeConfiguration } from '../../../internal/simulator/configuration.ts';
 import { createSimConnections } from '../../../internal/simulator/connections.ts';

@@ -35,9 +35,9 @@ const FOUND: readonly Followed[] = [
       name: 'a refused repetition of a reboot takes the marker away',
       edits: [
         edit(
-          'internal/engine/ca-rotation.ts',
-          'return mark?.etcdRebooting !== undefined;',
-          'return mark?.etcdRestartedAt !== undefined;',
+          'internal/engine/reconcile.ts',
+          'mark?.etcdRebooting !== undefined',
+          'mark?.etcdRestartedAt !== undefined',
         ),
       ],
     },
@@ -50,8 +50,8 @@ const FOUND: readonly Followed[] = [
       edits: [
         edit(
           'internal/rotation/pass.ts',
-          'if (blocker !== undefined) return hold(context, blocker);\n  const behind = all.filter',
-          'if (blocker !== undefined && told.length === all.length) return hold(context, blocker);\n  const behind = all.filter',
+          'if (blocker !== undefined) return context.tracks',
+          'if (blocker !== undefined && pending.length === 0) return context.tracks',
         ),
       ],
     },

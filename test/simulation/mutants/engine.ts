@@ -37,7 +37,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
   {
     name: 'calls in flight are not waited for at a takeover',
     row: 'C2 A12 P14',
-    edits: [edit('internal/rotation/ca/decide.ts', 'abandoned, quiescence, recorded', 'abandoned, recorded')],
+    edits: [edit('internal/rotation/decide.ts', 'aborted, quiescence, recorded', 'aborted, recorded')],
     scenarios: LATE_APPLIES,
   },
   {
@@ -182,8 +182,8 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     edits: [
       edit(
         'internal/engine/act/act.ts',
-        '      return applyConfig(actor, machineOf(actor, effect.machine), effect);',
-        '      return applyConfig(actor, actor.observed.machines[0] as ListedMachine, effect);',
+        'const machine = machineOf(actor, name);',
+        'const machine = actor.observed.machines[0] ?? machineOf(actor, name);',
       ),
     ],
     scenarios: [brisk('3+0', ['talos'])],
@@ -191,7 +191,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
   {
     name: 'a damaged record is no reason to stop',
     row: 'I2 P21 A11 S23',
-    edits: [edit('internal/rotation/ca/decide.ts', 'quiescence, recorded, rebooting', 'quiescence, rebooting')],
+    edits: [edit('internal/rotation/decide.ts', 'quiescence, recorded, rebooting', 'quiescence, rebooting')],
     scenarios: [1_000, 3_000, 5_000].map((at) =>
       brisk('3+0', ['talos'], { happenings: [{ at, what: 'damage', to: 'gone', forMs: 120_000 }] }),
     ),
@@ -227,13 +227,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
   {
     name: 'done is done, and a crash right after it leaves the record',
     row: 'A2 P28 P22',
-    edits: [
-      edit(
-        'internal/rotation/ca/decide.ts',
-        'if (held || observation.store.material !== undefined) {',
-        'if (held && observation.store.material === undefined) {',
-      ),
-    ],
+    edits: [edit('internal/rotation/decide.ts', 'open.length > 0 || metadata', 'open.length === 0 && metadata')],
     scenarios: [brisk('1+0', ['talos'])],
   },
   {
@@ -297,9 +291,9 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     row: 'L7 P49',
     edits: [
       edit(
-        'internal/rotation/ca/decide.ts',
-        "  return { kind: 'done', reason: 'Completed', message };",
-        "  return { kind: 'act', effect: { kind: 'complete' }, reason: 'Completed', message };",
+        'internal/rotation/decide.ts',
+        "{ kind: 'done', reason",
+        "{ kind: 'act', effect: { kind: 'complete' }, reason",
       ),
     ],
     scenarios: [brisk('1+0', ['talos'])],

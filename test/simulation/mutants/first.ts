@@ -53,7 +53,7 @@ export const PROTOCOL: readonly Mutant[] = [
     name: 'a rebooting machine does not hold the others',
     row: 'S11 C11 one at a time',
     edits: [
-      edit('internal/rotation/ca/decide.ts', 'quiescence, recorded, rebooting, paused', 'quiescence, recorded, paused'),
+      edit('internal/rotation/decide.ts', 'quiescence, recorded, rebooting, paused', 'quiescence, recorded, paused'),
       edit(
         'internal/rotation/gates/index.ts',
         'export const BEFORE_REBOOT: readonly Gate[] = [\n  ...BEFORE_CHANGE,\n  nobodyCordoned,\n  etcdKeepsQuorum,\n  etcdPkiLoaded,\n  safeToReboot,\n];',
@@ -76,11 +76,7 @@ export const PROTOCOL: readonly Mutant[] = [
         'export const AFTER_REBOOT: readonly Gate[] = [...BEFORE_CHANGE, etcdPkiLoaded];',
         'export const AFTER_REBOOT: readonly Gate[] = [];',
       ),
-      edit(
-        'internal/rotation/proof.ts',
-        "return machine.role === 'controlplane' ? apiServerUnproved(context, machine) : undefined;",
-        'return undefined;',
-      ),
+      edit('internal/rotation/proof.ts', '  if (unready !== undefined) return unready;\n', ''),
     ],
     // Gates are asked of a cluster that is not well: one etcd is away, its machine answers.
     scenarios: [8_000, 40_000, 60_000].map((at) => ({
@@ -91,15 +87,25 @@ export const PROTOCOL: readonly Mutant[] = [
   {
     name: 'no roll after Accepting',
     row: 'S3 etcd reads trust at start',
-    edits: [edit('internal/rotation/ca/stages/accepting.ts', '    roll,\n', '')],
+    edits: [
+      edit(
+        'internal/rotation/stages.ts',
+        'Accepting: [alongside, ...ROLLOUT]',
+        'Accepting: [alongside, pass, proved, settled]',
+      ),
+    ],
     scenarios: [ETCD],
   },
   {
     name: 'no roll after Dropping',
     row: 'S24 old pool still in memory',
     edits: [
-      edit('internal/rotation/ca/stages/dropping.ts', 'pass, roll, proved', 'pass, proved'),
-      edit('internal/rotation/ca/stages/finalizing.ts', 'pass, roll, proved', 'pass, proved'),
+      edit(
+        'internal/rotation/stages.ts',
+        'Dropping: [alongside, ...ROLLOUT]',
+        'Dropping: [alongside, pass, proved, settled]',
+      ),
+      edit('internal/rotation/stages.ts', 'firstDecision(ROLLOUT,', 'firstDecision([pass, proved, settled],'),
     ],
     scenarios: [ETCD],
   },
@@ -119,11 +125,7 @@ export const PROTOCOL: readonly Mutant[] = [
     name: 'control planes are told without waiting for a new API server',
     row: 'E21 a new instance',
     edits: [
-      edit(
-        'internal/rotation/proof.ts',
-        "return machine.role === 'controlplane' ? apiServerUnproved(context, machine) : undefined;",
-        'return undefined;',
-      ),
+      edit('internal/rotation/proof.ts', '  if (unready !== undefined) return unready;\n', ''),
       edit(
         'internal/rotation/gates/index.ts',
         'export const BEFORE_CHANGE: readonly Gate[] = [\n  everyMachineKnown,\n  noForeignConfiguration,\n  stateHealthy,\n  etcdIsWhole,\n  apiServersReady,\n  nodesReady,\n];',
@@ -165,13 +167,7 @@ export const PROTOCOL: readonly Mutant[] = [
   {
     name: 'workers are forgotten',
     row: 'S10 complete targets',
-    edits: [
-      edit(
-        'internal/rotation/pass.ts',
-        '  return passControlPlanes(context) ?? passWorkers(context);',
-        '  return passControlPlanes(context);',
-      ),
-    ],
+    edits: [edit('internal/rotation/pass.ts', ' ?? passWorkers(context, context);', ';')],
     scenarios: [plain('1+1', ['talos'])],
   },
   {
@@ -211,25 +207,15 @@ export const PROTOCOL: readonly Mutant[] = [
     name: 'the bundle is not replaced',
     row: 'S24 bundle',
     edits: [
-      edit('internal/rotation/ca/stages/finalizing.ts', 'steps: [replaceBundle, pass', 'steps: [pass'),
-      edit(
-        'internal/rotation/ca/stages/finalizing.ts',
-        'oldCredentialsRefused, uncordonLeftovers',
-        'uncordonLeftovers',
-      ),
+      edit('internal/rotation/stages.ts', '[saved, finalRollout', '[finalRollout'),
+      edit('internal/rotation/stages.ts', 'concluded, uncordoned', 'uncordoned'),
     ],
     scenarios: [plain('1+0', ['talos'])],
   },
   {
     name: 'the record stays behind',
     row: 'S24 record',
-    edits: [
-      edit(
-        'internal/engine/act/store.ts',
-        '  await actor.ports.store.removeRecord();\n  await actor.ports.store.settlePrevious',
-        '  await actor.ports.store.settlePrevious',
-      ),
-    ],
+    edits: [edit('internal/engine/act/act.ts', "await track.removeRecord(actor, 'complete');", 'void track;')],
     scenarios: [plain('1+0', ['talos'])],
   },
   {
@@ -237,8 +223,8 @@ export const PROTOCOL: readonly Mutant[] = [
     row: 'S24 kept bundle',
     edits: [
       edit(
-        'internal/engine/act/store.ts',
-        '  await actor.ports.store.settlePrevious(actor.observed.observation.operation.spec.previousBundle);\n',
+        'internal/engine/act/act.ts',
+        '  await actor.ports.store.settlePrevious(operation.spec.previousBundle);\n',
         '',
       ),
     ],
@@ -253,20 +239,14 @@ export const PROTOCOL: readonly Mutant[] = [
         'const uncordon = node?.cordonedByUs === true;',
         'const uncordon = node?.uid === "nobody";',
       ),
-      edit(
-        'internal/rotation/ca/stages/finalizing.ts',
-        'oldCredentialsRefused, uncordonLeftovers',
-        'oldCredentialsRefused',
-      ),
+      edit('internal/rotation/stages.ts', 'concluded, uncordoned', 'concluded'),
     ],
     scenarios: [ETCD],
   },
   {
     name: 'the hand-off is not waited for',
     row: 'L11 people',
-    edits: [
-      edit('internal/rotation/ca/stages/awaiting-credentials.ts', 'repaired, acknowledged, pass', 'repaired, pass'),
-    ],
+    edits: [edit('internal/rotation/stages.ts', 'repaired, acknowledged,', 'repaired,')],
     scenarios: [plain('1+0', ['talos'])],
   },
   {
@@ -324,11 +304,11 @@ export const PROTOCOL: readonly Mutant[] = [
     row: 'S10 stage order',
     edits: [
       edit(
-        'internal/rotation/ca/stages/stage.ts',
+        'internal/rotation/stages.ts',
         'return blocker === undefined ? undefined : hold(context, blocker);',
         'return blocker === undefined || context.stage !== "Pending" ? undefined : hold(context, blocker);',
       ),
-      edit('internal/rotation/ca/stages/issuing.ts', 'pass, rollUnlessServed', 'rollUnlessServed'),
+      edit('internal/rotation/stages.ts', 'pass, rollUnlessServed', 'rollUnlessServed'),
     ],
     scenarios: [plain('3+1', [...ALL])],
   },

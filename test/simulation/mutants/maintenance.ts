@@ -34,7 +34,7 @@ export const MAINTENANCE_MUTANTS: readonly Mutant[] = [
         "{ kind: 'update-status' }",
       ),
       // The last stage looks for cordons that were left.
-      edit('internal/rotation/ca/stages/finalizing.ts', 'machine.node.value?.cordonedByUs === true', 'false'),
+      edit('internal/rotation/stages.ts', 'node.value?.cordonedByUs === true', 'false'),
     ],
     scenarios: [
       {
@@ -68,16 +68,20 @@ export const MAINTENANCE_MUTANTS: readonly Mutant[] = [
     name: 'the service-account key goes with the old Kubernetes CA, whatever tokens are alive',
     row: 'K5',
     edits: [
-      edit(APPLY, 'import { Secret }', 'import { createServiceAccountKey, Secret }'),
       edit(
-        APPLY,
-        'async function bringTo(',
-        "const signing = await createServiceAccountKey({ algorithm: 'ecdsa-p256' });\nasync function bringTo(",
+        'internal/engine/ca-track.ts',
+        'import { EffectRefusedError }',
+        "import { createServiceAccountKey } from '../../pkg/pki/index.ts';\nimport { EffectRefusedError }",
       ),
       edit(
-        APPLY,
-        '  await changeConfig(actor, machine,',
-        "  if (stage === 'Dropping') changes.push({ target: 'service-account', old: actor.observed.state.bundle.serviceAccount, new: signing });\n  await changeConfig(actor, machine,",
+        'internal/engine/ca-track.ts',
+        'export const caTrack',
+        "const signing = await createServiceAccountKey({ algorithm: 'ecdsa-p256' });\nexport const caTrack",
+      ),
+      edit(
+        'internal/engine/ca-track.ts',
+        '    return stage &&',
+        "    if (stage === 'Dropping') changes.push({ target: 'service-account', old: observed.state.bundle.serviceAccount, new: signing });\n    return stage &&",
       ),
     ],
     scenarios: [brisk('1+0', ['kubernetes'])],
@@ -126,7 +130,7 @@ export const MAINTENANCE_MUTANTS: readonly Mutant[] = [
     name: 'a reboot counts only if the machine was seen away',
     row: 'B3',
     edits: [
-      edit(REBOOTING, 'const MARKER_GONE', 'const seenAway = new Set();\nconst MARKER_GONE'),
+      edit(REBOOTING, 'const MARKER_', 'const seenAway = new Set();\nconst MARKER_'),
       edit(
         REBOOTING,
         '  // It answers, so it is up',

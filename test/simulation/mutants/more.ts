@@ -16,8 +16,8 @@ export const MORE_MUTANTS: readonly Mutant[] = [
       ),
       edit(
         'internal/engine/reconcile.ts',
-        'type Act = Extract<Decision',
-        'const begun = new WeakSet<object>();\n\ntype Act = Extract<Decision',
+        'interface Shell {',
+        'const begun = new WeakSet<object>();\n\ninterface Shell {',
       ),
     ],
     scenarios: [4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18].map((at) => ({

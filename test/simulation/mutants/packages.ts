@@ -119,8 +119,8 @@ export const PACKAGE_MUTANTS: readonly Mutant[] = [
     'a machine that refuses its configuration keeps others from being told',
     'E15',
     'internal/engine/act/act.ts',
-    'await Promise.allSettled(\n    effect.machines.map((name) => applyConfig(actor, machineOf(actor, name), effect)),\n  );',
-    '[] as PromiseSettledResult<void>[];\n  for (const name of effect.machines) await applyConfig(actor, machineOf(actor, name), effect);',
+    'await Promise.allSettled(\n    names.map(',
+    'await (async (calls) => { for (const call of calls) await call(); return []; })(\n    ((send) => names.map((name) => () => send(name)))(',
     'internal/engine/act/act.test.ts',
   ),
   one(

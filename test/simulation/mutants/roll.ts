@@ -201,12 +201,8 @@ export const ROLL_MUTANTS: readonly Mutant[] = [
     name: 'a reboot of two at a time',
     row: 'S11 C8',
     edits: [
-      edit('internal/rotation/ca/decide.ts', 'quiescence, recorded, rebooting, paused', 'quiescence, recorded, paused'),
-      edit(
-        ROLL,
-        'return appliedTo(context, machine)?.bootID === machine.talos.value.bootId;',
-        'return appliedTo(context, machine)?.bootID === machine.talos.value.bootId && context.status.etcdRebooting !== machine.name;',
-      ),
+      edit('internal/rotation/decide.ts', 'quiescence, recorded, rebooting, paused', 'quiescence, recorded, paused'),
+      edit('internal/rotation/proof.ts', 'applied.rebooted !== true', 'context.status.etcdRebooting !== machine.name'),
       edit(
         ROLL,
         '  const blocker = firstBlocker(BEFORE_REBOOT, { ...context, rebooted: next.name });\n  if (blocker !== undefined) return hold(context, blocker);\n  return prepare',
@@ -215,8 +211,8 @@ export const ROLL_MUTANTS: readonly Mutant[] = [
       // The pass waits for whoever is away as well.
       edit(
         'internal/rotation/pass.ts',
-        'const unknown = firstBlocker([everyMachineKnown, noForeignConfiguration], context);',
-        'if (context.status.etcdRebooting !== undefined) return undefined;\n  const unknown = firstBlocker([everyMachineKnown, noForeignConfiguration], context);',
+        'const unknown = everyMachineKnown(context);',
+        'if (context.status.etcdRebooting !== undefined) return undefined;\n  const unknown = everyMachineKnown(context);',
       ),
     ],
     scenarios: [plain],

@@ -9,7 +9,7 @@ export const STAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'nobody is asked to take the new credentials',
     row: 'K4 L11',
-    edits: [edit(`${STAGES}/accepting.ts`, "? 'AwaitingCredentials' : 'Issuing'", "? 'Issuing' : 'Issuing'")],
+    edits: [edit('internal/rotation/ca/track.ts', 'anyTarget(context, (target) => target.handOff)', 'false')],
     scenarios: [brisk('1+0', ['talos'])],
   },
   {
@@ -31,8 +31,8 @@ export const STAGE_MUTANTS: readonly Mutant[] = [
     name: 'Dropping is left out',
     row: 'I5 S6 S24',
     edits: [
-      edit(`${STAGES}/issuing.ts`, "enter(() => 'Dropping')", "enter(() => 'Finalizing')"),
-      edit(`${STAGES}/finalizing.ts`, 'pass, roll, proved, settled, oldCredentialsRefused', 'settled'),
+      edit('internal/rotation/ca/track.ts', "stage !== 'Rewriting'", "stage === 'Issuing'"),
+      edit('internal/rotation/stages.ts', 'saved, finalRollout, concluded', 'saved, settled'),
     ],
     scenarios: [brisk('1+0', ['talos'])],
   },
@@ -78,13 +78,7 @@ export const STAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'nothing that settles is waited for',
     row: 'S1 K2 K6',
-    edits: [
-      edit(
-        `${STAGES}/stage.ts`,
-        '    if (decision !== undefined) return decision;',
-        '    if (decision === undefined && context.stage === "Done") return decision;',
-      ),
-    ],
+    edits: [edit('internal/rotation/stages.ts', 'track.settle(context)', '(track ? undefined : track)')],
     scenarios: [brisk('1+0', ['kubernetes-aggregator'])],
   },
   {
@@ -93,8 +87,8 @@ export const STAGE_MUTANTS: readonly Mutant[] = [
     edits: [
       edit(
         'internal/rotation/pass.ts',
-        'tell(context, [next]) : hold(context, gate)',
-        'tell(context, behind) : hold(context, gate)',
+        'apply(context, [next]) : hold(context, gate)',
+        'apply(context, pending) : hold(context, gate)',
       ),
     ],
     scenarios: [1, 2, 3, 4, 5, 6, 7].map((seed) => plain('3+0', ['kubernetes'], seed)),
@@ -105,8 +99,8 @@ export const STAGE_MUTANTS: readonly Mutant[] = [
     edits: [
       edit(
         'internal/rotation/pass.ts',
-        '  return passControlPlanes(context) ?? passWorkers(context);',
-        '  return passWorkers(context) ?? passControlPlanes(context);',
+        'passControlPlanes(context) ?? passWorkers(context, context)',
+        'passWorkers(context, context) ?? passControlPlanes(context)',
       ),
     ],
     scenarios: [brisk('3+1', ['talos'])],
@@ -153,11 +147,7 @@ export const STAGE_MUTANTS: readonly Mutant[] = [
     name: 'the operator changes the targets, and the record is not asked',
     row: 'I4 S8',
     edits: [
-      edit(
-        'internal/rotation/ca/decide.ts',
-        'if (store.material !== undefined) return sortCaTargets(Object.keys(store.material) as CaTarget[]);',
-        '',
-      ),
+      edit('internal/rotation/ca/needs.ts', 'store.material ? (Object.keys(store.material) as CaTarget[]) : ', ''),
     ],
     scenarios: [brisk('1+0', [...ALL], { happenings: [{ at: 8_000, what: 'respec', targets: ['talos'] }] })],
   },
@@ -223,7 +213,9 @@ export const STAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'an operation that goes on with the record of another one begins at the beginning',
     row: 'I3 S21',
-    edits: [edit(`${STAGES}/pending.ts`, 'enter(reached)', "enter(() => 'Accepting')")],
+    edits: [
+      edit('internal/rotation/stages.ts', 'return enter(context, first);', "return enter(context, 'Accepting');"),
+    ],
     scenarios: [340_000, 435_000].map((at) => ({ ...plain('3+1', ALL), happenings: [{ at, what: 'begin-anew' }] })),
   },
   {

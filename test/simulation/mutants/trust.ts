@@ -112,9 +112,9 @@ export const TRUST_MUTANTS: readonly Mutant[] = [
     row: 'S1 S3 P11',
     edits: [
       edit(
-        'internal/engine/act/apply.ts',
-        'actor.render(before, changes, stage, options)',
-        "actor.render(before, changes, 'Dropping', options)",
+        'internal/engine/ca-track.ts',
+        'render(config, changes, stage, options)',
+        "render(config, changes, 'Dropping', options)",
       ),
     ],
     scenarios: [brisk('3+0', ['etcd']), brisk('3+1', ['talos'])],
@@ -139,8 +139,8 @@ export const ABANDON_MUTANTS: readonly Mutant[] = [
     edits: [
       edit(
         'internal/rotation/ca/abandon.ts',
-        'return takeBack(context) ?? readmit(context) ?? restoreRootCa(context) ?? letGo(context, why);',
-        'return letGo(context, why);',
+        'return takeBack(context) ?? readmit(context) ?? restoreRootCa(context);',
+        'return undefined;',
       ),
     ],
     scenarios: [2_500, 3_000, 5_000].map((at) => brisk('1+0', ['talos'], { happenings: [{ at, what: 'delete' }] })),
@@ -162,7 +162,7 @@ export const ABANDON_MUTANTS: readonly Mutant[] = [
     row: 'I3 S21 cordon',
     edits: [
       edit(
-        'internal/rotation/ca/abandon.ts',
+        'internal/rotation/abort.ts',
         "effect: { kind: 'abandon', uncordon: [...names].filter((name) => name !== undefined).sort() },",
         "effect: { kind: 'abandon', uncordon: [...names].filter((name) => name === 'nobody').map(String) },",
       ),
@@ -216,11 +216,7 @@ export const ABANDON_MUTANTS: readonly Mutant[] = [
     name: 'nobody is told that it is too late to delete',
     row: 'L6 I3',
     edits: [
-      edit(
-        'internal/rotation/ca/abandon.ts',
-        "  if (conditionOf(context, 'DeletionHeld')?.status === 'True') return undefined;",
-        '  if (why !== "") return undefined;',
-      ),
+      edit('internal/rotation/abort.ts', "conditionOf(context, 'DeletionHeld')?.status === 'True'", "message !== ''"),
     ],
     scenarios: [brisk('3+0', ['etcd'], { happenings: [{ at: 60_000, what: 'delete' }] })],
   },
@@ -234,9 +230,7 @@ export const ABANDON_MUTANTS: readonly Mutant[] = [
   {
     name: 'a deletion is not noticed',
     row: 'D12 L6 abandon',
-    edits: [
-      edit('internal/rotation/ca/decide.ts', 'return [abandoned, quiescence, recorded', 'return [quiescence, recorded'),
-    ],
+    edits: [edit('internal/rotation/decide.ts', 'urgent, aborted, quiescence', 'urgent, quiescence')],
     scenarios: [
       brisk('1+0', ['talos'], { happenings: [{ at: 2_500, what: 'delete' }] }),
       brisk('3+0', ['etcd'], { happenings: [{ at: 60_000, what: 'delete' }] }),

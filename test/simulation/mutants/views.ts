@@ -44,7 +44,7 @@ export const VIEW_MUTANTS: readonly Mutant[] = [
         "(pageRequest(request, next)).catch((error) => { if (isKubeError(error, 'expired')) return {}; throw error; });",
       ),
       // Discovery would name who is missing.
-      edit('internal/rotation/ca/decide.ts', "unlisted: stage !== 'Done' &&", 'unlisted: false &&'),
+      edit('internal/rotation/ca/needs.ts', "unlisted: stage !== 'Done' &&", 'unlisted: false &&'),
     ],
     scenarios: [brisk('3+1', ['talos'], { happenings: [kube('expired', { call: '/api/v1/nodes' })] })],
   },

@@ -2,26 +2,18 @@ import { HANDOFF_ANNOTATION, handoffToken } from '../../../../api/v1alpha1/index
 import { type Context, isKnown } from '../../context.ts';
 import { type Decision, waitFor } from '../../decision.ts';
 import { pass } from '../../pass.ts';
-import { isBehind } from '../behind.ts';
+import { isPending } from '../../track.ts';
 import { roll } from '../roll.ts';
-import { alongside } from './alongside.ts';
-import { enter, proved, type Stage, settled } from './stage.ts';
-
-/** The operator takes the new talosconfig and kubeconfig before the old ones stop working. */
-export const awaitingCredentials: Stage = {
-  summary: 'you switch to the new talosconfig and kubeconfig',
-  // The proofs of Accepting are asked again: a machine may have joined while people were away.
-  steps: [alongside, repaired, acknowledged, pass, roll, proved, settled, enter(() => 'Issuing')],
-};
 
 /** A node that falls behind is repaired without waiting for the operator. Other trouble does not delay the hand-off. */
-function repaired(context: Context): Decision | undefined {
+export function repaired(context: Context): Decision | undefined {
   const decision = pass(context) ?? roll(context);
-  const isAnyBehind = context.observation.machines.some((machine) => isKnown(machine) && isBehind(context, machine));
+  const isAnyBehind = context.observation.machines.some((machine) => isKnown(machine) && isPending(context, machine));
   return decision?.kind === 'act' || isAnyBehind || context.status.etcdDraining !== undefined ? decision : undefined;
 }
 
-function acknowledged(context: Context): Decision | undefined {
+/** The operator takes the new talosconfig and kubeconfig before the old ones stop working. */
+export function acknowledged(context: Context): Decision | undefined {
   const given = context.observation.operation.metadata.annotations[HANDOFF_ANNOTATION];
   const expected = handoffToken(context.status);
   // A status that names no certificate has no token that anybody could have been shown.

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { ago, anObservation, type ObservationOptions } from '../../../../test/builders/rotation.ts';
-import { decide } from '../decide.ts';
+import { decide } from '../../decide.ts';
 
 function finalizing(options: ObservationOptions = {}) {
   return anObservation({ stage: 'Finalizing', targets: ['talos', 'etcd'], ...options });

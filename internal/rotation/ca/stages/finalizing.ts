@@ -4,28 +4,10 @@ import { hold } from '../../hold.ts';
 import { indirectChecks } from '../../indirect.ts';
 import { someNames } from '../../names.ts';
 import type { RefusalProof } from '../../observation.ts';
-import { pass } from '../../pass.ts';
 import { CALL_DEADLINE_MS } from '../../quiescence.ts';
-import { roll } from '../roll.ts';
-import { proved, type Stage, settled } from './stage.ts';
 
-/** The bundle is replaced in one step, leftovers are removed, and every old credential is proved refused. */
-export const finalizing: Stage = {
-  summary: 'update the bundle, remove the old CAs from Kubernetes and verify that old credentials are rejected',
-  steps: [replaceBundle, pass, roll, proved, settled, oldCredentialsRefused, uncordonLeftovers, quiet, complete],
-};
-
-function replaceBundle(context: Context): Decision | undefined {
-  if (context.observation.store.bundleReplaced) return undefined;
-  return {
-    kind: 'act',
-    effect: { kind: 'replace-bundle' },
-    reason: 'ReplacingBundle',
-    message: `replacing ${context.targets.map((target) => target.name).join(', ')} in the bundle`,
-  };
-}
-
-function oldCredentialsRefused(context: Context): Decision | undefined {
+/** Every endpoint refuses a certificate of the old CAs. */
+export function oldCredentialsRefused(context: Context): Decision | undefined {
   const { refusals } = context.observation;
   // Nothing tried is nothing refused.
   if (refusals === undefined || refusals.length === 0)
@@ -50,21 +32,8 @@ function untried({ observation }: Context): readonly RefusalProof[] {
   return observation.refusals?.filter((proof) => proof.outcome === 'unreachable') ?? [];
 }
 
-function uncordonLeftovers(context: Context): Decision | undefined {
-  const left = context.observation.machines.find(
-    (machine) => machine.node.known && machine.node.value?.cordonedByUs === true,
-  );
-  if (left === undefined) return undefined;
-  return {
-    kind: 'act',
-    effect: { kind: 'uncordon', machine: left.name },
-    reason: 'RollingControlPlanes',
-    message: `${left.name} is still cordoned by this rotation; uncordoning it`,
-  };
-}
-
 /** A process that lost the lock in this stage may still be rewriting kube-root-ca.crt, which must not outlast the operation. */
-function quiet({ observation: { now, watchedSince }, settings, status }: Context): Decision | undefined {
+export function quiet({ observation: { now, watchedSince }, settings, status }: Context): Decision | undefined {
   const hasTakenOver = watchedSince > Date.parse(status.stageStartedAt ?? '');
   const left = watchedSince + CALL_DEADLINE_MS + settings.quiescenceMarginMs - now;
   if (status.rootCaBundle === undefined || !hasTakenOver || left <= 0) return undefined;
@@ -74,18 +43,12 @@ function quiet({ observation: { now, watchedSince }, settings, status }: Context
   );
 }
 
-/** Done is written first; the record goes after it, so that a crash between the two is only finished again. */
-function complete(context: Context): Decision {
+/** The result for the CAs, with what could not be verified. */
+export function outcome(context: Context): string {
   const names = context.targets.map((target) => target.name).join(', ');
   const left = untried(context).map(({ what, message }) => `${what}: ${message}`);
-  return {
-    kind: 'act',
-    effect: { kind: 'enter-stage', stage: 'Done' },
-    reason: 'Completed',
-    message: `${names}: ${outcomeOf(context)}${
-      left.length === 0 ? '' : `; not verified, because unreachable: ${left.join('; ')}`
-    }${indirectChecks(context.observation.refusals)}`,
-  };
+  const unverified = left.length === 0 ? '' : `; not verified, because unreachable: ${left.join('; ')}`;
+  return `${names}: ${outcomeOf(context)}${unverified}${indirectChecks(context.observation.refusals)}`;
 }
 
 /** Nodes are verified. What a running pod has loaded is not, so the message claims nothing about it. */

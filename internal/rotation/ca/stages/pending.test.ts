@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ago, anObservation, type ObservationOptions } from '../../../../test/builders/rotation.ts';
 import { material } from '../../../../test/builders/rotation-material.ts';
-import { decide } from '../decide.ts';
+import { decide } from '../../decide.ts';
 
 describe('Pending', () => {
   it('writes the record once everything is checked, before any machine is told', () => {

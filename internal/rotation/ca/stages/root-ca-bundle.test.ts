@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ago, anObservation, NOW, type ObservationOptions } from '../../../../test/builders/rotation.ts';
+import { decide } from '../../decide.ts';
 import type { Observation, RootCaBundleReading, StaleWorkload } from '../../observation.ts';
-import { decide } from '../decide.ts';
 import { planOf } from '../plan.ts';
 
 const PUBLISHED = { state: 'Published', changedAt: ago(600) } as const;

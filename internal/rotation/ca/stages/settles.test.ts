@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import type { Fingerprint } from '../../../../pkg/pki/index.ts';
 import { aCondition, ago, anObservation, NOW, type ObservationOptions } from '../../../../test/builders/rotation.ts';
 import { NEW, OLD, print } from '../../../../test/builders/rotation-material.ts';
+import { decide } from '../../decide.ts';
 import type { AuthenticationReading, Observation, StaleWorkload } from '../../observation.ts';
-import { decide } from '../decide.ts';
 
 const AGGREGATOR = 'kubernetes-aggregator';
 

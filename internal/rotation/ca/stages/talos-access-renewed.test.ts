@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'vitest';
 import { ago, anObservation } from '../../../../test/builders/rotation.ts';
 import { NEW, OLD } from '../../../../test/builders/rotation-material.ts';
+import { decide } from '../../decide.ts';
 import type { TalosAccessReading } from '../../observation.ts';
-import { contextOf, decide } from '../decide.ts';
+import { contextOf } from '../../tracks.ts';
 import { talosAccessRenewed } from './talos-access-renewed.ts';
 
 // P17: a Secret that Talos did not renew would shut its programs out as soon as the old CA goes.

@@ -5,7 +5,7 @@ import { anObservation } from '../../../../test/builders/rotation.ts';
 import { material, NEW, OLD, print } from '../../../../test/builders/rotation-material.ts';
 import { versionsSupported } from '../../gates/versions-supported.ts';
 import type { PkiReading } from '../../observation.ts';
-import { contextOf } from '../decide.ts';
+import { contextOf } from '../../tracks.ts';
 import { TARGETS } from './index.ts';
 
 /** What a control plane that stands at the stage is found with instead, for one target. */

@@ -1,6 +1,6 @@
-import { anyTarget, type Context, elapsedSince, type KnownMachine } from '../context.ts';
-import type { Decision } from '../decision.ts';
-import { appliedTo, foundInstead } from '../proof.ts';
+import { anyTarget, type Context, elapsedSince, type KnownMachine } from './context.ts';
+import type { Decision } from './decision.ts';
+import { lastApply, unrendered } from './proof.ts';
 
 /** Time for Talos to render the static pods. A kubelet that restarts sooner sees them only at its next poll. */
 const RENDER_MS = 1_500;
@@ -11,14 +11,16 @@ const RENDER_MS = 1_500;
  * does neither. The restart is best effort and stops no workload, so a lost or late call needs no quiescence.
  */
 export function kubeletRestart(context: Context, machine: KnownMachine): Decision | undefined {
-  if (anyTarget(context, (target) => target.restartsKubelet)) return undefined;
-  const applied = appliedTo(context, machine);
+  const applied = lastApply(context, machine);
   if (applied?.apiServerInstance === undefined || applied.kubeletRestarted === true) return undefined;
+  const changedCas = applied.configDigest === undefined;
+  if (applied.kubeletStartedAt !== undefined || (changedCas && anyTarget(context, (ca) => ca.restartsKubelet)))
+    return undefined;
   const { bootId, apiServers = [], kubelet } = machine.talos.value;
   if (applied.bootID !== bootId || !apiServers.includes(applied.apiServerInstance) || !kubelet.healthy)
     return undefined;
   if (elapsedSince(context, applied.appliedAt) < RENDER_MS) return undefined;
-  if (anyTarget(context, (target) => foundInstead(context, machine, target) !== undefined)) return undefined;
+  if (unrendered(context, machine) !== undefined) return undefined;
   return {
     kind: 'act',
     effect: { kind: 'restart-kubelet', machine: machine.name },

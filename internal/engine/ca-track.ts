@@ -1,0 +1,35 @@
+import type { CaTarget } from '../../api/v1alpha1/index.ts';
+import type { TargetMaterial } from '../rotation/observation.ts';
+import { EffectRefusedError } from './act/effect-error.ts';
+import { changesOf, isBundleReplaced } from './material.ts';
+import { rememberAbandoned } from './repair/abandoned.ts';
+import type { EngineTrack } from './track.ts';
+
+/** The certificate authorities. The common observation already reads them. */
+export const caTrack: EngineTrack = {
+  readsWorkers: true,
+  async renderer({ observed, render }, { stage, targets }) {
+    const changes = changesOf(observed.state).filter(({ target }) => targets?.includes(target) ?? true);
+    return stage && ((config, options) => render(config, changes, stage, options));
+  },
+  async replacements({ observed: { state } }) {
+    if (state.record === undefined)
+      throw new EffectRefusedError('there is no rotation record; the bundle was not touched');
+    return isBundleReplaced(state) ? {} : state.record.targets;
+  },
+  async removeRecord(actor, end) {
+    if (end === 'abandon') await rememberAbandoned(actor);
+    await actor.ports.store.removeRecord();
+  },
+  report({ observation: { store } }, caRotation) {
+    // Fixed when the record is first read, so that a record with other CAs is noticed later.
+    if (store.material === undefined || caRotation.certificates.length > 0) return {};
+    const entries = Object.entries(store.material) as [CaTarget, TargetMaterial][];
+    const certificates = entries.map(([name, material]) => ({
+      name,
+      old: material.old.fingerprint,
+      new: material.new.fingerprint,
+    }));
+    return { caRotation: { ...caRotation, targets: entries.map(([name]) => name), certificates } };
+  },
+};

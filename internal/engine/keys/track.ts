@@ -1,0 +1,28 @@
+import { KEY_RECORD_DOCUMENT } from '../../store/index.ts';
+import type { EngineTrack } from '../track.ts';
+import { keyActorOf, storedRecord } from './actor.ts';
+import { renderKeys } from './material.ts';
+import { observeKeys } from './observe.ts';
+import { reportKeys } from './report.ts';
+import { saveKeys } from './store.ts';
+
+/** The etcd encryption key and the service-account key. */
+export const keyTrack: EngineTrack = {
+  readsWorkers: false,
+  observe: observeKeys,
+  async renderer(actor, { position }) {
+    if (position === undefined) return undefined;
+    const material = await storedRecord(keyActorOf(actor));
+    const { bundle, previous = bundle } = actor.observed.state;
+    return (config, options) =>
+      renderKeys(config, position, { ...options, material, bundle: previous }, actor.ports.keyTools);
+  },
+  replacements: (actor) => saveKeys(keyActorOf(actor)),
+  async removeRecord(actor, end) {
+    const { record } = keyActorOf(actor).context;
+    // A record that is damaged, or whose keys the bundle lacks, may hold the only copy of a key in use.
+    const isSpent = end === 'abandon' ? record !== undefined : record?.bundleReplaced;
+    if (isSpent) await actor.ports.store.removeDocument(KEY_RECORD_DOCUMENT);
+  },
+  report: reportKeys,
+};

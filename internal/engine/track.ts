@@ -1,0 +1,65 @@
+import type { CaRotationStatus, OperationStage, OperationStatus, TalosOperation } from '../../api/v1alpha1/index.ts';
+import type { BundleReplacements } from '../../pkg/bundle/index.ts';
+import type { RenderOptions } from '../../pkg/machineconfig/index.ts';
+import type { Act, ConfigChange, Decision, StatusPatch } from '../rotation/decision.ts';
+import type { Observation } from '../rotation/observation.ts';
+import type { Actor } from './act/actor.ts';
+import type { Observed, ObserveInput } from './observe/observe.ts';
+
+/** What an effect learned. */
+export interface EffectResult {
+  /** Replaces the decision's message in the audit log. */
+  readonly found?: string;
+  /** Written to the status together with the decision's `after`. */
+  readonly patch?: StatusPatch;
+}
+
+// biome-ignore lint/suspicious/noConfusingVoidType: most effects are functions that return nothing.
+export type Performed = EffectResult | void;
+
+/** One status write, before an effect or after it. */
+export interface StatusUpdate {
+  readonly operation: TalosOperation;
+  readonly decision: Decision;
+  readonly observation: Observation;
+  readonly patch: StatusPatch | undefined;
+  /** The stage after this write. */
+  readonly stage: OperationStage;
+  /** ISO 8601. */
+  readonly now: string;
+}
+
+/** What a track adds to a status write. */
+export interface TrackStatus extends Partial<Pick<OperationStatus, 'caRotation' | 'keyRotation'>> {
+  readonly conditions?: Act['conditions'];
+}
+
+/** Changes the text of one machine config. */
+export type Renderer = (config: string, options: RenderOptions) => string;
+
+/** The half of a track that reads and writes. Its decisions are in `internal/rotation`. */
+export interface EngineTrack {
+  readonly readsWorkers: boolean;
+  /** Adds the track's readings to the common observation. */
+  observe?(input: ObserveInput, base: Observed): Promise<Observed>;
+  /** `undefined` if the change has no part of this track. */
+  renderer(actor: Actor, change: ConfigChange): Promise<Renderer | undefined>;
+  /** Stores what must outlive the old bundle, and returns what the bundle still lacks. Safe to repeat. */
+  replacements(actor: Actor): Promise<BundleReplacements>;
+  /** Safe to repeat. */
+  removeRecord(actor: Actor, end: 'complete' | 'abandon'): Promise<void>;
+  /** Pure. `caRotation` already has the update's patch. */
+  report(update: StatusUpdate, caRotation: CaRotationStatus): TrackStatus;
+}
+
+/** Applies a patch to a part of the status; `undefined` removes a field. */
+export function patched<T extends object>(current: T, patch: StatusPatch | undefined): T {
+  if (patch === undefined) return current;
+  const merged = Object.entries({ ...current, ...patch }).filter(([, value]) => value !== undefined);
+  return Object.fromEntries(merged) as T;
+}
+
+/** The fields of a patch that belong to the part of the status with this schema. */
+export function partOf(patch: StatusPatch | undefined, { shape }: { readonly shape: object }): StatusPatch | undefined {
+  return patch && Object.fromEntries(Object.entries(patch).filter(([field]) => field in shape));
+}

@@ -1,0 +1,20 @@
+import { type TalosOperation, type TrackName, tracksOf } from '../../api/v1alpha1/index.ts';
+import { caTrack } from './ca-track.ts';
+import { keyTrack } from './keys/track.ts';
+import { type Observed, type ObserveInput, observe } from './observe/observe.ts';
+import type { EngineTrack } from './track.ts';
+
+const TRACKS: Readonly<Record<TrackName, EngineTrack>> = { ca: caTrack, keys: keyTrack };
+
+/** The engine's half of each track of an operation. */
+export function engineTracks({ spec }: Pick<TalosOperation, 'spec'>): EngineTrack[] {
+  return tracksOf(spec).map((name) => TRACKS[name]);
+}
+
+/** Reads the nodes that an operation concerns, and lets every track add its own readings. */
+export async function observeOperation(input: ObserveInput): Promise<Observed> {
+  const tracks = engineTracks(input.operation);
+  let observed = await observe(input, tracks.some(({ readsWorkers }) => readsWorkers) ? {} : { role: 'controlplane' });
+  for (const track of tracks) observed = (await track.observe?.(input, observed)) ?? observed;
+  return observed;
+}

@@ -1,0 +1,55 @@
+import { abandonableAt } from '../../api/v1alpha1/index.ts';
+import { conditionOf } from './ca/stages/condition.ts';
+import type { Context } from './context.ts';
+import type { Decision } from './decision.ts';
+import { askTracks } from './track.ts';
+
+/**
+ * A deleted operation is aborted while that is still possible: every track undoes its work, and then the records go.
+ * Past the point of no return, the status says so once and the operation continues.
+ */
+export function aborted(context: Context): Decision | undefined {
+  const { metadata, status } = context.observation.operation;
+  if (metadata.deletionTimestamp === undefined) return undefined;
+  const targets = context.tracks.flatMap((track) => track.targets(context));
+  const { abandonable, why } = abandonableAt(status.stage, targets);
+  if (!abandonable) return held(context, `in ${status.stage} it is too late to roll back: ${why}`);
+  // In reverse: only the key track can restore an API server that its change broke, and the CA track needs them all.
+  const undoing = { ...context, tracks: context.tracks.toReversed() };
+  return askTracks(undoing, (track) => track.abort(context)) ?? release(context, why);
+}
+
+function held(context: Context, message: string): Decision | undefined {
+  if (conditionOf(context, 'DeletionHeld')?.status === 'True') return undefined;
+  const reason = 'PastPointOfNoReturn';
+  return {
+    kind: 'act',
+    effect: { kind: 'update-status' },
+    reason,
+    message,
+    conditions: [{ type: 'DeletionHeld', status: 'True', reason, message }],
+  };
+}
+
+function release(context: Context, why: string): Decision {
+  const owner = context.stage === 'Pending' && askTracks(context, (track) => track.record(context).adoptedFrom);
+  if (typeof owner === 'string') {
+    // This operation has changed nothing yet, and the record may hold the only copy of secrets that nodes use.
+    return {
+      kind: 'act',
+      effect: { kind: 'abandon', uncordon: [], keepsRecord: true },
+      reason: 'Abandoning',
+      message: `aborted in Pending: the record and the node configs belong to operation ${owner} and were kept`,
+    };
+  }
+  const cordoned = context.observation.machines.filter(({ node }) => node.known && node.value?.cordonedByUs === true);
+  const { etcdRebooting, etcdDraining } = context.status;
+  const names = new Set([...cordoned.map(({ name }) => name), etcdRebooting, etcdDraining]);
+  const leftovers = context.tracks.flatMap((track) => track.leftovers?.(context) ?? []);
+  return {
+    kind: 'act',
+    effect: { kind: 'abandon', uncordon: [...names].filter((name) => name !== undefined).sort() },
+    reason: 'Abandoning',
+    message: [`abandoned in ${context.stage}: ${why}`, ...leftovers].join('; '),
+  };
+}

@@ -1,0 +1,35 @@
+import { type CaTarget, caTargetsOf, sortCaTargets, tracksOf } from '../../../api/v1alpha1/index.ts';
+import type { Needs, Observation } from '../observation.ts';
+import type { ReadingName } from './targets/descriptor.ts';
+import { descriptorsOf } from './targets/index.ts';
+
+/** The CAs that an operation replaces: those in the record once it is written, and those in the spec before. */
+export function targetsOf({ operation, store }: Pick<Observation, 'operation' | 'store'>): CaTarget[] {
+  if (!tracksOf(operation.spec).includes('ca')) return [];
+  return sortCaTargets(store.material ? (Object.keys(store.material) as CaTarget[]) : caTargetsOf(operation.spec));
+}
+
+/** The costly readings that the next decision needs. */
+export function needsOf({ operation, store }: Pick<Observation, 'operation' | 'store'>): Needs {
+  const { caRotation } = operation.status;
+  const stage = operation.status.stage === 'Rewriting' ? 'Issuing' : operation.status.stage;
+  const targets = descriptorsOf(targetsOf({ operation, store }));
+  const isBundleGone = caRotation.rootCaBundle?.state === 'Removing' || caRotation.rootCaBundle?.state === 'Removed';
+  const isAsked = (part: ReadingName) => targets.some(({ needs }) => needs[stage]?.includes(part));
+  return {
+    etcdServed: isAsked('etcdServed'),
+    rebootRisks: stage !== 'Done' && targets.some((target) => target.rolled),
+    authentication: isAsked('authentication'),
+    rootCa: isAsked('rootCa'),
+    rootCaBundle: isAsked('rootCaBundle'),
+    // Removing the bundle also removes the times that pods are compared with.
+    stalePods: isAsked('stalePods') && !(stage === 'Finalizing' && isBundleGone),
+    talosAccess: isAsked('talosAccess'),
+    controllerManager: isAsked('controllerManager'),
+    // A machine without a Node may join at any time, and would be cut off with the old CA.
+    unlisted: stage !== 'Done' && targets.some((target) => target.concerns === 'all'),
+    draining: caRotation.etcdDraining,
+    controlPlanePods: targets.length > 0 ? stage !== 'Done' : stage === 'Finalizing',
+    refusals: targets.length > 0 && stage === 'Finalizing' && store.bundleReplaced,
+  };
+}

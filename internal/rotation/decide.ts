@@ -1,0 +1,58 @@
+import { ROTATION_FINALIZER } from '../../api/v1alpha1/index.ts';
+import { aborted } from './abort.ts';
+import { rebooting } from './ca/rebooting.ts';
+import { type Context, DEFAULT_SETTINGS, firstDecision, type Settings, type Step } from './context.ts';
+import { blockedBy, type Decision, SETTLE_RECHECK_MS, waitFor } from './decision.ts';
+import type { Observation } from './observation.ts';
+import { quiescence } from './quiescence.ts';
+import { replaceBundle, runStage } from './stages.ts';
+import { askTracks } from './track.ts';
+import { contextOf } from './tracks.ts';
+
+/** In order. The first rule with an answer decides, and the stage decides otherwise. */
+const RULES: readonly Step[] = [urgent, aborted, quiescence, recorded, rebooting, paused];
+
+/** What an operation of any type does next, from one observation alone. */
+export function decide(observation: Observation, settings: Settings = DEFAULT_SETTINGS): Decision {
+  const context = contextOf(observation, settings);
+  const { stage } = observation.operation.status;
+  return stage === 'Done' ? over(context) : (firstDecision(RULES, context) ?? runStage(context, stage));
+}
+
+/** Done is written before the records are removed, so a crash between the two ends here. */
+function over(context: Context): Decision {
+  const { metadata, status } = context.observation.operation;
+  const open = context.tracks.filter((track) => {
+    const { exists, adoptedFrom } = track.record(context);
+    // A track that saves last may find the record of a later operation.
+    return exists && (adoptedFrom === undefined || track.isVerified === undefined);
+  });
+  const unsaved = open.filter((track) => !track.record(context).isSaved);
+  if (unsaved.some((track) => track.isVerified === undefined)) {
+    // Someone restored an older bundle, so only the record has what the nodes use.
+    const names = unsaved.flatMap((track) => track.targets(context)).join(', ');
+    return blockedBy({
+      reason: 'BundleMismatch',
+      message: `the rotation is done, and secrets.yaml does not hold its new secrets (${names}); Ichor keeps the record until it does`,
+    });
+  }
+  if (unsaved.length > 0) return replaceBundle(context);
+  const { message } = status;
+  return open.length > 0 || metadata.finalizers.includes(ROTATION_FINALIZER)
+    ? { kind: 'act', effect: { kind: 'complete' }, reason: 'Completed', message }
+    : { kind: 'done', reason: 'Completed', message };
+}
+
+function urgent(context: Context): Decision | undefined {
+  return askTracks(context, (track) => track.urgent?.(context));
+}
+
+function recorded(context: Context): Decision | undefined {
+  const blocker = askTracks(context, (track) => track.record(context).problem);
+  return blocker === undefined ? undefined : blockedBy(blocker);
+}
+
+function paused({ observation }: Context): Decision | undefined {
+  if (!observation.operation.spec.paused) return undefined;
+  return waitFor({ reason: 'PausedByUser', message: 'paused; no node is changed' }, SETTLE_RECHECK_MS);
+}

@@ -1,0 +1,116 @@
+import { isAtLeast } from '../../../api/v1alpha1/index.ts';
+import { cipherFingerprint } from '../../../pkg/machineconfig/index.ts';
+import { goingDown } from '../ca/abandon.ts';
+import { type Context, type Step, timestamp } from '../context.ts';
+import { type Blocker, blockedBy, type Decision, waitFor } from '../decision.ts';
+import { hold } from '../hold.ts';
+import { pass } from '../pass.ts';
+import { adoption, quiescence } from '../quiescence.ts';
+import { alone, type RecordState, type Track } from '../track.ts';
+import { firstOf, type KeyContext, type KeyRule, keysOf, perform } from './context.ts';
+import { clusterHealthy, everyNodeRead, noForeignKeys } from './gates.ts';
+import { kmsPluginRuns } from './kms.ts';
+import { membershipFixed, retire } from './membership.ts';
+import { preflight, routeExists } from './preflight.ts';
+import { writerFor } from './resources.ts';
+import { rolloutTo, UNVERIFIED } from './rollout.ts';
+import { finalLayout, routeRequest } from './route.ts';
+import { enterStage, followNodes, STEP_STAGES, settleStep, stepOfNodes } from './steps.ts';
+
+/** Longer than a call of a deleted operation can take to land, even through a proxy. */
+const ADOPTION_MS = 100_000;
+
+/** The etcd encryption key and the service-account key. Their configs are the steps in `steps.ts`. */
+export const keyTrack: Track = {
+  ...rolloutTo(({ step }) => step),
+  targets: (context) => keysOf(context).targets,
+  record: (context) => recordState(keysOf(context)),
+  needs: (_context, stage) => stage !== 'AwaitingCredentials',
+  preflight: (context) => preflight(keysOf(context)),
+  prepare: asStep(prepare),
+  reached: (context) => STEP_STAGES[stepOfNodes(keysOf(context)) ?? 'Add'],
+  enter: (context, stage) => enterStage(keysOf(context), stage),
+  urgent: asStep(retire),
+  inspect: asStep((keys) => inStep(keys) ?? retargeted(keys)),
+  stageGates: [],
+  settle: asStep(settleStep),
+  isVerified: (context) => keysOf(context).status.verifiedAt !== undefined,
+  conclude: asStep((keys) => removeFixture(keys, 'ReplacingBundle')),
+  outcome: (context) => `rotated ${keysOf(context).status.targets.join(' and ')}`,
+  abort: asStep((keys) => revert(keys) ?? removeFixture(keys, 'Abandoning')),
+};
+
+/** The same rollout with the config from before the operation as its goal. */
+const revertingTrack: Track = { ...keyTrack, ...rolloutTo(() => 'Before'), inspect: () => undefined };
+
+function asStep(rule: KeyRule): Step {
+  return (context: Context) => rule(keysOf(context));
+}
+
+function recordState(context: KeyContext): RecordState {
+  const { observation, record, status } = context;
+  const message = whyLost(context);
+  const problem: Blocker | undefined = message === undefined ? undefined : { reason: 'RecordLost', message };
+  if (record === undefined) return { exists: false, isSaved: false, problem };
+  const isOurs = record.owner === observation.operation.metadata.uid;
+  const isSaved = record.bundleReplaced && status.saved === true;
+  return { exists: true, adoptedFrom: isOurs ? undefined : (record.owner ?? 'unknown'), isSaved, problem };
+}
+
+function whyLost({ observation, record, status }: KeyContext): string | undefined {
+  const { stage } = observation.operation.status;
+  if (!observation.record.known) return observation.record.message;
+  if (stage === 'Pending') return undefined;
+  if (record === undefined) return `keyrotation.yaml is missing in stage ${stage}`;
+  const target = record.encryption && cipherFingerprint(writerFor(finalLayout(record.encryption.route), 'secrets'));
+  const isSame = target === status.targetKey?.fingerprint && record.serviceAccount?.new === status.serviceAccount?.new;
+  return isSame || !isAtLeast(stage, 'Issuing')
+    ? undefined
+    : 'keyrotation.yaml does not hold the keys that this rotation started with';
+}
+
+/** A record that an earlier operation left is reused, because its keys may be on the nodes already. */
+function prepare(context: KeyContext): Decision | undefined {
+  const { record, shared, status } = context;
+  if (record === undefined) return perform({ kind: 'write-key-record' }, 'KeysStored');
+  const { adoptedFrom } = recordState(context);
+  const waiting = adoptedFrom === undefined ? undefined : adoption(shared, adoptedFrom, ADOPTION_MS);
+  if (waiting !== undefined || record.encryption === undefined || status.fixtureWrittenAt !== undefined) return waiting;
+  return perform({ kind: 'write-fixture' }, 'Starting', { fixtureWrittenAt: timestamp(shared) });
+}
+
+function removeFixture({ status }: KeyContext, reason: 'Abandoning' | 'ReplacingBundle'): Decision | undefined {
+  if (status.fixtureWrittenAt === undefined) return undefined;
+  return perform({ kind: 'remove-fixture' }, reason, { fixtureWrittenAt: undefined });
+}
+
+function revert(context: KeyContext): Decision | undefined {
+  const { shared, record } = context;
+  if (shared.stage === 'Pending' || record === undefined) return undefined;
+  const late = quiescence(shared);
+  if (late !== undefined) return late;
+  const reboot = goingDown(shared);
+  if (reboot !== undefined) return waitFor(reboot);
+  const unread = everyNodeRead(context) ?? noForeignKeys(context);
+  if (unread !== undefined) return hold(shared, unread);
+  // If a node already writes with the new key, the status was out of date and the rotation can only go forward.
+  if (stepOfNodes(context) !== 'Add') return followNodes(context);
+  const unhealthy = clusterHealthy(context);
+  return pass(alone(shared, revertingTrack)) ?? (unhealthy && hold(shared, unhealthy));
+}
+
+function inStep(context: KeyContext): Decision | undefined {
+  const blocker = firstOf([everyNodeRead, membershipFixed, noForeignKeys], context);
+  return blocker === undefined ? followNodes(context) : hold(context.shared, blocker);
+}
+
+/** Nothing is encrypted with the new key during Accepting, so a changed spec can replace it. */
+function retargeted(context: KeyContext): Decision | undefined {
+  const { record, spec, step } = context;
+  if (step !== 'Add' || record?.encryption === undefined || record.encryption.request === routeRequest(spec))
+    return undefined;
+  const blocker = routeExists(context) ?? kmsPluginRuns(context);
+  return blocker === undefined
+    ? { ...perform({ kind: 'write-key-record' }, 'KeysStored'), mark: UNVERIFIED }
+    : blockedBy(blocker);
+}

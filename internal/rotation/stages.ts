@@ -1,0 +1,142 @@
+import { isAtLeast, OPERATION_STAGES, type OperationStage } from '../../api/v1alpha1/index.ts';
+import { roll } from './ca/roll.ts';
+import { rollUnlessServed } from './ca/roll-unless-served.ts';
+import { acknowledged, repaired } from './ca/stages/awaiting-credentials.ts';
+import { type Context, firstBlocker, firstDecision, type Step } from './context.ts';
+import { blockedBy, type Decision } from './decision.ts';
+import { BEFORE_CHANGE } from './gates/index.ts';
+import { hold } from './hold.ts';
+import { merged } from './merged.ts';
+import { pass } from './pass.ts';
+import { askTracks } from './track.ts';
+
+type OpenStage = Exclude<OperationStage, 'Done'>;
+
+const ROLLOUT: readonly Step[] = [pass, roll, proved, settled];
+const ISSUING: readonly Step[] = [alongside, pass, rollUnlessServed, proved, settled];
+
+/** The steps of each stage. A stage ends when none of them has an answer. */
+const STEPS: Readonly<Record<OpenStage, readonly Step[]>> = {
+  Pending: [preflight, prepared],
+  Accepting: [alongside, ...ROLLOUT],
+  // The checks of Accepting are repeated, because a node may have joined while Ichor waited.
+  AwaitingCredentials: [alongside, repaired, acknowledged, ...ROLLOUT],
+  Issuing: ISSUING,
+  Rewriting: ISSUING,
+  Dropping: [alongside, ...ROLLOUT],
+  Finalizing: [saved, finalRollout, concluded, uncordoned],
+};
+
+/** The next step of the stage, or the move to the next stage. */
+export function runStage(context: Context, stage: OpenStage): Decision {
+  return firstDecision(STEPS[stage], context) ?? leave(context, stage);
+}
+
+/** The stages that this operation passes through, without Done. */
+export function stagesFor(context: Context): OpenStage[] {
+  return OPERATION_STAGES.filter((stage) => stage !== 'Done').filter(
+    (stage) =>
+      ['Pending', 'Accepting', 'Finalizing'].includes(stage) ||
+      context.tracks.some((track) => track.needs(context, stage)),
+  );
+}
+
+function leave(context: Context, current: OpenStage): Decision {
+  if (current === 'Pending') return start(context);
+  const next = stagesFor(context).find((stage) => !isAtLeast(current, stage));
+  if (next !== undefined) return enter(context, next);
+  const message = context.tracks.map((track) => track.outcome(context)).join('; ');
+  return { kind: 'act', effect: { kind: 'enter-stage', stage: 'Done' }, reason: 'Completed', message };
+}
+
+/** Starts where the nodes are, which is past Accepting if an earlier operation left its records. */
+function start(context: Context): Decision {
+  const reached = context.tracks.flatMap((track) => track.reached?.(context) ?? []);
+  const first = OPERATION_STAGES.find((stage) => reached.includes(stage)) ?? 'Accepting';
+  if (isAtLeast(first, 'Issuing') || !reached.some((stage) => isAtLeast(stage, 'Issuing')))
+    return enter(context, first);
+  return blockedBy({
+    reason: 'ForeignOperation',
+    message: 'an earlier rotation of only some of these targets is unfinished; finish it with rotate-ca or rotate-key',
+  });
+}
+
+function enter(context: Context, stage: OperationStage): Decision {
+  const entries = context.tracks.map((track) => track.enter?.(context, stage));
+  const patches = entries.flatMap((entry) => entry?.after ?? []);
+  return {
+    kind: 'act',
+    effect: { kind: 'enter-stage', stage },
+    reason: 'StageProved',
+    message: `${context.observation.operation.status.stage} is verified on every node; entering ${stage}`,
+    ...(entries[0] && { reason: entries[0].reason, message: entries[0].message }),
+    ...(patches.length > 0 && { after: merged(patches) }),
+  };
+}
+
+function preflight(context: Context): Decision | undefined {
+  const blocker = askTracks(context, (track) => track.preflight(context));
+  return blocker === undefined ? undefined : blockedBy(blocker);
+}
+
+function prepared(context: Context): Decision | undefined {
+  return mostUrgent(context.tracks.map((track) => track.prepare(context)));
+}
+
+function alongside(context: Context): Decision | undefined {
+  return askTracks(context, (track) => track.alongside?.(context));
+}
+
+function proved(context: Context): Decision | undefined {
+  const gates = new Set([...BEFORE_CHANGE, ...context.tracks.flatMap((track) => track.stageGates)]);
+  const blocker = firstBlocker([...gates], context);
+  return blocker === undefined ? undefined : hold(context, blocker);
+}
+
+function settled(context: Context): Decision | undefined {
+  return mostUrgent(context.tracks.map((track) => track.settle(context)));
+}
+
+/** Tracks are independent within a stage, so one acts while another waits. A block stops them all. */
+function mostUrgent(decisions: readonly (Decision | undefined)[]): Decision | undefined {
+  const ofKind = (kind: Decision['kind']): Decision | undefined => decisions.find((each) => each?.kind === kind);
+  return ofKind('blocked') ?? ofKind('act') ?? ofKind('wait');
+}
+
+function saved(context: Context): Decision | undefined {
+  const { tracks } = context;
+  const isDue = tracks.every((track) => track.isVerified?.(context) ?? true);
+  return isDue && tracks.some((track) => !track.record(context).isSaved) ? replaceBundle(context) : undefined;
+}
+
+/** The decision to write the new secrets of every track to the bundle, in one step. */
+export function replaceBundle(context: Context): Decision {
+  const names = context.tracks.flatMap((track) => track.targets(context)).join(', ');
+  return {
+    kind: 'act',
+    effect: { kind: 'replace-bundle' },
+    reason: 'ReplacingBundle',
+    message: `replacing ${names} in the bundle`,
+  };
+}
+
+/** After the last verification no gate applies, so a node that is lost now cannot keep the operation from completing. */
+function finalRollout(context: Context): Decision | undefined {
+  const isVerified = context.tracks.every((track) => track.isVerified?.(context) ?? false);
+  return isVerified ? undefined : firstDecision(ROLLOUT, context);
+}
+
+function concluded(context: Context): Decision | undefined {
+  return askTracks(context, (track) => track.conclude(context));
+}
+
+function uncordoned({ observation }: Context): Decision | undefined {
+  const left = observation.machines.find(({ node }) => node.known && node.value?.cordonedByUs === true);
+  if (left === undefined) return undefined;
+  return {
+    kind: 'act',
+    effect: { kind: 'uncordon', machine: left.name },
+    reason: 'RollingControlPlanes',
+    message: `${left.name} is still cordoned by this rotation; uncordoning it`,
+  };
+}

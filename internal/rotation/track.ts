@@ -1,0 +1,137 @@
+import type { OperationStage, Reason, Target } from '../../api/v1alpha1/index.ts';
+import { type Context, type Gate, isKnown, type KnownMachine, type Step } from './context.ts';
+import type { Act, Blocker, ConfigChange, Decision, StatusPatch } from './decision.ts';
+
+/** What an apply does to a node. */
+export interface Impact {
+  readonly restartsApiServer: boolean;
+  readonly restartsKubelet: boolean;
+  /** etcd and the open connections of apid keep the old CAs until they restart. */
+  readonly changesCas: boolean;
+  /** The node cannot become healthy without the change, so the gates check only the others. */
+  readonly isCutOff: boolean;
+}
+
+/** What one track has to change on one node. One apply carries the changes of all tracks. */
+export interface Change extends Impact {
+  readonly part: ConfigChange;
+  readonly reason: Reason;
+  readonly message: (nodes: string) => string;
+  /** The node is more than one step behind, so it goes first. */
+  readonly isLagging: boolean;
+  /** Written before the apply. */
+  readonly mark?: (nodes: readonly string[]) => StatusPatch;
+}
+
+/** The state of the record in which a track keeps its new secrets until the bundle has them. */
+export interface RecordState {
+  readonly exists: boolean;
+  /** The uid of the operation that wrote it, if that was another one. */
+  readonly adoptedFrom?: string | undefined;
+  /** Whether the bundle holds the new secrets. */
+  readonly isSaved: boolean;
+  /** Why it cannot be used: it is damaged, missing, or holds other secrets than this operation started with. */
+  readonly problem?: Blocker | undefined;
+}
+
+/**
+ * One family of secrets. An operation is a list of tracks that share one lifecycle (decide.ts), one sequence of stages
+ * (stages.ts) and one rollout (pass.ts). Every method is pure.
+ */
+export interface Track {
+  targets(context: Context): readonly Target[];
+  record(context: Context): RecordState;
+  /** Whether it needs this stage. Accepting and Finalizing always run. */
+  needs(context: Context, stage: OperationStage): boolean;
+  /** Whether any of its changes replaces kube-apiserver. */
+  restartsApiServer(context: Context): boolean;
+
+  /** Why the operation cannot start. Every track is asked before any of them stores a secret. */
+  preflight: Gate;
+  /** Stores the new secrets, and does whatever else must precede the first apply. */
+  prepare: Step;
+  /** The stage that the nodes' configs show. It is past Accepting only if the record was adopted or the status restored. */
+  reached?(context: Context): OperationStage;
+  /** What to write when the operation enters a stage. */
+  enter?(context: Context, stage: OperationStage): Pick<Act, 'reason' | 'message' | 'after'> | undefined;
+
+  /** Takes precedence over everything else, even in a paused or deleted operation. */
+  urgent?: Step;
+  /** Work that may start before the stage's rollout has finished. */
+  alongside?: Step;
+  /** Checks that the nodes' configs are ones that this operation can continue from. */
+  inspect?: Step;
+  /** `undefined` if the node's config is current. */
+  change(context: Context, node: KnownMachine): Change | undefined;
+  /** The part of the operation that workers get before the remaining control planes, if there is one now. */
+  workersFirst?(context: Context): Context | undefined;
+  /** Why a control plane that awaits a change may still have a restart ahead of it. */
+  unsettled?(context: Context, node: KnownMachine): Blocker | undefined;
+  /** The last step before a node gets this track's change. */
+  beforeApply?: Step;
+  /** What Talos has rendered on the node in place of the expected secrets. */
+  unrendered(context: Context, node: KnownMachine): string | undefined;
+  /** What the node's restarted processes use in place of the expected secrets. */
+  unloaded?(context: Context, node: KnownMachine): string | undefined;
+  /** Words the wait for a node. Only the first track is asked. */
+  awaitNode?(context: Context, blocker: Blocker): Decision;
+
+  /** Checked after the common gates, before a stage ends. */
+  readonly stageGates: readonly Gate[];
+  /** What else the stage needs once every node is verified: waits, probes, the rewrite. */
+  settle: Step;
+  /**
+   * For a track that is verified before the bundle is replaced: whether it has been. Other tracks are saved at the start
+   * of Finalizing and verified afterwards.
+   */
+  isVerified?(context: Context): boolean;
+  /** The last checks and clean-up, after the bundle is replaced. */
+  conclude: Step;
+  /** The result, for the operation's last message. */
+  outcome(context: Context): string;
+
+  /** Brings the nodes and the bundle into agreement again after the operation was deleted. */
+  abort: Step;
+  /** What an abort leaves behind, as clauses of its last message. */
+  leftovers?(context: Context): readonly string[];
+}
+
+/** The first answer that a track gives, in the operation's order of tracks. */
+export function askTracks<T>(context: Context, ask: (track: Track) => T | undefined): T | undefined {
+  for (const track of context.tracks) {
+    const answer = ask(track);
+    if (answer !== undefined) return answer;
+  }
+  return undefined;
+}
+
+/** What the next apply to this node carries. Empty if its config is current. */
+export function changesFor(context: Context, node: KnownMachine): Change[] {
+  return context.tracks.map((track) => track.change(context, node)).filter((change) => change !== undefined);
+}
+
+/** Whether the node's config lacks a change of any track. */
+export function isPending(context: Context, node: KnownMachine): boolean {
+  return context.tracks.some((track) => track.change(context, node) !== undefined);
+}
+
+/** Whether the node cannot become healthy before it gets its next config. */
+export function isCutOff(context: Context, node: KnownMachine): boolean {
+  return context.tracks.some((track) => track.change(context, node)?.isCutOff === true);
+}
+
+/** The context for gates that must not wait for the nodes that are cut off. */
+export function withoutLeftBehind(context: Context): Context {
+  const left = context.observation.machines.filter((each) => isKnown(each) && isCutOff(context, each));
+  return { ...context, leftBehind: new Set(left.map((each) => each.name)) };
+}
+
+/** Whether any track replaces kube-apiserver. */
+export function anyRestartsApiServer(context: Context): boolean {
+  return context.tracks.some((track) => track.restartsApiServer(context));
+}
+
+/** The context of an operation that has only this track. */
+export function alone(context: Context, track: Track): Context {
+  return { ...context, tracks: [track], targets: [] };
+}

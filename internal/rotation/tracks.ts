@@ -1,0 +1,32 @@
+import { rolloutOf, type TrackName, tracksOf } from '../../api/v1alpha1/index.ts';
+import { targetsOf } from './ca/needs.ts';
+import { descriptorsOf } from './ca/targets/index.ts';
+import { caTrack } from './ca/track.ts';
+import { type Context, DEFAULT_SETTINGS, type Settings } from './context.ts';
+import { type KeyContext, keysOf } from './keys/context.ts';
+import { keyTrack } from './keys/track.ts';
+import type { Observation } from './observation.ts';
+import type { Track } from './track.ts';
+
+const TRACKS: Readonly<Record<TrackName, Track>> = { ca: caTrack, keys: keyTrack };
+
+/** Derives what every decision is made from. */
+export function contextOf(observation: Observation, settings: Settings = DEFAULT_SETTINGS): Context {
+  const { spec, status } = observation.operation;
+  const targets = descriptorsOf(targetsOf(observation));
+  const { applied, inFlight, stageStartedAt } = rolloutOf(status);
+  return {
+    observation,
+    settings,
+    stage: status.stage === 'Rewriting' ? 'Issuing' : status.stage,
+    status: status.keyRotation ? { ...status.caRotation, applied, inFlight, stageStartedAt } : status.caRotation,
+    tracks: tracksOf(spec).map((name) => TRACKS[name]),
+    targets,
+    material: (targets.length > 0 && observation.store.material) || {},
+  };
+}
+
+/** The key track's view of an observation. */
+export function keyContextOf(observation: Observation, settings: Settings = DEFAULT_SETTINGS): KeyContext {
+  return keysOf(contextOf(observation, settings));
+}
