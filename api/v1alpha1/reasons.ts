@@ -11,7 +11,7 @@ export const REASONS = {
   // Preflight.
   ClusterTransitioning: 'This rotation needs an odd number of control planes. Add or remove one, then start again.',
   AggregatorUnsupported:
-    'Talos before 1.14 cannot trust two aggregator CAs at once. Upgrade Talos, or omit this target.',
+    'An earlier release of Ichor could not rotate the aggregator CA before Talos 1.14. This one can: resume the operation.',
   VersionUnsupported: 'The node runs a Talos version that this rotation does not support. Upgrade it first.',
   CertificateRefused: 'A CA failed validation. The message names the CA and the problem.',
   BundleMismatch: 'secrets.yaml is not the bundle of this cluster. Find the right file; nothing was changed.',

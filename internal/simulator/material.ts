@@ -65,7 +65,9 @@ function readMaterial(view: MachineConfigView, minor: number): Material {
   const kubernetesAccepted = listed(kubernetes.issuing, kubernetes.accepted, minor);
   const isPlane = view.role === 'controlplane';
   const aggregatorMaterial =
-    isPlane && aggregator !== undefined ? caOf(aggregator.issuing, aggregator.accepted) : undefined;
+    isPlane && aggregator !== undefined
+      ? caOf(aggregator.issuing, [...aggregator.besideIssuing, ...aggregator.accepted])
+      : undefined;
   return {
     talos: {
       issuing: isPlane ? talos.issuing : undefined,

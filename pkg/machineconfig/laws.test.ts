@@ -25,7 +25,7 @@ import {
 const STAGES: readonly RenderStage[] = ['Accepting', 'Issuing', 'Dropping'];
 const TALOS = { talosVersion: 'v1.14.1' };
 /** Targets whose old fields move to a document while both are accepted. */
-const MOVING = new Set(['kubernetes-aggregator', 'etcd-encryption', 'service-account']);
+const MOVING = new Set(['etcd-encryption', 'service-account']);
 
 describe('the laws of rendering', { timeout: 60_000 }, () => {
   let before: ClusterMaterial;
@@ -270,7 +270,7 @@ function trusted(view: MachineConfigView): Set<string> {
   const cas = [view.talos, view.kubernetes, view.aggregator].flatMap((ca, index) =>
     ca === undefined
       ? []
-      : [...(ca.issuing === undefined ? [] : [ca.issuing]), ...ca.accepted].map(
+      : [...(ca.issuing === undefined ? [] : [ca.issuing]), ...ca.besideIssuing, ...ca.accepted].map(
           (each) => `${index} ${each.fingerprint}`,
         ),
   );

@@ -1,4 +1,5 @@
 import { beforeAll, describe, expect, it } from 'vitest';
+import type { YAMLMap } from 'yaml';
 import {
   aMachineConfig,
   type ClusterMaterial,
@@ -6,8 +7,12 @@ import {
   someMaterial,
 } from '../../test/builders/machine-config.ts';
 import { aPlainWorker } from '../../test/builders/plain-worker.ts';
+import { accessOf } from './access.ts';
 import { type Change, renderStage, stageOf, type Target } from './index.ts';
-import { MOVED_COMMENT } from './new-document.ts';
+import type { CaChange } from './model.ts';
+import { addDocument, MOVED_COMMENT } from './new-document.ts';
+import { clusterOf } from './role.ts';
+import { applyEdits } from './yaml/edits.ts';
 
 const TALOS = { talosVersion: 'v1.14.1' };
 
@@ -24,14 +29,8 @@ const accepting = (config: string, target: Target) => renderStage(config, change
 const kinds = (config: string) =>
   config.split(/^---\r?\n/m).map((document) => /^kind: (\S+)/m.exec(document)?.[1] ?? 'old');
 
-const MOVING = ['kubernetes-aggregator', 'etcd-encryption', 'service-account'] as const;
-const IN_ORDER = [
-  'old',
-  'HostnameConfig',
-  'KubeAggregatorCAConfig',
-  'KubeEtcdEncryptionConfig',
-  'KubeServiceAccountConfig',
-];
+const MOVING = ['etcd-encryption', 'service-account'] as const;
+const IN_ORDER = ['old', 'HostnameConfig', 'KubeEtcdEncryptionConfig', 'KubeServiceAccountConfig'];
 
 describe('a document that takes over old fields', () => {
   it('stands where Talos itself writes it, whichever moved first', () => {
@@ -45,10 +44,26 @@ describe('a document that takes over old fields', () => {
     expect(MOVING.reduce(accepting, renderStage(config, rest, 'Accepting', TALOS))).toBe(atOnce);
   });
 
+  /** The Accepting config as earlier releases wrote it, when they moved the aggregator CA too. */
+  function movedAggregator(config: string): string {
+    const { old, new: next } = change('kubernetes-aggregator')[0] as CaChange;
+    const access = accessOf(config);
+    return applyEdits(config, [
+      ...access.changes.removeField(clusterOf(access) as YAMLMap, 'aggregatorCA'),
+      addDocument(access, 'KubeAggregatorCAConfig', {
+        issuingCA: { cert: old.certificate.pem, key: old.key.expose() },
+        acceptedCAs: [next.certificate.pem],
+      }),
+    ]);
+  }
+
   it.each(['kubernetes-aggregator', 'service-account'] as const)('is removed again when %s is dropped', (target) => {
     const config = aMachineConfig({ material: before });
+    const moved = target === 'service-account' ? accepting(config, target) : movedAggregator(config);
+    const issuing = renderStage(moved, change(target), 'Issuing', TALOS);
+    expect(kinds(issuing)).toHaveLength(kinds(config).length + 1);
 
-    const dropped = renderStage(accepting(config, target), change(target), 'Dropping', TALOS);
+    const dropped = renderStage(issuing, change(target), 'Dropping', TALOS);
 
     expect(kinds(dropped)).toEqual(kinds(config));
     expect(dropped.split('\n').sort()).toEqual(
@@ -72,11 +87,11 @@ describe('a document that takes over old fields', () => {
   it('begins on a line of its own, with the line ends of the text', () => {
     for (const eol of ['\n', '\r\n'] as const) {
       const config = aMachineConfig({ material: before, style: { eol, hasLastNewline: false } });
-      const rendered = accepting(config, 'kubernetes-aggregator');
+      const rendered = accepting(config, 'service-account');
 
-      expect(kinds(rendered)).toEqual(['old', 'HostnameConfig', 'KubeAggregatorCAConfig']);
+      expect(kinds(rendered)).toEqual(['old', 'HostnameConfig', 'KubeServiceAccountConfig']);
       expect(rendered).toContain(
-        `${eol}---${eol}apiVersion: v1alpha1${eol}kind: KubeAggregatorCAConfig${eol}${MOVED_COMMENT}${eol}issuingCA:${eol}`,
+        `${eol}---${eol}apiVersion: v1alpha1${eol}kind: KubeServiceAccountConfig${eol}${MOVED_COMMENT}${eol}issuer:${eol}`,
       );
       expect(rendered.endsWith(eol)).toBe(true);
     }

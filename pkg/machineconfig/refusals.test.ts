@@ -196,7 +196,7 @@ describe('what is not rendered', () => {
         undefined,
         undefined,
         undefined,
-        refused('cluster.aggregatorCA', 'the aggregator CA has no list of accepted CAs before Talos 1.14'),
+        undefined,
         refused('cluster', 'the legacy fields allow one encryption key per provider, under a fixed name'),
         refused(
           'cluster.serviceAccount.key',

@@ -178,15 +178,18 @@ describe('the table of stages', () => {
       expect(at('Dropping').acceptedCAs).toBeUndefined();
     });
 
-    it('old on 1.14: moves to the document, and leaves its old field', () => {
-      const at = rendered('kubernetes-aggregator', 'Accepting', {});
+    it.each([
+      ['Accepting', ['old', 'new']],
+      ['Issuing', ['new', 'old']],
+      ['Dropping', ['new']],
+    ] as const)('old: the field holds a bundle in %s, with the key of the first CA', (stage, order) => {
+      const cas = order.map((which) => (which === 'old' ? before : after).aggregator);
+      const at = rendered('kubernetes-aggregator', stage, {});
 
-      expect(at.old.cluster).not.toHaveProperty('aggregatorCA');
-      expect(at.KubeAggregatorCAConfig).toEqual({
-        apiVersion: 'v1alpha1',
-        kind: 'KubeAggregatorCAConfig',
-        issuingCA: { cert: before.aggregator.certificate.pem, key: before.aggregator.key.expose() },
-        acceptedCAs: [after.aggregator.certificate.pem],
+      expect(at).not.toHaveProperty('KubeAggregatorCAConfig');
+      expect(at.old.cluster.aggregatorCA).toEqual({
+        crt: btoa(cas.map(({ certificate }) => certificate.pem).join('')),
+        key: btoa(cas[0]?.key.expose() ?? ''),
       });
     });
   });

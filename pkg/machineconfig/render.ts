@@ -16,7 +16,7 @@ export interface RenderOptions {
   readonly where?: string;
 }
 
-/** The document that a target moves to while two of its values are accepted. */
+/** The document that a target moves to while two of its values are accepted. Only earlier releases moved the aggregator CA. */
 const MOVED_TO: Readonly<Partial<Record<Change['target'], MovableKind>>> = {
   'kubernetes-aggregator': 'KubeAggregatorCAConfig',
   'service-account': 'KubeServiceAccountConfig',

@@ -33,7 +33,7 @@ describe('what a machine is', () => {
       'no type',
       '    type: controlplane\n',
       '',
-      'cp-1, line 6, machine.type: expected controlplane or worker, found nothing',
+      'cp-1, line 4, machine.type: expected controlplane or worker, found nothing',
     ],
     ['machine as a word', /^machine:\n(?: .*\n)+/m, 'machine: hello\n', 'machine: expected fields'],
     ['cluster as a word', /^cluster:\n(?: .*\n)+/m, 'cluster: hello\n', 'cluster: expected fields'],

@@ -17,10 +17,10 @@ import { observeRotation } from './observed-rotation.ts';
 
 const NEEDS = { tools: ['machined', 'talosctl', 'kubectl', 'etcdctl'], root: true, linux: true };
 
-/** Every shape of the configuration, with the targets that it can rotate: the legacy one has no accepted list for the aggregator CA. */
+/** Every shape of the configuration, with the targets that it can rotate. */
 const SHAPES = [
   { shape: 'typed', contract: 'v1.14', targets: CA_TARGETS },
-  { shape: 'legacy', contract: 'v1.13', targets: CA_TARGETS.filter((target) => target !== 'kubernetes-aggregator') },
+  { shape: 'legacy', contract: 'v1.13', targets: CA_TARGETS },
 ] as const;
 
 const CASES = SHAPES.flatMap((shape) => [1, 3].map((controlPlanes) => ({ ...shape, controlPlanes })));

@@ -20,7 +20,11 @@ describe('a rotation without any fault', () => {
   }
 
   it.each(['1.9.6', '1.13.2'])('works on the old shape of Talos %s', async (talosVersion) => {
-    const scenario = { ...plain('3+1', ['talos', 'kubernetes', 'etcd']), talosVersion, shape: 'legacy' as const };
+    const scenario = {
+      ...plain('3+1', ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator']),
+      talosVersion,
+      shape: 'legacy' as const,
+    };
 
     const result = await simulate(scenario);
 

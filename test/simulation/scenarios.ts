@@ -47,7 +47,7 @@ export function swarm(seed: number): Scenario {
   const outcomes = OUTCOMES.filter((outcome) => outcome !== 'ok' && random.chance(0.5));
   return withMaintenance({
     ...base,
-    ...(isLegacy && !base.targets.includes('kubernetes-aggregator') ? { shape: 'legacy' } : {}),
+    ...(isLegacy ? { shape: 'legacy' } : {}),
     ...(outcomes.length === 0 ? {} : { faultRate: random.pick([0, 0.01, 0.03, 0.08, 0.2]), outcomes }),
     ...(random.chance(0.2) ? { spec: { restartWorkloads: 'Rolling' } } : {}),
     happenings: [...happeningsOf(random, base), ...changesOfControlPlanes(seed, base), ...viewFaultsOf(base)],

@@ -443,6 +443,10 @@ spec:
                             type: boolean
                           leftBehind:
                             type: boolean
+                          configDigest:
+                            type: string
+                          rebooted:
+                            type: boolean
                           appliedAt:
                             type: string
                             format: date-time
@@ -640,6 +644,10 @@ spec:
                           kubeletRestarted:
                             type: boolean
                           leftBehind:
+                            type: boolean
+                          configDigest:
+                            type: string
+                          rebooted:
                             type: boolean
                           appliedAt:
                             type: string

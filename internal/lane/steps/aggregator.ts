@@ -1,4 +1,4 @@
-import { NotDone, type Step } from '../model.ts';
+import type { Step } from '../model.ts';
 import { checkEnd, rotate } from '../rotate.ts';
 
 /** How long an extension API may be said not to be available while API servers restart one after the other, ms. */
@@ -14,9 +14,6 @@ export const aggregator: Step = {
     const { readings } = context;
     const before = await readings.extensionApis();
     const metricsBefore = await readings.nodeMetrics();
-    if (context.machines.some(({ talos }) => isOlderThan114(talos))) {
-      throw new NotDone('Talos before 1.14 has no list of accepted aggregator CAs; ichor refuses this target there');
-    }
     const { watched, ...rotated } = await rotate(context, ['kubernetes-aggregator']);
     const { requestHeader } = watched;
     checks.that(
@@ -50,8 +47,3 @@ export const aggregator: Step = {
     await checkEnd(context, checks, { ...rotated, watched });
   },
 };
-
-function isOlderThan114(tag: string): boolean {
-  const [, major = '1', minor = '14'] = /^v(\d+)\.(\d+)/.exec(tag) ?? [];
-  return Number(major) === 1 && Number(minor) < 14;
-}

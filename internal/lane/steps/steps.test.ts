@@ -212,13 +212,6 @@ describe('the step aggregator', () => {
       'it holds only the new CA when the rotation completes',
     ]);
   });
-
-  it('is not done where Talos has no list for it', async () => {
-    const { context } = aLane(rotateFront());
-    const machines = context.machines.map((machine) => ({ ...machine, talos: 'v1.13.5' }));
-
-    await assert.rejects(aggregator.run({ ...context, machines }, createChecks()), NotDone);
-  });
 });
 
 describe('the step interrupted', () => {

@@ -50,7 +50,7 @@ const machine: fc.Arbitrary<MachineOptions> = fc
         fc.constantFrom(
           { etcdService: { running: true, healthy: false } },
           { kubelet: { running: false, healthy: false } },
-          { version: '1.13.0' },
+          { version: '1.8.0' },
         ),
       ),
     },

@@ -160,17 +160,14 @@ describe('recordIsKept', () => {
 });
 
 describe('versionsSupported', () => {
-  it('refuses the aggregator CA below 1.14, where no accepted list exists', () => {
+  it('takes the aggregator CA before Talos 1.14', () => {
     const except = { cp2: { talos: { version: '1.13.4' } } };
 
-    expect(versionsSupported(context({ targets: ['talos', 'kubernetes-aggregator'], except }))).toEqual({
-      reason: 'AggregatorUnsupported',
-      message: 'cp2 runs Talos 1.13.4; the Kubernetes aggregator CA needs 1.14 or later',
-    });
+    expect(versionsSupported(context({ targets: ['talos', 'kubernetes-aggregator'], except }))).toBeUndefined();
   });
 
   it('does not mind an old worker, which holds no aggregator CA', () => {
-    const except = { w1: { talos: { version: '1.13.4' } } };
+    const except = { w1: { talos: { version: '1.8.4' } } };
 
     expect(versionsSupported(context({ targets: ['kubernetes-aggregator'], except }))).toBeUndefined();
   });

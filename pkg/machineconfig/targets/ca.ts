@@ -11,8 +11,6 @@ import type { Edit } from '../yaml/edits.ts';
 export interface CaTargetOptions {
   /** Where the CA lives in this configuration; undefined where it does not concern the machine. */
   readonly homeOf: (access: Access) => CaHome | undefined;
-  /** Edits for a home without an accepted list: it has to move, or cannot be rotated. */
-  readonly renderWithoutList?: (access: Access, change: CaChange, request: RenderRequest) => Edit[];
 }
 
 /**
@@ -20,7 +18,7 @@ export interface CaTargetOptions {
  * two are separate fields; a typed worker document has the list alone, and its
  * order tells the stages apart (Talos's own rotation writes the new CA first).
  */
-export function caTarget({ homeOf, renderWithoutList }: CaTargetOptions): TargetRenderer<CaChange> {
+export function caTarget({ homeOf }: CaTargetOptions): TargetRenderer<CaChange> {
   return {
     stand(access, change) {
       const home = homeOf(access);
@@ -28,8 +26,7 @@ export function caTarget({ homeOf, renderWithoutList }: CaTargetOptions): Target
     },
     render(access, change, request) {
       const home = homeOf(access);
-      if (home === undefined) return [];
-      if (home.accepted === undefined) return renderWithoutList?.(access, change, request) ?? [];
+      if (home?.accepted === undefined) return [];
       return renderCa(home, home.accepted, change, request.stage);
     },
     drift(access, change, stage) {

@@ -216,7 +216,7 @@ describe('where a CA with a list of accepted ones stands', () => {
     const config = aMachineConfig({ material: other });
 
     expect(reason(config, 'kubernetes-aggregator')).toBe(
-      `cluster.aggregatorCA holds the CA ${print(other.aggregator)}; expected the old ${print(before.aggregator)} or the new ${print(after.aggregator)}`,
+      `cluster.aggregatorCA holds ${print(other.aggregator)}; expected the old ${print(before.aggregator)} or the new ${print(after.aggregator)} first`,
     );
   });
 

@@ -27,7 +27,7 @@ import { toolPath } from '../../tools/tools.ts';
 const STAGES: readonly RenderStage[] = ['Accepting', 'Issuing', 'Dropping'];
 const ROLES = ['controlplane', 'worker'] as const;
 /** What the old fields cannot do in a machine that runs a Talos before 1.14. */
-const NEEDS_TYPED: readonly Target[] = ['kubernetes-aggregator', 'etcd-encryption', 'service-account'];
+const NEEDS_TYPED: readonly Target[] = ['etcd-encryption', 'service-account'];
 
 /** One rendered configuration of the matrix. */
 interface Rendering {
@@ -214,7 +214,7 @@ describeReal('Talos judges every rendering', { tools: ['talosctl', 'configjudge'
 });
 
 /** What Talos sees of one change, compared with the table of stages. */
-function meaningFaults(judgement: Judgement, { role, stage }: Rendering, change: Change): string[] {
+function meaningFaults(judgement: Judgement, { role, stage, text }: Rendering, change: Change): string[] {
   const sides = { Accepting: [change.old, change.new], Issuing: [change.new, change.old], Dropping: [change.new] }[
     stage
   ];
@@ -242,8 +242,8 @@ function meaningFaults(judgement: Judgement, { role, stage }: Rendering, change:
       [[kubernetes.hasKey, kubernetes.fits], signs],
     ],
     'kubernetes-aggregator': [
-      [aggregator?.issuing, onControlPlane(pems[0])],
-      [aggregator?.accepted, onControlPlane(pems)],
+      [aggregator?.issuing, onControlPlane(text.includes('aggregatorCA:') ? pems.join('') : pems[0])],
+      [aggregator?.accepted.join(''), onControlPlane(pems.join(''))],
       [aggregator?.fits, onControlPlane(true)],
     ],
     etcd: [

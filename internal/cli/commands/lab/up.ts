@@ -13,7 +13,7 @@ import { CliError } from '../../cli-error.ts';
 import { flag, type Invocation, text } from '../../command.ts';
 import type { ExitName } from '../../exit-codes.ts';
 import { labDirectory } from './lab-of.ts';
-import { everyTargetOption, statusText } from './lab-text.ts';
+import { statusText } from './lab-text.ts';
 import { rehearsalOf } from './rehearsal.ts';
 
 /** `ichor lab up` */
@@ -124,12 +124,11 @@ function versionOf(given: string): string {
 }
 
 function upText(status: LabStatus): string {
-  const { machines } = status;
   const directory = shellQuote(status.directory);
   return [
     statusText(status),
     '',
-    `  ichor cluster rotate-ca ${everyTargetOption(machines)} --follow --dir ${directory}`,
+    `  ichor cluster rotate-ca --all --follow --dir ${directory}`,
     `  ichor lab shell ${directory}`,
     '  ichor lab break --list',
     `  ichor lab down ${directory}`,

@@ -120,10 +120,10 @@ describe('Pending', () => {
       'there are 2 control planes; expected an odd number',
     ],
     [
-      'the aggregator CA on Talos 1.13',
-      { targets: ['kubernetes-aggregator'], talos: { version: '1.13.2' } },
-      'AggregatorUnsupported',
-      'cp1 runs Talos 1.13.2; the Kubernetes aggregator CA needs 1.14 or later',
+      'the aggregator CA on Talos 1.8',
+      { targets: ['kubernetes-aggregator'], talos: { version: '1.8.2' } },
+      'VersionUnsupported',
+      'cp1 runs Talos 1.8.2; the Kubernetes aggregator CA needs 1.9 or later',
     ],
     [
       'an etcd that is not whole',

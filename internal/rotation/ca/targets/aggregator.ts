@@ -3,7 +3,7 @@ import { afterControlPlanes, duringReboots } from '../stages/alongside.ts';
 import { authenticationReset } from '../stages/authentication-reset.ts';
 import { proveAccepted, proveIssuing, type TargetDescriptor } from './descriptor.ts';
 
-/** The aggregator (front-proxy) CA: an accepted list exists from Talos 1.14 on. */
+/** The aggregator (front-proxy) CA. */
 export const aggregator: TargetDescriptor = {
   name: 'kubernetes-aggregator',
   title: 'Kubernetes aggregator CA',
@@ -13,8 +13,8 @@ export const aggregator: TargetDescriptor = {
   restartsKubelet: false,
   rolled: false,
   workersDropFirst: false,
-  minimumTalos: [1, 14],
-  tooOld: 'AggregatorUnsupported',
+  minimumTalos: [1, 9],
+  tooOld: 'VersionUnsupported',
   prove: (input) =>
     proveAccepted('the aggregation layer', input.pki.aggregatorAccepted, input) ??
     proveIssuing('the aggregation layer', input.pki.aggregatorIssuing, input),

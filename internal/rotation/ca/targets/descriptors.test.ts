@@ -110,9 +110,9 @@ describe('a machine with a Talos that is too old', () => {
     ['etcd', '1.8.4', 'VersionUnsupported', 'cp1 runs Talos 1.8.4; the etcd CA needs 1.9 or later'],
     [
       'kubernetes-aggregator',
-      '1.13.9',
-      'AggregatorUnsupported',
-      'cp1 runs Talos 1.13.9; the Kubernetes aggregator CA needs 1.14 or later',
+      '1.8.4',
+      'VersionUnsupported',
+      'cp1 runs Talos 1.8.4; the Kubernetes aggregator CA needs 1.9 or later',
     ],
   ] as const)('is refused for %s at %s', (target, version, reason, message) => {
     const context = contextOf(anObservation({ stage: 'Pending', targets: [target], talos: { version } }));
