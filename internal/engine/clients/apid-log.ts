@@ -1,0 +1,59 @@
+import { UNKNOWN_ROLE } from '../../rotation/clients/model.ts';
+import { parseApidLine } from './apid-line.ts';
+import type { Ledger } from './ledger.ts';
+import { forEachLine } from './lines.ts';
+import type { LogSource, NodeLog } from './node-log.ts';
+
+/** A repeated read tries this many lines before it asks for the whole log. */
+const TAIL_LINES = 500;
+
+/** Talos keeps about 1 MiB. */
+const MAX_BYTES = 8 * 1024 * 1024;
+
+/** The apid log of one node. It is a ring buffer in memory, so a reboot or a late read leaves a gap. */
+export function createApidLog(ledger: Ledger, since: number): NodeLog {
+  /** The last line that was read. Its time has microseconds, so it is unique. */
+  let position: string | undefined;
+  let skippedLines = 0;
+  let lacksCredentials = false;
+  let span: { from: number; to: number } | undefined;
+
+  return {
+    async read(source, { now, signal }) {
+      let lines = position === undefined ? [] : await fetchLines(source, TAIL_LINES, signal);
+      if (position === undefined || !lines.includes(position)) lines = await fetchLines(source, undefined, signal);
+      const resumeAt = position === undefined ? 0 : lines.lastIndexOf(position) + 1;
+      let from = resumeAt > 0 ? span?.from : undefined;
+      for (const [index, text] of lines.entries()) {
+        if (index < resumeAt || text === '') continue;
+        const line = text === undefined ? undefined : parseApidLine(text);
+        if (line === undefined) {
+          // The buffer starts in the middle of a line once it is full.
+          if (index > 0) skippedLines += 1;
+          continue;
+        }
+        position = text;
+        from ??= Math.max(line.time, since);
+        if (line.request === undefined) continue;
+        lacksCredentials = line.request.user === UNKNOWN_ROLE;
+        ledger.add(line.request);
+      }
+      span = from === undefined ? undefined : { from: Math.min(from, now), to: now };
+      if (span === undefined) throw new Error('the log has no entries');
+    },
+    coverage: () => ({ api: 'talos', span, skippedLines, lacksCredentials, isFiltered: false }),
+  };
+}
+
+async function fetchLines(
+  { logs }: LogSource,
+  tail: number | undefined,
+  signal: AbortSignal,
+): Promise<(string | undefined)[]> {
+  const lines: (string | undefined)[] = [];
+  await forEachLine(logs.service('apid', { tail, signal }), (line, end) => {
+    if (end > MAX_BYTES) throw new Error(`the log is larger than ${MAX_BYTES / 1024 / 1024} MiB`);
+    lines.push(line?.toString());
+  });
+  return lines;
+}

@@ -1,0 +1,108 @@
+import { createHash } from 'node:crypto';
+import { gunzipped, isTalosError, type NodeFile } from '../../../pkg/talos/index.ts';
+import { parseAuditEvent } from './audit-event.ts';
+import { isFilteringPolicy } from './audit-policy.ts';
+import type { Ledger } from './ledger.ts';
+import { forEachLine } from './lines.ts';
+import type { LogSource, NodeLog } from './node-log.ts';
+
+const DIRECTORY = '/var/log/audit/kube';
+const CURRENT = 'kube-apiserver.log';
+const ROTATED = /^kube-apiserver-[-\dT.]+\.log(\.gz)?$/;
+const POLICY = '/system/config/kubernetes/kube-apiserver/auditpolicy.yaml';
+
+/** Enough for 100 MB over a slow link. */
+const FILE_DEADLINE_MS = 600_000;
+
+/** A running API server renews its own Lease every ten seconds. */
+const SILENT_MS = 600_000;
+
+/** The audit log of one API server: the current file and the rotated ones, back to `since`. */
+export function createAuditLog(ledger: Ledger, since: number): NodeLog {
+  /** Bytes read of each file, by the digest of its first line: rotation renames a file. */
+  const offsets = new Map<string, number>();
+  const finished = new Set<string>();
+  let first = Number.POSITIVE_INFINITY;
+  let last = 0;
+  let skippedLines = 0;
+  let hasCertificateIds = false;
+  let isFiltered = false;
+  let span: { from: number; to: number } | undefined;
+
+  function take(line: Buffer | undefined): void {
+    if (line?.length === 0) return;
+    const event = line && parseAuditEvent(line.toString());
+    if (event === undefined) {
+      skippedLines += 1;
+      return;
+    }
+    first = Math.min(first, event.loggedAt);
+    last = Math.max(last, event.loggedAt);
+    hasCertificateIds ||= event.credential === 'certificate';
+    if (event.issuedId !== undefined) ledger.issued(event.issuedId, event.time);
+    // Where certificates have IDs, a user without one was authenticated by something else.
+    ledger.add(hasCertificateIds && event.credential === 'unknown' ? { ...event, credential: 'external' } : event);
+  }
+
+  async function readFile({ logs }: LogSource, name: string, signal: AbortSignal): Promise<void> {
+    const chunks = logs.file(`${DIRECTORY}/${name}`, { signal, deadlineMs: FILE_DEADLINE_MS });
+    let id: string | undefined;
+    let offset = 0;
+    try {
+      await forEachLine(name.endsWith('.gz') ? gunzipped(chunks) : chunks, (line, end) => {
+        if (id === undefined) {
+          id = createHash('sha256').update(line ?? `${end}`).digest('hex');
+          offset = offsets.get(id) ?? 0;
+        }
+        if (end <= offset) return;
+        offset = end;
+        take(line);
+      });
+    } finally {
+      if (id !== undefined) offsets.set(id, offset);
+    }
+  }
+
+  return {
+    async read(source, { now, signal }) {
+      const policy = await source.readFile(POLICY, { signal, maxBytes: 1024 * 1024 }).catch((error: unknown) => {
+        if (isTalosError(error, 'not-found', 'too-large')) return undefined;
+        throw error;
+      });
+      isFiltered = policy === undefined || isFilteringPolicy(policy.toString());
+      // Newest first, so that a read that runs out of time has the most recent clients.
+      await readFile(source, CURRENT, signal);
+      const isFirst = span === undefined;
+      const covered = (): void => {
+        if (last > 0) span = { from: Math.max(first, since), to: now };
+      };
+      if (isFirst) covered();
+      // Listed afterwards, in case the current file was rotated meanwhile.
+      for (const { name } of unread(await source.logs.files(DIRECTORY, { signal }), finished, since)) {
+        await readFile(source, name, signal);
+        finished.add(name);
+        if (isFirst) covered();
+      }
+      if (last === 0) throw new Error(`${DIRECTORY}/${CURRENT} has no audit events in JSON format`);
+      if (now - last > SILENT_MS) {
+        span = undefined;
+        throw new Error(`${DIRECTORY}/${CURRENT} has no events after ${new Date(last).toISOString()}`);
+      }
+      covered();
+    },
+    coverage: () => ({
+      api: 'kubernetes',
+      span,
+      skippedLines,
+      lacksCredentials: last > 0 && !hasCertificateIds,
+      isFiltered: isFiltered && last > 0,
+    }),
+  };
+}
+
+/** Rotated files that are still to be read, newest first. Their names hold the time of the rotation. */
+function unread(files: readonly NodeFile[], finished: ReadonlySet<string>, since: number): NodeFile[] {
+  return files
+    .filter(({ name, modifiedAt }) => ROTATED.test(name) && !finished.has(name) && modifiedAt + 1_000 > since)
+    .sort((a, b) => (a.name < b.name ? 1 : -1));
+}

@@ -1,0 +1,77 @@
+import type { ClientApi } from '../../../api/v1alpha1/clients.ts';
+import type { Clock } from '../../../pkg/clock/index.ts';
+import { isTalosError } from '../../../pkg/talos/index.ts';
+import type { Activity } from '../../rotation/clients/model.ts';
+import { printable } from '../../rotation/clients/printable.ts';
+import type { ListedMachine } from '../machines.ts';
+import { createLimiter } from '../reach/limit.ts';
+import type { Session } from '../session.ts';
+import { messageOf } from '../unknown.ts';
+import { createApidLog } from './apid-log.ts';
+import { createAuditLog } from './audit-log.ts';
+import { Ledger, type LedgerOptions } from './ledger.ts';
+import type { NodeLog } from './node-log.ts';
+
+type Node = Pick<ListedMachine, 'name' | 'address' | 'role'>;
+
+/** Reads the clients of a cluster from its logs. Each read continues where the last one stopped. */
+export interface ActivityReader {
+  /** Never rejects: a log that fails, or that `signal` cuts short, has a problem in its coverage. One read at a time. */
+  read(nodes: readonly Node[], signal: AbortSignal): Promise<Activity>;
+}
+
+export interface ReaderOptions extends LedgerOptions {
+  readonly session: Pick<Session, 'talos'>;
+  readonly clock: Pick<Clock, 'now'>;
+  readonly apis: readonly ClientApi[];
+  /** How far back to read, if that is further than `since`. */
+  readonly readSince?: number | undefined;
+}
+
+const NODES_AT_ONCE = 16;
+
+export function createActivityReader(options: ReaderOptions): ActivityReader {
+  const { session, clock, apis } = options;
+  const since = Math.min(options.since, options.readSince ?? options.since);
+  const ledger = new Ledger(options);
+  const logs = new Map<string, NodeLog>();
+
+  function logOf(node: Node, api: ClientApi): NodeLog {
+    const key = `${api} ${node.name}`;
+    const log = logs.get(key) ?? (api === 'talos' ? createApidLog : createAuditLog)(ledger, since);
+    logs.set(key, log);
+    return log;
+  }
+
+  async function readOne(node: Node, log: NodeLog, signal: AbortSignal): Promise<string | undefined> {
+    try {
+      signal.throwIfAborted();
+      const now = clock.now();
+      await session.talos(node, ({ logs: calls, readFile }) => {
+        if (calls === undefined) throw new Error('this connection cannot read logs');
+        return log.read({ logs: calls, readFile }, { now, signal });
+      });
+      return undefined;
+    } catch (error) {
+      if (signal.aborted) return 'reading was stopped before the end';
+      return printable(isTalosError(error) ? error.detail : messageOf(error));
+    }
+  }
+
+  return {
+    async read(nodes, signal) {
+      const inTurn = createLimiter(NODES_AT_ONCE);
+      const wanted = nodes.flatMap((node) =>
+        apis.filter((api) => api === 'talos' || node.role === 'controlplane').map((api) => ({ node, api })),
+      );
+      const coverage = await Promise.all(
+        wanted.map(async ({ node, api }) => {
+          const log = logOf(node, api);
+          const problem = await inTurn(() => readOne(node, log, signal));
+          return { node: node.name, ...log.coverage(), problem };
+        }),
+      );
+      return { ...ledger.snapshot(), coverage };
+    },
+  };
+}

@@ -1,0 +1,78 @@
+import type { ClientApi } from '../../../api/v1alpha1/clients.ts';
+import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { createActivityReader } from '../../engine/clients/reader.ts';
+import { timelineOf } from '../../rotation/clients/classify.ts';
+import { type Client, clientsOf } from '../../rotation/clients/clients.ts';
+import { limitsOf } from '../../rotation/clients/limits.ts';
+import type { Coverage } from '../../rotation/clients/model.ts';
+import type { ClusterContext } from '../cluster-view.ts';
+
+/** Who has used the cluster's APIs. Times are ISO 8601. */
+export interface ClientList {
+  /** Whether every log was read to its end. If not, clients may be missing. */
+  readonly complete: boolean;
+  readonly clients: readonly ListedClient[];
+  readonly logs: readonly ListedLog[];
+  /** What the logs cover and what they may have missed, one sentence each. */
+  readonly limits: readonly string[];
+}
+
+export interface ListedClient extends Omit<Client, 'firstSeen' | 'lastSeen' | 'lastOldUse'> {
+  readonly firstSeen: string;
+  readonly lastSeen: string;
+  readonly lastOldUse?: string | undefined;
+}
+
+export interface ListedLog extends Omit<Coverage, 'span'> {
+  readonly from: string | null;
+  readonly to: string | null;
+}
+
+export interface ClientQuery {
+  /** Milliseconds since the epoch. Default: as far back as the logs go. */
+  readonly since?: number | undefined;
+  /** Also list Ichor and the cluster's components. */
+  readonly includeOwn?: boolean | undefined;
+  readonly apis?: readonly ClientApi[] | undefined;
+  /** Gives each client its state in this rotation, which need not be stored. */
+  readonly operation?: TalosOperation | undefined;
+  /** Ends the reading. The result holds what was read until then. */
+  readonly signal: AbortSignal;
+}
+
+/** A credential that is not seen in this time before a rotation may be reported as unknown. */
+const LOOKBACK_MS = 3_600_000;
+
+/** Reads the audit log of every control plane and the apid log of every node. Errors: those of listing the nodes. */
+export async function listClients(
+  { view, clock }: Pick<ClusterContext, 'view' | 'clock'>,
+  { since = 0, includeOwn, apis = ['kubernetes', 'talos'], operation, signal }: ClientQuery,
+): Promise<ClientList> {
+  const timeline = operation && timelineOf(operation);
+  const readSince = timeline && timeline.startedAt - LOOKBACK_MS;
+  const reader = createActivityReader({ session: view.session, clock, apis, since, readSince, includeOwn });
+  const activity = await reader.read(await view.machines(), signal);
+  const coverage = activity.coverage.map(({ span, ...log }) => ({
+    ...log,
+    span: span && { from: Math.max(span.from, since), to: span.to },
+  }));
+  return {
+    complete: activity.overflow === undefined && coverage.every(({ problem }) => problem === undefined),
+    clients: clientsOf(activity, timeline).map((client) => ({
+      ...client,
+      firstSeen: iso(client.firstSeen),
+      lastSeen: iso(client.lastSeen),
+      lastOldUse: client.lastOldUse === undefined ? undefined : iso(client.lastOldUse),
+    })),
+    logs: coverage.map(({ span, ...log }) => ({
+      ...log,
+      from: span === undefined ? null : iso(span.from),
+      to: span === undefined ? null : iso(span.to),
+    })),
+    limits: limitsOf({ coverage, overflow: activity.overflow }),
+  };
+}
+
+function iso(time: number): string {
+  return new Date(time).toISOString();
+}

@@ -1,0 +1,68 @@
+import type { ClientApi } from '../../../api/v1alpha1/clients.ts';
+import { type Activity, type Coverage, MAX_CALLERS } from './model.ts';
+
+const LOG_NAMES: Readonly<Record<ClientApi, string>> = { kubernetes: 'Kubernetes audit log', talos: 'apid log' };
+
+const LACKS: Readonly<Record<ClientApi, string>> = {
+  kubernetes: 'does not identify certificates (Kubernetes before 1.32)',
+  talos: 'has no roles or source addresses (Talos before 1.14)',
+};
+
+/** A limit of every result. */
+export const GENERAL_LIMIT =
+  'A load balancer or NAT hides source addresses. Whoever holds a CA key can pose as Ichor or as a cluster component.';
+
+/** The time that all of these logs cover; `undefined` if there is none. */
+export function commonSpan(coverage: readonly Coverage[]): Coverage['span'] {
+  const spans = coverage.flatMap(({ span }) => span ?? []);
+  if (spans.length === 0 || spans.length < coverage.length) return undefined;
+  const from = Math.max(...spans.map((span) => span.from));
+  const to = Math.min(...spans.map((span) => span.to));
+  return from <= to ? { from, to } : undefined;
+}
+
+/** What the logs cover and what they may have missed, one sentence each. */
+export function limitsOf({ coverage, overflow }: Pick<Activity, 'coverage' | 'overflow'>): string[] {
+  const limits = (['kubernetes', 'talos'] as const).flatMap((api) =>
+    limitsOfLog(
+      api,
+      coverage.filter((each) => each.api === api),
+    ),
+  );
+  if (coverage.length === 0) limits.push('No log was read, so the clients are unknown.');
+  if (overflow !== undefined) {
+    limits.push(`The limit of ${MAX_CALLERS} callers was reached. ${overflow.requests} requests of others are not listed.`);
+  }
+  return [...limits, GENERAL_LIMIT];
+}
+
+function limitsOfLog(api: ClientApi, coverage: readonly Coverage[]): string[] {
+  const log = `The ${LOG_NAMES[api]}`;
+  const limits: string[] = [];
+  const read = coverage.filter(({ span }) => span !== undefined);
+  const span = commonSpan(read);
+  if (span !== undefined) limits.push(`${log} of ${nodesOf(read)} covers ${timeOf(span.from)} to ${timeOf(span.to)}.`);
+  const failed = coverage.filter(({ problem }) => problem !== undefined);
+  if (failed.length > 0) {
+    limits.push(`${log} of ${nodesOf(failed)} could not be read in full, so clients may be missing: ${failed[0]?.problem}.`);
+  }
+  const filtered = coverage.filter(({ isFiltered }) => isFiltered);
+  if (filtered.length > 0) limits.push(`A custom audit policy on ${nodesOf(filtered)} may leave clients out.`);
+  const lacking = coverage.filter(({ lacksCredentials }) => lacksCredentials);
+  if (lacking.length > 0) {
+    limits.push(`${log} of ${nodesOf(lacking)} ${LACKS[api]}, so it cannot show that a client has switched.`);
+  }
+  const skipped = coverage.reduce((sum, { skippedLines }) => sum + skippedLines, 0);
+  if (skipped > 0) limits.push(`${log} has malformed or oversized lines: ${skipped} skipped.`);
+  return limits;
+}
+
+function nodesOf(coverage: readonly Coverage[]): string {
+  const names = coverage.map(({ node }) => node);
+  return names.length <= 4 ? names.join(', ') : `${names.slice(0, 3).join(', ')} and ${names.length - 3} more nodes`;
+}
+
+/** UTC, in whole seconds. */
+export function timeOf(time: number): string {
+  return `${new Date(time).toISOString().slice(0, 19)}Z`;
+}
