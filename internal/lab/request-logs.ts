@@ -36,7 +36,9 @@ export interface AuditedRequest {
 export function auditRequest(machine: SimMachine, request: AuditedRequest, now: number): void {
   const { user, certificate } = request;
   const time = new Date(now).toISOString().replace('Z', '000Z');
-  const extra = certificate && { 'authentication.kubernetes.io/credential-id': [`X509SHA256=${certificate.fingerprint}`] };
+  const extra = certificate && {
+    'authentication.kubernetes.io/credential-id': [`X509SHA256=${certificate.fingerprint}`],
+  };
   const event = {
     ...{ kind: 'Event', apiVersion: 'audit.k8s.io/v1', level: 'Metadata', auditID: randomUUID() },
     stage: user === undefined ? 'ResponseStarted' : 'ResponseComplete',
@@ -60,7 +62,8 @@ export function auditRequest(machine: SimMachine, request: AuditedRequest, now: 
 export function auditFilesOf(machine: SimMachine, now: number): ReadonlyMap<string, Readonly<LogFile>> {
   const user = { name: 'system:apiserver', groups: ['system:masters'] };
   const uri = '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/apiserver';
-  if (machine.plane?.apiServer.isRunning) auditRequest(machine, { user, uri, agent: 'kube-apiserver', address: '::1' }, now);
+  if (machine.plane?.apiServer.isRunning)
+    auditRequest(machine, { user, uri, agent: 'kube-apiserver', address: '::1' }, now);
   return auditFiles.get(machine) ?? new Map();
 }
 
@@ -87,7 +90,11 @@ export function logApidCall(boot: object, { path, code, organizations, metadata 
   const pairs = Object.entries(metadata).flatMap(([key, value]) => (value === undefined ? [] : [`${key}=${value}`]));
   const notes = `{parsed peer's certificate orgs ${roles} as ${roles} (unknownRoles = [])}`;
   const outcome = code === 'OK' ? 'Success' : `rpc error: code = ${code}`;
-  append(log, `${time} log.go:118: ${code} [${path}] 1ms stream ${outcome} ${notes} (${pairs.sort().join(';')})\n`, now);
+  append(
+    log,
+    `${time} log.go:118: ${code} [${path}] 1ms stream ${outcome} ${notes} (${pairs.sort().join(';')})\n`,
+    now,
+  );
   while (log.bytes > APID_BYTES) log.bytes -= log.lines.shift()?.length ?? 0;
 }
 

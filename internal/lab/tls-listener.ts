@@ -72,7 +72,7 @@ export function createTlsListener(options: TlsListenerOptions): TlsListener {
     const wire = wireOver(raw);
     wires.add(wire);
     wire.stream.on('close', () => wires.delete(wire));
-    admit(wire, { ...options, material });
+    admit(wire, raw, { ...options, material });
   }
 
   const server: Server = createServer({ noDelay: true }, accept);
@@ -117,7 +117,7 @@ export function createTlsListener(options: TlsListenerOptions): TlsListener {
  * One handshake and the verdict on its client. A TLS server of its own for each
  * connection: material and secret then belong to it by construction.
  */
-function admit(wire: Wire, { material, alpn, now, onClient, onRefusal }: TlsListenerOptions): void {
+function admit(wire: Wire, raw: Socket, { material, alpn, now, onClient, onRefusal }: TlsListenerOptions): void {
   const asks = material.accepts !== undefined;
   let secret: Buffer | undefined;
   const server = createTlsServer({
@@ -134,6 +134,11 @@ function admit(wire: Wire, { material, alpn, now, onClient, onRefusal }: TlsList
   server.on('tlsClientError', () => wire.stream.destroy());
   server.on('secureConnection', (socket: TLSSocket) => {
     socket.on('error', () => undefined);
+    // TLS runs over a stream, which has no address of its own.
+    Object.defineProperties(socket, {
+      remoteAddress: { value: raw.remoteAddress },
+      remotePort: { value: raw.remotePort },
+    });
     const certificate = asks ? peerOf(socket) : undefined;
     const verdict = asks ? judge(certificate, material.accepts ?? [], now()) : undefined;
     if (verdict !== undefined && material.isOptional !== true) {

@@ -5,6 +5,7 @@ import { createEtcdCalls } from './calls/etcd.ts';
 import { createEventCalls } from './calls/events.ts';
 import { createFileCalls } from './calls/files.ts';
 import { createIdentityCalls } from './calls/identity.ts';
+import { createLogCalls } from './calls/logs.ts';
 import { createResourceCalls } from './calls/resources.ts';
 import { createServiceCalls } from './calls/services.ts';
 import { createSystemCalls } from './calls/system.ts';
@@ -72,6 +73,7 @@ export function createTalosMachine(options: TalosMachineOptions): TalosMachine {
     ...resources,
     ...createIdentityCalls(context),
     ...files,
+    logs: createLogCalls(context),
     ...createEventCalls(context),
     use: (identity) => channel.use(identity),
     reconnect: () => channel.reconnect(),

@@ -1,4 +1,5 @@
 // Public: what other parts of Ichor build on.
+export { gunzipped, type NodeFile, type TalosLogs } from './calls/logs.ts';
 export { createTalosMachine, type TalosMachineOptions } from './client.ts';
 export { APID_PORT, addressOfEndpoint, proxyOfContext } from './endpoint.ts';
 export { type CallOutcome, isTalosError, isValidityError, TalosError, type TalosErrorKind } from './errors.ts';

@@ -1,4 +1,5 @@
 import type { Certificate, CertificateAndKey, Secret } from '../pki/index.ts';
+import type { TalosLogs } from './calls/logs.ts';
 import type { Resource, ResourceEvent, ResourceKind } from './resource.ts';
 
 /** How one call is made. */
@@ -240,6 +241,8 @@ export interface TalosMachine {
   ): Promise<IssuedIdentity>;
   /** A regular file, up to `maxBytes` (default 32 MiB). Needs os:admin. */
   readFile(path: string, options?: CallOptions & { readonly maxBytes?: number }): Promise<Buffer>;
+  /** Absent on a client that cannot stream, such as a simulated one. */
+  readonly logs?: TalosLogs;
   /** Events: only new ones, or with `tail` that many (negative: all that are kept) before them. */
   events(options?: CallOptions & { readonly tail?: number }): AsyncIterable<MachineEvent>;
 

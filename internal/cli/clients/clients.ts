@@ -18,11 +18,15 @@ export async function showClients(invocation: Invocation): Promise<ExitName> {
   const { store } = cluster;
   using view = createClusterView({ store, connections: await environment.connections(), clock });
   const expected = expectedName(cluster, invocation);
-  if (expected !== undefined) checkClusterName(expected, [{ name: await view.clusterName(), by: 'its control planes' }]);
+  if (expected !== undefined)
+    checkClusterName(expected, [{ name: await view.clusterName(), by: 'its control planes' }]);
   const operation = await operationUnderWay(store);
   const includeOwn = flag(options, 'all');
   const list = await listClients({ view, clock }, { since, includeOwn, operation, signal: interrupted });
-  await output.result({ operation: operation?.metadata.name ?? null, ...list }, listText(list, operation !== undefined));
+  await output.result(
+    { operation: operation?.metadata.name ?? null, ...list },
+    listText(list, operation !== undefined),
+  );
   if (interrupted.aborted) return 'detached';
   return list.complete ? 'ok' : 'incomplete';
 }

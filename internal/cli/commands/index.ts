@@ -1,5 +1,6 @@
 import type { Command } from '../command.ts';
 import { clusterBundleExport } from './cluster-bundle-export.ts';
+import { clusterClients } from './cluster-clients.ts';
 import { clusterCredentials } from './cluster-credentials.ts';
 import { clusterImport } from './cluster-import.ts';
 import { clusterRegister } from './cluster-register.ts';
@@ -42,6 +43,7 @@ export const COMMANDS: readonly Command[] = [
   clusterRotateCa,
   clusterRotateKey,
   clusterStatus,
+  clusterClients,
   clusterCredentials,
   clusterImport,
   clusterRegister,

@@ -18,27 +18,32 @@ export function createApidLog(ledger: Ledger, since: number): NodeLog {
   let lacksCredentials = false;
   let span: { from: number; to: number } | undefined;
 
+  /** Returns the line's time. */
+  function take(text: string | undefined, isFirst: boolean): number | undefined {
+    const line = text === undefined ? undefined : parseApidLine(text);
+    if (line === undefined) {
+      // A full buffer starts in the middle of a line.
+      if (!isFirst && text !== '') skippedLines += 1;
+      return undefined;
+    }
+    position = text;
+    if (line.request !== undefined) {
+      lacksCredentials = line.request.user === UNKNOWN_ROLE;
+      ledger.add(line.request);
+    }
+    return line.time;
+  }
+
   return {
     async read(source, { now, signal }) {
+      // Without a call of its own, Ichor could not tell an idle node from a log that doesn't work.
+      if (position === undefined) await source.version({ signal });
       let lines = position === undefined ? [] : await fetchLines(source, TAIL_LINES, signal);
-      if (position === undefined || !lines.includes(position)) lines = await fetchLines(source, undefined, signal);
+      if (!lines.includes(position)) lines = await fetchLines(source, undefined, signal);
       const resumeAt = position === undefined ? 0 : lines.lastIndexOf(position) + 1;
-      let from = resumeAt > 0 ? span?.from : undefined;
-      for (const [index, text] of lines.entries()) {
-        if (index < resumeAt || text === '') continue;
-        const line = text === undefined ? undefined : parseApidLine(text);
-        if (line === undefined) {
-          // The buffer starts in the middle of a line once it is full.
-          if (index > 0) skippedLines += 1;
-          continue;
-        }
-        position = text;
-        from ??= Math.max(line.time, since);
-        if (line.request === undefined) continue;
-        lacksCredentials = line.request.user === UNKNOWN_ROLE;
-        ledger.add(line.request);
-      }
-      span = from === undefined ? undefined : { from: Math.min(from, now), to: now };
+      const times = lines.slice(resumeAt).map((text, index) => take(text, resumeAt + index === 0));
+      const from = resumeAt > 0 ? span?.from : times.find((time) => time !== undefined);
+      span = from === undefined ? undefined : { from: Math.min(Math.max(from, since), now), to: now };
       if (span === undefined) throw new Error('the log has no entries');
     },
     coverage: () => ({ api: 'talos', span, skippedLines, lacksCredentials, isFiltered: false }),

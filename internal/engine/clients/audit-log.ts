@@ -51,7 +51,9 @@ export function createAuditLog(ledger: Ledger, since: number): NodeLog {
     try {
       await forEachLine(name.endsWith('.gz') ? gunzipped(chunks) : chunks, (line, end) => {
         if (id === undefined) {
-          id = createHash('sha256').update(line ?? `${end}`).digest('hex');
+          id = createHash('sha256')
+            .update(line ?? `${end}`)
+            .digest('hex');
           offset = offsets.get(id) ?? 0;
         }
         if (end <= offset) return;

@@ -57,7 +57,18 @@ export class Ledger {
       use.lastSeen = Math.max(use.lastSeen, time);
       use.requests += requests;
     } else if (uses.size < MAX_CALLERS) {
-      uses.set(key, { api, user, credential, credentialId, agent, address, isOwn, firstSeen: time, lastSeen: time, requests });
+      uses.set(key, {
+        api,
+        user,
+        credential,
+        credentialId,
+        agent,
+        address,
+        isOwn,
+        firstSeen: time,
+        lastSeen: time,
+        requests,
+      });
     } else {
       const { requests: before = 0, lastSeen = 0 } = this.#overflow ?? {};
       // No rotation waits for pods and components.

@@ -47,9 +47,9 @@ export function createActivityReader(options: ReaderOptions): ActivityReader {
     try {
       signal.throwIfAborted();
       const now = clock.now();
-      await session.talos(node, ({ logs: calls, readFile }) => {
+      await session.talos(node, ({ logs: calls, readFile, version }) => {
         if (calls === undefined) throw new Error('this connection cannot read logs');
-        return log.read({ logs: calls, readFile }, { now, signal });
+        return log.read({ logs: calls, readFile, version }, { now, signal });
       });
       return undefined;
     } catch (error) {

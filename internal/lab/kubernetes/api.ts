@@ -13,6 +13,7 @@ import {
   routeOf,
   selectionOf,
 } from '../../simulator/kube/index.ts';
+import { auditRequest } from '../request-logs.ts';
 import { discovery, versionReply } from './discovery.ts';
 import { addressOf, type HttpReply, mediaTypeOf, readBody, send } from './http.ts';
 import { identify, isOpen, mayUse, type SpokenFor, spokenFor } from './identity.ts';
@@ -140,6 +141,9 @@ function admitted(
   const cas = { client: kubernetes?.accepted ?? [], requestheader: aggregator?.accepted ?? [], now: world.clock.now() };
   const { headers, method = 'GET' } = request;
   const identified = identify({ certificate, headers }, cas);
+  const caller = identified.kind === 'user' ? { user: identified.user, certificate } : { user: undefined };
+  const origin = { uri: path, agent: headers['user-agent'], address: request.socket.remoteAddress };
+  auditRequest(machine, { ...caller, ...origin }, cas.now);
   if (identified.kind === 'user') {
     const asked = spokenFor(identified.user, headers);
     if (asked.kind !== 'user') return notImpersonated(identified.user, asked);

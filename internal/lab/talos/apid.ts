@@ -1,9 +1,11 @@
 import { type Http2Session, performServerHandshake } from 'node:http2';
 import { isIP } from 'node:net';
+import { joinAddress } from '../../../pkg/net/index.ts';
+import { logApidCall } from '../request-logs.ts';
 import type { LabWorld } from '../served.ts';
 import type { TlsClient } from '../tls-listener.ts';
 import type { Boot } from './boot.ts';
-import { asGrpcError, type Call, CODE, GrpcError, type Reply, serveCall } from './grpc.ts';
+import { asGrpcError, type Call, CODE, CODE_NAMES, GrpcError, type Reply, serveCall } from './grpc.ts';
 import { asReply, failedMessage, namedMessage, namedReply } from './one-to-many.ts';
 import type { ApidProxy } from './proxy.ts';
 import { IMPERSONATOR, mayCall, rolesOf } from './roles.ts';
@@ -28,11 +30,30 @@ const STREAMS = new Set([
 export function serveApid(apid: Apid, { socket, certificate }: TlsClient): void {
   const session: Http2Session = performServerHandshake(socket);
   const roles = certificate === undefined ? [] : rolesOf(certificate);
+  const peer = joinAddress({ host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 });
   session.on('error', () => undefined);
   session.on('stream', (stream, headers) => {
     if (!('respond' in stream)) return;
-    void serveCall(stream, headers, (call, request, reply) => route(apid, { call, request, reply, roles }));
+    void serveCall(stream, headers, (call, request, reply) => logged(apid, { call, request, reply, roles }, peer));
   });
+}
+
+/** Like Talos, logs a call when it has ended. */
+async function logged(apid: Apid, incoming: Incoming, peer: string): Promise<void> {
+  const boot = apid.boot();
+  let code: number = CODE.ok;
+  try {
+    await route(apid, incoming);
+  } catch (error) {
+    code = asGrpcError(error).code;
+    throw error;
+  } finally {
+    const { path, headers } = incoming.call;
+    const { ':authority': authority, 'user-agent': agent, proxyfrom } = headers;
+    const metadata = { ':authority': authority, peer, proxyfrom, 'user-agent': agent };
+    const call = { path, code: CODE_NAMES[code] ?? 'Unknown', organizations: incoming.roles, metadata };
+    if (boot !== undefined) logApidCall(boot, call, apid.lab.world.clock.now());
+  }
 }
 
 interface Incoming {

@@ -3,6 +3,7 @@ import { kubernetesAdminProfile } from '../../../pkg/pki/index.ts';
 import { MachineServiceService } from '../../../proto/generated/talos/machine.ts';
 import { planeOf } from '../../simulator/index.ts';
 import { kubeconfigText } from '../credentials.ts';
+import { apidCallsOf } from '../request-logs.ts';
 import type { Boot } from './boot.ts';
 import { chunksOf } from './etcd-calls.ts';
 import { fileOf } from './files.ts';
@@ -49,13 +50,15 @@ export const FILE_ROUTES: readonly Route<Session>[] = [
   })),
 ];
 
-function* dataOf(content: Buffer): Generator<{ metadata: undefined; bytes: Buffer }> {
+/** The messages in which Talos sends bytes. */
+export function* dataOf(content: Buffer): Generator<{ metadata: undefined; bytes: Buffer }> {
   for (const bytes of chunksOf(content)) yield { metadata: undefined, bytes };
 }
 
-/** What machined notes about a service. */
-function logOf({ services }: Boot, id: string): string[] | undefined {
-  return services
+/** The calls to apid, or what machined notes about another service. */
+function logOf(boot: Boot, id: string): string[] | undefined {
+  if (id === 'apid') return apidCallsOf(boot).map((line) => line.trimEnd());
+  return boot.services
     .find(id)
     ?.events.map(({ at, state, message }) => `${new Date(at).toISOString()} ${state}: ${message}`);
 }
@@ -85,7 +88,7 @@ function apiServerOf({ lab, machine, firstEndpoint }: Boot): string {
 const BLOCK_BYTES = 512;
 
 /** A tar archive of one file (POSIX ustar). */
-function tarOf(name: string, content: Buffer): Buffer {
+export function tarOf(name: string, content: Buffer): Buffer {
   const header = Buffer.alloc(BLOCK_BYTES);
   const octal = (value: number, bytes: number): string => `${value.toString(8).padStart(bytes - 1, '0')}\0`;
   header.write(name, 0);

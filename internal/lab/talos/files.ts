@@ -32,6 +32,8 @@ const FILES: Readonly<Record<string, Content>> = {
   '/system/secrets/etcd/peer.crt': etcdLeaf('etcd-peer'),
   '/system/secrets/kubernetes/kube-apiserver/etcd-client-ca.crt': etcdTrust,
   [ENCRYPTION_FILE]: ({ machine }) => machine.plane && encryptionFileOf(machine.config),
+  '/system/config/kubernetes/kube-apiserver/auditpolicy.yaml': ({ machine }) =>
+    machine.plane && 'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules:\n- level: Metadata\n',
   '/etc/kubernetes/pki/ca.crt': ({ machine }) => writeCertificates(machine.taken.kubelet),
   '/etc/kubernetes/bootstrap-kubeconfig': (boot) => bootstrapKubeconfig(boot),
   '/var/lib/kubelet/pki/kubelet.crt': ({ machine }) => machine.kubelet.servingCertificate,

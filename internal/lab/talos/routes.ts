@@ -4,6 +4,7 @@ import { FILE_ROUTES } from './file-calls.ts';
 import type { Route } from './grpc.ts';
 import { HEALTH_ROUTES } from './health-calls.ts';
 import { IDENTITY_ROUTES } from './identity-calls.ts';
+import { LOG_ROUTES } from './log-calls.ts';
 import { MACHINE_ROUTES } from './machine-calls.ts';
 import type { Session } from './session.ts';
 import { STATE_ROUTES } from './state-calls.ts';
@@ -14,6 +15,7 @@ export const ROUTES: ReadonlyMap<string, Route<Session>> = new Map(
     ...MACHINE_ROUTES,
     ...ETCD_ROUTES,
     ...FILE_ROUTES,
+    ...LOG_ROUTES,
     ...EVENT_ROUTES,
     ...IDENTITY_ROUTES,
     ...HEALTH_ROUTES,

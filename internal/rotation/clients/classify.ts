@@ -32,34 +32,28 @@ export function timelineOf(operation: TalosOperation, recordedIssuingAt?: string
 
 /** What a rotation means for one caller; `undefined` if nothing. A log names a credential, but never its issuer. */
 export function stateOf(use: Use, credentials: Activity['credentials'], timeline: Timeline): ClientState | undefined {
-  const { targets, startedAt, issuingAt = Number.POSITIVE_INFINITY, signingAt, issued } = timeline;
-  if (use.isOwn) return undefined;
-  const known = credentials.get(use.credentialId);
+  if (use.isOwn || use.credential === 'pod-token' || use.credential === 'rejected') return undefined;
+  const { targets } = timeline;
+  if (!targets.includes(targetOf(use))) {
+    return use.api === 'kubernetes' && targets.includes('kubernetes') ? 'needs-ca' : undefined;
+  }
+  const { firstSeen = use.firstSeen, issuedAt } = credentials.get(use.credentialId) ?? {};
+  if (timeline.issued.has(use.credentialId)) return 'switched';
+  if (issuedAt !== undefined && issuedAt >= (timeline.signingAt ?? Number.POSITIVE_INFINITY)) return 'switched';
   // Without an ID, a later request may have used another credential than an earlier one.
-  const seenAt = use.credentialId === '' ? use.lastSeen : (known?.firstSeen ?? use.firstSeen);
-  const oldBefore = (time: number): ClientState => (seenAt < time ? 'old' : 'unknown');
+  const seenAt = use.credentialId === '' && use.credential !== 'bootstrap-token' ? use.lastSeen : firstSeen;
+  return seenAt < firstNewAt(use, timeline) ? 'old' : 'unknown';
+}
 
-  if (use.api === 'talos') {
-    if (!targets.includes('talos')) return undefined;
-    if (use.credentialId !== '') return issued.has(use.credentialId) ? 'switched' : 'old';
-    return oldBefore(use.user === UNKNOWN_ROLE ? startedAt : issuingAt);
-  }
-  const trust = targets.includes('kubernetes') ? 'needs-ca' : undefined;
-  switch (use.credential) {
-    case 'certificate':
-      if (trust === undefined) return undefined;
-      return issued.has(use.credentialId) ? 'switched' : oldBefore(issuingAt);
-    case 'unknown':
-      return trust && oldBefore(startedAt);
-    case 'token':
-      if (!targets.includes('service-account')) return trust;
-      return signingAt !== undefined && (known?.issuedAt ?? 0) >= signingAt ? 'switched' : oldBefore(issuingAt);
-    case 'bootstrap-token':
-      return targets.includes('bootstrap-token') ? (use.firstSeen < startedAt ? 'old' : 'unknown') : trust;
-    case 'external':
-      return trust;
-    case 'pod-token':
-    case 'rejected':
-      return undefined;
-  }
+/** The secret that a credential depends on. */
+function targetOf({ api, credential }: Use): string {
+  if (api === 'talos') return 'talos';
+  if (credential === 'token') return 'service-account';
+  return credential === 'certificate' || credential === 'unknown' ? 'kubernetes' : credential;
+}
+
+/** The earliest time at which this caller could have had a new credential that Ichor doesn't recognize. */
+function firstNewAt({ user, credential }: Use, { startedAt, issuingAt }: Timeline): number {
+  const isUnidentified = user === UNKNOWN_ROLE || credential === 'unknown' || credential === 'bootstrap-token';
+  return isUnidentified ? startedAt : (issuingAt ?? Number.POSITIVE_INFINITY);
 }

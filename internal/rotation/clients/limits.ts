@@ -31,7 +31,9 @@ export function limitsOf({ coverage, overflow }: Pick<Activity, 'coverage' | 'ov
   );
   if (coverage.length === 0) limits.push('No log was read, so the clients are unknown.');
   if (overflow !== undefined) {
-    limits.push(`The limit of ${MAX_CALLERS} callers was reached. ${overflow.requests} requests of others are not listed.`);
+    limits.push(
+      `The limit of ${MAX_CALLERS} callers was reached. ${overflow.requests} requests of others are not listed.`,
+    );
   }
   return [...limits, GENERAL_LIMIT];
 }
@@ -44,7 +46,9 @@ function limitsOfLog(api: ClientApi, coverage: readonly Coverage[]): string[] {
   if (span !== undefined) limits.push(`${log} of ${nodesOf(read)} covers ${timeOf(span.from)} to ${timeOf(span.to)}.`);
   const failed = coverage.filter(({ problem }) => problem !== undefined);
   if (failed.length > 0) {
-    limits.push(`${log} of ${nodesOf(failed)} could not be read in full, so clients may be missing: ${failed[0]?.problem}.`);
+    limits.push(
+      `${log} of ${nodesOf(failed)} could not be read in full, so clients may be missing: ${failed[0]?.problem}.`,
+    );
   }
   const filtered = coverage.filter(({ isFiltered }) => isFiltered);
   if (filtered.length > 0) limits.push(`A custom audit policy on ${nodesOf(filtered)} may leave clients out.`);

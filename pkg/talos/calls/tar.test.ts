@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { readTarEntry } from './tar.ts';
+import { inChunks } from '../../../test/builders/logs.ts';
+import { readTarEntry, streamFirstFile } from './tar.ts';
 
 function anEntry(name: string, content: string): Buffer {
   const header = Buffer.alloc(512);
@@ -38,5 +39,23 @@ describe('readTarEntry', () => {
     ['a size that is no number', Buffer.from(`kubeconfig${'\0'.repeat(114)}zzz`.padEnd(600, '\0')), 'is truncated'],
   ])('refuses %s', (_name, archive, message) => {
     expect(() => readTarEntry(archive, 'kubeconfig')).toThrow(message);
+  });
+});
+
+describe('streamFirstFile', () => {
+  const read = async (archive: Buffer, bytes: number) =>
+    (await Array.fromAsync(streamFirstFile(inChunks(archive, bytes)))).join('');
+
+  it.each([1, 100, 512, 5_000])('passes over an extended header in chunks of %i bytes', async (bytes) => {
+    const extended = padded(anEntry('pax', 'y'.repeat(600))).fill('x', 156, 157);
+    const archive = Buffer.concat([extended, padded(anEntry('log', 'z'.repeat(700))), Buffer.alloc(1024)]);
+
+    expect(await read(archive, bytes)).toBe('z'.repeat(700));
+  });
+
+  it('reads an empty file, and refuses an archive that is truncated or has no file', async () => {
+    expect(await read(anEntry('log', ''), 100)).toBe('');
+    await expect(read(anEntry('log', 'hello').subarray(0, 514), 100)).rejects.toThrow('truncated');
+    await expect(read(Buffer.alloc(1024), 100)).rejects.toThrow('holds no file');
   });
 });

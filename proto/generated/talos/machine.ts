@@ -350,6 +350,10 @@ export interface ReadRequest {
   path: string;
 }
 
+export interface CopyRequest {
+  rootPath: string;
+}
+
 export interface ListRequest {
   root: string;
   recurse: boolean;
@@ -4776,6 +4780,61 @@ export const ReadRequest: MessageFns<ReadRequest> = {
   },
 };
 
+function createBaseCopyRequest(): CopyRequest {
+  return { rootPath: "" };
+}
+
+export const CopyRequest: MessageFns<CopyRequest> = {
+  encode(message: CopyRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.rootPath !== "") {
+      writer.uint32(10).string(message.rootPath);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CopyRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCopyRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.rootPath = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<CopyRequest>): CopyRequest {
+    return CopyRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<CopyRequest>): CopyRequest {
+    const message = createBaseCopyRequest();
+    message.rootPath = object.rootPath ?? "";
+    return message;
+  },
+};
+
 function createBaseListRequest(): ListRequest {
   return { root: "", recurse: false, recursionDepth: 0, types: [], reportXattrs: false };
 }
@@ -8919,6 +8978,15 @@ export const MachineServiceService = {
     responseSerialize: (value: ContainersResponse): Buffer => Buffer.from(ContainersResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ContainersResponse => ContainersResponse.decode(value),
   },
+  copy: {
+    path: "/machine.MachineService/Copy" as const,
+    requestStream: false as const,
+    responseStream: true as const,
+    requestSerialize: (value: CopyRequest): Buffer => Buffer.from(CopyRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CopyRequest => CopyRequest.decode(value),
+    responseSerialize: (value: Data): Buffer => Buffer.from(Data.encode(value).finish()),
+    responseDeserialize: (value: Buffer): Data => Data.decode(value),
+  },
   dmesg: {
     path: "/machine.MachineService/Dmesg" as const,
     requestStream: false as const,
@@ -9196,6 +9264,7 @@ export interface MachineServiceServer extends UntypedServiceImplementation {
   applyConfiguration: handleUnaryCall<ApplyConfigurationRequest, ApplyConfigurationResponse>;
   bootstrap: handleUnaryCall<BootstrapRequest, BootstrapResponse>;
   containers: handleUnaryCall<ContainersRequest, ContainersResponse>;
+  copy: handleServerStreamingCall<CopyRequest, Data>;
   dmesg: handleServerStreamingCall<DmesgRequest, Data>;
   events: handleServerStreamingCall<EventsRequest, Event>;
   etcdMemberList: handleUnaryCall<EtcdMemberListRequest, EtcdMemberListResponse>;
@@ -9272,6 +9341,8 @@ export interface MachineServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ContainersResponse) => void,
   ): ClientUnaryCall;
+  copy(request: CopyRequest, options?: Partial<CallOptions>): ClientReadableStream<Data>;
+  copy(request: CopyRequest, metadata?: Metadata1, options?: Partial<CallOptions>): ClientReadableStream<Data>;
   dmesg(request: DmesgRequest, options?: Partial<CallOptions>): ClientReadableStream<Data>;
   dmesg(request: DmesgRequest, metadata?: Metadata1, options?: Partial<CallOptions>): ClientReadableStream<Data>;
   events(request: EventsRequest, options?: Partial<CallOptions>): ClientReadableStream<Event>;

@@ -1,0 +1,125 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { anApidLine, anAuditLine, inChunks, T0 } from '../../../test/builders/logs.ts';
+import { parseApidLine } from './apid-line.ts';
+import { parseAuditEvent } from './audit-event.ts';
+import { isFilteringPolicy } from './audit-policy.ts';
+import { forEachLine, MAX_LINE_BYTES } from './lines.ts';
+
+async function linesOf(text: string, bytes: number) {
+  const lines: [string | undefined, number][] = [];
+  await forEachLine(inChunks(text, bytes), (line, end) => lines.push([line?.toString(), end]));
+  return lines;
+}
+
+describe('forEachLine', () => {
+  it('gives the same lines however the stream is cut, and leaves an unfinished one', async () => {
+    const line = fc.string({ unit: 'grapheme' }).map((text) => text.replaceAll('\n', ''));
+    const property = fc.asyncProperty(fc.array(line), fc.integer({ min: 1, max: 20 }), async (lines, bytes) => {
+      const found = await linesOf(`${lines.map((each) => `${each}\n`).join('')}rest`, bytes);
+      expect(found.map(([text]) => text)).toEqual(lines);
+    });
+    await fc.assert(property, { seed: 1 });
+  });
+
+  it('skips an oversized line', async () => {
+    const found = await linesOf(`a\n${'x'.repeat(MAX_LINE_BYTES + 1)}\nb\n`, 65_536);
+    expect(found).toEqual([
+      ['a', 2],
+      [undefined, MAX_LINE_BYTES + 4],
+      ['b', MAX_LINE_BYTES + 6],
+    ]);
+  });
+});
+
+describe('parseAuditEvent', () => {
+  it('takes the address of the connection, not the one in a forwarding header', () => {
+    expect(parseAuditEvent(anAuditLine({ addresses: ['10.0.0.1', '192.0.2.9'] }))).toMatchObject({
+      ...{ user: 'admin', credential: 'certificate', credentialId: 'X509SHA256=aa' },
+      ...{ address: '192.0.2.9', time: T0, isOwn: false, isCounted: true },
+    });
+  });
+
+  const account = (namespace: string) => `system:serviceaccount:${namespace}:a`;
+  it.each([
+    [{ user: 'system:node:w1' }, 'certificate', true],
+    [{ user: 'talos:admin' }, 'certificate', true],
+    [{ agent: 'ichor' }, 'certificate', true],
+    [{ agent: 'kubelet/v1.36.3' }, 'certificate', false],
+    [{ user: account('ci'), id: 'JTI=1' }, 'token', false],
+    [{ user: account('ci'), id: 'JTI=1', pod: 'p' }, 'pod-token', false],
+    [{ user: account('kube-system'), id: 'JTI=1' }, 'token', false],
+    [{ user: account('kube-system'), id: 'JTI=1', pod: 'p' }, 'pod-token', true],
+    [{ user: account('kube-system'), id: 'JTI=1', agent: 'kube-controller-manager/v1.36.3' }, 'token', true],
+    [{ user: 'system:bootstrap:abcdef', id: '' }, 'bootstrap-token', false],
+    [{ user: 'system:bootstrap:abcdef', id: '', agent: 'kubelet/v1.36.3' }, 'bootstrap-token', true],
+    [{ user: 'oidc:ana', id: 'JTI=1' }, 'external', false],
+    [{ id: '' }, 'unknown', false],
+    [{ user: '' }, 'rejected', false],
+    [{ user: '', uri: '/readyz' }, 'rejected', true],
+  ])('classifies %j', (line, credential, isOwn) => {
+    expect(parseAuditEvent(anAuditLine(line))).toMatchObject({ credential, isOwn });
+  });
+
+  it('removes control characters and bounds every text', () => {
+    const event = parseAuditEvent(anAuditLine({ user: 'a\u001b[2Jb\n\u202e\u2028', agent: 'x'.repeat(9_000) }));
+    expect(event?.user).toBe('a[2Jb');
+    expect(event?.agent).toHaveLength(200);
+  });
+
+  it('reads a line with a byte order mark or a carriage return', () => {
+    expect(parseAuditEvent(`\ufeff${anAuditLine().trim()}\r`)?.user).toBe('admin');
+  });
+
+  it('never throws for fields of the wrong type', () => {
+    const event = JSON.parse(anAuditLine());
+    const property = fc.property(fc.constantFrom(...Object.keys(event)), fc.jsonValue(), (field, value) => {
+      expect(parseAuditEvent(JSON.stringify({ ...event, [field]: value }))?.user ?? '').toMatch(/^\P{C}*$/u);
+    });
+    fc.assert(property, { seed: 1 });
+    for (const line of ['null', '{}', '{"kind":}', '2026-03-01 AUDIT: id="1"'])
+      expect(parseAuditEvent(line)).toBeUndefined();
+  });
+});
+
+describe('parseApidLine', () => {
+  it('separates the roles from the mark of a certificate that Ichor issued', () => {
+    const line = anApidLine({ organizations: 'os:reader ichor:ca:ab12 os:etcd:backup', peer: '[2001:db8::1]:4000' });
+    expect(parseApidLine(line)?.request).toMatchObject({
+      ...{ user: 'os:etcd:backup+os:reader', credentialId: 'ichor:ca:ab12', address: '2001:db8::1' },
+      ...{ agent: 'grpc-go/1.80.0', time: T0, isOwn: false },
+    });
+  });
+
+  it('reads Talos before 1.14', () => {
+    expect(parseApidLine(anApidLine({ organizations: null }))?.request).toMatchObject({
+      user: '(unknown)',
+      address: '',
+    });
+  });
+
+  it.each([
+    [{ agent: 'ichor grpc-node-js/1.14.7' }, true],
+    [{ organizations: 'os:impersonator', forwarded: true }, true],
+    [{ organizations: null, forwarded: true }, true],
+    [{ forwarded: true }, false],
+  ])('knows whether %j is Ichor or a forwarding node', (call, isOwn) => {
+    expect(parseApidLine(anApidLine(call))?.request?.isOwn).toBe(isOwn);
+  });
+
+  it('tells other messages from malformed lines', () => {
+    expect(parseApidLine('2026/03/01 12:00:00.000000 main.go:90: started')).toEqual({ time: T0 });
+    expect(parseApidLine(anApidLine().slice(0, 100))).toBeUndefined();
+    expect(parseApidLine(anApidLine().slice(5))).toBeUndefined();
+  });
+});
+
+it.each([
+  ['rules: [{level: Metadata}]', false],
+  ['rules: [{level: Request, resources: [{group: ""}]}, {level: Metadata, omitStages: [RequestReceived]}]', false],
+  ['rules: [{level: None, users: [ci]}, {level: Metadata}]', true],
+  ['rules: [{level: Metadata, verbs: [delete]}]', true],
+  ['rules: [', true],
+])('knows whether the policy %s leaves requests out', (policy, isFiltering) => {
+  expect(isFilteringPolicy(policy)).toBe(isFiltering);
+});

@@ -1,0 +1,141 @@
+import { gzipSync } from 'node:zlib';
+import { describe, expect, it } from 'vitest';
+import { aNodeWithLogs, anApidLine, anAuditLine, T0 } from '../../../test/builders/logs.ts';
+import { limitsOf } from '../../rotation/clients/limits.ts';
+import { MAX_CALLERS } from '../../rotation/clients/model.ts';
+import { Ledger } from './ledger.ts';
+import { createActivityReader } from './reader.ts';
+
+const CURRENT = 'kube-apiserver.log';
+const rotated = (hour: number) => `kube-apiserver-2026-03-01T0${hour}-00-00.000.log`;
+const NOW = T0 + 60_000;
+
+function setUp(api: 'kubernetes' | 'talos', since = 0) {
+  const node = aNodeWithLogs();
+  const reader = createActivityReader({
+    ...{ apis: [api], since, clock: { now: () => NOW } },
+    session: { talos: (_, work) => work(node.source as never) },
+  });
+  const read = (signal = new AbortController().signal) =>
+    reader.read([{ name: 'cp1', address: '192.0.2.2', role: 'controlplane' }], signal);
+  return { node, read };
+}
+
+describe('the audit log', () => {
+  it('includes rotated files, counts each request once, and leaves components out', async () => {
+    const { node, read } = setUp('kubernetes');
+    const received = anAuditLine({ stage: 'RequestReceived' });
+    node.audit.set(CURRENT, `${received}${anAuditLine()}not json\n\n${anAuditLine({ user: 'system:node:w1' })}`);
+    node.audit.set(rotated(2), anAuditLine({ time: T0 - 1_000 }));
+    node.audit.set(`${rotated(1)}.gz`, gzipSync(anAuditLine({ time: T0 - 2_000 })));
+    node.audit.set('notes.txt', 'x\n');
+
+    const { uses, coverage } = await read();
+
+    expect(uses).toMatchObject([{ user: 'admin', requests: 3, firstSeen: T0 - 2_000, lastSeen: T0 }]);
+    expect(coverage).toMatchObject([{ span: { from: T0 - 2_000, to: NOW }, skippedLines: 1, problem: undefined }]);
+  });
+
+  it('resumes in the middle of a line and across a rotation', async () => {
+    const { node, read } = setUp('kubernetes');
+    const [first = '', second = '', third = ''] = [1, 2, 3].map((step) => anAuditLine({ time: T0 + step }));
+    node.audit.set(CURRENT, first + second.slice(0, 50));
+    await read();
+    node.audit.set(rotated(1), first + second).set(CURRENT, third);
+    await read();
+    node.asked.length = 0;
+
+    expect(await read()).toMatchObject({ uses: [{ requests: 3 }], coverage: [{ skippedLines: 0 }] });
+    expect(node.asked).toEqual([CURRENT]);
+  });
+
+  it('does not fetch files from before the requested time', async () => {
+    const { node, read } = setUp('kubernetes', T0 - 5_000);
+    node.audit.set(CURRENT, anAuditLine({ time: T0 - 6_000, user: 'early' }) + anAuditLine());
+    node.audit.set(rotated(1), anAuditLine());
+    node.modified.set(rotated(1), T0 - 7_000);
+
+    expect(await read()).toMatchObject({ uses: [{ user: 'admin' }], coverage: [{ span: { from: T0 - 5_000 } }] });
+    expect(node.asked).toEqual([CURRENT]);
+  });
+
+  it("lists a pod's token as a token of its own if no kubelet requested it", async () => {
+    const { node, read } = setUp('kubernetes');
+    const lines = [
+      anAuditLine({ user: 'system:node:w1', issues: 'JTI=1' }),
+      anAuditLine({ issues: 'JTI=2' }),
+      ...['JTI=1', 'JTI=2'].map((id) => anAuditLine({ user: 'system:serviceaccount:app:a', id, pod: 'p' })),
+    ];
+    node.audit.set(CURRENT, lines.join(''));
+
+    const { uses } = await read();
+
+    expect(uses.map(({ credential, credentialId }) => `${credential} ${credentialId}`).sort()).toEqual([
+      'certificate X509SHA256=aa',
+      'pod-token ',
+      'token JTI=2',
+    ]);
+  });
+
+  it.each([
+    ['missing', undefined, 'no such file or directory'],
+    ['in the legacy format', 'AUDIT: id="1"\n', 'no audit events in JSON format'],
+    ['no longer written', anAuditLine({ time: T0 - 3_600_000 }), 'no events after 2026-03-01T11:00'],
+  ])('covers no time if it is %s', async (_, content, problem) => {
+    const { node, read } = setUp('kubernetes');
+    if (content !== undefined) node.audit.set(CURRENT, content);
+
+    const activity = await read();
+
+    expect(activity.coverage[0]?.span).toBeUndefined();
+    expect(limitsOf(activity)[0]).toMatch(new RegExp(`of cp1 could not be read in full.*${problem}`));
+  });
+
+  it('reports a custom policy, an old Kubernetes and a read that was stopped', async () => {
+    const { node, read } = setUp('kubernetes');
+    node.policy = 'rules: [{level: None}]';
+    node.audit.set(CURRENT, anAuditLine({ id: '' }));
+
+    expect(limitsOf(await read()).join()).toMatch(/custom audit policy on cp1.*Kubernetes before 1\.32/);
+    expect((await read(AbortSignal.abort())).coverage[0]?.problem).toBe('reading was stopped before the end');
+  });
+});
+
+describe('the apid log', () => {
+  const calls = (from: number, count: number) =>
+    Array.from({ length: count }, (_, index) => anApidLine({ time: T0 + from + index })).join('');
+
+  it('resumes from its tail, and falls back to the whole log', async () => {
+    const { node, read } = setUp('talos');
+    for (const count of [10, 20, 900]) {
+      node.apid = `half a line)\n${calls(0, count)}`;
+      expect(await read()).toMatchObject({
+        uses: [{ requests: count }],
+        coverage: [{ span: { from: T0 }, skippedLines: 0 }],
+      });
+    }
+    expect(node.asked).toEqual(['apid all', 'apid 500', 'apid 500', 'apid all']);
+  });
+
+  it('keeps its clients after a gap, and covers only the time since', async () => {
+    const { node, read } = setUp('talos');
+    node.apid = calls(0, 5);
+    await read();
+    node.apid = calls(100, 5);
+
+    expect(await read()).toMatchObject({ uses: [{ requests: 10 }], coverage: [{ span: { from: T0 + 100 } }] });
+  });
+});
+
+it('bounds the number of callers and says so', () => {
+  const ledger = new Ledger({ since: 0 });
+  const caller = { api: 'kubernetes', credential: 'token', agent: '', address: '', isOwn: false } as const;
+  for (let index = 0; index < MAX_CALLERS + 7; index += 1)
+    ledger.add({ ...caller, user: `u${index}`, credentialId: '', time: index, isCounted: true });
+
+  const { uses, overflow } = ledger.snapshot();
+
+  expect(uses).toHaveLength(MAX_CALLERS);
+  expect(overflow).toEqual({ requests: 7, lastSeen: MAX_CALLERS + 6 });
+  expect(limitsOf({ coverage: [], overflow }).join()).toContain('7 requests of others are not listed');
+});
