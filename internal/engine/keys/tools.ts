@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import {
   layoutDigest,
+  readExtraArgs,
   readLayout,
   readMachineConfig,
   renderLayout,
@@ -15,6 +16,7 @@ import {
 } from '../../../pkg/pki/index.ts';
 import type { ConfigKeys } from '../../rotation/keys/observation.ts';
 import { TALOS_KEY_NAME } from '../../rotation/keys/route.ts';
+import { externalIssuerOf, serverFlagsOf } from '../../rotation/keys/server-flags.ts';
 
 /** The random and the costly parts of a key rotation. The simulator makes them repeatable and caches them. */
 export interface KeyTools {
@@ -44,14 +46,13 @@ function successorOf({ privateKey }: ServiceAccountKey): Promise<ServiceAccountK
 function configKeysOf(text: string, where: string): ConfigKeys {
   const layout = readLayout(text, where);
   const { serviceAccount, endpoint } = readMachineConfig(text, where);
-  const issuer = serviceAccount?.issuerUrl;
-  const host = URL.parse(issuer ?? '')?.hostname ?? '';
-  const isOwn = host === URL.parse(endpoint ?? '')?.hostname || host.startsWith('kubernetes.default');
+  const args = readExtraArgs(text);
   return {
     layout,
     layoutDigest: layoutDigest(layout),
     serviceAccount,
     digest: hash('sha256', JSON.stringify([layoutDigest(layout), serviceAccount])),
-    externalIssuer: isOwn ? undefined : issuer,
+    externalIssuer: externalIssuerOf(args.apiServer, { issuerUrl: serviceAccount?.issuerUrl, endpoint }),
+    flags: serverFlagsOf(args),
   };
 }

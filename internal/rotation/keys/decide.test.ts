@@ -14,6 +14,7 @@ import { memberOf, whyNotRetirable } from './membership.ts';
 import type { KeyMachine, KeyObservation, NodeKeys, ServerKeys, TokenHolder } from './observation.ts';
 import { PLACEHOLDER } from './preflight.ts';
 import { layoutAt, planRoute, routeRequest } from './route.ts';
+import { DEFAULT_FLAGS } from './server-flags.ts';
 
 const [OLD, NEW] = ['old' as Fingerprint, 'new' as Fingerprint];
 const route = planRoute(
@@ -37,6 +38,7 @@ function keysAt(position: keyof typeof SIGNERS, server: Partial<ServerKeys> = {}
     digest: position,
     serviceAccount: { shape: 'typed', issuer, accepted, issuerUrl: undefined },
     externalIssuer: undefined,
+    flags: DEFAULT_FLAGS,
     file: { known: true, value: { hash: position, layoutDigest: layoutDigest(layout) } },
     server: {
       known: true,

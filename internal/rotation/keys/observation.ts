@@ -2,6 +2,7 @@ import type { KeyRotationStatus, KeyTarget } from '../../../api/v1alpha1/index.t
 import type { EncryptionLayout, ServiceAccountView } from '../../../pkg/machineconfig/index.ts';
 import type { MachineObservation, Observation, Reading, StaleWorkload } from '../observation.ts';
 import type { NewKey, Route } from './route.ts';
+import type { ServerFlags } from './server-flags.ts';
 
 /** What a running API server reports about itself. */
 export interface ServerKeys {
@@ -28,6 +29,7 @@ export interface ConfigKeys {
   readonly digest: string;
   /** The token issuer, if it is not the cluster's own endpoint. */
   readonly externalIssuer: string | undefined;
+  readonly flags: ServerFlags;
 }
 
 /** A control plane's keys on their way from the machine config, through a file, into the API server. */

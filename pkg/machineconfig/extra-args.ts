@@ -1,0 +1,31 @@
+import { parseAllDocuments } from 'yaml';
+
+/** Flags by name, without dashes in front. A flag that is given several times has several values. */
+export type Args = ReadonlyMap<string, readonly string[]>;
+
+/** The flags that a control plane's config sets on top of those of Talos. */
+export interface ExtraArgs {
+  readonly apiServer: Args;
+  readonly etcd: Args;
+}
+
+/** Reads `extraArgs` from a config that is known to parse. Nothing edits them, so aliases and merge keys are followed. */
+export function readExtraArgs(config: string): ExtraArgs {
+  const documents = config.includes('extraArgs')
+    ? parseAllDocuments(config, { schema: 'failsafe', merge: true, logLevel: 'silent' }).map((each) => each.toJS())
+    : [];
+  const cluster = documents.find((each) => each?.kind === undefined && each?.cluster !== undefined)?.cluster;
+  // The document replaces `cluster.apiServer` as a whole.
+  const apiServer = documents.find((each) => each?.kind === 'KubeAPIServerConfig') ?? cluster?.apiServer;
+  return { apiServer: argsOf(apiServer?.extraArgs), etcd: argsOf(cluster?.etcd?.extraArgs) };
+}
+
+/** Kubernetes takes underscores for dashes in a flag's name. Talos passes no flag for an empty value. */
+function argsOf(mapping: unknown): Args {
+  const entries = Object.entries(typeof mapping === 'object' ? (mapping ?? {}) : {});
+  return new Map(
+    entries
+      .filter(([, value]) => value !== '' && value !== null)
+      .map(([name, value]) => [name.replaceAll('_', '-'), [value].flat().map(String)]),
+  );
+}
