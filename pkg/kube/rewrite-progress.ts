@@ -7,6 +7,8 @@ export interface RewriteFailure {
   readonly resource: string;
   readonly namespace?: string | undefined;
   readonly name?: string | undefined;
+  /** `Unreadable`: the API server cannot return it. `Changed`: the rewrite changed it. Otherwise it is as it was. */
+  readonly kind?: 'Unreadable' | 'Changed' | undefined;
   readonly message: string;
 }
 
@@ -18,11 +20,13 @@ export interface RewriteProgress {
   readonly resource?: string | undefined;
   /** Opaque position within that resource. */
   readonly continue?: string | undefined;
+  /** When the StorageVersionMigration of that resource was created, in milliseconds since the epoch. */
+  readonly migratingSince?: number | undefined;
   readonly rewritten: number;
   /** An estimate until `done`. */
   readonly total: number;
   readonly failed: number;
-  /** The first 20 failures. */
+  /** The first 20 failures, the most serious first. */
   readonly failures: RewriteFailure[];
 }
 
@@ -39,8 +43,19 @@ export function tally(progress: RewriteProgress, count: number, failures: readon
     rewritten,
     failed,
     total: Math.max(progress.total, rewritten + failed),
-    failures: [...progress.failures, ...shortened].slice(0, NAMED_FAILURES),
+    failures: mostSerious([...progress.failures, ...shortened]),
   };
+}
+
+/** The failures to name. Changed and unreadable objects come first, so that refusals cannot crowd them out. */
+export function mostSerious<T extends Pick<RewriteFailure, 'kind'>>(failures: readonly T[]): T[] {
+  const rank = ({ kind }: T): number => ['Changed', 'Unreadable', undefined].indexOf(kind);
+  return failures.toSorted((a, b) => rank(a) - rank(b)).slice(0, NAMED_FAILURES);
+}
+
+/** Whether the rewrite changed an object. */
+export function hasChanged(failures: readonly RewriteFailure[]): boolean {
+  return failures.some(({ kind }) => kind === 'Changed');
 }
 
 /** Moves to the start of `next`, or to the end of the rewrite. */

@@ -1,8 +1,18 @@
 import type { Clock } from '../clock/index.ts';
-import type { KubeClient } from './client.ts';
-import { isKubeError, type KubeError } from './errors.ts';
+import { type Admitters, readAdmitters } from './admission-rules.ts';
+import type { KubeClient, KubeRequest } from './client.ts';
+import { isKubeError } from './errors.ts';
 import type { KubeObject } from './objects.ts';
-import { moveTo, type RewriteFailure, type RewriteProgress, startingPoint, tally } from './rewrite-progress.ts';
+import { isUnreadable, rewriteObject } from './rewrite-object.ts';
+import {
+  hasChanged,
+  moveTo,
+  type RewriteFailure,
+  type RewriteProgress,
+  startingPoint,
+  tally,
+} from './rewrite-progress.ts';
+import { mayChange, type RewriteTarget, rewriteTargetOf } from './rewrite-target.ts';
 import { resolveResources, resourcePath, type StoredResource } from './stored-resources.ts';
 
 /** One slice of a rewrite. */
@@ -14,18 +24,27 @@ export interface RewriteOptions {
   readonly clock: Clock;
   /** No further object is started after this time. Default 10,000. */
   readonly budgetMs?: number | undefined;
+  /** No further object is started once those of this slice add up to this size. Each adds a copy to etcd. */
+  readonly budgetBytes?: number | undefined;
   /** Requests in flight. Default 16. */
   readonly concurrency?: number | undefined;
   /** Default 1,000. */
   readonly maxPerSecond?: number | undefined;
+  /** Stores nothing, and reports the failures that a rewrite would have. */
+  readonly dryRun?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
 interface Slice extends RewriteOptions {
   readonly client: KubeClient;
   readonly endsAt: number;
+  /** Read only for a dry run. */
+  readonly validators: Admitters | undefined;
   /** When the rate limit allows the next request. */
   nextRequestAt: number;
+  bytes: number;
+  /** Shrinks when a page is too large. */
+  pageSize: number;
 }
 
 /** A page of a list, or the Status of a 410. */
@@ -39,78 +58,100 @@ const PAGE_SIZE = 500;
 const ATTEMPTS = 5;
 const FIRST_BACKOFF_MS = 100;
 const LONGEST_BACKOFF_MS = 8_000;
+/** What etcd stores beside a value, and the prefix and nonce of its encryption. */
+const RECORD_BYTES = 512;
 
 /**
  * Makes the API server store objects again under its current write key, for a bounded time. Repeating a slice is
- * harmless.
- *
- * Each object gets an empty patch, which the API server stores only if the object is under another key. Unlike a PUT,
- * it cannot overwrite a concurrent change or round a 64-bit integer, and only metadata leaves the server.
+ * harmless. An object that an update would change is left alone and reported. If one changes although its dry run did
+ * not, the rewrite ends there.
  *
  * @throws {KubeError} if the API server is unavailable. Call again with the same progress.
  */
 export async function rewriteSlice(client: KubeClient, options: RewriteOptions): Promise<RewriteProgress> {
-  const { clock, signal, concurrency = 1, maxPerSecond = 1 } = options;
+  const { signal, concurrency = 1, maxPerSecond = 1 } = options;
   if (!(concurrency >= 1 && maxPerSecond > 0)) throw new RangeError('concurrency and maxPerSecond must be positive');
   const resources = await resolveResources(client, options.resources, { signal });
-  let progress = await startingPoint(client, resources, options);
-  const endsAt = clock.monotonic() + (options.budgetMs ?? 10_000);
-  const slice: Slice = { ...options, client, endsAt, nextRequestAt: clock.monotonic() };
-  do {
-    const index = resources.findIndex(({ name }) => name === progress.resource);
-    const resource = resources[index];
-    if (resource === undefined) break;
-    progress = await rewritePage(slice, resource, progress);
+  return rewriteResources(client, resources, await startingPoint(client, resources, options), options);
+}
+
+/** Like `rewriteSlice`, from a position within resources that are already resolved. */
+export async function rewriteResources(
+  client: KubeClient,
+  resources: readonly StoredResource[],
+  from: RewriteProgress,
+  options: RewriteOptions,
+): Promise<RewriteProgress> {
+  const { clock, signal } = options;
+  const mutators = await readAdmitters(client, 'mutating', { signal });
+  const validators = options.dryRun ? await readAdmitters(client, 'validating', { signal }) : undefined;
+  const now = clock.monotonic();
+  const endsAt = now + (options.budgetMs ?? 10_000);
+  const slice: Slice = { ...options, client, endsAt, validators, nextRequestAt: now, bytes: 0, pageSize: PAGE_SIZE };
+  let progress = from;
+  for (const [index, resource] of resources.entries()) {
+    if (resource.name !== progress.resource) continue;
+    const target = await rewriteTargetOf(client, resource, { mutators, signal });
+    slice.pageSize = PAGE_SIZE;
+    do {
+      progress = await rewritePage(slice, target, progress);
+      if (hasChanged(progress.failures)) return { ...moveTo(progress, undefined), total: progress.total };
+    } while (progress.continue !== undefined && hasBudget(slice));
     if (progress.continue === undefined) progress = moveTo(progress, resources[index + 1]);
-  } while (hasTime(slice));
+    if (!hasBudget(slice)) break;
+  }
   return progress;
 }
 
-function hasTime({ clock, nextRequestAt, endsAt }: Slice): boolean {
-  return Math.max(clock.monotonic(), nextRequestAt) < endsAt;
+function hasBudget({ clock, nextRequestAt, endsAt, bytes, budgetBytes = Number.POSITIVE_INFINITY }: Slice): boolean {
+  return Math.max(clock.monotonic(), nextRequestAt) < endsAt && bytes < budgetBytes;
 }
 
 /** A position is the token of a page and, after a space, the UID of the last object done in it. None means finished. */
-async function rewritePage(
-  slice: Slice,
-  resource: StoredResource,
-  progress: RewriteProgress,
-): Promise<RewriteProgress> {
+async function rewritePage(slice: Slice, target: RewriteTarget, progress: RewriteProgress): Promise<RewriteProgress> {
   const [token = '', lastUid] = (progress.continue ?? '').split(' ');
+  const skip = (failures: RewriteFailure[]): RewriteProgress => ({
+    ...tally(progress, 0, failures),
+    continue: undefined,
+  });
   let page: Page;
   try {
-    page = await readPage(slice, resource, token, PAGE_SIZE);
+    page = await readPage(slice, target, token);
   } catch (error) {
-    return { ...tally(progress, 0, listFailures(resource, error)), continue: undefined };
+    return skip(listFailures(target, error));
   }
   // A 410 carries a token that continues from the same key at the newest revision. Objects created behind that key
   // are under the new key already. Without such a token the resource starts again.
-  if (page.code === 410) return { ...progress, continue: page.metadata?.continue ?? '' };
+  if (page.code === 410) {
+    const position = page.metadata?.continue && [page.metadata.continue, lastUid].join(' ').trim();
+    return { ...progress, continue: position ?? '' };
+  }
 
   const items = page.items ?? [];
+  if (target.unservedStorageVersion !== undefined && items.length > 0) {
+    const message = `its storage version ${target.unservedStorageVersion} is not served, and another version may lack fields; set served: true for it`;
+    return skip([{ resource: target.name, kind: 'Unreadable', message }]);
+  }
   const pending = items.slice(items.findIndex(({ metadata }) => metadata.uid === lastUid) + 1);
-  const { count, failures } = await rewriteObjects(slice, resource, pending);
+  const { count, failures } = await rewriteObjects(slice, target, pending);
   const position = count < pending.length ? `${token} ${pending[count - 1]?.metadata.uid}` : page.metadata?.continue;
   return { ...tally(progress, count - failures.length, failures), continue: position || undefined };
 }
 
-async function readPage(slice: Slice, resource: StoredResource, token: string, limit: number): Promise<Page> {
+async function readPage(slice: Slice, resource: StoredResource, token: string): Promise<Page> {
   try {
-    return await withRetries(slice, () =>
-      slice.client.request<Page>({
-        method: 'GET',
-        path: resourcePath(resource),
-        query: { limit, continue: token || undefined },
-        reply: 'metadata',
-        alsoAccept: [410],
-        doing: `list ${resource.name}`,
-        signal: slice.signal,
-      }),
-    );
+    return await send<Page>(slice, {
+      method: 'GET',
+      path: resourcePath(resource),
+      query: { limit: slice.pageSize, continue: token || undefined },
+      alsoAccept: [410],
+      doing: `list ${resource.name}`,
+    });
   } catch (error) {
     if (isKubeError(error, 'expired')) return { code: 410 };
-    if (isKubeError(error, 'too-large') && limit > 1) return readPage(slice, resource, token, Math.ceil(limit / 5));
-    throw error;
+    if (!isKubeError(error, 'too-large') || slice.pageSize === 1) throw error;
+    slice.pageSize = Math.ceil(slice.pageSize / 5);
+    return readPage(slice, resource, token);
   }
 }
 
@@ -119,8 +160,8 @@ function listFailures(resource: StoredResource, error: unknown): RewriteFailure[
   if (isKubeError(error, 'discovery') && error.status === 404) return [];
   if (!isKubeError(error) || !isUnreadable(error)) throw error;
   const text = [error.found, ...error.causes.map(({ field }) => field)].join(' ');
-  const keys = new Set(text.match(/\/registry\/[^\s"\\,]*[^\s"\\,:]/g));
-  const failure = { resource: resource.name, message: error.found };
+  const keys = new Set(text.match(new RegExp(`/${resource.plural}/[^\\s"\\\\,]*[^\\s"\\\\,:]`, 'g')));
+  const failure = { resource: resource.name, kind: 'Unreadable', message: error.found } as const;
   if (keys.size === 0) return [failure];
   return [...keys].map((key) => {
     const [namespace, name] = key.split('/').slice(-2);
@@ -128,78 +169,51 @@ function listFailures(resource: StoredResource, error: unknown): RewriteFailure[
   });
 }
 
-function isUnreadable({ reason, found }: KubeError): boolean {
-  return reason === 'StorageReadError' || /unable to transform|not transformable|conversion webhook/.test(found);
-}
-
 /** Rewrites the first `count` objects: at least one, then as many as the budget allows. */
 async function rewriteObjects(
   slice: Slice,
-  resource: StoredResource,
+  target: RewriteTarget,
   objects: readonly KubeObject[],
 ): Promise<{ count: number; failures: RewriteFailure[] }> {
+  const { dryRun = false, validators } = slice;
+  // Without admission rules, objects fail only with their namespace, so a dry run tries one in each.
+  const isSampled = dryRun && !mayChange(target) && validators?.(target).length === 0;
   const failures: RewriteFailure[] = [];
   const errors: unknown[] = [];
   let count = 0;
-  async function work(): Promise<void> {
-    while (errors.length === 0 && (count === 0 || hasTime(slice))) {
-      const object = objects[count];
-      if (object === undefined) return;
-      count += 1;
-      const failure = await rewriteObject(slice, resource, object);
-      if (failure !== undefined) failures.push(failure);
-    }
+  async function next(): Promise<void> {
+    const [previous, object] = [objects[count - 1], objects[count]];
+    if (object === undefined) return;
+    count += 1;
+    if (isSampled && previous?.metadata.namespace === object.metadata.namespace) return;
+    slice.bytes += Buffer.byteLength(JSON.stringify(object)) + RECORD_BYTES;
+    const failure = await rewriteObject((request) => send(slice, request), target, object, dryRun);
+    if (failure !== undefined) failures.push(failure);
   }
+  async function work(): Promise<void> {
+    while (count < objects.length && errors.length === 0 && !hasChanged(failures) && hasBudget(slice)) await next();
+  }
+  // The first goes alone: a webhook that hides from dry runs then changes one object, not one for each worker.
+  await next();
   // Every worker is awaited, so that no request is in flight after the slice has ended.
   await Promise.all(Array.from({ length: slice.concurrency ?? 16 }, () => work().catch((error) => errors.push(error))));
-  if (errors.length > 0) throw errors[0];
+  if (errors.length > 0 && !hasChanged(failures)) throw errors[0];
   return { count, failures };
 }
 
-async function rewriteObject(
-  slice: Slice,
-  resource: StoredResource,
-  { metadata }: KubeObject,
-): Promise<RewriteFailure | undefined> {
-  const { namespace, name } = metadata;
-  try {
-    await withRetries(slice, () =>
-      slice.client.request({
-        method: 'PATCH',
-        path: resourcePath(resource, metadata),
-        query: { fieldValidation: 'Ignore' },
-        body: {},
-        contentType: 'application/merge-patch+json',
-        reply: 'object-metadata',
-        doing: `rewrite ${resource.name} ${namespace ? `${namespace}/` : ''}${name}`,
-        signal: slice.signal,
-      }),
-    );
-    return undefined;
-  } catch (error) {
-    if (isKubeError(error) && error.status === 404) return undefined;
-    if (!isKubeError(error) || !isAboutObject(error)) throw error;
-    return { resource: resource.name, ...(namespace && { namespace }), name, message: error.found };
-  }
-}
-
-/** Tells a refusal of this object from an API server or etcd that is unavailable. */
-function isAboutObject({ kind, status, found }: KubeError): boolean {
-  if (kind === 'server-error') return status === 500 && !/etcdserver: (?!request is too large)/.test(found);
-  return ['forbidden', 'invalid', 'webhook', 'conflict'].includes(kind);
-}
-
 /** Applies the rate limit. A 429 delays every worker, not only the one that got it. */
-async function withRetries<T>(slice: Slice, call: () => Promise<T>): Promise<T> {
-  const { clock, signal } = slice;
+async function send<T>(slice: Slice, request: KubeRequest): Promise<T> {
+  const { client, clock, signal } = slice;
   for (let attempt = 1; ; attempt += 1) {
     const waitMs = Math.max(0, slice.nextRequestAt - clock.monotonic());
     slice.nextRequestAt = clock.monotonic() + waitMs + 1_000 / (slice.maxPerSecond ?? 1_000);
     if (waitMs >= 1) await clock.sleep(waitMs, signal);
     try {
-      return await call();
+      return await client.request<T>({ ...request, signal });
     } catch (error) {
       if (!isKubeError(error, 'too-many-requests', 'conflict', 'server-error') || attempt === ATTEMPTS) throw error;
+      // A newer resource version stays newer.
+      if (error.reason === 'Conflict') throw error;
       const backoffMs = Math.min(error.retryAfterMs ?? FIRST_BACKOFF_MS * 2 ** (attempt - 1), LONGEST_BACKOFF_MS);
       if (error.status === 429) slice.nextRequestAt = Math.max(slice.nextRequestAt, clock.monotonic() + backoffMs);
       else await clock.sleep(backoffMs, signal);

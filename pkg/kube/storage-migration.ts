@@ -1,13 +1,15 @@
 import { hash } from 'node:crypto';
+import { readAdmitters } from './admission-rules.ts';
 import type { CallOptions, KubeClient } from './client.ts';
 import { isKubeError, KubeError } from './errors.ts';
 import type { Condition } from './objects.ts';
-import type { RewriteOptions } from './rewrite.ts';
-import { estimateCount, moveTo, type RewriteProgress, startingPoint, tally } from './rewrite-progress.ts';
+import { type RewriteOptions, rewriteResources } from './rewrite.ts';
+import { estimateCount, hasChanged, moveTo, type RewriteProgress, startingPoint, tally } from './rewrite-progress.ts';
+import { rewriteTargetOf } from './rewrite-target.ts';
 import { resolveResources, type StoredResource } from './stored-resources.ts';
 
 /** One slice of a rewrite that the cluster's StorageVersionMigration controller carries out. */
-export interface MigrateOptions extends Omit<RewriteOptions, 'concurrency' | 'maxPerSecond'> {
+export interface MigrateOptions extends Omit<RewriteOptions, 'dryRun'> {
   /** Unique for each rewrite, so that a finished migration of an earlier one is not taken for this one. */
   readonly id: string;
 }
@@ -24,6 +26,10 @@ const API_VERSIONS = [
   'migration.k8s.io/v1alpha1',
 ];
 const POLL_MS = 1_000;
+/** How long a controller may take to start a migration. */
+const START_MS = 120_000;
+/** How long it may then take for each object: ten times what the controller manager needs. */
+const OBJECT_MS = 100;
 
 /** The API version in which the cluster serves StorageVersionMigration, if any. */
 export async function storageMigrationApi(client: KubeClient, options: CallOptions = {}): Promise<string | undefined> {
@@ -40,7 +46,10 @@ export async function storageMigrationApi(client: KubeClient, options: CallOptio
 
 /**
  * Like `rewriteSlice`, with one StorageVersionMigration per resource. A migration reports no counts, so progress moves
- * one resource at a time. Finished migrations are deleted.
+ * one resource at a time. Finished migrations are deleted. One that misses its deadline ends the rewrite.
+ *
+ * A migration does not check that objects stay the same, so resources that a conversion or mutating admission could
+ * change go through the built-in rewriter.
  */
 export async function migrateSlice(client: KubeClient, options: MigrateOptions): Promise<RewriteProgress> {
   const { clock, signal } = options;
@@ -61,25 +70,51 @@ export async function migrateSlice(client: KubeClient, options: MigrateOptions):
   const resource = resources[index];
   if (resource === undefined) return progress;
 
+  const mutators = await readAdmitters(client, 'mutating', { signal });
+  const target = await rewriteTargetOf(client, resource, { mutators, signal });
+  if (target.hasSeveralVersions || target.mutators.length > 0) {
+    const after = await rewriteResources(client, [resource], progress, options);
+    const isNext = after.done && !hasChanged(after.failures);
+    return isNext ? moveTo({ ...after, total: Math.max(after.total, progress.total) }, resources[index + 1]) : after;
+  }
   const path = await ensureMigration(client, apiVersion, resource, options);
+  const { migratingSince = clock.now() } = progress;
+  const conditions = await follow(client, path, options);
+  const end = conditions.find(isEnd);
+  const limitMs = START_MS + (conditions.length === 0 ? 0 : progress.total * OBJECT_MS);
+  if (end === undefined && clock.now() - migratingSince < limitMs) return { ...progress, migratingSince };
+
+  const counted =
+    end?.type === 'Succeeded'
+      ? tally(progress, await estimateCount(client, resource, signal), [])
+      : tally(progress, 0, [{ resource: resource.name, message: whyUnfinished(conditions, limitMs) }]);
+  await client.request({ method: 'DELETE', path, doing: 'delete a migration', signal });
+  return end === undefined
+    ? { ...moveTo(counted, undefined), total: counted.total }
+    : moveTo(counted, resources[index + 1]);
+}
+
+/** A migration's conditions at its end, or at the end of the slice. */
+async function follow(client: KubeClient, path: string, options: MigrateOptions): Promise<readonly Condition[]> {
+  const { clock, signal } = options;
   const endsAt = clock.monotonic() + (options.budgetMs ?? 10_000);
-  do {
+  for (;;) {
     const { status } = await client.request<Migration>({ method: 'GET', path, doing: 'read a migration', signal });
-    const end = status?.conditions?.find(
-      (each) => each.status === 'True' && ['Succeeded', 'Failed'].includes(each.type),
-    );
-    if (end !== undefined) {
-      const failure = { resource: resource.name, message: `the migration failed: ${end.message || end.reason}` };
-      const counted =
-        end.type === 'Failed'
-          ? tally(progress, 0, [failure])
-          : tally(progress, await estimateCount(client, resource, signal), []);
-      await client.request({ method: 'DELETE', path, doing: 'delete a finished migration', signal });
-      return moveTo(counted, resources[index + 1]);
-    }
+    const conditions = status?.conditions ?? [];
+    if (conditions.some(isEnd) || clock.monotonic() >= endsAt) return conditions;
     await clock.sleep(POLL_MS, signal);
-  } while (clock.monotonic() < endsAt);
-  return progress;
+  }
+}
+
+function isEnd({ type, status }: Condition): boolean {
+  return status === 'True' && ['Succeeded', 'Failed'].includes(type);
+}
+
+function whyUnfinished(conditions: readonly Condition[], limitMs: number): string {
+  const end = conditions.find(isEnd);
+  if (end !== undefined) return `the migration failed: ${end.message || end.reason}`;
+  const missed = conditions.length === 0 ? 'no controller started the migration' : 'the migration did not finish';
+  return `${missed} within ${Math.round(limitMs / 60_000)} minutes; check its controller, or use the built-in rewriter`;
 }
 
 /** Creates the migration unless it exists, and returns its path. */

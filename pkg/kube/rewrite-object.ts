@@ -1,0 +1,144 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { KubeRequest } from './client.ts';
+import { isKubeError, type KubeError } from './errors.ts';
+import type { KubeObject } from './objects.ts';
+import type { RewriteFailure } from './rewrite-progress.ts';
+import { mayChange, type RewriteTarget } from './rewrite-target.ts';
+import { resourcePath, type StoredResource } from './stored-resources.ts';
+
+/** Sends a request within the rate limit, and retries what may pass. */
+export type Send = <T>(request: KubeRequest) => Promise<T>;
+
+type Cause = Pick<RewriteFailure, 'kind' | 'message'>;
+
+/** Set by the API server for every write, or absent from the items of a list. */
+const BOOKKEEPING = ['apiVersion', 'kind', 'metadata.resourceVersion', 'metadata.managedFields'];
+const NAMED_FIELDS = 3;
+
+/**
+ * Stores one object again, unless a dry run shows that this would change it. The response is always compared too.
+ *
+ * The update is an empty patch, which the API server stores only if the object is under another key. Unlike a PUT, it
+ * cannot round a 64-bit integer.
+ *
+ * @throws {KubeError} if the API server or etcd is unavailable.
+ */
+export async function rewriteObject(
+  send: Send,
+  target: RewriteTarget,
+  object: KubeObject,
+  dryRun: boolean,
+): Promise<RewriteFailure | undefined> {
+  const { namespace, name } = object.metadata;
+  let cause: Cause | undefined;
+  try {
+    if (dryRun || mayChange(target)) cause = await predictChange(send, target, object);
+    if (!dryRun) cause ??= await store(send, target, object);
+  } catch (error) {
+    if (!isKubeError(error)) throw error;
+    cause = await causeOf(error, () => read(send, target, object), object);
+  }
+  return cause && { resource: target.name, ...(namespace && { namespace }), name, ...cause };
+}
+
+/** A dry run passes through admission, conversion and pruning, as a real update does. */
+async function predictChange(send: Send, target: RewriteTarget, object: KubeObject): Promise<Cause | undefined> {
+  const fields = changedFields(object, await update(send, target, object, true));
+  if (fields !== undefined) return { message: `an update would change ${fields}${suspects(target)}` };
+  for (const version of target.earlierVersions) {
+    const earlier = { ...target, version };
+    const before = await read(send, earlier, object);
+    const lost = changedFields(before, await update(send, earlier, object, true));
+    if (lost !== undefined) return { message: `storing it as ${target.version} would change ${lost} in ${version}` };
+  }
+  return undefined;
+}
+
+async function store(send: Send, target: RewriteTarget, object: KubeObject): Promise<Cause | undefined> {
+  const after = await update(send, target, object, false);
+  const wasStored = after.metadata?.resourceVersion !== object.metadata.resourceVersion;
+  const fields = wasStored ? changedFields(object, after) : undefined;
+  return fields === undefined
+    ? undefined
+    : { kind: 'Changed', message: `the update changed ${fields}${suspects(target)}` };
+}
+
+function suspects({ mutators }: RewriteTarget): string {
+  return mutators.length === 0 ? '' : ` (mutating admission: ${mutators.join(', ')})`;
+}
+
+/** The resource version makes it fail if someone else wrote in between, so that their change is not taken for ours. */
+function update(send: Send, resource: StoredResource, { metadata }: KubeObject, dryRun: boolean): Promise<KubeObject> {
+  return send({
+    method: 'PATCH',
+    path: resourcePath(resource, metadata),
+    query: { fieldValidation: 'Ignore', ...(dryRun && { dryRun: 'All' }) },
+    body: { metadata: { resourceVersion: metadata.resourceVersion } },
+    contentType: 'application/merge-patch+json',
+    doing: `rewrite ${resource.name} ${fullName(metadata)}`,
+  });
+}
+
+function read(send: Send, resource: StoredResource, { metadata }: KubeObject): Promise<KubeObject> {
+  const path = resourcePath(resource, metadata);
+  return send({ method: 'GET', path, doing: `read ${resource.name} ${fullName(metadata)}` });
+}
+
+function fullName({ namespace, name }: KubeObject['metadata']): string {
+  return namespace ? `${namespace}/${name}` : name;
+}
+
+/** An object that someone else deleted or wrote since it was listed needs no rewrite. */
+async function causeOf(
+  error: KubeError,
+  readAgain: () => Promise<KubeObject>,
+  { metadata }: KubeObject,
+): Promise<Cause | undefined> {
+  const { kind, status, found } = error;
+  if (status !== 404 && kind !== 'conflict') {
+    if (!isAboutObject(error)) throw error;
+    return { ...(isUnreadable(error) && { kind: 'Unreadable' }), message: found };
+  }
+  // Admission answers 404 for an object that outlived its namespace.
+  const isOrphan = metadata.namespace !== undefined && found.includes(`namespaces "${metadata.namespace}" not found`);
+  if (status === 404 && !isOrphan) return undefined;
+  try {
+    if ((await readAgain()).metadata.resourceVersion !== metadata.resourceVersion) return undefined;
+  } catch (again) {
+    if (isKubeError(again) && again.status === 404) return undefined;
+    throw again;
+  }
+  return {
+    message: isOrphan ? `its namespace no longer exists; create the namespace ${metadata.namespace} again` : found,
+  };
+}
+
+/** Tells a refusal of this object from an API server or etcd that is unavailable. */
+function isAboutObject({ kind, status, found }: KubeError): boolean {
+  if (kind === 'server-error') return status === 500 && !/etcdserver: (?!request is too large)/.test(found);
+  return ['forbidden', 'invalid', 'webhook'].includes(kind);
+}
+
+/** Whether the API server could not decrypt or convert a stored object. */
+export function isUnreadable({ reason, found }: KubeError): boolean {
+  return reason === 'StorageReadError' || /unable to transform|not transformable|conversion webhook/.test(found);
+}
+
+/** The paths, never the values, of the first fields that differ. */
+function changedFields(before: KubeObject, after: KubeObject): string | undefined {
+  const paths = differences(before, after, '');
+  if (paths.length === 0) return undefined;
+  const more = paths.length > NAMED_FIELDS ? ` and ${paths.length - NAMED_FIELDS} more` : '';
+  return `${paths.slice(0, NAMED_FIELDS).join(', ')}${more}`;
+}
+
+function differences(before: unknown, after: unknown, path: string): string[] {
+  if (BOOKKEEPING.includes(path)) return [];
+  if (!isMapping(before) || !isMapping(after)) return isDeepStrictEqual(before, after) ? [] : [path];
+  const names = new Set([...Object.keys(before), ...Object.keys(after)]);
+  return [...names].flatMap((name) => differences(before[name], after[name], path === '' ? name : `${path}.${name}`));
+}
+
+function isMapping(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}

@@ -1,0 +1,59 @@
+import type { Admitters } from './admission-rules.ts';
+import { type CallOptions, type KubeClient, pathOf } from './client.ts';
+import type { StoredResource } from './stored-resources.ts';
+
+/** A resource in the version to rewrite it through, and what could change its objects on the way. */
+export interface RewriteTarget extends StoredResource {
+  /** Set if its objects cannot be rewritten without a conversion. */
+  readonly unservedStorageVersion: string | undefined;
+  /** Served versions in which older objects may still be stored. A rewrite converts those. */
+  readonly earlierVersions: readonly string[];
+  readonly hasSeveralVersions: boolean;
+  /** The mutating webhook configurations and policies that may see an update. */
+  readonly mutators: readonly string[];
+}
+
+interface Definition {
+  readonly spec?: {
+    readonly versions: readonly { readonly name: string; readonly served: boolean; readonly storage: boolean }[];
+  };
+  readonly status?: { readonly storedVersions?: readonly string[] } | string;
+}
+
+/**
+ * Picks a custom resource's storage version: any other version may lack fields, and the API server would prune them.
+ * Built-in resources convert without loss.
+ */
+export async function rewriteTargetOf(
+  client: KubeClient,
+  resource: StoredResource,
+  { mutators, signal }: CallOptions & { readonly mutators: Admitters },
+): Promise<RewriteTarget> {
+  const { spec, status }: Definition = resource.group.includes('.')
+    ? await client.request<Definition>({
+        method: 'GET',
+        path: pathOf('apis', 'apiextensions.k8s.io', 'v1', 'customresourcedefinitions', resource.name),
+        alsoAccept: [404],
+        doing: `read the definition of ${resource.name}`,
+        signal,
+      })
+    : {};
+  const versions = spec?.versions ?? [];
+  const storage = versions.find((each) => each.storage);
+  const stored = (typeof status === 'object' && status.storedVersions) || [];
+  return {
+    ...resource,
+    version: storage?.served ? storage.name : resource.version,
+    unservedStorageVersion: storage?.served === false ? storage.name : undefined,
+    earlierVersions: versions
+      .filter((each) => each !== storage && each.served && stored.includes(each.name))
+      .map(({ name }) => name),
+    hasSeveralVersions: versions.length > 1,
+    mutators: mutators(resource),
+  };
+}
+
+/** Only for Secrets and ConfigMaps is it certain that kube-apiserver itself changes nothing in an update. */
+export function mayChange({ name, mutators }: RewriteTarget): boolean {
+  return mutators.length > 0 || !['secrets', 'configmaps'].includes(name);
+}
