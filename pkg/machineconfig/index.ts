@@ -15,7 +15,6 @@ export {
   parseEncryptionFile,
 } from './encryption-layout.ts';
 export { MachineConfigError, type MachineConfigErrorKind, type Place } from './error.ts';
-export { type Args, type ExtraArgs, readExtraArgs } from './extra-args.ts';
 export { readJoinSecrets, renderJoinSecrets } from './join-secrets.ts';
 export {
   drift,

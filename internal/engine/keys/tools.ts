@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
+import { readExtraArgs } from '../../../pkg/machineconfig/extra-args.ts';
 import {
   layoutDigest,
-  readExtraArgs,
   readLayout,
   readMachineConfig,
   renderLayout,

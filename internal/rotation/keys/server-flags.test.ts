@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { readExtraArgs } from '../../../pkg/machineconfig/index.ts';
+import { readExtraArgs } from '../../../pkg/machineconfig/extra-args.ts';
 import { DEFAULT_FLAGS, externalIssuerOf, serverFlagsOf } from './server-flags.ts';
 
 const single = (args) => `version: v1alpha1\ncluster:\n  apiServer:\n    extraArgs: ${args}\n`;

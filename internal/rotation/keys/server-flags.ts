@@ -1,4 +1,4 @@
-import type { Args, ExtraArgs } from '../../../pkg/machineconfig/index.ts';
+import type { Args, ExtraArgs } from '../../../pkg/machineconfig/extra-args.ts';
 
 /** The effective flags of a control plane's API server and etcd that a key rotation depends on. */
 export interface ServerFlags {
