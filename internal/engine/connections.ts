@@ -4,7 +4,7 @@ import { connect } from 'node:tls';
 import { createKubeClient } from '../../pkg/kube/index.ts';
 import { type Address, type Destination, dial, proxyFromEnvironment, splitAddress } from '../../pkg/net/index.ts';
 import { toPkcs8 } from '../../pkg/pki/index.ts';
-import { APID_PORT, createTalosMachine, probeTls } from '../../pkg/talos/index.ts';
+import { APID_PORT, createTalosMachine, probeTls, probeTrustd, TRUSTD_PORT } from '../../pkg/talos/index.ts';
 import type { Connections, HttpsOutcome, HttpsProbe } from './ports.ts';
 
 /** How long one HTTPS probe may take. */
@@ -20,6 +20,7 @@ export function createConnections(env: NodeJS.ProcessEnv = process.env): Connect
     talos: (options) => createTalosMachine(proxied(options, splitAddress(options.address, APID_PORT))),
     kube: (options) => createKubeClient(proxied(options, splitAddress(URL.parse(options.server)?.host ?? '', 443))),
     probeTls: (options) => probeTls(proxied(options, options)),
+    probeTrustd: (options) => probeTrustd(proxied(options, { port: TRUSTD_PORT, ...options })),
     probeHttps: (probe) => probeHttps(proxied(probe, { host: probe.address, port: probe.port })),
   };
 }

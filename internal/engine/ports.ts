@@ -2,8 +2,15 @@ import type { EvacuationStatus, OperationSpec, OperationStatus, TalosOperation }
 import type { BundleReplacements, RotationRecord } from '../../pkg/bundle/index.ts';
 import type { Clock } from '../../pkg/clock/index.ts';
 import type { KubeClient, KubeClientOptions } from '../../pkg/kube/index.ts';
-import type { CertificateAndKey, Fingerprint } from '../../pkg/pki/index.ts';
-import type { Identity, TalosMachine, TalosMachineOptions, TlsProbe, TlsProbeOptions } from '../../pkg/talos/index.ts';
+import type { CertificateAndKey, Fingerprint, TokenProbe } from '../../pkg/pki/index.ts';
+import type {
+  Identity,
+  TalosMachine,
+  TalosMachineOptions,
+  TlsProbe,
+  TlsProbeOptions,
+  TrustdProbeOptions,
+} from '../../pkg/talos/index.ts';
 import type { Observation } from '../rotation/observation.ts';
 import type { AuditEntry, ClusterAccess, ClusterState, DocumentStore } from '../store/index.ts';
 import type { KeyTools } from './keys/tools.ts';
@@ -43,6 +50,8 @@ export interface Connections {
   /** One raw TLS handshake, read to its end. */
   probeTls(options: TlsProbeOptions): Promise<TlsProbe>;
   probeHttps(probe: HttpsProbe): Promise<HttpsOutcome>;
+  /** Whether a control plane's trustd accepts a token. */
+  probeTrustd(options: TrustdProbeOptions): Promise<TokenProbe>;
 }
 
 /** The store as the engine uses it; each write is durable when its promise resolves. */

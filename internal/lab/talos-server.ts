@@ -1,6 +1,6 @@
 import { performServerHandshake } from 'node:http2';
 import type { Certificate, Fingerprint } from '../../pkg/pki/index.ts';
-import { APID_PORT } from '../../pkg/talos/index.ts';
+import { APID_PORT, TRUSTD_PORT } from '../../pkg/talos/index.ts';
 import type { SimMachine } from '../simulator/index.ts';
 import { serveEtcdMetrics } from './etcd-metrics.ts';
 import type { LabWorld, Served } from './served.ts';
@@ -11,7 +11,6 @@ import { createProxy } from './talos/proxy.ts';
 import { serveTrustd } from './talos/trustd.ts';
 import { createTlsListener, type TlsClient, type TlsListener, type TlsMaterial } from './tls-listener.ts';
 
-const TRUSTD_PORT = 50_001;
 const ETCD_CLIENT_PORT = 2_379;
 const ETCD_PEER_PORT = 2_380;
 
@@ -137,10 +136,10 @@ function portsOf(lab: LabWorld, machine: SimMachine, serve: Services): readonly 
   const apid: Port = {
     port: APID_PORT,
     alpn: ['h2'],
-    material: () => ({
-      served: certificates.leaf(machine, 'apid-server', machine.api.issuer),
-      accepts: machine.api.accepted,
-    }),
+    material: () =>
+      machine.apid.state === 'serving'
+        ? { served: certificates.leaf(machine, 'apid-server', machine.api.issuer), accepts: machine.api.accepted }
+        : undefined,
     serve: serve.apid,
   };
   if (plane === undefined) return [apid];

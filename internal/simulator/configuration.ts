@@ -14,6 +14,7 @@ export interface ConfigurationOptions {
   readonly clusterName?: string;
   /** Where kube-apiserver of a control plane listens; written where it is not 6443. */
   readonly apiServerPort?: number | undefined;
+  readonly kubeSpan?: boolean | undefined;
 }
 
 /**
@@ -23,7 +24,7 @@ export interface ConfigurationOptions {
 export function writeConfiguration(options: ConfigurationOptions): string {
   const { bundle, role, shape, hostname, endpoint, clusterName, apiServerPort } = options;
   const known = written.get(bundle) ?? new Map<string, string>();
-  const key = [role, shape, hostname, endpoint, clusterName, apiServerPort].join('\n');
+  const key = [role, shape, hostname, endpoint, clusterName, apiServerPort, options.kubeSpan].join('\n');
   const text = known.get(key) ?? write(options);
   written.set(bundle, known.set(key, text));
   return text;
@@ -45,7 +46,7 @@ function write(options: ConfigurationOptions): string {
     ...legacyCa(1, 'ca', bundle.talos, isPlane),
     '    certSANs: []',
     '    # kept by hand: do not lose this line',
-    '    network: {}',
+    `    network: ${options.kubeSpan && isLegacy ? '{kubespan: {enabled: true}}' : '{}'}`,
     'cluster:',
     ...(isLegacy ? [`    id: ${bundle.clusterId}`, `    secret: ${bundle.clusterSecret.expose()}`] : []),
     ...(isLegacy ? ['    controlPlane:', `        endpoint: ${endpoint}`] : []),
@@ -61,6 +62,7 @@ function write(options: ConfigurationOptions): string {
     lines,
     ...(isLegacy ? [] : typedDocuments(role, bundle, { endpoint, clusterName })),
     ...(isLegacy || port === undefined ? [] : apiServerDocuments(port)),
+    ...(options.kubeSpan && !isLegacy ? [head('KubeSpanConfig', 'enabled: true')] : []),
     hostnameDocument(hostname),
   ];
   return `${documents.map((each) => each.join('\n')).join('\n---\n')}\n`;

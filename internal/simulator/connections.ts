@@ -1,5 +1,5 @@
-import type { Certificate } from '../../pkg/pki/index.ts';
-import type { TlsProbe, TlsProbeOptions } from '../../pkg/talos/index.ts';
+import type { Certificate, TokenProbe } from '../../pkg/pki/index.ts';
+import type { TlsProbe, TlsProbeOptions, TrustdProbeOptions } from '../../pkg/talos/index.ts';
 import type { Connections, HttpsOutcome, HttpsProbe } from '../engine/index.ts';
 import { type FaultPlan, never, type SimProcess } from './faults.ts';
 import { createSimKube } from './kube-client.ts';
@@ -17,6 +17,7 @@ export function createSimConnections(world: World<Mint>, process: SimProcess, fa
     kube: (options) => createSimKube({ world, process, faults, options }),
     probeTls: async (options) => (process.isDead ? never() : probeTls(world, options)),
     probeHttps: async (probe) => (process.isDead ? never() : probeHttps(world, probe)),
+    probeTrustd: async (options) => (process.isDead ? never() : probeTrustd(world, options)),
   };
 }
 
@@ -42,7 +43,9 @@ function endpointOf(world: World, host: string, port: number): Endpoint | undefi
   if (machine === undefined || !isReachable(world, host, port)) return undefined;
   const { api, plane } = machine;
   const prints = (certificates: readonly Certificate[]): string[] => certificates.map((each) => each.fingerprint);
-  if (port === 50_000) return { issuer: api.issuer, accepts: prints(api.accepted) };
+  if (port === 50_000) {
+    return machine.apid.state === 'serving' ? { issuer: api.issuer, accepts: prints(api.accepted) } : undefined;
+  }
   if (plane === undefined) return undefined;
   if (port === 50_001) return { issuer: api.issuer, accepts: undefined };
   if (port === plane.apiServer.port) {
@@ -73,6 +76,14 @@ function probeTls(world: World<Mint>, options: TlsProbeOptions): TlsProbe {
     return { verdict: 'untrusted-client', detail: 'tlsv1 alert unknown ca', chain, tookMs: 1 };
   }
   return { verdict: 'accepted', detail: 'TLSv1.3 h2', chain, tookMs: 1 };
+}
+
+function probeTrustd(world: World<Mint>, { host, port = 50_001, trust, token }: TrustdProbeOptions): TokenProbe {
+  const { verdict, detail } = probeTls(world, { host, port, trust });
+  if (verdict !== 'accepted') return { outcome: verdict === 'unreachable' ? verdict : 'unknown', message: detail };
+  return world.at(host)?.join.secrets.talosToken?.equals(token)
+    ? { outcome: 'accepted', message: 'trustd went on to read the CSR' }
+    : { outcome: 'refused', message: 'Unauthenticated' };
 }
 
 function probeHttps(world: World<Mint>, probe: HttpsProbe): HttpsOutcome {

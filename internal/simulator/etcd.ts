@@ -1,3 +1,4 @@
+import { isRouted } from './join.ts';
 import type { SimMachine } from './machine.ts';
 import type { Random } from './random.ts';
 import type { VirtualClock } from './virtual-clock.ts';
@@ -74,6 +75,7 @@ export function createEtcd(options: {
   const instance = (machine: SimMachine): number => processOf(machine)?.instance ?? 0;
   const isLinked = (a: SimMachine, b: SimMachine): boolean => {
     if (a === b) return isServing(a);
+    if (!isRouted(a, b, clock.monotonic())) return false;
     const link = links.get(a)?.get(b);
     return link !== undefined && link[0] === instance(a) && link[1] === instance(b) && isServing(a) && isServing(b);
   };
@@ -152,7 +154,7 @@ export function createEtcd(options: {
     alarms: [],
     canDial(a, b) {
       const [pa, pb] = [a.plane, b.plane];
-      if (pa === undefined || pb === undefined) return false;
+      if (pa === undefined || pb === undefined || !isRouted(a, b, clock.monotonic())) return false;
       return pa.etcd.pool.includes(pb.etcdLeaf) && pb.etcd.pool.includes(pa.etcdLeaf);
     },
     isHealthy(machine) {

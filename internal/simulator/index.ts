@@ -1,4 +1,6 @@
 // Public: the simulated world.
+
+export { bootstrapUser, hasBootstrapSecret } from './bootstrap-tokens.ts';
 export { type ConfigurationOptions, writeConfiguration } from './configuration.ts';
 export { createSimConnections } from './connections.ts';
 export { editConfiguration, isEdited, setCutOff, startEtcd, stopEtcd } from './disturbances.ts';
@@ -17,6 +19,7 @@ export { createFleetCluster, type FleetCluster, type FleetOptions } from './flee
 export { BUNDLE_TEXTS } from './hand-edits.ts';
 // Internal: for the lab and for tests of the world itself.
 export type { CertificateUse, Holder, Issuer } from './issuer.ts';
+export { discoveredBy, peersOf, restartApid } from './join.ts';
 export { KEY_FLAWS, type KeyFlaw } from './key-source.ts';
 export { addSecrets, storedObjects, unreadableObjects } from './kube/at-rest.ts';
 export { type ApiReply, type ApiRequest, answer } from './kube-api.ts';
@@ -28,9 +31,11 @@ export { specOf } from './resources.ts';
 export { createSimStore, type SimStore } from './store.ts';
 export {
   applyConfiguration,
+  checkApidRestart,
   configurationOf,
   containerId,
   containersOf,
+  defragmentEtcd,
   etcdAlarms,
   etcdMembers,
   etcdStatus,

@@ -1,3 +1,4 @@
+import { reviewBootstrapToken } from './bootstrap-tokens.ts';
 import { encryptWritten, refuseUnreadable } from './kube/at-rest.ts';
 import { discover } from './kube/discovery.ts';
 import { type ApiReply, type ApiRequest, failure, notServed } from './kube/request.ts';
@@ -24,7 +25,7 @@ export function answer(
   // Nearly every path is one of the API's own.
   if (!request.path.startsWith('/api') && HEALTH.test(request.path)) return health(world, machine, request);
   if (!reachesEtcd(world, machine)) return failure(500, 'InternalError', 'etcdserver: request timed out');
-  const keyed = answerWithKeys(world, machine, request);
+  const keyed = reviewBootstrapToken(world, machine, request) ?? answerWithKeys(world, machine, request);
   if (keyed !== undefined) return keyed;
   const route = routeOf(request.path);
   if (route === undefined) return (request.method === 'GET' ? discover(request.path) : undefined) ?? notServed();

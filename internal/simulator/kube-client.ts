@@ -7,8 +7,9 @@ import {
   type KubeRequest,
   type StatusCause,
 } from '../../pkg/kube/index.ts';
+import { bootstrapUser } from './bootstrap-tokens.ts';
 import { type FaultPlan, never, type SimProcess } from './faults.ts';
-import { type ApiReply, answer } from './kube-api.ts';
+import { type ApiReply, answer, failure } from './kube-api.ts';
 import type { SimMachine } from './machine.ts';
 import type { Mint } from './mint.ts';
 import { isListening, servingIssuer } from './transitions.ts';
@@ -41,8 +42,8 @@ export function createSimKube({ world, process, faults, options }: SimKubeOption
     return withoutStack(() => new KubeError({ kind, server, doing: request.doing, found, outcome: 'not-done' }));
   }
 
-  /** The machine whose API server takes us for somebody. */
-  function enter(request: KubeRequest): SimMachine {
+  /** The machine whose API server answers at this address. */
+  function connect(request: KubeRequest): SimMachine {
     const machine = world.at(address);
     if (machine?.plane?.apiServer.port !== port || !isListening(world, machine)) {
       throw fail(request, 'unreachable', `connect ECONNREFUSED ${address}:${port}`);
@@ -50,6 +51,20 @@ export function createSimKube({ world, process, faults, options }: SimKubeOption
     if (!options.trust.some((ca) => ca.fingerprint === servingIssuer(machine))) {
       throw fail(request, 'untrusted-server', 'its certificate is by no CA that we trust');
     }
+    return machine;
+  }
+
+  /** A bootstrap token may only ask who it is. This changes nothing, so it meets no fault. */
+  async function reviewSelf(request: KubeRequest, token: string): Promise<unknown> {
+    const user = bootstrapUser(world, connect(request), token);
+    if (user === undefined) throw errorOf(server, request, failure(401, 'Unauthorized', 'Unauthorized'));
+    if (request.path.endsWith('/selfsubjectreviews')) return { status: { userInfo: { username: user.name } } };
+    throw errorOf(server, request, failure(403, 'Forbidden', `${user.name} cannot access ${request.path}`));
+  }
+
+  /** The machine whose API server takes us for somebody. */
+  function enter(request: KubeRequest): SimMachine {
+    const machine = connect(request);
     const { credentials } = options;
     const issuer = credentials.kind === 'certificate' ? world.mint.issuerOf(credentials.certificate) : undefined;
     // Whether a certificate is taken is asked anew at every request.
@@ -86,6 +101,8 @@ export function createSimKube({ world, process, faults, options }: SimKubeOption
     server,
     request<T>(request: KubeRequest): Promise<T> {
       if (process.isDead) return never();
+      if (options.credentials.kind === 'token')
+        return reviewSelf(request, options.credentials.token.expose()) as Promise<T>;
       if (request.method !== 'GET') return write<T>(request);
       if (!asked.has(request.path)) {
         asked.add(request.path);

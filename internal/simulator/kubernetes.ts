@@ -1,5 +1,6 @@
 import type { Certificate } from '../../pkg/pki/index.ts';
 import { type StorageKey, writeSecret } from './encryption.ts';
+import { isRouted } from './join.ts';
 import { isRootCaProtected } from './kube/admission.ts';
 import type { History } from './kube/history.ts';
 import { BORN_NAMESPACES, type NamespaceState } from './kube/namespaces.ts';
@@ -212,13 +213,14 @@ function isServed(world: World, machine: SimMachine): boolean {
   return accepted.some((ca) => ca.fingerprint === kubelet.clientIssuer);
 }
 
-function upstreamOf(world: World, { name, kubelet }: SimMachine): SimMachine | undefined {
+function upstreamOf(world: World, machine: SimMachine): SimMachine | undefined {
+  const { name, kubelet } = machine;
+  const serves = (plane: SimMachine): boolean =>
+    isApiServerReady(world, plane) && isRouted(machine, plane, world.clock.monotonic());
   const current = world.find(kubelet.upstream?.name ?? '');
   const isSame = current?.plane?.apiServer.instance === kubelet.upstream?.instance;
-  if (current !== undefined && isSame && isApiServerReady(world, current)) return current;
-  const ready = world
-    .planes()
-    .filter((plane) => isApiServerReady(world, plane) && kubelet.trust.includes(servingIssuer(plane)));
+  if (current !== undefined && isSame && serves(current)) return current;
+  const ready = world.planes().filter((plane) => serves(plane) && kubelet.trust.includes(servingIssuer(plane)));
   kubelet.upstream = undefined;
   if (ready.length === 0) return undefined;
   const next = world.random(`${name}/upstream/${world.clock.monotonic()}`).pick(ready);

@@ -2,6 +2,7 @@ import { type MachineConfigView, readMachineConfig } from '../../pkg/machineconf
 import type { Certificate, Fingerprint } from '../../pkg/pki/index.ts';
 import { type StorageKey, type StorageRule, storageKeysOf, storageRulesOf } from './encryption.ts';
 import type { Hardware } from './hardware.ts';
+import { type Apid, joinOf, type LoadedJoin } from './join.ts';
 import { type Material, materialOf, type OtherInputs } from './material.ts';
 
 /** A process of a machine; another instance each time it starts. */
@@ -132,6 +133,10 @@ export interface SimMachine {
   others: OtherInputs | undefined;
   /** What apid serves and accepts; on a worker, what trustd gave it. */
   api: { issuer: Fingerprint; accepted: readonly Certificate[] };
+  readonly apid: Apid;
+  join: LoadedJoin;
+  /** Virtual time from which its KubeSpan tunnels work. */
+  meshJoinedAt: number;
   /** COSI versions by type; they start again with every boot. */
   readonly versions: Map<string, bigint>;
   /** Counts every move of a version. */
@@ -209,6 +214,9 @@ export function createMachine(seed: MachineSeed): SimMachine {
     taken,
     others: undefined,
     api: { issuer: talos.fingerprint, accepted: taken.talos.accepted },
+    apid: { restarts: 0, restartedAt: undefined, state: 'serving', failsToRestart: false },
+    join: joinOf(config),
+    meshJoinedAt: Number.NEGATIVE_INFINITY,
     versions: new Map(),
     revision: 0,
     kubelet: {

@@ -2,6 +2,7 @@ import type { Certificate } from '../../pkg/pki/index.ts';
 import type {
   ApiCertificates,
   CertificatesOfKey,
+  DiscoveryConfig,
   EtcdCertificates,
   EtcdRoot,
   KubeconfigCertificates,
@@ -44,12 +45,13 @@ function written({ plane, versions }: SimMachine, name: string, from: string): S
 }
 
 const READERS: Readonly<Record<string, Reader>> = {
-  OSRootSecrets: (_world, { taken }) => {
+  OSRootSecrets: (_world, { taken, join }) => {
     const spec: OsRoot = {
       issuing: withKey(taken.talos.issuing),
       accepted: taken.talos.accepted,
       sanIps: [],
       sanDnsNames: [],
+      token: join.fingerprints['talos-token'],
     };
     return { name: 'OSRoot', spec };
   },
@@ -72,8 +74,13 @@ const READERS: Readonly<Record<string, Reader>> = {
     };
     return { name: 'TrustdCertificates', spec };
   },
-  KubeletSecrets: (_world, { taken, view }) => {
-    const spec: KubeletSecrets = { endpoint: view.endpoint ?? '', accepted: taken.kubelet };
+  DiscoveryConfigs: (_world, { join }) => {
+    const spec: DiscoveryConfig = { identity: join.fingerprints['cluster-identity'] };
+    return { name: 'DiscoveryConfig', spec };
+  },
+  KubeletSecrets: (_world, { taken, view, join }) => {
+    const bootstrapToken = join.fingerprints['bootstrap-token'];
+    const spec: KubeletSecrets = { endpoint: view.endpoint ?? '', accepted: taken.kubelet, bootstrapToken };
     return { name: 'KubeletSecrets', spec };
   },
   EtcdRootSecrets: (_world, { taken, view }) => {

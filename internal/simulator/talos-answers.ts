@@ -8,9 +8,10 @@ import type {
   TalosErrorKind,
 } from '../../pkg/talos/index.ts';
 import type { SimMember } from './etcd.ts';
+import { joinOf } from './join.ts';
 import { shared, sharedByAll } from './kube/shared.ts';
 import { minorOf, type Running, type SimMachine, viewOf } from './machine.ts';
-import { storeConfiguration, tryConfiguration } from './transitions.ts';
+import { beginReboot, storeConfiguration, tryConfiguration } from './transitions.ts';
 import { withoutStack } from './without-stack.ts';
 import type { World } from './world.ts';
 
@@ -36,6 +37,7 @@ function refusal(kind: TalosErrorKind, message: string): Refusal {
 }
 
 const WITHOUT_REBOOT = 'Applied configuration without a reboot';
+const NOT_IMMEDIATE = "this config change can't be applied in immediate mode";
 const STAGED = 'Staged configuration to be applied after the next reboot';
 /** Until a tried configuration is taken back, unless the request says otherwise (`constants.ConfigTryTimeout`). */
 const TRY_MS = 60_000;
@@ -51,6 +53,7 @@ export interface ApplyAsked {
 /** Checks a configuration and, unless it is a dry run, takes it up. @throws {Refusal} */
 export function applyConfiguration(world: World, machine: SimMachine, asked: ApplyAsked): ApplyResult {
   checkApply(machine, asked);
+  if (asked.mode !== 'STAGED' && needsReboot(machine, asked.config)) return applyWithReboot(world, machine, asked);
   const mode = asked.mode === 'AUTO' ? 'NO_REBOOT' : asked.mode;
   if (asked.dryRun === true) {
     const done = mode === 'STAGED' ? STAGED : WITHOUT_REBOOT;
@@ -67,6 +70,32 @@ export function applyConfiguration(world: World, machine: SimMachine, asked: App
   return { mode, warnings: [], details: mode === 'STAGED' ? STAGED : WITHOUT_REBOOT };
 }
 
+/** Before Talos 1.14, `machine.token` is not among the fields that can change while the node runs. */
+function needsReboot(machine: SimMachine, config: string): boolean {
+  const tokenOf = (text: string): string | undefined => joinOf(text).fingerprints['talos-token'];
+  return minorOf(machine) < 14 && tokenOf(config) !== tokenOf(machine.config);
+}
+
+function applyWithReboot(world: World, machine: SimMachine, { config, mode, dryRun }: ApplyAsked): ApplyResult {
+  if (mode === 'NO_REBOOT' || mode === 'TRY') throw refusal('invalid', NOT_IMMEDIATE);
+  const result: ApplyResult = { mode: 'REBOOT', warnings: [], details: 'Applied configuration with a reboot' };
+  if (dryRun === true) return { ...result, changes: true };
+  storeConfiguration(world, machine, config, { staged: true });
+  beginReboot(world, machine);
+  return result;
+}
+
+/** MachineService.Restart of apid, before the signal is sent. @throws {Refusal} */
+export function checkApidRestart({ apid }: SimMachine): void {
+  if (apid.failsToRestart) throw refusal('refused', 'error pulling metrics');
+}
+
+/** EtcdDefragment. @throws {Refusal} */
+export function defragmentEtcd(world: World, machine: SimMachine): void {
+  servingEtcd(world, machine, 'EtcdDefragment');
+  world.trace(`${machine.name} etcd defragmented`);
+}
+
 function checkApply(machine: SimMachine, { config, mode }: ApplyAsked): void {
   if (machine.isRebooting) throw refusal('locked', 'the machine is rebooting: another sequence holds the lock');
   if (mode === 'REBOOT' && minorOf(machine) >= 14) {
@@ -75,6 +104,7 @@ function checkApply(machine: SimMachine, { config, mode }: ApplyAsked): void {
   let role: string;
   try {
     ({ role } = viewOf(config, machine.name));
+    joinOf(config);
   } catch (error) {
     throw refusal('invalid', error instanceof Error ? error.message : 'no configuration');
   }
@@ -178,6 +208,7 @@ export function serviceFacts(world: World, machine: SimMachine): readonly Servic
   const etcd = plane?.etcd;
   return servicesOf(machine, {
     boot,
+    apid: boot + machine.apid.restarts,
     kubelet: kubelet.instance,
     isKubeletRunning: kubelet.isRunning,
     isKubeletHealthy: kubelet.isRunning ? world.clock.monotonic() >= kubelet.readyAt : undefined,
@@ -189,6 +220,7 @@ export function serviceFacts(world: World, machine: SimMachine): readonly Servic
 
 interface ServicesFacts {
   readonly boot: number;
+  readonly apid: number;
   readonly kubelet: number;
   readonly isKubeletRunning: boolean;
   readonly isKubeletHealthy: boolean | undefined;
@@ -204,7 +236,7 @@ const servicesOf = sharedByAll(({ boot, kubelet, etcd, ...facts }: ServicesFacts
   const { isKubeletRunning, isKubeletHealthy, isEtcdRunning, isEtcdHealthy } = facts;
   // By ID, as Talos lists them.
   return [
-    lasting('apid'),
+    { ...lasting('apid'), instance: facts.apid },
     lasting('auditd'),
     lasting('containerd'),
     lasting('cri'),

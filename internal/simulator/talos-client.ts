@@ -2,6 +2,7 @@ import { type Certificate, type Fingerprint, writeCertificates } from '../../pkg
 import {
   type CallOptions,
   type Identity,
+  KUBESPAN_PEER,
   MEMBER,
   type Member,
   type Resource,
@@ -14,6 +15,7 @@ import {
 import type { Read } from './call-log.ts';
 import { etcdSnapshot } from './etcd-contents.ts';
 import { evidenceSince, type FaultPlan, never, type SimProcess } from './faults.ts';
+import { discoveredBy, isRouted, peersOf, restartApid } from './join.ts';
 import { resourceOf } from './kept-resources.ts';
 import { shared, sharedByAll } from './kube/shared.ts';
 import { issueKubeconfig } from './kubeconfig.ts';
@@ -23,8 +25,10 @@ import { ENCRYPTION_FILE, encryptionFileOf } from './server-keys.ts';
 import { stockOf } from './stock.ts';
 import {
   applyConfiguration,
+  checkApidRestart,
   configurationOf,
   containersOf,
+  defragmentEtcd,
   etcdAlarms,
   etcdMembers,
   etcdStatus,
@@ -68,7 +72,7 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
   const address = node ?? dialed;
   const { texts } = stockOf(world.mint);
   let { identity } = options;
-  /** Boot in which a connection was made; such a connection is not verified again. */
+  /** The apid process that a connection was made to; such a connection is not verified again. */
   let connection: string | undefined;
 
   function fail(call: string, kind: TalosErrorKind, detail: string): TalosError {
@@ -79,7 +83,7 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
   function enter(call: string, fresh = false): SimMachine {
     const first = connect(call, fresh);
     const machine = node === undefined ? first : world.at(node);
-    if (machine === undefined || (node !== undefined && !forwards(first, machine))) {
+    if (machine === undefined || (node !== undefined && !forwards(first, machine, world.clock.monotonic()))) {
       throw fail(call, 'unreachable', `${first.name} cannot connect to ${address}:50000`);
     }
     if (verifyName === true && machine.name !== name) throw fail(call, 'unreachable', `${machine.name} answered`);
@@ -89,11 +93,11 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
   /** The machine, if it lets us in. */
   function connect(call: string, fresh: boolean): SimMachine {
     const machine = world.at(dialed);
-    if (machine === undefined || !machine.isUp || machine.isCutOff || world.firewalled.includes(machine.name)) {
+    if (machine === undefined || !isServing(machine) || world.firewalled.includes(machine.name)) {
       connection = undefined;
       throw fail(call, 'unreachable', `connect ECONNREFUSED ${dialed}:50000`);
     }
-    if (!fresh && connection === machine.bootId) return machine;
+    if (!fresh && connection === apidOf(machine)) return machine;
     if (!holds(identity.trust, machine.api.issuer)) {
       throw fail(call, 'untrusted-server', `its certificate is by ${machine.api.issuer.slice(0, 12)}`);
     }
@@ -103,7 +107,7 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
     }
     const untimely = refusalForTime(world, machine, identity.credentials.certificate);
     if (untimely !== undefined) throw fail(call, untimely.kind, untimely.detail);
-    if (!fresh) connection = machine.bootId;
+    if (!fresh) connection = apidOf(machine);
     return machine;
   }
 
@@ -225,7 +229,13 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
       id === 'kubelet'
         ? change('ServiceRestart', call, (machine) => restartKubelet(world, machine))
         : unsupported('ServiceRestart')(),
+    restartApid: (call) =>
+      change('Restart', call, (machine) => {
+        checkApidRestart(machine);
+        restartApid(world, machine);
+      }),
     etcd: {
+      defragment: (call) => change('EtcdDefragment', call, (machine) => defragmentEtcd(world, machine)),
       members: (call) => read('EtcdMemberList', call, (machine) => etcdMembers(world, machine)),
       status: (call) => read('EtcdStatus', call, (machine) => etcdStatus(world, machine)),
       alarms: (call) => read('EtcdAlarmList', call, (machine) => etcdAlarms(world, machine)),
@@ -249,14 +259,10 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
         const found = resourceOf(world, machine, { type, namespace, id: call?.id ?? id });
         return found as Resource<Spec> | undefined;
       }),
-    list: <Spec>({ type }: ResourceKind<Spec>, call?: CallOptions) =>
-      type === MEMBER.type
-        ? read(
-            'List Members',
-            call,
-            () => world.machines().map(memberOf) as readonly Resource<unknown>[] as Resource<Spec>[],
-          )
-        : unsupported('List')(),
+    list: <Spec>({ type }: ResourceKind<Spec>, call?: CallOptions) => {
+      const { name: listing, list } = LISTS[type] ?? unsupported('List')();
+      return read(listing, call, (machine) => list(world, machine) as Resource<Spec>[]);
+    },
     watch: unsupported('Watch'),
     kubeconfig: (call) =>
       read('Kubeconfig', call, (machine) => {
@@ -292,10 +298,35 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
   };
 }
 
+const LISTS: Readonly<
+  Record<string, { readonly name: string; list(world: World, machine: SimMachine): Resource<unknown>[] }>
+> = {
+  [MEMBER.type]: { name: 'List Members', list: (world, machine) => discoveredBy(world, machine).map(memberOf) },
+  [KUBESPAN_PEER.type]: {
+    name: 'List KubeSpanPeerStatuses',
+    list(world, machine) {
+      const { type, namespace } = KUBESPAN_PEER;
+      const { metadata } = memberOf(machine);
+      return peersOf(world, machine).map((spec) => ({
+        metadata: { ...metadata, type, namespace, id: spec.label },
+        spec,
+      }));
+    },
+  },
+};
+
+function isServing({ isUp, isCutOff, apid }: SimMachine): boolean {
+  return isUp && !isCutOff && apid.state === 'serving';
+}
+
+function apidOf({ bootId, apid }: SimMachine): string {
+  return apid.restarts === 0 ? bootId : `${bootId}/${apid.restarts}`;
+}
+
 /** Only control planes forward, and the two apids must accept each other's CA. */
-function forwards(from: SimMachine, to: SimMachine): boolean {
+function forwards(from: SimMachine, to: SimMachine, now: number): boolean {
   const isTrusted = holds(from.api.accepted, to.api.issuer) && holds(to.api.accepted, from.api.issuer);
-  return from.plane !== undefined && to.isUp && !to.isCutOff && isTrusted;
+  return from.plane !== undefined && isServing(to) && isTrusted && isRouted(from, to, now);
 }
 
 function holds(certificates: readonly Certificate[], fingerprint: Fingerprint): boolean {
@@ -305,7 +336,13 @@ function holds(certificates: readonly Certificate[], fingerprint: Fingerprint): 
 function servicesOf(world: World, machine: SimMachine): readonly ServiceStatus[] {
   const { kubelet, plane, upSince } = machine;
   const services = serviceFacts(world, machine);
-  return statusesOf(machine, { services, kubelet: kubelet.startedAt, etcd: plane?.etcd.startedAt, upSince });
+  return statusesOf(machine, {
+    services,
+    kubelet: kubelet.startedAt,
+    etcd: plane?.etcd.startedAt,
+    apid: machine.apid.restartedAt,
+    upSince,
+  });
 }
 
 /** Services, and when they last started: with the boot, unless it is one that is started by itself. */
@@ -313,12 +350,13 @@ interface Started {
   readonly services: readonly ServiceFact[];
   readonly kubelet: number;
   readonly etcd: number | undefined;
+  readonly apid: number | undefined;
   readonly upSince: number;
 }
 
-const statusesOf = sharedByAll(({ services, kubelet, etcd = 0, upSince }: Started): readonly ServiceStatus[] =>
+const statusesOf = sharedByAll(({ services, kubelet, etcd = 0, apid, upSince }: Started): readonly ServiceStatus[] =>
   services.map(({ id, isRunning, isHealthy }) => {
-    const at = id === 'kubelet' ? kubelet : id === 'etcd' ? etcd : upSince;
+    const at = { kubelet, etcd, apid }[id] ?? upSince;
     return {
       id,
       state: isRunning ? 'Running' : 'Stopping',

@@ -1,6 +1,8 @@
 import type { Fingerprint } from '../../pkg/pki/index.ts';
+import { applyBootstrapManifest, hasBootstrapSecret } from './bootstrap-tokens.ts';
 import { storageKeysOf, storageRulesOf, writeSecret } from './encryption.ts';
 import { hasTime } from './hardware.ts';
+import { isRefusedByTrustd, isRouted, loadJoin, shares } from './join.ts';
 import { later } from './later.ts';
 import { bootIdOf, bump, minorOf, type SimMachine, viewOf } from './machine.ts';
 import { materialOf, type OtherInputs, prints } from './material.ts';
@@ -72,8 +74,11 @@ export function takeUp(world: World, machine: SimMachine): void {
   const next = materialOf(machine.view, minorOf(machine));
   machine.taken = next;
   const others = takeOthers(world, machine);
+  const changed = loadJoin(world, machine);
+  if (changed('cluster-identity')) bump(machine, 'DiscoveryConfig');
   world.trace(`${machine.name} took its configuration`);
   if (
+    changed('talos-token') ||
     others.has('talos') ||
     prints(before.talos.accepted).join() !== prints(next.talos.accepted).join() ||
     before.talos.issuing?.fingerprint !== next.talos.issuing?.fingerprint
@@ -81,7 +86,11 @@ export function takeUp(world: World, machine: SimMachine): void {
     bump(machine, 'OSRoot');
     renewApi(world, machine);
   }
-  if (others.has('kubelet') || prints(before.kubelet).join() !== prints(next.kubelet).join()) {
+  if (
+    changed('bootstrap-token') ||
+    others.has('kubelet') ||
+    prints(before.kubelet).join() !== prints(next.kubelet).join()
+  ) {
     bump(machine, 'KubeletSecrets');
     restartKubelet(world, machine);
   }
@@ -91,8 +100,14 @@ export function takeUp(world: World, machine: SimMachine): void {
   const keys = storageKeysOf(machine.config);
   const hasOtherKeys = JSON.stringify(keys) !== JSON.stringify(plane.apiServer.dueKeys ?? plane.apiServer.storageKeys);
   plane.apiServer.dueKeys = keys;
-  if (hasOtherKeys || others.has('kubernetes') || before.kubernetesKey !== next.kubernetesKey) {
+  if (
+    hasOtherKeys ||
+    changed('bootstrap-token') ||
+    others.has('kubernetes') ||
+    before.kubernetesKey !== next.kubernetesKey
+  ) {
     bump(machine, 'KubernetesRoot', 'KubernetesSecrets', 'KubernetesDynamicCerts', 'SecretStatus');
+    applyBootstrapManifest(world, machine);
     restartStaticPods(world, machine);
   }
   // On a real machine kube-apiserver alone is started anew for it.
@@ -149,7 +164,8 @@ function askTrustd(world: World, machine: SimMachine): void {
   const trusted = prints(machine.taken.talos.accepted);
   const answering = world
     .planes()
-    .filter((plane) => plane.isUp && !plane.isCutOff && trusted.includes(plane.api.issuer));
+    .filter((plane) => plane.isUp && !plane.isCutOff && trusted.includes(plane.api.issuer))
+    .filter((plane) => shares('talos-token', machine, plane) && isRouted(machine, plane, world.clock.monotonic()));
   if (answering.length === 0) {
     later(world, machine, [3_000, 3_000], () => askTrustd(world, machine));
     return;
@@ -157,6 +173,7 @@ function askTrustd(world: World, machine: SimMachine): void {
   const plane = world.random(`${machine.name}/trustd/${world.clock.monotonic()}`).pick(answering);
   machine.api = { issuer: plane.api.issuer, accepted: plane.taken.talos.accepted };
   machine.apiValidFrom = world.clock.monotonic() + plane.clockAheadMs;
+  if (machine.apid.state === 'no-certificate') machine.apid.state = 'serving';
   world.trace(`${machine.name} certificate by ${plane.name}`);
   bump(machine, 'ApiCertificates');
 }
@@ -194,9 +211,12 @@ function askForCertificate(world: World, machine: SimMachine): void {
     const { kubelet } = machine;
     if (kubelet.clientIssuer !== undefined) return;
     const signer = world.kubernetes.leader(world)?.taken.kubernetes?.issuing.fingerprint;
-    const isServed = world
-      .planes()
-      .some((plane) => isApiServerReady(world, plane) && kubelet.trust.includes(servingIssuer(plane)));
+    const isServed =
+      hasBootstrapSecret(world, machine.join.secrets.bootstrapToken?.expose() ?? '') &&
+      world
+        .planes()
+        .filter((plane) => isRouted(machine, plane, world.clock.monotonic()))
+        .some((plane) => isApiServerReady(world, plane) && kubelet.trust.includes(servingIssuer(plane)));
     const isApproved = world.clock.monotonic() >= world.kubernetes.approvesFrom;
     if (kubelet.isRunning && signer !== undefined && isServed && isApproved) {
       kubelet.clientIssuer = signer;
@@ -347,6 +367,9 @@ export function powerOn(world: World, machine: SimMachine): void {
   machine.versions.clear();
   machine.taken = materialOf(machine.view, minorOf(machine));
   machine.others = world.mint.otherInputs?.(machine.config);
+  loadJoin(world, machine);
+  machine.apid.restartedAt = undefined;
+  machine.apid.state = machine.plane === undefined && isRefusedByTrustd(world, machine) ? 'no-certificate' : 'serving';
   if (machine.plane !== undefined) machine.plane.podsDue = false;
   renewApi(world, machine);
   world.trace(`${machine.name} up in boot ${machine.boot}`);
@@ -362,6 +385,7 @@ function startServices(world: World, machine: SimMachine): void {
   restartKubelet(world, machine);
   const { plane } = machine;
   if (plane === undefined) return;
+  applyBootstrapManifest(world, machine);
   if (machine.taken.etcd?.signer !== undefined) plane.etcdLeaf = machine.taken.etcd.signer;
   later(world, machine, world.timing.etcdStart, () =>
     startMember(world, machine, () =>

@@ -1,4 +1,5 @@
 import type { SecretsBundle } from '../../pkg/bundle/index.ts';
+import { applyBootstrapManifest } from './bootstrap-tokens.ts';
 import { writeConfiguration } from './configuration.ts';
 import { createEtcd, type SimEtcd } from './etcd.ts';
 import type { Issuer } from './issuer.ts';
@@ -28,6 +29,8 @@ export interface WorldOptions {
   readonly standalone?: readonly string[];
   /** Where the API servers of the control planes listen, in their order; 6443 where none is given. */
   readonly apiServerPorts?: readonly number[];
+  /** Nodes reach each other through KubeSpan. This host is outside the mesh. */
+  readonly kubeSpan?: boolean;
   readonly mint: Mint;
 }
 
@@ -109,7 +112,14 @@ export function createWorld(options: WorldOptions): World<Mint> {
       const name = `${role === 'controlplane' ? 'cp' : 'w'}${index}`;
       const apiServerPort = options.apiServerPorts?.[placements.length];
       const shape = options.shape ?? 'typed';
-      const config = writeConfiguration({ role, shape, bundle, hostname: name, apiServerPort });
+      const config = writeConfiguration({
+        role,
+        shape,
+        bundle,
+        hostname: name,
+        apiServerPort,
+        kubeSpan: options.kubeSpan,
+      });
       const isStandalone = options.standalone?.includes(name) === true;
       placements.push({ name, role, config, address: addressOf(role, placements.length + 1), isStandalone });
     }
@@ -202,6 +212,7 @@ export function foundWorld<M extends Issuer>(foundation: Foundation<M>): World<M
     hash: () => digest.toString(16).padStart(8, '0'),
   };
   world.kubernetes.begin(world);
+  for (const plane of planes()) applyBootstrapManifest(world, plane);
   startTicks(world);
   return world;
 }

@@ -4,6 +4,15 @@ export { type AccessAnswer, type AccessQuestion, mayI, whoAmI } from './access.t
 export { type AggregatorAuth, deleteAggregatorAuth, readAggregatorAuth } from './aggregator-auth.ts';
 export { type ApiService, listApiServices } from './api-services.ts';
 export {
+  bootstrapSecret,
+  bootstrapSecretName,
+  createBootstrapSecret,
+  deleteBootstrapSecret,
+  probeCredentials,
+  readBootstrapSecret,
+  TOKEN_CACHE_MS,
+} from './bootstrap-token.ts';
+export {
   type CallOptions,
   type ContentType,
   type Credentials,

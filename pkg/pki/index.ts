@@ -35,6 +35,7 @@ export {
   joinTargetsOf,
   newJoinSecrets,
   pickJoinSecrets,
+  type TokenProbe,
 } from './join-secrets.ts';
 export {
   etcdClientProfile,

@@ -91,3 +91,9 @@ export function bootstrapTokenId(token: Secret<'token'>): string {
   const [id = '', secret] = token.expose().split('.');
   return secret === undefined ? '' : id;
 }
+
+/** How a server answered a token. `unknown`: it was not trusted, or its answer says nothing about the token. */
+export interface TokenProbe {
+  readonly outcome: 'accepted' | 'refused' | 'unreachable' | 'unknown';
+  readonly message: string;
+}

@@ -1,4 +1,6 @@
 // Public: what other parts of Ichor build on.
+
+export { readApidProcess } from './apid.ts';
 export { gunzipped, type NodeFile, type TalosLogs } from './calls/logs.ts';
 export { createTalosMachine, type TalosMachineOptions } from './client.ts';
 export { APID_PORT, addressOfEndpoint, proxyOfContext } from './endpoint.ts';
@@ -38,6 +40,13 @@ export {
 export type { Resource, ResourceEvent, ResourceKind, ResourceMetadata } from './resource.ts';
 export { STAGED_UPGRADE, STATE_VOLUME, TIME_SERVERS, TIME_STATUS, type VolumeStatus } from './resources/boot.ts';
 export { type EncryptionEntry, type EncryptionKeyReference, encryptionKeyFingerprint } from './resources/encryption.ts';
+export {
+  DISCOVERY_CONFIG,
+  type DiscoveryConfig,
+  KUBESPAN_PEER,
+  type KubeSpanPeer,
+  readLoadedJoinSecrets,
+} from './resources/join.ts';
 export {
   CONFIG_STATUS,
   KUBERNETES_CERTIFICATES,
@@ -93,3 +102,4 @@ export {
 export { readTalosconfigFile, writeTalosconfigFile } from './talosconfig-file.ts';
 export { contextTrusting, defaultTalosconfigPath, isAdminContext } from './talosconfig-select.ts';
 export type { TrustReason } from './transport/trust.ts';
+export { probeTrustd, TRUSTD_PORT, type TrustdProbeOptions } from './trustd.ts';

@@ -138,6 +138,8 @@ export interface TalosEtcd {
   forfeitLeadership(options?: CallOptions): Promise<string | undefined>;
   /** Removes another member that is lost. etcd refuses if the rest would have no quorum. */
   removeMember(id: EtcdMemberId, options?: CallOptions): Promise<void>;
+  /** Rewrites this member's database without its free pages. The member serves nothing meanwhile. */
+  defragment(options?: CallOptions): Promise<void>;
   /** A consistent snapshot, in chunks. It holds every Secret of the cluster. */
   snapshot(options?: CallOptions): AsyncIterable<Uint8Array>;
 }
@@ -212,6 +214,8 @@ export interface TalosMachine {
   services(options?: CallOptions): Promise<readonly ServiceStatus[]>;
   /** Talos allows this for `kubelet` and `ext-*` only; the others answer `refused`. */
   restartService(id: string, options?: CallOptions): Promise<void>;
+  /** Sends SIGTERM to apid, which closes every connection within 10 s. Talos starts it again 5 s after it exits. */
+  restartApid(options?: CallOptions): Promise<void>;
   readonly etcd: TalosEtcd;
   /** Returns as soon as the machine accepted; the actor ID marks the events of this reboot. */
   reboot(mode: RebootMode, options?: CallOptions): Promise<{ readonly actorId: string }>;

@@ -97,6 +97,7 @@ export function aCliEnvironment(options: CliOptions = {}) {
       kube: nowhere,
       probeTls: nowhere,
       probeHttps: nowhere,
+      probeTrustd: nowhere,
       ...options.connections,
     }),
     openLog: options.openLog ?? (async () => createSilentLogger()),

@@ -39,6 +39,7 @@ function firewalled(blocked: RegExp): Connections {
     talos: (options) => real.talos(filter(options, `${options.address}:`)),
     kube: (options) => real.kube(filter(options, options.server)),
     probeTls: (options) => real.probeTls(filter(options, `${options.host}:`)),
+    probeTrustd: (options) => real.probeTrustd(filter(options, `${options.host}:`)),
     probeHttps: (options) => real.probeHttps(filter(options, `${options.address}:`)),
   };
 }

@@ -25,7 +25,7 @@ export async function runConfigApply(invocation: Invocation): Promise<ExitName> 
     checkClusterName(expectedName(cluster, invocation), [{ name: identity.name, by: 'its control planes' }]);
   const heading = identity ? `Cluster ${identity.name} (${identity.endpoint})` : await clusterHeading(cluster);
   output.say([heading, ...planLines(plan, request)].join('\n'));
-  const result = { drift: [...plan.drift, ...plan.keyDrift], rebootRequired: plan.rebootRequired, applied: false };
+  const result = { drift: plan.drift, rebootRequired: plan.rebootRequired, applied: false };
   if (blocked !== undefined && !dryRun) throw blocked;
   if (dryRun || plan.next === undefined) {
     const text = blocked === undefined ? 'Nothing was changed.' : `Blocked: ${blocked.message}\n${blocked.advice}`;
@@ -45,7 +45,7 @@ export async function runConfigApply(invocation: Invocation): Promise<ExitName> 
 }
 
 function planLines({ drift, rebootRequired, next, blocked }: ApplyPlan, { skipReboots }: ApplyRequest): string[] {
-  const lines = drift.length === 0 ? ['Found no CA drift.'] : ['Drift:', ...drift.map((line) => `  ${line}`)];
+  const lines = drift.length === 0 ? ['Found no drift.'] : ['Drift:', ...drift.map((line) => `  ${line}`)];
   if (rebootRequired.length > 0)
     lines.push(`Reboot required, so that etcd reloads its CAs: ${rebootRequired.join(', ')}`);
   if (!skipReboots && (rebootRequired.length > 0 || drift.some((line) => line.includes(', etcd: ')))) {

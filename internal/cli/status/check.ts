@@ -1,4 +1,5 @@
-import { type ConfigPorts, inspectDrift, isRotating } from '../../operations/config/inspect.ts';
+import { type ConfigPorts, inspectDrift } from '../../operations/config/inspect.ts';
+import { hasUnfinishedRotation } from '../../operations/operations.ts';
 import type { CheckedStatus } from '../../operations/status/check.ts';
 import type { ClusterStatus } from '../../operations/status/status.ts';
 import { readRepairRecord } from '../../store/index.ts';
@@ -16,16 +17,16 @@ export function expiryLimit(options: OptionValues, now: number): number | undefi
   return undefined;
 }
 
-/** Adds what earlier rotations tell about the drift: retired and abandoned CAs, replaced keys, and pending reboots. */
+/** Adds what earlier rotations tell about the drift: retired and abandoned CAs, and pending reboots. */
 export async function driftWithHistory(
   ports: ConfigPorts,
   live: ClusterStatus,
 ): Promise<Pick<CheckedStatus, 'drift' | 'rebootRequired'>> {
   const { store } = ports;
   const hasHistory = (await store.listOperations()).length > 0 || (await readRepairRecord(store)).abandoned.length > 0;
-  // Keys can differ without any history here: after a restore, or a rotation from another directory.
+  // A node can accept an archived CA even if no operation is stored.
   const isWorthReading = live.cluster !== null || hasHistory || live.drift.length > 0;
-  if ((await isRotating(store)) || !isWorthReading) return { drift: live.drift, rebootRequired: [] };
-  const { drift, keyDrift, rebootRequired } = await inspectDrift(ports);
-  return { drift: [...drift, ...keyDrift], rebootRequired };
+  if ((await hasUnfinishedRotation(store)) || !isWorthReading) return { drift: live.drift, rebootRequired: [] };
+  const { drift, rebootRequired } = await inspectDrift(ports);
+  return { drift, rebootRequired };
 }

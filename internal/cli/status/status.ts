@@ -86,6 +86,9 @@ function statusText(status: Status, location: string): string {
     operation === null
       ? 'no operation is in progress'
       : `operation ${operation.name}: ${operation.paused ? 'Paused' : operation.phase} in ${operation.stage}, ${operation.reason}: ${operation.message}`,
+    ...(status.strandedRecords ?? []).map(
+      (name) => `${name} holds an unfinished rotation. Run its rotate command again to resume`,
+    ),
     ...(status.bundleBackupStale
       ? ['BundleBackupStale: a rotation changed the bundle. Run "ichor cluster bundle-export"']
       : []),

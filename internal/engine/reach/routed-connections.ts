@@ -1,5 +1,5 @@
 import { joinAddress, splitAddress } from '../../../pkg/net/index.ts';
-import { APID_PORT, type TlsProbe, type TlsProbeOptions } from '../../../pkg/talos/index.ts';
+import { APID_PORT, type TlsProbe, type TlsProbeOptions, TRUSTD_PORT } from '../../../pkg/talos/index.ts';
 import type { Connections, Ports } from '../ports.ts';
 import { createLimiter } from './limit.ts';
 import type { MachineRef, Network } from './network.ts';
@@ -9,7 +9,7 @@ import type { Route } from './routes.ts';
 const MAX_PROBES = 64;
 
 /** apid, trustd, etcd and the kubelet. Any other port is a kube-apiserver's. */
-const NODE_PORTS: ReadonlySet<number> = new Set([APID_PORT, 50_001, 2379, 2380, 10_250]);
+const NODE_PORTS: ReadonlySet<number> = new Set([APID_PORT, TRUSTD_PORT, 2379, 2380, 10_250]);
 
 /** How long a port that has only ever dropped packets is skipped. Each try costs a timeout. */
 export const SKIP_FILTERED_MS = 60_000;
@@ -62,6 +62,11 @@ export function createRoutedConnections(
       return connections.kube({ proxy: network.access.kubernetesProxy, ...options, ...moved });
     },
     probeTls,
+    probeTrustd(options) {
+      const target = translate(options.host, options.port ?? TRUSTD_PORT);
+      const route = { servername: options.host, proxy: network.access.talosProxy };
+      return inTurn(() => connections.probeTrustd({ ...route, ...options, ...target }));
+    },
     probeHttps(probe) {
       const { host: address, port } = translate(probe.address, probe.port);
       return inTurn(() => connections.probeHttps({ proxy: proxyFor(probe.port), ...probe, address, port }));

@@ -217,8 +217,14 @@ function beforeChanges(client: TalosMachine, hook: () => void): TalosMachine {
       hook();
       return call(...args);
     };
-  const { apply, reboot, restartService } = client;
-  return { ...client, apply: hooked(apply), reboot: hooked(reboot), restartService: hooked(restartService) };
+  const { apply, reboot, restartService, restartApid } = client;
+  return {
+    ...client,
+    apply: hooked(apply),
+    reboot: hooked(reboot),
+    restartService: hooked(restartService),
+    restartApid: hooked(restartApid),
+  };
 }
 
 function swap(link: Link, identity: Identity): void {

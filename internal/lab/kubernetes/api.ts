@@ -1,5 +1,5 @@
 import type { Certificate } from '../../../pkg/pki/index.ts';
-import { answer, type SimMachine, type World } from '../../simulator/index.ts';
+import { answer, bootstrapUser, type SimMachine, type World } from '../../simulator/index.ts';
 import {
   type ApiReply,
   type ApiRequest,
@@ -140,7 +140,8 @@ function admitted(
   // Both files are read again at once when they change, and every request is judged by what they say now.
   const cas = { client: kubernetes?.accepted ?? [], requestheader: aggregator?.accepted ?? [], now: world.clock.now() };
   const { headers, method = 'GET' } = request;
-  const identified = identify({ certificate, headers }, cas);
+  const userOfToken = (token: string): ApiUser | undefined => bootstrapUser(world, machine, token);
+  const identified = identify({ certificate, headers }, { ...cas, userOfToken });
   const caller = identified.kind === 'user' ? { user: identified.user, certificate } : { user: undefined };
   const origin = { uri: path, agent: headers['user-agent'], address: request.socket.remoteAddress };
   auditRequest(machine, { ...caller, ...origin }, cas.now);

@@ -17,6 +17,8 @@ export interface ClientCas {
   readonly requestheader: readonly Certificate[];
   /** Milliseconds since the epoch. */
   readonly now: number;
+  /** Absent where no bearer token is accepted. */
+  readonly userOfToken?: (token: string) => ApiUser | undefined;
 }
 
 /** Who somebody is: a user, nobody in particular, or somebody whose credentials are refused. */
@@ -33,10 +35,13 @@ const AUTHENTICATED = 'system:authenticated';
 /**
  * Who sends a request, in the order of kube-apiserver: front proxies by their certificate and the headers of the user
  * whom they speak for, then users by their own certificate. One that succeeds is enough; credentials that none of
- * them takes are refused, and so is every bearer token, as a lab issues none.
+ * them takes are refused, and so is a bearer token that is not a bootstrap token.
  */
 export function identify({ certificate, headers }: Credentials, cas: ClientCas): Identified {
-  if (headers.authorization !== undefined) return { kind: 'refused', why: 'bearer tokens are not issued here' };
+  if (headers.authorization !== undefined) {
+    const user = cas.userOfToken?.(String(headers.authorization).replace(/^bearer /i, ''));
+    return user === undefined ? { kind: 'refused', why: 'invalid bearer token' } : { kind: 'user', user };
+  }
   if (certificate === undefined) return { kind: 'anonymous' };
   const { commonName, organizations } = subjectOf(certificate);
   const options = { now: cas.now, usage: 'client' } as const;

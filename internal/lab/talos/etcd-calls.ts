@@ -1,6 +1,6 @@
 import type { Empty } from '../../../proto/generated/google/protobuf/empty.ts';
 import { EtcdMemberAlarm_AlarmType, MachineServiceService } from '../../../proto/generated/talos/machine.ts';
-import { etcdAlarms, etcdMembers, etcdSnapshot, etcdStatus, planeOf } from '../../simulator/index.ts';
+import { defragmentEtcd, etcdAlarms, etcdMembers, etcdSnapshot, etcdStatus, planeOf } from '../../simulator/index.ts';
 import { historyOf } from '../../simulator/kube/index.ts';
 import { removeEtcdMember } from '../../simulator/talos-answers.ts';
 import { type Call, CODE, GrpcError, type Route, streaming, unary } from './grpc.ts';
@@ -65,7 +65,7 @@ export const ETCD_ROUTES: readonly Route<Session>[] = [
     return { messages: [{ metadata: undefined, memberAlarms: disarmed }] };
   }),
   unary(MachineServiceService.etcdDefragment, async (session: Session, _request: Empty, call) => {
-    await served(session, call, () => etcdStatus(session.boot.lab.world, session.boot.machine));
+    await served(session, call, () => defragmentEtcd(session.boot.lab.world, session.boot.machine));
     return { messages: [{ metadata: undefined }] };
   }),
   unary(MachineServiceService.etcdForfeitLeadership, async (session: Session, _request, call) => {

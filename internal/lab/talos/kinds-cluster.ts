@@ -7,7 +7,7 @@ import {
   PKIStatusSpec,
   SpecSpec,
 } from '../../../proto/generated/talos/resources/etcd.ts';
-import { memberIdOf, type SimMachine } from '../../simulator/index.ts';
+import { discoveredBy, memberIdOf, type SimMachine } from '../../simulator/index.ts';
 import { asFields, asList, asText } from '../configuration.ts';
 import { addressBytes } from './address.ts';
 import type { BootFacts } from './boot.ts';
@@ -25,8 +25,8 @@ export const CLUSTER_KINDS: readonly Kind[] = [
       ['OS', '{.operatingSystem}'],
       ['Addresses', '{.addresses}'],
     ],
-    list: ({ lab }) =>
-      lab.world.machines().map((machine) => {
+    list: (facts) =>
+      discoveredBy(facts.lab.world, facts.machine).map((machine) => {
         const isPlane = machine.role === 'controlplane';
         const port = machine.view.apiServerPort ?? 0;
         const nodeId = nodeIdOf(machine);

@@ -40,9 +40,8 @@ interface Pair {
 /** Everything that holds keys: what the world's machines have, with the keys that belong to it. */
 export const SECRET_KINDS: readonly Kind[] = [
   secretKind('OSRootSecrets', 'OSRootSecret', 'os', (facts, spec: OsRoot) => {
-    const { machine } = facts.configuration();
     const issuingCa = pairOf(facts, spec.issuing);
-    const token = asText(machine.token);
+    const token = facts.machine.join.secrets.talosToken?.expose() ?? '';
     const acceptedCAs = listOf(spec.accepted);
     return {
       proto: OSRootSpec.encode({ issuingCa, certSaniPs: [], certSandnsNames: [], token, acceptedCAs }).finish(),
@@ -77,7 +76,7 @@ export const SECRET_KINDS: readonly Kind[] = [
     };
   }),
   secretKind('KubeletSecrets', 'KubeletSecret', 'kubelet', (facts, spec: KubeletSecrets) => {
-    const [id = '', secret = ''] = asText(facts.configuration().cluster.token).split('.');
+    const [id = '', secret = ''] = (facts.machine.join.secrets.bootstrapToken?.expose() ?? '').split('.');
     const acceptedCAs = listOf(spec.accepted);
     return {
       proto: KubeletSpec.encode({

@@ -1,5 +1,6 @@
 import { CLUSTER_KINDS } from './kinds-cluster.ts';
 import { COMPONENT_KINDS } from './kinds-components.ts';
+import { JOIN_KINDS } from './kinds-join.ts';
 import { KUBERNETES_KINDS } from './kinds-kubernetes.ts';
 import { metaKinds } from './kinds-meta.ts';
 import { RUNTIME_KINDS } from './kinds-runtime.ts';
@@ -10,6 +11,7 @@ import type { Kind } from './resource-store.ts';
 export const KINDS: readonly Kind[] = [
   ...RUNTIME_KINDS,
   ...CLUSTER_KINDS,
+  ...JOIN_KINDS,
   ...KUBERNETES_KINDS,
   ...COMPONENT_KINDS,
   ...SECRET_KINDS,

@@ -10,7 +10,14 @@ import {
   type ServiceInfo,
   SystemStatResponse,
 } from '../../../proto/generated/talos/machine.ts';
-import { applyConfiguration, beginReboot, containersOf, restartKubelet } from '../../simulator/index.ts';
+import {
+  applyConfiguration,
+  beginReboot,
+  checkApidRestart,
+  containersOf,
+  restartApid,
+  restartKubelet,
+} from '../../simulator/index.ts';
 import type { Boot } from './boot.ts';
 import { differenceOf } from './difference.ts';
 import { type Call, CODE, GrpcError, type Route, unary } from './grpc.ts';
@@ -47,7 +54,10 @@ export const MACHINE_ROUTES: readonly Route<Session>[] = [
   unary(MachineServiceService.applyConfiguration, apply),
   unary(MachineServiceService.reboot, ({ boot }: Session, _request, call) => {
     const actorId = randomUUID();
-    void rebootAfter(boot, actorId, call);
+    void afterReply(boot, call, () => {
+      boot.expectReboot(actorId);
+      beginReboot(boot.lab.world, boot.machine);
+    });
     return { messages: [{ metadata: undefined, actorId }] };
   }),
   unary(MachineServiceService.serviceList, ({ boot }: Session) => ({
@@ -67,6 +77,13 @@ export const MACHINE_ROUTES: readonly Route<Session>[] = [
     restartKubelet(lab.world, machine);
     lab.changed();
     return { messages: [{ metadata: undefined, resp: `Service "${id}" restarted` }] };
+  }),
+  unary(MachineServiceService.restart, ({ boot }: Session, { namespace, id }, call) => {
+    if (namespace !== 'system' || id !== 'apid') throw new GrpcError(CODE.unknown, `container "${id}" not found`);
+    answering(() => checkApidRestart(boot.machine));
+    // apid finishes the calls in progress before it exits.
+    void afterReply(boot, call, () => restartApid(boot.lab.world, boot.machine));
+    return { messages: [{ metadata: undefined }] };
   }),
   unary(MachineServiceService.containers, ({ boot }: Session, { namespace }) => {
     if (namespace === '') throw new GrpcError(CODE.invalidArgument, 'namespace is required');
@@ -139,13 +156,12 @@ function apply({ boot }: Session, request: ApplyConfigurationRequest): ApplyConf
 const REPLY_READ_MS = 5_000;
 
 /** Real machines take seconds to go down, so that the reply is always read; how quick a lab is must not change that. */
-async function rebootAfter({ lab, machine, id, expectReboot }: Boot, actorId: string, call: Call): Promise<void> {
+async function afterReply({ lab, machine, id }: Boot, call: Call, act: () => void): Promise<void> {
   const tooLate = new AbortController();
   const read = call.over().then(() => tooLate.abort());
   await Promise.race([read, lab.world.clock.sleep(REPLY_READ_MS, tooLate.signal).catch(() => undefined)]);
   if (machine.isRebooting || machine.bootId !== id) return;
-  expectReboot(actorId);
-  beginReboot(lab.world, machine);
+  act();
   lab.changed();
 }
 

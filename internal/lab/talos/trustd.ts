@@ -1,8 +1,7 @@
-import { createHash, timingSafeEqual } from 'node:crypto';
 import { performServerHandshake } from 'node:http2';
-import { writeCertificates } from '../../../pkg/pki/index.ts';
+import { Secret, writeCertificates } from '../../../pkg/pki/index.ts';
 import { SecurityServiceService } from '../../../proto/generated/talos/security.ts';
-import { asText } from '../configuration.ts';
+import { minorOf } from '../../simulator/machine.ts';
 import type { TlsClient } from '../tls-listener.ts';
 import type { Boot } from './boot.ts';
 import { type Call, CODE, GrpcError, type Route, serveCall, unary } from './grpc.ts';
@@ -37,11 +36,9 @@ export function serveTrustd(boot: () => Boot | undefined, { socket }: TlsClient)
   });
 }
 
-/** Compared by digest in constant time, as trustd does. */
-function checkToken(boot: Boot, call: Call): void {
-  const digest = (text: string): Buffer => createHash('sha256').update(text).digest();
+function checkToken({ machine }: Boot, call: Call): void {
   const [shown] = call.metadata('token');
-  if (shown === undefined) throw new GrpcError(CODE.unauthenticated, 'missing credentials');
-  if (timingSafeEqual(digest(shown), digest(asText(boot.configuration().machine.token)))) return;
-  throw new GrpcError(CODE.unauthenticated, 'invalid credentials');
+  if (shown !== undefined && machine.join.secrets.talosToken?.equals(Secret.of('token', shown))) return;
+  if (minorOf(machine) < 13) throw new GrpcError(CODE.unknown, 'Unauthenticated');
+  throw new GrpcError(CODE.unauthenticated, shown === undefined ? 'missing token' : 'invalid token');
 }

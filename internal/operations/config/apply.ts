@@ -6,7 +6,8 @@ import { needingReboot } from '../../rotation/repair/drift.ts';
 import { foreignClaim } from '../claim.ts';
 import { createClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
-import { type ConfigPorts, type DriftReport, inspectDrift, isRotating, repairOperation } from './inspect.ts';
+import { hasUnfinishedRotation } from '../operations.ts';
+import { type ConfigPorts, type DriftReport, inspectDrift, repairOperation } from './inspect.ts';
 
 /** The user's choices for `ichor config apply`. */
 export interface ApplyRequest {
@@ -25,7 +26,7 @@ export interface ApplyPlan extends DriftReport {
 
 /** Finds the drift and checks that it can be repaired. Changes nothing. Errors: `refused` during a rotation. */
 export async function planConfigApply(ports: ConfigPorts, request: ApplyRequest, owner: string): Promise<ApplyPlan> {
-  if (await isRotating(ports.store)) {
+  if (await hasUnfinishedRotation(ports.store)) {
     throw new OperationError('refused', 'a rotation is in progress', 'Finish it or abandon it first.');
   }
   const elsewhere = await rotationElsewhere(ports, owner);
@@ -58,11 +59,13 @@ async function rotationElsewhere(ports: ConfigPorts, owner: string): Promise<str
   }
 }
 
-function objection({ keyDrift, onRetiredCa }: DriftReport, request: ApplyRequest): OperationError | undefined {
-  if (keyDrift.length > 0) {
+function objection({ secrets, onRetiredCa }: DriftReport, request: ApplyRequest): OperationError | undefined {
+  const [unread] = secrets.unread;
+  if (unread !== undefined) return new OperationError('refused', unread.join(': '), 'Nothing was changed.');
+  if (secrets.drift.length > 0) {
     return new OperationError(
       'refused',
-      keyDrift.join('; '),
+      secrets.drift.map(({ line }) => line).join('; '),
       'config apply restores only CAs. Regenerate the config from the current bundle and apply it with talosctl. ' +
         'Secrets that this node wrote with another encryption key still need that key.',
     );

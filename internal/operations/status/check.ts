@@ -2,7 +2,8 @@ import type { FileStanding } from '../handoff/standing.ts';
 import type { ClusterStatus } from './status.ts';
 
 /** What `ichor cluster status --check` judges. */
-export interface CheckedStatus extends Pick<ClusterStatus, 'certificates' | 'machines' | 'incomplete' | 'drift'> {
+export interface CheckedStatus
+  extends Pick<ClusterStatus, 'certificates' | 'machines' | 'incomplete' | 'drift' | 'strandedRecords'> {
   readonly rebootRequired: readonly string[];
   readonly credentials: readonly FileStanding[];
 }
@@ -15,6 +16,7 @@ export function failedChecks(status: CheckedStatus, expiresBefore: number): stri
   ].filter(({ expires }) => expires !== null && Date.parse(expires) < expiresBefore);
   return [
     ...status.drift,
+    ...(status.strandedRecords ?? []).map((name) => `${name} holds an unfinished rotation that has no operation`),
     ...status.rebootRequired.map((name) => `${name} needs a reboot`),
     ...status.machines.filter(({ problem }) => problem !== null).map(({ name }) => `${name} could not be checked`),
     ...(status.incomplete === null ? [] : ['the list of nodes is incomplete']),

@@ -1,11 +1,13 @@
 import { CA_TARGETS, type CaTarget, type OperationSpec, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { caOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
+import { type ClusterStore, RECORD_DOCUMENTS } from '../../store/index.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { trustedBy } from '../completion.ts';
 import { draftOperation, operationUnderWay } from '../operations.ts';
 import { currentStaleWorkloads, type StaleWorkloads } from '../stale-workloads.ts';
 import { driftOf } from './drift.ts';
+import { secretDrift } from './secret-drift.ts';
 
 /** The live state of a cluster. */
 export interface ClusterStatus {
@@ -18,6 +20,8 @@ export interface ClusterStatus {
   /** Absent if no workload needs a restart. */
   readonly staleWorkloads?: StaleWorkloads | undefined;
   readonly drift: readonly string[];
+  /** Rotation records that no operation is using. Absent if there are none. */
+  readonly strandedRecords?: readonly string[];
   readonly operation: OperationSummary | null;
 }
 
@@ -32,15 +36,23 @@ export async function clusterStatus({ store, view, clock }: ClusterContext): Pro
   const underWay = await operationUnderWay(store);
   const { bundle } = await store.readState();
   const observation = await view.observe(underWay ?? draftOperation(LOOK_AT_ALL, now));
+  const secrets = await secretDrift(store, view.session, observation.machines);
+  const stranded = underWay === undefined ? await recordsIn(store) : [];
   return {
     cluster: observation.machines.some((each) => each.talos.known) ? await view.clusterName() : null,
     certificates: certificatesOf(bundle, now),
-    machines: observation.machines.map(machineStatus),
+    machines: observation.machines.map((machine) => machineStatus(machine, secrets.unread.get(machine.name))),
     incomplete: observation.machinesIncomplete ?? null,
     staleWorkloads: await currentStaleWorkloads({ store, view }, observation),
-    drift: driftOf(observation),
+    drift: [...driftOf(observation), ...secrets.drift.map(({ line }) => line)],
+    ...(stranded.length > 0 && { strandedRecords: stranded }),
     operation: underWay === undefined ? null : operationStatus(underWay),
   };
+}
+
+async function recordsIn(store: ClusterStore): Promise<string[]> {
+  const documents = (await store.listDocuments()).filter((name) => RECORD_DOCUMENTS.includes(name));
+  return (await store.readState()).record === undefined ? documents : ['rotation.yaml', ...documents];
 }
 
 /** Every target is looked at; nothing of this is ever stored. */
@@ -87,7 +99,10 @@ export interface MachineStatus {
   readonly problem: string | null;
 }
 
-function machineStatus({ name, address, role, talos, node }: MachineObservation): MachineStatus {
+function machineStatus(
+  { name, address, role, talos, node }: MachineObservation,
+  unread: string | undefined,
+): MachineStatus {
   const known = talos.known ? talos.value : undefined;
   const targets =
     known === undefined ? [] : CA_TARGETS.filter((target) => known.standing[target].stage !== 'NotConcerned');
@@ -107,7 +122,7 @@ function machineStatus({ name, address, role, talos, node }: MachineObservation)
     trusted: Object.fromEntries(
       targets.map((target) => [target, known === undefined ? [] : trustedBy(known.pki, target)]),
     ),
-    problem: talos.known ? null : problemOf(talos),
+    problem: talos.known ? (unread ?? null) : problemOf(talos),
   };
 }
 

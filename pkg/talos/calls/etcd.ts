@@ -83,6 +83,12 @@ export function createEtcdCalls({ invoker, deadlines }: CallContext): TalosEtcd 
       only(invoker, kind, reply.messages);
     },
 
+    async defragment(options) {
+      const kind = { call: 'EtcdDefragment', deadlineMs: deadlines.streamMs, change: true };
+      const reply = await invoker.unary(MachineServiceService.etcdDefragment, Empty.create(), kind, options);
+      only(invoker, kind, reply.messages);
+    },
+
     async *snapshot(options) {
       const kind = { call: 'EtcdSnapshot', deadlineMs: deadlines.streamMs };
       const request = EtcdSnapshotRequest.create();

@@ -21,7 +21,7 @@ const LISTINGS = 3;
 export function createServiceCalls({
   invoker,
   deadlines,
-}: CallContext): Pick<TalosMachine, 'services' | 'restartService' | 'containers'> {
+}: CallContext): Pick<TalosMachine, 'services' | 'restartService' | 'restartApid' | 'containers'> {
   return {
     async services(options) {
       const kind = { call: 'ServiceList', deadlineMs: deadlines.readMs };
@@ -33,6 +33,13 @@ export function createServiceCalls({
       const kind = { call: `ServiceRestart ${id}`, deadlineMs: deadlines.changeMs, change: true };
       const request = ServiceRestartRequest.fromPartial({ id });
       const reply = await invoker.unary(MachineServiceService.serviceRestart, request, kind, options);
+      only(invoker, kind, reply.messages);
+    },
+
+    async restartApid(options) {
+      const kind = { call: 'Restart apid', deadlineMs: deadlines.changeMs, change: true };
+      const request = { namespace: 'system', id: 'apid', driver: ContainerDriver.CONTAINERD };
+      const reply = await invoker.unary(MachineServiceService.restart, request, kind, options);
       only(invoker, kind, reply.messages);
     },
 

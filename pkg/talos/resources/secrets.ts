@@ -7,7 +7,7 @@ import {
   OSRootSpec,
   TrustdCertsSpec,
 } from '../../../proto/generated/talos/resources/secrets.ts';
-import type { Certificate } from '../../pki/index.ts';
+import { type Certificate, type Fingerprint, joinFingerprints, Secret } from '../../pki/index.ts';
 import { type CertificatesOfKey, readAccepted, readAddress, readPair } from '../fields.ts';
 import type { ResourceKind } from '../resource.ts';
 
@@ -20,6 +20,8 @@ export interface OsRoot {
   readonly accepted: readonly Certificate[];
   readonly sanIps: readonly string[];
   readonly sanDnsNames: readonly string[];
+  /** Fingerprint of `machine.token`. */
+  readonly token?: Fingerprint | undefined;
 }
 
 export const OS_ROOT: ResourceKind<OsRoot> = {
@@ -33,6 +35,7 @@ export const OS_ROOT: ResourceKind<OsRoot> = {
       accepted: readAccepted(spec.acceptedCAs, 'OSRootSecrets/os acceptedCAs'),
       sanIps: spec.certSaniPs.map((address) => readAddress(address.ip)),
       sanDnsNames: spec.certSandnsNames,
+      token: joinFingerprints({ talosToken: tokenOf(spec.token) })['talos-token'],
     };
   },
 };
@@ -137,6 +140,8 @@ export const TRUSTD_CERTIFICATES: ResourceKind<TrustdCertificates> = {
 export interface KubeletSecrets {
   readonly endpoint: string;
   readonly accepted: readonly Certificate[];
+  /** Fingerprint of `cluster.token`. */
+  readonly bootstrapToken?: Fingerprint | undefined;
 }
 
 export const KUBELET_SECRETS: ResourceKind<KubeletSecrets> = {
@@ -145,9 +150,15 @@ export const KUBELET_SECRETS: ResourceKind<KubeletSecrets> = {
   id: 'kubelet',
   decode(bytes) {
     const spec = KubeletSpec.decode(bytes);
+    const token = tokenOf(spec.bootstrapTokenId && `${spec.bootstrapTokenId}.${spec.bootstrapTokenSecret}`);
     return {
       endpoint: spec.endpoint?.fullPath ?? '',
       accepted: readAccepted(spec.acceptedCAs, 'KubeletSecrets/kubelet acceptedCAs'),
+      bootstrapToken: joinFingerprints({ bootstrapToken: token })['bootstrap-token'],
     };
   },
 };
+
+function tokenOf(text: string): Secret<'token'> | undefined {
+  return text === '' ? undefined : Secret.of('token', text);
+}

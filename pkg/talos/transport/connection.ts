@@ -43,6 +43,27 @@ export function openConnection(endpoint: Endpoint, identity: Identity, signal: A
   });
 }
 
+/**
+ * Connects without a client certificate, as trustd expects. The server is verified before anything is sent.
+ *
+ * @throws {TransportFailure} `unreachable` or `untrusted-server`
+ */
+export function openAnonymously(
+  endpoint: Endpoint,
+  trust: readonly Certificate[],
+  signal: AbortSignal,
+): Promise<Connection> {
+  const context = secureContext(trust, undefined);
+  return connect(endpoint, signal, async (socket) => {
+    const { tls, reset } = await handshake(socket, endpoint, context, { alpn: ['h2'], signal });
+    const refusal = refusalOf(tls);
+    if (refusal === undefined) return tls;
+    const [served] = servedChain(tls);
+    reset();
+    throw untrustedServer(refusal, served, trust);
+  });
+}
+
 async function connect(
   endpoint: Endpoint,
   signal: AbortSignal,

@@ -56,6 +56,11 @@ export function statusFailure(code: number, message: string): TransportFailure |
   const byText = BY_TEXT.find((entry) => entry.code === code && entry.text.test(message));
   const verdict = byText?.verdict ?? VERDICTS[code] ?? { kind: 'refused', outcome: 'unknown' };
   // Talos quotes the part of a configuration that it does not accept, an unknown `key` beside an accepted CA with its value.
-  const said = message === '' ? `gRPC status ${code}` : redactKeys(message);
+  const said = message === '' ? `gRPC status ${code}` : redactKeys(withoutDiff(message));
   return new TransportFailure(verdict.kind, verdict.outcome, said);
+}
+
+/** Before 1.14, Talos refuses a change that needs a reboot with a diff of the config, tokens included. */
+function withoutDiff(message: string): string {
+  return message.replace(/(can't be applied in immediate mode)[\s\S]*/, '$1');
 }

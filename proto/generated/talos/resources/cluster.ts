@@ -28,6 +28,11 @@ export interface InfoSpec {
   clusterName: string;
 }
 
+export interface ConfigSpec {
+  serviceEncryptionKey: Buffer;
+  serviceClusterId: string;
+}
+
 function createBaseMemberSpec(): MemberSpec {
   return { nodeId: "", addresses: [], hostname: "", machineType: 0, operatingSystem: "", controlPlane: undefined };
 }
@@ -323,6 +328,73 @@ export const InfoSpec: MessageFns<InfoSpec> = {
     const message = createBaseInfoSpec();
     message.clusterId = object.clusterId ?? "";
     message.clusterName = object.clusterName ?? "";
+    return message;
+  },
+};
+
+function createBaseConfigSpec(): ConfigSpec {
+  return { serviceEncryptionKey: Buffer.alloc(0), serviceClusterId: "" };
+}
+
+export const ConfigSpec: MessageFns<ConfigSpec> = {
+  encode(message: ConfigSpec, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.serviceEncryptionKey.length !== 0) {
+      writer.uint32(50).bytes(message.serviceEncryptionKey);
+    }
+    if (message.serviceClusterId !== "") {
+      writer.uint32(58).string(message.serviceClusterId);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ConfigSpec {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseConfigSpec();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.serviceEncryptionKey = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.serviceClusterId = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ConfigSpec>): ConfigSpec {
+    return ConfigSpec.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ConfigSpec>): ConfigSpec {
+    const message = createBaseConfigSpec();
+    message.serviceEncryptionKey = object.serviceEncryptionKey ?? Buffer.alloc(0);
+    message.serviceClusterId = object.serviceClusterId ?? "";
     return message;
   },
 };

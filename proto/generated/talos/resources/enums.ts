@@ -63,3 +63,13 @@ export namespace RuntimeFIPSState {
   export type FIPS_STATE_ENABLED = typeof RuntimeFIPSState.FIPS_STATE_ENABLED;
   export type FIPS_STATE_STRICT = typeof RuntimeFIPSState.FIPS_STATE_STRICT;
 }
+
+export const KubespanPeerState = { PEER_STATE_UNKNOWN: 0, PEER_STATE_UP: 1, PEER_STATE_DOWN: 2 } as const;
+
+export type KubespanPeerState = typeof KubespanPeerState[keyof typeof KubespanPeerState];
+
+export namespace KubespanPeerState {
+  export type PEER_STATE_UNKNOWN = typeof KubespanPeerState.PEER_STATE_UNKNOWN;
+  export type PEER_STATE_UP = typeof KubespanPeerState.PEER_STATE_UP;
+  export type PEER_STATE_DOWN = typeof KubespanPeerState.PEER_STATE_DOWN;
+}

@@ -1,0 +1,134 @@
+import { hash } from 'node:crypto';
+import { KEY_TARGETS } from '../../../api/v1alpha1/index.ts';
+import { joinSecretsOf, type KeyTarget, type SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { isLocalKey, readJoinSecrets, readLayout, readMachineConfig } from '../../../pkg/machineconfig/index.ts';
+import { JOIN_TARGETS, type JoinFingerprints, type JoinTarget, joinFingerprints } from '../../../pkg/pki/index.ts';
+import type { Session } from '../../engine/index.ts';
+import type { MachineObservation } from '../../rotation/observation.ts';
+import { type ClusterStore, type DocumentStore, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
+import { readJoinRecord } from '../../store/join-record.ts';
+import { readKeyRecord } from '../../store/key-record.ts';
+
+/** A key or join secret on a node that is not the bundle's. */
+export interface SecretDrift {
+  readonly machine: string;
+  readonly target: KeyTarget | JoinTarget;
+  /** `NODE, TARGET: difference`, like the lines for CAs. */
+  readonly line: string;
+}
+
+/** How the nodes' two keys and three join secrets compare with the bundle. */
+export interface SecretDriftReport {
+  readonly drift: readonly SecretDrift[];
+  /** Observed nodes whose secrets could not be read, with the reason. They may have drifted. */
+  readonly unread: ReadonlyMap<string, string>;
+}
+
+/** Digests of the secrets in one config. */
+interface ConfigSecrets {
+  readonly join: JoinFingerprints;
+  /** Absent on workers. */
+  readonly keys?: { readonly signer: string | undefined; readonly encryption: readonly string[] };
+}
+
+interface Expected {
+  /** The bundle's values, and both sides of a rotation in progress. */
+  readonly join: readonly JoinFingerprints[];
+  readonly signer: string;
+  readonly encryption: string | undefined;
+  /** Keys that a rotation in progress is changing. The rotation itself detects foreign edits of those. */
+  readonly rotating: readonly KeyTarget[];
+}
+
+type Store = DocumentStore & Pick<ClusterStore, 'readState'>;
+
+/** By config digest, so that an idle cluster costs no further call. An entry takes half a kilobyte. */
+const known = new Map<string, ConfigSecrets>();
+const REMEMBERED = 10_000;
+
+/** Compares the observed nodes with the bundle. A difference that a rotation record explains is not drift. */
+export async function secretDrift(
+  store: Store,
+  session: Pick<Session, 'talos'>,
+  machines: readonly MachineObservation[],
+): Promise<SecretDriftReport> {
+  const expected = await expectedOf(store);
+  const unread = new Map<string, string>();
+  const found = await Promise.all(
+    machines.map(async (machine) => {
+      if (!machine.talos.known) return [];
+      try {
+        const secrets = known.get(machine.talos.value.configDigest) ?? (await readSecrets(session, machine));
+        return differences(secrets, expected).map(
+          ([target, why]): SecretDrift => ({
+            machine: machine.name,
+            target,
+            line: `${machine.name}, ${target}: ${why}`,
+          }),
+        );
+      } catch (error) {
+        unread.set(machine.name, error instanceof Error ? error.message : String(error));
+        return [];
+      }
+    }),
+  );
+  return { drift: found.flat(), unread };
+}
+
+async function expectedOf(store: Store): Promise<Expected> {
+  const { bundle } = await store.readState();
+  const joining = await readJoinRecord(store, bundle).catch(() => undefined);
+  const key = await encryptionKeyOf(store, bundle);
+  return {
+    join: [joinSecretsOf(bundle), joining?.old ?? {}, joining?.new ?? {}].map(joinFingerprints),
+    signer: bundle.serviceAccount.fingerprint,
+    encryption: key && digestOf(key),
+    // A damaged record blocks its operation with a better message than drift would give.
+    rotating: await readKeyRecord(store, bundle).then(
+      (record) => record?.targets ?? [],
+      () => KEY_TARGETS,
+    ),
+  };
+}
+
+/** Where the bundle cannot describe the cluster's encryption, the patch holds the key in use. */
+async function encryptionKeyOf(store: Store, bundle: SecretsBundle): Promise<string | undefined> {
+  const patch = await store.readDocument(ENCRYPTION_PATCH_DOCUMENT);
+  if (patch !== undefined) return /\bsecret: "?([\w+/=]+)/.exec(patch)?.[1];
+  return (bundle.secretboxEncryptionSecret ?? bundle.aescbcEncryptionSecret)?.expose();
+}
+
+async function readSecrets(session: Pick<Session, 'talos'>, machine: MachineObservation): Promise<ConfigSecrets> {
+  const text = (await session.talos(machine, (client) => client.configuration('active'))).config.expose();
+  const where = `the config of ${machine.name}`;
+  const { role, serviceAccount } = readMachineConfig(text, where);
+  const ciphers = role === 'worker' ? [] : readLayout(text, where).flatMap((rule) => rule.ciphers);
+  const encryption = ciphers.filter(isLocalKey).map(({ secret }) => digestOf(secret.expose()));
+  const secrets = {
+    join: joinFingerprints(readJoinSecrets(text, where)),
+    ...(role === 'controlplane' && { keys: { signer: serviceAccount?.issuer, encryption } }),
+  };
+  if (known.size >= REMEMBERED) known.clear();
+  known.set(digestOf(text), secrets);
+  return secrets;
+}
+
+function differences({ join, keys }: ConfigSecrets, expected: Expected): [SecretDrift['target'], string][] {
+  const found: [SecretDrift['target'], string][] = [];
+  const isChecked = (target: KeyTarget): boolean => keys !== undefined && !expected.rotating.includes(target);
+  if (isChecked('service-account') && keys?.signer !== expected.signer) {
+    found.push(['service-account', "does not sign with the bundle's key"]);
+  }
+  if (isChecked('etcd-encryption') && expected.encryption && !keys?.encryption.includes(expected.encryption)) {
+    found.push(['etcd-encryption', 'does not have the current key']);
+  }
+  for (const target of JOIN_TARGETS) {
+    const isExpected = join[target] === undefined || expected.join.some((each) => each[target] === join[target]);
+    if (!isExpected) found.push([target, "does not have the bundle's value"]);
+  }
+  return found;
+}
+
+function digestOf(text: string): string {
+  return hash('sha256', text);
+}

@@ -1,0 +1,84 @@
+import { bootstrapSecret, bootstrapSecretName, type KubeObject, toTime } from '../../pkg/kube/index.ts';
+import { IDENTITY, keysFor } from './encryption.ts';
+import { etcdKeyOf } from './kube/at-rest.ts';
+import { SECRETS } from './kube/config-maps.ts';
+import { fieldOf } from './kube/fields.ts';
+import type { ApiReply, ApiRequest, ApiUser } from './kube/request.ts';
+import { uidOf } from './kube/storage.ts';
+import { later } from './later.ts';
+import { type ApiServer, minorOf, type SimMachine } from './machine.ts';
+import { isApiServerReady } from './transitions.ts';
+import type { World } from './world.ts';
+
+const TOKEN = /^([0-9a-z]{6})\.([0-9a-z]{16})$/;
+const NAMESPACE = 'kube-system';
+
+/** kube-apiserver remembers an accepted token this long. */
+const CACHE_MS = 10_000;
+
+/** The Secrets in Talos's manifest inventory, by world. */
+const inventories = new WeakMap<World, Set<string>>();
+
+/** Until when each API server accepts a token without looking, by process and token. */
+const caches = new WeakMap<ApiServer, Map<string, number>>();
+
+/**
+ * A control plane creates the Secret of its bootstrap token if it is missing, and never updates or deletes one.
+ * From Talos 1.13 an inventory keeps it from creating the same Secret twice.
+ */
+export function applyBootstrapManifest(world: World, machine: SimMachine): void {
+  const token = machine.join.secrets.bootstrapToken;
+  if (token === undefined || machine.plane === undefined) return;
+  const name = bootstrapSecretName(token);
+  const inventory = inventories.get(world) ?? new Set();
+  inventories.set(world, inventory);
+  if (minorOf(machine) >= 13 && inventory.has(name)) return;
+  const { storage } = world.kubernetes;
+  if (storage.find(SECRETS, NAMESPACE, name) === undefined) {
+    if (!isApiServerReady(world, machine)) {
+      later(world, machine, [2_000, 2_000], () => applyBootstrapManifest(world, machine));
+      return;
+    }
+    const id = { namespace: NAMESPACE, name };
+    const uid = uidOf(`${name}/${storage.revision}`);
+    const metadata = { ...id, uid, resourceVersion: '', creationTimestamp: toTime(world.clock.now()) };
+    SECRETS.create?.(world, { ...bootstrapSecret(token), metadata } as KubeObject);
+    const object = { ...id, resource: SECRETS, key: keysFor(machine, SECRETS)[0] ?? IDENTITY };
+    storage.atRest.set(etcdKeyOf(object), object);
+  }
+  inventory.add(name);
+}
+
+/** Whether a bootstrap token has its Secret. */
+export function hasBootstrapSecret(world: World, token: string): boolean {
+  const [, id, secret] = TOKEN.exec(token) ?? [];
+  const object = world.kubernetes.storage.find(SECRETS, NAMESPACE, `bootstrap-token-${id}`);
+  if (object === undefined || secret === undefined) return false;
+  const data = fieldOf(object, 'data') as Readonly<Record<string, string>>;
+  return data['token-secret'] === btoa(secret) && data['usage-bootstrap-authentication'] === btoa('true');
+}
+
+/** The user of a bootstrap token at one API server; undefined if it refuses the token. */
+export function bootstrapUser(world: World, { plane }: SimMachine, token: string): ApiUser | undefined {
+  if (plane === undefined) return undefined;
+  const cache = caches.get(plane.apiServer) ?? new Map<string, number>();
+  caches.set(plane.apiServer, cache);
+  const [key, now] = [`${plane.apiServer.instance} ${token}`, world.clock.monotonic()];
+  if (now >= (cache.get(key) ?? Number.NEGATIVE_INFINITY)) {
+    if (!hasBootstrapSecret(world, token)) return undefined;
+    cache.set(key, now + CACHE_MS * world.timing.pace);
+  }
+  return {
+    name: `system:bootstrap:${token.slice(0, 6)}`,
+    groups: ['system:bootstrappers', 'system:bootstrappers:nodes', 'system:authenticated'],
+  };
+}
+
+/** Answers a TokenReview of a bootstrap token; undefined for any other request. */
+export function reviewBootstrapToken(world: World, machine: SimMachine, request: ApiRequest): ApiReply | undefined {
+  if (request.method !== 'POST' || !request.path.endsWith('/v1/tokenreviews')) return undefined;
+  const token = (request.body as { spec?: { token?: string } } | undefined)?.spec?.token ?? '';
+  if (!TOKEN.test(token)) return undefined;
+  const status = { authenticated: bootstrapUser(world, machine, token) !== undefined };
+  return { status: 201, body: { apiVersion: 'authentication.k8s.io/v1', kind: 'TokenReview', status } };
+}

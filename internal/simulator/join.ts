@@ -1,0 +1,100 @@
+import { readJoinSecrets, usesKubeSpan } from '../../pkg/machineconfig/index.ts';
+import { type JoinFingerprints, type JoinSecrets, type JoinTarget, joinFingerprints } from '../../pkg/pki/index.ts';
+import type { KubeSpanPeer } from '../../pkg/talos/index.ts';
+import { once } from './kube/shared.ts';
+import { later } from './later.ts';
+import type { SimMachine } from './machine.ts';
+import { draw, type Span } from './timing.ts';
+import type { World } from './world.ts';
+
+/** The join secrets that a node has loaded. */
+export interface LoadedJoin {
+  readonly secrets: JoinSecrets;
+  readonly fingerprints: JoinFingerprints;
+  readonly hasKubeSpan: boolean;
+}
+
+/** apid. A client's connection lasts as long as one process. */
+export interface Apid {
+  /** Counts restarts. */
+  restarts: number;
+  /** Milliseconds since the epoch; undefined for the process that started with the boot. */
+  restartedAt: number | undefined;
+  /** `no-certificate`: a worker booted, and no trustd has accepted its token since. */
+  state: 'serving' | 'restarting' | 'no-certificate';
+  /** The Restart call fails, as it does where containerd cannot read the task's metrics. */
+  failsToRestart: boolean;
+}
+
+/** Talos waits five seconds before it restarts a service. */
+const APID_RESTART: Span = [5_000, 6_000];
+
+/** An estimate, not a measurement: discovery, then a WireGuard handshake. */
+const MESH_RECOVERY: Span = [5_000, 30_000];
+
+/** What Talos loads from a config. */
+export const joinOf = once((config): LoadedJoin => {
+  const secrets = readJoinSecrets(config);
+  return { secrets, fingerprints: joinFingerprints(secrets), hasKubeSpan: usesKubeSpan(config) };
+});
+
+/** Loads the join secrets of the active config, and returns whether a target changed. */
+export function loadJoin(world: World, machine: SimMachine): (target: JoinTarget) => boolean {
+  const [before, next] = [machine.join, joinOf(machine.config)];
+  machine.join = next;
+  const changed = (target: JoinTarget): boolean => before.fingerprints[target] !== next.fingerprints[target];
+  if (changed('cluster-identity') && next.hasKubeSpan) {
+    const now = world.clock.monotonic();
+    const recoveryMs = draw(world.random(`${machine.name}/mesh/${now}`), MESH_RECOVERY) * world.timing.pace;
+    machine.meshJoinedAt = now + recoveryMs;
+    world.trace(`${machine.name} dropped its KubeSpan peers`);
+    world.etcd.update();
+  }
+  return changed;
+}
+
+/** Whether two nodes have loaded the same value. */
+export function shares(target: JoinTarget, a: SimMachine, b: SimMachine): boolean {
+  return a.join.fingerprints[target] === b.join.fingerprints[target];
+}
+
+/** The nodes that discovery shows to a node: those with its cluster identity. */
+export function discoveredBy(world: World, machine: SimMachine): SimMachine[] {
+  return world.machines().filter((each) => shares('cluster-identity', machine, each));
+}
+
+/** Whether traffic passes between two nodes. KubeSpan routes it into a dead tunnel while their identities differ. */
+export function isRouted(a: SimMachine, b: SimMachine, now: number): boolean {
+  if (a === b || !a.join.hasKubeSpan || !b.join.hasKubeSpan) return true;
+  return shares('cluster-identity', a, b) && now >= Math.max(a.meshJoinedAt, b.meshJoinedAt);
+}
+
+/** The KubeSpan peers of a node. */
+export function peersOf(world: World, machine: SimMachine): KubeSpanPeer[] {
+  if (!machine.join.hasKubeSpan) return [];
+  const peers = discoveredBy(world, machine).filter((each) => each !== machine && each.join.hasKubeSpan);
+  return peers.map((peer) => {
+    const isUp = peer.isUp && !peer.isCutOff && isRouted(machine, peer, world.clock.monotonic());
+    return { label: peer.name, state: isUp ? 'up' : 'down', lastHandshakeAt: isUp ? world.clock.now() : undefined };
+  });
+}
+
+/** Whether a worker that boots now is left without a certificate, because trustd refuses its token. */
+export function isRefusedByTrustd(world: World, worker: SimMachine): boolean {
+  const planes = world.planes().filter((plane) => plane.isUp && !plane.isCutOff);
+  return planes.length > 0 && !planes.some((plane) => shares('talos-token', worker, plane));
+}
+
+/** Ends apid and its connections. A new process starts a few seconds later. */
+export function restartApid(world: World, machine: SimMachine): void {
+  const { apid } = machine;
+  if (apid.state !== 'serving') return;
+  apid.state = 'restarting';
+  world.trace(`${machine.name} apid stopped`);
+  const [low, high] = APID_RESTART;
+  later(world, machine, [low * world.timing.pace, high * world.timing.pace], () => {
+    apid.restarts += 1;
+    apid.restartedAt = world.clock.now();
+    apid.state = 'serving';
+  });
+}

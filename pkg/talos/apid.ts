@@ -1,0 +1,16 @@
+import type { CallOptions, TalosMachine } from './machine.ts';
+
+/**
+ * Names the running apid process: the name changes when apid restarts or the node reboots. Undefined if the start has
+ * dropped out of the service's events, which cannot be true of a process that just started.
+ */
+export async function readApidProcess(
+  machine: Pick<TalosMachine, 'services'>,
+  options?: CallOptions,
+): Promise<string | undefined> {
+  const apid = (await machine.services(options)).find(({ id }) => id === 'apid');
+  const start = apid?.events.findLast(
+    ({ state, message }) => state === 'Running' && message.startsWith('Started task'),
+  );
+  return start && new Date(start.at).toISOString();
+}

@@ -1,0 +1,85 @@
+import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
+import { type ClientHttp2Session, connect } from 'node:http2';
+import { request } from 'node:https';
+import { join } from 'node:path';
+import { folderOf } from '../support/folder.ts';
+import { output } from '../support/run.ts';
+
+// Minimal clients for the leak check. They do not verify servers: the holder of a leaked bundle would not either.
+
+/** A certificate and its key, in PEM. */
+export interface Pair {
+  readonly cert: string;
+  readonly key: string;
+}
+
+const TIMEOUT_MS = 10_000;
+
+/** Decodes a field of secrets.yaml. Talos gives Ed25519 keys a label that OpenSSL does not know. */
+export function pemOf(base64: string): string {
+  return Buffer.from(base64, 'base64').toString().replaceAll('ED25519 PRIVATE KEY', 'PRIVATE KEY');
+}
+
+/** A client certificate for one day, signed by a CA of secrets.yaml. */
+export async function clientCertificate(ca: { crt: string; key: string }, subject: string): Promise<Pair> {
+  await using folder = await folderOf({ 'ca.crt': pemOf(ca.crt), 'ca.key': pemOf(ca.key) });
+  const args = [
+    ...['req', '-x509', '-config', '/dev/null', '-CA', 'ca.crt', '-CAkey', 'ca.key', '-days', '1', '-subj', subject],
+    ...['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-noenc', '-keyout', 'key', '-out', 'cert'],
+    ...['-addext', 'keyUsage=digitalSignature', '-addext', 'extendedKeyUsage=clientAuth'],
+  ];
+  await output('openssl', args, { cwd: folder.path });
+  const read = (name: string) => readFile(join(folder.path, name), 'utf8');
+  return { cert: await read('cert'), key: await read('key') };
+}
+
+/** One HTTP/2 connection, which is never reopened. */
+export interface GrpcConnection extends Disposable {
+  /** The gRPC status of a call. Rejects with the connection's error if there is none. */
+  call(path: string, message?: Uint8Array, metadata?: Record<string, string>): Promise<number>;
+}
+
+export function grpcConnection(address: string, client?: Pair): GrpcConnection {
+  const session: ClientHttp2Session = connect(`https://${address}`, { ...client, rejectUnauthorized: false });
+  let failure: Error | undefined;
+  session.on('error', (error) => {
+    failure ??= error;
+  });
+  return {
+    async call(path, message = new Uint8Array(), metadata = {}) {
+      const headers = { ':method': 'POST', ':path': path, 'content-type': 'application/grpc', te: 'trailers' };
+      const stream = session.request({ ...headers, ...metadata });
+      let status: unknown;
+      for (const event of ['response', 'trailers']) {
+        stream.on(event, (received) => {
+          status ??= received['grpc-status'];
+        });
+      }
+      const frame = Buffer.alloc(5);
+      frame.writeUInt32BE(message.length, 1);
+      stream.resume().end(Buffer.concat([frame, message]));
+      await once(stream, 'close', { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch((error) => {
+        throw failure ?? error;
+      });
+      if (status === undefined) throw failure ?? new Error('the connection closed without a status');
+      return Number(status);
+    },
+    [Symbol.dispose]: () => session.destroy(),
+  };
+}
+
+/** The HTTP status with which an API server answers a SelfSubjectReview. */
+export function reviewSelf(server: string, as: Partial<Pair> & { headers?: Record<string, string> }): Promise<number> {
+  return new Promise((resolve, reject) => {
+    const options = {
+      ...{ ...as, method: 'POST', headers: { ...as.headers, 'content-type': 'application/json' } },
+      ...{ rejectUnauthorized: false, agent: false, signal: AbortSignal.timeout(TIMEOUT_MS) },
+    };
+    request(`${server}/apis/authentication.k8s.io/v1/selfsubjectreviews`, options, (reply) => {
+      resolve(reply.resume().statusCode ?? 0);
+    })
+      .on('error', reject)
+      .end(JSON.stringify({ apiVersion: 'authentication.k8s.io/v1', kind: 'SelfSubjectReview' }));
+  });
+}
