@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createConnections } from '../../internal/engine/index.ts';
 import { type Lab, startLab } from '../../internal/lab/index.ts';
 import { saveBackup } from '../../internal/operations/backup/take.ts';
-import { addSecrets } from '../../internal/simulator/index.ts';
+import { addSecrets, storedObjects } from '../../internal/simulator/index.ts';
 import type { Backup } from '../../internal/store/backup-catalog.ts';
 import { retireBackupKey } from '../../internal/store/backup-keys.ts';
 import { openEmbeddedStore } from '../../internal/store/index.ts';
@@ -70,7 +70,7 @@ describe('ichor etcd backup', () => {
     const second = await json<Backup>(folder, 'etcd backup now --keep 1');
 
     expect(second.keys).toMatchObject([
-      { provider: 'secretbox', name: 'key2', objects: 2_000 + lab.world.kubernetes.secrets.size },
+      { provider: 'secretbox', name: 'key2', objects: storedObjects(lab.world).length },
     ]);
     expect(await readFile(second.path, 'latin1')).not.toContain('/registry/');
     expect((await stat(second.path)).mode & 0o777).toBe(0o600);
