@@ -5,10 +5,15 @@ import { createConnections } from '../../internal/engine/index.ts';
 import { type Lab, startLab } from '../../internal/lab/index.ts';
 import { auditRequest } from '../../internal/lab/request-logs.ts';
 import type { ClientList } from '../../internal/operations/clients/list.ts';
+import { itemText } from '../../internal/rotation/access/model.ts';
+import { storeConfiguration } from '../../internal/simulator/transitions.ts';
+import { createKubeClient, fromKubeconfig } from '../../pkg/kube/index.ts';
+import { createCa } from '../../pkg/pki/index.ts';
 import { aFolder, runInProcess } from '../builders/cli.ts';
 import { callKubernetes, callTalos } from '../builders/other-clients.ts';
+import { PLANTED, withAcceptedCa } from '../builders/planted-access.ts';
 
-describe('ichor cluster clients', () => {
+describe('ichor cluster clients and access', () => {
   const home = aFolder();
   let lab: Lab;
 
@@ -63,11 +68,41 @@ describe('ichor cluster clients', () => {
     expect(await ichor('cluster clients --since yesterday')).toMatchObject({ code: 2 });
   });
 
+  it('lists a planted CA, tokens and an admin binding, and nothing before that', async () => {
+    expect(await ichor('cluster access')).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining('Found no access'),
+    });
+    const { certificate } = await createCa('talos', { now: Date.now() });
+    const worker = lab.world.find('w1') ?? expect.unreachable();
+    storeConfiguration(lab.world, worker, withAcceptedCa(worker.config, certificate), { staged: true });
+    const kube = createKubeClient(
+      await fromKubeconfig(await readFile(join(home.path, 'kubeconfig'), 'utf8'), { where: '' }),
+    );
+    for (const [path, body] of Object.entries(PLANTED))
+      await kube.request({ method: 'POST', path, body, contentType: 'application/json', doing: 'plant' });
+    kube.close();
+
+    const { stdout } = await ichor('cluster access -o json');
+
+    expect(JSON.parse(stdout).items.map(itemText)).toEqual([
+      `trusted-ca ${certificate.fingerprint.slice(0, 16)}: talos CA (O=talos), accepted on w1`,
+      'bootstrap-token kube-system/bootstrap-token-plant1: groups system:bootstrappers, expires never',
+      'token-secret default/ci: token of the ServiceAccount default',
+      'cluster-admin User guest: ClusterRoleBinding guests',
+    ]);
+    expect(stdout).not.toContain('0123456789abcdef');
+  });
+
   it('exits with code 12 and names the node whose log is missing', async () => {
     lab.break('power-loss', 'w1');
 
     const { code, stdout } = await ichor('cluster clients');
 
     expect({ code, stdout }).toEqual({ code: 12, stdout: expect.stringContaining('apid log of w1 could not be read') });
+    expect(await ichor('cluster access')).toMatchObject({
+      code: 12,
+      stdout: expect.stringContaining('Could not check the machine config of w1'),
+    });
   });
 });

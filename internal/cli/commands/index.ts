@@ -1,4 +1,5 @@
 import type { Command } from '../command.ts';
+import { clusterAccess } from './cluster-access.ts';
 import { clusterBundleExport } from './cluster-bundle-export.ts';
 import { clusterClients } from './cluster-clients.ts';
 import { clusterCredentials } from './cluster-credentials.ts';
@@ -44,6 +45,7 @@ export const COMMANDS: readonly Command[] = [
   clusterRotateKey,
   clusterStatus,
   clusterClients,
+  clusterAccess,
   clusterCredentials,
   clusterImport,
   clusterRegister,

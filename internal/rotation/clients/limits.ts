@@ -62,7 +62,11 @@ function limitsOfLog(api: ClientApi, coverage: readonly Coverage[]): string[] {
 }
 
 function nodesOf(coverage: readonly Coverage[]): string {
-  const names = coverage.map(({ node }) => node);
+  return nodeList(coverage.map(({ node }) => node));
+}
+
+/** A few names, and how many more there are. */
+export function nodeList(names: readonly string[]): string {
   return names.length <= 4 ? names.join(', ') : `${names.slice(0, 3).join(', ')} and ${names.length - 3} more nodes`;
 }
 

@@ -1,4 +1,5 @@
 import { ADMISSION } from './admission.ts';
+import { BINDINGS } from './bindings.ts';
 import { BUDGETS } from './budgets.ts';
 import { CONFIG_MAPS, SECRETS } from './config-maps.ts';
 import { ENDPOINT_SLICES } from './endpoint-slices.ts';
@@ -29,6 +30,7 @@ export const RESOURCES: readonly Resource[] = [
   SIGNING_REQUESTS,
   NEW_EVENTS,
   ...ADMISSION,
+  ...BINDINGS,
   apiServices(groupVersions),
 ];
 

@@ -1,0 +1,147 @@
+import { CA_TARGETS } from '../../../api/v1alpha1/index.ts';
+import { parseJoinRotationRecord } from '../../../pkg/bundle/index.ts';
+import type { KubeClient } from '../../../pkg/kube/index.ts';
+import { readMachineConfig } from '../../../pkg/machineconfig/index.ts';
+import { isTalosError, MEMBER, type TalosMachine } from '../../../pkg/talos/index.ts';
+import { disagreements, type Named } from '../../rotation/access/membership.ts';
+import { ACCESS_KINDS, type AccessItem, type AccessKind, type AccessList } from '../../rotation/access/model.ts';
+import { type KnownTrust, type NodeTrust, unknownTrust } from '../../rotation/access/trust.ts';
+import { printable } from '../../rotation/clients/printable.ts';
+import { JOIN_RECORD_DOCUMENT } from '../../store/index.ts';
+import { readKeyRecord } from '../../store/key-record.ts';
+import { authoritiesOf } from '../identities.ts';
+import type { ListedMachine } from '../machines.ts';
+import type { EngineStore } from '../ports.ts';
+import type { Session } from '../session.ts';
+import { messageOf } from '../unknown.ts';
+import {
+  adminBindings,
+  bootstrapTokens,
+  issuedCertificates,
+  talosServiceAccounts,
+  tokenSecrets,
+} from './kubernetes.ts';
+
+export interface InventoryInput {
+  readonly session: Session;
+  readonly store: EngineStore;
+  readonly machines: readonly ListedMachine[];
+}
+
+/** Runs one check. A failure is noted and gives `undefined`. */
+type Check = <T>(kinds: readonly AccessKind[], what: string, read: () => Promise<T>) => Promise<T | undefined>;
+
+/** Lists the access that the bundle doesn't explain. Only reads. Errors: those of the store. */
+export async function readAccess(input: InventoryInput): Promise<AccessList> {
+  const { session, store, machines } = input;
+  const planes = machines.filter(({ role }) => role === 'controlplane');
+  const { trust, bootstrapIds } = await readKnown(store);
+  const unread: AccessList['unread'][number][] = [];
+  const check: Check = (kinds, what, read) =>
+    read().catch((error: unknown) => {
+      unread.push({ kinds, message: printable(`${what}: ${messageOf(error)}`, 400) });
+      return undefined;
+    });
+  const inKubernetes = (kind: AccessKind, what: string, list: (client: KubeClient) => Promise<AccessItem[]>) =>
+    check([kind], what, () => session.anyKube(planes, list));
+  const names = machines.map(({ name }) => name);
+
+  const [configs, discovery, etcd, ...objects] = await Promise.all([
+    Promise.all(
+      machines.map((machine) =>
+        check(['trusted-ca', 'service-account-key'], `the machine config of ${machine.name}`, () =>
+          session.talos(machine, (client) => readTrust(client, machine.name)),
+        ),
+      ),
+    ),
+    askPlanes(input, check, 'the discovery members', readDiscovery),
+    askPlanes(input, check, 'the etcd members', readEtcd),
+    inKubernetes('bootstrap-token', 'bootstrap tokens', (client) => bootstrapTokens(client, bootstrapIds)),
+    inKubernetes('token-secret', 'token Secrets', tokenSecrets),
+    inKubernetes('talos-service-account', 'talos.dev ServiceAccounts', talosServiceAccounts),
+    inKubernetes('certificate', 'issued certificates', (client) => issuedCertificates(client, names)),
+    inKubernetes('cluster-admin', 'bindings to cluster-admin', adminBindings),
+  ]);
+  const nodes = machines.map(({ name, address, otherAddresses = [], role }) => ({
+    name,
+    addresses: [address, ...otherAddresses],
+    isControlPlane: role === 'controlplane',
+  }));
+  const configured = new Map(
+    configs.flatMap((each) => (each?.[0] ? [[each[0].node, each[0].role === 'controlplane']] : [])),
+  );
+  const items = [
+    ...unknownTrust(
+      configs.flatMap((each) => each ?? []),
+      trust,
+    ),
+    ...objects.flatMap((each) => each ?? []),
+    ...disagreements({ nodes, discovery, etcd, configured }),
+  ];
+  return {
+    items: items
+      .map(({ kind, name, detail }) => ({ kind, name: printable(name, 330), detail: printable(detail, 400) }))
+      .sort((a, b) => ACCESS_KINDS.indexOf(a.kind) - ACCESS_KINDS.indexOf(b.kind) || a.name.localeCompare(b.name)),
+    unread: unread.sort((a, b) => a.message.localeCompare(b.message)),
+  };
+}
+
+/** What the bundle and the records of a rotation in progress hold. */
+async function readKnown(store: EngineStore): Promise<{ trust: KnownTrust; bootstrapIds: string[] }> {
+  const state = await store.readState();
+  const { bundle } = state;
+  const keys = await readKeyRecord(store, bundle);
+  const joinText = await store.readDocument(JOIN_RECORD_DOCUMENT);
+  const join = joinText === undefined ? undefined : parseJoinRotationRecord(joinText, JOIN_RECORD_DOCUMENT, bundle);
+  const cas = CA_TARGETS.map((target) => [target, authoritiesOf(state, target).map(({ fingerprint }) => fingerprint)]);
+  const signers = [bundle.serviceAccount, keys?.keys['service-account']].flatMap((key) => key?.fingerprint ?? []);
+  const tokens = [bundle.bootstrapToken, join?.new.bootstrapToken];
+  return {
+    trust: { ...Object.fromEntries(cas), 'service-account': signers },
+    bootstrapIds: tokens.flatMap((token) => token?.expose().split('.')[0] ?? []),
+  };
+}
+
+/** The running config first, then the one for the next boot if it differs. */
+async function readTrust(client: TalosMachine, node: string): Promise<NodeTrust[]> {
+  const active = (await client.configuration('active')).config.expose();
+  const persistent = await client.configuration('persistent').catch((error: unknown) => {
+    if (isTalosError(error, 'not-found')) return undefined;
+    throw error;
+  });
+  return [...new Set([active, persistent?.config.expose() ?? active])].map((text) => {
+    const { role, talos, kubernetes, aggregator, etcd, serviceAccount } = readMachineConfig(
+      text,
+      `the config of ${node}`,
+    );
+    return { node, role, talos, kubernetes, aggregator, etcd, serviceAccount };
+  });
+}
+
+/** The union of what the control planes list, by ID; `undefined` if none answers. */
+async function askPlanes(
+  { session, machines }: InventoryInput,
+  check: Check,
+  what: string,
+  read: (client: TalosMachine) => Promise<[string, Named][]>,
+): Promise<Named[] | undefined> {
+  const answers = await Promise.all(
+    machines
+      .filter(({ role }) => role === 'controlplane')
+      .map((plane) => check(['node'], `${what} on ${plane.name}`, () => session.talos(plane, read))),
+  );
+  const lists = answers.filter((answer) => answer !== undefined);
+  return lists.length === 0 ? undefined : [...new Map(lists.flat()).values()];
+}
+
+async function readDiscovery(client: TalosMachine): Promise<[string, Named][]> {
+  const members = await client.list(MEMBER);
+  return members.map(({ metadata, spec }) => [metadata.id, { name: metadata.id, addresses: spec.addresses }]);
+}
+
+async function readEtcd(client: TalosMachine): Promise<[string, Named][]> {
+  return (await client.etcd.members()).map(({ id, name, peerUrls }) => [
+    id,
+    { name: name || id, addresses: peerUrls.map((url) => URL.parse(url)?.hostname.replaceAll(/^\[|\]$/g, '') ?? url) },
+  ]);
+}
