@@ -6,6 +6,7 @@ import { KubeClients, type Readers } from './reach/kube-clients.ts';
 import { type AccessStore, createNetwork, type MachineRef, type Network } from './reach/network.ts';
 import { createRoutedConnections } from './reach/routed-connections.ts';
 import { TalosClients } from './reach/talos-clients.ts';
+import type { RestartRequests } from './workloads/requests.ts';
 
 export type { MachineRef, Readers };
 
@@ -47,6 +48,7 @@ export interface Session {
   forget(machine: MachineRef): void;
   /** What held the pods of the last drain, by `namespace/name`. */
   readonly drainHeld: Map<string, string>;
+  readonly restarts: RestartRequests;
   close(): void;
 }
 
@@ -80,6 +82,7 @@ export function createSession(
       talos.disconnect(machine);
     },
     drainHeld: new Map(),
+    restarts: new Map(),
     close() {
       talos.close();
       kube.close();

@@ -8,6 +8,7 @@ import type {
 } from '../../api/v1alpha1/index.ts';
 import type { KeyEffect } from './keys/effects.ts';
 import type { Position } from './keys/route.ts';
+import type { RestartEffect } from './workloads/model.ts';
 
 /** What one apply changes. Each track has its own fields, and a track whose fields are absent changes nothing. */
 export interface ConfigChange {
@@ -68,7 +69,7 @@ export type Effect =
   | { readonly kind: 'restart-kubelet'; readonly machine: string }
   | { readonly kind: 'publish-root-ca-bundle' }
   | { readonly kind: 'remove-root-ca-bundle' }
-  | { readonly kind: 'restart-workload'; readonly owner: string }
+  | RestartEffect
   /** Remove the record, settle the replaced bundle, release the finalizer. */
   | { readonly kind: 'complete' }
   /** Remove the record, unless it is another operation's, and the finalizer; the old certificate authorities stay. */

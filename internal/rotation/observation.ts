@@ -1,6 +1,7 @@
 import type { CaTarget, OperationStage, TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { Certificate, Fingerprint } from '../../pkg/pki/index.ts';
 import type { RebootRisks, SavedConfigReading } from './node-disk.ts';
+import type { StaleWorkload } from './workloads/model.ts';
 
 /**
  * Something that was read, or the reason why it could not be. What could not be
@@ -211,27 +212,7 @@ export type AuthenticationReading =
       readonly client: readonly Fingerprint[];
     };
 
-/** Workload whose pods started with the old root CA. */
-export interface StaleWorkload {
-  readonly owner: string;
-  readonly pods: number;
-  /** Whether a rollout can restart it (Deployment, StatefulSet, DaemonSet). */
-  readonly restartable: boolean;
-  /** Set for services that other pods or kubelets depend on. */
-  readonly system?: 'network' | 'dns' | 'csr-approver';
-  /** The restart of it that is under way; absent where none is. */
-  readonly restart?: RolloutReading;
-  /** Why a restart asked for now would replace nothing, in one clause; absent where it would. */
-  readonly heldBy?: string;
-}
-
-/** A rollout that is not over. */
-export interface RolloutReading {
-  /** What is missing, with numbers. */
-  readonly message: string;
-  /** When it was asked for, ms since the epoch; absent where another change of the workload began it. */
-  readonly since?: number;
-}
+export type { StaleWorkload };
 
 /** The outcome of trying one old credential at one endpoint. */
 export interface RefusalProof {

@@ -47,6 +47,7 @@ export interface Workloads {
   readonly deployments: SimDeployment[];
   /** When the DaemonSet was last asked for a new rollout. */
   daemonsRestartedAt: number | undefined;
+  daemonsGeneration: number;
   /** How often the mirror pod of that name was deleted. */
   readonly mirrors: Map<string, number>;
   begin(world: World): void;
@@ -180,6 +181,7 @@ export function createWorkloads(): Workloads {
       },
     ],
     daemonsRestartedAt: undefined,
+    daemonsGeneration: 1,
     mirrors: new Map(),
     begin(world) {
       // A single machine has nowhere to move pods to: a budget there would hold every drain for ever.

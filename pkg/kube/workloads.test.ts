@@ -11,6 +11,11 @@ import {
   whyNotRestartable,
 } from './index.ts';
 
+it('does not restart a StatefulSet whose rollouts stop at a partition', () => {
+  const partitioned = (partition) => aWorkload('db', { spec: { updateStrategy: { rollingUpdate: { partition } } } });
+  expect([0, 2].map(partitioned).map(whyNotRestartable)).toEqual([undefined, 'its rollouts stop at partition 2']);
+});
+
 describe('a rollout', () => {
   it('is done when every pod is new and available', () => {
     expect(rolloutState('Deployment', aWorkload('web'))).toEqual({ done: true });

@@ -1,8 +1,10 @@
 import { type CallOptions, type KubeClient, pathOf } from './client.ts';
 import { takenBack } from './errors.ts';
-import { listAll } from './lists.ts';
-import type { DisruptionBudgetObject, WorkloadObject } from './objects.ts';
+import { listAll, listSome } from './lists.ts';
+import type { DisruptionBudgetObject, PodObject, WorkloadObject } from './objects.ts';
+import { controllerOf, isFinished, scanPods } from './pods.ts';
 import { selects } from './selectors.ts';
+import { type SystemRole, systemRoleOf } from './system-role.ts';
 import { parseTime, toTime } from './times.ts';
 
 /** A workload whose pods can be replaced by a new rollout. */
@@ -79,21 +81,32 @@ export function restartTimeIn(annotations: Readonly<Record<string, string>> | un
   }
 }
 
+interface UpdateStrategy {
+  readonly type?: string;
+  readonly rollingUpdate?: { readonly partition?: number };
+}
+
 /** Why a restart would not replace pods by itself, in one clause; `undefined` when it would. */
 export function whyNotRestartable(workload: WorkloadObject): string | undefined {
   if (workload.spec.paused === true) return 'its rollouts are paused';
-  if (workload.spec.updateStrategy?.type === 'OnDelete') return 'its update strategy is OnDelete';
-  return undefined;
+  const { type, rollingUpdate: { partition = 0 } = {} }: UpdateStrategy = workload.spec.updateStrategy ?? {};
+  if (type === 'OnDelete') return 'its update strategy is OnDelete';
+  return partition > 0 ? `its rollouts stop at partition ${partition}` : undefined;
+}
+
+/** How many pods a workload should have. */
+export function wantedPods(kind: WorkloadName['kind'], { spec, status }: WorkloadObject): number {
+  return kind === 'DaemonSet' ? (status?.desiredNumberScheduled ?? 0) : (spec.replicas ?? 1);
 }
 
 /** Whether the latest rollout has replaced every pod and all of them are available. */
 export function rolloutState(kind: WorkloadName['kind'], workload: WorkloadObject): RolloutState {
-  const { metadata, spec, status = {} } = workload;
+  const { metadata, status = {} } = workload;
   if ((status.observedGeneration ?? 0) < (metadata.generation ?? 0)) {
     return { done: false, message: 'its controller has not seen the change yet' };
   }
   const isDaemonSet = kind === 'DaemonSet';
-  const wanted = (isDaemonSet ? status.desiredNumberScheduled : spec.replicas) ?? (isDaemonSet ? 0 : 1);
+  const wanted = wantedPods(kind, workload);
   const updated = (isDaemonSet ? status.updatedNumberScheduled : status.updatedReplicas) ?? 0;
   const available = (isDaemonSet ? status.numberAvailable : status.availableReplicas) ?? 0;
   const surplus = isDaemonSet ? 0 : (status.replicas ?? 0) - updated;
@@ -120,23 +133,105 @@ export async function exhaustedBudget(
   workload: WorkloadObject,
   options: CallOptions = {},
 ): Promise<ExhaustedBudget | undefined> {
+  const budget = (await coveringBudgets(client, namespace, workload, options)).find(({ exhausted }) => exhausted);
+  return budget?.exhausted === undefined ? undefined : { name: budget.name, message: budget.exhausted };
+}
+
+/** A PodDisruptionBudget that covers a workload's pods. */
+export interface CoveringBudget {
+  readonly name: string;
+  /** Why it allows no disruption now. */
+  readonly exhausted: string | undefined;
+}
+
+/** The budgets that cover a workload's pods. */
+export async function coveringBudgets(
+  client: KubeClient,
+  namespace: string,
+  workload: WorkloadObject,
+  options: CallOptions = {},
+): Promise<CoveringBudget[]> {
   const { items } = await listAll<DisruptionBudgetObject>(client, {
     path: pathOf('apis', 'policy', 'v1', 'namespaces', namespace, 'poddisruptionbudgets'),
     doing: `list the PodDisruptionBudgets of ${namespace}`,
     ...options,
   });
+  return budgetsOf(workload, items);
+}
+
+function budgetsOf(workload: WorkloadObject, budgets: readonly DisruptionBudgetObject[]): CoveringBudget[] {
   const labels = workload.spec.template.metadata?.labels ?? {};
-  for (const { metadata, spec, status } of items) {
-    if (!selects(spec.selector, labels)) continue;
-    if (status === undefined || (status.observedGeneration ?? 0) < (metadata.generation ?? 0)) {
-      return { name: metadata.name, message: 'its status is not up to date' };
-    }
-    if (status.disruptionsAllowed < 1) {
-      const { currentHealthy, desiredHealthy } = status;
-      return { name: metadata.name, message: `it needs ${desiredHealthy} healthy pods and has ${currentHealthy}` };
-    }
-  }
-  return undefined;
+  return budgets
+    .filter(({ spec }) => selects(spec.selector, labels))
+    .map((budget) => ({ name: budget.metadata.name, exhausted: whyExhausted(budget) }));
+}
+
+function whyExhausted({ metadata, status }: DisruptionBudgetObject): string | undefined {
+  if (status === undefined || (status.observedGeneration ?? 0) < (metadata.generation ?? 0))
+    return 'its status is not up to date';
+  const { disruptionsAllowed, currentHealthy, desiredHealthy } = status;
+  return disruptionsAllowed < 1 ? `it needs ${desiredHealthy} healthy pods and has ${currentHealthy}` : undefined;
+}
+
+/** Lists every workload of these kinds with its budgets, and keeps what `pick` returns. Takes one list per kind. */
+export async function scanWorkloads<Kept>(
+  client: KubeClient,
+  kinds: Iterable<WorkloadName['kind']>,
+  pick: (name: WorkloadName, workload: WorkloadObject, budgets: readonly CoveringBudget[]) => Kept | undefined,
+): Promise<Kept[]> {
+  const { items: all } = await listAll<DisruptionBudgetObject>(client, {
+    path: pathOf('apis', 'policy', 'v1', 'poddisruptionbudgets'),
+    doing: 'list the PodDisruptionBudgets',
+  });
+  const budgets = Map.groupBy(all, ({ metadata }) => metadata.namespace);
+  const lists = [...kinds].map(async (kind) => {
+    const request = { path: pathOf('apis', 'apps', 'v1', PLURAL[kind]), doing: `list the ${kind}s` };
+    const { items } = await listSome(client, request, (workload: WorkloadObject) => {
+      const { namespace = '', name } = workload.metadata;
+      return pick({ kind, namespace, name }, workload, budgetsOf(workload, budgets.get(namespace) ?? []));
+    });
+    return items;
+  });
+  return (await Promise.all(lists)).flat();
+}
+
+/** A pod of a workload. */
+export interface WorkloadPod {
+  readonly name: string;
+  readonly uid: string;
+  /** A terminating pod is not ready. */
+  readonly isReady: boolean;
+  readonly system: SystemRole | undefined;
+}
+
+/** The pods of a workload that have not finished, terminating ones included. */
+export async function listWorkloadPods(
+  client: KubeClient,
+  of: WorkloadName,
+  { spec: { selector } }: WorkloadObject,
+): Promise<readonly WorkloadPod[]> {
+  const labelSelector = Object.entries(selector?.matchLabels ?? {}).map(([key, value]) => `${key}=${value}`);
+  return await scanPods(
+    client,
+    { namespace: of.namespace, labelSelector: labelSelector.join() || undefined },
+    (pod) => {
+      const { name, uid, labels = {}, deletionTimestamp } = pod.metadata;
+      if (isFinished(pod) || !selects(selector, labels) || !isControlledBy(pod, of)) return undefined;
+      const isReady =
+        pod.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') === true;
+      return { name, uid, isReady: isReady && deletionTimestamp === undefined, system: systemRoleOf(pod) };
+    },
+  );
+}
+
+/** Selectors can overlap. A Deployment names each of its ReplicaSets after itself and the template's hash. */
+function isControlledBy(pod: PodObject, { kind, name }: WorkloadName): boolean {
+  const owner = controllerOf(pod);
+  if (kind !== 'Deployment') return owner?.kind === kind && owner.name === name;
+  const hash = pod.metadata.labels?.['pod-template-hash'];
+  return (
+    owner?.kind === 'ReplicaSet' && (hash === undefined || owner.name === `${name.slice(0, 252 - hash.length)}-${hash}`)
+  );
 }
 
 function pathFor({ kind, namespace, name }: WorkloadName): string {

@@ -27,7 +27,7 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'spec.keyRotation.retiredNodes': 'Permanently lost control planes to remove from etcd and Kubernetes.',
   'spec.paused': 'Stops the rotation after the current step.',
   'spec.restartWorkloads':
-    'Which workloads are restarted to load the new Kubernetes CA: System (kube-proxy, CNI, DNS and CSR approvers), Rolling (all), Never, or Wait until their owners have restarted them.',
+    'Which workloads are restarted for a new Kubernetes CA or service-account key: System (kube-proxy, CNI, DNS and CSR approvers), Rolling (all), Never, or Wait until their owners have restarted them.',
   'spec.rootCaBundle':
     'Publish (the default) keeps both Kubernetes CAs in every kube-root-ca.crt during the rotation. Skip leaves the ConfigMaps alone.',
   'spec.drain':

@@ -220,7 +220,7 @@ spec:
                   default: false
                   type: boolean
                 restartWorkloads:
-                  description: "Which workloads are restarted to load the new Kubernetes CA: System (kube-proxy, CNI, DNS and CSR approvers), Rolling (all), Never, or Wait until their owners have restarted them."
+                  description: "Which workloads are restarted for a new Kubernetes CA or service-account key: System (kube-proxy, CNI, DNS and CSR approvers), Rolling (all), Never, or Wait until their owners have restarted them."
                   default: System
                   type: string
                   enum:

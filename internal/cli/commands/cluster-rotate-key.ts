@@ -49,7 +49,16 @@ Needs Talos 1.14 and Kubernetes 1.34 or later. Run the same command to resume.`,
       choices: ['direct', 'storage-version-migration'],
     },
     { flags: '--rewrite-rate <count>', summary: 'most objects to rewrite per second (default: 1000)' },
-    { flags: '--restart-workloads', summary: 'restart workloads instead of waiting for their tokens to be renewed' },
+    {
+      flags: '--restart-workloads',
+      summary: 'restart all workloads instead of waiting for their tokens to be renewed',
+    },
+    {
+      flags: '--restart-policy <policy>',
+      summary:
+        'which workloads to restart for a new service-account key (default: system, which is networking and DNS)',
+      choices: ['system', 'rolling', 'never'],
+    },
     {
       flags: '--token-overlap <duration>',
       summary: 'least time that both service-account keys are valid before and after the switch',

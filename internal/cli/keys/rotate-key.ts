@@ -2,7 +2,9 @@ import { keyTargetsOf, type OperationSpec, targetsOfOperation } from '../../../a
 import type { ClusterContext } from '../../operations/cluster-view.ts';
 import { dryRunKeyRotation, keyRotationSpec, planKeyRotation } from '../../operations/keys/plan.ts';
 import { lastRotatedAt, resumedKeySpec } from '../../operations/keys/resume.ts';
+import { kubeDryRunText } from '../../operations/plan/dry-run-kubernetes.ts';
 import { startOperation } from '../../operations/start.ts';
+import { dryRunKeyRestarts } from '../../operations/workloads/keys.ts';
 import { DEFAULT_SETTINGS, type Settings } from '../../rotation/context.ts';
 import { NOT_ROTATED } from '../../rotation/keys/plan.ts';
 import { type Invocation, text } from '../command.ts';
@@ -62,7 +64,9 @@ async function shownPlan(context: ClusterContext, spec: OperationSpec, settings:
     start: (name, annotations) => startOperation(context.store, plan, name, annotations),
     async dryRun() {
       const results = await dryRunKeyRotation(context, plan);
-      return { value: { dryRun: results }, text: keyDryRunText(plan, results) };
+      const kubernetes = await dryRunKeyRestarts(context, plan);
+      const lines = [...kubernetes.map(kubeDryRunText), keyDryRunText(plan, results)];
+      return { value: { dryRun: results, kubernetes }, text: lines.join('\n') };
     },
   };
 }

@@ -5,12 +5,13 @@ import { actOnKeys } from '../keys/act.ts';
 import { keyActorOf } from '../keys/actor.ts';
 import type { EffectResult, Performed } from '../track.ts';
 import { engineTracks } from '../tracks.ts';
+import { restartOwner } from '../workloads/restart.ts';
 import { type Actor, machineOf } from './actor.ts';
 import { changeConfig, refuseOtherKept, revertConfig } from './apply.ts';
 import { outcomeOf } from './effect-error.ts';
 import { askHook } from './evacuation.ts';
 import { restartKubelet } from './kubelet.ts';
-import { resetAuthentication, restartOwner } from './kubernetes.ts';
+import { resetAuthentication } from './kubernetes.ts';
 import { cordon, drain, forfeitLeadership, reboot, uncordon } from './roll.ts';
 import { publishRootCaBundle, removeRootCaBundle } from './root-ca.ts';
 import { writeRecord } from './store.ts';
@@ -61,7 +62,7 @@ export async function act(
     case 'remove-root-ca-bundle':
       return removeRootCaBundle(actor);
     case 'restart-workload':
-      return restartOwner(actor, effect.owner);
+      return restartOwner(actor, effect);
     case 'complete':
       return complete(actor);
     case 'abandon':

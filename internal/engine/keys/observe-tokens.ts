@@ -9,27 +9,31 @@ import {
 } from '../../../pkg/kube/index.ts';
 import { isTokenOf, type ServiceAccountKey } from '../../../pkg/pki/index.ts';
 import type { OldTokens, TokenHolder } from '../../rotation/keys/observation.ts';
-import { ownerText, parseOwner, readRollout } from '../observe/workloads.ts';
+import type { RestartRequests } from '../workloads/requests.ts';
+import { type Entry, entryOf, readRollouts } from '../workloads/rollouts.ts';
 
 /** Finds the pods and Secrets that may hold a token of the old key. Before the switch, that is every pod with a token. */
 export async function readOldTokens(
   client: KubeClient,
   { metadata, spec, status }: TalosOperation,
   old: ServiceAccountKey,
+  { now = 0, requests = new Map() }: { readonly now?: number; readonly requests?: RestartRequests } = {},
 ): Promise<OldTokens> {
   const { signingSince, convergedAt } = status.keyRotation ?? {};
-  const [holders, secrets] = await Promise.all([
+  const [entries, secrets] = await Promise.all([
     listHolders(client, parseTime(signingSince) ?? Number.POSITIVE_INFINITY, Date.parse(metadata.creationTimestamp)),
     listTokenSecrets(client),
   ]);
-  const restarts = spec.restartWorkloads === 'Rolling' && convergedAt !== undefined;
+  const policy = convergedAt === undefined ? 'Never' : spec.restartWorkloads;
+  const changedAt = (): number => parseTime(convergedAt) ?? Number.POSITIVE_INFINITY;
+  const holders = await readRollouts(client, { policy, now, changedAt, requests }, entries);
   return {
-    holders: restarts ? await withRollouts(client, holders, Date.parse(convergedAt)) : holders,
+    holders: holders.map((holder) => ({ lifetimes: [], ...holder })),
     secrets: secrets.filter(({ token }) => isTokenOf(token, old)).map(({ name }) => name),
   };
 }
 
-async function listHolders(client: KubeClient, createdUntil: number, startedAt: number): Promise<TokenHolder[]> {
+async function listHolders(client: KubeClient, createdUntil: number, startedAt: number): Promise<Entry[]> {
   const lifetimes = new Map<string, number[]>();
   const unreadyTimes = new Map<string, number>();
   const owners = await groupPodOwners(client, {}, (pod) => {
@@ -42,30 +46,12 @@ async function listHolders(client: KubeClient, createdUntil: number, startedAt: 
   });
   return owners.map((each) => {
     const times = each.pods.flatMap((pod) => unreadyTimes.get(`${each.namespace}/${pod}`) ?? []);
-    return {
-      owner: ownerText(each),
-      pods: each.pods.length,
-      restartable: each.restartable,
+    const { namespace, workload } = entryOf(each);
+    const holder: TokenHolder = {
+      ...workload,
       lifetimes: [...new Set(each.pods.flatMap((pod) => lifetimes.get(`${each.namespace}/${pod}`) ?? []))],
       ...(times.length > 0 && { unready: { pods: times.length, since: Math.max(...times) } }),
     };
+    return { namespace, workload: holder };
   });
-}
-
-/** Workloads are restarted in order, so nothing after the first one that can start needs to be read. */
-async function withRollouts(
-  client: KubeClient,
-  holders: readonly TokenHolder[],
-  switchedAt: number,
-): Promise<TokenHolder[]> {
-  const found: TokenHolder[] = [];
-  let hasNext = false;
-  for (const holder of holders) {
-    const rollout: Awaited<ReturnType<typeof readRollout>> =
-      holder.restartable && !hasNext ? await readRollout(client, parseOwner(holder.owner), switchedAt) : {};
-    if (rollout === 'replaced') continue;
-    hasNext ||= holder.restartable && rollout.restart === undefined && rollout.heldBy === undefined;
-    found.push({ ...holder, ...rollout });
-  }
-  return found;
 }

@@ -33,7 +33,12 @@ export async function observeKeys(input: ObserveInput, base: Observed): Promise<
   const supplied = source && (await readingOf(() => readSuppliedKey(store, source.document)));
   const tokens =
     withTokenKeys && needsTokens(operation)
-      ? await viaAny({ session, ask: machines }, (client) => readOldTokens(client, operation, bundle.serviceAccount))
+      ? await viaAny({ session, ask: machines }, (client) =>
+          readOldTokens(client, operation, bundle.serviceAccount, {
+            now: base.observation.now,
+            requests: session.restarts,
+          }),
+        )
       : undefined;
   const spec = operation.spec.keyRotation ?? {};
   const isRetargeted =

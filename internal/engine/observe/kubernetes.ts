@@ -143,7 +143,10 @@ async function observePods(input: KubernetesInput): Promise<Pick<KubernetesObser
     return kubernetes;
   const publishedAt = published === undefined ? Number.POSITIVE_INFINITY : Date.parse(published.lastTransitionTime);
   const query = { operation, now, aheadMs, publishedAt, bundledAt: bundle?.since ?? new Map<string, number>() };
-  return { ...kubernetes, stalePods: await viaAny(input, (client) => readStaleWorkloads(client, query, workloads)) };
+  return {
+    ...kubernetes,
+    stalePods: await viaAny(input, (client) => readStaleWorkloads(client, query, workloads, input.session.restarts)),
+  };
 }
 
 /** When the drain under way began, by the wall clock, which pods tell too. */

@@ -1,22 +1,11 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
-import {
-  exhaustedBudget,
-  isKubeError,
-  isRestartAfter,
-  type KubeClient,
-  listPodOwners,
-  mayPredate,
-  readWorkload,
-  restartAskedAt,
-  rolloutState,
-  type StalePods,
-  SYSTEM_ROLES,
-  type WorkloadName,
-  whyNotRestartable,
-} from '../../../pkg/kube/index.ts';
-import { isRestartedBy } from '../../rotation/ca/stages/workloads-restarted.ts';
+import { type KubeClient, listPodOwners, mayPredate } from '../../../pkg/kube/index.ts';
 import { CLOCKS_APART_MS } from '../../rotation/gates/clocks-agree.ts';
-import type { StaleWorkload } from '../../rotation/observation.ts';
+import type { StaleWorkload } from '../../rotation/workloads/model.ts';
+import type { RestartRequests } from '../workloads/requests.ts';
+import { type Entry, entryOf, readRollouts } from '../workloads/rollouts.ts';
+
+export { ownerText, parseOwner } from '../workloads/owner.ts';
 
 /**
  * The last scan for stale pods. A pod that starts with the new CA never becomes stale, so an old scan errs on the safe
@@ -33,15 +22,6 @@ interface Scan {
   bundledAt: ReadonlyMap<string, number>;
   entries: Entry[];
 }
-
-interface Entry {
-  readonly namespace: string;
-  readonly workload: StaleWorkload;
-  rollout?: Rollout;
-  readAt?: number;
-}
-
-type Rollout = Pick<StaleWorkload, 'restart' | 'heldBy'> | 'replaced';
 
 /** What decides whether a pod is stale. Times are the operation's, in ms since the epoch. */
 export interface WorkloadQuery {
@@ -60,18 +40,19 @@ const RESCAN_MS_PER_POD = 10;
 const MIN_RESCAN_MS = 10_000;
 /** Above this many changed namespaces, one list of all pods is cheaper than a list for each. */
 const MAX_NAMESPACE_SCANS = 20;
-const HELD_RECHECK_MS = 20_000;
 
 /** Workloads whose pods may lack the new Kubernetes CA, in restart order. */
 export async function readStaleWorkloads(
   client: KubeClient,
   query: WorkloadQuery,
   memory: WorkloadMemory,
+  requests: RestartRequests = new Map(),
 ): Promise<StaleWorkload[]> {
   const scan = await currentScan(client, query, memory.scan);
   memory.scan = scan;
-  await readRollouts(client, query, scan.entries);
-  return scan.entries.flatMap(({ workload, rollout }) => (rollout === 'replaced' ? [] : [{ ...workload, ...rollout }]));
+  const changedAt = (namespace: string): number => trustedSince(query, namespace);
+  const policy = query.operation.spec.restartWorkloads;
+  return readRollouts(client, { policy, now: query.now, changedAt, requests }, scan.entries);
 }
 
 async function currentScan(client: KubeClient, query: WorkloadQuery, last: Scan | undefined): Promise<Scan> {
@@ -86,7 +67,7 @@ async function currentScan(client: KubeClient, query: WorkloadQuery, last: Scan 
   }
   for (const namespace of changed) {
     const { entries } = await scanPods(client, query, namespace);
-    last.entries = inRestartOrder([...last.entries.filter((each) => each.namespace !== namespace), ...entries]);
+    last.entries = [...last.entries.filter((each) => each.namespace !== namespace), ...entries];
   }
   last.bundledAt = bundledAt;
   return last;
@@ -102,76 +83,9 @@ async function scanPods(
     pods += 1;
     return mayPredate(pod, trustedSince(query, pod.metadata.namespace ?? ''), query.aheadMs + CLOCKS_APART_MS);
   });
-  const entries = owners.map((each) => ({
-    namespace: each.namespace,
-    workload: {
-      owner: ownerText(each),
-      pods: each.pods.length,
-      restartable: each.restartable,
-      ...(each.system !== undefined && { system: each.system }),
-    },
-  }));
-  return { entries: inRestartOrder(entries), pods };
+  return { entries: owners.map(entryOf), pods };
 }
 
 function trustedSince({ bundledAt, publishedAt }: WorkloadQuery, namespace: string): number {
   return bundledAt.get(namespace) ?? publishedAt;
-}
-
-function inRestartOrder(entries: Entry[]): Entry[] {
-  const rank = ({ workload: { system } }: Entry): number =>
-    system === undefined ? SYSTEM_ROLES.length : SYSTEM_ROLES.indexOf(system);
-  return entries.sort((a, b) => rank(a) - rank(b));
-}
-
-/** Reads the rollouts in progress and the next workload that can start one. The rest wait for their turn. */
-async function readRollouts(client: KubeClient, query: WorkloadQuery, entries: readonly Entry[]): Promise<void> {
-  let hasNext = false;
-  for (const entry of entries) {
-    const { workload, rollout, readAt = 0 } = entry;
-    if (rollout === 'replaced' || !isRestartedBy(query.operation.spec.restartWorkloads, workload)) continue;
-    if (hasNext && rollout === undefined) continue;
-    if (rollout?.heldBy !== undefined && query.now - readAt < HELD_RECHECK_MS) continue;
-    entry.rollout = await readRollout(client, parseOwner(workload.owner), trustedSince(query, entry.namespace));
-    entry.readAt = query.now;
-    hasNext ||= canStart(entry.rollout);
-  }
-}
-
-function canStart(rollout: Rollout): boolean {
-  return rollout !== 'replaced' && rollout.restart === undefined && rollout.heldBy === undefined;
-}
-
-/** `replaced` if the workload is gone, or has finished a rollout that was requested after `publishedAt`. */
-export async function readRollout(client: KubeClient, workload: WorkloadName, publishedAt: number): Promise<Rollout> {
-  const object = await readWorkload(client, workload).catch((error: unknown) => {
-    if (!isKubeError(error, 'not-found')) throw error;
-  });
-  if (object === undefined) return 'replaced';
-  const why = whyNotRestartable(object);
-  if (why !== undefined) return { heldBy: why };
-  const rollout = rolloutState(workload.kind, object);
-  const since = restartAskedAt(object);
-  if (!rollout.done) return { restart: { message: rollout.message, ...(since !== undefined && { since }) } };
-  if (isRestartAfter(since, publishedAt)) return 'replaced';
-  const budget = await exhaustedBudget(client, workload.namespace, object);
-  return budget === undefined ? {} : { heldBy: `PodDisruptionBudget ${budget.name}: ${budget.message}` };
-}
-
-/** How messages name a workload; `parseOwner` reads it back. */
-export function ownerText({ namespace, owner, name }: Pick<StalePods, 'namespace' | 'owner' | 'name'>): string {
-  return `${namespace}/${owner}/${name}`;
-}
-
-/** The workload behind such a text. Throws for one that no rollout can restart. */
-export function parseOwner(text: string): WorkloadName {
-  const [namespace, kind, name] = text.split('/');
-  if (
-    namespace === undefined ||
-    name === undefined ||
-    (kind !== 'Deployment' && kind !== 'StatefulSet' && kind !== 'DaemonSet')
-  ) {
-    throw new Error(`${text} is not a restartable workload`);
-  }
-  return { kind, namespace, name };
 }

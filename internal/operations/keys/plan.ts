@@ -12,6 +12,7 @@ import { keyContextOf } from '../../rotation/tracks.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { draftOperation, type SpecChange } from '../operations.ts';
 import { untestedTalosWarnings } from '../plan/hardware-warnings.ts';
+import { keyWorkloadWarnings } from '../workloads/keys.ts';
 
 /** A planned key rotation. `startOperation` takes it as it is. */
 export interface KeyRotationPlan {
@@ -32,7 +33,7 @@ export interface KeyDryRunResult {
 
 /** The spec of a key rotation, with defaults for everything that the user left out. */
 export function keyRotationSpec(given: SpecChange): OperationSpec {
-  return { type: 'KeyRotation', paused: false, restartWorkloads: 'Never', previousBundle: 'Archive', ...given };
+  return { type: 'KeyRotation', paused: false, restartWorkloads: 'System', previousBundle: 'Archive', ...given };
 }
 
 /** Inspects the cluster and plans a key rotation. Changes nothing. */
@@ -45,7 +46,14 @@ export async function planKeyRotation(
   const planes = await view.controlPlanes();
   const context = keyContextOf(await view.observe(draftOperation(spec, clock.now())), settings);
   const plan = planKeys(context);
-  const value = { ...plan, warnings: [...untestedTalosWarnings(context.observation.machines), ...plan.warnings] };
+  const value = {
+    ...plan,
+    warnings: [
+      ...untestedTalosWarnings(context.observation.machines),
+      ...plan.warnings,
+      ...(await keyWorkloadWarnings(view, context)),
+    ],
+  };
   let blocked = value.refusal && { message: value.refusal.message, advice: adviceFor(value.refusal.reason) };
   if (blocked === undefined && context.spec.rewrite?.backend === 'StorageVersionMigration') {
     const api = await view.session.anyKube(planes, storageMigrationApi);

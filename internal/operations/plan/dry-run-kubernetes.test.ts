@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { CA_TARGETS } from '../../../api/v1alpha1/index.ts';
-import { aMeta, aNode, aPod } from '../../../test/builders/kube-objects.ts';
+import { aMeta, aNode, aPod, aWorkload } from '../../../test/builders/kube-objects.ts';
 import { type Answer, aStatus, type SeenRequest, startKubeServer } from '../../../test/builders/kube-server.ts';
 import type { ListedMachine } from '../../engine/index.ts';
 import { checkKubernetes, type KubeDryRunOptions, kubeDryRunText } from './dry-run-kubernetes.ts';
@@ -11,6 +11,7 @@ const PLANES = ['cp1', 'cp2'].map((name) => ({ name, address: '127.0.0.1', role:
 const plan = {
   podsToRestart: [
     { owner: 'default/Deployment/web', pods: ['web-1-a'], restartable: true },
+    { owner: 'default/Deployment/paused', pods: ['paused-1-a'], restartable: true },
     { owner: 'default/Job/once', pods: ['once-1'], restartable: false },
   ],
 };
@@ -27,6 +28,8 @@ function answer({ method, path, query, body }: SeenRequest): Answer {
     const pods = ['web-1-a', 'web-1-b'].map((name) => aPod(name, { owner: WEB }));
     return { json: { items: query.get('fieldSelector') === 'spec.nodeName=cp1' ? pods : [] } };
   }
+  if (path === '/apis/apps/v1/deployments')
+    return { json: { items: [aWorkload('web'), aWorkload('paused', { spec: { paused: true } })] } };
   if (method === 'PATCH') return { json: body };
   if (path === '/api/v1/nodes/cp1') return { json: aNode('cp1') };
   if (path === '/api/v1/nodes/cp2') return { json: aNode('cp2', { spec: { unschedulable: true } }) };
@@ -58,8 +61,9 @@ it('has an API server check everything that a rotation will ask for, and says wh
       /^kube-system\/extension-apiserver-authentication: reset-authentication: .*admission webhook "guard" denied the request: not now$/,
     ),
     'default/Deployment/web: can be restarted',
+    'default/Deployment/paused: restart-workload: its rollouts are paused',
   ]);
-  expect(changes).toBe(5);
+  expect(changes).toBe(6);
 });
 
 it('asks for nothing that the rotation of these targets will not do', async () => {

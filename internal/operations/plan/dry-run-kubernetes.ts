@@ -7,16 +7,15 @@ import {
   type KubeClient,
   ROOT_CA_POLICY,
   readAggregatorAuth,
-  restartWorkload,
   withDryRun,
   writeRootCa,
 } from '../../../pkg/kube/index.ts';
-import { type ListedMachine, parseOwner } from '../../engine/index.ts';
+import type { ListedMachine } from '../../engine/index.ts';
 import { authenticationReset } from '../../rotation/ca/stages/authentication-reset.ts';
-import { isRestartedBy } from '../../rotation/ca/stages/workloads-restarted.ts';
 import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import type { CaRotationRequest } from '../request.ts';
+import { dryRunRestarts } from '../workloads/plan.ts';
 import type { NamedPlan } from './plan.ts';
 
 /** What an API server said to a change that it was asked to check and not to make. */
@@ -68,11 +67,7 @@ async function checkAll(
       found: await answered(() => publish(client, now)),
     });
   }
-  for (const { owner } of plan.podsToRestart.filter((each) => isRestartedBy(request.restartWorkloads, each))) {
-    const found = await answered(() => restart(client, owner, now));
-    results.push({ change: 'restart-workload', object: owner, found });
-  }
-  return results;
+  return [...results, ...(await dryRunRestarts(client, request.restartWorkloads, plan.podsToRestart, now))];
 }
 
 /** A refusal is a finding; a server that does not answer has found nothing. */
@@ -111,11 +106,6 @@ async function reset(client: KubeClient): Promise<string[]> {
 async function publish(client: KubeClient, now: number): Promise<string[]> {
   await createRootCaPolicy(client);
   await writeRootCa(client, { namespace: 'kube-system', bundledAt: new Date(now).toISOString() });
-  return [];
-}
-
-async function restart(client: KubeClient, owner: string, now: number): Promise<string[]> {
-  await restartWorkload(client, parseOwner(owner), now);
   return [];
 }
 

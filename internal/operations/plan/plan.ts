@@ -15,6 +15,7 @@ import type { ClusterContext, ClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { draftOperation } from '../operations.ts';
 import { type CaRotationRequest, settingsOf, specOf } from '../request.ts';
+import { workloadWarnings } from '../workloads/plan.ts';
 import { drainWarnings } from './drain-warnings.ts';
 import { expiryWarnings } from './expiry-warnings.ts';
 import { SLOW_BOOT_WARNING, untestedTalosWarnings } from './hardware-warnings.ts';
@@ -35,11 +36,12 @@ export interface PodsToRestart {
 /** What the plan of a rotation says of the programs in the cluster. */
 interface Clients {
   readonly warnings: readonly string[];
-  readonly podsToRestart: readonly PodsToRestart[];
+  /** `undefined` if the pods could not be listed. */
+  readonly podsToRestart: readonly PodsToRestart[] | undefined;
 }
 
 /** A plan with the pods that need a restart. */
-export type NamedPlan = Plan & Pick<Clients, 'podsToRestart'>;
+export type NamedPlan = Plan & { readonly podsToRestart: readonly PodsToRestart[] };
 
 /** A plan, for people and for programs. */
 export interface CaRotationPlan {
@@ -70,6 +72,11 @@ export async function planCaRotation(
     reachabilityWarnings(view, observation.machines, request),
     kubeletsOfCa(view, observation.machines, request),
   ]);
+  const effects = {
+    changesRootCa: request.targets.includes('kubernetes'),
+    changesSigner: false,
+    reboots: plan.reboots.atMost > 0,
+  };
   const value = {
     ...plan,
     warnings: [
@@ -80,11 +87,12 @@ export async function planCaRotation(
       ...plan.warnings,
       ...(isMetal && plan.reboots.atMost > 0 && measured.rebootMs === undefined ? [SLOW_BOOT_WARNING] : []),
       ...(plan.reboots.atMost === 0 ? [] : await drainWarnings(view, observation)),
+      ...(await workloadWarnings(view, specOf(request), effects, podsToRestart)),
       ...closed,
       ...warnings,
       ...kubelets,
     ],
-    podsToRestart,
+    podsToRestart: podsToRestart ?? [],
   };
   const { blocker } = plan;
   return {
@@ -151,7 +159,7 @@ async function kubeletsOfCa(
 
 /** Programs in the cluster that hold one of the CAs, by name: some are only their owner's to restart. */
 async function clientsOf(view: ClusterView, targets: readonly CaTarget[]): Promise<Clients> {
-  const none: Clients = { warnings: [], podsToRestart: [] };
+  const none: Clients = { warnings: [], podsToRestart: undefined };
   if (!targets.some((target) => target !== 'etcd')) return none;
   try {
     const planes = await view.controlPlanes();

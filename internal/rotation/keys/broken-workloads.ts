@@ -16,10 +16,10 @@ export function hasBrokenPods({ observation, shared }: KeyContext, { unready }: 
   return unready !== undefined && observation.now - unready.since >= tokenWaitLimitMs;
 }
 
-/** The workloads of which no pod was ready before the rotation, or has been since. Only a restart policy skips them. */
+/** The workloads of which no pod was ready before the rotation, or has been since. Only `Rolling` skips them, and never networking. */
 export function unreadyWorkloads({ observation }: KeyContext, holders: readonly TokenHolder[]): TokenHolder[] {
   if (observation.operation.spec.restartWorkloads !== 'Rolling') return [];
-  return holders.filter(({ pods, unready }) => unready?.pods === pods);
+  return holders.filter(({ pods, unready, system }) => unready?.pods === pods && system !== 'network');
 }
 
 /** Keeps the status's list of skipped workloads current, for the summary and the report. */

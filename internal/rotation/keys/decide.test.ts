@@ -226,12 +226,22 @@ describe('restarting workloads for their tokens', () => {
 
   it.each<[string, TokenHolder[], RegExp]>([
     ['skips one that was broken before', [unready(2, 300)], /^act RemovingKeys/],
-    ['waits for one that may still be starting', [unready(2, 200)], /waiting for the rollout of .*stuck/],
-    ['waits for one that broke during the rotation', [stuck], /waiting for the rollout of .*stuck/],
+    ['waits for one that may still be starting', [unready(2, 200)], /^wait AwaitingTokens.*restarting .*stuck/],
+    ['waits for one that broke during the rotation', [stuck], /^wait AwaitingTokens.*restarting .*stuck/],
     ['waits for the tokens of ready pods', [unready(1, 300)], /waiting 3547 s .*stuck \(1 of its pods were not ready/],
     ['says what prevents a restart', [{ ...web, heldBy: 'its rollouts are paused' }], /web \(its rollouts are paused/],
-    ['is not delayed by earlier rollouts', [stuck, stuck, web], /restarting default\/Deployment\/web/],
-    ['restarts two at a time', [restarted, restarted, web], /waiting for the rollout/],
+    ['is not delayed by earlier rollouts', [stuck, stuck, web], /^act .*default\/Deployment\/web: .*restarting it/],
+    ['restarts two at a time', [restarted, restarted, web], /^wait .*3 workloads left/],
+    [
+      'names a CNI that it cannot restart',
+      [{ ...unready(2, 300), system: 'network' }],
+      /^blocked OldTokensInUse.*stuck/,
+    ],
+    [
+      'leaves DNS that it cannot restart to the kubelet',
+      [{ ...web, system: 'dns', heldBy: 'paused' }],
+      /waiting 3547 s/,
+    ],
   ])('%s', (_what, holders, expected) => {
     expect(decidedWith(holders)).toMatch(expected);
   });

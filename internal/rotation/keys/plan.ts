@@ -21,7 +21,7 @@ import { keyedResources, writerFor } from './resources.ts';
 import { finalLayout, keysLost, layoutAt, needsPatch, POSITIONS } from './route.ts';
 import { STEP_STAGES, unpublishedIssuer } from './steps.ts';
 import { changesEncryption, changesSigner } from './targets.ts';
-import { tokenWaitMs } from './tokens.ts';
+import { requestedTokensWarning, tokenWaitMs } from './tokens.ts';
 
 /** A typical time from an apply until the new API server is verified. */
 export const RESTART_MS = 15_000;
@@ -179,6 +179,7 @@ function tokenWarnings(context: KeyContext): Warning[] {
     context.record === undefined &&
       context.nodes.some(({ keys }) => keys.value.serviceAccount?.accepted.length) &&
       'The control planes accept other service-account keys too. Those stay valid.',
+    requestedTokensWarning(context),
     'Tokens that were copied out of the cluster stop working in Dropping.',
   ];
 }

@@ -2,6 +2,8 @@ import { elapsedSince, type Settings, timestamp } from '../context.ts';
 import { BLOCKED_RECHECK_MS, blockedBy, type Decision, waitFor } from '../decision.ts';
 import { hold } from '../hold.ts';
 import { someNames } from '../names.ts';
+import { isRestartedBy, type StaleWorkload } from '../workloads/model.ts';
+import { heldText, type RestartProgress, restartStale } from '../workloads/restart.ts';
 import { hasBrokenPods, nameSkipped, unreadyWorkloads } from './broken-workloads.ts';
 import { acting, type KeyContext } from './context.ts';
 import type { TokenHolder } from './observation.ts';
@@ -18,6 +20,9 @@ const RELOAD_SECONDS = 180;
 
 /** How long no stale token may be used before the old key is dropped. */
 const STALE_WATCH_MS = 300_000;
+
+/** Calico requests a token for each node's CNI plugin that lasts this long, and renews it only after 6 to 12 hours. */
+const CNI_TOKEN_MS = 86_400_000;
 
 /** How long after the switch these pods may rightly use a token of the old key. */
 function renewalMs(holders: readonly TokenHolder[], { tokenWaitLimitMs = Number.POSITIVE_INFINITY }: Settings): number {
@@ -62,8 +67,11 @@ export function oldTokensGone(context: KeyContext): Decision | undefined {
   const skipped = unreadyWorkloads(context, all).filter((holder) => hasBrokenPods(context, holder));
   const holders = all.filter((holder) => !skipped.includes(holder));
   const left = renewalMs(holders, shared.settings) - elapsedSince(shared, status.convergedAt);
-  const restarting = nameSkipped(context, skipped) ?? restartHolders(context, all);
+  const { decision, held } = restartHolders(context, all);
+  const restarting = nameSkipped(context, skipped) ?? decision;
   if (restarting !== undefined || spec.oldTokens === 'Invalidate') return restarting;
+  const network = networkRestarted(context, held);
+  if (network !== undefined) return network;
   if (secrets.length > 0) {
     return blockedBy({
       reason: 'OldTokensInUse',
@@ -74,33 +82,47 @@ export function oldTokensGone(context: KeyContext): Decision | undefined {
   return watchesStaleUse(holders, shared.settings) ? noStaleUse(context, holders) : undefined;
 }
 
-/** A workload that cannot be restarted, or whose rollout is stuck, gets its new token from the kubelet instead. */
-function restartHolders(context: KeyContext, holders: readonly TokenHolder[]): Decision | undefined {
-  const { observation, shared, status } = context;
-  if (observation.operation.spec.restartWorkloads !== 'Rolling') return undefined;
-  const { rolloutDeadlineMs, restartsAtOnce } = shared.settings;
-  const switchedAt = observation.now - elapsedSince(shared, status.convergedAt);
-  const rolling = holders.filter(
-    (holder) =>
-      holder.restart !== undefined &&
-      !hasBrokenPods(context, holder) &&
-      observation.now - Math.max(holder.restart.since ?? 0, switchedAt) < rolloutDeadlineMs,
-  );
-  // A rollout that was unfinished before the switch may never end, and must not delay the others. Times are whole seconds.
-  const restarted = rolling.filter(({ restart }) => (restart?.since ?? 0) > switchedAt - 1_000);
-  const next = holders.find(
-    ({ restartable, restart, heldBy }) => restartable && restart === undefined && heldBy === undefined,
-  );
-  if (next !== undefined && restarted.length < restartsAtOnce) {
-    return acting(
-      { kind: 'restart-workload', owner: next.owner },
-      'AwaitingTokens',
-      `restarting ${next.owner} to renew its tokens`,
-    );
-  }
-  return rolling.length === 0
-    ? undefined
-    : waitFor({ reason: 'AwaitingTokens', message: `waiting for the rollout of ${ownersOf(rolling)}` });
+/** The rollout of a workload with broken pods never finishes, so Ichor does not wait for it. */
+function restartHolders(context: KeyContext, holders: readonly TokenHolder[]): RestartProgress {
+  const stale = holders.map((holder) => {
+    const { restart, ...rest } = holder;
+    return restart !== undefined && hasBrokenPods(context, holder) ? { ...rest, heldBy: unreadyText(holder) } : holder;
+  });
+  return restartStale(context.shared, {
+    stale,
+    changedAt: context.status.convergedAt,
+    reason: 'AwaitingTokens',
+    symptom: 'started with the old service-account key',
+  });
+}
+
+/** Other workloads get their new tokens from the kubelet. A CNI may request its own, which Ichor cannot see. */
+function networkRestarted({ shared, status }: KeyContext, held: readonly StaleWorkload[]): Decision | undefined {
+  const network = held.filter(({ system }) => system === 'network');
+  const waitMs = Math.min(CNI_TOKEN_MS, shared.settings.tokenWaitLimitMs ?? CNI_TOKEN_MS);
+  if (network.length === 0 || elapsedSince(shared, status.convergedAt) >= waitMs) return undefined;
+  return blockedBy({
+    reason: 'OldTokensInUse',
+    message: `networking may have requested its own tokens, and cannot be restarted: ${heldText(network)}; replace these pods, or the old key stays for 24 hours`,
+  });
+}
+
+/** What the plan says about tokens that workloads request themselves. */
+export function requestedTokensWarning({ observation }: KeyContext): string {
+  const { tokens, operation } = observation;
+  const policy = operation.spec.restartWorkloads;
+  const restarted = (tokens?.known ? tokens.value.holders : []).filter((each) => isRestartedBy(policy, each));
+  const unseen =
+    'Ichor cannot see tokens that a workload requests itself, as Calico, Istio and Vault clients do. They stop working in Dropping';
+  if (policy === 'Rolling') return `${unseen}, unless the restart renews them.`;
+  if (policy !== 'System')
+    return `${unseen}. No workload is restarted: restart your CNI during Rewriting, or pods may fail to start for hours.`;
+  const names =
+    someNames(
+      restarted.map(({ owner }) => owner),
+      20,
+    ) || 'none found';
+  return `${unseen}. Ichor restarts networking, DNS and CSR approvers (${names}). Use --restart-workloads to restart the others too.`;
 }
 
 /** A client that never rereads its token file only shows in the API servers' count of stale tokens. */
@@ -129,11 +151,13 @@ function waitMore(leftMs: number, why: string): Decision {
   return waitFor({ reason: 'AwaitingTokens', message }, Math.min(leftMs, BLOCKED_RECHECK_MS));
 }
 
+function unreadyText({ unready }: TokenHolder): string {
+  return `${unready?.pods} of its pods were not ready before the rotation`;
+}
+
 function ownersOf(holders: readonly TokenHolder[]): string {
-  return someNames(
-    holders.map(({ owner, heldBy, unready }) => {
-      const why = unready ? `${unready.pods} of its pods were not ready before the rotation` : heldBy;
-      return why === undefined ? owner : `${owner} (${why})`;
-    }),
+  return heldText(
+    holders.map((holder) => (holder.unready ? { ...holder, heldBy: unreadyText(holder) } : holder)),
+    5,
   );
 }

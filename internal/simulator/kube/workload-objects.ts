@@ -143,10 +143,9 @@ export const REPLICA_SETS: Resource = {
 };
 
 function daemonSetObject(world: World, pods: readonly SimPod[]): WorkloadObject {
-  const { daemonsRestartedAt } = world.kubernetes.workloads;
+  const { daemonsRestartedAt, daemonsGeneration: generation } = world.kubernetes.workloads;
   const updated = pods.filter((pod) => pod.template === daemonsRestartedAt).length;
   const ready = pods.filter((pod) => world.kubernetes.workloads.isHealthy(world, pod)).length;
-  const generation = daemonsRestartedAt === undefined ? 1 : 2;
   return {
     metadata: {
       name: 'kube-proxy',
@@ -201,6 +200,7 @@ export const DAEMON_SETS: Resource = {
   ],
   update(world, { before, after }) {
     world.kubernetes.workloads.daemonsRestartedAt = restartedAt(after) ?? world.clock.now();
+    world.kubernetes.workloads.daemonsGeneration += 1;
     world.trace(`${before.metadata.name} restarted`);
     return undefined;
   },

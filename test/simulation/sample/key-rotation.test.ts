@@ -319,6 +319,15 @@ describe('the old service-account key', () => {
     );
   });
 
+  it('stays until networking and DNS have restarted', async () => {
+    const { store } = await rotate({ ...scenario, spec: { ...scenario.spec, restartWorkloads: 'System' } });
+    const restarts = store.audit.filter(({ effect, phase }) => effect === 'restart-workload' && phase === 'before');
+    expect(restarts.map(({ stage, message }) => `${stage} ${message.split(':')[0]}`)).toEqual([
+      'Rewriting kube-system/DaemonSet/kube-proxy',
+      'Rewriting kube-system/Deployment/coredns',
+    ]);
+  });
+
   it('stays while a token Secret needs it', async () => {
     const stringData = { token: signToken({}, mint.bundle().bundle.serviceAccount).expose() };
     const result = await rotate(scenario, {

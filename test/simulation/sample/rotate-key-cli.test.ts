@@ -117,6 +117,23 @@ describe('ichor cluster rotate-key', () => {
     expect(world.etcd.members).toHaveLength(2);
   });
 
+  it('plans and checks the restarts, and says which option has no effect', async () => {
+    const { ichor, world } = await aCluster(1);
+    for (const each of world.kubernetes.workloads.deployments) each.minAvailable = each.replicas;
+
+    const plan = exited(await ichor('cluster rotate-key --key service-account --dry-run'));
+    expect(plan).toMatch(/cannot see tokens.*kube-proxy, kube-system\/Deployment\/coredns\)/);
+    expect(plan).toMatch(/cannot be restarted now.*coredns \(PodDisruptionBudget coredns: it needs 2 healthy pods/);
+    expect(plan).toContain('kube-system/DaemonSet/kube-proxy: can be restarted');
+    expect(plan).toContain('kube-system/Deployment/coredns: restart-workload: PodDisruptionBudget coredns');
+    expect(plan).not.toContain('default/Deployment/web');
+    expect(exited(await ichor('cluster rotate-key --restart-workloads --dry-run'))).toContain('rolling has no effect');
+
+    const cas = exited(await ichor('cluster rotate-ca --restart-workloads --drain never --dry-run'));
+    expect(cas).toMatch(/cannot be restarted now.*blocks.*default\/Deployment\/web \(PodDisruptionBudget web/);
+    expect(cas).toContain('--drain has no effect');
+  });
+
   it('names a workload that was never ready, and does not wait for its tokens', async () => {
     const { ichor, world } = await aCluster(1);
     const { pods } = world.kubernetes.workloads;

@@ -103,6 +103,31 @@ describe('pods in a Kubernetes CA rotation', () => {
     expect(result.operation?.status.caRotation.staleWorkloads?.total ?? 0).toBe(0);
   });
 
+  it('evicts each pod once, within its budget, if an operator undoes the restart', async () => {
+    let fewest = 2;
+    const undo: Hooks['onAccepting'] = (world) => {
+      const { workloads } = world.kubernetes;
+      const web = workloads.deployments.find(({ name }) => name === 'web') ?? expect.unreachable();
+      const watch = (): void => {
+        if (web.restartedAt !== undefined)
+          Object.assign(web, { restartedAt: undefined, generation: web.generation + 1 });
+        fewest = Math.min(fewest, workloads.healthy(world, web));
+        world.clock.schedule(100, watch);
+      };
+      watch();
+    };
+    const result = await rotate({ spec: { restartWorkloads: 'Rolling' } }, { onAccepting: undo });
+
+    const actions = result.store.audit.filter(({ phase, message }) => phase === 'before' && /^default/.test(message));
+    expect(actions.map(({ message }) => /restarting it|evicts \S+/.exec(message)?.[0])).toEqual([
+      'restarting it',
+      'evicts web-3',
+      'evicts web-4',
+    ]);
+    expect(fewest).toBe(1);
+    expect(result.operation?.status.caRotation.staleWorkloads?.total ?? 0).toBe(0);
+  });
+
   it('Wait stays before Issuing until the owners have restarted everything', async () => {
     let waiting: unknown;
     const result = await rotate(

@@ -263,14 +263,14 @@ describe('before the old Kubernetes CA is dropped', () => {
 
   it('a second one may be restarted beside the first, a third may not', () => {
     const cron = { ...db, owner: 'default/DaemonSet/log' };
-    const going = { ...web, restart: { message: '1 of 3 pods are new' } };
+    const going = { ...web, restart: { message: '1 of 3 pods are new', since: NOW } };
 
     expect(decide(issuing(stale(going, db, cron), { restartWorkloads: 'Rolling' }))).toMatchObject({
       effect: { kind: 'restart-workload', owner: 'default/StatefulSet/db' },
     });
     expect(
       decide(
-        issuing(stale(going, { ...db, restart: { message: '0 of 1 pods are new' } }, cron), {
+        issuing(stale(going, { ...db, restart: { message: '0 of 1 pods are new', since: NOW } }, cron), {
           restartWorkloads: 'Rolling',
         }),
       ),

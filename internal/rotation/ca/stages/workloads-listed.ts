@@ -9,7 +9,7 @@ export function workloadsListed(context: Context): Decision | undefined {
   const reading = context.observation.kubernetes.stalePods;
   if (reading === undefined) return undefined;
   if (!reading.known) return hold(context, { reason: 'KubernetesUnknown', message: `pods: ${reading.message}` });
-  const all = reading.value.map(({ owner }) => owner);
+  const all = reading.value.filter(({ pods }) => pods > 0).map(({ owner }) => owner);
   const owners = all.slice(0, MAX_NAMED_WORKLOADS);
   const before = context.status.staleWorkloads ?? { total: 0, owners: [] };
   if (before.total === all.length && before.owners.join() === owners.join()) return undefined;

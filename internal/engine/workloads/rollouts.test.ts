@@ -1,0 +1,63 @@
+import { describe, expect, it } from 'vitest';
+import { aMeta, aPod, aWorkload } from '../../../test/builders/kube-objects.ts';
+import { NOW } from '../../../test/builders/rotation.ts';
+import { readRollouts } from './rollouts.ts';
+
+const OWNER = 'default/StatefulSet/db';
+
+function pod(name, uid, metadata = {}, of = 'db') {
+  return aPod(name, {
+    owner: { apiVersion: 'apps/v1', kind: 'StatefulSet', name: of },
+    metadata: { uid, ...metadata },
+    status: { conditions: [{ type: 'Ready', status: 'True' }] },
+  });
+}
+
+/** Reads a StatefulSet of two pods whose status says that all is well, and whose restart was requested and undone. */
+function cluster() {
+  const request = { at: NOW, generation: 1, pods: new Set(['old-0', 'old-1']), system: undefined };
+  const requests = new Map([[OWNER, request]]);
+  return async (pods, { disruptionsAllowed = 1, seconds = 0 } = {}) => {
+    const db = aWorkload('db', { spec: { replicas: 2, selector: {} } });
+    const budget = { metadata: aMeta('all'), spec: { selector: {} }, status: { disruptionsAllowed } };
+    const client = {
+      request: async ({ path }) => (path.endsWith('/db') ? db : { items: path.endsWith('/pods') ? pods : [budget] }),
+    };
+    const query = { policy: 'Rolling', now: NOW + seconds * 1_000, changedAt: () => NOW, requests };
+    return (await readRollouts(client, query, []))[0];
+  };
+}
+
+describe('a restart that was undone', () => {
+  const old = pod('db-1', 'old-1');
+  const replaced = [pod('db-0', 'new-0'), pod('db-1', 'new-1')];
+
+  it('continues with a pod from before the request, although its successor has the same name', async () => {
+    expect(await cluster()([pod('db-0', 'new-0'), old])).toMatchObject({
+      evict: { name: 'db-1', uid: 'old-1' },
+      budgets: ['default/all'],
+    });
+  });
+
+  it.each([
+    ['is terminating', [pod('db-0', 'old-0', { deletionTimestamp: '2026-11-05T12:00:00Z' }), old]],
+    ['has no successor yet', [old]],
+    ['has only a pod of another workload in its place', [pod('other-0', 'other', {}, 'other'), old]],
+  ])('evicts nothing while the last evicted pod %s', async (_what, pods) => {
+    const workload = await cluster()(pods);
+    expect(workload?.evict).toBeUndefined();
+    expect(workload?.restart?.message).toBe('1 of 2 pods are ready');
+  });
+
+  it('is held by an exhausted budget', async () => {
+    const workload = await cluster()([pod('db-0', 'old-0'), old], { disruptionsAllowed: 0 });
+    expect(workload?.heldBy).toContain('PodDisruptionBudget all');
+  });
+
+  it('ends when the budget counts the new pods, or after 30 seconds', async () => {
+    const read = cluster();
+    expect(await read(replaced, { disruptionsAllowed: 0 })).toHaveProperty('restart');
+    expect(await read(replaced, { disruptionsAllowed: 0, seconds: 30 })).toBeUndefined();
+    expect(await cluster()(replaced)).toBeUndefined();
+  });
+});

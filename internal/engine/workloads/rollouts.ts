@@ -1,0 +1,175 @@
+import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
+import {
+  isKubeError,
+  isRestartAfter,
+  type KubeClient,
+  readWorkload,
+  restartAskedAt,
+  rolloutState,
+  type StalePods,
+  SYSTEM_ROLES,
+  type WorkloadName,
+  type WorkloadObject,
+  whyNotRestartable,
+} from '../../../pkg/kube/index.ts';
+import { type CoveringBudget, coveringBudgets, listWorkloadPods, wantedPods } from '../../../pkg/kube/workloads.ts';
+import { isRestartedBy, type StaleWorkload } from '../../rotation/workloads/model.ts';
+import { ownerText, parseOwner } from './owner.ts';
+import type { RestartRequest, RestartRequests } from './requests.ts';
+
+/** A stale workload, and what was last read about its rollout. */
+export interface Entry {
+  readonly namespace: string;
+  readonly workload: StaleWorkload;
+  rollout?: Rollout | undefined;
+  readAt?: number;
+}
+
+type Rollout = Pick<StaleWorkload, 'restart' | 'heldBy' | 'budgets' | 'evict'> | 'replaced';
+
+/** Which rollouts are read. Times are the operation's, in ms since the epoch. */
+export interface RolloutQuery {
+  readonly policy: OperationSpec['restartWorkloads'];
+  readonly now: number;
+  /** Since when new pods in a namespace get the change. */
+  readonly changedAt: (namespace: string) => number;
+  readonly requests: RestartRequests;
+}
+
+const HELD_RECHECK_MS = 20_000;
+
+/** How long a budget's status may take to count the new pods of a finished restart. */
+const BUDGET_LAG_MS = 30_000;
+
+/**
+ * The workloads that are left, in restart order. Reads the rollouts in progress and the next workload that can start
+ * one, and notes the result in `entries`. The rest wait for their turn.
+ */
+export async function readRollouts(
+  client: KubeClient,
+  query: RolloutQuery,
+  entries: readonly Entry[],
+): Promise<StaleWorkload[]> {
+  const all = inRestartOrder([...entries, ...awaitingNewPods(query, entries)]);
+  const selected = all.filter((each) => each.rollout !== 'replaced' && isRestartedBy(query.policy, each.workload));
+  const read = async (entry: Entry): Promise<void> => {
+    entry.rollout = await readRollout(client, query, entry);
+    entry.readAt = query.now;
+  };
+  const [started, waiting] = partition(selected, (each) => requestOf(query, each) !== undefined);
+  for (const entry of started) await read(entry);
+  // A finished restart may have freed a budget.
+  const recheckMs = started.some(({ rollout }) => rollout === 'replaced') ? 0 : HELD_RECHECK_MS;
+  let hasNext = false;
+  for (const entry of waiting) {
+    const { rollout, readAt = 0 } = entry;
+    if (hasNext && rollout === undefined) continue;
+    if (rollout !== 'replaced' && rollout?.heldBy !== undefined && query.now - readAt < recheckMs) continue;
+    await read(entry);
+    hasNext ||= canStart(entry.rollout);
+  }
+  return all.flatMap(({ workload, rollout }) => (rollout === 'replaced' ? [] : [{ ...workload, ...rollout }]));
+}
+
+function partition<T>(items: readonly T[], test: (item: T) => boolean): [T[], T[]] {
+  return [items.filter(test), items.filter((item) => !test(item))];
+}
+
+/** A workload has no stale pod once the last one is terminating, but its restart is not over. */
+function awaitingNewPods(query: RolloutQuery, entries: readonly Entry[]): Entry[] {
+  const listed = new Set(entries.map(({ workload }) => workload.owner));
+  return [...query.requests]
+    .filter(([owner, { isFinished }]) => !isFinished && !listed.has(owner))
+    .map(([owner, { system }]) => ({
+      namespace: parseOwner(owner).namespace,
+      workload: { owner, pods: 0, restartable: true, ...(system && { system }) },
+    }))
+    .filter((each) => isRestartedBy(query.policy, each.workload) && requestOf(query, each) !== undefined);
+}
+
+function requestOf({ requests, changedAt }: RolloutQuery, { namespace, workload }: Entry): RestartRequest | undefined {
+  const request = requests.get(workload.owner);
+  return isRestartAfter(request?.at, changedAt(namespace)) ? request : undefined;
+}
+
+function inRestartOrder(entries: Entry[]): Entry[] {
+  const rank = ({ workload: { system } }: Entry): number =>
+    system === undefined ? SYSTEM_ROLES.length : SYSTEM_ROLES.indexOf(system);
+  return entries.sort((a, b) => rank(a) - rank(b));
+}
+
+function canStart(rollout: Rollout | undefined): boolean {
+  return rollout !== 'replaced' && rollout?.restart === undefined && rollout?.heldBy === undefined;
+}
+
+/** `replaced` if the workload is gone, or has finished a restart that was requested after the change. */
+async function readRollout(client: KubeClient, query: RolloutQuery, entry: Entry): Promise<Rollout> {
+  const request = requestOf(query, entry);
+  if (request?.isFinished) return 'replaced';
+  const name = parseOwner(entry.workload.owner);
+  const object = await readWorkload(client, name).catch((error: unknown) => {
+    if (!isKubeError(error, 'not-found')) throw error;
+  });
+  if (object === undefined) {
+    query.requests.delete(entry.workload.owner);
+    return 'replaced';
+  }
+  const why = whyNotRestartable(object);
+  if (why !== undefined) return { heldBy: why };
+  const annotated = restartAskedAt(object);
+  const since = isRestartAfter(annotated, query.changedAt(name.namespace)) ? annotated : undefined;
+  const progress =
+    request !== undefined && since === undefined
+      ? await progressWithoutAnnotation(client, name, object, request)
+      : progressOf(name, object, since);
+  if (progress === 'replaced' && request === undefined) return progress;
+  const covering = await coveringBudgets(client, name.namespace, object);
+  const budgets = covering.length === 0 ? {} : { budgets: covering.map((each) => `${name.namespace}/${each.name}`) };
+  const heldBy = heldByBudget(covering);
+  if (progress !== 'replaced') return { ...progress, ...budgets, ...(heldBy && !progress.restart && { heldBy }) };
+  if (request === undefined) return progress;
+  request.replacedAt ??= query.now;
+  request.isFinished = heldBy === undefined || query.now - request.replacedAt >= BUDGET_LAG_MS;
+  return request.isFinished ? progress : { ...budgets, restart: { message: heldBy ?? '', since: request.replacedAt } };
+}
+
+function progressOf({ kind }: WorkloadName, object: WorkloadObject, since: number | undefined): Rollout {
+  const rollout = rolloutState(kind, object);
+  if (!rollout.done) return { restart: { message: rollout.message, ...(since !== undefined && { since }) } };
+  return since === undefined ? {} : 'replaced';
+}
+
+/** Something removed the annotation that Ichor wrote, and would remove the next one too. The old pods are evicted instead. */
+async function progressWithoutAnnotation(
+  client: KubeClient,
+  name: WorkloadName,
+  object: WorkloadObject,
+  request: RestartRequest,
+): Promise<Rollout> {
+  const inProgress = (message: string): Rollout => ({ restart: { message, since: request.evictedAt ?? request.at } });
+  if ((object.metadata.generation ?? 0) < request.generation) return inProgress('the API server has an old copy of it');
+  const rollout = rolloutState(name.kind, object);
+  if (!rollout.done) return inProgress(rollout.message);
+  // The workload's status lags behind an eviction. Its pods don't.
+  const pods = await listWorkloadPods(client, name, object);
+  const ready = pods.filter(({ isReady }) => isReady).length;
+  const wanted = Math.max(pods.length, wantedPods(name.kind, object));
+  if (ready < wanted) return inProgress(`${ready} of ${wanted} pods are ready`);
+  const old = pods.find(({ uid }) => request.pods.has(uid));
+  return old === undefined ? 'replaced' : { evict: { name: old.name, uid: old.uid } };
+}
+
+/** The first of these budgets that allows no disruption, in one clause. */
+export function heldByBudget(budgets: readonly CoveringBudget[]): string | undefined {
+  const budget = budgets.find(({ exhausted }) => exhausted !== undefined);
+  return budget && `PodDisruptionBudget ${budget.name}: ${budget.exhausted}`;
+}
+
+/** A group of stale pods whose rollout has not been read. */
+export function entryOf(group: StalePods): Entry {
+  const { namespace, pods, restartable, system } = group;
+  return {
+    namespace,
+    workload: { owner: ownerText(group), pods: pods.length, restartable, ...(system && { system }) },
+  };
+}

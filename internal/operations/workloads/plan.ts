@@ -1,0 +1,103 @@
+import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
+import {
+  isKubeError,
+  type KubeClient,
+  restartWorkload,
+  rolloutState,
+  whyNotRestartable,
+  withDryRun,
+} from '../../../pkg/kube/index.ts';
+import { controllerOf } from '../../../pkg/kube/pods.ts';
+import { scanWorkloads } from '../../../pkg/kube/workloads.ts';
+import { messageOf } from '../../engine/unknown.ts';
+import { ownerText, parseOwner } from '../../engine/workloads/owner.ts';
+import { heldByBudget } from '../../engine/workloads/rollouts.ts';
+import { isRestartedBy } from '../../rotation/workloads/model.ts';
+import {
+  idleOptionWarnings,
+  type PlannedWorkload,
+  restartWarnings,
+  type WorkloadEffects,
+} from '../../rotation/workloads/plan.ts';
+import type { ClusterView } from '../cluster-view.ts';
+
+type Policy = OperationSpec['restartWorkloads'];
+
+/** What a plan says about the workload options and restarts. `workloads` is `undefined` if the pods were not listed. */
+export async function workloadWarnings(
+  view: Pick<ClusterView, 'session' | 'controlPlanes'>,
+  spec: OperationSpec,
+  effects: WorkloadEffects,
+  workloads: readonly PlannedWorkload[] | undefined,
+): Promise<string[]> {
+  const idle = idleOptionWarnings(spec, effects);
+  if (workloads === undefined || !(effects.changesRootCa || effects.changesSigner)) return idle;
+  try {
+    const inspected = await view.session.anyKube(await view.controlPlanes(), (client) =>
+      inspect(client, spec.restartWorkloads, workloads),
+    );
+    return [...idle, ...restartWarnings(spec, effects, inspected)];
+  } catch (error) {
+    return [...idle, `Cannot check whether workloads can be restarted: ${messageOf(error)}`];
+  }
+}
+
+/** The result of a dry run for one workload. */
+export interface RestartDryRunResult {
+  readonly change: 'restart-workload';
+  readonly object: string;
+  /** What would prevent its restart. */
+  readonly found: readonly string[];
+}
+
+/** Checks each workload that the policy selects, and has the API server and its webhooks validate the restart. */
+export async function dryRunRestarts(
+  client: KubeClient,
+  policy: Policy,
+  workloads: readonly PlannedWorkload[],
+  now: number,
+): Promise<RestartDryRunResult[]> {
+  const results: RestartDryRunResult[] = [];
+  const selected = workloads.filter((each) => isRestartedBy(policy, each));
+  for (const { owner, heldBy } of await inspect(client, policy, selected)) {
+    const found = [heldBy, await refusalOf(client, owner, now)].filter((each) => each !== undefined);
+    results.push({ change: 'restart-workload', object: owner, found });
+  }
+  return results;
+}
+
+async function refusalOf(client: KubeClient, owner: string, now: number): Promise<string | undefined> {
+  try {
+    await restartWorkload(withDryRun(client), parseOwner(owner), now);
+    return undefined;
+  } catch (error) {
+    if (!isKubeError(error, 'forbidden', 'invalid', 'webhook', 'not-found', 'conflict')) throw error;
+    return error.message;
+  }
+}
+
+/** Adds what would prevent or undo a restart to the workloads that the policy selects. */
+async function inspect(
+  client: KubeClient,
+  policy: Policy,
+  workloads: readonly PlannedWorkload[],
+): Promise<readonly PlannedWorkload[]> {
+  const selected = new Set(workloads.filter((each) => isRestartedBy(policy, each)).map(({ owner }) => owner));
+  if (selected.size === 0) return workloads;
+  const kinds = new Set([...selected].map((owner) => parseOwner(owner).kind));
+  const findings = await scanWorkloads(client, kinds, (name, object, budgets) => {
+    const owner = ownerText({ ...name, owner: name.kind });
+    if (!selected.has(owner)) return undefined;
+    const rollout = rolloutState(name.kind, object);
+    const heldBy =
+      whyNotRestartable(object) ??
+      (rollout.done ? heldByBudget(budgets) : `its last rollout is unfinished: ${rollout.message}`);
+    const manager = controllerOf(object);
+    return [
+      owner,
+      { ...(heldBy && { heldBy }), ...(manager && { managedBy: `${manager.kind}/${manager.name}` }) },
+    ] as const;
+  });
+  const byOwner = new Map(findings);
+  return workloads.map((each) => ({ ...each, ...byOwner.get(each.owner) }));
+}

@@ -1,0 +1,64 @@
+import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
+import { someNames } from '../names.ts';
+import { isRestartedBy, type StaleWorkload } from './model.ts';
+import { heldText } from './restart.ts';
+
+/** What a rotation does that the workload options can affect. */
+export interface WorkloadEffects {
+  readonly changesRootCa: boolean;
+  readonly changesSigner: boolean;
+  readonly reboots: boolean;
+}
+
+/** A workload that the rotation will make stale, as it is now. */
+export interface PlannedWorkload extends Pick<StaleWorkload, 'owner' | 'restartable' | 'system' | 'heldBy'> {
+  /** The object that controls it, as `Kind/name`. */
+  readonly managedBy?: string;
+}
+
+type Spec = Pick<OperationSpec, 'restartWorkloads' | 'rootCaBundle' | 'drain'>;
+
+/** Warns about options that differ from their default and have no effect on this rotation. */
+export function idleOptionWarnings(
+  { restartWorkloads, rootCaBundle, drain = 'Auto' }: Spec,
+  { changesRootCa, changesSigner, reboots }: WorkloadEffects,
+): string[] {
+  return [
+    (restartWorkloads === 'Rolling' || restartWorkloads === 'Wait') &&
+      !(changesRootCa || changesSigner) &&
+      `The restart policy ${restartWorkloads.toLowerCase()} has no effect: only the Kubernetes CA and the service-account key need restarts.`,
+    rootCaBundle === 'Skip' &&
+      !changesRootCa &&
+      '--root-ca-bundle has no effect, because the Kubernetes CA is not rotated.',
+    drain !== 'Auto' && !reboots && '--drain has no effect, because no node is rebooted.',
+  ].filter((each) => each !== false);
+}
+
+/** Warns about the workloads that the policy selects but cannot restart, and about a policy that selects none. */
+export function restartWarnings(
+  { restartWorkloads: policy }: Spec,
+  { changesRootCa }: WorkloadEffects,
+  workloads: readonly PlannedWorkload[],
+): string[] {
+  if (policy !== 'System' && policy !== 'Rolling') return [];
+  const selected = workloads.filter((each) => isRestartedBy(policy, each));
+  const held = selected.filter(({ heldBy }) => heldBy !== undefined);
+  const managed = selected.flatMap(({ owner, managedBy }) => (managedBy ? `${owner} (${managedBy})` : []));
+  const foreign = workloads.filter(
+    (each) => !each.restartable && isRestartedBy(policy, { ...each, restartable: true }),
+  );
+  const outcome = changesRootCa
+    ? 'If that lasts, the rotation blocks until you replace their pods'
+    : 'If that lasts, their pods keep the old tokens until those are renewed';
+  return [
+    policy === 'Rolling' && selected.length === 0 && 'The restart policy rolling matches no workload.',
+    policy === 'System' &&
+      !workloads.some(({ system }) => system === 'network') &&
+      'The restart policy system matches no CNI or kube-proxy. If the cluster has one, use --restart-workloads.',
+    held.length > 0 && `These workloads cannot be restarted now. ${outcome}: ${heldText(held)}.`,
+    managed.length > 0 &&
+      `An operator manages these workloads. If it undoes a restart, Ichor evicts their pods one at a time, which interrupts a single replica: ${someNames(managed, 20)}.`,
+    foreign.length > 0 &&
+      `Ichor restarts only Deployments, StatefulSets and DaemonSets, and leaves these running: ${heldText(foreign)}.`,
+  ].filter((each) => each !== false);
+}

@@ -1,0 +1,47 @@
+import { describe, expect, it } from 'vitest';
+import { anObservation, NOW } from '../../../test/builders/rotation.ts';
+import { DEFAULT_SETTINGS } from '../context.ts';
+import { restartWarnings } from './plan.ts';
+import { restartStale } from './restart.ts';
+
+const workload = (name, more = {}) => ({ owner: `ceph/Deployment/${name}`, pods: 1, restartable: true, ...more });
+const restart = { message: '0 of 1 new pods are available', since: NOW };
+
+function progress(stale, minutes = 0) {
+  const observation = { ...anObservation({ restartWorkloads: 'Rolling' }), now: NOW + minutes * 60_000 };
+  const round = { stale, changedAt: new Date(NOW).toISOString(), reason: 'RestartingWorkloads', symptom: 'are old' };
+  return restartStale({ observation, settings: DEFAULT_SETTINGS }, round);
+}
+
+describe('restarts', () => {
+  it.each([
+    [['ceph/mon'], 'wait'],
+    [['ceph/osd'], 'act'],
+  ])('beside a rollout under ceph/mon, a workload under %s leads to %s', (budgets, kind) => {
+    const stale = [workload('a', { restart, budgets: ['ceph/mon'] }), workload('b', { budgets })];
+    expect(progress(stale).decision?.kind).toBe(kind);
+  });
+
+  it('wait for new pods after the old ones are gone, but not beyond the deadline', () => {
+    const stale = [workload('a', { pods: 0, restart })];
+    expect(progress(stale, 19).decision?.kind).toBe('wait');
+    expect(progress(stale, 20)).toEqual({ held: [] });
+  });
+});
+
+describe('the plan', () => {
+  const effects = { changesRootCa: true, changesSigner: false, reboots: false };
+
+  it.each([
+    ['Rolling', [], /matches no workload/],
+    ['System', [workload('web')], /matches no CNI/],
+    [
+      'Rolling',
+      [workload('a', { managedBy: 'ClusterServiceVersion/x' })],
+      /operator.*\/a \(ClusterServiceVersion\/x\)/,
+    ],
+    ['System', [workload('cni', { restartable: false, system: 'network' })], /leaves these running: .*cni/],
+  ])('warns about %s with %j', (restartWorkloads, workloads, warning) => {
+    expect(restartWarnings({ restartWorkloads }, effects, workloads)).toEqual([expect.stringMatching(warning)]);
+  });
+});

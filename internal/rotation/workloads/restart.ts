@@ -1,0 +1,78 @@
+import type { Reason } from '../../../api/v1alpha1/index.ts';
+import { type Context, elapsedSince } from '../context.ts';
+import { type Decision, waitFor } from '../decision.ts';
+import { someNames } from '../names.ts';
+import { isRestartedBy, type StaleWorkload } from './model.ts';
+
+/** A change that running pods don't pick up by themselves. */
+export interface RestartRound {
+  /** In restart order. */
+  readonly stale: readonly StaleWorkload[];
+  /** Since when new pods get the change. */
+  readonly changedAt: string | undefined;
+  readonly reason: Reason;
+  /** Completes "3 pods ...". */
+  readonly symptom: string;
+}
+
+/** The next step of a round, or the workloads that Ichor cannot restart once no step is left. */
+export interface RestartProgress {
+  readonly decision?: Decision;
+  readonly held: readonly StaleWorkload[];
+}
+
+/** Restarts the stale workloads that the policy selects, a few at a time. */
+export function restartStale(context: Context, round: RestartRound): RestartProgress {
+  const { reason, symptom } = round;
+  const left = round.stale
+    .filter((each) => isRestartedBy(context.observation.operation.spec.restartWorkloads, each))
+    .map((each) => heldWhenOverdue(context, round, each))
+    .filter(({ pods, restart }) => pods > 0 || restart !== undefined);
+  const held = left.filter(({ heldBy }) => heldBy !== undefined);
+  const rolling = left.filter(({ restart }) => restart !== undefined);
+  const next = left.find(({ restart, heldBy }) => restart === undefined && heldBy === undefined);
+  if (next !== undefined && mayStartBeside(context, next, rolling)) {
+    const { owner, evict } = next;
+    const action = evict ? `its restart was undone, so Ichor evicts ${evict.name}` : 'restarting it';
+    const message = `${owner}: ${counted(next.pods, 'pod')} ${symptom}; ${action}`;
+    const effect = { kind: 'restart-workload', owner, ...(evict && { evict }) } as const;
+    return { held, decision: { kind: 'act', effect, reason, message } };
+  }
+  if (rolling.length === 0) return { held };
+  const message = `restarting ${someNames(rolling.map(({ owner }) => owner))}; ${counted(left.length, 'workload')} left`;
+  return { held, decision: waitFor({ reason, message }) };
+}
+
+function mayStartBeside({ settings }: Context, next: StaleWorkload, rolling: readonly StaleWorkload[]): boolean {
+  // Each system role finishes before the next begins: new pods need the network and DNS.
+  if (rolling.some(({ system }) => system !== undefined && system !== next.system)) return false;
+  // A budget's status lags behind its pods, so it cannot protect them from two rollouts that start together.
+  if (rolling.some(({ budgets }) => budgets?.some((name) => next.budgets?.includes(name)))) return false;
+  // A rollout with another cause may never finish, and must not delay the others.
+  return rolling.filter(({ restart }) => restart?.since !== undefined).length < settings.restartsAtOnce;
+}
+
+/** A rollout that does not finish makes room for the others. Its time counts from the request or the change, whichever is later. */
+function heldWhenOverdue(context: Context, { changedAt }: RestartRound, workload: StaleWorkload): StaleWorkload {
+  const { restart, ...rest } = workload;
+  if (restart === undefined) return workload;
+  const { rolloutDeadlineMs } = context.settings;
+  const requestedMs = context.observation.now - (restart.since ?? Number.NEGATIVE_INFINITY);
+  if (Math.min(requestedMs, elapsedSince(context, changedAt)) < rolloutDeadlineMs) return workload;
+  return {
+    ...rest,
+    heldBy: `its rollout has not finished after ${rolloutDeadlineMs / 60_000} minutes: ${restart.message}`,
+  };
+}
+
+/** Names workloads, each with what prevents its restart. */
+export function heldText(workloads: readonly Pick<StaleWorkload, 'owner' | 'heldBy'>[], limit = 20): string {
+  return someNames(
+    workloads.map(({ owner, heldBy }) => (heldBy === undefined ? owner : `${owner} (${heldBy})`)),
+    limit,
+  );
+}
+
+function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}
