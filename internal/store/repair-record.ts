@@ -1,6 +1,7 @@
 import { stringify } from 'yaml';
 import { z } from 'zod';
 import { CA_TARGETS } from '../../api/v1alpha1/index.ts';
+import { JOIN_TARGETS } from '../../pkg/pki/index.ts';
 import { parseYaml } from '../../pkg/yaml/index.ts';
 import type { RepairRecord } from '../rotation/repair/model.ts';
 import { readingFile } from './directory/text-file.ts';
@@ -17,8 +18,15 @@ const Stored = z.object({
   rebootRequired: Strings,
   sent: z.record(
     z.string(),
-    z.object({ at: z.number(), targets: z.array(z.enum(CA_TARGETS)), apiServers: Strings, mayNeedReboot: z.boolean() }),
+    z.object({
+      at: z.number(),
+      targets: z.array(z.enum(CA_TARGETS)),
+      join: z.array(z.enum(JOIN_TARGETS)).optional(),
+      apiServers: Strings,
+      mayNeedReboot: z.boolean(),
+    }),
   ),
+  staleTokenIds: Strings.optional(),
   reboot: z
     .object({ node: z.string(), bootId: z.string(), since: z.number(), sentAt: z.number().optional() })
     .optional(),

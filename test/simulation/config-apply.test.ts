@@ -22,6 +22,26 @@ describe('config apply after a stale config was applied', () => {
     expect(cluster.boots()).toEqual(boots);
   });
 
+  it.each([
+    [['w1'], undefined],
+    [['cp2', 'w1'], 'before'],
+    [['cp1', 'cp2', 'cp3', 'w1'], 'after'],
+  ] as const)(
+    'restores the join secrets of %j with a CA, and revokes the stale token (kill: %s)',
+    async (nodes, kill) => {
+      const cluster = new RepairWorld(mint);
+      await cluster.rotate(['talos']);
+      await cluster.replaceJoinSecrets();
+      const [configs, boots] = [cluster.configs(), cluster.boots()];
+      await cluster.applyStale(nodes);
+
+      expect(await cluster.repair({ kill })).toBeUndefined();
+
+      expect([cluster.configs(), cluster.boots()]).toEqual([configs, boots]);
+      expect(cluster.bootstrapSecrets()).toEqual([false, true]);
+    },
+  );
+
   it('reboots a control plane whose etcd started with the retired CA, and keeps quorum', async () => {
     const cluster = new RepairWorld(mint);
     await cluster.rotate(['etcd']);

@@ -10,10 +10,10 @@ import {
 /** `ichor config apply` */
 export const configApply: Command = {
   path: ['config', 'apply'],
-  summary: 'remove retired and abandoned CAs from the nodes',
+  summary: 'restore the CAs and join secrets of the bundle on the nodes',
   details: `Use it after a stale machine config was applied, or after a rotation was abandoned.
-It changes only CA fields, one node at a time. If etcd has loaded a revoked CA, it also drains
-and reboots the control planes one at a time. Run the same command again to resume.`,
+It changes only CAs, tokens and the cluster identity, one node at a time. If etcd has loaded a
+revoked CA, it also drains and reboots the control planes one at a time. Run the same command again to resume.`,
   argument: { name: '[NAME]', summary: 'cluster name' },
   options: [
     ...TARGET_OPTIONS,

@@ -1,10 +1,11 @@
 import { CA_TARGETS, type CaTarget, type TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { caOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
-import { renderStage, restoreCas } from '../../../pkg/machineconfig/index.ts';
+import { caOf, joinSecretsOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { renderJoinSecrets, renderStage, restoreCas } from '../../../pkg/machineconfig/index.ts';
+import { pickJoinSecrets } from '../../../pkg/pki/index.ts';
 import { needsOf } from '../../rotation/ca/needs.ts';
 import { CALL_DEADLINE_MS } from '../../rotation/quiescence.ts';
 import type { RepairEffect, RepairInput, RepairRecord } from '../../rotation/repair/model.ts';
-import { readRepairRecord } from '../../store/index.ts';
+import { readRepairRecord, writeRepairRecord } from '../../store/index.ts';
 import { act } from '../act/act.ts';
 import type { Actor } from '../act/actor.ts';
 import { changeConfig } from '../act/apply.ts';
@@ -14,6 +15,7 @@ import { createMemory, type Observed, observe } from '../observe/observe.ts';
 import { replacedBy } from '../observe/standing.ts';
 import type { Ports } from '../ports.ts';
 import { createSession, type Session } from '../session.ts';
+import { observeJoin, revokeBootstrapTokens } from './join.ts';
 
 /** What a repair works with. */
 export interface RepairerOptions {
@@ -63,6 +65,7 @@ export function createRepairer(options: RepairerOptions): Repairer {
       const record = await readRepairRecord(ports.store);
       const operation = withDrain(options.operation, record);
       const observed = await look(operation);
+      const join = await observeJoin(session, observed);
       const current = fingerprintsOf(observed.state.bundle);
       const isOld = (fingerprint: string): boolean => !Object.values(current).includes(fingerprint);
       const archived = retired.flatMap((bundle) => Object.values(fingerprintsOf(bundle))).filter(isOld);
@@ -86,7 +89,7 @@ export function createRepairer(options: RepairerOptions): Repairer {
         render: renderStage,
       };
       return {
-        input: { observation: observed.observation, record, revoked, current, skipReboots },
+        input: { observation: observed.observation, record, revoked, current, join, skipReboots },
         act: (effect) => perform(actor, effect, [...revoked.keys()]),
       };
     },
@@ -95,6 +98,11 @@ export function createRepairer(options: RepairerOptions): Repairer {
 }
 
 async function perform(actor: Actor, effect: RepairEffect, revoked: readonly string[]): Promise<void> {
+  if (effect.kind === 'revoke-bootstrap-tokens') {
+    await revokeBootstrapTokens(actor.session, actor.observed, effect.ids);
+    await writeRepairRecord(actor.ports.store, effect.recordAfter);
+    return;
+  }
   if (effect.kind !== 'restore-config') {
     await act(actor, effect);
     return;
@@ -103,7 +111,10 @@ async function perform(actor: Actor, effect: RepairEffect, revoked: readonly str
   const machine = machines.find(({ name }) => name === effect.machine);
   if (machine === undefined) throw new Error(`${effect.machine} was not observed`);
   const current = effect.targets.map((target) => ({ target, ca: caOf(state.bundle, target) }));
-  await changeConfig(actor, machine, (config, options) => restoreCas(config, current, revoked, options));
+  const join = pickJoinSecrets(joinSecretsOf(state.bundle), effect.join);
+  await changeConfig(actor, machine, (config, options) =>
+    renderJoinSecrets(restoreCas(config, current, revoked, options), join, options.where),
+  );
 }
 
 function withRetired(identities: Identities, retired: readonly SecretsBundle[]): Identities {

@@ -1,3 +1,4 @@
+import { KEY_TARGETS } from '../../../api/v1alpha1/index.ts';
 import { createRepairer } from '../../engine/repair/repairer.ts';
 import { type RepairRun, runRepair } from '../../engine/repair/run.ts';
 import { isKnown } from '../../rotation/context.ts';
@@ -8,6 +9,7 @@ import { createClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { hasUnfinishedRotation } from '../operations.ts';
 import { type ConfigPorts, type DriftReport, inspectDrift, repairOperation } from './inspect.ts';
+import { joinObjection } from './join-objection.ts';
 
 /** The user's choices for `ichor config apply`. */
 export interface ApplyRequest {
@@ -43,7 +45,7 @@ export async function planConfigApply(ports: ConfigPorts, request: ApplyRequest,
     next: decision.kind === 'done' ? undefined : decision.message,
     blocked: isBlocked
       ? new OperationError('refused', decision.message, 'Nothing was changed.')
-      : objection(report, request),
+      : (objection(report, request) ?? (await joinObjection(ports.store, observation.machines, report.secrets.drift))),
   };
 }
 
@@ -62,11 +64,12 @@ async function rotationElsewhere(ports: ConfigPorts, owner: string): Promise<str
 function objection({ secrets, onRetiredCa }: DriftReport, request: ApplyRequest): OperationError | undefined {
   const [unread] = secrets.unread;
   if (unread !== undefined) return new OperationError('refused', unread.join(': '), 'Nothing was changed.');
-  if (secrets.drift.length > 0) {
+  const keys = secrets.drift.filter(({ target }) => KEY_TARGETS.some((key) => key === target));
+  if (keys.length > 0) {
     return new OperationError(
       'refused',
-      secrets.drift.map(({ line }) => line).join('; '),
-      'config apply restores only CAs. Regenerate the config from the current bundle and apply it with talosctl. ' +
+      keys.map(({ line }) => line).join('; '),
+      'config apply does not restore these keys. Regenerate the config from the current bundle and apply it with talosctl. ' +
         'Secrets that this node wrote with another encryption key still need that key.',
     );
   }

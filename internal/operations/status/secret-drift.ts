@@ -1,7 +1,13 @@
 import { hash } from 'node:crypto';
 import { KEY_TARGETS } from '../../../api/v1alpha1/index.ts';
 import { joinSecretsOf, type KeyTarget, type SecretsBundle } from '../../../pkg/bundle/index.ts';
-import { isLocalKey, readJoinSecrets, readLayout, readMachineConfig } from '../../../pkg/machineconfig/index.ts';
+import {
+  isLocalKey,
+  readJoinSecrets,
+  readLayout,
+  readMachineConfig,
+  usesKubeSpan,
+} from '../../../pkg/machineconfig/index.ts';
 import { JOIN_TARGETS, type JoinFingerprints, type JoinTarget, joinFingerprints } from '../../../pkg/pki/index.ts';
 import type { Session } from '../../engine/index.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
@@ -15,6 +21,9 @@ export interface SecretDrift {
   readonly target: KeyTarget | JoinTarget;
   /** `NODE, TARGET: difference`, like the lines for CAs. */
   readonly line: string;
+  /** The fingerprint of the node's value, for a join secret. */
+  readonly found: string | undefined;
+  readonly hasKubeSpan: boolean;
 }
 
 /** How the nodes' two keys and three join secrets compare with the bundle. */
@@ -27,6 +36,7 @@ export interface SecretDriftReport {
 /** Digests of the secrets in one config. */
 interface ConfigSecrets {
   readonly join: JoinFingerprints;
+  readonly hasKubeSpan: boolean;
   /** Absent on workers. */
   readonly keys?: { readonly signer: string | undefined; readonly encryption: readonly string[] };
 }
@@ -64,6 +74,8 @@ export async function secretDrift(
             machine: machine.name,
             target,
             line: `${machine.name}, ${target}: ${why}`,
+            found: secrets.join[target as JoinTarget],
+            hasKubeSpan: secrets.hasKubeSpan,
           }),
         );
       } catch (error) {
@@ -105,6 +117,7 @@ async function readSecrets(session: Pick<Session, 'talos'>, machine: MachineObse
   const ciphers = role === 'worker' ? [] : readLayout(text, where).flatMap((rule) => rule.ciphers);
   const encryption = ciphers.filter(isLocalKey).map(({ secret }) => digestOf(secret.expose()));
   const secrets = {
+    hasKubeSpan: usesKubeSpan(text, where),
     join: joinFingerprints(readJoinSecrets(text, where)),
     ...(role === 'controlplane' && { keys: { signer: serviceAccount?.issuer, encryption } }),
   };

@@ -27,6 +27,7 @@ function decide(
     record: { abandoned: [], rebootRequired: [], sent: {}, ...record },
     revoked: new Map(Object.values(NEW).map((ca) => [ca, 'retired'])),
     current: OLD,
+    join: new Map(Object.keys(except).map((name) => [name, { targets: [] }])),
     skipReboots: false,
   });
 }

@@ -8,6 +8,7 @@ import { BEFORE_CHANGE } from '../gates/index.ts';
 import { nothingStaged } from '../gates/nothing-staged.ts';
 import { needingReboot, revokedOn, usesRevoked, whyUnrepairable } from './drift.ts';
 import { isQuietSince, waitForGates } from './gates.ts';
+import { awaitJoinReadings, revokeBootstrapTokens, staleJoinOn } from './join.ts';
 import type { RepairDecision, RepairInput, SentConfig } from './model.ts';
 import { continueReboot, isServing, startReboot } from './reboot.ts';
 
@@ -19,6 +20,7 @@ export function decideRepair(input: RepairInput): RepairDecision {
   const problem = whyUnrepairable(input);
   if (problem !== undefined) return { kind: 'refuse', message: problem };
   return (
+    awaitJoinReadings(input) ??
     awaitSent(input) ??
     continueReboot(input) ??
     reconnect(input) ??
@@ -26,6 +28,7 @@ export function decideRepair(input: RepairInput): RepairDecision {
     startReboot(input) ??
     waitForGates(input, BEFORE_CHANGE) ??
     removeAccepted(input) ??
+    revokeBootstrapTokens(input) ??
     resetAuthentication(input) ?? { kind: 'done' }
   );
 }
@@ -40,7 +43,10 @@ function sentConfigs({ observation, record }: RepairInput): [KnownMachine, SentC
 /** Nothing else is sent until the last config has taken effect, or no longer can. */
 function awaitSent(input: RepairInput): RepairDecision | undefined {
   for (const [machine, sent] of sentConfigs(input)) {
-    if (!revokedOn(input, machine).some(({ target }) => sent.targets.includes(target))) continue;
+    const isPending =
+      revokedOn(input, machine).some(({ target }) => sent.targets.includes(target)) ||
+      staleJoinOn(input, machine).some((target) => sent.join?.includes(target));
+    if (!isPending) continue;
     if (isQuietSince(input, sent.at)) return forget(input, machine, 'the config was not applied');
     return { kind: 'wait', message: `${machine.name} has not loaded the new config yet` };
   }
@@ -87,7 +93,9 @@ function whyUnverified(machine: KnownMachine, sent: SentConfig): string | undefi
 }
 
 function removeAccepted(input: RepairInput): RepairDecision | undefined {
-  const machine = input.observation.machines.filter(isKnown).find((each) => revokedOn(input, each).length > 0);
+  const machine = input.observation.machines
+    .filter(isKnown)
+    .find((each) => revokedOn(input, each).length + staleJoinOn(input, each).length > 0);
   return machine && restore(input, machine);
 }
 
@@ -108,20 +116,25 @@ function restore(input: RepairInput, machine: KnownMachine, only?: readonly CaTa
   if (unfit !== undefined)
     return { kind: 'refuse', message: `the config of ${machine.name} cannot be changed: ${unfit}` };
   const targets = only ?? [...new Set(revokedOn(input, machine).map(({ target }) => target))];
+  // A worker needs the current Talos token to get a certificate. The bootstrap token restarts the kubelet.
+  const join = staleJoinOn(input, machine).filter((target) => only === undefined || target !== 'bootstrap-token');
+  const tokenId = join.includes('bootstrap-token') ? input.join.get(machine.name)?.bootstrapTokenId : undefined;
+  const staleTokenIds = tokenId ? [...new Set([...(record.staleTokenIds ?? []), tokenId])] : record.staleTokenIds;
   const mayNeedReboot = usesRevoked(input, machine, READ_AT_START);
   // A kubelet that was cut off may never have replaced the kube-apiserver, which then already has the right files.
   const restarts =
-    descriptorsOf(targets).some((each) => each.restartsApiServer) && !usesRevoked(input, machine, CUTS_OFF);
-  const sent = { at: observation.now, targets, apiServers: restarts ? apiServers : [], mayNeedReboot };
+    (join.includes('bootstrap-token') || descriptorsOf(targets).some((each) => each.restartsApiServer)) &&
+    !usesRevoked(input, machine, CUTS_OFF);
+  const sent = { at: observation.now, targets, join, apiServers: restarts ? apiServers : [], mayNeedReboot };
   const rebootRequired = [
     ...new Set([...record.rebootRequired, ...(needingReboot(input).includes(machine) ? [bootId] : [])]),
   ];
   return (
     waitForGates(input, [nothingStaged]) ?? {
       kind: 'act',
-      message: `applying the config to ${machine.name} (${targets.join(', ')})`,
-      effect: { kind: 'restore-config', machine: machine.name, targets },
-      record: { ...record, rebootRequired, sent: { ...record.sent, [bootId]: sent } },
+      message: `applying the config to ${machine.name} (${[...targets, ...join].join(', ')})`,
+      effect: { kind: 'restore-config', machine: machine.name, targets, join },
+      record: { ...record, rebootRequired, staleTokenIds, sent: { ...record.sent, [bootId]: sent } },
     }
   );
 }

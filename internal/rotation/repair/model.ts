@@ -1,11 +1,14 @@
 import type { CaTarget } from '../../../api/v1alpha1/index.ts';
+import type { JoinTarget } from '../../../pkg/pki/index.ts';
 import type { Observation } from '../observation.ts';
+import type { StaleJoin } from './join.ts';
 
 /** A config that was sent to a node and is not verified yet. */
 export interface SentConfig {
   /** Milliseconds since the epoch. */
   readonly at: number;
   readonly targets: readonly CaTarget[];
+  readonly join?: readonly JoinTarget[] | undefined;
   /** The kube-apiserver containers that must be replaced. */
   readonly apiServers: readonly string[];
   /** The node used a revoked etcd CA. If etcd started with that CA, only a reboot brings it back. */
@@ -31,6 +34,8 @@ export interface RepairRecord {
   readonly rebootRequired: readonly string[];
   readonly sent: Readonly<Record<string, SentConfig>>;
   readonly reboot?: Reboot | undefined;
+  /** IDs of replaced bootstrap tokens whose Secrets are still to be deleted. */
+  readonly staleTokenIds?: readonly string[] | undefined;
 }
 
 /** Everything that a repair decision depends on. */
@@ -41,13 +46,21 @@ export interface RepairInput {
   readonly revoked: ReadonlyMap<string, 'retired' | 'abandoned'>;
   /** The fingerprint of each CA in the bundle. */
   readonly current: Readonly<Record<CaTarget, string>>;
+  /** By node name. */
+  readonly join: ReadonlyMap<string, StaleJoin>;
   /** Leaves reboots to the user. */
   readonly skipReboots: boolean;
 }
 
 /** One change to the cluster. */
 export type RepairEffect =
-  | { readonly kind: 'restore-config'; readonly machine: string; readonly targets: readonly CaTarget[] }
+  | {
+      readonly kind: 'restore-config';
+      readonly machine: string;
+      readonly targets: readonly CaTarget[];
+      readonly join: readonly JoinTarget[];
+    }
+  | { readonly kind: 'revoke-bootstrap-tokens'; readonly ids: readonly string[]; readonly recordAfter: RepairRecord }
   | { readonly kind: 'cordon' | 'drain' | 'reboot' | 'uncordon'; readonly machine: string }
   | { readonly kind: 'reset-authentication'; readonly uid: string };
 

@@ -11,6 +11,7 @@ import {
   createSimConnections,
   createSimStore,
   createWorld,
+  hasBootstrapSecret,
   type Mint,
   powerOff,
   powerOn,
@@ -19,6 +20,8 @@ import {
   storeConfiguration,
   type World,
 } from '../../../internal/simulator/index.ts';
+import { renderJoinSecrets } from '../../../pkg/machineconfig/index.ts';
+import { JOIN_TARGETS, newJoinSecrets } from '../../../pkg/pki/index.ts';
 
 interface RepairOptions {
   readonly trustRetired?: boolean;
@@ -72,6 +75,22 @@ export class RepairWorld {
     await this.#reconcile();
     for (const machine of this.#named([off])) powerOn(this.#world, machine);
     await this.#pass(120_000);
+  }
+
+  /** Replaces the join secrets in the bundle and on every node. The old bootstrap token keeps its Secret. */
+  async replaceJoinSecrets(): Promise<void> {
+    const join = newJoinSecrets(JOIN_TARGETS, (length) => Buffer.alloc(length, 9));
+    this.store.document = this.store.document.replace({ join });
+    for (const machine of this.#world.machines()) {
+      storeConfiguration(this.#world, machine, renderJoinSecrets(machine.config, join), { staged: false });
+      await this.#pass(60_000);
+    }
+  }
+
+  /** Whether the original and the current bootstrap token have a Secret. */
+  bootstrapSecrets(): boolean[] {
+    const bundles = [this.#world.bundle, this.store.document.bundle];
+    return bundles.map(({ bootstrapToken }) => hasBootstrapSecret(this.#world, bootstrapToken.expose()));
   }
 
   /** Applies the configs from before the rotation. */
