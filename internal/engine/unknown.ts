@@ -1,4 +1,5 @@
 import { isKubeError } from '../../pkg/kube/index.ts';
+import { CLOCKS_DIFFER } from '../../pkg/talos/errors.ts';
 import { isTalosError, isValidityError } from '../../pkg/talos/index.ts';
 import type { Reading, UnknownWhy } from '../rotation/observation.ts';
 
@@ -9,7 +10,8 @@ export async function readingOf<T>(read: () => Promise<T>): Promise<Reading<T>> 
   } catch (error) {
     const unknown = { known: false, why: whyOf(error), message: messageOf(error) } as const;
     if (!isValidityError(error)) return unknown;
-    return { ...unknown, message: `${unknown.message}; check the clocks of this host and the node`, blamesClock: true };
+    const hint = unknown.message.includes(CLOCKS_DIFFER) ? '' : '; check the clocks of this host and the node';
+    return { ...unknown, message: unknown.message + hint, blamesClock: true };
   }
 }
 

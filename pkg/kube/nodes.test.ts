@@ -67,7 +67,7 @@ describe('a node that says Ready', () => {
 
   it('is not believed when its Lease is old, as right after a power loss', () => {
     expect(whyNotReady(ready(NOON - 31_000), { now: NOON })).toBe(
-      'node cp-1 reports Ready, but its kubelet last renewed its Lease 31 s ago',
+      'node cp-1 reports Ready, but its kubelet last renewed its Lease 31 s ago by the clock of this host',
     );
   });
 

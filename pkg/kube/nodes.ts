@@ -94,7 +94,7 @@ export function whyNotReady(node: NodeView, bounds: ReadinessBounds): string | u
   if (leaseRenewedAt === undefined) return `node ${name} reports Ready, but its kubelet has no Lease`;
   const ageMs = bounds.now - leaseRenewedAt;
   if (ageMs > (bounds.staleAfterMs ?? Math.max(STALE_AFTER_MS, (node.leaseDurationMs ?? 0) * STALE_PART))) {
-    return `node ${name} reports Ready, but its kubelet last renewed its Lease ${Math.round(ageMs / 1_000)} s ago`;
+    return `node ${name} reports Ready, but its kubelet last renewed its Lease ${Math.round(ageMs / 1_000)} s ago by the clock of this host`;
   }
   if (bounds.since !== undefined && leaseRenewedAt <= bounds.since) {
     return `node ${name} says Ready from before ${new Date(bounds.since).toISOString()}; its kubelet has not reported since`;

@@ -68,7 +68,9 @@ export async function signRequest(
 function checkSigner(ca: CertificateAndKey, now: number): void {
   const problems = lintCa(ca, { now, name: 'the signing CA' });
   if (problems.length === 0) return;
-  throw new PkiError('refused', `nothing was signed: ${problems.map((problem) => problem.message).join('; ')}`);
+  const messages = problems.map((problem) => problem.message);
+  if (now < ca.certificate.notBefore) messages.push('the clock of this host is probably behind');
+  throw new PkiError('refused', `nothing was signed: ${messages.join('; ')}`);
 }
 
 function certify(ca: CertificateAndKey, profile: LeafProfile, key: KeyObject): Promise<Certificate> {

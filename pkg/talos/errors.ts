@@ -39,6 +39,9 @@ export type TalosErrorKind =
   | 'too-large'
   | 'malformed';
 
+/** In the detail of an error whose only cause can be a wrong clock. */
+export const CLOCKS_DIFFER = 'the clocks of this host and the node differ';
+
 /**
  * What is certain after a failed call. `not-done`: the machine did nothing and
  * will do nothing for this request. `unknown`: it may have done it, or may still.
@@ -81,5 +84,6 @@ export function isTalosError(error: unknown, ...kinds: readonly TalosErrorKind[]
 
 /** True if either side refused a certificate for its dates. A wrong clock is the usual cause. */
 export function isValidityError(error: unknown): boolean {
-  return isTalosError(error, 'untrusted-client', 'untrusted-server') && /\bexpired\b|not.yet.valid/.test(error.detail);
+  if (!isTalosError(error, 'untrusted-client', 'untrusted-server')) return false;
+  return error.detail.includes(CLOCKS_DIFFER) || /\bexpired\b|not.yet.valid/.test(error.detail);
 }

@@ -3,7 +3,10 @@ import { createServer as createTlsServer } from 'node:tls';
 import { afterEach, describe, expect, it } from 'vitest';
 import { aClient, aServerLeaf, aTalosCa, aTalosServer } from '../../test/builders/talos-server.ts';
 import { type CertificateAndKey, toPkcs8 } from '../pki/index.ts';
+import { CLOCKS_DIFFER } from './errors.ts';
 import { createTalosMachine, probeTls, proveRefused, TalosError, type TlsProbeOptions } from './index.ts';
+import { clockFailure } from './transport/connection.ts';
+import { TransportFailure } from './transport/failure.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 const opened: { close(): void }[] = [];
@@ -147,6 +150,18 @@ describe('certificates out of their time', () => {
 
     expect(error).toMatchObject({ kind: 'untrusted-server' });
     expect(String(error)).toContain('not-yet-valid (CERT_NOT_YET_VALID)');
+  });
+
+  it('of the client are blamed on the clocks only if they are valid here', async () => {
+    const ca = await aTalosCa();
+    const credentials = await aClient(ca);
+    const refusal = new TransportFailure('untrusted-client', 'not-done', '', {
+      code: 'ERR_SSL_SSL/TLS_ALERT_CERTIFICATE_EXPIRED',
+    });
+    const messageAt = (now: number) => clockFailure(refusal, { trust: [ca.certificate], credentials }, now)?.message;
+
+    expect(messageAt(Date.now())).toContain(CLOCKS_DIFFER);
+    expect(messageAt(credentials.certificate.notAfter + 1)).toBeUndefined();
   });
 
   it('for another address are named as such', async () => {

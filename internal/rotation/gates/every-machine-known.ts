@@ -1,9 +1,17 @@
+import { CLOCKS_DIFFER } from '../../../pkg/talos/errors.ts';
 import type { Context } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 import type { MachineObservation } from '../observation.ts';
 
 /** A machine that does not answer is unknown: nothing is done, and nothing counts as done, while there is one. */
 export function everyMachineKnown(context: Context): Blocker | undefined {
+  const blocker = firstUnknown(context);
+  // Later, a wrong clock is usually that of a node that has just booted, and waiting fixes it.
+  const isClock = context.stage === 'Pending' && blocker?.message.includes(CLOCKS_DIFFER);
+  return blocker && isClock ? { ...blocker, reason: 'ClocksDisagree' } : blocker;
+}
+
+function firstUnknown(context: Context): Blocker | undefined {
   const { machines, machinesIncomplete } = context.observation;
   for (const machine of machines) {
     const blocker = whyUnknown(machine);

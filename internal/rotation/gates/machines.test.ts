@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { CLOCKS_DIFFER } from '../../../pkg/talos/errors.ts';
 import type { MachineOptions } from '../../../test/builders/machine.ts';
 import { anObservation, type ObservationOptions } from '../../../test/builders/rotation.ts';
 import { contextOf } from '../tracks.ts';
@@ -33,6 +34,14 @@ describe('everyMachineKnown', () => {
       reason: 'MachineListIncomplete',
       message: 'no API server listed the Nodes',
     });
+  });
+
+  it('names the clocks as the reason before a rotation starts, and waits for them later', () => {
+    const machinesIncomplete = `no API server listed the Nodes: ${CLOCKS_DIFFER}`;
+    const reasonIn = (stage: 'Pending' | 'Issuing') =>
+      everyMachineKnown({ ...context({ machinesIncomplete }), stage })?.reason;
+
+    expect([reasonIn('Pending'), reasonIn('Issuing')]).toEqual(['ClocksDisagree', 'MachineListIncomplete']);
   });
 
   it('says why the list may not be complete rather than that no control plane is in it', () => {

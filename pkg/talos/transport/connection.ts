@@ -3,6 +3,7 @@ import type { TLSSocket } from 'node:tls';
 import { type Client, connectivityState } from '@grpc/grpc-js';
 import { firstHop, tunnel } from '../../net/index.ts';
 import type { Certificate } from '../../pki/index.ts';
+import { CLOCKS_DIFFER } from '../errors.ts';
 import type { Identity } from '../machine.ts';
 import { TransportFailure } from './failure.ts';
 import { createGrpcClient } from './grpc-channel.ts';
@@ -40,6 +41,8 @@ export function openConnection(endpoint: Endpoint, identity: Identity, signal: A
       throw new TransportFailure('maintenance', 'not-done', detail);
     }
     throw untrustedServer(refusal, served, identity.trust);
+  }).catch((error: unknown) => {
+    throw clockFailure(error, identity, Date.now()) ?? error;
   });
 }
 
@@ -62,6 +65,19 @@ export function openAnonymously(
     reset();
     throw untrustedServer(refusal, served, trust);
   });
+}
+
+/** Go sends "certificate expired" for both ends of a validity. If the certificate is valid here, it has not expired. */
+export function clockFailure(
+  error: unknown,
+  { credentials, trust }: Identity,
+  now: number,
+): TransportFailure | undefined {
+  if (!(error instanceof TransportFailure) || clientRefusal(error.cause) !== 'expired') return undefined;
+  const chain = [credentials?.certificate, ...trust];
+  if (!chain.every((each) => each !== undefined && each.notBefore <= now && now < each.notAfter)) return undefined;
+  const detail = `${CLOCKS_DIFFER}: it is ${new Date(now).toISOString()} here, and the node rejected the dates of a client certificate that is valid now`;
+  return new TransportFailure('untrusted-client', 'not-done', detail, error.cause);
 }
 
 async function connect(
@@ -162,7 +178,8 @@ function untrustedServer(
       ? 'no certificate'
       : `certificate ${served.fingerprint} (issuer "${served.issuer}", valid ${date(served.notBefore)} to ${date(served.notAfter)})`;
   const trusted = trust.map(({ fingerprint }) => fingerprint).join(', ') || 'none';
-  const detail = `${serverRefusal(code)} (${code}): the node served ${what}; trusted CAs: ${trusted}`;
+  const cause = serverRefusal(code) === 'not-yet-valid' ? `${CLOCKS_DIFFER}: ` : '';
+  const detail = `${cause}${serverRefusal(code)} (${code}): the node served ${what}; trusted CAs: ${trusted}`;
   return new TransportFailure('untrusted-server', 'not-done', detail);
 }
 
