@@ -30,8 +30,11 @@ export interface BundleDocument {
   write(): Promise<Uint8Array>;
   /** The decrypted bytes of the file. */
   expose(): Uint8Array;
-  /** Closes another file (a rotation record) in the way this one is closed: encrypted when this one is. */
-  seal(plain: Uint8Array, path: string): Promise<Uint8Array>;
+  /**
+   * Encrypts another file, such as a rotation record, if this one is encrypted. With the form `yaml`, `sops decrypt` gives
+   * the YAML documents themselves, though perhaps formatted differently.
+   */
+  seal(plain: Uint8Array, path: string, form?: 'bytes' | 'yaml'): Promise<Uint8Array>;
   /** Opens what `seal` made. A plain file beside an encrypted bundle is refused: it should not be there. */
   unseal(bytes: Uint8Array, path: string): Promise<Uint8Array>;
 }
@@ -78,8 +81,9 @@ export function documentOf(content: Content): BundleDocument {
       return protection === undefined ? plain.slice() : protection.reseal(plain, path);
     },
     expose: () => Uint8Array.from(plain),
-    async seal(other, target) {
-      return protection === undefined ? other : protection.seal(other, target);
+    async seal(other, target, form) {
+      if (protection === undefined) return other;
+      return form === 'yaml' ? protection.sealYaml(other, target) : protection.seal(other, target);
     },
     async unseal(sealed, target) {
       const found = encryptionOf(sealed, target);

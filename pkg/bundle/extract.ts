@@ -48,7 +48,7 @@ export async function extractBundle(
   const document = documentOf({
     path,
     plain: bundleFromParts(bundle, { path }).expose(),
-    protection: protection && { ...protection, reseal: protection.sealBundle },
+    protection: protection && { ...protection, reseal: protection.sealYaml },
     original: undefined,
   });
   return { document, source };

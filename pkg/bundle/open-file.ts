@@ -30,5 +30,5 @@ export async function openFile(bytes: Uint8Array, options: OpenBundleOptions): P
   }
   const { plain, envelope } = await openEnvelope(bytes, options, path);
   const { byPassphrase, seal, open } = envelope;
-  return { plain, protection: { kind: 'age', byPassphrase, reseal: seal, sealBundle: seal, seal, open } };
+  return { plain, protection: { kind: 'age', byPassphrase, reseal: seal, sealYaml: seal, seal, open } };
 }

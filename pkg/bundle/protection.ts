@@ -7,8 +7,8 @@ export interface Protection {
   readonly byPassphrase: boolean;
   /** Encrypts a new version of the opened file, in the same form and with the same rules. */
   reseal(plain: Uint8Array, path: string): Promise<Uint8Array>;
-  /** Encrypts every value of a bundle in the talosctl layout. */
-  sealBundle(plain: Uint8Array, path: string): Promise<Uint8Array>;
+  /** Encrypts YAML documents so that the tool's own decryption gives YAML. `open` may change their formatting. */
+  sealYaml(plain: Uint8Array, path: string): Promise<Uint8Array>;
   /** Encrypts any content as a whole. `open` returns the same bytes. */
   seal(plain: Uint8Array, path: string): Promise<Uint8Array>;
   open(sealed: Uint8Array, path: string): Promise<Uint8Array>;

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { appendFile, readFile, realpath, stat } from 'node:fs/promises';
+import { appendFile, readFile, realpath, rename, stat, writeFile } from 'node:fs/promises';
 import { dirname, join, relative, resolve } from 'node:path';
 import { makeFolder } from './make-folder.ts';
 
@@ -7,6 +7,7 @@ const GIT_TIMEOUT_MS = 30_000;
 const HEADER = '# Added by Ichor: these files may hold private keys.';
 
 interface WorkTree {
+  readonly top: string;
   /** The directory that was asked about, relative to the top of the work tree. */
   readonly prefix: string;
   readonly excludeFile: string;
@@ -26,6 +27,28 @@ export async function excludeFromGit(directory: string, patterns: readonly strin
   if (missing.length === 0) return;
   await makeFolder(dirname(tree.excludeFile));
   await appendFile(tree.excludeFile, `${text === '' || text.endsWith('\n') ? '' : '\n'}${missing.join('\n')}\n`);
+}
+
+/** Removes a rule that {@link excludeFromGit} added. */
+export async function stopExcludingFromGit(directory: string, pattern: string): Promise<void> {
+  const tree = await workTreeOf(directory);
+  if (tree === undefined) return;
+  const lines = (await readFile(tree.excludeFile, 'utf8').catch(() => '')).split('\n');
+  const kept = lines.filter((line) => line.trimEnd() !== join('/', gitPattern(tree.prefix), pattern));
+  if (kept.length === lines.length) return;
+  // The other rules keep plain keys out of git, so the file must never be left empty.
+  const temporary = `${tree.excludeFile}.${process.pid}.tmp`;
+  await writeFile(temporary, kept.join('\n'), { flush: true });
+  await rename(temporary, tree.excludeFile);
+}
+
+/** The top of the work tree that holds `directory`, if there is one. */
+export async function gitTopOf(directory: string): Promise<string | undefined> {
+  const tree = await workTreeOf(directory);
+  if (tree === undefined) return undefined;
+  // Keeps the caller's spelling of the path, unless a symbolic link leads into the work tree.
+  const above = resolve(directory, relative(join(tree.top, tree.prefix), tree.top));
+  return (await realpath(above)) === tree.top ? above : tree.top;
 }
 
 /** The ignore pattern that matches this name literally. */
@@ -70,7 +93,11 @@ async function workTreeOf(directory: string): Promise<WorkTree | undefined> {
     if (gitDirectory !== undefined) {
       // Linked work trees share the exclude file of the main one.
       const common = await readFile(join(gitDirectory, 'commondir'), 'utf8').catch(() => '.');
-      return { prefix: relative(top, start), excludeFile: resolve(gitDirectory, common.trim(), 'info', 'exclude') };
+      return {
+        top,
+        prefix: relative(top, start),
+        excludeFile: resolve(gitDirectory, common.trim(), 'info', 'exclude'),
+      };
     }
     if (top === dirname(top)) return undefined;
   }

@@ -1,8 +1,11 @@
 import { dirname, join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { parseDocuments, plainValue } from '../../../pkg/yaml/index.ts';
 import {
   checkCondition,
   checkDocumentName,
   type DocumentStore,
+  ENCRYPTION_PATCH_DOCUMENT,
   isDocumentName,
   RECORD_DOCUMENTS,
 } from '../documents.ts';
@@ -42,8 +45,11 @@ export function createDocumentFiles(at: BundleFiles): DocumentStore {
       const bundle = await readBundleFile(at);
       await ensureDirectory(at.files, dirname(path));
       const plain = Buffer.from(text);
-      await replaceFile(at, path, name === REPAIR_DOCUMENT ? plain : await bundle.seal(plain, path));
-      if ((await readDocument(name)) !== text) {
+      // Users give the patch to their own tools.
+      const form = name === ENCRYPTION_PATCH_DOCUMENT ? 'yaml' : 'bytes';
+      await replaceFile(at, path, name === REPAIR_DOCUMENT ? plain : await bundle.seal(plain, path, form));
+      const stored = await readDocument(name);
+      if (stored !== text && (form === 'bytes' || !isDeepStrictEqual(valuesOf(stored ?? ''), valuesOf(text)))) {
         throw new StoreError('io', path, 'reads back differently from what was written', { outcome: 'unknown' });
       }
     },
@@ -57,4 +63,8 @@ export function createDocumentFiles(at: BundleFiles): DocumentStore {
       return [...beside, ...(await at.files.list(join(at.directory, 'documents'))).filter(isDocumentName)].sort();
     },
   };
+}
+
+function valuesOf(text: string): unknown[] {
+  return parseDocuments(text, 'failsafe').map((document) => plainValue(document));
 }

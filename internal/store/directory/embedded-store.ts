@@ -5,7 +5,7 @@ import { type Clock, createSystemClock } from '../../../pkg/clock/index.ts';
 import { addressOfEndpoint, parseTalosconfig } from '../../../pkg/talos/index.ts';
 import type { ClusterAccess } from '../access.ts';
 import { openArchive, revokeArchive, type WritableArchive } from '../archive.ts';
-import type { DocumentStore } from '../documents.ts';
+import { type DocumentStore, ENCRYPTION_PATCH_DOCUMENT } from '../documents.ts';
 import { fromFileSystem, StoreError } from '../error.ts';
 import { knownCas } from '../known-cas.ts';
 import type { ClusterStore } from '../store.ts';
@@ -24,7 +24,7 @@ import {
 } from './bundle-files.ts';
 import { createDocumentFiles, documentPath } from './document-files.ts';
 import { createNodeFileSystem, type StoreFileSystem } from './file-system.ts';
-import { keepOutOfGit, storeGitRules } from './git-guard.ts';
+import { keepOutOfGit, letIntoGit, storeGitRules } from './git-guard.ts';
 import { credentialPath } from './layout.ts';
 import { type HeldLock, isHeldLock, type LockMeans, type LockOwner, lockOwner, tryLock } from './lock.ts';
 import { type Inspection, inspectDirectory } from './modes.ts';
@@ -218,8 +218,12 @@ class DirectoryStore implements EmbeddedStore {
   }
 
   async writeDocument(...write: Parameters<DocumentStore['writeDocument']>): Promise<void> {
-    await this.#keepOutOfGit(documentPath(this.directory, write[0]));
-    return this.#write(() => this.#documents.writeDocument(...write));
+    const path = documentPath(this.directory, write[0]);
+    // Configs generated from the bundle need the patch, so an encrypted one belongs in git with it.
+    const isForGit = write[0] === ENCRYPTION_PATCH_DOCUMENT && (await this.readBundle()).encrypted;
+    await this.#keepOutOfGit(...(isForGit ? [] : [path]));
+    await this.#write(() => this.#documents.writeDocument(...write));
+    if (isForGit) await letIntoGit(this.directory, path);
   }
 
   removeDocument(name: string): Promise<void> {

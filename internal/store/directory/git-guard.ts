@@ -1,5 +1,5 @@
 import { join, relative } from 'node:path';
-import { excludeFromGit, gitPattern, visibleToGit } from '../../../pkg/files/index.ts';
+import { excludeFromGit, gitPattern, stopExcludingFromGit, visibleToGit } from '../../../pkg/files/index.ts';
 import { RECORD_DOCUMENTS } from '../documents.ts';
 import { fromFileSystem, StoreError } from '../error.ts';
 import { credentialPath } from './layout.ts';
@@ -31,6 +31,11 @@ export async function keepOutOfGit(directory: string, { ignore, plain }: GitRule
     path,
     'would hold plain private keys, but git tracks it or a .gitignore rule includes it. Add it to the end of .gitignore and remove it from the index',
   );
+}
+
+/** Removes the rule that an earlier version added for an encrypted file. The summary warns if git still ignores it. */
+export async function letIntoGit(directory: string, path: string): Promise<void> {
+  await stopExcludingFromGit(directory, gitPattern(relative(directory, path))).catch(() => undefined);
 }
 
 /** The rules for everything that a rotation writes, and for the further secret files in `paths`. */

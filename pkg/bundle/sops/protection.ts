@@ -2,11 +2,11 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { devNull, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { type Mapping, parseYaml } from '../../yaml/index.ts';
+import { type Mapping, parseDocuments, plainValue } from '../../yaml/index.ts';
 import { BundleError } from '../error.ts';
 import type { Opened } from '../protection.ts';
 import { decodeFile } from '../source.ts';
-import { readSopsFile, recipientsOf, rulesOf, type SopsFile } from './metadata.ts';
+import { looksLikeSops, readSopsFile, recipientsOf, rulesOf, type SopsFile } from './metadata.ts';
 import { runSops, type SopsOptions } from './program.ts';
 
 /** The form of a file to write. */
@@ -37,7 +37,7 @@ export async function openSops(bytes: Uint8Array, path: string, options: SopsOpt
       kind: 'sops',
       byPassphrase: false,
       reseal: sealAs({ ...file, rules: rulesOf(file) }),
-      sealBundle: sealAs({ ...allValues, isBinary: false }),
+      sealYaml: sealAs({ ...allValues, isBinary: false }),
       seal: sealAs({ ...allValues, isBinary: true }),
       open: (sealed, target) => decrypt(sealed, target, options),
     },
@@ -81,14 +81,17 @@ async function verify(plain: Uint8Array, sealed: Uint8Array, to: Destination, op
     throw new BundleError('mismatch', { path }, 'sops encrypted it for different recipients. Nothing was written');
   }
   const content = (bytes: Uint8Array): unknown =>
-    form.isBinary ? Buffer.from(bytes) : parseYaml(decodeFile(bytes, path), 'failsafe');
+    form.isBinary
+      ? Buffer.from(bytes)
+      : parseDocuments(decodeFile(bytes, path), 'failsafe').map((each) => plainValue(each));
   if (!isDeepStrictEqual(content(await decrypt(sealed, path, options)), content(plain))) {
     throw new BundleError('mismatch', { path }, 'does not decrypt to its original content. Nothing was written');
   }
 }
 
 function requireSopsFile(bytes: Uint8Array, path: string): SopsFile {
-  const file = readSopsFile(decodeFile(bytes, path), path);
+  // Each document of a file has the same metadata.
+  const file = readSopsFile(decodeFile(bytes, path).split(/^---$/m).find(looksLikeSops) ?? '', path);
   if (file === undefined) throw new BundleError('malformed', { path }, 'has no sops metadata');
   return file;
 }

@@ -1,9 +1,12 @@
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
-import { parse } from 'yaml';
+import { parse, parseAllDocuments } from 'yaml';
 import { openEmbeddedStore } from '../../../internal/store/index.ts';
+import { readCurrentLayout } from '../../../internal/store/retired-keys.ts';
 import { extractBundle, openBundle } from '../../../pkg/bundle/index.ts';
+import { IDENTITY, layoutPatch } from '../../../pkg/machineconfig/index.ts';
+import { createEncryptionKey } from '../../../pkg/pki/index.ts';
 import { aNewCa, bundleFixture } from '../../builders/bundle.ts';
 import { aTerraformState } from '../../builders/terraform.ts';
 import { folderOf } from '../../support/folder.ts';
@@ -35,7 +38,7 @@ function outline(bytes: Uint8Array): string {
     .replace(/ENC\[.*?\]|-----BEGIN.*?-----END|lastmodified[^\n]*|LS0t\S+/gs, '');
 }
 
-describeReal('a SOPS bundle', { programs: ['sops'] }, () => {
+describeReal('a SOPS bundle', { programs: ['sops', 'git'] }, () => {
   it.each([
     {},
     { encrypted_regex: '^(key|secret.*|.*token)$', mac_only_encrypted: true },
@@ -81,6 +84,35 @@ describeReal('a SOPS bundle', { programs: ['sops'] }, () => {
     expect(stored.includes('new-key')).toBe(false);
     expect(await decrypted(stored, second, 'binary')).toBe('secret: new-key');
     expect(await store.endpoints()).toEqual(['127.0.0.2']);
+  });
+
+  it('writes an encryption patch that git takes and that sops decrypts to a Talos patch', async () => {
+    await using folder = await folderOf({});
+    const git = (...args: string[]) => output('git', args, { cwd: folder.path });
+    await git('init');
+    writeFileSync(join(folder.path, 'secrets.sops.yaml'), await encrypted({ age, encrypted_regex: '^key$' }));
+    const store = await openEmbeddedStore({ directory: folder.path, credentials: first });
+    const key = createEncryptionKey('aesgcm', '2026');
+    const layout = [{ resources: ['secrets', '*.apps'], ciphers: [key, IDENTITY] }];
+    const file = join(folder.path, 'documents', 'encryption-patch.yaml');
+    // As earlier versions left it: opaque, and excluded from git.
+    mkdirSync(dirname(file));
+    writeFileSync(file, await (await store.readBundle()).seal(Buffer.from('a: 1'), file));
+    writeFileSync(join(folder.path, '.git', 'info', 'exclude'), '/documents/encryption-patch.yaml\n');
+    expect(await store.readDocument('encryption-patch.yaml')).toBe('a: 1');
+
+    await store.writeDocument('encryption-patch.yaml', layoutPatch(layout));
+
+    await git('add', '-A');
+    expect((await git('ls-files')).trim().split('\n')).toEqual([
+      'documents/encryption-patch.yaml',
+      'secrets.sops.yaml',
+    ]);
+    expect(readFileSync(file, 'utf8')).not.toContain(key.secret.expose());
+    const values = (text: string) => parseAllDocuments(text).map((document) => document.toJS());
+    expect(values(await output('sops', ['-d', file], { env: second.env }))).toEqual(values(layoutPatch(layout)));
+    const { bundle } = await store.readBundle();
+    expect(layoutPatch(await readCurrentLayout(store, bundle))).toBe(layoutPatch(layout));
   });
 
   it.each(['state.json', 'terraform.tfstate'])('stays encrypted when it is extracted from %s', async (name) => {
