@@ -1,11 +1,13 @@
 import { existsSync } from 'node:fs';
-import { readdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { type BundleDocument, STATE_LIMITS } from '../../pkg/bundle/index.ts';
-import { readLimited } from '../../pkg/files/index.ts';
-import { decodeText } from '../../pkg/yaml/index.ts';
-import { BUNDLE_NAMES, RENDERED_DIRECTORY } from '../store/index.ts';
+import { gitTopOf } from '../../pkg/files/index.ts';
+import { documentPath } from '../store/directory/document-files.ts';
+import { isOwnFile } from '../store/directory/layout.ts';
+import { BUNDLE_NAMES, type EmbeddedStore, ENCRYPTION_PATCH_DOCUMENT } from '../store/index.ts';
 import { type Origin, readOrigin } from './import/origin.ts';
+import { findFiles, secretsMatcher } from './stale-files.ts';
+
+const LISTED_FILES = 30;
 
 /** A copy of the cluster's secrets that a rotation does not update. */
 export interface StaleCopy {
@@ -21,22 +23,41 @@ export const COPIES_ELSEWHERE: StaleCopy = {
   refresh: 'Regenerate them from the new bundle before you apply a config or add a node.',
 };
 
-/** The copies that are known for a cluster directory: the imported source, and files in and beside both. */
-export async function staleCopiesOf(directory: string, document: BundleDocument): Promise<StaleCopy[]> {
+/**
+ * The copies that are known for a cluster directory: the imported source, and files with one of its secrets below the
+ * directory, below the source's directory, or elsewhere in their git work trees.
+ */
+export async function staleCopiesOf(store: EmbeddedStore): Promise<StaleCopy[]> {
+  const { directory } = store;
+  const document = await store.readBundle();
   const origin = await readOrigin(directory);
   const projects = [...new Set([directory, dirname(origin?.path ?? document.path)])];
-  const folders = projects.flatMap((project) => [project, join(project, RENDERED_DIRECTORY)]);
-  // This token is in every config and state of the cluster, and no rotation changes it.
-  const plain = await filesContaining(folders, document.bundle.trustdToken.expose());
-  const unused = BUNDLE_NAMES.map((name) => join(directory, name)).filter((path) => existsSync(path));
-  const files = [...new Set([...plain, ...unused])].filter((path) => path !== document.path && path !== origin?.path);
+  const tops = await Promise.all(projects.map((project) => gitTopOf(project).catch(() => undefined)));
+  const roots = [...new Set([...projects, ...tops.filter((top) => top !== undefined)])];
+  const own = [
+    document.path,
+    origin?.path,
+    ...(await store.listDocuments()).map((name) => documentPath(directory, name)),
+  ];
+  const skips = (path: string): boolean =>
+    own.includes(path) || (dirname(path) === directory && isOwnFile(basename(path)));
+  const found = await findFiles({ roots, skips }, await secretsMatcher(store, document.bundle));
+  const unused = BUNDLE_NAMES.map((name) => join(directory, name)).filter((path) => existsSync(path) && !skips(path));
+  const files = [...new Set([...found.files, ...unused])];
   const has = (name: string): boolean => projects.some((project) => existsSync(join(project, name)));
   const copies = origin === undefined ? [] : [sourceCopy(origin, directory)];
   if (files.length > 0) {
     const refresh = has('talconfig.yaml')
       ? 'Regenerate machine configs with talhelper genconfig, and update any other copy.'
       : 'Regenerate them from the new bundle.';
-    copies.push({ what: files.join(', '), refresh });
+    const more = files.length > LISTED_FILES ? ` and ${files.length - LISTED_FILES} more` : '';
+    copies.push({ what: files.slice(0, LISTED_FILES).join(', ') + more, refresh });
+  }
+  if (!found.isComplete) {
+    copies.push({
+      what: `Possibly more files in ${roots.join(' or ')}, where Ichor did not search every file`,
+      refresh: 'Regenerate any other machine configs there.',
+    });
   }
   if (has('secrets.encrypted.yaml')) {
     copies.push({
@@ -45,9 +66,12 @@ export async function staleCopiesOf(directory: string, document: BundleDocument)
     });
   }
   if (document.encryption === 'sops') {
+    const patch = documentPath(directory, ENCRYPTION_PATCH_DOCUMENT);
     copies.push({
       what: `Other checkouts of ${basename(document.path)}`,
-      refresh: 'Commit and push the updated file.',
+      refresh: own.includes(patch)
+        ? `Commit and push the updated file, and ${patch}.`
+        : 'Commit and push the updated file.',
     });
   }
   return copies;
@@ -59,7 +83,9 @@ function sourceCopy({ kind, path, resource }: Origin, directory: string): StaleC
   });
   if (kind === 'terraform') {
     const what = `The Terraform state (${resource ?? path ?? 'machine_secrets'})`;
-    return { what, refresh: 'Export the bundle and follow the printed steps:', ...exported('terraform') };
+    const refresh =
+      'Do not apply until the state has the new bundle: talos_machine would restore the old configs. Export it and follow the printed steps:';
+    return { what, refresh, ...exported('terraform') };
   }
   if (kind === 'cluster-api') {
     const refresh = 'Put this export in its "bundle" key, and update the -ca, -kubeconfig and bootstrap data Secrets:';
@@ -72,20 +98,4 @@ function sourceCopy({ kind, path, resource }: Origin, directory: string): StaleC
   const what = `The imported file ${path}`;
   if (kind === 'machine-config') return { what, refresh: 'Regenerate it from the new bundle.' };
   return { what, refresh: 'Replace it with this export:', ...exported('original') };
-}
-
-async function filesContaining(folders: readonly string[], text: string): Promise<string[]> {
-  const found: string[] = [];
-  for (const folder of folders) {
-    for (const entry of await readdir(folder, { withFileTypes: true }).catch(() => [])) {
-      if (!entry.isFile() || !/\.(ya?ml|json|tfstate)$/.test(entry.name)) continue;
-      const path = join(folder, entry.name);
-      // An unrelated file that cannot be read must not stop a rotation.
-      const content = await readLimited(path, STATE_LIMITS.bytes)
-        .then(decodeText)
-        .catch(() => '');
-      if (content.includes(text)) found.push(path);
-    }
-  }
-  return found.sort();
 }

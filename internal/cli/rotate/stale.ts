@@ -1,8 +1,9 @@
 import { existsSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
-import { shellQuote, trackedByGit } from '../../../pkg/files/index.ts';
+import { shellQuote, trackedByGit, visibleToGit } from '../../../pkg/files/index.ts';
 import { COPIES_ELSEWHERE, staleCopiesOf } from '../../operations/stale-copies.ts';
-import { BUNDLE_NAMES } from '../../store/index.ts';
+import { documentPath } from '../../store/directory/document-files.ts';
+import { BUNDLE_NAMES, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
 import type { Invocation } from '../command.ts';
 import type { OpenCluster } from '../open-cluster.ts';
 import type { Target } from '../open-target.ts';
@@ -22,7 +23,7 @@ export async function withStaleCopies<T extends Shown>(
   target: Target,
 ): Promise<T> {
   const isLocal = target.kind === 'directory';
-  const local = isLocal ? await staleCopiesOf(target.directory, await target.store.readBundle()) : [];
+  const local = isLocal ? await staleCopiesOf(target.store) : [];
   const staleCopies = [...local, COPIES_ELSEWHERE].map(({ what, refresh, export: file }) => ({
     what,
     refresh,
@@ -64,7 +65,15 @@ async function gitWarnings({ directory, store, files }: OpenCluster): Promise<st
     directory,
     plain.map((each) => relative(directory, each)),
   );
-  return tracked.map(
-    (name) => `Warning: git tracks ${name}, which holds plain keys. Commit it only if a git filter encrypts it.`,
-  );
+  const patch = relative(directory, documentPath(directory, ENCRYPTION_PATCH_DOCUMENT));
+  const isIgnored = existsSync(join(directory, patch)) && (await visibleToGit(directory, [patch])).length === 0;
+  const needsPatch = isIgnored && (await trackedByGit(directory, [basename(path)])).length > 0;
+  return [
+    ...tracked.map(
+      (name) => `Warning: git tracks ${name}, which holds plain keys. Commit it only if a git filter encrypts it.`,
+    ),
+    ...(needsPatch
+      ? [`Warning: git tracks the bundle but ignores ${patch}, which configs generated from that bundle need.`]
+      : []),
+  ];
 }

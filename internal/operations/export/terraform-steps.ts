@@ -14,6 +14,8 @@ export function terraformSteps(exported: string, resource = 'talos_machine_secre
     `  terraform import ${address} ${file} &&`,
     '  terraform plan',
     '# Do not apply a plan that creates or replaces talos_machine_secrets or a server.',
+    '# Do not apply before this import: a talos_machine resource would put the old configs back on the nodes.',
+    '# If you use talos_cluster_kubeconfig, add -replace=ADDRESS for it to the next apply.',
     '# Afterwards, delete the export and the state backup. Both hold plain keys.',
   ];
 }

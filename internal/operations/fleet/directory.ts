@@ -89,7 +89,7 @@ export function createDirectoryFleet(options: DirectoryOptions): Fleet & AsyncDi
     store,
     files: options.files,
     overview,
-    staleCopies: async () => [...(await staleCopiesOf(store.directory, await store.readBundle())), COPIES_ELSEWHERE],
+    staleCopies: async () => [...(await staleCopiesOf(store)), COPIES_ELSEWHERE],
     nodes: async () => latestSurvey(NODE_LIST_MAX_AGE_MS).nodes,
     operations: () => store.listOperations(),
     peek: (operation) => findOperation(store, operation),

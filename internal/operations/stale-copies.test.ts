@@ -1,0 +1,77 @@
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import { expect, it } from 'vitest';
+import { bundleFingerprint, openBundle } from '../../pkg/bundle/index.ts';
+import { JOIN_TARGETS, newJoinSecrets } from '../../pkg/pki/index.ts';
+import { bundleFixture } from '../../test/builders/bundle.ts';
+import { folderOf } from '../../test/support/folder.ts';
+import { retireBackupKey } from '../store/backup-keys.ts';
+import { openEmbeddedStore } from '../store/index.ts';
+import { staleCopiesOf } from './stale-copies.ts';
+import { findFiles, SEARCH_LIMITS } from './stale-files.ts';
+
+const bytes = bundleFixture('secrets-v1.14.txt');
+const { bundle } = await openBundle(bytes, { path: 'secrets.yaml' });
+const worker = `machine:\n  token: ${bundle.trustdToken.expose()}\ncluster:\n  id: ${bundle.clusterId}\n`;
+
+async function repository(files: Record<string, string | Uint8Array>) {
+  const folder = await folderOf({});
+  for (const [name, content] of Object.entries({ '.git/HEAD': '', 'talos/secrets.yaml': bytes, ...files })) {
+    mkdirSync(dirname(join(folder.path, name)), { recursive: true });
+    writeFileSync(join(folder.path, name), content);
+  }
+  const store = await openEmbeddedStore({ directory: join(folder.path, 'talos') });
+  const found = async () =>
+    (await staleCopiesOf(store)).flatMap(({ what }) => what.split(', ').map((path) => relative(folder.path, path)));
+  return { ...folder, store, found };
+}
+
+it('finds each secret by content, in any folder of the repository', async () => {
+  const copies = {
+    'nodes/eu/w1.yaml': worker,
+    'talos/_out/aggregator.yaml': `key: ${btoa(bundle.aggregator.key.expose())}`,
+    'talos/_out/bootstrap.txt': bundle.bootstrapToken.expose(),
+    'talos/_out/discovery': bundle.clusterSecret.expose(),
+    'talos/_out/encryption.yml': `secret: ${bundle.secretboxEncryptionSecret?.expose()}`,
+    'talos/_out/etcd.yaml': `key: |\r\n${bundle.etcd.key.expose().replaceAll(/^(.+)$/gm, '    $1\r')}`,
+    'talos/_out/kubernetes.key': bundle.kubernetes.key.expose(),
+    'talos/_out/os.json': JSON.stringify({ key: bundle.talos.key.expose() }),
+    'talos/_out/signer.pem': bundle.serviceAccount.privateKey.expose(),
+    'talos/user-data-1.yaml': `value: ${btoa(`#${worker}`)}`,
+    'talos/user-data-2.yaml': `value: ${btoa(`##${worker}`)}`,
+    'talos/utf16.yaml': Buffer.from(`\ufeff${worker}`, 'utf16le'),
+  };
+  await using folder = await repository({
+    ...copies,
+    'talos/ca.crt': bundle.talos.certificate.pem,
+    'talos/binary': Buffer.from([0xff, 0, 0xc3]),
+    'talos/documents/retired-keys.yaml': `keys: []\n# ${bundle.trustdToken.expose()}`,
+    'talos/secrets.previous-0123456789ab.yaml': bytes,
+    'node_modules/w1.yaml': worker,
+  });
+  symlinkSync(folder.path, join(folder.path, 'loop'));
+
+  expect(await folder.found()).toEqual(Object.keys(copies));
+});
+
+it('finds a config that shares nothing with the bundle after the join secrets were replaced', async () => {
+  await using folder = await repository({ 'talos/w1.yaml': worker });
+  await folder.store.acquireLock({ purpose: 'a test' });
+  await retireBackupKey(folder.store, bundle);
+  await folder.store.replaceBundle(bundleFingerprint(bundle), { join: newJoinSecrets(JOIN_TARGETS) });
+
+  expect(await folder.found()).toEqual(['talos/w1.yaml']);
+});
+
+it.each([{ depth: 0 }, { entries: 1 }, { files: 1 }, { bytes: 1 }])(
+  'says when the limit %j ends the search',
+  async (limit) => {
+    await using folder = await repository({ 'a.yaml': 'a' });
+    const search = { roots: [folder.path], skips: () => false };
+
+    expect(await findFiles(search, () => true)).toMatchObject({ isComplete: true });
+    expect(await findFiles({ ...search, limits: { ...SEARCH_LIMITS, ...limit } }, () => true)).toMatchObject({
+      isComplete: false,
+    });
+  },
+);
