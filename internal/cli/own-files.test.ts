@@ -19,7 +19,14 @@ async function refusalOf(path: string, directory: string): Promise<string | unde
 
 describe('a file of the cluster directory', () => {
   it.each([
-    ...['secrets.yaml', 'rotation.yaml', 'keyrotation.yaml', 'secrets.previous-0123456789ab.yaml', 'audit.jsonl'],
+    ...[
+      'secrets.yaml',
+      'rotation.yaml',
+      'keyrotation.yaml',
+      'joinrotation.yaml',
+      'secrets.previous-0123456789ab.yaml',
+      'audit.jsonl',
+    ],
     ...['talosconfig', 'talosconfig.new', 'talosconfig.old', 'kubeconfig', 'kubeconfig.new', 'kubeconfig.old'],
     ...['operations', 'operations/rotate-1.yaml', 'archive/secrets-0123456789ab.yaml.age', 'lock/owner/1'],
   ])('is refused though it is not there: %s', async (name) => {

@@ -229,6 +229,18 @@ describe('errors', () => {
     expect(`${error.stack} ${String(error.cause)}`).not.toContain(key);
   });
 
+  it('do not quote the diff of a change that needs a reboot', async () => {
+    const details = `this config change can't be applied in immediate mode\ndiff:\n+  MachineToken: "abcdef.0123456789abcdef"`;
+    const server = await aServer({
+      machine: { applyConfiguration: (_call, reply) => reply({ code: status.INVALID_ARGUMENT, details }) },
+    });
+
+    const error = await errorOf(aMachine(server).apply({ config: aConfig, mode: 'NO_REBOOT' }));
+
+    expect(error.message).toMatch(/can't be applied in immediate mode$/);
+    expect(`${error.stack} ${String(error.cause)}`).not.toContain('abcdef');
+  });
+
   it('take the error that a machine put into its answer', async () => {
     const metadata = {
       hostname: '10.0.0.1',

@@ -14,6 +14,7 @@ import {
   backupKey,
   bundleFingerprint,
   createRotationRecord,
+  joinSecretsOf,
   type RotationRecord,
   type SecretsBundle,
   writeRotationRecord,
@@ -99,6 +100,16 @@ export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>):
   }
   const newIdentity = (): BundleReplacements => ({ join: newJoinSecrets(['cluster-identity']) });
 
+  it('replaces join secrets and a key in one write that can be repeated', async () => {
+    const join = newJoinSecrets(['talos-token', 'bootstrap-token']);
+    const replacements = { join, 'etcd-encryption': createEncryptionKey('secretbox', 'key2') };
+    const before = joinSecretsOf(await rotate(replacements, 'Archive'));
+    await rotate(replacements, 'Archive');
+
+    expect(joinSecretsOf((await other.readState()).bundle)).toEqual({ ...before, ...join });
+    expect((await other.readArchive()).map(joinSecretsOf)).toEqual([before]);
+  });
+
   it('opens every archive after the cluster identity has changed twice', async () => {
     await rotate({ talos: await aNewCa('talos') }, 'Archive');
     const first = await rotate(newIdentity(), 'Archive');
@@ -130,7 +141,7 @@ export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>):
     expect((await other.readState()).bundle.serviceAccount.fingerprint).toBe(key.fingerprint);
   });
 
-  it.each(['keyrotation.yaml', 'retired-keys.yaml'])('stores the document %s', async (name) => {
+  it.each(['keyrotation.yaml', 'joinrotation.yaml', 'retired-keys.yaml'])('stores the document %s', async (name) => {
     await holder.writeDocument(name, 'a: 1\n', { create: true });
     await expect(holder.writeDocument(name, 'a: 2\n', { create: true })).rejects.toMatchObject({ kind: 'exists' });
     await expect(holder.writeDocument(name, 'a: 2\n', { replaces: 'a: 0\n' })).rejects.toMatchObject({

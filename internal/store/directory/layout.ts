@@ -33,7 +33,7 @@ export function credentialPath(directory: string, name: CredentialName): string 
 
 /** Whether only Ichor creates a file of this name in a cluster directory. */
 export function isOwnFile(name: string): boolean {
-  return /^(audit\.jsonl|(key)?rotation\.yaml|secrets\.previous-[0-9a-f]{12}\.yaml|(talos|kube)config\.(new|old))$/.test(
+  return /^(audit\.jsonl|(key|join)?rotation\.yaml|secrets\.previous-[0-9a-f]{12}\.yaml|(talos|kube)config\.(new|old))$/.test(
     name,
   );
 }
