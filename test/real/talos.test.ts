@@ -16,7 +16,7 @@ describeReal('real Talos with three control planes and a worker', NEEDS, () => {
 
   beforeAll(async () => {
     turn = await lockThreeControlPlanes('running the real-component tier');
-    cluster = await selfHostingCluster({ controlPlanes: 3, workers: 1, name: 'prod' });
+    cluster = await selfHostingCluster({ controlPlanes: 3, workers: 1, name: 'prod', hidesState: true });
   });
 
   afterAll(async () => {

@@ -7,7 +7,7 @@ import { bootCluster, clusterHealthy, type Milestones, shutDownCluster, startClu
 import { runKubectl, runTalosctl } from './clients.ts';
 import { type ConfigPatches, writeConfiguration } from './configuration.ts';
 import { type CgroupVersion, cgroupVersion } from './host/cgroups.ts';
-import { addressOf, freeIndex, gatewayOf, makeBridge, PORTS } from './host/network.ts';
+import { addressOf, freeIndex, gatewayOf, makeBridge, PORTS, virtualIpOf } from './host/network.ts';
 import { lackOf, readHost } from './host/requirements.ts';
 import { saveSysctls } from './host/sysctls.ts';
 import { clusterDirectory, machineNames } from './layout.ts';
@@ -32,6 +32,10 @@ export interface ClusterOptions {
   readonly name?: string;
   /** IP:PORT of the Kubernetes endpoint: a control plane's own, or any other address of the network; default: the gateway. */
   readonly endpoint?: (index: number) => string;
+  /** Makes the endpoint a Talos virtual IP, 10.77.N.100. Needs the contract v1.12 or later. */
+  readonly virtualIp?: boolean;
+  /** Hides the config file on STATE from the Talos API, as an installed Talos does from 1.12. */
+  readonly hidesState?: boolean;
   /** Text of a `secrets.yaml` to use instead of a new one. */
   readonly secrets?: string;
   /** Who the cluster lives and dies with; default: this process. `nobody`: it stays until it is taken down. */
@@ -214,7 +218,10 @@ async function makeNetwork(
     controlPlanes: options.controlPlanes,
     workers: options.workers,
     contract: options.contract ?? 'v1.14',
-    endpoint: options.endpoint?.(index) ?? `${gatewayOf(network)}:${PORTS.kubernetes}`,
+    endpoint:
+      options.endpoint?.(index) ?? `${(options.virtualIp ? virtualIpOf : gatewayOf)(network)}:${PORTS.kubernetes}`,
+    hidesState: options.hidesState ?? false,
+    virtualIp: options.virtualIp ?? false,
     rootfs: parts.rootfs,
     images: [...parts.images, ...(options.images ?? [])],
     ...(owner && { owner }),

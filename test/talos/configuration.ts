@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { run, tail } from '../support/run.ts';
 import { pinnedVersion } from '../tools/pins.ts';
 import { toolPath } from '../tools/tools.ts';
-import { addressOf, gatewayOf, PORTS } from './host/network.ts';
+import { addressOf, gatewayOf, PORTS, virtualIpOf } from './host/network.ts';
 import type { ClusterRecord, Contract } from './record.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
@@ -67,9 +67,11 @@ async function patchOptions(record: ClusterRecord, patches: ConfigPatches): Prom
       .replaceAll('GATEWAY', gatewayOf(network))
       .replaceAll('DISCOVERY_PORT', String(PORTS.discovery));
   const options = (flag: string, texts: readonly string[]) => texts.flatMap((text) => [flag, text]);
+  const virtualIp = `apiVersion: v1alpha1\nkind: Layer2VIPConfig\nname: ${virtualIpOf(network)}\nlink: eth0\n`;
   return [
     ...options('--config-patch', [await ours('all.yaml'), ...(patches.all ?? [])]),
     ...options('--config-patch-control-plane', [await ours('controlplane.yaml'), ...(patches.controlPlane ?? [])]),
+    ...options('--config-patch-control-plane', record.virtualIp ? [virtualIp] : []),
     ...options('--config-patch-worker', patches.worker ?? []),
   ];
 }

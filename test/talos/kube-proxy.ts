@@ -3,8 +3,8 @@ import type { TalosCluster } from './cluster.ts';
 import { namespaceName } from './host/network.ts';
 
 /**
- * A control plane patch that turns on kube-proxy, so that Service addresses work. Every node uses the same pod subnet,
- * so traffic to a Service is masqueraded, and a backend must be on the client's node or on the host network.
+ * A control plane patch that turns on kube-proxy, so that Service addresses work. It masquerades, so that the reply of a
+ * backend on the client's own bridge also passes through the node.
  */
 export const KUBE_PROXY_PATCH: string = `apiVersion: v1alpha1
 kind: KubeProxyConfig
@@ -17,10 +17,10 @@ config:
 const MASQUERADE = [
   'add table ip pods',
   'add chain ip pods postrouting { type nat hook postrouting priority 110; }',
-  'add rule ip pods postrouting ip saddr 10.244.0.0/24 oifname eth0 masquerade',
+  'add rule ip pods postrouting ip saddr 10.244.0.0/16 ip daddr != 10.244.0.0/16 oifname eth0 masquerade',
 ].join('; ');
 
-/** Lets pods reach the addresses of other nodes. The rule survives reboots. Needs `nft` on the host. */
+/** Lets pods reach the gateway, which has no route to them. The rule survives reboots. Needs `nft` on the host. */
 export async function masqueradePods(cluster: TalosCluster): Promise<void> {
   for (const { name } of cluster.machines) {
     await output('ip', ['netns', 'exec', namespaceName(cluster.name, name), 'nft', MASQUERADE]);

@@ -2,7 +2,7 @@ import { rmSync, statfsSync } from 'node:fs';
 import { cp, mkdir, open, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { output } from '../support/run.ts';
-import { addressOf, gatewayOf } from './host/network.ts';
+import { addressOf, gatewayOf, podSubnetOf } from './host/network.ts';
 import { machineDirectory } from './layout.ts';
 import type { ClusterRecord } from './record.ts';
 
@@ -29,24 +29,26 @@ export async function createMachine(record: ClusterRecord, name: string, number:
   // the one that it kept in /system/state.
   const configuration = await readFile(join(record.directory, `${role}.yaml`));
   await writeFile(join(directory, 'userdata'), configuration.toString('base64'), { mode: 0o600 });
-  await createVolumes(record, directory);
+  await createVolumes(record, directory, number);
 }
 
 /** Empty volumes. STATE is a file system of its own, so that it can be full without the rest. */
-async function createVolumes(record: ClusterRecord, directory: string): Promise<void> {
+async function createVolumes(record: ClusterRecord, directory: string, number: number): Promise<void> {
   const volumes = join(directory, 'volumes');
   for (const name of ['var/lib/kubelet', 'state', 'opt']) await mkdir(join(volumes, name), { recursive: true });
   const options = `size=${STATE_SIZE},mode=700`;
   await output('mount', ['-t', 'tmpfs', '-o', options, `ichor-${record.name}`, join(volumes, 'state')]);
   await cp(join(record.rootfs, 'opt'), join(volumes, 'opt'), { recursive: true });
+  const cni = join(volumes, 'opt/cni/net.d/10-rig.conflist');
+  await writeFile(cni, (await readFile(cni, 'utf8')).replace(podSubnetOf(0), podSubnetOf(number)));
 }
 
 /** Throws the volumes away and makes empty ones; the machine has no power. */
-export async function emptyVolumes(record: ClusterRecord, directory: string): Promise<void> {
+export async function emptyVolumes(record: ClusterRecord, directory: string, number: number): Promise<void> {
   const volumes = join(directory, 'volumes');
   await output('umount', [join(volumes, 'state')]);
   await rm(volumes, { recursive: true, force: true });
-  await createVolumes(record, directory);
+  await createVolumes(record, directory, number);
 }
 
 /** Fills the STATE volume up to `leaveBytes`. */

@@ -2,7 +2,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { appendFile, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { toolPath } from '../tools/tools.ts';
-import { type CgroupVersion, cgroupMemory, cgroupProcesses, killCgroup, V1_CONTROLLERS } from './host/cgroups.ts';
+import { type CgroupVersion, cgroupMemory, cgroupProcesses, killCgroup, v1Hierarchies } from './host/cgroups.ts';
 import { addressOf, attachMachine, isPlugged, namespaceOf, plugMachine } from './host/network.ts';
 import { launch } from './launch.ts';
 import { cgroupOf, machineDirectory } from './layout.ts';
@@ -104,7 +104,7 @@ export function openMachine(record: ClusterRecord, name: string, number: number,
     log: async (service) => (await machine.readFile(`/var/log/${service}.log`)).toString(),
     async replace() {
       if (machine.isOn()) await machine.powerOff();
-      await emptyVolumes(record, directory);
+      await emptyVolumes(record, directory, number);
       await note('replaced by a machine with empty volumes');
       await machine.powerOn();
     },
@@ -133,7 +133,8 @@ function launchSupervisor(record: ClusterRecord, name: string, cgroups: CgroupVe
       MACHINE: name,
       MACHINE_DIR: directory,
       MACHINE_NETNS: namespaceOf({ cluster: record.name, index: record.index }, name),
-      V1_CONTROLLERS: cgroups === 1 ? V1_CONTROLLERS.join(' ') : '',
+      V1_HIERARCHIES: cgroups === 1 ? v1Hierarchies().join(' ') : '',
+      HIDE_STATE: record.hidesState ? 'yes' : '',
     },
   });
 }

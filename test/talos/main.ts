@@ -15,6 +15,8 @@ const USAGE = `usage: npm run talos -- COMMAND [--name NAME] [OPTIONS]
   up CP W                   make a cluster of CP (1-5) control planes and W (0-3) workers
       --contract vX.Y           shape of the machine configuration; up to v1.13 one document
       --endpoint IP:PORT        the Kubernetes endpoint, in the cluster's network
+      --virtual-ip              make the endpoint a Talos virtual IP
+      --hide-state              hide the config file on STATE, as an installed Talos does
       --patch FILE              patch every machine's configuration; may be repeated
       --patch-control-plane FILE, --patch-worker FILE
   status                    machines, boot IDs, memory, where the consoles are
@@ -41,6 +43,8 @@ const { values, positionals } = readOptions(USAGE, {
     name: { type: 'string', default: 'main' },
     contract: { type: 'string' },
     endpoint: { type: 'string' },
+    'virtual-ip': { type: 'boolean', default: false },
+    'hide-state': { type: 'boolean', default: false },
     patch: { type: 'string', multiple: true, default: [] },
     'patch-control-plane': { type: 'string', multiple: true, default: [] },
     'patch-worker': { type: 'string', multiple: true, default: [] },
@@ -87,6 +91,8 @@ async function up(): Promise<void> {
     owner: 'nobody',
     controlPlanes: Number(first || 1),
     workers: Number(second || 0),
+    virtualIp: values['virtual-ip'],
+    hidesState: values['hide-state'],
     patches: {
       all: texts(values.patch),
       controlPlane: texts(values['patch-control-plane']),

@@ -19,6 +19,10 @@ export interface ClusterRecord {
   readonly directory: string;
   /** IP:PORT of the Kubernetes endpoint. */
   readonly endpoint: string;
+  /** Whether the config file on STATE is hidden from the Talos API. */
+  readonly hidesState?: boolean;
+  /** Whether the control planes share the endpoint's address as a Talos virtual IP. */
+  readonly virtualIp?: boolean;
   /** The shared root file system that its machines boot from. */
   readonly rootfs: string;
   /** Directories that the image registry serves. */

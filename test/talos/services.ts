@@ -16,7 +16,7 @@ export async function startServices(record: ClusterRecord, cgroups: CgroupVersio
   const gateway = gatewayOf(network);
   const endpoint = splitEndpoint(record.endpoint);
   const own = Array.from({ length: record.controlPlanes }, (_, index) => addressOf(network, index + 1));
-  const balanced = !own.includes(endpoint.address);
+  const balanced = !record.virtualIp && !own.includes(endpoint.address);
   if (balanced && endpoint.address !== gateway) {
     await output('ip', ['addr', 'replace', `${endpoint.address}/24`, 'dev', `ichor${record.index}`]);
   }

@@ -8,8 +8,8 @@ const MOUNT = '/sys/fs/cgroup';
 /** All that the harness runs is below this group, as CLUSTER/MACHINE. */
 export const TOP = 'ichor-talos';
 
-/** v1 controllers that a machine gets a directory in; container runtimes inside find theirs by these names. */
-export const V1_CONTROLLERS = ['cpu', 'cpuacct', 'cpuset', 'memory', 'devices', 'freezer', 'blkio', 'pids'] as const;
+/** v1 controllers that the host must have; container runtimes find them by these names. */
+const V1_CONTROLLERS = ['cpu', 'cpuacct', 'cpuset', 'memory', 'devices', 'freezer', 'blkio', 'pids'] as const;
 
 /** v2 controllers that the kubelet insists on, and what it uses if it is there. */
 const V2_CONTROLLERS = ['cpu', 'cpuset', 'memory', 'pids', 'io'];
@@ -27,9 +27,24 @@ export function cgroupVersion(): CgroupVersion {
   );
 }
 
+/**
+ * Every v1 hierarchy of the host, as mount options such as `memory` and `name=systemd`. A node needs all of them:
+ * containerd's shim looks for a mount of each one that /proc/PID/cgroup lists, and otherwise reports no metrics.
+ */
+export function v1Hierarchies(): string[] {
+  const listed = readFileSync('/proc/self/cgroup', 'utf8').match(/(?<=^\d+:)[^:]+/gm) ?? [];
+  const known: readonly string[] = V1_CONTROLLERS;
+  const others = listed.filter((each) => !each.split(',').some((controller) => known.includes(controller)));
+  return [...known, ...others.filter((each) => existsSync(join(mountOf(each), 'cgroup.procs')))];
+}
+
+function mountOf(hierarchy: string): string {
+  return join(MOUNT, hierarchy.replace(/^name=/, ''));
+}
+
 /** The directories of a group in every hierarchy. `group` is a path such as `ichor-talos/main/cp1`. */
 export function cgroupDirectories(version: CgroupVersion, group: string): string[] {
-  return version === 2 ? [join(MOUNT, group)] : V1_CONTROLLERS.map((controller) => join(MOUNT, controller, group));
+  return version === 2 ? [join(MOUNT, group)] : v1Hierarchies().map((each) => join(mountOf(each), group));
 }
 
 /** Makes a group and those above it. */

@@ -4,10 +4,14 @@ import { output, run } from '../../support/run.ts';
 
 // One bridge per cluster, without a way out; one network namespace per machine.
 //   gateway    10.77.INDEX.1      image registry, discovery service, load balancer
-//   machine N  10.77.INDEX.10+N
+//   machine N  10.77.INDEX.10+N   its pods are in 10.244.N.0/24
+//   virtual IP 10.77.INDEX.100
 
 const PREFIX = '10.77';
 const NETWORKS = 10;
+
+/** Five control planes and three workers. */
+const MOST_MACHINES = 8;
 
 /** Ports of the servers on a cluster's gateway address. */
 export const PORTS = { registry: 5000, discovery: 3000, kubernetes: 6443 } as const;
@@ -25,6 +29,14 @@ export function gatewayOf({ index }: ClusterNetwork): string {
 /** The address of a machine by its number, counted from 1 over control planes and workers. */
 export function addressOf({ index }: ClusterNetwork, number: number): string {
   return `${PREFIX}.${index}.${10 + number}`;
+}
+
+export function virtualIpOf({ index }: ClusterNetwork): string {
+  return `${PREFIX}.${index}.100`;
+}
+
+export function podSubnetOf(number: number): string {
+  return `10.244.${number}.0/24`;
 }
 
 /** The network namespace of a machine, as a path. */
@@ -78,6 +90,9 @@ export async function attachMachine(network: ClusterNetwork, machine: string, nu
   await inside('link', 'set', 'lo', 'up');
   await inside('link', 'set', 'eth0', 'up');
   await inside('route', 'add', 'default', 'via', gatewayOf(network));
+  for (let peer = 1; peer <= MOST_MACHINES; peer += 1) {
+    if (peer !== number) await inside('route', 'add', podSubnetOf(peer), 'via', addressOf(network, peer));
+  }
 }
 
 /** Takes a machine off the bridge or puts it back. Its own link stays up: packets go nowhere, as behind a dead switch. */

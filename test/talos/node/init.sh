@@ -17,13 +17,13 @@ mount -t sysfs sysfs "$root/sys"
 mount -t securityfs securityfs "$root/sys/kernel/security" 2>/dev/null || true
 
 # The cgroup namespace shows the machine's own control groups as the roots.
-if [ -z "$V1_CONTROLLERS" ]; then
+if [ -z "$V1_HIERARCHIES" ]; then
   mount -t cgroup2 cgroup2 "$root/sys/fs/cgroup"
 else
   mount -t tmpfs -o mode=755 cgroups "$root/sys/fs/cgroup"
-  for controller in $V1_CONTROLLERS; do
-    mkdir "$root/sys/fs/cgroup/$controller"
-    mount -t cgroup -o "$controller" cgroup "$root/sys/fs/cgroup/$controller"
+  for hierarchy in $V1_HIERARCHIES; do
+    mkdir "$root/sys/fs/cgroup/${hierarchy#name=}"
+    mount -t cgroup -o "${hierarchy/#name=/none,name=}" cgroup "$root/sys/fs/cgroup/${hierarchy#name=}"
   done
 fi
 

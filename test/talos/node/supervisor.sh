@@ -22,12 +22,22 @@ while :; do
   cp "$MACHINE_DIR/boot_id" "$MACHINE_DIR/volumes/var/lib/kubelet/boot_id"
   note "boot $(cat "$MACHINE_DIR/boot_id")"
 
+  if [ -n "$HIDE_STATE" ]; then
+    state=$MACHINE_DIR/volumes/state
+    # A config that was written just before the power went is newer than the hidden one.
+    [ ! -e "$state/hidden.yaml" ] || [ -e "$state/config.yaml" ] || mv "$state/hidden.yaml" "$state/config.yaml"
+    touch -c -a -d @0 "$state/config.yaml"
+    bash "$RIG_DIR/hide-state.sh" "$state" &
+    hider=$!
+  fi
+
   # In the background, because bash comments on signals in the foreground.
   nsenter --net="$MACHINE_NETNS" \
     unshare --mount --uts --ipc --pid --cgroup --fork --propagation private \
     bash "$RIG_DIR/init.sh" >>"$MACHINE_DIR/console.log" 2>&1 &
   wait $!
   code=$?
+  [ -z "$HIDE_STATE" ] || kill "$hider"
 
   case $code in
     "$REBOOT") note "reboots" ;;
