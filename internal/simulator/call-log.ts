@@ -54,6 +54,8 @@ export interface CallLog {
   readonly entered: Map<OperationStage, number>;
   /** How many calls there had been when the operation was done; undefined before. */
   callsAtDone: number | undefined;
+  /** How many reconciles have begun. */
+  reconciles: number;
   askToReboot(request: Omit<AskedReboot, 'begunAt'>): AskedReboot;
   /** The reads of one machine, to be noted in. */
   readsOf(machine: string): Map<string, Read>;
@@ -72,6 +74,7 @@ export function createCallLog(): CallLog {
     askedTooSoon: [],
     entered: new Map(),
     callsAtDone: undefined,
+    reconciles: 0,
     askToReboot(request) {
       const asked = { ...request, begunAt: undefined };
       reboots.push(asked);

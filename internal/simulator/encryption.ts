@@ -84,8 +84,32 @@ export function isSameKey(a: StorageKey, b: StorageKey): boolean {
   return a.provider === b.provider && a.name === b.name && a.secret === b.secret;
 }
 
-/** Stores a Secret in kube-system through the API server of a machine, under its write key. */
+const SECRETS = { group: '', plural: 'secrets' };
+
+function canDecrypt(machine: SimMachine, secret: StorageKey): boolean {
+  return keysFor(machine, SECRETS).some((loaded) => isSameKey(loaded, secret));
+}
+
+/**
+ * Whether an API server has listed every Secret since it started, as its `informer-sync` check requires. One Secret
+ * that it cannot decrypt fails the list. A server that has passed the check once stays ready.
+ */
+export function hasSyncedSecrets({ kubernetes: { secrets, storage } }: World, machine: SimMachine): boolean {
+  const server = machine.plane?.apiServer;
+  if (server === undefined || server.syncedInstance === server.instance) return true;
+  const written = [...storage.atRest.values()].filter(
+    ({ resource, namespace, name }) => resource.plural === SECRETS.plural && storage.find(resource, namespace, name),
+  );
+  if (![...secrets.values(), ...written.map(({ key }) => key)].every((key) => canDecrypt(machine, key))) return false;
+  server.syncedInstance = server.instance;
+  return true;
+}
+
+/** Stores a Secret in kube-system through a machine's API server, which must be able to read the value that it replaces. */
 export function writeSecret(world: World, through: SimMachine, name: string): void {
-  const [key] = keysFor(through, { group: '', plural: 'secrets' });
-  if (key !== undefined && world.etcd.isHealthy(through)) world.kubernetes.secrets.set(name, key);
+  const { secrets } = world.kubernetes;
+  const [key] = keysFor(through, SECRETS);
+  const before = secrets.get(name);
+  if (key === undefined || !world.etcd.isHealthy(through)) return;
+  if (before === undefined || canDecrypt(through, before)) secrets.set(name, key);
 }

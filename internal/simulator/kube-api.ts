@@ -1,4 +1,5 @@
 import { reviewBootstrapToken } from './bootstrap-tokens.ts';
+import { hasSyncedSecrets } from './encryption.ts';
 import { encryptWritten, refuseUnreadable } from './kube/at-rest.ts';
 import { discover } from './kube/discovery.ts';
 import { type ApiReply, type ApiRequest, failure, notServed } from './kube/request.ts';
@@ -80,10 +81,17 @@ function answerBelow(target: Parameters<typeof read>[0], subresource: string): A
 
 /** `ok`, or one line a check where that was asked for or something fails. */
 function health(world: World, machine: SimMachine, { path, query }: ApiRequest): ApiReply {
-  const ok = path.endsWith('/ping') || isApiServerReady(world, machine);
+  const isUnsynced = reachesEtcd(world, machine) && !hasSyncedSecrets(world, machine);
+  if (isUnsynced && path === '/readyz') return UNSYNCED;
+  const ok = path.endsWith('/ping') || isUnsynced || isApiServerReady(world, machine);
   if (ok && query.verbose === undefined) return { status: 200, body: 'ok' };
   return ok ? passed(path) : failed(path);
 }
+
+const UNSYNCED: ApiReply = {
+  status: 500,
+  body: '[+]ping ok\n[+]etcd ok\n[-]informer-sync failed: reason withheld\nreadyz check failed\n',
+};
 
 const passed = once((path): ApiReply => {
   return { status: 200, body: `[+]ping ok\n[+]etcd ok\n${checkOf(path)} check passed\n` };

@@ -37,6 +37,10 @@ export interface ApiServer extends Running {
   storageRules: readonly StorageRule[];
   /** The keys that Talos has rendered since it started. The same config again causes no second restart. */
   dueKeys?: readonly StorageKey[] | undefined;
+  /** The last instance that could list every Secret. */
+  syncedInstance?: number;
+  /** Set while Talos cannot write its key files: the config that they were last written from. */
+  staleKeyFiles?: string | undefined;
   /** The machine config that it started with. */
   config: string;
   /** What it signs and verifies service-account tokens with. */

@@ -1,6 +1,6 @@
 import type { Fingerprint } from '../../pkg/pki/index.ts';
 import { applyBootstrapManifest, hasBootstrapSecret } from './bootstrap-tokens.ts';
-import { storageKeysOf, storageRulesOf, writeSecret } from './encryption.ts';
+import { hasSyncedSecrets, storageKeysOf, storageRulesOf, writeSecret } from './encryption.ts';
 import { hasTime } from './hardware.ts';
 import { isRefusedByTrustd, isRouted, loadJoin, shares } from './join.ts';
 import { later } from './later.ts';
@@ -275,11 +275,15 @@ function startPods(world: World, machine: SimMachine): void {
   plane.apiServer.etcdLink = undefined;
   plane.apiServer.port = machine.taken.apiServerPort ?? 0;
   plane.apiServer.isFrozen = false;
-  plane.apiServer.storageRules = storageRulesOf(machine.config);
-  plane.apiServer.storageKeys = storageKeysOf(machine.config);
+  const { staleKeyFiles } = plane.apiServer;
+  const config = staleKeyFiles ?? machine.config;
+  plane.apiServer.storageRules = storageRulesOf(config);
+  plane.apiServer.storageKeys = storageKeysOf(config);
   plane.apiServer.dueKeys = undefined;
-  plane.apiServer.config = machine.config;
-  plane.apiServer.tokenKeys = machine.view.serviceAccount;
+  plane.apiServer.config = config;
+  plane.apiServer.tokenKeys = (
+    staleKeyFiles === undefined ? machine.view : viewOf(config, machine.name)
+  ).serviceAccount;
   plane.controllerManager.rootCa = machine.taken.kubernetes?.issuing;
   world.trace(`${machine.name} static pods started`);
   const readyMs = plane.apiServer.readyAt - world.clock.monotonic();
@@ -304,7 +308,8 @@ function endpointsChanged(world: World, ofPlane: SimMachine): void {
 
 /** Whether the API server of a machine answers `/readyz` now; opens its connection to etcd where it has none. */
 export function isApiServerReady(world: World, machine: SimMachine): boolean {
-  return machine.plane?.apiServer.isFrozen !== true && isListening(world, machine) && reachesEtcd(world, machine);
+  const isAnswering = machine.plane?.apiServer.isFrozen !== true && isListening(world, machine);
+  return isAnswering && reachesEtcd(world, machine) && hasSyncedSecrets(world, machine);
 }
 
 /** Whether the API server's process takes requests at all. */

@@ -113,6 +113,8 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
       topology: { type: 'string' },
       /** Of these topologies: the `usual` sets of targets, the `other` ones, or `every` one. */
       'target-sets': { type: 'string', default: 'usual' },
+      /** Only the parts of these kinds, as in `keys,reverts`. */
+      of: { type: 'string' },
       /** Share of the plans, from 0 to 1. */
       share: { type: 'string', default: '1' },
       processes: { type: 'string', default: String(availableParallelism()) },
@@ -131,7 +133,12 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
     const rest = values['seconds-for-the-rest'];
     const score = await enumerateAll(
       {
-        parts: shareOf(partsOf(values.topology, values['target-sets']), Number(values.share)),
+        parts: shareOf(
+          partsOf(values.topology, values['target-sets']).filter(
+            ({ of }) => values.of?.split(',').includes(of) ?? true,
+          ),
+          Number(values.share),
+        ),
         seed: Number(values.seed),
         seconds: Number(values.seconds),
         ...(rest === undefined ? {} : { secondsForTheRest: Number(rest) }),

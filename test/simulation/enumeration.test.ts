@@ -43,7 +43,7 @@ describe('the enumeration', () => {
       { topology: '5+0', share: 1, of: 'calls', targets },
       { topology: '5+0', share: 1, of: 'reboots', targets: [['etcd']] },
     ]);
-    expect(partsOf('3+0').map(({ of }) => of)).toEqual(['calls', 'reboots', 'keys']);
+    expect(partsOf('3+0').map(({ of }) => of)).toEqual(['calls', 'reboots', 'keys', 'reverts']);
     expect(partsOf(undefined)).toBe(COMPLETE);
     expect(() => partsOf('1+1,2+0')).toThrow('--topology: found "2+0"; expected some of 1+0, 1+1, 3+0, 3+2, 5+0');
   });

@@ -1,6 +1,14 @@
 import type { CaTarget } from '../../api/v1alpha1/index.ts';
 import { BRISK, createRandom, type Fault, type Mint } from '../../internal/simulator/index.ts';
-import { pairsOfFaults, recoveryFaults, run, type Scenario, singleFaults } from './harness/index.ts';
+import {
+  type Happening,
+  pairsOfFaults,
+  type RunResult,
+  recoveryFaults,
+  run,
+  type Scenario,
+  singleFaults,
+} from './harness/index.ts';
 import { keyRotation } from './key-scenarios.ts';
 import { OTHER_TARGET_SETS, plain, TARGET_SETS } from './scenarios.ts';
 
@@ -9,8 +17,8 @@ export interface Part {
   readonly topology: string;
   /** Share of the plans that is run, drawn by the seed; 1 is all of them. */
   readonly share: number;
-  /** `calls`: every outcome of every call, and crashes during the recovery. `reboots`: two faults at two reboots. `keys`: every outcome of every call of a key rotation. */
-  readonly of: 'calls' | 'reboots' | 'keys';
+  /** `calls`: every outcome of every call, and crashes during the recovery. `reboots`: two faults at two reboots. `keys`: every outcome of every call of a key rotation. `reverts`: an older config on one node at every moment of it. */
+  readonly of: 'calls' | 'reboots' | 'keys' | 'reverts';
   readonly targets?: readonly (readonly CaTarget[])[];
   /** Whether the rest of it may be left out where a computer has no time for it. */
   readonly mayEndEarly?: true;
@@ -23,6 +31,7 @@ export const COMPLETE: readonly Part[] = [
   { topology: '3+0', share: 1, of: 'reboots', targets: [['etcd']] },
   { topology: '1+0', share: 1, of: 'keys' },
   { topology: '3+0', share: 1, of: 'keys' },
+  { topology: '3+0', share: 1, of: 'reverts' },
   { topology: '3+2', share: 0.5, of: 'calls', mayEndEarly: true },
 ];
 
@@ -31,6 +40,7 @@ const EVERYTHING: readonly Part[] = [
   ...['1+0', '1+1', '3+0', '3+2', '5+0'].map((topology): Part => ({ topology, share: 1, of: 'calls' })),
   ...['3+0', '3+2', '5+0'].map((topology): Part => ({ topology, share: 1, of: 'reboots', targets: [['etcd']] })),
   ...['1+0', '3+0'].map((topology): Part => ({ topology, share: 1, of: 'keys' })),
+  { topology: '3+0', share: 1, of: 'reverts' },
 ];
 
 /** Sets of targets by what they are called on the command line: those of a release, those that it leaves out, or both. */
@@ -81,10 +91,9 @@ export async function* enumeration(
   for (const part of parts) {
     for (const short of scenariosOf(part, seed)) {
       const random = createRandom(seed, `share/${part.topology}/${short.targets.join()}/${part.of}`);
-      const { calls } = await run(short, { mint, checkers: [] });
-      for (const faults of plansOf(part, calls)) {
+      for (const plan of plansOf(part, await run(short, { mint, checkers: [] }))) {
         if (!random.chance(part.share)) continue;
-        if (count % shard.of === shard.index) yield { ...short, faults };
+        if (count % shard.of === shard.index) yield { ...short, ...plan };
         count += 1;
       }
     }
@@ -92,11 +101,28 @@ export async function* enumeration(
 }
 
 function scenariosOf({ topology, of, targets = TARGET_SETS }: Part, seed: number): Scenario[] {
-  if (of === 'keys') return [{ ...keyRotation(topology), seed }];
+  if (of === 'keys' || of === 'reverts') return [{ ...keyRotation(topology), seed }];
   return targets.map((each) => ({ ...plain(topology, each, seed), ...SHORT }));
 }
 
-function plansOf(part: Part, calls: readonly string[]): Fault[][] {
+function plansOf(part: Part, { calls, took }: RunResult): Pick<Scenario, 'faults' | 'happenings'>[] {
+  if (part.of === 'reverts') return revertsDuring(took).map((revert) => ({ happenings: [revert] }));
+  return faultsOf(part, calls).map((faults) => ({ faults }));
+}
+
+/** Shorter than the restart of an API server. */
+const REVERT_EVERY_MS = 3_000;
+
+/** On the first and on the last control plane of three; 9 steps back is the config from before the rotation. */
+function revertsDuring(tookMs: number): Happening[] {
+  const times = Array.from({ length: tookMs / REVERT_EVERY_MS }, (_, index) => (index + 1) * REVERT_EVERY_MS);
+  const kinds = ['cp1', 'cp3'].flatMap((machine) =>
+    [1, 2, 9].flatMap((steps) => [false, true].map((writes) => ({ what: 'revert', machine, steps, writes }) as const)),
+  );
+  return times.flatMap((at) => kinds.map((kind) => ({ at, ...kind })));
+}
+
+function faultsOf(part: Part, calls: readonly string[]): Fault[][] {
   if (part.of === 'keys') return singleFaults(calls);
   if (part.of === 'reboots') return pairsOfFaults(calls, (call) => call.startsWith('Reboot '));
   return [...singleFaults(calls), ...recoveryFaults(calls)];

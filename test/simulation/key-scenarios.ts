@@ -1,7 +1,7 @@
 import { KEY_TARGETS, type KeyRotationSpec } from '../../api/v1alpha1/index.ts';
-import { BRISK } from '../../internal/simulator/index.ts';
-import type { Scenario } from './harness/index.ts';
-import { plain } from './scenarios.ts';
+import { BRISK, createRandom, type Random } from '../../internal/simulator/index.ts';
+import type { Happening, Scenario } from './harness/index.ts';
+import { plain, swarm } from './scenarios.ts';
 
 /** A key rotation without faults and with short waits. Both keys unless the spec says otherwise. */
 export function keyRotation(topology: string, spec: KeyRotationSpec = { targets: [...KEY_TARGETS] }): Scenario {
@@ -11,4 +11,77 @@ export function keyRotation(topology: string, spec: KeyRotationSpec = { targets:
     timing: BRISK,
     settings: { tokenWaitLimitMs: 5_000 },
   };
+}
+
+/** Longer than an API server restart, so that a rotation that does not wait for tokens is noticed. */
+export const TOKEN_WAIT = { tokenWaitLimitMs: 60_000 } as const;
+
+const KEY_SPECS: readonly KeyRotationSpec[] = [
+  { targets: ['etcd-encryption'] },
+  { targets: ['service-account'] },
+  { targets: [...KEY_TARGETS] },
+  { targets: [...KEY_TARGETS], keyName: 'next' },
+  { targets: [...KEY_TARGETS], provider: 'aesgcm', resources: ['configmaps'] },
+  { targets: ['etcd-encryption'], keyName: 'next', retainKeys: 1 },
+];
+
+/** The happenings of the CA swarm are drawn for a rotation of this length. */
+const SWARM_MS = 600_000;
+
+/** A key rotation under the faults that `swarm` draws for this seed, and under some that concern only keys. */
+export function keySwarm(seed: number): Scenario {
+  const random = createRandom(seed, 'swarm/keys');
+  const { controlPlanes, workers, shape, faultRate, outcomes, happenings = [] } = swarm(seed);
+  const lastsMs = 60_000 + controlPlanes * 70_000;
+  const drawn = happenings.map((each) => ({ ...each, at: Math.round((each.at * lastsMs) / SWARM_MS) }));
+  return {
+    ...{ seed, controlPlanes, workers, targets: [], settings: TOKEN_WAIT },
+    ...(shape && { shape }),
+    ...(outcomes && { outcomes, faultRate: faultRate ?? 0 }),
+    spec: {
+      type: 'KeyRotation',
+      keyRotation: random.pick(KEY_SPECS),
+      restartWorkloads: random.pick(['Never', 'System', 'Rolling'] as const),
+    },
+    happenings: [...withFixedPlanes(drawn), ...keyHappeningsOf(random, controlPlanes, lastsMs)],
+  };
+}
+
+/**
+ * A key rotation blocks when a control plane joins or leaves, and when someone else changes the keys. Those have
+ * tests of their own. A full disk would make every later reboot a revert that the checkers do not know of.
+ */
+export function withFixedPlanes(happenings: readonly Happening[]): Happening[] {
+  return happenings.filter((each) => {
+    if (each.what === 'join') return each.role !== 'controlplane';
+    if (each.what === 'leave') return !each.machine.startsWith('cp');
+    if (each.what === 'upgrade') return each.to.startsWith('1.14');
+    if (each.what === 'state-full') return !happenings.some((other) => other !== each && isOn(other, each.machine));
+    return each.what !== 'replace' && each.what !== 'rotate-key';
+  });
+}
+
+function isOn(happening: Happening, machine: string): boolean {
+  return 'machine' in happening && happening.machine === machine;
+}
+
+/** At most one fault that concerns keys. */
+export function keyHappeningsOf(random: Random, controlPlanes: number, lastsMs: number): Happening[] {
+  const at = random.between(1_000, lastsMs);
+  const machine = `cp${random.between(1, controlPlanes)}`;
+  const revert: Happening = {
+    at,
+    what: 'revert',
+    machine,
+    steps: random.pick([1, 1, 2, 9]),
+    writes: random.chance(0.3),
+  };
+  return random.pick<Happening[]>([
+    [],
+    [revert],
+    [revert],
+    [{ at: Math.max(0, at - 20_000), what: 'pause', forMs: 60_000 }, revert],
+    [{ at, what: 'stale-key-files', machine, forMs: random.between(10_000, 150_000) }],
+    [{ at: 0, what: 'missed-secret' }],
+  ]);
 }

@@ -63,7 +63,7 @@ export function shortened(scenario: Scenario): Scenario {
     ...scenario,
     happenings: sooner,
     timing: BRISK,
-    settings: { aggregatorSettleMs: 20_000, authenticationWatchMs: 20_000 },
+    settings: { ...scenario.settings, aggregatorSettleMs: 20_000, authenticationWatchMs: 20_000 },
   };
 }
 

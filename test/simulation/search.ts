@@ -3,10 +3,13 @@ import { parseArgs } from 'node:util';
 import type { CaTarget } from '../../api/v1alpha1/index.ts';
 import { createMint, type Mint } from '../../internal/simulator/index.ts';
 import { checkersFor, type RunResult, recoveryFaults, run, type Scenario, singleFaults } from './harness/index.ts';
+import { keySwarm } from './key-scenarios.ts';
 import { plain, shortened, swarm, TARGET_SETS, TOPOLOGIES } from './scenarios.ts';
 import { shrink } from './shrink.ts';
 import { storyOf } from './story.ts';
 import { failuresOf } from './verdict.ts';
+
+const SWARMS: Readonly<Record<string, (seed: number) => Scenario>> = { ca: swarm, keys: keySwarm };
 
 /** Searches for a run that breaks a property; `kill-mutants.ts` shows that it would find one. See `docs/development/fault-search.md`. */
 const { values } = parseArgs({
@@ -20,6 +23,8 @@ const { values } = parseArgs({
     shrink: { type: 'string', default: 'yes' },
     /** Every call and outcome of one topology and target set, as in `3+0:etcd,talos`. */
     enumerate: { type: 'string' },
+    /** The operation types that random scenarios are drawn for, in turn. */
+    type: { type: 'string', default: Object.keys(SWARMS).join() },
     /** The swarm in a brisk world, whose rotations take a fifth of the looks. */
     short: { type: 'boolean', default: false },
     /** Every topology and target set without a fault. */
@@ -62,7 +67,18 @@ async function* scenarios(stock: Mint): AsyncGenerator<Scenario> {
     for (const [index, faults] of plans.entries()) {
       if (index % Number(values.every) === Number(values.seed) % Number(values.every)) yield { ...base, faults };
     }
-  } else for (let seed = Number(values.seed); ; seed += 1) yield values.short ? shortened(swarm(seed)) : swarm(seed);
+  } else yield* randomScenarios();
+}
+
+function* randomScenarios(): Generator<Scenario> {
+  const swarms = values.type.split(',').map((type) => {
+    const found = SWARMS[type];
+    if (found === undefined) throw new Error(`--type: found "${type}"; expected ${Object.keys(SWARMS).join(', ')}`);
+    return found;
+  });
+  for (let seed = Number(values.seed); ; seed += 1) {
+    for (const draw of swarms) yield values.short ? shortened(draw(seed)) : draw(seed);
+  }
 }
 
 async function judge(scenario: Scenario): Promise<void> {

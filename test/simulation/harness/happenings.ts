@@ -8,6 +8,7 @@ import { type Departure, join, leave, replace } from '../../../internal/simulato
 import { beginReboot, powerOff } from '../../../internal/simulator/transitions.ts';
 import type { ViewFault } from '../../../internal/simulator/views/view-faults.ts';
 import type { World } from '../../../internal/simulator/world.ts';
+import { happenToKeys, type KeyHappening } from './key-happenings.ts';
 import { type Maintenance, maintain } from './maintenance.ts';
 import { happenToOperation } from './operation-happenings.ts';
 
@@ -43,6 +44,7 @@ export type Happening = { readonly at: number } & (
   /** A machine is lost; so long after it an empty one boots in its place, with its first configuration or its last. */
   | { readonly what: 'replace'; readonly machine: string; readonly with: 'born' | 'last'; readonly forMs: number }
   | Maintenance
+  | KeyHappening
   | { readonly what: 'delete' }
   /** Somebody removes the operation by force, its record stays, and begins another one under the same name. */
   | { readonly what: 'begin-anew' }
@@ -63,7 +65,7 @@ export type Happening = { readonly at: number } & (
 );
 
 /** What puts older material back: once the rotation is done, that is the question of `afterwards.ts`. */
-const SETS_BACK: readonly Happening['what'][] = ['restore', 'replace', 'join'];
+const SETS_BACK: readonly Happening['what'][] = ['restore', 'replace', 'join', 'revert'];
 
 /** Plans them. */
 export function schedule(
@@ -79,6 +81,7 @@ export function schedule(
       world.trace(`happens: ${JSON.stringify(happening)}`);
       happen(world, store, operation, happening);
       maintain(world, store, operation, happening);
+      happenToKeys(world, store.operations.get(operation), happening);
     });
   }
 }

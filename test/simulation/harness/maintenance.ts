@@ -1,10 +1,10 @@
 import { cordonByOthers } from '../../../internal/simulator/foreign-cordon.ts';
-import { rotateStorageKey } from '../../../internal/simulator/key-rotation.ts';
 import { newNode, type SimMachine } from '../../../internal/simulator/machine.ts';
 import type { SimStore } from '../../../internal/simulator/store.ts';
 import { upgrade } from '../../../internal/simulator/upgrade.ts';
 import type { World } from '../../../internal/simulator/world.ts';
 import type { Happening } from './happenings.ts';
+import { rotateStorageKey } from './manual-key-rotation.ts';
 
 /** The work on a cluster that goes on beside a rotation, and its delays. */
 export type Maintenance =

@@ -73,7 +73,10 @@ function damage(world: World<Mint>, store: SimStore, { to, forMs }: Extract<Happ
     });
     return;
   }
-  if (record === undefined) return;
+  if (record === undefined) {
+    damageKeyRecord(world, store, to, forMs);
+    return;
+  }
   store.isDamaged = true;
   if (to === 'gone') store.record = undefined;
   else if (to === 'cut') store.record = record.slice(0, record.length / 2);
@@ -81,6 +84,19 @@ function damage(world: World<Mint>, store: SimStore, { to, forMs }: Extract<Happ
   world.clock.schedule(forMs, () => {
     // What was put in its place meanwhile is not touched.
     if (to !== 'gone' || store.record === undefined) store.record = record;
+    store.isDamaged = false;
+  });
+}
+
+function damageKeyRecord(world: World, store: SimStore, to: string, forMs: number): void {
+  const name = 'keyrotation.yaml';
+  const record = store.texts.get(name);
+  if (record === undefined) return;
+  store.isDamaged = true;
+  if (to === 'gone') store.texts.delete(name);
+  else store.texts.set(name, record.slice(0, record.length / 2));
+  world.clock.schedule(forMs, () => {
+    if (to !== 'gone' || !store.texts.has(name)) store.texts.set(name, record);
     store.isDamaged = false;
   });
 }

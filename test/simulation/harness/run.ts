@@ -1,5 +1,5 @@
 import type { CaTarget, OperationSpec, TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { type Reconciled, runOperation } from '../../../internal/engine/index.ts';
+import { type Engine, type Reconciled, runOperation } from '../../../internal/engine/index.ts';
 import type { Settings } from '../../../internal/rotation/context.ts';
 import { acknowledge, createSimEngine } from '../../../internal/simulator/engine.ts';
 import {
@@ -24,6 +24,7 @@ import { createWorld, type World } from '../../../internal/simulator/world.ts';
 import { afterwards } from './afterwards.ts';
 import { type Circumstances, mintFor, prepare } from './circumstances.ts';
 import { type Happening, schedule } from './happenings.ts';
+import { watchKeys } from './key-happenings.ts';
 import { createPerson } from './person.ts';
 
 /** One run: everything that it depends on. */
@@ -149,10 +150,12 @@ export async function run(scenario: Scenario, options: RunOptions): Promise<RunR
   // Single-node scenarios are the cheap way to search the cordon and the drain, so they drain by default.
   store.create(NAME, { drain: 'Always', ...scenario.spec, caRotation: { targets: [...scenario.targets] } });
   schedule(world, store, NAME, scenario.happenings ?? []);
+  watchKeys(world, store.operations.get(NAME));
   let seen = 0;
   world.clock.onEvent = () => {
     // Every change of the world that matters leaves a line.
     if (world.lines.length === seen) return;
+    watchKeys(world, store.operations.get(NAME));
     watch.look();
     seen = world.lines.length;
   };
@@ -305,12 +308,17 @@ async function oneProcess(
   const newCa = keySourceOf(world, scenario.keySource);
   const engine = createSimEngine({ world, store, faults, process, views, newCa, settings: scenario.settings });
   const tell = createTeller(world);
+  const reconcile: Engine['reconcile'] = (name) => {
+    faults.log.reconciles += 1;
+    return engine.reconcile(name);
+  };
   const running = runOperation({
-    engine,
+    engine: { ...engine, reconcile },
     clock,
     name: NAME,
     onLook: (reconciled) => {
       tell(reconciled);
+      watchKeys(world, reconciled.operation);
       acknowledge(world, store, reconciled.operation);
       return onLook(reconciled);
     },

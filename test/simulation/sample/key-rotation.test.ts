@@ -15,6 +15,7 @@ import {
 import { layoutPatch, readLayout, renderLayout } from '../../../pkg/machineconfig/index.ts';
 import { createEncryptionKey, signToken } from '../../../pkg/pki/index.ts';
 import { KEY_CHECKERS } from '../harness/checkers/keys.ts';
+import { schedule } from '../harness/happenings.ts';
 import { type Checker, type Moment, type RunResult, run, type Scenario, singleFaults } from '../harness/index.ts';
 import { keyRotation } from '../key-scenarios.ts';
 import { failuresOf } from '../verdict.ts';
@@ -28,8 +29,6 @@ interface Story {
   readonly before?: (cluster: Cluster) => void;
   /** In order, each once, as soon as `Stage Reason: message` matches. */
   readonly on?: readonly (readonly [RegExp, (cluster: Cluster) => void])[];
-  /** The properties that the story itself breaks. */
-  readonly breaks?: RegExp;
   readonly end?: RunResult['end'];
 }
 
@@ -37,7 +36,7 @@ function stateOf({ operation }: Pick<Moment, 'operation'>): string {
   return `${operation?.status.stage} ${operation?.status.reason}: ${operation?.status.message}`;
 }
 
-async function rotate(scenario: Scenario, { before, on = [], breaks, end = 'done' }: Story = {}): Promise<RunResult> {
+async function rotate(scenario: Scenario, { before, on = [], end = 'done' }: Story = {}): Promise<RunResult> {
   const left = [...on];
   const teller = (): Checker => ({
     property: 'story',
@@ -48,7 +47,7 @@ async function rotate(scenario: Scenario, { before, on = [], breaks, end = 'done
   });
   const result = await run(scenario, {
     mint,
-    checkers: [teller, ...KEY_CHECKERS.filter((make) => !breaks?.test(make().property))],
+    checkers: [teller, ...KEY_CHECKERS],
     async beside(world, store) {
       addSecrets(world, 3);
       before?.({ world, store });
@@ -99,6 +98,10 @@ function addKeyByHand(cluster: Cluster, name: string, fill: number, at: number):
     ciphers: rule.ciphers.toSpliced(at, 0, key),
   }));
   storeConfiguration(cluster.world, machine, renderLayout(machine.config, layout, name), { staged: false });
+}
+
+function revert({ world, store }: Cluster, machine: string, writes = false): void {
+  schedule(world, store, 'rotate', [{ at: 0, what: 'revert', machine, steps: 9, writes }]);
 }
 
 function applies({ calls }: RunResult): string[] {
@@ -251,21 +254,13 @@ describe('deleting the operation', () => {
 });
 
 describe('the old encryption key', () => {
-  it('stays while an object cannot be rewritten', async () => {
-    const unknown = { provider: 'secretbox', name: 'lost', secret: '' };
-    await rotate(keyRotation('1+0', {}), {
-      before: ({ world }) => addSecrets(world, 1, unknown),
-      breaks: /S15/,
-      on: [
-        [
-          /^Rewriting MigrationFailed.*default\/secret-3/,
-          (cluster) => {
-            expect(node(cluster).config).toContain(OLD_SECRET);
-            cluster.world.kubernetes.storage.atRest.delete('/registry/secrets/default/secret-3');
-          },
-        ],
-      ],
+  it('blocks the rotation if a reverted node writes a Secret with it after its removal', async () => {
+    const result = await rotate(keyRotation('3+0', {}), {
+      on: [[/^Finalizing.*final name on cp1/, (cluster) => revert(cluster, 'cp3', true)]],
+      end: 'blocked',
     });
+    expect(stateOf(result)).toMatch(/informer-sync|written-after-revert/);
+    expect(result.store.texts.get('retired-keys.yaml')).toContain(OLD_SECRET);
   });
 
   it('stays if an object appears under it after the rewrite', async () => {
@@ -277,20 +272,16 @@ describe('the old encryption key', () => {
   });
 
   it('is put back if a node returns to its old config during Dropping', async () => {
-    let original = '';
     const result = await rotate(keyRotation('3+0', {}), {
-      before(cluster) {
-        original = node(cluster, 'cp3').config;
-      },
-      on: [
-        [
-          /^Dropping.* on cp1/,
-          (cluster) => storeConfiguration(cluster.world, node(cluster, 'cp3'), original, { staged: false }),
-        ],
-      ],
-      breaks: /S15|one API server/,
+      on: [[/^Dropping.* on cp1/, (cluster) => revert(cluster, 'cp3')]],
     });
     expect(storedObjects(result.world).map(({ key }) => key.secret)).not.toContain(OLD_SECRET);
+  });
+
+  it('is not replaced by the temporary key on a node that returns to its old config at the end', async () => {
+    await rotate(keyRotation('3+0', {}), {
+      on: [[/^Finalizing.*temporary key name on cp2/, (cluster) => revert(cluster, 'cp3')]],
+    });
   });
 
   it.each(['Issuing', 'Dropping', 'Finalizing'])(
@@ -346,10 +337,7 @@ describe('the old service-account key', () => {
 describe('the control planes', () => {
   it('may not be joined by another', async () => {
     const happenings = [{ at: 5_000, what: 'join', name: 'cp4', role: 'controlplane' }] as const;
-    const result = await rotate(
-      { ...keyRotation('3+0', {}), happenings },
-      { end: 'blocked', breaks: /one API server/ },
-    );
+    const result = await rotate({ ...keyRotation('3+0', {}), happenings }, { end: 'blocked' });
     expect(stateOf(result)).toContain('MembershipChanged: cp4 joined');
   });
 

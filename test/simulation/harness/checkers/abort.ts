@@ -1,4 +1,4 @@
-import { rotationAbandonable } from '../../../../api/v1alpha1/index.ts';
+import { operationAbandonable } from '../../../../api/v1alpha1/index.ts';
 import type { Checker } from '../run.ts';
 
 /** So many looks after a deletion it is being taken back, or said to be too late. */
@@ -9,13 +9,13 @@ export function abort(): Checker {
   let since: number | undefined;
   return {
     property: 'L6 abort',
-    check({ operation, scenario, faults }) {
+    check({ operation, faults }) {
       if (operation?.metadata.deletionTimestamp === undefined) return undefined;
       since ??= faults.looks.length;
       const { stage, conditions } = operation.status;
       const isHeld = conditions.some((each) => each.type === 'DeletionHeld' && each.status === 'True');
       if (isHeld || stage === 'Done' || faults.looks.length - since < LOOKS) return undefined;
-      if (rotationAbandonable(stage, scenario.targets).abandonable) return undefined;
+      if (operationAbandonable(operation).abandonable) return undefined;
       return `a deleted operation is in ${stage}, and nobody is told why it goes on`;
     },
     end({ operation }) {

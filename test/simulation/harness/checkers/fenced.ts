@@ -9,8 +9,13 @@ export function fenced(): Checker {
   return {
     property: 'S12 fencing',
     check({ faults }) {
-      const [call] = faults.trespasses;
+      const call = faults.trespasses.find((each) => !isProbe(each));
       return call === undefined ? undefined : `${call} was sent by a program whose lock another one had taken`;
     },
   };
+}
+
+/** Whether a call only checks a token, or creates or deletes one of Ichor's test Secrets. A verification runs to its end. */
+export function isProbe(call: string): boolean {
+  return /^POST .*\/(tokenreviews|token|kube-system\/secrets)$|^DELETE .*\/secrets\/ichor-key-rotation-/.test(call);
 }

@@ -1,7 +1,7 @@
 import { writeConfiguration } from '../../../../internal/simulator/configuration.ts';
 import { hasAddedName, withoutAddedName } from '../../../../internal/simulator/hand-edits.ts';
-import { withoutKeyRotation } from '../../../../internal/simulator/key-rotation.ts';
 import { viewOf } from '../../../../internal/simulator/machine.ts';
+import { withoutKeyRotation } from '../manual-key-rotation.ts';
 import type { Checker } from '../run.ts';
 
 /** S7: what is not ours in a configuration is never changed, and at the end it is byte for byte what the new bundle renders. */

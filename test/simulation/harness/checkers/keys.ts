@@ -1,50 +1,122 @@
 import { isAtLeast } from '../../../../api/v1alpha1/index.ts';
-import { storageKeysOf } from '../../../../internal/simulator/encryption.ts';
-import { isApiServerReady } from '../../../../internal/simulator/index.ts';
+import { isApiServerReady, type SimMachine } from '../../../../internal/simulator/index.ts';
 import type { Checker, Moment } from '../run.ts';
+import { abort } from './abort.ts';
 import { fenced } from './fenced.ts';
+import { keysReplaced, keysRestored } from './keys-replaced.ts';
+import { loud } from './loud.ts';
+import { noStorm } from './no-storm.ts';
+import { othersOf } from './others.ts';
+import { quiet } from './quiet.ts';
+import { revertsOf } from './reverts.ts';
 import { secretsReadable } from './secrets-readable.ts';
 import { stageMonotone } from './stage-monotone.ts';
+
+/** The properties of the encryption key and the service-account key. */
+export const KEY_TRACK_CHECKERS: readonly (() => Checker)[] = [
+  tokensOverlap,
+  tokensRenewed,
+  keysKept,
+  keysReplaced,
+  keysRestored,
+];
 
 /** The properties that a key rotation is held to. */
 export const KEY_CHECKERS: readonly (() => Checker)[] = [
   secretsReadable,
-  tokensOverlap,
+  ...KEY_TRACK_CHECKERS,
   oneRestart,
-  keysKept,
-  keysReplaced,
   stageMonotone,
   fenced,
+  noStorm,
+  loud,
+  abort,
+  quiet,
 ];
+
+type TokenKeys = NonNullable<NonNullable<SimMachine['plane']>['apiServer']['tokenKeys']>;
+
+/** Of the running API servers, except those that someone reverted. */
+function tokenKeysOf(moment: Moment): TokenKeys[] {
+  const reverts = revertsOf(moment);
+  return moment.world
+    .planes()
+    .filter((machine) => !reverts.isReverted(machine))
+    .flatMap(({ plane }) => (plane?.apiServer.isRunning ? (plane.apiServer.tokenKeys ?? []) : []));
+}
+
+function accepts({ issuer, accepted }: TokenKeys, key: TokenKeys['issuer']): boolean {
+  return key === issuer || accepted.includes(key);
+}
 
 /** Every API server accepts the tokens of every other, and those of the old key until Dropping. */
 function tokensOverlap(): Checker {
   return {
     property: 'S2 service-account tokens',
-    check({ world, operation }) {
-      const servers = world
-        .planes()
-        .flatMap(({ plane }) => (plane?.apiServer.isRunning ? (plane.apiServer.tokenKeys ?? []) : []));
-      const old = isAtLeast(operation?.status.stage ?? 'Done', 'Dropping')
-        ? []
-        : [world.bundle.serviceAccount.fingerprint];
-      const inUse = [...old, ...servers.map(({ issuer }) => issuer)];
-      const isAccepted = servers.every(({ issuer, accepted }) =>
-        inUse.every((key) => key === issuer || accepted.includes(key)),
-      );
-      return isAccepted ? undefined : 'an API server refuses tokens that are in use';
+    check(moment) {
+      const { world, operation } = moment;
+      const servers = tokenKeysOf(moment);
+      const old = world.bundle.serviceAccount.fingerprint;
+      const signers = servers.map(({ issuer }) => issuer).filter((key) => key !== old || !wasReverted(moment));
+      const inUse = isAtLeast(operation?.status.stage ?? 'Done', 'Dropping') ? signers : [old, ...signers];
+      return servers.every((server) => inUse.every((key) => accepts(server, key)))
+        ? undefined
+        : 'an API server refuses tokens that are in use';
     },
   };
 }
 
-/** At most one API server is restarting. */
+/** Ichor brings a reverted node forward one step at a time, so it may sign with the old key for one more. */
+function wasReverted({ world, scenario }: Moment): boolean {
+  const now = world.clock.monotonic();
+  return (scenario.happenings ?? []).some(({ what, at }) => (what === 'revert' || what === 'restore') && at <= now);
+}
+
+/** The kubelet renews a mounted token after 80% of 3,607 seconds. */
+const RENEWAL_MS = 2_886_000;
+
+/** No API server drops the old key while a pod may still hold a token that the key signed. */
+function tokensRenewed(): Checker {
+  let signed: { readonly at: number; readonly wallAt: number; readonly pods: ReadonlySet<string> } | undefined;
+  let isDropped = false;
+  return {
+    property: 'S5 tokens are renewed first',
+    check(moment) {
+      const { world, scenario, operation } = moment;
+      if (isDropped || operation === undefined || invalidatesTokens(operation.spec)) return undefined;
+      const { clock } = world;
+      const { pods } = world.kubernetes.workloads;
+      const old = world.bundle.serviceAccount.fingerprint;
+      const servers = tokenKeysOf(moment);
+      isDropped = servers.some((server) => !accepts(server, old));
+      if (!isDropped && servers.some(({ issuer }) => issuer === old))
+        signed = { at: clock.monotonic(), wallAt: clock.now(), pods: new Set(pods.map(({ uid }) => uid)) };
+      if (!isDropped || signed === undefined) return undefined;
+      // A resumed rotation has only the wall clock to go by.
+      const waitedMs = Math.max(clock.monotonic() - signed.at, clock.now() - signed.wallAt);
+      const holder = pods.find(({ uid, leaving }) => !leaving && signed?.pods.has(uid));
+      return holder === undefined || waitedMs >= (scenario.settings?.tokenWaitLimitMs ?? RENEWAL_MS)
+        ? undefined
+        : `the old key was dropped after ${waitedMs / 1_000} s, and ${holder.name} still has a token of it`;
+    },
+  };
+}
+
+function invalidatesTokens({ keyRotation }: NonNullable<Moment['operation']>['spec']): boolean {
+  return keyRotation?.oldTokens === 'Invalidate';
+}
+
+/** At most one API server is down, apart from those that someone else took down. */
 function oneRestart(): Checker {
   return {
     property: 'S2 one API server at a time',
-    check({ world }) {
+    check(moment) {
+      const { world } = moment;
+      const [{ away }, reverts] = [othersOf(moment), revertsOf(moment)];
       const down = world
         .planes()
-        .filter((machine) => world.etcd.isHealthy(machine) && !isApiServerReady(world, machine));
+        .filter((machine) => world.etcd.isHealthy(machine) && !isApiServerReady(world, machine))
+        .filter((machine) => !away.has(machine.name) && !reverts.isHarmed(machine));
       return down.length > 1
         ? `the API servers of ${down.map(({ name }) => name).join(' and ')} are both down`
         : undefined;
@@ -63,7 +135,7 @@ function keysKept(): Checker {
   return {
     property: 'S4 keys are durable',
     check(moment) {
-      if (moment.operation?.status.stage === 'Pending') return undefined;
+      if (moment.operation?.status.stage === 'Pending' || moment.store.isDamaged) return undefined;
       for (const { plane } of moment.world.planes()) {
         const [writer] = plane?.apiServer.storageKeys ?? [];
         if (writer !== undefined && writer.provider !== 'kms') used.add(writer.secret);
@@ -78,25 +150,6 @@ function keysKept(): Checker {
       return [...used, 'PRIVATE KEY'].some((secret) => text.includes(secret))
         ? 'a key appears in the status or the audit log'
         : undefined;
-    },
-  };
-}
-
-/** After a completed rotation, the nodes and the bundle agree and the record is gone. */
-function keysReplaced(): Checker {
-  return {
-    property: 'S19 completed means rotated',
-    end({ world, store, operation }) {
-      if (operation?.status.stage !== 'Done') return undefined;
-      if (store.texts.has('keyrotation.yaml')) return 'the record is left';
-      const { secretboxEncryptionSecret: secret, serviceAccount } = store.document.bundle;
-      const generated = JSON.stringify([{ provider: 'secretbox', name: 'key2', secret: secret?.expose() }]);
-      const differs = world.planes().find(({ isUp, config, plane }) => {
-        const hasKey = store.texts.has('encryption-patch.yaml') || JSON.stringify(storageKeysOf(config)) === generated;
-        const { issuer, accepted } = plane?.apiServer.tokenKeys ?? {};
-        return isUp && !(hasKey && issuer === serviceAccount.fingerprint && accepted?.length === 0);
-      });
-      return differs && `the keys of ${differs.name} are not those of the bundle`;
     },
   };
 }

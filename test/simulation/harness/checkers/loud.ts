@@ -15,7 +15,9 @@ export function loud(): Checker {
         silentMs = look.kind === 'act' || look.kind === 'done' ? 0 : silentMs + waitedMs;
       }
       if (operation === undefined || silentMs < SILENT_MS || operation.spec.paused) return undefined;
-      const { phase, message } = operation.status;
+      const { phase, reason, message } = operation.status;
+      // The wait for tokens is longer by design, and says how much of it is left.
+      if (reason === 'AwaitingTokens' && /^waiting \d+ s/.test(message)) return undefined;
       if (phase !== 'Paused')
         return `nothing was done for ${SILENT_MS / 60_000} minutes, and the operation says ${phase}`;
       // Whoever was told may help: what is waited for after that has its time anew.

@@ -53,9 +53,10 @@ const TAKES_AWAY: readonly Happening['what'][] = [
   'leave',
   'replace',
   'join',
+  'revert',
 ];
 /** A machine whose STATE takes nothing comes back with what it had before, whoever reboots it. */
-const SETS_BACK: readonly Happening['what'][] = ['restore', 'replace', 'join', 'state-full'];
+const SETS_BACK: readonly Happening['what'][] = ['restore', 'replace', 'join', 'state-full', 'revert'];
 
 interface Watch extends Others {
   look(moment: Moment): void;

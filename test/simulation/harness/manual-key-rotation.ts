@@ -1,7 +1,7 @@
-import { type StorageKey, storageKeysOf, writeSecret } from './encryption.ts';
-import type { SimMachine } from './machine.ts';
-import { isApiServerReady, storeConfiguration } from './transitions.ts';
-import type { World } from './world.ts';
+import { type StorageKey, storageKeysOf, writeSecret } from '../../../internal/simulator/encryption.ts';
+import type { SimMachine } from '../../../internal/simulator/machine.ts';
+import { isApiServerReady, storeConfiguration } from '../../../internal/simulator/transitions.ts';
+import type { World } from '../../../internal/simulator/world.ts';
 
 const NEW_KEY: StorageKey = { provider: 'secretbox', name: 'key3', secret: Buffer.alloc(32, 4).toString('base64') };
 const LOOK_MS = 3_000;

@@ -1,0 +1,99 @@
+import { isSameKey, type StorageKey, storageKeysOf } from '../../../../internal/simulator/encryption.ts';
+import { type SimMachine, storedObjects, type World } from '../../../../internal/simulator/index.ts';
+import type { Moment } from '../run.ts';
+
+/** The harm that follows from someone else putting an older config on a node. Everything else is Ichor's doing. */
+export interface Reverts {
+  /** Whether the node has, runs or will boot a config that someone put back. */
+  isReverted(machine: SimMachine): boolean;
+  /** Whether the revert came after Ichor's last check of the nodes. */
+  isUnseen(machine: SimMachine): boolean;
+  /** Whether a revert is why this node's API server lacks this key. */
+  mayLack(machine: SimMachine, key: StorageKey): boolean;
+  /** Whether a revert is why this node's API server lacks any key. */
+  isHarmed(machine: SimMachine): boolean;
+}
+
+interface Revert {
+  readonly machine: SimMachine;
+  readonly config: string;
+  /** How many reconciles had begun before it, and so may not have seen it. */
+  readonly reconciles: number;
+  /** Set once Ichor has applied a config although it could have seen the revert. */
+  isKnown: boolean;
+  isOver: boolean;
+}
+
+interface Excuse {
+  readonly machine: SimMachine;
+  readonly key: StorageKey;
+}
+
+const watches = new WeakMap<World, (moment: Moment) => Reverts>();
+
+/** Shared by the checkers of one run. */
+export function revertsOf(moment: Moment): Reverts {
+  const watch = watches.get(moment.world) ?? createWatch();
+  watches.set(moment.world, watch);
+  return watch(moment);
+}
+
+const SETS_BACK = /^happens: (?=.*"what":"(?:revert|restore)").*"machine":"([^"]+)"/;
+
+function createWatch(): (moment: Moment) => Reverts {
+  const reverts: Revert[] = [];
+  let excuses: Excuse[] = [];
+  let seen = 0;
+  /** How many reconciles had begun when the nodes were last checked. */
+  let checked = Number.POSITIVE_INFINITY;
+  const view: Reverts = {
+    isUnseen: (machine) => reverts.some((each) => each.machine === machine && each.reconciles >= checked),
+    isReverted: (machine) => reverts.some((each) => each.machine === machine && !each.isOver),
+    mayLack: (machine, key) => excuses.some((each) => each.machine === machine && isSameKey(each.key, key)),
+    isHarmed: (machine) => excuses.some((each) => each.machine === machine),
+  };
+
+  function note({ world, faults }: Moment, line: string): void {
+    const { reconciles } = faults.log;
+    const machine = world.find(SETS_BACK.exec(line)?.[1] ?? '');
+    if (machine !== undefined)
+      reverts.push({ machine, config: machine.persistent, reconciles, isKnown: false, isOver: false });
+    if (/^call \d+ ApplyConfiguration/.test(line))
+      for (const each of reverts) each.isKnown ||= reconciles > each.reconciles;
+  }
+
+  return (moment) => {
+    const { world } = moment;
+    for (; seen < world.lines.length; seen += 1) note(moment, world.lines[seen]?.what ?? '');
+    const { operation, faults } = moment;
+    if (operation === undefined || operation.status.keyRotation?.verifiedAt !== undefined)
+      checked = Math.min(checked, faults.log.reconciles);
+    excuses = excuses.filter(({ machine, key }) => !configsOf(machine).every((config) => holds(config, key)));
+    for (const revert of reverts) {
+      revert.isOver ||= !configsOf(revert.machine).includes(revert.config);
+      if (revert.isKnown || revert.isOver) continue;
+      excuses.push(...harmOf(world, revert).filter(({ machine, key }) => !view.mayLack(machine, key)));
+    }
+    return view;
+  };
+}
+
+/** The node cannot read what the others write, and they cannot read what it writes. */
+function harmOf(world: World, { machine, config }: Revert): Excuse[] {
+  const planes = world.planes();
+  const writers = planes.flatMap(configsOf).flatMap((each) => storageKeysOf(each).slice(0, 1));
+  const inUse = [...writers, ...storedObjects(world).map(({ key }) => key)];
+  const [own] = storageKeysOf(config);
+  const unreadable = inUse.filter((key) => !holds(config, key)).map((key) => ({ machine, key }));
+  if (own === undefined) return unreadable;
+  const lacking = planes.filter((plane) => configsOf(plane).some((each) => !holds(each, own)));
+  return [...unreadable, ...lacking.map((plane) => ({ machine: plane, key: own }))];
+}
+
+function configsOf({ config, persistent, plane }: SimMachine): string[] {
+  return [config, persistent, plane?.apiServer.config ?? config];
+}
+
+function holds(config: string, key: StorageKey): boolean {
+  return storageKeysOf(config).some((each) => isSameKey(each, key));
+}
