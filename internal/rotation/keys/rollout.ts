@@ -70,7 +70,9 @@ function changeOf(context: KeyContext, node: KeyNode, goal: Position): Change | 
   const previous = POSITIONS.indexOf(goal) - 1;
   const indexes = indexesOf(context, node);
   const isLagging = indexes.length > 0 && Math.max(...indexes) < previous;
-  const position = (isLagging && POSITIONS[previous]) || goal;
+  // A node that is past the goal has removed the key that the previous position writes with.
+  const isAnyAhead = context.nodes.some((other) => Math.min(...indexesOf(context, other)) > previous + 1);
+  const position = (isLagging && !isAnyAhead && POSITIONS[previous]) || goal;
   const isSuperseded = indexes.includes(0) && !isAt(context, node, 'Before');
   const isReady = node.apiServer?.known === true && node.apiServer.value.ready;
   return {
