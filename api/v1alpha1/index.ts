@@ -34,12 +34,20 @@ export {
   type RolloutStatus,
   rolloutOf,
   stagesOf,
-  type Target,
   type TrackName,
   targetsOfOperation,
   tracksOf,
+  withRotationDefaults,
 } from './operation-type.ts';
 export { adviceFor, REASONS, type Reason } from './reasons.ts';
+export {
+  type ApidRestart,
+  type JoinRotationStatus,
+  RotationSpec,
+  rotationTargetsOf,
+  TARGETS,
+  type Target,
+} from './rotation.ts';
 export {
   CA_STAGES,
   type CaStage,
@@ -50,5 +58,13 @@ export {
   OPERATION_STAGES,
   type OperationStage,
 } from './stages.ts';
-export { CA_TARGETS, type CaTarget, DEFAULT_CA_TARGETS, isCaTarget, sortCaTargets } from './targets.ts';
+export {
+  CA_TARGETS,
+  type CaTarget,
+  DEFAULT_CA_TARGETS,
+  isCaTarget,
+  JOIN_TARGETS,
+  type JoinTarget,
+  sortCaTargets,
+} from './targets.ts';
 export { MAX_NAMED_WORKLOADS } from './workloads.ts';

@@ -1,16 +1,21 @@
 import { type Abandonable, rotationAbandonable } from './abandonable.ts';
-import { KEY_TARGETS, type KeyTarget, keyTargetsOf } from './key-rotation.ts';
+import { KEY_TARGETS, keyTargetsOf } from './key-rotation.ts';
 import type { CaRotationStatus, OperationSpec, OperationStatus, TalosOperation } from './operation.ts';
-import { CA_STAGES, isAtLeast, KEY_STAGES, type OperationStage } from './stages.ts';
-import { type CaTarget, DEFAULT_CA_TARGETS, isCaTarget } from './targets.ts';
+import { rotationTargetsOf, TARGETS, type Target } from './rotation.ts';
+import { CA_STAGES, isAtLeast, KEY_STAGES, OPERATION_STAGES, type OperationStage } from './stages.ts';
+import { CA_TARGETS, type CaTarget, DEFAULT_CA_TARGETS, isCaTarget, JOIN_TARGETS } from './targets.ts';
 
 type Operation = Pick<TalosOperation, 'spec' | 'status'>;
 
-/** One secret that an operation can replace. */
-export type Target = CaTarget | KeyTarget;
-
 /** A family of secrets that are replaced in the same way. */
-export type TrackName = 'ca' | 'keys';
+export type TrackName = 'ca' | 'join' | 'keys';
+
+/** The order in which an operation asks its tracks, with the targets of each. */
+const TRACK_TARGETS: readonly (readonly [TrackName, readonly Target[]])[] = [
+  ['ca', CA_TARGETS],
+  ['join', JOIN_TARGETS],
+  ['keys', KEY_TARGETS],
+];
 
 /** What every operation type records while it rolls a config out. */
 export type RolloutStatus = Pick<CaRotationStatus, 'stageStartedAt' | 'applied' | 'inFlight'>;
@@ -27,6 +32,10 @@ export function tracksOf(spec: OperationSpec): readonly TrackName[] {
       return ['ca'];
     case 'KeyRotation':
       return ['keys'];
+    case 'Rotation': {
+      const targets = rotationTargetsOf(spec.rotation);
+      return TRACK_TARGETS.filter(([, own]) => own.some((each) => targets.includes(each))).map(([name]) => name);
+    }
   }
 }
 
@@ -37,6 +46,8 @@ export function stagesOf({ spec }: Pick<Operation, 'spec'>): readonly OperationS
       return CA_STAGES;
     case 'KeyRotation':
       return KEY_STAGES;
+    case 'Rotation':
+      return OPERATION_STAGES;
   }
 }
 
@@ -50,8 +61,10 @@ export function targetsOfOperation({ spec, status }: Operation): readonly Target
   const targets: Record<TrackName, readonly Target[]> = {
     ca: status.caRotation.targets.length > 0 ? status.caRotation.targets : caTargetsOf(spec),
     keys: status.keyRotation?.targets ?? keyTargetsOf(spec.keyRotation),
+    join: JOIN_TARGETS.filter((target) => rotationTargetsOf(spec.rotation).includes(target)),
   };
-  return tracksOf(spec).flatMap((track) => targets[track]);
+  const all = tracksOf(spec).flatMap((track) => targets[track]);
+  return spec.type === 'Rotation' ? TARGETS.filter((target) => all.includes(target)) : all;
 }
 
 /** Whether deleting an operation abandons it now, or is held until it is complete. */
@@ -64,8 +77,38 @@ export function abandonableAt(stage: OperationStage, targets: readonly Target[])
   const cas = targets.filter(isCaTarget);
   const hasKeys = KEY_TARGETS.some((key) => targets.includes(key));
   const forCas = rotationAbandonable(stage, cas);
-  if (!hasKeys || stage === 'Done') return forCas;
+  if (stage === 'Done') return forCas;
+  if (!hasKeys && cas.length === 0) {
+    return stage === 'Pending'
+      ? { abandonable: true, why: 'no node has changed yet' }
+      : { abandonable: false, why: 'join secrets are never rolled back' };
+  }
+  if (!hasKeys) return forCas;
   if (isAtLeast(stage, 'Issuing'))
     return { abandonable: false, why: 'stored objects or tokens may already depend on the new keys' };
   return cas.length > 0 ? forCas : { abandonable: true, why: 'nothing is encrypted or signed with the new keys yet' };
+}
+
+/**
+ * Fills in what `spec.rotation` implies for the other fields, so that each track reads only its own. Every spec passes
+ * through here on its way to the engine. Idempotent.
+ */
+export function withRotationDefaults(spec: OperationSpec): OperationSpec {
+  if (spec.type !== 'Rotation') return spec;
+  const targets = rotationTargetsOf(spec.rotation);
+  const [cas, keys] = [targets.filter(isCaTarget), KEY_TARGETS.filter((key) => targets.includes(key))];
+  const isLeaked = spec.rotation?.compromised === true;
+  return {
+    ...spec,
+    ...(cas.length > 0 && { caRotation: { targets: cas } }),
+    ...(keys.length > 0 && {
+      keyRotation: {
+        ...spec.keyRotation,
+        targets: keys,
+        ...(isLeaked && { oldTokens: 'Invalidate', retainKeys: 0 }),
+      },
+    }),
+    ...(isLeaked && { previousBundle: 'Remove' }),
+    ...(isLeaked && spec.restartWorkloads === 'System' && { restartWorkloads: 'Rolling' }),
+  };
 }

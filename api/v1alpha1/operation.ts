@@ -3,6 +3,7 @@ import { Applied, Fingerprint, InFlight, Stage, Timestamp } from './fields.ts';
 import { KeyRotationSpec, KeyRotationStatus } from './key-rotation.ts';
 import { NODE_SPEC_FIELDS } from './nodes.ts';
 import { REASONS, type Reason } from './reasons.ts';
+import { ApidRestart, ApprovedNode, JoinRotationStatus, RotationSpec } from './rotation.ts';
 import { CA_TARGETS } from './targets.ts';
 import { RootCaBundleStatus, StaleWorkloadsStatus } from './workloads.ts';
 
@@ -35,6 +36,7 @@ const Condition = z.strictObject({
     'AuthenticationReset',
     'KeyRotation',
     'EtcdDataEncryptionUpToDate',
+    'Rotation',
   ]),
   status: z.enum(['True', 'False', 'Unknown']),
   reason: ReasonName,
@@ -89,6 +91,8 @@ const CaRotationStatus = z.strictObject({
   evacuation: Evacuation.optional(),
   rootCaBundle: RootCaBundleStatus.optional(),
   staleWorkloads: StaleWorkloadsStatus.optional(),
+  apidRestarts: z.array(ApidRestart).optional(),
+  approvedNodes: z.array(ApprovedNode).optional(),
 });
 
 const HistoryEntry = z.strictObject({ time: Timestamp, stage: Stage, reason: ReasonName, message: z.string() });
@@ -108,10 +112,11 @@ export const TalosOperation = z.strictObject({
     annotations: z.record(z.string(), z.string()),
   }),
   spec: z.strictObject({
-    type: z.enum(['CARotation', 'KeyRotation']),
+    type: z.enum(['CARotation', 'KeyRotation', 'Rotation']),
     /** Absent or empty means talos and kubernetes. */
     caRotation: z.strictObject({ targets: z.array(Target).optional() }).optional(),
     keyRotation: KeyRotationSpec.optional(),
+    rotation: RotationSpec.optional(),
     paused: z.boolean(),
     /**
      * Which workloads are restarted to load the new Kubernetes CA: `System` (kube-proxy, CNI, DNS and CSR approvers),
@@ -146,8 +151,9 @@ export const TalosOperation = z.strictObject({
     message: z.string(),
     conditions: z.array(Condition),
     caRotation: CaRotationStatus,
-    /** Key rotations only; their `caRotation` stays empty. */
+    /** Present if the operation replaces a key. */
     keyRotation: KeyRotationStatus.optional(),
+    joinRotation: JoinRotationStatus.optional(),
     /** Last changes of reason or message, oldest first, at most fifty. */
     history: z.array(HistoryEntry),
     completedAt: Timestamp.optional(),

@@ -1,5 +1,6 @@
 import { KEY_REASONS } from './key-reasons.ts';
 import { NODE_REASONS } from './nodes.ts';
+import { ROTATION_REASONS } from './rotation.ts';
 import { WORKLOAD_REASONS } from './workloads.ts';
 
 /**
@@ -97,6 +98,7 @@ export const REASONS = {
   CallFailed: 'A request failed and will be retried. The message has the cause.',
   Completed: 'The rotation is complete. Restart any workloads that the message names.',
   ...KEY_REASONS,
+  ...ROTATION_REASONS,
   ...NODE_REASONS,
   ...WORKLOAD_REASONS,
 } as const satisfies Record<string, string>;

@@ -16,3 +16,9 @@ export function isCaTarget(text: string): text is CaTarget {
 export function sortCaTargets(targets: readonly CaTarget[]): CaTarget[] {
   return CA_TARGETS.filter((target) => targets.includes(target));
 }
+
+/** The secrets with which a node joins the cluster: `machine.token`, `cluster.token`, and the cluster ID with its secret. */
+export const JOIN_TARGETS = ['talos-token', 'bootstrap-token', 'cluster-identity'] as const;
+
+/** One join secret. */
+export type JoinTarget = (typeof JOIN_TARGETS)[number];

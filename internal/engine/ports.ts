@@ -13,6 +13,7 @@ import type {
 } from '../../pkg/talos/index.ts';
 import type { Observation } from '../rotation/observation.ts';
 import type { AuditEntry, ClusterAccess, ClusterState, DocumentStore } from '../store/index.ts';
+import type { JoinTools } from './join/tools.ts';
 import type { KeyTools } from './keys/tools.ts';
 
 /** What the evacuation hook answered, as the status keeps it. */
@@ -96,6 +97,7 @@ export interface Ports {
   readonly evacuation?: EvacuationHook;
   /** Replaces the generators and renderers of a key rotation. */
   readonly keyTools?: KeyTools;
+  readonly joinTools?: JoinTools;
   /** Called before each effect and its marker. Throwing ends the run with neither. */
   readonly beforeEffect?: (observation: Observation, effect: string) => Promise<void>;
   /** Called after an effect's marker and audit entry are stored, just before the effect. Tests stop a process here. */

@@ -31,6 +31,7 @@ import { createMemory, type Memory, type Observed } from './observe/observe.ts';
 import type { ConfigReader } from './observe/standing.ts';
 import type { Ports } from './ports.ts';
 import { evidenceOf } from './report/evidence.ts';
+import { leftToUser } from './report/other-credentials.ts';
 import { changeOf, isNews, statusOf } from './report/report.ts';
 import { createSession, type Readers, type Session } from './session.ts';
 import type { EffectResult } from './track.ts';
@@ -161,7 +162,7 @@ async function perform(shell: Shell, observed: Observed, decision: Act): Promise
   try {
     answer = (await act(actor, effect, operation.status)) ?? undefined;
     if (effect.kind === 'enter-stage' && effect.stage === 'Done') {
-      await writeEvidence(shell.ports.store, evidenceOf(observation));
+      await writeEvidence(shell.ports.store, { ...evidenceOf(observation), leftToUser: await leftToUser(actor) });
     }
   } catch (error) {
     failure = error;
@@ -272,7 +273,7 @@ async function audit(
     effect: decision.effect.kind,
     message: decision.message,
     ...(machine === undefined ? {} : { machine }),
-    ...(decision.effect.kind === 'apply-configs' ? { machines: decision.effect.machines } : {}),
+    ...('machines' in decision.effect ? { machines: decision.effect.machines } : {}),
     ...entry,
   });
 }

@@ -30,7 +30,7 @@ export interface StatusUpdate {
 }
 
 /** What a track adds to a status write. */
-export interface TrackStatus extends Partial<Pick<OperationStatus, 'caRotation' | 'keyRotation'>> {
+export interface TrackStatus extends Partial<Pick<OperationStatus, 'caRotation' | 'joinRotation' | 'keyRotation'>> {
   readonly conditions?: Act['conditions'];
 }
 

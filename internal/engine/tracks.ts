@@ -1,10 +1,11 @@
 import { type TalosOperation, type TrackName, tracksOf } from '../../api/v1alpha1/index.ts';
 import { caTrack } from './ca-track.ts';
+import { joinTrack } from './join/track.ts';
 import { keyTrack } from './keys/track.ts';
 import { type Observed, type ObserveInput, observe } from './observe/observe.ts';
 import type { EngineTrack } from './track.ts';
 
-const TRACKS: Readonly<Record<TrackName, EngineTrack>> = { ca: caTrack, keys: keyTrack };
+const TRACKS: Readonly<Record<TrackName, EngineTrack>> = { ca: caTrack, join: joinTrack, keys: keyTrack };
 
 /** The engine's half of each track of an operation. */
 export function engineTracks({ spec }: Pick<TalosOperation, 'spec'>): EngineTrack[] {

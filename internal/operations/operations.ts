@@ -109,8 +109,14 @@ export function draftOperation(spec: OperationSpec, now: number): TalosOperation
 
 /** The command that runs an operation of this type. */
 export function resumeCommand({ spec }: Pick<TalosOperation, 'spec'>): string {
-  return spec.type === 'KeyRotation' ? 'ichor cluster rotate-key' : 'ichor cluster rotate-ca';
+  return `ichor cluster ${COMMANDS[spec.type]}`;
 }
+
+const COMMANDS: Readonly<Record<OperationSpec['type'], string>> = {
+  CARotation: 'rotate-ca',
+  KeyRotation: 'rotate-key',
+  Rotation: 'rotate',
+};
 
 /** Who runs a cluster's operations: a process that locked its directory, or the controller replica that holds its Lease. */
 export type Runner = LockOwner | { readonly controller: string | null };

@@ -1,4 +1,9 @@
-import { operationAbandonable, type TalosOperation, targetsOfOperation } from '../../api/v1alpha1/index.ts';
+import {
+  operationAbandonable,
+  type TalosOperation,
+  type Target,
+  targetsOfOperation,
+} from '../../api/v1alpha1/index.ts';
 import {
   POLICY_LABEL,
   type PolicyClusterStatus,
@@ -73,11 +78,21 @@ function runNumber({ metadata }: TalosOperation): number {
 
 /** What an operation rotates, in a policy's terms. */
 export function kindsOf(operation: TalosOperation): RunKind[] {
-  if (operation.spec.type === 'CARotation') return ['certificateAuthorities'];
-  return targetsOfOperation(operation).map((target) =>
-    target === 'etcd-encryption' ? 'etcdEncryption' : 'serviceAccount',
-  );
+  const kinds = targetsOfOperation(operation).flatMap((target) => KIND_OF[target] ?? []);
+  return [...new Set(kinds)];
 }
+
+const KIND_OF: Readonly<Record<Target, RunKind | undefined>> = {
+  talos: 'certificateAuthorities',
+  kubernetes: 'certificateAuthorities',
+  etcd: 'certificateAuthorities',
+  'kubernetes-aggregator': 'certificateAuthorities',
+  'etcd-encryption': 'etcdEncryption',
+  'service-account': 'serviceAccount',
+  'talos-token': undefined,
+  'bootstrap-token': undefined,
+  'cluster-identity': undefined,
+};
 
 function follow(status: PolicyClusterStatus, operation: TalosOperation): PolicyClusterStatus {
   const { name, annotations, creationTimestamp } = operation.metadata;

@@ -1,6 +1,8 @@
 import type {
   CaRotationStatus,
   CaTarget,
+  JoinRotationStatus,
+  JoinTarget,
   KeyRotationStatus,
   OperationCondition,
   OperationStage,
@@ -18,6 +20,8 @@ export interface ConfigChange {
   readonly targets?: readonly CaTarget[];
   /** The config of the keys. */
   readonly position?: Position;
+  /** The join secrets to replace. */
+  readonly join?: readonly JoinTarget[];
 }
 
 /** The effects that apply a machine config. */
@@ -64,7 +68,11 @@ export type Effect =
   | { readonly kind: 'forfeit-leadership'; readonly machine: string }
   | { readonly kind: 'reboot'; readonly machine: string }
   | { readonly kind: 'uncordon'; readonly machine: string }
-  | { readonly kind: 'replace-bundle' }
+  | { readonly kind: 'write-join-record'; readonly targets: readonly JoinTarget[] }
+  | { readonly kind: 'delete-bootstrap-secret' }
+  | { readonly kind: 'restart-apid'; readonly machines: readonly string[] }
+  /** With `only`, during an abort, the other tracks keep their old secrets. */
+  | { readonly kind: 'replace-bundle'; readonly only?: 'join' }
   | { readonly kind: 'reset-authentication'; readonly uid: string }
   | { readonly kind: 'restart-kubelet'; readonly machine: string }
   | { readonly kind: 'publish-root-ca-bundle' }
@@ -75,7 +83,7 @@ export type Effect =
   /** Remove the record, unless it is another operation's, and the finalizer; the old certificate authorities stay. */
   | { readonly kind: 'abandon'; readonly uncordon: readonly string[]; readonly keepsRecord?: true };
 
-type Progress = CaRotationStatus & Omit<KeyRotationStatus, keyof CaRotationStatus>;
+type Progress = CaRotationStatus & JoinRotationStatus & Omit<KeyRotationStatus, keyof CaRotationStatus>;
 
 /** Changes to the status; `undefined` removes a field. */
 export type StatusPatch = { readonly [K in keyof Progress]?: Progress[K] | undefined };

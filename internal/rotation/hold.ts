@@ -58,7 +58,13 @@ export function passesByItself(blocker: Blocker): boolean {
 
 /** Milliseconds since we last changed something that disturbs a machine. */
 export function sinceLastChange(context: Context): number {
-  const { applied, etcdRestartedAt, etcdRebootEndedAt, stageStartedAt } = context.status;
-  const times = [...applied.map((each) => each.appliedAt), etcdRestartedAt, etcdRebootEndedAt, stageStartedAt];
+  const { applied, etcdRestartedAt, etcdRebootEndedAt, stageStartedAt, apidRestarts = [] } = context.status;
+  const times = [
+    ...applied.map((each) => each.appliedAt),
+    etcdRestartedAt,
+    etcdRebootEndedAt,
+    stageStartedAt,
+    apidRestarts.at(-1)?.requestedAt,
+  ];
   return Math.min(...times.map((time) => elapsedSince(context, time)));
 }

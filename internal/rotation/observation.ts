@@ -1,5 +1,6 @@
-import type { CaTarget, OperationStage, TalosOperation } from '../../api/v1alpha1/index.ts';
+import type { CaTarget, OperationStage, TalosOperation, Target } from '../../api/v1alpha1/index.ts';
 import type { Certificate, Fingerprint } from '../../pkg/pki/index.ts';
+import type { JoinObservation, NodeJoin } from './join/observation.ts';
 import type { RebootRisks, SavedConfigReading } from './node-disk.ts';
 import type { StaleWorkload } from './workloads/model.ts';
 
@@ -83,6 +84,8 @@ export interface TalosReading extends SavedConfigReading {
   readonly apiServerPort?: number;
   readonly pki: PkiReading;
   readonly kubelet: ServiceReading;
+  /** When its apid process started, by its own clock. */
+  readonly apidStartedAt?: number;
   /** The kubelet uses serverTLSBootstrap, has dropped the old CA, and has no serving certificate from the new one. */
   readonly lacksServingCertificate?: true;
   /** Control planes only. */
@@ -137,6 +140,8 @@ export interface MachineObservation {
   readonly node: Reading<NodeReading | undefined>;
   /** Control planes only, and only in an operation that reboots them. */
   readonly rebootRisks?: Reading<RebootRisks>;
+  /** Read only if the operation replaces a join secret. */
+  readonly join?: Reading<NodeJoin>;
   /** CA fingerprints of the leaves served on 2379 and 2380 over new connections; read when it decides about a roll. */
   readonly etcdServed?: Reading<{ readonly client: Fingerprint | undefined; readonly peer: Fingerprint | undefined }>;
 }
@@ -216,6 +221,7 @@ export type { StaleWorkload };
 
 /** The outcome of trying one old credential at one endpoint. */
 export interface RefusalProof {
+  readonly target?: Target;
   /** For example `talos client certificate at 10.0.0.1:50000`. */
   readonly what: string;
   /** `unreachable`: there was no connection. `indirect`: the same, but the node reports that the old material is gone. */
@@ -255,6 +261,7 @@ export interface Observation {
   /** Machines without a Node, as far as discovery knows of any; unknown where it does not even name those in the list. */
   readonly unlisted?: Reading<readonly UnlistedMachine[]>;
   readonly kubernetes: KubernetesObservation;
+  readonly join?: JoinObservation;
   /** Read in Finalizing only. */
   readonly refusals?: readonly RefusalProof[];
 }

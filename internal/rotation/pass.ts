@@ -1,4 +1,5 @@
 import type { CaRotationStatus } from '../../api/v1alpha1/index.ts';
+import { nodesApproved } from './approved-nodes.ts';
 import { workerBatchSize } from './batch-size.ts';
 import {
   type Context,
@@ -24,7 +25,7 @@ import { askTracks, type Change, changesFor, type Impact, isCutOff, isPending, w
  * workers in batches. It runs in every reconcile, so a node that is new, was replaced or went back reopens the stage.
  */
 export function pass(context: Context): Decision | undefined {
-  const unknown = everyMachineKnown(context);
+  const unknown = nodesApproved(context) ?? everyMachineKnown(context);
   if (unknown !== undefined) return hold(context, unknown);
   const inspected = askTracks(context, (track) => track.inspect?.(context));
   if (inspected !== undefined) return inspected;

@@ -1,4 +1,5 @@
 import { isAtLeast, OPERATION_STAGES, type OperationStage } from '../../api/v1alpha1/index.ts';
+import { approveNodes } from './approved-nodes.ts';
 import { roll } from './ca/roll.ts';
 import { rollUnlessServed } from './ca/roll-unless-served.ts';
 import { acknowledged, repaired } from './ca/stages/awaiting-credentials.ts';
@@ -63,7 +64,8 @@ function start(context: Context): Decision {
 
 function enter(context: Context, stage: OperationStage): Decision {
   const entries = context.tracks.map((track) => track.enter?.(context, stage));
-  const patches = entries.flatMap((entry) => entry?.after ?? []);
+  const approval = context.stage === 'Pending' ? approveNodes(context) : undefined;
+  const patches = [...entries.map((entry) => entry?.after), approval].filter((patch) => patch !== undefined);
   return {
     kind: 'act',
     effect: { kind: 'enter-stage', stage },

@@ -3,12 +3,13 @@ import { targetsOf } from './ca/needs.ts';
 import { descriptorsOf } from './ca/targets/index.ts';
 import { caTrack } from './ca/track.ts';
 import { type Context, DEFAULT_SETTINGS, type Settings } from './context.ts';
+import { joinTrack } from './join/track.ts';
 import { type KeyContext, keysOf } from './keys/context.ts';
 import { keyTrack } from './keys/track.ts';
 import type { Observation } from './observation.ts';
 import type { Track } from './track.ts';
 
-const TRACKS: Readonly<Record<TrackName, Track>> = { ca: caTrack, keys: keyTrack };
+const TRACKS: Readonly<Record<TrackName, Track>> = { ca: caTrack, join: joinTrack, keys: keyTrack };
 
 /** Derives what every decision is made from. */
 export function contextOf(observation: Observation, settings: Settings = DEFAULT_SETTINGS): Context {

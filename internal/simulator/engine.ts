@@ -3,6 +3,7 @@ import { createEngine, type Engine } from '../engine/index.ts';
 import { DEFAULT_SETTINGS, type Settings } from '../rotation/context.ts';
 import { createSimConnections } from './connections.ts';
 import type { FaultPlan, SimProcess } from './faults.ts';
+import { joinToolsOf } from './join-tools.ts';
 import type { KeySource } from './key-source.ts';
 import { keyToolsOf } from './key-tools.ts';
 import type { Mint } from './mint.ts';
@@ -37,6 +38,7 @@ export function createSimEngine({ world, store, faults, process, views, settings
       connections: views === undefined ? connections : withViews({ world, process, faults, views }, connections),
       store: store.open(process, faults),
       keyTools: keyToolsOf(world),
+      joinTools: joinToolsOf(world),
       evacuation: createSimHook(world, store.storage, { process, faults }),
     },
     settings: { ...DEFAULT_SETTINGS, ...settings },

@@ -33,7 +33,8 @@ export function keyToolsOf(world: World<Mint>): KeyTools {
   };
 }
 
-function rendered(config: string, change: string, render: () => string): string {
+/** Renders a change of a config once. */
+export function rendered(config: string, change: string, render: () => string): string {
   const known = renderingsOf(config);
   const text = known.get(change) ?? render();
   known.set(change, text);

@@ -17,12 +17,16 @@ const Evidence = z.object({
     z.object({ name: z.string(), role: z.string(), talos: z.string().optional(), kubernetes: z.string().optional() }),
   ),
   /** Each attempt to use an old credential. `outcome` is that of a RefusalProof. */
-  probes: z.array(z.object({ what: z.string(), outcome: z.string(), message: z.string() })),
+  probes: z.array(
+    z.object({ target: z.string().optional(), what: z.string(), outcome: z.string(), message: z.string() }),
+  ),
   /** Other checks that passed. */
   checks: z.array(z.object({ check: z.string(), time: z.string(), message: z.string() })),
   objectsRewritten: z.int().optional(),
   /** What the operation skipped or left to the user, one sentence each. */
   gaps: z.array(z.string()),
+  /** After a leak, what only the user can change. */
+  leftToUser: z.array(z.string()).optional(),
 });
 
 export type Evidence = z.infer<typeof Evidence>;

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { CA_TARGETS } from '../../api/v1alpha1/index.ts';
+import { TARGETS } from '../../api/v1alpha1/index.ts';
 import { readSources, type Source, withoutComments } from './sources.ts';
 
 /** Places outside `targets/` in which the engine asks which target it has. */
 function targetNamesOutside(sources: readonly Source[]): string[] {
-  const names = [...CA_TARGETS, 'etcd-encryption', 'service-account'];
+  const names = TARGETS;
   return sources
     .filter((source) => !source.path.startsWith('internal/rotation/ca/targets/') && !source.path.endsWith('.test.ts'))
-    .filter((source) => source.path !== 'internal/rotation/keys/targets.ts')
+    .filter((source) => !/^internal\/rotation\/(keys|join)\/targets\.ts$/.test(source.path))
     .flatMap((source) =>
       names
         .filter((name) => withoutComments(source.text).includes(`'${name}'`))

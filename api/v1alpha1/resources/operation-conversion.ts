@@ -1,4 +1,5 @@
 import { API_VERSION, type OperationStatus, pendingStatus, ROTATION_FINALIZER, TalosOperation } from '../operation.ts';
+import { withRotationDefaults } from '../operation-type.ts';
 import {
   COMPLETED_ANNOTATION,
   type OperationResource,
@@ -13,7 +14,7 @@ export function operationFromResource(resource: OperationResource): TalosOperati
   const { name, uid, generation, resourceVersion, creationTimestamp, deletionTimestamp } = resource.metadata;
   const { finalizers = [], annotations = {} } = resource.metadata;
   const { clusterRef: _clusterRef, ...spec } = resource.spec;
-  return TalosOperation.parse({
+  const operation = TalosOperation.parse({
     apiVersion: API_VERSION,
     kind: 'TalosOperation',
     metadata: {
@@ -25,6 +26,7 @@ export function operationFromResource(resource: OperationResource): TalosOperati
     spec: { ...spec, type: TYPE_ALIASES[spec.type] ?? spec.type },
     status: resource.status ? withoutDerived(resource.status) : initialStatus(annotations[COMPLETED_ANNOTATION]),
   });
+  return { ...operation, spec: withRotationDefaults(operation.spec) };
 }
 
 function initialStatus(completedAt: string | undefined): OperationStatus {

@@ -1,4 +1,5 @@
 import { NODE_DESCRIPTIONS } from '../nodes.ts';
+import { ROTATION_DESCRIPTIONS } from '../rotation.ts';
 
 /** What `kubectl explain` and the API reference say about the fields of a TalosOperation. */
 export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
@@ -78,4 +79,5 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'status.keyRotation.history': 'The last five encryption key changes, newest first.',
   'status.history': 'The last 50 changes of reason or message, oldest first.',
   'status.completedAt': 'When the rotation completed.',
+  ...ROTATION_DESCRIPTIONS,
 };

@@ -11,6 +11,7 @@ export const COMPLETED_ANNOTATION = 'ichor.maesh.dev/completed-at';
 export const TYPE_ALIASES: Readonly<Record<string, string>> = {
   'ca-rotation': 'CARotation',
   'key-rotation': 'KeyRotation',
+  rotation: 'Rotation',
 };
 
 const { spec, status } = TalosOperation.shape;
@@ -53,7 +54,14 @@ export const TALOS_OPERATION: ResourceDefinition = {
   spec: OperationResourceSpec,
   status: OperationResourceStatus,
   maxNameLength: 63,
-  immutable: ['clusterRef', 'type', 'caRotation.targets', 'keyRotation.targets'],
+  immutable: [
+    'clusterRef',
+    'type',
+    'caRotation.targets',
+    'keyRotation.targets',
+    'rotation.targets',
+    'rotation.compromised',
+  ],
   rules: [
     {
       rule: "!has(self.caRotation) || self.type in ['CARotation', 'ca-rotation']",
@@ -61,9 +69,14 @@ export const TALOS_OPERATION: ResourceDefinition = {
       fieldPath: '.caRotation',
     },
     {
-      rule: "!has(self.keyRotation) || self.type in ['KeyRotation', 'key-rotation']",
-      message: 'applies only to the type key-rotation',
+      rule: "!has(self.keyRotation) || self.type in ['KeyRotation', 'key-rotation'] || (self.type in ['Rotation', 'rotation'] && !has(self.keyRotation.targets))",
+      message: 'applies only to the type key-rotation, and without targets to the type rotation',
       fieldPath: '.keyRotation',
+    },
+    {
+      rule: "!has(self.rotation) || self.type in ['Rotation', 'rotation']",
+      message: 'applies only to the type rotation',
+      fieldPath: '.rotation',
     },
   ],
   selectableFields: ['.spec.clusterRef.name'],

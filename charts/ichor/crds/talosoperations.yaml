@@ -90,6 +90,8 @@ spec:
                     - CARotation
                     - key-rotation
                     - KeyRotation
+                    - rotation
+                    - Rotation
                 caRotation:
                   description: Options of a CA rotation.
                   type: object
@@ -215,6 +217,44 @@ spec:
                       items:
                         type: string
                         maxLength: 253
+                rotation:
+                  description: Settings for the type `rotation`, which replaces CAs, keys and join secrets together.
+                  type: object
+                  properties:
+                    targets:
+                      description: The secrets to replace. Absent or empty means all nine.
+                      maxItems: 9
+                      type: array
+                      items:
+                        type: string
+                        enum:
+                          - talos
+                          - kubernetes
+                          - etcd
+                          - kubernetes-aggregator
+                          - etcd-encryption
+                          - service-account
+                          - talos-token
+                          - bootstrap-token
+                          - cluster-identity
+                    compromised:
+                      description: The old secrets have leaked. Ichor invalidates old tokens, restarts every workload, purges the history of etcd, keeps no old bundle, and changes only the nodes that it started with.
+                      type: boolean
+                    nodes:
+                      description: With `compromised`, the nodes that may receive the new secrets. Defaults to the nodes at the start. Add one that joins later.
+                      maxItems: 5000
+                      type: array
+                      items:
+                        type: object
+                        required:
+                          - name
+                        properties:
+                          name:
+                            type: string
+                            maxLength: 253
+                          address:
+                            type: string
+                            maxLength: 253
                 paused:
                   description: Stops the rotation after the current step.
                   default: false
@@ -283,12 +323,21 @@ spec:
                 - rule: "has(self.keyRotation) && has(self.keyRotation.targets) ? has(oldSelf.keyRotation) && has(oldSelf.keyRotation.targets) && self.keyRotation.targets == oldSelf.keyRotation.targets : !(has(oldSelf.keyRotation) && has(oldSelf.keyRotation.targets))"
                   message: is immutable
                   fieldPath: .keyRotation.targets
+                - rule: "has(self.rotation) && has(self.rotation.targets) ? has(oldSelf.rotation) && has(oldSelf.rotation.targets) && self.rotation.targets == oldSelf.rotation.targets : !(has(oldSelf.rotation) && has(oldSelf.rotation.targets))"
+                  message: is immutable
+                  fieldPath: .rotation.targets
+                - rule: "has(self.rotation) && has(self.rotation.compromised) ? has(oldSelf.rotation) && has(oldSelf.rotation.compromised) && self.rotation.compromised == oldSelf.rotation.compromised : !(has(oldSelf.rotation) && has(oldSelf.rotation.compromised))"
+                  message: is immutable
+                  fieldPath: .rotation.compromised
                 - rule: "!has(self.caRotation) || self.type in ['CARotation', 'ca-rotation']"
                   message: applies only to the type ca-rotation
                   fieldPath: .caRotation
-                - rule: "!has(self.keyRotation) || self.type in ['KeyRotation', 'key-rotation']"
-                  message: applies only to the type key-rotation
+                - rule: "!has(self.keyRotation) || self.type in ['KeyRotation', 'key-rotation'] || (self.type in ['Rotation', 'rotation'] && !has(self.keyRotation.targets))"
+                  message: applies only to the type key-rotation, and without targets to the type rotation
                   fieldPath: .keyRotation
+                - rule: "!has(self.rotation) || self.type in ['Rotation', 'rotation']"
+                  message: applies only to the type rotation
+                  fieldPath: .rotation
             status:
               type: object
               required:
@@ -583,6 +632,51 @@ spec:
                           type: array
                           items:
                             type: string
+                    apidRestarts:
+                      description: The restarts of apid that end connections opened under the old Talos CA.
+                      type: array
+                      items:
+                        type: object
+                        required:
+                          - machine
+                          - state
+                          - requestedAt
+                          - attempts
+                        properties:
+                          machine:
+                            type: string
+                          state:
+                            type: string
+                            enum:
+                              - Requested
+                              - Restarted
+                              - Failed
+                          startedAt:
+                            type: string
+                            format: date-time
+                          requestedAt:
+                            type: string
+                            format: date-time
+                          attempts:
+                            type: integer
+                            minimum: 0
+                            exclusiveMinimum: true
+                          message:
+                            type: string
+                    approvedNodes:
+                      description: The nodes at the start of a `compromised` rotation whose spec lists none.
+                      type: array
+                      items:
+                        type: object
+                        required:
+                          - name
+                        properties:
+                          name:
+                            type: string
+                            maxLength: 253
+                          address:
+                            type: string
+                            maxLength: 253
                     apiServerInstances:
                       description: By control plane, the kube-apiserver container that ran before this stage's config was applied.
                       type: object
@@ -944,6 +1038,36 @@ spec:
                           endedAt:
                             type: string
                             format: date-time
+                joinRotation:
+                  description: Fingerprints of the old and new join secrets.
+                  type: object
+                  required:
+                    - secrets
+                  properties:
+                    secrets:
+                      type: array
+                      items:
+                        type: object
+                        required:
+                          - name
+                          - old
+                          - new
+                        properties:
+                          name:
+                            type: string
+                            enum:
+                              - talos-token
+                              - bootstrap-token
+                              - cluster-identity
+                          old:
+                            type: string
+                            pattern: ^[0-9a-f]{64}$
+                          new:
+                            type: string
+                            pattern: ^[0-9a-f]{64}$
+                    bootstrapTokenRevokedAt:
+                      type: string
+                      format: date-time
                 history:
                   description: The last 50 changes of reason or message, oldest first.
                   type: array

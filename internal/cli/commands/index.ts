@@ -5,6 +5,7 @@ import { clusterClients } from './cluster-clients.ts';
 import { clusterCredentials } from './cluster-credentials.ts';
 import { clusterImport } from './cluster-import.ts';
 import { clusterRegister } from './cluster-register.ts';
+import { clusterRotate } from './cluster-rotate.ts';
 import { clusterRotateCa } from './cluster-rotate-ca.ts';
 import { clusterRotateKey } from './cluster-rotate-key.ts';
 import { clusterStatus } from './cluster-status.ts';
@@ -29,7 +30,7 @@ import { version } from './version.ts';
 
 /** The nouns that group commands. */
 export const NOUNS: readonly { readonly noun: string; readonly summary: string }[] = [
-  { noun: 'cluster', summary: 'inspect a cluster and rotate its CAs and keys' },
+  { noun: 'cluster', summary: 'inspect a cluster and rotate its secrets' },
   { noun: 'config', summary: 'bring machine configs back to the bundle' },
   { noun: 'operation', summary: 'inspect, pause, resume or abort an operation' },
   { noun: 'etcd', summary: 'back up etcd' },
@@ -41,6 +42,7 @@ export const NOUNS: readonly { readonly noun: string; readonly summary: string }
 
 /** Every command, in the order of the help. A new command is one file and one line here. */
 export const COMMANDS: readonly Command[] = [
+  clusterRotate,
   clusterRotateCa,
   clusterRotateKey,
   clusterStatus,

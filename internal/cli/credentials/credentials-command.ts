@@ -1,4 +1,4 @@
-import { isAtLeast, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { isAtLeast, type TalosOperation, tracksOf } from '../../../api/v1alpha1/index.ts';
 import { checkLiveName } from '../../operations/cluster-name.ts';
 import { type ClusterView, createClusterView } from '../../operations/cluster-view.ts';
 import { finishCredentials, settleLeftovers } from '../../operations/handoff/finish.ts';
@@ -61,7 +61,7 @@ export async function showCredentials(invocation: Invocation): Promise<ExitName>
 
 /** Whether the credentials of people are yet to be replaced. */
 function isBeforeHandOff(operation: TalosOperation): boolean {
-  if (operation.spec.type !== 'CARotation') return false;
+  if (!tracksOf(operation.spec).includes('ca')) return false;
   const targets = targetsAskedFor(operation);
   const isHandedOff = targets.length === 0 || descriptorsOf(targets).some(({ handOff }) => handOff);
   return isHandedOff && !isAtLeast(operation.status.stage, 'Issuing');

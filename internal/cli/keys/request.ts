@@ -65,14 +65,14 @@ export function readKeySpec(options: OptionValues): KeyRotationSpec {
 }
 
 /** Errors: `usage` for a flag that would have no effect on a new rotation. */
-export function checkNewRotation(spec: KeyRotationSpec): void {
+export function checkNewRotation(spec: KeyRotationSpec, selector: string = '--key'): void {
   if (spec.awaitApproval === false) throw new CliError('usage', '--approve: no key rotation is in progress');
   for (const [field, [name, , target]] of Object.entries(FLAGS)) {
     if (field in spec && target !== undefined && !keyTargetsOf(spec).includes(target)) {
       throw new CliError(
         'usage',
         `${name} applies to the ${target} key, which is not selected`,
-        `Add --key ${target} or --all.`,
+        `Add ${selector} ${target} or --all.`,
       );
     }
   }

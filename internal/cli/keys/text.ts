@@ -91,21 +91,36 @@ export function keySummaryText(status: KeyRotationStatus): string {
     status.history[0]?.from?.provider === 'kms'
       ? 'the previous KMS key, which Ichor cannot save: keep it in the KMS'
       : 'the retired key, which the export includes';
-  const skipped = status.evidence?.find(({ check }) => check === BROKEN_WORKLOADS_CHECK);
-  const pruned = status.evidence?.find(({ check }) => check === PRUNED_KEYS_CHECK);
   return textOf([
     `Rotated ${titleOf(status.targets)}.`,
     ...keyFacts(status).map(([label, value]) => `  ${label.padEnd(12)}${value}`),
     `Not rotated: ${NOT_ROTATED.join(', ')}.`,
-    skipped && `Warning: ${skipped.message}. Their pods get 401 until they are replaced or their token is renewed.`,
-    pruned && `Warning: ${pruned.message}. Snapshots that need them can only be restored with an earlier export.`,
+    ...keyWarnings(status),
     '',
     'Next steps:',
     '  - Replace every copy of the bundle, and regenerate saved machine configs. An old config would restore the old keys.',
-    status.needsPatch === false && '  - If you generate configs with a patch that sets encryption keys, remove it.',
-    status.needsPatch &&
-      '  - Add encryption-patch.yaml to every control plane config that you generate, in place of any earlier encryption patch. It is in documents/, or in the Secret CLUSTER.document.encryption-patch-yaml.',
+    ...keyNextSteps(status).map((step) => `  - ${step}`),
     '  - Back up the new bundle with ichor cluster bundle-export.',
     status.activeKey && `  - Run ichor etcd backup now. Older snapshots need ${oldKey}.`,
   ]);
+}
+
+/** What a completed key rotation skipped or discarded. */
+export function keyWarnings({ evidence }: KeyRotationStatus): string[] {
+  const skipped = evidence?.find(({ check }) => check === BROKEN_WORKLOADS_CHECK);
+  const pruned = evidence?.find(({ check }) => check === PRUNED_KEYS_CHECK);
+  return [
+    skipped && `Warning: ${skipped.message}. Their pods get 401 until they are replaced or their token is renewed.`,
+    pruned && `Warning: ${pruned.message}. Snapshots that need them can only be restored with an earlier export.`,
+  ].filter((line) => line !== undefined);
+}
+
+/** What the user must do about the encryption patch. */
+export function keyNextSteps({ needsPatch }: KeyRotationStatus): string[] {
+  if (needsPatch === undefined) return [];
+  return [
+    needsPatch
+      ? 'Add encryption-patch.yaml to every control plane config that you generate, in place of any earlier encryption patch. It is in documents/, or in the Secret CLUSTER.document.encryption-patch-yaml.'
+      : 'If you generate configs with a patch that sets encryption keys, remove it.',
+  ];
 }

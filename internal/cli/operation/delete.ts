@@ -1,9 +1,10 @@
+import { tracksOf } from '../../../api/v1alpha1/index.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { checkDeletable, requestDeletion } from '../../operations/delete.ts';
 import { settleLeftovers } from '../../operations/handoff/finish.ts';
-import { findOperation, isUnderWay } from '../../operations/operations.ts';
+import { findOperation, isUnderWay, resumeCommand } from '../../operations/operations.ts';
 import { DEFAULT_SETTINGS } from '../../rotation/context.ts';
-import { KEY_RECORD_DOCUMENT } from '../../store/index.ts';
+import { RECORD_DOCUMENTS } from '../../store/index.ts';
 import { createSilentLogger } from '../../telemetry/index.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation } from '../command.ts';
@@ -66,8 +67,10 @@ async function rollBack(invocation: Invocation, cluster: Target, name: string): 
     );
     return 'ok';
   }
-  if (last?.spec.type === 'KeyRotation' && (await store.listDocuments()).includes(KEY_RECORD_DOCUMENT)) {
-    const text = `${name} deleted. Kept ${KEY_RECORD_DOCUMENT}: nodes may already use its keys. Finish that rotation with ichor cluster rotate-key`;
+  const documents = await store.listDocuments();
+  const kept = RECORD_DOCUMENTS.filter((record) => documents.includes(record));
+  if (last !== undefined && kept.length > 0 && tracksOf(last.spec).some((track) => track !== 'ca')) {
+    const text = `${name} deleted. Kept ${kept.join(' and ')}: nodes may already use its keys. Finish that rotation with ${resumeCommand(last)}`;
     await output.result({ operation: name, deleted: true, recordKept: true }, text);
     return 'ok';
   }
@@ -78,6 +81,8 @@ async function rollBack(invocation: Invocation, cluster: Target, name: string): 
       `etcd may trust the new CA until it restarts. To finish, run: ${commandFor(invocation, cluster, 'config apply')}`,
     );
   }
+  if (last?.status.joinRotation !== undefined && last.status.stage !== 'Pending')
+    output.say('Join secrets are never rolled back. If any node had the new ones, the bundle now has them too.');
   await output.result({ operation: name, deleted: true }, `${name} was aborted and rolled back`);
   return 'ok';
 }

@@ -4,9 +4,10 @@ import type { Output } from '../output.ts';
 import { createEstimator, type Estimator, type KnownDurations } from './estimate.ts';
 import { type Look, type Picture, pictureOf } from './picture.ts';
 import { renderPicture } from './render.ts';
+import { rotationPictureOf } from './rotation-picture.ts';
 import { briefly, createStepPrinter } from './steps.ts';
 
-const PICTURES = { CARotation: pictureOf, KeyRotation: keyPictureOf };
+const PICTURES = { CARotation: pictureOf, KeyRotation: keyPictureOf, Rotation: rotationPictureOf };
 
 /** Shows people how a rotation goes. */
 export interface Progress {

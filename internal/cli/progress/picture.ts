@@ -1,4 +1,4 @@
-import type { CaTarget, KeyTarget, OperationStage, Reason, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import type { CaTarget, OperationStage, Reason, TalosOperation, Target } from '../../../api/v1alpha1/index.ts';
 import { targetsOf } from '../../rotation/ca/needs.ts';
 import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
 import type { Decision } from '../../rotation/decision.ts';
@@ -40,7 +40,7 @@ export interface StageMark {
 /** Everything that the live picture shows, as data. */
 export interface Picture {
   readonly operation: string;
-  readonly targets: readonly (CaTarget | KeyTarget)[];
+  readonly targets: readonly Target[];
   /** The time left, if the operation type estimates it itself. */
   readonly leftMs?: number;
   readonly stages: readonly StageMark[];

@@ -186,7 +186,11 @@ async function resume(
     clusterName: () => retryHandoff(() => view.clusterName(), { clock, signal, onWaiting }),
   });
   output.say(await clusterHeading(cluster));
-  const changed = await changeSpec(cluster.store, name, rotation.resumed?.(operation) ?? rotation.request.given);
+  const changed = await changeSpec(
+    cluster.store,
+    name,
+    (await rotation.resumed?.(operation, view)) ?? rotation.request.given,
+  );
   output.say(`Resuming operation ${name} (uid ${uid}), stage ${stage}: ${targets.join(', ')}`);
   if (changed.spec.evacuationHook !== undefined) output.say(`evacuation hook: ${changed.spec.evacuationHook}`);
   return changed;
@@ -235,7 +239,7 @@ async function conclude(
       command: commandFor({ options }, cluster, 'cluster credentials'),
     });
   }
-  const summary = await withStaleCopies(rotation.summary(outcome, cluster), 'summary', { options }, cluster);
+  const summary = await withStaleCopies(await rotation.summary(outcome, cluster), 'summary', { options }, cluster);
   await output.result({ end, operation, plan, ...summary.value }, summary.text);
   return 'ok';
 }

@@ -97,6 +97,7 @@ function podsLine({ owner, pods, restartable, system }: NamedPlan['podsToRestart
   return `${owner}: ${names}${system === undefined ? '' : ` (system: ${system})`}${restartable ? '' : ' (restart these yourself)'}`;
 }
 
-function section(title: string, lines: readonly string[]): string[] {
+/** A titled list after an empty line, or nothing if it is empty. */
+export function section(title: string, lines: readonly string[]): string[] {
   return lines.length === 0 ? [] : ['', title, ...lines.map((line) => `  - ${line}`)];
 }

@@ -1,5 +1,5 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
-import type { ClusterContext } from '../../operations/cluster-view.ts';
+import type { ClusterContext, ClusterView } from '../../operations/cluster-view.ts';
 import type { SpecChange } from '../../operations/operations.ts';
 import type { RunOutcome } from '../../operations/run.ts';
 import type { Settings } from '../../rotation/context.ts';
@@ -40,7 +40,7 @@ export interface Rotation {
   /** Returns the targets of the active operation. Errors: `refused` if this command cannot resume it. */
   checkResumable(operation: TalosOperation): readonly string[];
   /** The change to a resumed operation, if it is more than `request.given`. */
-  resumed?(operation: TalosOperation): SpecChange;
+  resumed?(operation: TalosOperation, view: ClusterView): SpecChange | Promise<SpecChange>;
   /** Describes the completed rotation. The outcome has no observation if a controller ran it. */
-  summary(outcome: RunOutcome, cluster: Target): Shown;
+  summary(outcome: RunOutcome, cluster: Target): Shown | Promise<Shown>;
 }

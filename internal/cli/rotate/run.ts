@@ -9,7 +9,7 @@ import type { ClusterView } from '../../operations/cluster-view.ts';
 import { followOperation } from '../../operations/follow.ts';
 import { acknowledge, offerCredentials } from '../../operations/handoff/handoff.ts';
 import { createEvacuationHook } from '../../operations/hook/evacuation-hook.ts';
-import { findOperation } from '../../operations/operations.ts';
+import { findOperation, resumeCommand } from '../../operations/operations.ts';
 import { measuredDurations } from '../../operations/plan/measured.ts';
 import { driveOperation, type RunOutcome } from '../../operations/run.ts';
 import type { Settings } from '../../rotation/context.ts';
@@ -156,6 +156,8 @@ function stopsForApproval(
   say: (line: string) => void,
 ): boolean {
   if (context.follow || status.reason !== 'WaitingApproval' || spec.keyRotation?.awaitApproval === false) return false;
-  say(`To start using the new keys, run: ${commandFor(context, context.cluster, 'cluster rotate-key --approve')}`);
+  say(
+    `To start using the new keys, run: ${commandFor(context, context.cluster, `${resumeCommand({ spec }).replace('ichor ', '')} --approve`)}`,
+  );
   return true;
 }

@@ -28,8 +28,14 @@ export function isRunning(operation: OperationResource): boolean {
 export function isSetAside({
   status,
 }: {
-  readonly status?: Pick<OperationStatus, 'phase' | 'stage' | 'keyRotation'> | undefined;
+  readonly status?:
+    | (Pick<OperationStatus, 'phase' | 'stage' | 'keyRotation'> & {
+        readonly conditions?: readonly { readonly type: string }[];
+      })
+    | undefined;
 }): boolean {
+  // A combined rotation may already have stored other secrets.
+  if (status?.conditions?.some(({ type }) => type === 'Rotation')) return false;
   return status?.keyRotation !== undefined && status.stage === 'Pending' && status.phase === 'Paused';
 }
 

@@ -1,12 +1,14 @@
 import type { OperationStatus } from '../../../api/v1alpha1/index.ts';
 import { type BundleReplacements, bundleFingerprint } from '../../../pkg/bundle/index.ts';
 import { type ConfigChange, type Effect, machinesOf } from '../../rotation/decision.ts';
+import { joinTrack, revokeBootstrapToken, writeJoinRecord } from '../join/track.ts';
 import { actOnKeys } from '../keys/act.ts';
 import { keyActorOf } from '../keys/actor.ts';
 import type { EffectResult, Performed } from '../track.ts';
 import { engineTracks } from '../tracks.ts';
 import { restartOwner } from '../workloads/restart.ts';
 import { type Actor, machineOf } from './actor.ts';
+import { restartApid } from './apid.ts';
 import { changeConfig, refuseOtherKept, revertConfig } from './apply.ts';
 import { outcomeOf } from './effect-error.ts';
 import { askHook } from './evacuation.ts';
@@ -52,7 +54,13 @@ export async function act(
     case 'uncordon':
       return uncordon(actor, machineOf(actor, effect.machine));
     case 'replace-bundle':
-      return replaceBundle(actor);
+      return replaceBundle(actor, effect.only);
+    case 'write-join-record':
+      return writeJoinRecord(actor, effect.targets);
+    case 'delete-bootstrap-secret':
+      return revokeBootstrapToken(actor);
+    case 'restart-apid':
+      return restartApid(actor, effect.machines, marked.caRotation.apidRestarts);
     case 'reset-authentication':
       return resetAuthentication(actor, effect.uid);
     case 'restart-kubelet':
@@ -92,14 +100,14 @@ async function applyAll(actor: Actor, names: readonly string[], change: ConfigCh
 }
 
 /** Writes the new secrets of every track to the bundle in one atomic step. */
-async function replaceBundle(actor: Actor): Promise<EffectResult> {
+async function replaceBundle(actor: Actor, only: 'join' | undefined): Promise<EffectResult> {
   const { state, observation } = actor.observed;
   let replacements: BundleReplacements = {};
-  for (const track of engineTracks(observation.operation))
+  for (const track of only ? [joinTrack] : engineTracks(observation.operation))
     replacements = { ...replacements, ...(await track.replacements(actor)) };
   if (Object.keys(replacements).length > 0)
     await actor.ports.store.replaceBundle(bundleFingerprint(state.bundle), replacements);
-  return { patch: { saved: true } };
+  return only ? {} : { patch: { saved: true } };
 }
 
 /** Removes the records and archives or removes the replaced bundle. The status write releases the finalizer. */

@@ -109,6 +109,7 @@ async function readTalos(
     isPlane ? readPlane(client) : undefined,
   ]);
   const text = active.config.expose();
+  const apidStartedAt = toService(services.find((service) => service.id === 'apid')).startedAt;
   const read = configs.read(text, { state, replaced }, `the configuration of ${machine.name}`);
   const { digest, standing, unfit, apiServerPort } = read;
   const newCa = standing.kubernetes.stage === 'Dropping' ? state.record?.targets.kubernetes?.certificate : undefined;
@@ -124,6 +125,7 @@ async function readTalos(
     ...(apiServerPort === undefined ? {} : { apiServerPort }),
     ...(lacksCertificate && { lacksServingCertificate: true }),
     pki,
+    ...(apidStartedAt !== undefined && { apidStartedAt }),
     kubelet: toService(services.find((service) => service.id === 'kubelet')),
     ...(plane === undefined
       ? {}

@@ -119,6 +119,7 @@ describe('what Kubernetes answers to an old credential', () => {
     [503, 'unknown'],
   ])('HTTP %i: %s', async (status, outcome) => {
     expect(await kubeletSaid({ kind: 'answered', status })).toEqual({
+      target: 'kubernetes',
       what: 'old client certificate at kubelet of w1 (10.0.0.9:10250)',
       outcome,
       message: `HTTP ${status}`,

@@ -94,7 +94,7 @@ async function tryEverywhere(input: RefusalInput, change: CaChange): Promise<Ref
       return { what: proof.what, outcome: 'indirect', message };
     }),
   );
-  return Promise.all(runs);
+  return (await Promise.all(runs)).map((proof) => ({ target: change.target, ...proof }));
 }
 
 /** At the usual port something else may listen, and its answer would prove nothing. */

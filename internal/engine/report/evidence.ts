@@ -1,4 +1,5 @@
 import { REQUESTED_BY_ANNOTATION, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { apidFailures } from '../../rotation/ca/stages/apid-restarted.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import type { Evidence } from '../../store/evidence.ts';
 import { confirmationsOf } from './confirmations.ts';
@@ -9,7 +10,8 @@ export function evidenceOf({
   now,
   machines,
   refusals = [],
-}: Pick<Observation, 'operation' | 'now' | 'machines' | 'refusals'>): Evidence {
+  join,
+}: Pick<Observation, 'operation' | 'now' | 'machines' | 'refusals' | 'join'>): Evidence {
   const { metadata, spec, status } = operation;
   return {
     operation: metadata.name,
@@ -26,11 +28,19 @@ export function evidenceOf({
       talos: talos.known ? talos.value.version : undefined,
       kubernetes: node.known ? node.value?.kubeletVersion : undefined,
     })),
-    probes: refusals.map(({ what, outcome, message }) => ({ what, outcome, message })),
+    probes: [...refusals, ...(join?.probes ?? []), ...identityProof(operation, machines.length)],
     checks: status.keyRotation?.evidence ?? [],
     objectsRewritten: status.keyRotation?.rewrite?.done,
     gaps: gapsOf(operation),
   };
+}
+
+/** No service refuses a discovery identity, so the evidence is what the nodes report. */
+function identityProof({ status }: TalosOperation, nodes: number): Evidence['probes'] {
+  const target = 'cluster-identity';
+  if (!status.joinRotation?.secrets.some(({ name }) => name === target)) return [];
+  const what = `old cluster identity in the config and the discovery client of each node (${nodes})`;
+  return [{ target, what, outcome: 'indirect', message: 'no node uses it' }];
 }
 
 /** The old and new fingerprint of each target, once the new material exists. */
@@ -43,15 +53,18 @@ export function replacementsOf({ metadata, status }: TalosOperation): Evidence['
       ? [{ target: 'etcd-encryption', old: migration.from?.fingerprint, new: migration.to.fingerprint }]
       : []),
     ...(keyRotation?.serviceAccount ? [{ target: 'service-account', ...keyRotation.serviceAccount }] : []),
+    ...(status.joinRotation?.secrets ?? []).map((each) => ({ target: each.name, old: each.old, new: each.new })),
   ];
 }
 
 function gapsOf({ spec, status }: TalosOperation): string[] {
   const { total = 0, owners = [] } = status.caRotation.staleWorkloads ?? {};
+  const apid = apidFailures(status.caRotation.apidRestarts);
   const { retainKeys = 0, oldTokens, retiredNodes = [] } = spec.keyRotation ?? {};
   return [
     total > 0 &&
       `Workloads that were not restarted may still trust the old Kubernetes CA (${total} in total): ${owners.join(', ')}.`,
+    apid !== undefined && `${apid}.`,
     retainKeys > 0 && `Previous encryption keys stay on the control planes for reading (up to ${retainKeys}).`,
     oldTokens === 'Invalidate' && 'The rotation did not wait for clients to stop using old service account tokens.',
     retiredNodes.length > 0 && `Retired nodes may still hold the old keys on disk: ${retiredNodes.join(', ')}.`,

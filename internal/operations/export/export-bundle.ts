@@ -1,4 +1,4 @@
-import { targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import { type Target, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import {
   type BundleDocument,
   bundleFields,
@@ -7,7 +7,6 @@ import {
   caOf,
   createEnvelope,
   exportFingerprint,
-  type KeyTarget,
   type SecretsBundle,
   TALOSCTL_LAYOUT,
 } from '../../../pkg/bundle/index.ts';
@@ -87,7 +86,10 @@ function fingerprintsOf(bundle: SecretsBundle): Pick<ExportedBundle, 'fingerprin
   };
 }
 
-function fieldsOf(target: CaTarget | KeyTarget): (readonly string[])[] {
+function fieldsOf(target: Target): (readonly string[])[] {
+  if (target === 'talos-token') return [TALOSCTL_LAYOUT.trustdToken];
+  if (target === 'bootstrap-token') return [TALOSCTL_LAYOUT.bootstrapToken];
+  if (target === 'cluster-identity') return [TALOSCTL_LAYOUT.clusterId, TALOSCTL_LAYOUT.clusterSecret];
   if (target === 'etcd-encryption') return [TALOSCTL_LAYOUT.secretbox, TALOSCTL_LAYOUT.aescbc];
   if (target === 'service-account') return [TALOSCTL_LAYOUT.serviceAccountKey];
   return Object.values(TALOSCTL_LAYOUT.cas[target]);

@@ -8,6 +8,7 @@ import {
 } from '../../../api/v1alpha1/index.ts';
 import { routeRequest } from '../../rotation/keys/route.ts';
 import { OperationError } from '../error.ts';
+import { resumeCommand } from '../operations.ts';
 
 /** The key spec of an active operation with the user's changes. Errors: `refused` for a change that it cannot take. */
 export function resumedKeySpec(
@@ -17,7 +18,10 @@ export function resumedKeySpec(
   const { metadata, spec, status } = operation;
   const active = targetsOfOperation(operation).join(', ');
   if (spec.type !== 'KeyRotation' || (targets !== undefined && keyTargetsOf({ targets }).join(', ') !== active)) {
-    const command = spec.type === 'KeyRotation' ? 'rotate-key without --key or --all' : 'rotate-ca';
+    const command =
+      spec.type === 'KeyRotation'
+        ? 'rotate-key without --key or --all'
+        : resumeCommand(operation).replace('ichor cluster ', '');
     throw new OperationError(
       'refused',
       `operation ${metadata.name} is already rotating ${active}`,

@@ -1,4 +1,4 @@
-import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { type TalosOperation, tracksOf } from '../../../api/v1alpha1/index.ts';
 import { whyNotRetirable } from '../../rotation/keys/membership.ts';
 import { keyContextOf } from '../../rotation/tracks.ts';
 import type { ClusterContext } from '../cluster-view.ts';
@@ -8,7 +8,7 @@ import { changeSpec, findOperation } from '../operations.ts';
 /** Errors: `refused`, which is also audited, unless the control plane is lost and the others can do without it. */
 export async function checkRetirable(cluster: ClusterContext, operation: TalosOperation, node: string): Promise<void> {
   const why =
-    operation.spec.type === 'KeyRotation' && operation.status.stage !== 'Done'
+    tracksOf(operation.spec).includes('keys') && operation.status.stage !== 'Done'
       ? whyNotRetirable(keyContextOf(await cluster.view.observe(operation)), node)
       : `${operation.metadata.name} is not a key rotation in progress`;
   if (why === undefined) return;
@@ -25,8 +25,8 @@ export async function setRetired(
   isRetired: boolean,
 ): Promise<TalosOperation> {
   const operation = await findOperation(cluster.store, name);
-  const { type, keyRotation = {} } = operation.spec;
-  if (type !== 'KeyRotation') throw new OperationError('refused', `${name} is not a key rotation`);
+  const { keyRotation = {} } = operation.spec;
+  if (!tracksOf(operation.spec).includes('keys')) throw new OperationError('refused', `${name} is not a key rotation`);
   const before = keyRotation.retiredNodes ?? [];
   const retiredNodes = isRetired ? [...new Set([...before, node])] : before.filter((each) => each !== node);
   const changed = await changeSpec(cluster.store, name, { keyRotation: { ...keyRotation, retiredNodes } });

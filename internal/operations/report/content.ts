@@ -1,7 +1,8 @@
-import { CA_TARGETS, KEY_TARGETS } from '../../../api/v1alpha1/index.ts';
+import { TARGETS } from '../../../api/v1alpha1/index.ts';
 import type { Evidence } from '../../store/evidence.ts';
 import type { AuditEntry } from '../../store/index.ts';
 import { isUserAction } from '../audit.ts';
+import { type SecretRow, secretRows } from './secret-rows.ts';
 
 /** The circumstances of a report that the evidence does not hold. */
 export interface ReportHeader {
@@ -15,6 +16,8 @@ export interface ReportHeader {
 /** The content of an audit report. docs/guides/audit-report.md describes the fields. */
 export interface Report extends ReportHeader, Omit<Evidence, 'probes' | 'gaps'> {
   readonly schemaVersion: 1;
+  /** Absent in reports from before the join secrets could be rotated. */
+  readonly secrets?: readonly SecretRow[];
   readonly rejected: readonly { readonly what: string; readonly response: string }[];
   readonly notVerified: readonly string[];
   readonly userActions: readonly Pick<AuditEntry, 'time' | 'message'>[];
@@ -22,23 +25,25 @@ export interface Report extends ReportHeader, Omit<Evidence, 'probes' | 'gaps'> 
 
 /** What no rotation of a target can verify. */
 const LIMITS: Readonly<Record<string, string>> = {
-  talos: 'Talos API connections that were already open were not tested. Only new connections were.',
+  talos: 'Only new Talos API connections were tested. Open ones end when apid restarts or the node reboots.',
   kubernetes: 'Clients outside the cluster may still trust the old Kubernetes CA.',
   'kubernetes-aggregator':
     'Extension API servers were not tested. One that reads its CA only at start trusts the old aggregator CA until it restarts.',
   'etcd-encryption': 'etcd snapshots, old revisions and free disk pages may still hold data that the old key decrypts.',
   'service-account': 'External systems that cache the JWKS may still accept tokens signed with the old key.',
+  'cluster-identity': 'The discovery service keeps the records under the old identity for up to 30 minutes.',
 };
 
 /** Only a direct refusal counts as a rejection. Every other probe is listed as not verified. */
 export function reportOf(header: ReportHeader, evidence: Evidence, audit: readonly AuditEntry[]): Report {
   const { probes, gaps, ...facts } = evidence;
   const targets = facts.replaced.map(({ target }) => target);
-  const untouched = [...CA_TARGETS, ...KEY_TARGETS].filter((target) => !targets.includes(target));
+  const untouched = TARGETS.filter((target) => !targets.includes(target));
   return {
     schemaVersion: 1,
     ...header,
     ...facts,
+    secrets: secretRows(evidence),
     rejected: probes
       .filter(({ outcome }) => outcome === 'refused')
       .map(({ what, message }) => ({ what, response: message })),
@@ -51,7 +56,7 @@ export function reportOf(header: ReportHeader, evidence: Evidence, audit: readon
         ),
       ...gaps,
       ...targets.flatMap((target) => LIMITS[target] ?? []),
-      `Not rotated by this operation: ${untouched.join(', ')}, the join tokens and the cluster secret.`,
+      ...(untouched.length === 0 ? [] : [`Not rotated by this operation: ${untouched.join(', ')}.`]),
       'Copies of the old keys, such as archives and backups, were not located or destroyed.',
       'The requester is read from an annotation that anyone who can edit the operation can set.',
     ],

@@ -38,6 +38,16 @@ export function reportHtml(report: Report): string {
     '</dl><h2>Not verified</h2><ul>',
     ...report.notVerified.map((line) => tag('li', line)),
     '</ul>',
+    ...(report.leftToUser
+      ? ['<h2>Only you can change</h2><ul>', ...report.leftToUser.map((line) => tag('li', line)), '</ul>']
+      : []),
+    ...table('Old secrets', report.secrets ?? [], {
+      target: 'Secret',
+      result: 'Result',
+      how: 'Tried',
+      where: 'Where',
+      answer: 'Answer',
+    }),
     ...table('Replaced', report.replaced, { target: 'Target', old: 'Old SHA-256', new: 'New SHA-256' }),
     ...table('Old credentials rejected', report.rejected, { what: 'Test', response: 'Response' }),
     ...table('Checks passed', report.checks, { check: 'Check', time: 'Time', message: 'Result' }),

@@ -53,7 +53,7 @@ describe('the content of a report', () => {
       expect.arrayContaining([
         'Not tested: kubelet of w1: timed out',
         'Checked only indirectly: apid of w1: read its trust list',
-        'Not rotated by this operation: etcd, kubernetes-aggregator, etcd-encryption, service-account, the join tokens and the cluster secret.',
+        'Not rotated by this operation: etcd, kubernetes-aggregator, etcd-encryption, service-account, talos-token, bootstrap-token, cluster-identity.',
       ]),
     );
   });

@@ -2,6 +2,7 @@ import {
   adviceFor,
   CA_STAGES,
   isAtLeast,
+  OPERATION_STAGES,
   type OperationStage,
   type OperationStatus,
   type Reason,
@@ -10,6 +11,7 @@ import {
 import { type ConfigChange, type Decision, type Effect, machinesOf } from '../decision.ts';
 import { STEP_WORDS, wordsForKeyEffect } from '../keys/effects.ts';
 import { keyStagesAfter } from '../keys/plan.ts';
+import { stageSummary } from '../summaries.ts';
 import { STAGE_SUMMARIES } from './stages/summaries.ts';
 import { descriptorsOf } from './targets/index.ts';
 
@@ -83,6 +85,10 @@ function sinceOf({ history, stage }: OperationStatus, reason: Reason): string | 
 
 function nextOf({ spec, status: { stage, caRotation } }: TalosOperation): Explanation['next'] {
   if (spec.type === 'KeyRotation') return keyStagesAfter(stage);
+  if (spec.type === 'Rotation') {
+    const later = OPERATION_STAGES.filter((name) => !isAtLeast(stage, name));
+    return later.map((name) => ({ stage: name, summary: stageSummary(spec, name) })).filter(({ summary }) => summary);
+  }
   const handOff = descriptorsOf(caRotation.targets).some((target) => target.handOff);
   return CA_STAGES.filter((name) => name !== 'Done')
     .filter((name) => name !== stage && isAtLeast(name, stage))
@@ -119,6 +125,12 @@ export function wordsFor(effect: Effect): string {
       return `reboot ${effect.machine}`;
     case 'uncordon':
       return `uncordon ${effect.machine}`;
+    case 'write-join-record':
+      return `generate new values for ${effect.targets.join(', ')} and store them`;
+    case 'delete-bootstrap-secret':
+      return 'delete the Secret of the old bootstrap token';
+    case 'restart-apid':
+      return `restart apid on ${effect.machines.join(', ')}`;
     case 'replace-bundle':
       return 'replace secrets.yaml';
     case 'reset-authentication':

@@ -15,6 +15,7 @@ export function needsOf({ operation, store }: Pick<Observation, 'operation' | 's
   const stage = operation.status.stage === 'Rewriting' ? 'Issuing' : operation.status.stage;
   const targets = descriptorsOf(targetsOf({ operation, store }));
   const isBundleGone = caRotation.rootCaBundle?.state === 'Removing' || caRotation.rootCaBundle?.state === 'Removed';
+  const hasJoin = tracksOf(operation.spec).includes('join');
   const isAsked = (part: ReadingName) => targets.some(({ needs }) => needs[stage]?.includes(part));
   return {
     etcdServed: isAsked('etcdServed'),
@@ -27,9 +28,9 @@ export function needsOf({ operation, store }: Pick<Observation, 'operation' | 's
     talosAccess: isAsked('talosAccess'),
     controllerManager: isAsked('controllerManager'),
     // A machine without a Node may join at any time, and would be cut off with the old CA.
-    unlisted: stage !== 'Done' && targets.some((target) => target.concerns === 'all'),
+    unlisted: stage !== 'Done' && (hasJoin || targets.some((target) => target.concerns === 'all')),
     draining: caRotation.etcdDraining,
-    controlPlanePods: targets.length > 0 ? stage !== 'Done' : stage === 'Finalizing',
+    controlPlanePods: hasJoin || targets.length > 0 ? stage !== 'Done' : stage === 'Finalizing',
     refusals: targets.length > 0 && stage === 'Finalizing' && store.bundleReplaced,
   };
 }

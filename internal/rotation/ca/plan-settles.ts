@@ -1,6 +1,7 @@
 import type { CaStage } from '../../../api/v1alpha1/index.ts';
 import type { Context, Settings, Step } from '../context.ts';
 import { aggregatorSettled } from './stages/aggregator-settled.ts';
+import { apidRestarted } from './stages/apid-restarted.ts';
 import { authenticationReset } from './stages/authentication-reset.ts';
 import {
   bundleInUse,
@@ -19,6 +20,9 @@ export interface SettleText {
   readonly text: string;
   readonly ms: number;
 }
+
+/** Four restarts of apid, one after the other. */
+const APID_MS = 30_000;
 
 /** Publication took 7 to 20 s after a restart of kube-controller-manager (`measured`). */
 const PUBLICATION_MS = 20_000;
@@ -53,6 +57,8 @@ export function settleText(step: Step, settings: Settings): SettleText {
       return { text: 'kube-root-ca.crt is the new CA in every namespace', ms: PUBLICATION_MS };
     case talosAccessRenewed:
       return { text: 'the Secrets of talos.dev ServiceAccounts hold certificates of the new Talos CA', ms: 0 };
+    case apidRestarted:
+      return { text: 'apid has restarted on every node that did not reboot, which ends old connections', ms: APID_MS };
     case workloadsRestarted:
       return {
         text: 'workloads that started with the old root CA are restarted, according to the restart policy',
@@ -60,8 +66,8 @@ export function settleText(step: Step, settings: Settings): SettleText {
       };
     case authenticationReset:
       return {
-        text: `extension-apiserver-authentication holds only the new CAs, and still does after ${inSeconds(settings.authenticationWatchMs)}`,
-        ms: settings.authenticationWatchMs,
+        text: `extension-apiserver-authentication holds only the new CAs, and every API server refuses the old ones (or, without a route to one, ${inSeconds(settings.authenticationWatchMs)} have passed)`,
+        ms: 0,
       };
     default:
       throw new Error(`the settle ${step.name} has no text`);

@@ -235,7 +235,8 @@ describe('the plan', () => {
       'Issuing: the Secrets of talos.dev ServiceAccounts hold certificates of the new Talos CA',
       'Issuing: kube-root-ca.crt is the new CA in every namespace',
       'Issuing: workloads that started with the old root CA are restarted, according to the restart policy',
-      'Finalizing: extension-apiserver-authentication holds only the new CAs, and still does after 10 s',
+      'Finalizing: apid has restarted on every node that did not reboot, which ends old connections',
+      'Finalizing: extension-apiserver-authentication holds only the new CAs, and every API server refuses the old ones (or, without a route to one, 10 s have passed)',
     ]);
   });
 
@@ -251,7 +252,7 @@ describe('the plan', () => {
       ['Issuing', 84_000 + 20_000],
       // Workers are told twice here: of the Kubernetes CA before the control planes, of the Talos CA after them.
       ['Dropping', 99_000],
-      ['Finalizing', 120_000],
+      ['Finalizing', 30_000],
     ]);
     expect(about(['talos'])).toContainEqual(['Accepting', 24_000]);
   });

@@ -13,7 +13,7 @@ import { caImpact, droppedFirstByWorkers, isBehind } from './behind.ts';
 import { caughtUp } from './catch-up.ts';
 import { alongside } from './stages/alongside.ts';
 import { oldCredentialsRefused, outcome, quiet } from './stages/finalizing.ts';
-import { preflight, prepare } from './stages/pending.ts';
+import { preflight, prepare, sameTargets } from './stages/pending.ts';
 import { descriptorsOf } from './targets/index.ts';
 
 /** The four certificate authorities. What differs between them is in `targets/`. */
@@ -26,7 +26,7 @@ export const caTrack: Track = {
   needs: (context, stage) =>
     stage === 'AwaitingCredentials' ? anyTarget(context, (target) => target.handOff) : stage !== 'Rewriting',
   restartsApiServer: (context) => anyTarget(context, (target) => target.restartsApiServer),
-  preflight,
+  preflight: (context) => sameTargets(context) ?? preflight(context),
   prepare,
   reached,
   urgent: caughtUp,
@@ -55,6 +55,7 @@ function change(context: Context, node: KnownMachine): Change | undefined {
   const stage = configStageOf(context.stage);
   if (stage === 'Before' || !isBehind(context, node)) return undefined;
   const { targets } = context;
+  const { etcdRestarted, apidRestarts } = context.status;
   const all = descriptorsOf(Object.keys(context.material) as CaTarget[]);
   const isPart = all.some((target) => target.concerns === 'all' && !targets.includes(target));
   const impact = caImpact(context, node);
@@ -65,8 +66,11 @@ function change(context: Context, node: KnownMachine): Change | undefined {
     reason: 'ApplyingConfiguration',
     message: (nodes) =>
       `${nodes}: applying the ${stage} config${isPart ? ` for the ${targets.map(({ title }) => title).join(', the ')} only` : ''}`,
-    // The node's etcd has not read what it is about to get.
-    mark: (nodes) => ({ etcdRestarted: context.status.etcdRestarted.filter((name) => !nodes.includes(name)) }),
+    // The node's etcd and apid have not restarted with what it is about to get.
+    mark: (nodes) => ({
+      etcdRestarted: etcdRestarted.filter((name) => !nodes.includes(name)),
+      ...(apidRestarts && { apidRestarts: apidRestarts.filter(({ machine }) => !nodes.includes(machine)) }),
+    }),
   };
 }
 

@@ -8,9 +8,10 @@ import type { Blocker } from '../decision.ts';
  * discovery that could not be asked is not off.
  */
 export function everyMachineListed(context: Context): Blocker | undefined {
-  const { unlisted } = context.observation;
+  const { unlisted, join } = context.observation;
   // What only control planes hold is in the list of etcd's members.
-  if (unlisted === undefined || !anyTarget(context, (target) => target.concerns === 'all')) return undefined;
+  const concernsAll = join !== undefined || anyTarget(context, (target) => target.concerns === 'all');
+  if (unlisted === undefined || !concernsAll) return undefined;
   if (!unlisted.known) {
     const message = `cannot query discovery for machines without a Node: ${unlisted.message}`;
     return unlisted.why === 'unreachable' ? { reason: 'MachineListIncomplete', message } : undefined;

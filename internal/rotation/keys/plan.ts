@@ -26,7 +26,7 @@ import { requestedTokensWarning, tokenWaitMs } from './tokens.ts';
 /** A typical time from an apply until the new API server is verified. */
 export const RESTART_MS = 15_000;
 
-/** The secrets of a bundle that no rotation replaces. */
+/** The secrets of a bundle that neither `rotate-ca` nor `rotate-key` replaces. */
 export const NOT_ROTATED: readonly string[] = [
   'the Talos join token',
   'the Kubernetes bootstrap token',

@@ -211,8 +211,8 @@ export const ROLL_MUTANTS: readonly Mutant[] = [
       // The pass waits for whoever is away as well.
       edit(
         'internal/rotation/pass.ts',
-        'const unknown = everyMachineKnown(context);',
-        'if (context.status.etcdRebooting !== undefined) return undefined;\n  const unknown = everyMachineKnown(context);',
+        'const unknown = nodesApproved(context)',
+        'if (context.status.etcdRebooting !== undefined) return undefined;\n  const unknown = nodesApproved(context)',
       ),
     ],
     scenarios: [plain],

@@ -6,11 +6,9 @@ import { short } from '../targets/descriptor.ts';
 import { conditionOf } from './condition.ts';
 
 /**
- * kube-apiserver only ever adds to extension-apiserver-authentication, so the
- * old CAs stay in it for ever. It is deleted by name with its UID once every API
- * server is proved on the new files (an old one would write the old CA back,
- * even alone), and watched for two minutes after: a machine that starts late
- * undoes it (`measured`).
+ * kube-apiserver only adds to extension-apiserver-authentication, so the old CAs would stay in it. Ichor deletes it once
+ * every API server is verified, because one with an old CA would write that CA back. If not every API server can be
+ * probed, Ichor then watches it for two minutes.
  */
 export function authenticationReset(context: Context): Decision | undefined {
   const reading = context.observation.kubernetes.authentication;
@@ -29,7 +27,7 @@ export function authenticationReset(context: Context): Decision | undefined {
   if ((condition?.status === 'True') !== (wrong === undefined)) return setCondition(wrong === undefined, message);
   if (wrong !== undefined) return reset(context, reading.value, message);
   const left = context.settings.authenticationWatchMs - elapsedSince(context, condition?.lastTransitionTime);
-  if (left <= 0) return undefined;
+  if (left <= 0 || everyServerRefuses(context)) return undefined;
   return waitOut(
     {
       reason: 'ResettingAuthentication',
@@ -37,6 +35,16 @@ export function authenticationReset(context: Context): Decision | undefined {
     },
     left,
   );
+}
+
+/** An API server publishes the CAs that it accepts, so one that refuses the old ones cannot publish them again. */
+function everyServerRefuses({ observation, targets }: Context): boolean {
+  return targets
+    .filter(({ published }) => published !== undefined)
+    .every(({ name }) => {
+      const proofs = observation.refusals?.filter(({ target }) => target === name) ?? [];
+      return proofs.length > 0 && proofs.every(({ outcome }) => outcome === 'refused');
+    });
 }
 
 const FILES = { requestheader: 'requestheader-client-ca-file', client: 'client-ca-file' } as const;

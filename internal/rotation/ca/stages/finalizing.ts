@@ -1,10 +1,10 @@
 import type { Context } from '../../context.ts';
-import { blockedBy, type Decision, waitFor, waitOut } from '../../decision.ts';
-import { hold } from '../../hold.ts';
+import { type Decision, waitFor, waitOut } from '../../decision.ts';
 import { indirectChecks } from '../../indirect.ts';
 import { someNames } from '../../names.ts';
-import type { RefusalProof } from '../../observation.ts';
 import { CALL_DEADLINE_MS } from '../../quiescence.ts';
+import { allRefused, unverifiedChecks } from '../../refusals.ts';
+import { apidFailures } from './apid-restarted.ts';
 
 /** Every endpoint refuses a certificate of the old CAs. */
 export function oldCredentialsRefused(context: Context): Decision | undefined {
@@ -12,24 +12,7 @@ export function oldCredentialsRefused(context: Context): Decision | undefined {
   // Nothing tried is nothing refused.
   if (refusals === undefined || refusals.length === 0)
     return waitFor({ reason: 'ProvingRefusal', message: 'verifying that the old credentials are rejected' });
-  const accepted = refusals.find((proof) => proof.outcome === 'accepted');
-  if (accepted !== undefined) {
-    return blockedBy({
-      reason: 'OldCredentialAccepted',
-      message: `${accepted.what}: ${accepted.message}; expected it to be refused`,
-    });
-  }
-  const unknown = refusals.find((proof) => proof.outcome === 'unknown') ?? untried(context)[0];
-  if (unknown === undefined) return undefined;
-  const decision = hold(context, { reason: 'ProvingRefusal', message: `${unknown.what}: ${unknown.message}` });
-  // A restart of ours ends by itself; what cannot be reached after that is let go only where somebody said so.
-  const isReported = context.observation.operation.spec.unreachableEndpoints === 'Report';
-  return unknown.outcome === 'unreachable' && decision.kind === 'blocked' && isReported ? undefined : decision;
-}
-
-/** Endpoints of which nobody here can say whether they refuse the old credentials. */
-function untried({ observation }: Context): readonly RefusalProof[] {
-  return observation.refusals?.filter((proof) => proof.outcome === 'unreachable') ?? [];
+  return allRefused(context, refusals);
 }
 
 /** A process that lost the lock in this stage may still be rewriting kube-root-ca.crt, which must not outlast the operation. */
@@ -46,9 +29,9 @@ export function quiet({ observation: { now, watchedSince }, settings, status }: 
 /** The result for the CAs, with what could not be verified. */
 export function outcome(context: Context): string {
   const names = context.targets.map((target) => target.name).join(', ');
-  const left = untried(context).map(({ what, message }) => `${what}: ${message}`);
-  const unverified = left.length === 0 ? '' : `; not verified, because unreachable: ${left.join('; ')}`;
-  return `${names}: ${outcomeOf(context)}${unverified}${indirectChecks(context.observation.refusals)}`;
+  const { refusals } = context.observation;
+  const apid = apidFailures(context.status.apidRestarts);
+  return `${names}: ${outcomeOf(context)}${unverifiedChecks(refusals)}${indirectChecks(refusals)}${apid ? `; ${apid}` : ''}`;
 }
 
 /** Nodes are verified. What a running pod has loaded is not, so the message claims nothing about it. */

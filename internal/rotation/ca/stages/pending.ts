@@ -27,3 +27,12 @@ export function prepare(context: Context): Decision | undefined {
   const blocker = firstBlocker(gatesOfStart(context), context);
   return blocker === undefined ? adoption(context, adoptedFrom, ADOPTION_MS) : hold(context, blocker);
 }
+
+/** A rotation of chosen secrets does not silently continue with the CAs of an earlier one's record. */
+export function sameTargets({ observation, targets }: Context): Blocker | undefined {
+  const { type, caRotation } = observation.operation.spec;
+  const held = targets.map(({ name }) => name).join(', ');
+  if (type !== 'Rotation' || caRotation?.targets?.join(', ') === held) return undefined;
+  const message = `rotation.yaml belongs to an unfinished rotation of ${held}; finish it with rotate-ca`;
+  return { reason: 'ForeignOperation', message };
+}

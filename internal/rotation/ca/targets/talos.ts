@@ -1,3 +1,4 @@
+import { apidRestarted } from '../stages/apid-restarted.ts';
 import { talosAccessRenewed } from '../stages/talos-access-renewed.ts';
 import { proveAccepted, proveIssuing, type TargetDescriptor } from './descriptor.ts';
 
@@ -31,5 +32,5 @@ export const talos: TargetDescriptor = {
     'The Secrets of talos.dev ServiceAccounts hold one CA and change only in Issuing: programs in the cluster that use the Talos API may fail for a moment, and must read them again.',
   ],
   needs: { Issuing: ['talosAccess'] },
-  settle: { Issuing: [talosAccessRenewed] },
+  settle: { Issuing: [talosAccessRenewed], Finalizing: [apidRestarted] },
 };

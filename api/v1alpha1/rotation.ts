@@ -1,0 +1,77 @@
+import { z } from 'zod';
+import { Fingerprint, Timestamp } from './fields.ts';
+import { KEY_TARGETS } from './key-rotation.ts';
+import { CA_TARGETS, JOIN_TARGETS } from './targets.ts';
+
+/** Every secret of a Talos cluster. */
+export const TARGETS = [...CA_TARGETS, ...KEY_TARGETS, ...JOIN_TARGETS] as const;
+
+/** One secret that an operation can replace. */
+export type Target = (typeof TARGETS)[number];
+
+/** A node that may receive the new secrets. Without an address, any address will do. */
+export const ApprovedNode = z.strictObject({ name: z.string().max(253), address: z.string().max(253).optional() });
+
+/** The part of the spec for the type `Rotation`, which replaces any of the secrets together. */
+export const RotationSpec = z.strictObject({
+  /** Absent or empty means all of them. */
+  targets: z.array(z.enum(TARGETS)).max(TARGETS.length).optional(),
+  compromised: z.boolean().optional(),
+  nodes: z.array(ApprovedNode).max(5_000).optional(),
+});
+
+/** See the schema of the same name. */
+export type RotationSpec = z.infer<typeof RotationSpec>;
+
+/** The join track's part of an operation's status. */
+export const JoinRotationStatus = z.strictObject({
+  secrets: z.array(z.strictObject({ name: z.enum(JOIN_TARGETS), old: Fingerprint, new: Fingerprint })),
+  /** When Ichor first asked to delete the Secret of the old bootstrap token. */
+  bootstrapTokenRevokedAt: Timestamp.optional(),
+});
+
+/** See the schema of the same name. */
+export type JoinRotationStatus = z.infer<typeof JoinRotationStatus>;
+
+/** One node's restart of apid, which ends the connections that were opened under the old Talos CA. */
+export const ApidRestart = z.strictObject({
+  machine: z.string(),
+  state: z.enum(['Requested', 'Restarted', 'Failed']),
+  /** When the process that must end was started, by the node's clock. */
+  startedAt: Timestamp.optional(),
+  requestedAt: Timestamp,
+  attempts: z.int().positive(),
+  /** Why it failed. */
+  message: z.string().optional(),
+});
+
+/** See the schema of the same name. */
+export type ApidRestart = z.infer<typeof ApidRestart>;
+
+/** The secrets that a spec asks for, each once, in the order of `TARGETS`. */
+export function rotationTargetsOf(spec: RotationSpec | undefined): readonly Target[] {
+  return spec?.targets?.length ? TARGETS.filter((target) => spec.targets?.includes(target)) : TARGETS;
+}
+
+/** Descriptions of these fields in the CRD. */
+export const ROTATION_DESCRIPTIONS = {
+  'spec.rotation': 'Settings for the type `rotation`, which replaces CAs, keys and join secrets together.',
+  'spec.rotation.targets': 'The secrets to replace. Absent or empty means all nine.',
+  'spec.rotation.compromised':
+    'The old secrets have leaked. Ichor invalidates old tokens, restarts every workload, purges the history of etcd, keeps no old bundle, and changes only the nodes that it started with.',
+  'spec.rotation.nodes':
+    'With `compromised`, the nodes that may receive the new secrets. Defaults to the nodes at the start. Add one that joins later.',
+  'status.joinRotation': 'Fingerprints of the old and new join secrets.',
+  'status.caRotation.apidRestarts': 'The restarts of apid that end connections opened under the old Talos CA.',
+  'status.caRotation.approvedNodes': 'The nodes at the start of a `compromised` rotation whose spec lists none.',
+};
+
+/** Reasons that concern the join secrets and leaks, with their advice. */
+export const ROTATION_REASONS = {
+  RevokingToken: 'Ichor deletes the Secret of the old bootstrap token. Running kubelets do not use it.',
+  JoinSecretUnsupported: 'This cluster cannot rotate the target that the message names. Leave it out with --only.',
+  RestartingApid:
+    'Ichor restarts apid to end connections that were opened under the old Talos CA. The Talos API of the node is unavailable for a few seconds.',
+  NodeNotApproved:
+    'A node appeared or changed its address after a leak, and Ichor sends it no new secret. If it is yours, run ichor cluster rotate --approve-node NAME. Otherwise delete its Node.',
+} as const satisfies Record<string, string>;

@@ -1,0 +1,62 @@
+import type { Target } from '../../../api/v1alpha1/index.ts';
+import type { Command } from '../command.ts';
+import { clusterRotateCa } from './cluster-rotate-ca.ts';
+import { clusterRotateKey } from './cluster-rotate-key.ts';
+
+/** Written out, so that printing the help does not load the API. */
+const TARGETS: readonly Target[] = [
+  'talos',
+  'kubernetes',
+  'etcd',
+  'kubernetes-aggregator',
+  'etcd-encryption',
+  'service-account',
+  'talos-token',
+  'bootstrap-token',
+  'cluster-identity',
+];
+
+/** The options with which the two other commands choose their targets, or a schedule. */
+const NOT_SHARED = /^--(ca|key|all|if-older-than)\b(?!-)/;
+
+const SHARED = [...clusterRotateCa.options, ...clusterRotateKey.options].filter(
+  ({ flags }, index, all) => !NOT_SHARED.test(flags) && all.findIndex((other) => other.flags === flags) === index,
+);
+
+/** `ichor cluster rotate` */
+export const clusterRotate: Command = {
+  path: ['cluster', 'rotate'],
+  summary: 'rotate any or all of the nine secrets together',
+  details: `Shows one plan and asks for confirmation. The targets share their config changes and restarts.
+The etcd CA reboots each control plane twice. Run the command again to resume.
+Take an etcd snapshot first (ichor etcd backup now).
+
+Examples:
+  ichor cluster rotate --dir prod --all --compromised
+  ichor cluster rotate --dir prod --only talos-token,bootstrap-token`,
+  argument: { name: '[NAME]', summary: 'the TalosCluster, or the cluster name that the nodes must report' },
+  options: [
+    { flags: '--all', summary: 'rotate all nine secrets' },
+    {
+      flags: '--only <targets>',
+      summary: `comma-separated secrets to rotate: ${TARGETS.join(', ')}`,
+      isList: true,
+      listOf: TARGETS,
+    },
+    {
+      flags: '--compromised',
+      summary:
+        "the old secrets have leaked: invalidate tokens, restart workloads, purge etcd's history, keep no old bundle",
+    },
+    {
+      flags: '--approve-node <names>',
+      summary: 'with --compromised, let a node that appeared later receive the new secrets',
+      isList: true,
+    },
+    ...SHARED,
+  ],
+  async run(invocation) {
+    const { rotateSecrets } = await import('../rotate/rotate-secrets.ts');
+    return rotateSecrets(invocation);
+  },
+};

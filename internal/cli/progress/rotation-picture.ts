@@ -1,0 +1,31 @@
+import { isAtLeast, targetsOfOperation, tracksOf } from '../../../api/v1alpha1/index.ts';
+import { isKnown } from '../../rotation/context.ts';
+import { stagesFor } from '../../rotation/stages.ts';
+import { isPending } from '../../rotation/track.ts';
+import { contextOf } from '../../rotation/tracks.ts';
+import { keyPictureOf } from '../keys/picture.ts';
+import { type Look, type Picture, pictureOf } from './picture.ts';
+
+/** The live picture of a combined rotation: the nodes as its leading track shows them, and the stages of all tracks. */
+export function rotationPictureOf(look: Look): Picture {
+  const { operation, observation } = look;
+  const { stage } = operation.status;
+  const tracks = tracksOf(operation.spec);
+  const context = contextOf({ ...observation, operation });
+  const keys = tracks.includes('keys') ? keyPictureOf(look) : undefined;
+  const base = tracks.includes('ca') ? pictureOf(look) : (keys ?? pictureOf(look));
+  const waiting = observation.machines.filter((node) => isKnown(node) && isPending(context, node));
+  return {
+    ...base,
+    targets: targetsOfOperation(operation),
+    stages: stagesFor(context)
+      .filter((each) => each !== 'Pending')
+      .map((each) => ({ stage: each, state: each === stage ? 'current' : isAtLeast(stage, each) ? 'done' : 'todo' })),
+    rows: base.rows.map((row) =>
+      stage === 'Accepting' && waiting.some(({ name }) => name === row.machine)
+        ? { ...row, cells: { ...row.cells, Accepting: 'todo' } }
+        : row,
+    ),
+    message: keys?.message ?? base.message,
+  };
+}

@@ -1,0 +1,20 @@
+import { readJoinSecrets, renderJoinSecrets, usesKubeSpan } from '../../../pkg/machineconfig/index.ts';
+import { type JoinSecrets, type JoinTarget, joinFingerprints, newJoinSecrets } from '../../../pkg/pki/index.ts';
+import type { NodeJoin } from '../../rotation/join/observation.ts';
+
+/** The random and the costly parts of the join track. The simulator makes them repeatable. */
+export interface JoinTools {
+  newSecrets(targets: readonly JoinTarget[]): JoinSecrets;
+  readConfig(text: string, where: string): Omit<NodeJoin, 'loaded'>;
+  readonly render: typeof renderJoinSecrets;
+}
+
+/** The tools that the engine uses by default. */
+export const JOIN_TOOLS: JoinTools = {
+  newSecrets: (targets) => newJoinSecrets(targets),
+  readConfig: (text, where) => ({
+    config: joinFingerprints(readJoinSecrets(text, where)),
+    usesKubeSpan: usesKubeSpan(text, where),
+  }),
+  render: renderJoinSecrets,
+};

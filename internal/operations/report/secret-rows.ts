@@ -1,0 +1,65 @@
+import { TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
+import type { Evidence } from '../../store/evidence.ts';
+
+/** What was done to check that the old value of one secret is worthless. */
+export interface SecretRow {
+  readonly target: Target;
+  /** `refused` only if every place that was tried refused it directly. */
+  readonly result: 'refused' | 'indirect' | 'not verified' | 'not rotated';
+  readonly how: string;
+  readonly where: string;
+  readonly answer: string;
+}
+
+type Finding = Omit<SecretRow, 'target'>;
+
+const HOW: Readonly<Record<Target, string>> = {
+  talos: 'a client certificate from the old CA',
+  kubernetes: 'an admin certificate from the old CA',
+  etcd: 'a client certificate from the old CA',
+  'kubernetes-aggregator': 'a front-proxy certificate from the old CA',
+  'etcd-encryption': 'the old key, on stored values',
+  'service-account': 'a token signed with the old key',
+  'talos-token': 'a certificate request with the old token',
+  'bootstrap-token': 'a request with the old token',
+  'cluster-identity': 'the values that the nodes have loaded',
+};
+
+/** The checks of the key track that try an old key, the strongest first. */
+const KEY_CHECKS: Readonly<Partial<Record<Target, readonly (readonly [check: RegExp, where: string])[]>>> = {
+  'etcd-encryption': [
+    [/^Purge/, 'a new etcd snapshot, with old revisions and free pages'],
+    [/^Scan of etcd before Remove$/, 'the live objects in etcd'],
+  ],
+  'service-account': [[/^Tokens after Remove$/, 'every API server']],
+};
+
+/** One row for each of the nine secrets. */
+export function secretRows(evidence: Pick<Evidence, 'replaced' | 'probes' | 'checks'>): SecretRow[] {
+  return TARGETS.map((target) => {
+    const isRotated = evidence.replaced.some((each) => each.target === target);
+    const none: Finding = { result: isRotated ? 'not verified' : 'not rotated', how: '', where: '', answer: '' };
+    return { target, ...((isRotated && (probed(evidence, target) ?? checked(evidence, target))) || none) };
+  });
+}
+
+function probed({ probes }: Pick<Evidence, 'probes'>, target: Target): Finding | undefined {
+  const own = probes.filter((probe) => probe.target === target);
+  if (own.length === 0) return undefined;
+  const outcomes = new Set(own.map(({ outcome }) => outcome));
+  const isSeen = [...outcomes].every((outcome) => outcome === 'refused' || outcome === 'indirect');
+  return {
+    result: isSeen ? (outcomes.has('indirect') ? 'indirect' : 'refused') : 'not verified',
+    how: HOW[target],
+    where: own.map(({ what }) => what.replace(/^.*? (at|in) /, '')).join(', '),
+    answer: [...new Set(own.map(({ message }) => message))].join('; '),
+  };
+}
+
+function checked({ checks }: Pick<Evidence, 'checks'>, target: Target): Finding | undefined {
+  for (const [name, where] of KEY_CHECKS[target] ?? []) {
+    const found = checks.find(({ check }) => name.test(check));
+    if (found !== undefined) return { result: 'refused', how: HOW[target], where, answer: found.message };
+  }
+  return undefined;
+}

@@ -1,0 +1,42 @@
+import { JOIN_TARGETS, type JoinTarget, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import type { Context } from '../context.ts';
+import type { MachineObservation, Observation } from '../observation.ts';
+import type { JoinObservation, JoinRecord, NodeJoin } from './observation.ts';
+import { JOIN_DESCRIPTORS, type JoinDescriptor } from './targets.ts';
+
+type Observed = Pick<Context, 'observation'>;
+
+/** The join track's readings. */
+export function joinOf({ observation }: Observed): JoinObservation {
+  if (observation.join === undefined) throw new TypeError('the join track needs an observation of the join secrets');
+  return observation.join;
+}
+
+/** The record, if there is one that can be read. */
+export function recordOf(context: Observed): JoinRecord | undefined {
+  const { record } = joinOf(context);
+  return record.known ? record.value : undefined;
+}
+
+/** The join secrets that the operation replaces. */
+export function joinTargets({ operation }: Pick<Observation, 'operation'>): JoinTarget[] {
+  const targets = targetsOfOperation(operation);
+  return JOIN_TARGETS.filter((target) => targets.includes(target));
+}
+
+/** The join secrets of a node that could be read. */
+export function nodeJoin({ join }: MachineObservation): NodeJoin | undefined {
+  return join?.known ? join.value : undefined;
+}
+
+/** The targets for which a node's config has this side of the record. */
+export function heldBy(context: Observed, node: MachineObservation, side: 'old' | 'new'): JoinTarget[] {
+  const values = recordOf(context)?.[side] ?? {};
+  const config = nodeJoin(node)?.config ?? {};
+  return JOIN_TARGETS.filter((target) => values[target] !== undefined && config[target] === values[target]);
+}
+
+/** Whether one of these targets has the property. */
+export function anyOf(targets: readonly JoinTarget[], has: (descriptor: JoinDescriptor) => boolean): boolean {
+  return targets.some((target) => has(JOIN_DESCRIPTORS[target]));
+}

@@ -1,0 +1,144 @@
+import { isAtLeast } from '../../../api/v1alpha1/index.ts';
+import { rebooting } from '../ca/rebooting.ts';
+import { type Context, controlPlanes, isKnown, type KnownMachine } from '../context.ts';
+import type { Decision } from '../decision.ts';
+import { controlPlanePodsReady } from '../gates/control-plane-pods-ready.ts';
+import { everyMachineKnown } from '../gates/every-machine-known.ts';
+import { everyMachineListed } from '../gates/every-machine-listed.ts';
+import { hold } from '../hold.ts';
+import { indirectChecks } from '../indirect.ts';
+import { pass } from '../pass.ts';
+import { unproved } from '../proof.ts';
+import { adoption, quiescence } from '../quiescence.ts';
+import { unverifiedChecks } from '../refusals.ts';
+import { alone, type Change, type RecordState, type Track } from '../track.ts';
+import { everyNodeRead, noForeignSecrets, preflight } from './preflight.ts';
+import { anyOf, heldBy, joinOf, joinTargets, nodeJoin, recordOf } from './state.ts';
+import { JOIN_DESCRIPTORS } from './targets.ts';
+import { oldTokensRefused, revokeFirst } from './verify.ts';
+
+/** Longer than a call of a deleted operation can take to land, even through a proxy. */
+const ADOPTION_MS = 100_000;
+
+/**
+ * The two join tokens and the cluster identity. Talos has room for one value of each, so there is no overlap: every
+ * node gets the new ones in Accepting, and they are never rolled back.
+ */
+export const joinTrack: Track = {
+  targets: ({ observation }) => joinTargets(observation),
+  record: recordState,
+  needs: () => false,
+  restartsApiServer: ({ observation }) => anyOf(joinTargets(observation), (each) => each.restartsKubernetes),
+  preflight,
+  prepare(context) {
+    const { exists, adoptedFrom } = recordState(context);
+    if (exists) return adoptedFrom === undefined ? undefined : adoption(context, adoptedFrom, ADOPTION_MS);
+    const targets = joinTargets(context.observation);
+    const message = `storing new values for ${targets.join(', ')}`;
+    return { kind: 'act', effect: { kind: 'write-join-record', targets }, reason: 'RecordWritten', message };
+  },
+  alongside: revokeFirst,
+  inspect(context) {
+    const blocker = everyNodeRead(context) ?? noForeignSecrets(context);
+    return blocker && hold(context, blocker);
+  },
+  change,
+  workersFirst,
+  unrendered(context, node) {
+    const { config = {}, loaded = {} } = nodeJoin(node) ?? {};
+    const stale = heldBy(context, node, 'new').find((target) => (loaded[target] ?? config[target]) !== config[target]);
+    return stale && `${JOIN_DESCRIPTORS[stale].user} has not loaded the new ${JOIN_DESCRIPTORS[stale].title}`;
+  },
+  stageGates: [everyMachineListed, controlPlanePodsReady],
+  settle: (context) => (isAtLeast(context.stage, 'Issuing') ? undefined : oldTokensRefused(context)),
+  conclude: oldTokensRefused,
+  outcome(context) {
+    const { probes = [] } = joinOf(context);
+    return `${joinTargets(context.observation).join(', ')}: replaced on every node${unverifiedChecks(probes)}${indirectChecks(probes)}`;
+  },
+  abort,
+  leftovers: (context) =>
+    recordState(context).isSaved ? [`the new ${joinTargets(context.observation).join(', ')} stay in use`] : [],
+};
+
+function recordState(context: Context): RecordState {
+  const { metadata, status } = context.observation.operation;
+  const { bundle } = joinOf(context);
+  const record = recordOf(context);
+  const message = whyLost(context);
+  const problem = message === undefined ? undefined : ({ reason: 'RecordLost', message } as const);
+  const secrets = status.joinRotation?.secrets ?? [];
+  const isSaved = secrets.length > 0 && secrets.every((each) => bundle[each.name] === each.new);
+  if (record === undefined) return { exists: false, isSaved, problem };
+  const adoptedFrom = record.owner === metadata.uid ? undefined : (record.owner ?? 'unknown');
+  return { exists: true, adoptedFrom, isSaved, problem };
+}
+
+function whyLost(context: Context): string | undefined {
+  const { status } = context.observation.operation;
+  const { record } = joinOf(context);
+  if (!record.known) return record.message;
+  if (record.value === undefined)
+    return status.stage === 'Pending' ? undefined : `joinrotation.yaml is missing in stage ${status.stage}`;
+  const { new: values } = record.value;
+  const [held, wanted] = [Object.keys(values).join(', '), joinTargets(context.observation).join(', ')];
+  if (held !== wanted) return `joinrotation.yaml belongs to a rotation of ${held}; rotate those targets to finish it`;
+  return (status.joinRotation?.secrets ?? []).every((each) => values[each.name] === each.new)
+    ? undefined
+    : 'joinrotation.yaml does not hold the secrets that this rotation started with';
+}
+
+function change(context: Context, node: KnownMachine): Change | undefined {
+  const targets = heldBy(context, node, 'old');
+  if (targets.length === 0 || context.stage === 'Pending') return undefined;
+  const restarts = anyOf(targets, (each) => each.restartsKubernetes);
+  return {
+    part: { join: joinTargets(context.observation) },
+    reason: 'ApplyingConfiguration',
+    message: (nodes) => `${nodes}: applying the new ${targets.join(', ')}`,
+    restartsApiServer: restarts,
+    restartsKubelet: restarts,
+    changesCas: false,
+    isLagging: context.stage !== 'Accepting',
+    isCutOff: false,
+  };
+}
+
+/**
+ * A worker that boots without a trustd that accepts its token has no Talos API. So the workers change while one control
+ * plane has the new token and the others still have the old one.
+ */
+function workersFirst(context: Context): Context | undefined {
+  const holds = (side: 'old' | 'new') => (node: KnownMachine) =>
+    anyOf(heldBy(context, node, side), (each) => each.pairsWithTrustd);
+  const planes = controlPlanes(context).filter(isKnown);
+  const isSplit = planes.some(holds('old')) && planes.some(holds('new'));
+  const isVerified = (node: KnownMachine): boolean => unproved(context, node) === undefined;
+  return context.stage === 'Accepting' && isSplit && planes.filter(holds('new')).every(isVerified)
+    ? context
+    : undefined;
+}
+
+/** An old token is never brought back, since it may have leaked. Once one was replaced, the rest follow, and the bundle too. */
+function abort(whole: Context): Decision | undefined {
+  const context = alone(whole, joinTrack);
+  const { machines, operation } = context.observation;
+  const { exists, isSaved, adoptedFrom } = recordState(context);
+  if (context.stage === 'Pending' || !exists || isSaved) return undefined;
+  const isRevoked = operation.status.joinRotation?.bootstrapTokenRevokedAt !== undefined;
+  if (!isRevoked && context.status.applied.length === 0 && adoptedFrom === undefined) return undefined;
+  const late = quiescence(context) ?? rebooting(context);
+  if (late !== undefined) return late;
+  const unread = everyMachineKnown(context) ?? everyNodeRead(context);
+  if (unread !== undefined) return hold(context, unread);
+  if (!isRevoked && machines.every((node) => heldBy(context, node, 'new').length === 0)) return undefined;
+  return (
+    pass(context) ??
+    joinTrack.settle(context) ?? {
+      kind: 'act',
+      effect: { kind: 'replace-bundle', only: 'join' },
+      reason: 'ReplacingBundle',
+      message: `keeping the new ${joinTargets(context.observation).join(', ')} in the bundle`,
+    }
+  );
+}

@@ -1,0 +1,57 @@
+import { isAtLeast } from '../../../api/v1alpha1/index.ts';
+import { type Context, firstBlocker, timestamp } from '../context.ts';
+import { type Decision, waitFor } from '../decision.ts';
+import { BEFORE_CHANGE } from '../gates/index.ts';
+import { hold } from '../hold.ts';
+import type { Observation } from '../observation.ts';
+import { allRefused } from '../refusals.ts';
+import { anyOf, heldBy, joinOf, joinTargets } from './state.ts';
+
+/**
+ * Whether the next decision needs the probes. They are read at the end of Accepting, because an old token would obtain
+ * certificates from the new CAs, and again at the end of the operation.
+ */
+export function needsProbes(observation: Observation): boolean {
+  const { stage, caRotation } = observation.operation.status;
+  const isDue = stage === 'Finalizing' || (stage !== 'Pending' && !isAtLeast(stage, 'Issuing'));
+  const isAtRest = observation.machines.every(
+    (node) => node.join?.known && heldBy({ observation }, node, 'old').length === 0 && isServing(node),
+  );
+  return isDue && isAtRest && caRotation.etcdRebooting === undefined;
+}
+
+function isServing({ apiServer }: Observation['machines'][number]): boolean {
+  return apiServer === undefined || (apiServer.known && apiServer.value.ready);
+}
+
+/** The old bootstrap token goes before anything else. Running kubelets use their certificates and do not notice. */
+export function revokeFirst(context: Context): Decision | undefined {
+  const { observation } = context;
+  if (observation.operation.status.joinRotation?.bootstrapTokenRevokedAt !== undefined) return undefined;
+  if (!anyOf(joinTargets(observation), ({ hasSecret }) => hasSecret)) return undefined;
+  return firstBlocker(BEFORE_CHANGE, context) === undefined ? revoke(context) : undefined;
+}
+
+function revoke(context: Context): Decision {
+  return {
+    kind: 'act',
+    effect: { kind: 'delete-bootstrap-secret' },
+    reason: 'RevokingToken',
+    message: 'deleting the Secret of the old bootstrap token',
+    mark: { bootstrapTokenRevokedAt: timestamp(context) },
+  };
+}
+
+/** Every control plane refuses the old tokens and accepts the new ones, and the old Secret has not come back. */
+export function oldTokensRefused(context: Context): Decision | undefined {
+  const { probes, hasOldSecret } = joinOf(context);
+  if (probes === undefined) return waitFor({ reason: 'ProvingRefusal', message: 'trying the old and the new tokens' });
+  if (hasOldSecret?.known === false)
+    return hold(context, { reason: 'KubernetesUnknown', message: `the old bootstrap token: ${hasOldSecret.message}` });
+  // Up to Talos 1.12, a control plane with the old config creates it again.
+  if (hasOldSecret?.value === true) return revoke(context);
+  // An API server remembers a valid token for ten seconds.
+  const accepted = probes.find(({ outcome }) => outcome === 'accepted');
+  const cached = accepted && hold(context, { reason: 'ProvingRefusal', message: `${accepted.what}: still accepted` });
+  return cached?.kind === 'wait' ? cached : allRefused(context, probes);
+}

@@ -1,0 +1,31 @@
+import type { Context } from './context.ts';
+import { blockedBy, type Decision } from './decision.ts';
+import { hold } from './hold.ts';
+import type { RefusalProof } from './observation.ts';
+
+/** Waits or blocks unless every endpoint refused the old secret that was tried on it. */
+export function allRefused(context: Context, proofs: readonly RefusalProof[]): Decision | undefined {
+  const accepted = proofs.find((proof) => proof.outcome === 'accepted');
+  if (accepted !== undefined) {
+    return blockedBy({
+      reason: 'OldCredentialAccepted',
+      message: `${accepted.what}: ${accepted.message}; expected it to be refused`,
+    });
+  }
+  const unknown = proofs.find((proof) => proof.outcome === 'unknown') ?? untried(proofs)[0];
+  if (unknown === undefined) return undefined;
+  const decision = hold(context, { reason: 'ProvingRefusal', message: `${unknown.what}: ${unknown.message}` });
+  // A restart ends by itself. An endpoint that is still unreachable after it is skipped only if the spec says so.
+  const isReported = context.observation.operation.spec.unreachableEndpoints === 'Report';
+  return unknown.outcome === 'unreachable' && decision.kind === 'blocked' && isReported ? undefined : decision;
+}
+
+/** The clause of a completion message that names the endpoints that were skipped; empty if there were none. */
+export function unverifiedChecks(proofs: readonly RefusalProof[] = []): string {
+  const left = untried(proofs).map(({ what, message }) => `${what}: ${message}`);
+  return left.length === 0 ? '' : `; not verified, because unreachable: ${left.join('; ')}`;
+}
+
+function untried(proofs: readonly RefusalProof[]): readonly RefusalProof[] {
+  return proofs.filter((proof) => proof.outcome === 'unreachable');
+}

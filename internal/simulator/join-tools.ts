@@ -1,0 +1,24 @@
+import { hash } from 'node:crypto';
+import { joinFingerprints, newJoinSecrets } from '../../pkg/pki/index.ts';
+import { JOIN_TOOLS, type JoinTools } from '../engine/join/tools.ts';
+import { rendered } from './key-tools.ts';
+import { once } from './kube/shared.ts';
+import type { World } from './world.ts';
+
+const valuesMade = new WeakMap<World, number>();
+const readConfig = once((config) => JOIN_TOOLS.readConfig(config, 'a simulated configuration'));
+
+/** Every world gets the same sequence of new join secrets, so runs repeat and each config is parsed and rendered once. */
+export function joinToolsOf(world: World): JoinTools {
+  function random(): Buffer {
+    const count = valuesMade.get(world) ?? 0;
+    valuesMade.set(world, count + 1);
+    return hash('sha256', `join secret ${count}`, 'buffer');
+  }
+  return {
+    newSecrets: (targets) => newJoinSecrets(targets, random),
+    readConfig,
+    render: (config, secrets, where) =>
+      rendered(config, JSON.stringify(joinFingerprints(secrets)), () => JOIN_TOOLS.render(config, secrets, where)),
+  };
+}

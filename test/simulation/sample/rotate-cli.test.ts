@@ -1,0 +1,111 @@
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { JOIN_TARGETS, TARGETS } from '../../../api/v1alpha1/index.ts';
+import { hasBootstrapSecret } from '../../../internal/simulator/bootstrap-tokens.ts';
+import { joinSecretsOf, openBundle } from '../../../pkg/bundle/index.ts';
+import { joinFingerprints } from '../../../pkg/pki/index.ts';
+import { aCluster, exited, mint } from './cli-cluster.ts';
+
+const OLD = joinSecretsOf(mint.bundle().bundle);
+
+async function joinInBundle({ read }) {
+  const { bundle } = await openBundle(Buffer.from(read('secrets.yaml')), { path: 'secrets.yaml' });
+  return joinFingerprints(joinSecretsOf(bundle));
+}
+
+async function expectNewJoinSecrets(cluster) {
+  const now = await joinInBundle(cluster);
+  for (const target of JOIN_TARGETS) expect(now[target], target).not.toBe(joinFingerprints(OLD)[target]);
+  for (const machine of cluster.world.machines()) expect(machine.join.fingerprints, machine.name).toEqual(now);
+  expect(hasBootstrapSecret(cluster.world, OLD.bootstrapToken.expose())).toBe(false);
+  expect(readdirSync(cluster.path, { recursive: true }).filter((name) => /rotation\.yaml|previous/.test(name))).toEqual(
+    [],
+  );
+  exited(await cluster.ichor('cluster status --check --expiry-days 0'));
+}
+
+function effects({ read }, name) {
+  const entries = read('audit.jsonl')
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line));
+  return entries.filter(({ effect, phase }) => phase === 'before' && name.test(effect));
+}
+
+describe('ichor cluster rotate', () => {
+  it('replaces the join secrets alone in one apply for each node', async () => {
+    const cluster = await aCluster(3, { workers: 2 });
+
+    const output = exited(await cluster.ichor(`cluster rotate --only ${JOIN_TARGETS.join()} --yes`));
+
+    expect(output).toMatch(/talos-token +replaced; the old value is refused/);
+    expect(output).toMatch(/etcd +not rotated/);
+    expect(effects(cluster, /^apply-/).map(({ machine }) => machine)).toEqual(['cp1', 'w1', 'w2', 'cp2', 'cp3']);
+    await expectNewJoinSecrets(cluster);
+  });
+
+  it('keeps the new join secrets, and rolls the keys back, when it is aborted', async () => {
+    const cluster = await aCluster(1, { workers: 1 });
+    const keys = (text) => text.match(/^\s*(crt|key|secretboxencryptionsecret): .*/gm);
+    const before = keys(cluster.read('secrets.yaml'));
+    exited(
+      await cluster.ichor(
+        'cluster rotate --only etcd-encryption,talos-token,bootstrap-token,cluster-identity --compromised --await-approval --yes',
+      ),
+      'handoff',
+    );
+
+    exited(await cluster.ichor('operation abort --yes'));
+
+    expect(keys(cluster.read('secrets.yaml'))).toEqual(before);
+    await expectNewJoinSecrets(cluster);
+  });
+
+  it('sends no new secret to a node that appears after a leak until the user approves it', async () => {
+    const cluster = await aCluster(1, { workers: 1 });
+    const rotate = 'cluster rotate --only etcd-encryption,talos-token --compromised --yes';
+    exited(await cluster.ichor(`${rotate} --await-approval`), 'handoff');
+    const [file] = readdirSync(join(cluster.path, 'operations')).filter((name) => name.endsWith('.yaml'));
+    const path = join(cluster.path, 'operations', file);
+    writeFileSync(path, readFileSync(path, 'utf8').replace(/(name: w1\s+address: ).*/, '$110.9.9.9'));
+
+    expect(exited(await cluster.ichor('operation explain'))).toMatch(/NodeNotApproved[\s\S]*w1 \(/);
+    exited(await cluster.ichor(`${rotate} --approve --approve-node w1`));
+  });
+
+  it('refuses --all up front where a target is not possible, and says what is', async () => {
+    const { ichor, path } = await aCluster(2);
+
+    const run = await ichor('cluster rotate --all --yes');
+
+    exited(run, 'refused');
+    expect(run.stderr).toContain('cannot rotate etcd: there are 2 control planes');
+    expect(run.stderr).toContain(`--only ${TARGETS.filter((target) => target !== 'etcd').join()}`);
+    expect(readdirSync(path).filter((name) => /rotation/.test(name))).toEqual([]);
+  });
+
+  it('changes nothing in a dry run', async () => {
+    const cluster = await aCluster(1, { workers: 1 });
+    const configs = () => cluster.world.machines().map(({ config }) => config);
+    const before = configs();
+
+    const output = exited(await cluster.ichor('cluster rotate --all --dry-run'));
+
+    expect(output).toContain('w1 accepts the new join secrets.');
+    expect(configs()).toEqual(before);
+  });
+
+  it.each([
+    ['', 'choose the secrets to rotate with --all or --only'],
+    [' --only token', 'unknown secret "token"'],
+    [' --all --only talos', 'cannot be combined'],
+    [' --all --compromised --retain-keys 1', '--compromised cannot be combined with --retain-keys'],
+    [' --only talos --provider aescbc', 'names neither key'],
+  ])('rejects "cluster rotate%s"', async (flags, message) => {
+    const run = await (await aCluster(1)).ichor(`cluster rotate${flags}`);
+
+    exited(run, 'usage');
+    expect(run.stderr).toContain(message);
+  });
+});
