@@ -17,7 +17,11 @@ export interface Schema {
 /** The schema of a resource's spec or status. */
 export function schemaOf(definition: ResourceDefinition, part: 'spec' | 'status'): Schema {
   const schema = z.toJSONSchema(definition[part], { target: 'openapi-3.0', io: 'input' });
-  return structural(schema as Schema, part, definition.descriptions ?? {});
+  const descriptions = {
+    spec: `The desired state of the ${definition.kind}.`,
+    status: 'What the controller last observed.',
+  };
+  return structural(schema as Schema, part, { ...descriptions, ...definition.descriptions });
 }
 
 function structural(source: Schema, path: string, descriptions: Readonly<Record<string, string>>): Schema {

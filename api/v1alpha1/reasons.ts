@@ -1,3 +1,4 @@
+import { CONTROLLER_REASONS } from './controller-reasons.ts';
 import { KEY_REASONS } from './key-reasons.ts';
 import { NODE_REASONS } from './nodes.ts';
 import { ROTATION_REASONS } from './rotation.ts';
@@ -97,6 +98,7 @@ export const REASONS = {
   Reverting: 'Ichor is rolling back the nodes, one at a time.',
   CallFailed: 'A request failed and will be retried. The message has the cause.',
   Completed: 'The rotation is complete. Restart any workloads that the message names.',
+  ...CONTROLLER_REASONS,
   ...KEY_REASONS,
   ...ROTATION_REASONS,
   ...NODE_REASONS,

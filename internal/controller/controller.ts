@@ -9,6 +9,7 @@ import { createEventRecorder } from './events.ts';
 import { startInformer } from './informer.ts';
 import { createLeases } from './leases.ts';
 import { registerMetrics } from './metrics.ts';
+import { registerOutcomeMetrics } from './operation/outcome-metrics.ts';
 import { pendingReconciler } from './operation/pending.ts';
 import { operationReconciler } from './operation/reconciler.ts';
 import { trustReconciler } from './operation/trust.ts';
@@ -54,6 +55,7 @@ export function startController(options: ControllerOptions): Controller {
   };
   const queues = new Map<string, WorkQueue>();
   const reconciles = registerMetrics(context, queues);
+  registerOutcomeMetrics(context);
   let isSynced = false;
   const synced = Promise.all([context.clusters.synced, context.machines.synced, context.operations.synced]).then(() => {
     isSynced = true;

@@ -40,6 +40,8 @@ export interface ObservedCluster {
   readonly rival?: string | undefined;
   /** All its operations, whoever created them. */
   readonly operations: readonly TalosOperation[];
+  /** The operation of the policy's current run is gone, and left no evidence that it completed. */
+  readonly isRunUnverified?: boolean | undefined;
   /** On adoption: whether it already encrypts as the policy declares. */
   readonly matchesSettings?: boolean | undefined;
   /** The KMS plugin reports another key than the one that the objects were verified under. */

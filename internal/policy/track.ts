@@ -26,7 +26,7 @@ export function track({ policy, now, settings }: PolicyObservation, cluster: Obs
     if (isCurrent || runNumber(operation) > status.runs) status = follow(status, operation);
   }
   const operation = own.find(({ metadata }) => metadata.name === status.current?.operation);
-  if (operation === undefined) status = withoutOperation(status, now);
+  if (operation === undefined) status = withoutOperation(status, cluster, now);
   const lastRuns = newestOfEachKind([...status.lastRuns, ...cluster.operations.flatMap(completedRuns)]);
   const { keySecretRef, deterministic } = policy.spec.etcdEncryption ?? {};
   if (keySecretRef || deterministic) status = withManualRotation(status, lastRuns);
@@ -147,11 +147,14 @@ function complete(status: PolicyClusterStatus, run: PolicyRun, completedAt: stri
   };
 }
 
-/** A deleted operation is rolled back before its point of no return. After it, the finalizer holds it until it is complete. */
-function withoutOperation(status: PolicyClusterStatus, now: number): PolicyClusterStatus {
+/**
+ * A deleted operation is rolled back before its point of no return. After it, the finalizer holds it until it is
+ * complete, unless someone removed the finalizer.
+ */
+function withoutOperation(status: PolicyClusterStatus, cluster: ObservedCluster, now: number): PolicyClusterStatus {
   const run = status.current;
   if (run === undefined || run.state === 'Claimed') return status;
-  if (run.state === 'Committed') return complete(status, run, timestamp(now));
+  if (run.state === 'Committed' && !cluster.isRunUnverified) return complete(status, run, timestamp(now));
   const rolledBack = run.revision !== undefined && { nodes: undefined, migration: undefined };
   return { ...status, ...rolledBack, current: undefined, abortedAt: timestamp(now) };
 }

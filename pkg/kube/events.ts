@@ -12,6 +12,8 @@ export interface KubeEvent {
     readonly namespace: string;
     readonly uid?: string | undefined;
   };
+  /** The name of the Event itself. By default the API server generates one. */
+  readonly name?: string | undefined;
   readonly type: 'Normal' | 'Warning';
   /** One word in CamelCase, at most 128 characters. */
   readonly reason: string;
@@ -37,7 +39,10 @@ export async function createEvent(client: KubeClient, event: KubeEvent, options:
     body: {
       apiVersion: 'events.k8s.io/v1',
       kind: 'Event',
-      metadata: { generateName: `${regarding.name}-`, namespace },
+      metadata: {
+        ...(event.name === undefined ? { generateName: `${regarding.name}-` } : { name: event.name }),
+        namespace,
+      },
       eventTime: toMicroTime(event.at),
       reportingController: 'ichor.maesh.dev/ichor',
       reportingInstance: event.instance,

@@ -1,12 +1,25 @@
 import { z } from 'zod';
+import { KeyRotationStatus } from '../key-rotation.ts';
 import { CA_TARGETS } from '../targets.ts';
 import { Address, Conditions, conditionColumn, type Resource, type ResourceDefinition, Time } from './common.ts';
 
 /** Set on a TalosCluster by `bundle-export`: the fingerprint of the bundle that was exported. */
 export const BUNDLE_EXPORTED_ANNOTATION = 'ichor.maesh.dev/bundle-exported';
 
+/** Set on a TalosCluster by `bundle-export`: digests of the exported files, which only a reader of the keys can compute. */
+export const EXPORT_RECEIPTS_ANNOTATION = 'ichor.maesh.dev/export-receipts';
+
+/** Keeps a Secret while it holds keys that no export has carried. */
+export const UNEXPORTED_KEYS_FINALIZER = 'ichor.maesh.dev/unexported-keys';
+
 /** Keeps a TalosCluster until its running operation has ended. */
 export const CLUSTER_FINALIZER = 'ichor.maesh.dev/operation-running';
+
+const SecretName = z
+  .string()
+  .max(253)
+  .regex(/^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/)
+  .describe('Name of the Secret.');
 
 export const TalosClusterSpec = z.object({
   endpoints: z
@@ -21,16 +34,36 @@ export const TalosClusterSpec = z.object({
     .optional()
     .describe("Kubernetes API URL to use instead of the cluster endpoint. It is verified with the cluster's CA."),
   bundleSecretRef: z
+    .object({ name: SecretName })
+    .describe('A Secret in the same namespace with the key `secrets.yaml`. Ichor updates it and never deletes it.'),
+  initialBundleSecretRef: z
     .object({
-      name: z
+      name: SecretName,
+      key: z
         .string()
         .max(253)
-        .regex(/^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/)
-        .describe('Name of the Secret.'),
+        .regex(/^[-._a-zA-Z0-9]+$/)
+        .optional()
+        .describe('The key that holds the bundle. Defaults to `secrets.yaml`.'),
     })
-    .describe('A Secret in the same namespace with the key `secrets.yaml`. Ichor updates it and never deletes it.'),
+    .optional()
+    .describe(
+      'A Secret in the same namespace that a GitOps tool may sync. If the cluster has no keys yet, Ichor creates the bundle Secret from it. Ichor never writes to it.',
+    ),
+  historyLimit: z
+    .int()
+    .min(1)
+    .max(1_000)
+    .optional()
+    .describe(
+      'How many archive Secrets, and how many evidence Secrets, to keep. Older archives are merged into one Secret, so no key is lost. Older evidence is deleted once its operation is. By default all are kept.',
+    ),
 });
 export type TalosClusterSpec = z.infer<typeof TalosClusterSpec>;
+
+/** One change of the encryption key. */
+export const KeyChange = KeyRotationStatus.shape.history.element;
+export type KeyChange = z.infer<typeof KeyChange>;
 
 export const TalosClusterStatus = z.object({
   observedGeneration: z.int().describe('The generation that this status describes.'),
@@ -52,7 +85,23 @@ export const TalosClusterStatus = z.object({
   activeOperation: z.string().optional().describe('The TalosOperation that is running.'),
   bundleFingerprint: z.string().optional().describe('Identifies the CAs and keys in the bundle.'),
   backupFingerprint: z.string().optional().describe('The same for the bundle last exported, or first registered.'),
-  conditions: Conditions.describe('`Ready`, `Drifted`, `CertificatesExpiring` and `BundleBackupStale`.'),
+  secretEncryption: z
+    .object({
+      activeKey: KeyRotationStatus.shape.activeKey.describe(
+        'The key that the control planes encrypt Secrets with. During a rotation, the key from before it.',
+      ),
+      targetKey: KeyRotationStatus.shape.targetKey.describe('The key that a rotation is rolling out.'),
+      history: z.array(KeyChange).describe('The last five key changes, newest first. They outlive their operations.'),
+    })
+    .optional()
+    .describe('How Secrets are encrypted in etcd. A key is identified by its provider, name and SHA-256.'),
+  interruptedRotations: z
+    .array(z.string())
+    .optional()
+    .describe('Rotation records that no operation is working on. Only an operation that resumes one can start.'),
+  conditions: Conditions.describe(
+    '`Ready`, `Drifted`, `CertificatesExpiring`, `BundleBackupStale`, `BundleSecretStale` and `EtcdDataEncryptionUpToDate`.',
+  ),
 });
 export type TalosClusterStatus = z.infer<typeof TalosClusterStatus>;
 
@@ -67,6 +116,13 @@ export const TALOS_CLUSTER: ResourceDefinition = {
   status: TalosClusterStatus,
   maxNameLength: 63,
   immutable: ['bundleSecretRef'],
+  rules: [
+    {
+      rule: '!has(self.initialBundleSecretRef) || self.initialBundleSecretRef.name != self.bundleSecretRef.name',
+      message: 'must differ from bundleSecretRef, which Ichor writes to',
+      fieldPath: '.initialBundleSecretRef',
+    },
+  ],
   columns: [
     conditionColumn('Ready', 'Ready'),
     conditionColumn('Reason', 'Ready', 'reason'),

@@ -1,11 +1,6 @@
 import { API_VERSION, type OperationStatus, pendingStatus, ROTATION_FINALIZER, TalosOperation } from '../operation.ts';
 import { withRotationDefaults } from '../operation-type.ts';
-import {
-  COMPLETED_ANNOTATION,
-  type OperationResource,
-  type OperationResourceStatus,
-  TYPE_ALIASES,
-} from './operation.ts';
+import { type OperationResource, type OperationResourceStatus, TYPE_ALIASES } from './operation.ts';
 
 const COMPLETE = 'Complete';
 
@@ -24,15 +19,9 @@ export function operationFromResource(resource: OperationResource): TalosOperati
       finalizers: finalizers.filter((finalizer) => finalizer === ROTATION_FINALIZER),
     },
     spec: { ...spec, type: TYPE_ALIASES[spec.type] ?? spec.type },
-    status: resource.status ? withoutDerived(resource.status) : initialStatus(annotations[COMPLETED_ANNOTATION]),
+    status: resource.status ? withoutDerived(resource.status) : pendingStatus(),
   });
   return { ...operation, spec: withRotationDefaults(operation.spec) };
-}
-
-function initialStatus(completedAt: string | undefined): OperationStatus {
-  if (completedAt === undefined) return pendingStatus();
-  const message = `restored copy of a completed operation (it has the annotation ${COMPLETED_ANNOTATION})`;
-  return { ...pendingStatus(), phase: 'Completed', stage: 'Done', reason: 'Completed', message, completedAt };
 }
 
 function withoutDerived(status: OperationResourceStatus): unknown {

@@ -4,7 +4,10 @@ import { CA_TARGETS } from '../targets.ts';
 import { ClusterReference, Conditions, type Resource, type ResourceDefinition, Time } from './common.ts';
 import { OPERATION_DESCRIPTIONS } from './operation-descriptions.ts';
 
-/** When the operation completed. A copy that is restored without its status keeps this, and does not run again. */
+/**
+ * When the operation completed. A copy that is restored without its status keeps this, and does not run again. It counts
+ * as completed only if the cluster's stored evidence agrees.
+ */
 export const COMPLETED_ANNOTATION = 'ichor.maesh.dev/completed-at';
 
 /** Other spellings of `spec.type`. */
@@ -13,6 +16,11 @@ export const TYPE_ALIASES: Readonly<Record<string, string>> = {
   'key-rotation': 'KeyRotation',
   rotation: 'Rotation',
 };
+
+/** The spelling of a type that the guides use, so that `kubectl get` shows one spelling. */
+export function manifestType(type: string): string {
+  return Object.keys(TYPE_ALIASES).find((alias) => TYPE_ALIASES[alias] === type) ?? type;
+}
 
 const { spec, status } = TalosOperation.shape;
 

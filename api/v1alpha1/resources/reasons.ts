@@ -1,8 +1,10 @@
 /** The reasons in the conditions of a TalosCluster or TalosMachine, each with what it means and what to do. */
 export const RESOURCE_REASONS = {
   Healthy: 'The Talos API answers and Kubernetes reports Ready.',
-  BundleUnavailable:
-    'The bundle Secret is missing, invalid or was reverted to older keys. Fix or restore what the message names.',
+  BundleUnavailable: 'The bundle Secret is missing or invalid, and has no recovery copy. Fix what the message names.',
+  BundleShared: 'An older TalosCluster uses the same bundle Secret. Delete this one, or give it a Secret of its own.',
+  RotationInterrupted:
+    'A rotation record remains, but its operation is gone. Create an operation of the same type to finish the rotation.',
   Unreachable:
     'The Talos or Kubernetes API does not answer or is not trusted. Check the addresses, the network and the bundle.',
   MachinesNotReady: 'At least one node is not ready. See `kubectl get talosmachines`.',
@@ -12,13 +14,24 @@ export const RESOURCE_REASONS = {
   RotationInProgress: 'A rotation of several secrets is running. Follow its TalosOperation.',
   RebootRequired:
     'etcd on this node still trusts the CA of an abandoned rotation. If the cluster is Drifted, run `ichor config apply`. Otherwise reboot these nodes one at a time.',
-  InSync: 'Every node uses the CAs in the bundle.',
-  ConfigurationDrift: "A node's CAs differ from the bundle. See `ichor cluster status`.",
+  InSync: 'Every node uses the secrets in the bundle.',
+  ConfigurationDrift: "A node's secrets differ from the bundle. See `ichor cluster status`.",
   Valid: 'No CA expires within 90 days.',
   ExpiresSoon: 'A CA expires within 90 days. Rotate it.',
   Expired: 'A CA has expired, and the certificates that it signed are refused.',
   BackupCurrent: 'The bundle is the one that was registered or last exported.',
   BundleChanged: 'A rotation changed the bundle. Run `ichor cluster bundle-export --to FILE` and replace your backup.',
+  SecretCurrent: 'The bundle Secret, and the initial Secret if there is one, hold the keys that Ichor uses.',
+  SecretReverted:
+    'The bundle Secret was reverted, edited or deleted, so Ichor works from the recovery Secret. Export the bundle and update whatever syncs the Secret.',
+  InitialBundleOutdated:
+    'The Secret in `initialBundleSecretRef` holds other keys than Ichor uses. Export the bundle and update its source.',
+  ReEncrypting: 'An operation is changing the encryption key. Follow its TalosOperation.',
+  ReEncrypted: 'A rotation verified that every object in etcd uses the key that the control planes encrypt with.',
+  SingleKey: 'The control planes have only one encryption key for Secrets.',
+  NotVerified:
+    'The control planes have several encryption keys, and no rotation has verified which are in use. Rotate the key.',
+  NotEncrypted: 'Secrets are stored unencrypted. A key rotation encrypts them.',
 } as const;
 
 export type ResourceReason = keyof typeof RESOURCE_REASONS;

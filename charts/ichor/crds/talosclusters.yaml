@@ -63,6 +63,7 @@ spec:
                   maxLength: 63
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
             spec:
+              description: The desired state of the TalosCluster.
               type: object
               required:
                 - endpoints
@@ -93,11 +94,36 @@ spec:
                       type: string
                       maxLength: 253
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                initialBundleSecretRef:
+                  description: A Secret in the same namespace that a GitOps tool may sync. If the cluster has no keys yet, Ichor creates the bundle Secret from it. Ichor never writes to it.
+                  type: object
+                  required:
+                    - name
+                  properties:
+                    name:
+                      description: Name of the Secret.
+                      type: string
+                      maxLength: 253
+                      pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                    key:
+                      description: The key that holds the bundle. Defaults to `secrets.yaml`.
+                      type: string
+                      maxLength: 253
+                      pattern: ^[-._a-zA-Z0-9]+$
+                historyLimit:
+                  description: How many archive Secrets, and how many evidence Secrets, to keep. Older archives are merged into one Secret, so no key is lost. Older evidence is deleted once its operation is. By default all are kept.
+                  type: integer
+                  minimum: 1
+                  maximum: 1000
               x-kubernetes-validations:
                 - rule: "has(self.bundleSecretRef) ? has(oldSelf.bundleSecretRef) && self.bundleSecretRef == oldSelf.bundleSecretRef : !(has(oldSelf.bundleSecretRef))"
                   message: is immutable
                   fieldPath: .bundleSecretRef
+                - rule: "!has(self.initialBundleSecretRef) || self.initialBundleSecretRef.name != self.bundleSecretRef.name"
+                  message: must differ from bundleSecretRef, which Ichor writes to
+                  fieldPath: .initialBundleSecretRef
             status:
+              description: What the controller last observed.
               type: object
               required:
                 - observedGeneration
@@ -160,8 +186,104 @@ spec:
                 backupFingerprint:
                   description: The same for the bundle last exported, or first registered.
                   type: string
+                secretEncryption:
+                  description: How Secrets are encrypted in etcd. A key is identified by its provider, name and SHA-256.
+                  type: object
+                  required:
+                    - history
+                  properties:
+                    activeKey:
+                      description: The key that the control planes encrypt Secrets with. During a rotation, the key from before it.
+                      type: object
+                      required:
+                        - provider
+                        - name
+                        - fingerprint
+                      properties:
+                        provider:
+                          type: string
+                        name:
+                          type: string
+                        fingerprint:
+                          type: string
+                          pattern: ^[0-9a-f]{64}$
+                    targetKey:
+                      description: The key that a rotation is rolling out.
+                      type: object
+                      required:
+                        - provider
+                        - name
+                        - fingerprint
+                      properties:
+                        provider:
+                          type: string
+                        name:
+                          type: string
+                        fingerprint:
+                          type: string
+                          pattern: ^[0-9a-f]{64}$
+                    history:
+                      description: The last five key changes, newest first. They outlive their operations.
+                      type: array
+                      items:
+                        type: object
+                        required:
+                          - operation
+                          - to
+                          - state
+                          - startedAt
+                        properties:
+                          operation:
+                            type: string
+                          from:
+                            type: object
+                            required:
+                              - provider
+                              - name
+                              - fingerprint
+                            properties:
+                              provider:
+                                type: string
+                              name:
+                                type: string
+                              fingerprint:
+                                type: string
+                                pattern: ^[0-9a-f]{64}$
+                          to:
+                            type: object
+                            required:
+                              - provider
+                              - name
+                              - fingerprint
+                            properties:
+                              provider:
+                                type: string
+                              name:
+                                type: string
+                              fingerprint:
+                                type: string
+                                pattern: ^[0-9a-f]{64}$
+                          state:
+                            type: string
+                            enum:
+                              - ReadOnlyDeploy
+                              - WritePromote
+                              - Migrating
+                              - Completed
+                              - Interrupted
+                          startedAt:
+                            type: string
+                            format: date-time
+                          endedAt:
+                            type: string
+                            format: date-time
+                interruptedRotations:
+                  description: Rotation records that no operation is working on. Only an operation that resumes one can start.
+                  type: array
+                  items:
+                    type: string
                 conditions:
-                  description: "`Ready`, `Drifted`, `CertificatesExpiring` and `BundleBackupStale`."
+                  description: "`Ready`, `Drifted`, `CertificatesExpiring`, `BundleBackupStale`, `BundleSecretStale` and `EtcdDataEncryptionUpToDate`."
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:

@@ -61,6 +61,7 @@ spec:
             metadata:
               type: object
             spec:
+              description: The desired state of the TalosMachine.
               type: object
               required:
                 - clusterRef
@@ -95,6 +96,7 @@ spec:
                   message: is immutable
                   fieldPath: .hostname
             status:
+              description: What the controller last observed.
               type: object
               required:
                 - observedGeneration
@@ -122,7 +124,7 @@ spec:
                   description: The Talos version that the node runs.
                   type: string
                 conditions:
-                  description: "`Ready`."
+                  description: "`Ready`, and `Healthy`, which ignores drift and rotations."
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:

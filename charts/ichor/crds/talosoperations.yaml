@@ -66,6 +66,7 @@ spec:
                   maxLength: 63
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
             spec:
+              description: The desired state of the TalosOperation.
               type: object
               required:
                 - clusterRef
@@ -339,6 +340,7 @@ spec:
                   message: applies only to the type rotation
                   fieldPath: .rotation
             status:
+              description: What the controller last observed.
               type: object
               required:
                 - observedGeneration

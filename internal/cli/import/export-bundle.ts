@@ -16,6 +16,7 @@ import { ENCRYPTION_PATCH_DOCUMENT } from '../../store/documents.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
+import type { DeletedCluster } from '../kubernetes/deleted-cluster.ts';
 import type { OpenCluster } from '../open-cluster.ts';
 import { openTarget, type Target } from '../open-target.ts';
 import { refuseOwnFile } from '../own-files.ts';
@@ -30,7 +31,7 @@ const FORMATS: Readonly<Record<string, ExportFormat>> = {
 export async function runExport(invocation: Invocation): Promise<ExitName> {
   const { argument, options, environment, output } = invocation;
   const path = destinationOf(invocation);
-  await using cluster = await openTarget(invocation, { bundle: true });
+  await using cluster = await openSource(invocation);
   if (argument !== undefined && cluster.kind === 'directory') await checkName(argument, cluster);
   if (path !== undefined) await checkDestination(path, cluster.directory, flag(options, 'force'));
   const format = FORMATS[text(options, 'format') ?? ''] ?? 'original';
@@ -62,8 +63,22 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
   return 'ok';
 }
 
-function backUp(target: Target, how: ExportOptions): Promise<RegisteredBackup> {
-  return target.kind === 'controller' ? backUpRegistered(target, how) : backUpDirectory(target, how);
+/** Secrets with unexported keys outlive their TalosCluster, as when the namespace is deleted. */
+async function openSource(invocation: Invocation): Promise<Target | DeletedCluster> {
+  try {
+    return await openTarget(invocation, { bundle: true });
+  } catch (error) {
+    if (!(error instanceof CliError) || error.exit !== 'not-found') throw error;
+    const { openDeletedCluster } = await import('../kubernetes/deleted-cluster.ts');
+    const deleted = await openDeletedCluster(invocation);
+    if (deleted === undefined) throw error;
+    invocation.output.say(`note: ${error.message}, so this exports the Secrets that remain of it`);
+    return deleted;
+  }
+}
+
+function backUp(target: Target | DeletedCluster, how: ExportOptions): Promise<RegisteredBackup> {
+  return target.kind === 'directory' ? backUpDirectory(target, how) : backUpRegistered(target, how);
 }
 
 /** The file to write; `undefined` for standard output. */
@@ -87,14 +102,14 @@ function destinationOf({ options, environment, output }: Invocation): string | u
   return undefined;
 }
 
-async function checkDestination(path: string, directory: string, force: boolean): Promise<void> {
-  await refuseOwnFile(path, directory);
+async function checkDestination(path: string, directory: string | undefined, force: boolean): Promise<void> {
+  if (directory !== undefined) await refuseOwnFile(path, directory);
   if (!(await isPlainFileThere(path)) || force) return;
   throw new CliError('refused', `${path} already exists`, 'Choose another file, or use --force. Nothing was changed.');
 }
 
-async function stepsFor(path: string, directory: string): Promise<string[]> {
-  const origin = await readOrigin(directory);
+async function stepsFor(path: string, directory: string | undefined): Promise<string[]> {
+  const origin = directory === undefined ? undefined : await readOrigin(directory);
   return terraformSteps(path, origin?.kind === 'terraform' ? origin.resource : undefined);
 }
 

@@ -24,8 +24,8 @@ it.each([
   [{ unknown: 'unreachable' }, undefined, 'Unreachable', 'Unknown'],
 ] as const)('a node with %j and stale boot %s is %s, and Drifted is %s', (options, staleBoot, reason, drifted) => {
   const machine = aMachine(options);
-  expect([machineReadiness(machine, staleBoot).reason, driftVerdict({ machines: [machine] }).status]).toEqual([
-    reason,
-    drifted,
-  ]);
+  expect([
+    machineReadiness(machine, staleBoot ? [staleBoot] : []).reason,
+    driftVerdict({ machines: [machine] }).status,
+  ]).toEqual([reason, drifted]);
 });

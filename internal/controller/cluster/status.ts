@@ -1,14 +1,22 @@
 import { CA_TARGETS } from '../../../api/v1alpha1/index.ts';
 import type { TalosClusterStatus } from '../../../api/v1alpha1/resources/index.ts';
 import { caOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
+import type { EncryptionLayout } from '../../../pkg/machineconfig/index.ts';
 import { driftOf } from '../../operations/status/drift.ts';
+import type { SecretDriftReport } from '../../operations/status/secret-drift.ts';
 import type { Observation } from '../../rotation/observation.ts';
+import type { ObjectName } from '../../store/kubernetes/index.ts';
 import { type Verdict, verdict } from '../conditions.ts';
 
 type Certificates = TalosClusterStatus['certificates'];
 
 /** The nodes of a cluster, and why the list may be incomplete. */
-export type Nodes = Pick<Observation, 'machines' | 'machinesIncomplete'>;
+export interface Nodes extends Pick<Observation, 'machines' | 'machinesIncomplete'> {
+  /** How their keys and join secrets differ from the bundle. */
+  readonly secrets?: SecretDriftReport;
+  /** The encryption config of each control plane, `undefined` where it could not be read. */
+  readonly layouts?: readonly (EncryptionLayout | undefined)[];
+}
 
 const WARNING_DAYS = 90;
 
@@ -38,15 +46,16 @@ export function expiryVerdict(certificates: Certificates, now: number): Verdict 
   return verdict('False', 'Valid', `no CA expires within ${WARNING_DAYS} days`);
 }
 
-export function backupVerdict(cluster: string, bundle: string | undefined, backup: string | undefined): Verdict {
-  if (bundle === undefined) return verdict('Unknown', 'BundleUnavailable', 'the bundle has not been read');
-  if (bundle === backup)
+/** `missing` names the files that no backup holds. */
+export function backupVerdict(cluster: ObjectName, missing: readonly string[] | undefined): Verdict {
+  if (missing === undefined) return verdict('Unknown', 'BundleUnavailable', 'the bundle has not been read');
+  if (missing.length === 0)
     return verdict('False', 'BackupCurrent', 'the bundle is the one that was registered or last exported');
-  return verdict(
-    'True',
-    'BundleChanged',
-    `the bundle has changed. Run: ichor cluster bundle-export ${cluster} --to FILE`,
-  );
+  return verdict('True', 'BundleChanged', `the bundle has changed. Run: ${exportCommand(cluster)}`);
+}
+
+export function exportCommand({ namespace, name }: ObjectName): string {
+  return `ichor cluster bundle-export ${name} -n ${namespace} --to FILE`;
 }
 
 export function readyVerdict({ machinesIncomplete }: Nodes, notReady: readonly string[]): Verdict {
@@ -56,12 +65,13 @@ export function readyVerdict({ machinesIncomplete }: Nodes, notReady: readonly s
 }
 
 export function driftVerdict(nodes: Nodes): Verdict {
-  const drift = driftOf(nodes);
+  const drift = [...driftOf(nodes), ...(nodes.secrets?.drift ?? []).map(({ line }) => line)];
   if (drift.length > 0) return verdict('True', 'ConfigurationDrift', firstFew(drift));
-  if (nodes.machinesIncomplete !== undefined || nodes.machines.some(({ talos }) => !talos.known)) {
+  const isUnread = nodes.machines.some(({ name, talos }) => !talos.known || nodes.secrets?.unread.has(name));
+  if (nodes.machinesIncomplete !== undefined || isUnread) {
     return verdict('Unknown', 'Unreachable', 'not every node could be read');
   }
-  return verdict('False', 'InSync', 'every node uses the CAs in the bundle');
+  return verdict('False', 'InSync', 'every node uses the secrets in the bundle');
 }
 
 function firstFew(items: readonly string[], count = 5): string {

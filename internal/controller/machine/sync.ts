@@ -6,22 +6,30 @@ import {
   type TalosMachine,
   type TalosMachineStatus,
 } from '../../../api/v1alpha1/resources/index.ts';
-import type { MachineObservation, Observation } from '../../rotation/observation.ts';
+import type { MachineObservation } from '../../rotation/observation.ts';
 import { labelsFor, listForCluster, objectsOf, ownedBy, retryOnConflict } from '../../store/kubernetes/index.ts';
+import type { Nodes } from '../cluster/status.ts';
 import { type Verdict, verdict } from '../conditions.ts';
 import type { ControllerContext } from '../context.ts';
-import { machineReadiness } from './readiness.ts';
+import { machineHealth, machineReadiness } from './readiness.ts';
 import { STALE_BOOT_ANNOTATION } from './reboot-required.ts';
 
+interface MachineFacts {
+  readonly nodes: Nodes;
+  /** The boots in which etcd loaded the CA of an aborted rotation. */
+  readonly staleBoots: readonly string[];
+  /** Replaces every Ready condition. */
+  readonly override: Verdict | undefined;
+}
+
 /**
- * Keeps one TalosMachine per node, and returns the names of the nodes that are not ready. `override` replaces every
- * Ready condition. Machines are removed only after a complete list, and never if they carry a user's address.
+ * Keeps one TalosMachine per node, and returns the names of the nodes that are not ready. Machines are removed only
+ * after a complete list, and never if they carry a user's address.
  */
 export function syncMachines(
   { client, clock }: ControllerContext,
   cluster: TalosCluster,
-  observation: Pick<Observation, 'machines' | 'machinesIncomplete'>,
-  override: Verdict | undefined,
+  { nodes: observation, staleBoots, override }: MachineFacts,
 ): Promise<string[]> {
   const { namespace, name } = cluster.metadata;
   const objects = objectsOf<TalosMachine>(client, TALOS_MACHINE, namespace);
@@ -33,10 +41,18 @@ export function syncMachines(
       spec: { clusterRef: { name }, hostname },
     });
 
-  async function update(machine: TalosMachine, facts: Partial<TalosMachineStatus>, ready: Verdict): Promise<void> {
+  async function update(
+    machine: TalosMachine,
+    facts: Partial<TalosMachineStatus>,
+    ready: Verdict,
+    health = ready,
+  ): Promise<void> {
     const conditions = stampConditions(
       machine.status?.conditions,
-      [{ type: 'Ready', ...(override ?? ready) }],
+      [
+        { type: 'Ready', ...(override ?? ready) },
+        { type: 'Healthy', ...health },
+      ],
       clock.now(),
     );
     const status = { ...machine.status, ...facts, observedGeneration: machine.metadata.generation, conditions };
@@ -56,9 +72,14 @@ export function syncMachines(
     for (const seen of observation.machines) {
       const machine = remaining.get(seen.name) ?? (await create(seen.name));
       remaining.delete(seen.name);
-      const ready = machineReadiness(seen, machine.metadata.annotations?.[STALE_BOOT_ANNOTATION]);
+      const noted = machine.metadata.annotations?.[STALE_BOOT_ANNOTATION];
+      const ready = machineReadiness(
+        seen,
+        noted === undefined ? staleBoots : [...staleBoots, noted],
+        observation.secrets,
+      );
       if (ready.status !== 'True') notReady.push(seen.name);
-      await update(machine, factsOf(seen, machine), ready);
+      await update(machine, factsOf(seen, machine), ready, machineHealth(seen));
     }
     for (const machine of remaining.values()) await unlisted(machine);
     return notReady;

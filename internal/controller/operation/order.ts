@@ -5,6 +5,7 @@ import {
   type TalosCluster,
 } from '../../../api/v1alpha1/resources/index.ts';
 import { parseOperation } from '../../store/kubernetes/index.ts';
+import { ignoresRecords, interruptedMessage } from './interrupted.ts';
 
 /** Why the controller does not run an operation. */
 export interface Obstacle {
@@ -39,9 +40,9 @@ export function isSetAside({
   return status?.keyRotation !== undefined && status.stage === 'Pending' && status.phase === 'Paused';
 }
 
-/** A completed operation that was recreated without its status, as backup tools do. */
-export function isRestored({ status, metadata }: OperationResource): boolean {
-  return status === undefined && metadata.annotations?.[COMPLETED_ANNOTATION] !== undefined;
+/** It claims to have completed, but has no such status. A backup tool restores an operation that way. */
+export function isRestored(operation: OperationResource): boolean {
+  return isPending(operation) && operation.metadata.annotations?.[COMPLETED_ANNOTATION] !== undefined;
 }
 
 /** What keeps a pending operation from starting, apart from other operations. */
@@ -60,12 +61,19 @@ export function obstacleOf(
   if (evacuationHook !== undefined && !allowedHooks.includes(evacuationHook)) {
     return { reason: 'InvalidSpec', message: `spec.evacuationHook: ${hookRefusal(allowedHooks)}` };
   }
-  if (cluster !== undefined && cluster.metadata.deletionTimestamp === undefined) return undefined;
+  if (cluster !== undefined && cluster.metadata.deletionTimestamp === undefined)
+    return interruption(operation, cluster.status?.interruptedRotations ?? []);
   const state = cluster === undefined ? 'does not exist' : 'is being deleted';
   return {
     reason: 'ClusterNotFound',
     message: `TalosCluster ${operation.metadata.namespace}/${clusterRef.name} ${state}`,
   };
+}
+
+/** An operation must not run over an unfinished rotation that it cannot resume. */
+export function interruption(operation: OperationResource, stranded: readonly string[]): Obstacle | undefined {
+  if (!ignoresRecords(operation, stranded)) return undefined;
+  return { reason: 'RotationInterrupted', message: interruptedMessage(stranded) };
 }
 
 export function hookRefusal(allowedHooks: readonly string[]): string {

@@ -10,6 +10,7 @@ import { isKubeError } from '../../../pkg/kube/index.ts';
 import { StaleOperationError, StoreError } from '../../store/index.ts';
 import {
   clusterLease,
+  type KubernetesStore,
   listForCluster,
   type ObjectName,
   objectsOf,
@@ -17,13 +18,15 @@ import {
   parseOperation,
 } from '../../store/kubernetes/index.ts';
 import { isBundleProblem } from '../bundle-problem.ts';
+import { sharedSecretProblem } from '../cluster/shared-secret.ts';
 import type { ControllerContext, Reconciler } from '../context.ts';
 import { setFinalizer } from '../finalizers.ts';
 import { clusterOf } from '../informer.ts';
 import type { HeldLease } from '../leases.ts';
 import { keyOf, pause } from '../queue.ts';
+import { strandedRecords } from './interrupted.ts';
 import { reportObstacle } from './obstacle.ts';
-import { isPending, nextOperation, type Obstacle } from './order.ts';
+import { interruption, isPending, isRunning, nextOperation, type Obstacle } from './order.ts';
 import { reusedName } from './reused-name.ts';
 import { runEngine } from './run.ts';
 import { keyOwnerAmong } from './turns.ts';
@@ -94,10 +97,10 @@ async function runNext(
   try {
     // An operation without a usable bundle stays pending, so that it can simply be deleted.
     await store.readState();
-    if (isPending(next)) await store.checkNotReverted();
-    const reused = isPending(next) && (await reusedName(store, next));
-    if (reused) {
-      await reportObstacle(context, next, reused);
+    const refusal = isPending(next) && (await whyNotStart(context, store, next, listed));
+    if (refusal) {
+      await reportObstacle(context, next, refusal);
+      if (refusal.reason !== 'NameReused') await pause(clock, BLOCKED_MS, signal);
       return uid;
     }
     const operation = parseOperation(await setFinalizer(operations, next, ROTATION_FINALIZER, true));
@@ -115,6 +118,19 @@ async function runNext(
     await pause(clock, BLOCKED_MS, signal);
   }
   return uid;
+}
+
+/** The checks that need the store. The TalosCluster's status may not show their result yet. */
+async function whyNotStart(
+  { clusters }: ControllerContext,
+  store: KubernetesStore,
+  operation: OperationResource,
+  all: readonly OperationResource[],
+): Promise<Obstacle | undefined> {
+  const shared = sharedSecretProblem(await store.readCluster(), clusters.list());
+  if (shared !== undefined) return { reason: 'BundleUnavailable', message: shared };
+  const stranded = strandedRecords(Object.keys((await store.readKeys()).files), all.filter(isRunning));
+  return (await reusedName(store, operation)) ?? interruption(operation, stranded);
 }
 
 /** Nothing for errors that a retry resolves. */

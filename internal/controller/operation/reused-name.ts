@@ -1,5 +1,5 @@
 import { type OperationResource, POLICY_LABEL } from '../../../api/v1alpha1/resources/index.ts';
-import { readEvidence } from '../../store/evidence.ts';
+import { readCompletion } from '../../store/cluster-history.ts';
 import type { DocumentStore } from '../../store/index.ts';
 import type { Obstacle } from './order.ts';
 
@@ -7,7 +7,7 @@ import type { Obstacle } from './order.ts';
 export async function reusedName(store: DocumentStore, { metadata }: OperationResource): Promise<Obstacle | undefined> {
   // A policy creates an operation only when a rotation is due, and may have lost count of its earlier ones.
   if (metadata.labels?.[POLICY_LABEL] !== undefined) return undefined;
-  const earlier = await readEvidence(store, metadata.name);
+  const earlier = await readCompletion(store, metadata.name);
   return (
     earlier && {
       reason: 'NameReused',

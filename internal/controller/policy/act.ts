@@ -85,14 +85,14 @@ async function operationSpec(store: DocumentStore, observed: Observed, target: R
   switch (target.run.kind) {
     case 'certificateAuthorities':
       return {
-        type: 'CARotation',
+        type: 'ca-rotation',
         caRotation: { targets: [...new Set(certificateAuthorities?.targets)] },
         restartWorkloads,
       };
     case 'serviceAccount':
-      return { type: 'KeyRotation', keyRotation: { targets: ['service-account'] }, restartWorkloads };
+      return { type: 'key-rotation', keyRotation: { targets: ['service-account'] }, restartWorkloads };
     case 'etcdEncryption':
-      return { type: 'KeyRotation', keyRotation: await encryptionSpec(store, observed, target) };
+      return { type: 'key-rotation', keyRotation: await encryptionSpec(store, observed, target) };
   }
 }
 

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import {
   BUNDLE_EXPORTED_ANNOTATION,
+  EXPORT_RECEIPTS_ANNOTATION,
   POLICY_LABEL,
   type RotationPolicy,
   TALOS_CLUSTER,
@@ -8,14 +9,24 @@ import {
 import type { KubeObject } from '../../../pkg/kube/index.ts';
 import { backUpRegistered } from '../../operations/export/registered.ts';
 import type { ObservedCluster } from '../../policy/index.ts';
-import { labelsFor, objectsOf, openKubernetesStore, SECRET } from '../../store/kubernetes/index.ts';
+import {
+  fingerprintOfKeys,
+  labelsFor,
+  objectsOf,
+  openKubernetesStore,
+  receiptsOf,
+  SECRET,
+} from '../../store/kubernetes/index.ts';
 import type { PolicyContext } from './context.ts';
 
 const EXPORT_KEY = 'secrets.yaml.age';
-/** A digest of the bundle's fingerprint and the recipients. */
+/** A digest of the exported files and the recipients. */
 const CONTENT_ANNOTATION = 'ichor.maesh.dev/export-of';
 
-/** Keeps the Secret `CLUSTER-export` current while the cluster is idle, whoever rotated it. */
+/**
+ * Keeps the Secret `CLUSTER-export` current while the cluster is idle, whoever rotated it. It releases no other Secret,
+ * because deleting the namespace deletes this one too.
+ */
 export async function exportIfStale(
   context: PolicyContext,
   policy: RotationPolicy,
@@ -41,16 +52,15 @@ export async function exportIfStale(
   if (present !== undefined && present.metadata.labels?.[POLICY_LABEL] !== policy.metadata.name) {
     throw new Error(`Secret ${path} was not created by this policy, so the export does not replace it`);
   }
-  // Read before the bundle: if that changes in between, the export counts as stale and is repeated.
-  const fingerprint = await store.backupFingerprint((await store.readBundle()).bundle);
-  const content = hash('sha256', [fingerprint, ...recipients].join());
+  const keys = await store.readKeys();
+  const fingerprint = fingerprintOfKeys((await store.readBundle()).bundle, keys.files);
+  const receipts = receiptsOf(keys.files).sort().join();
+  const content = hash('sha256', [receipts, ...recipients].join());
   if (present?.metadata.annotations?.[CONTENT_ANNOTATION] !== content) {
-    const { bytes } = await backUpRegistered({ client, store }, { path, recipients });
-    // Older keys must never replace the export of the current ones.
-    await store.checkNotReverted();
+    const { bytes } = await backUpRegistered({ store }, { path, recipients }, keys);
     const labels = { ...labelsFor(name, 'export'), [POLICY_LABEL]: policy.metadata.name };
     const fields = {
-      metadata: { labels, annotations: { [CONTENT_ANNOTATION]: content } },
+      metadata: { labels, annotations: { [CONTENT_ANNOTATION]: content, [EXPORT_RECEIPTS_ANNOTATION]: receipts } },
       data: { [EXPORT_KEY]: Buffer.from(bytes).toString('base64') },
     };
     await (present === undefined ? secrets.create(path, fields) : secrets.patch(present, fields));

@@ -12,6 +12,7 @@ import { type ClusterContext, createClusterView } from '../../operations/cluster
 import { OperationError } from '../../operations/error.ts';
 import { readPairObjects } from '../../operations/policy/pair-objects.ts';
 import type { ObservedCluster, PolicyObservation } from '../../policy/index.ts';
+import { readCompletion } from '../../store/cluster-history.ts';
 import { objectsOf, openKubernetesStore } from '../../store/kubernetes/index.ts';
 import { parseUnlessRejected } from '../../store/kubernetes/operations.ts';
 import type { PolicyContext } from './context.ts';
@@ -85,7 +86,8 @@ async function observeCluster(context: PolicyContext, inputs: Inputs, name: stri
   const cluster = context.clusters.get({ namespace: policy.metadata.namespace, name });
   const operations = await operationsOf(context, policy, name);
   const tag = hash('sha256', `${policy.metadata.uid}/${name}`).slice(0, 8);
-  const known = { name, tag, operations, status: cluster?.status };
+  const isRunUnverified = await lacksEvidence(context, policy, name, operations);
+  const known = { name, tag, operations, isRunUnverified, status: cluster?.status };
   if (cluster === undefined || cluster.metadata.deletionTimestamp !== undefined) {
     return { ...known, unavailable: `TalosCluster ${name} does not exist or is being deleted` };
   }
@@ -94,6 +96,18 @@ async function observeCluster(context: PolicyContext, inputs: Inputs, name: stri
     rival: rivalOf(context, policy, cluster),
     ...(await liveFacts(context, inputs, cluster, operations)),
   };
+}
+
+async function lacksEvidence(
+  { management }: PolicyContext,
+  { metadata: { namespace }, status }: RotationPolicy,
+  name: string,
+  operations: readonly TalosOperation[],
+): Promise<boolean> {
+  const run = status?.clusters.find((each) => each.name === name)?.current;
+  if (run?.state !== 'Committed' || operations.some(({ metadata }) => metadata.name === run.operation)) return false;
+  const completion = await readCompletion(openKubernetesStore(management, { namespace, name }), run.operation);
+  return completion === undefined || Date.parse(completion.completedAt) < Date.parse(run.startedAt);
 }
 
 /** The current operation comes from the API server: missing from a cache that is behind, it would look deleted. */

@@ -1,8 +1,8 @@
 import { type BundleDocument, openBundle } from '../../../pkg/bundle/index.ts';
-import { isKubeError, type KubeClient } from '../../../pkg/kube/index.ts';
+import { isKubeError } from '../../../pkg/kube/index.ts';
 import { decodeText } from '../../../pkg/yaml/index.ts';
-import { StoreError } from '../../store/index.ts';
-import { type KubernetesStore, objectsOf, SECRET, type SecretObject } from '../../store/kubernetes/index.ts';
+import { BUNDLE_FILE, isBundleFile, isKeyDocument } from '../../store/key-files.ts';
+import type { KubernetesStore, SecretData, StoredKeys } from '../../store/kubernetes/index.ts';
 import { attach, hasPendingRotation, isAttachmentName, readKeyDocuments, splitAttachments } from './attachments.ts';
 import { type ExportedBundle, type ExportOptions, exportDocument } from './export-bundle.ts';
 
@@ -12,20 +12,30 @@ export interface RegisteredBackup extends ExportedBundle {
   recordSaved(): Promise<string[]>;
 }
 
-/** Exports the bundle of a TalosCluster, with the keys of a rotation in progress. */
+/** Exports the bundle of a TalosCluster, with the keys of a rotation in progress. `keys` defaults to the current ones. */
 export async function backUpRegistered(
-  { client, store }: { readonly client: KubeClient; readonly store: KubernetesStore },
+  { store }: { readonly store: KubernetesStore },
   options: ExportOptions,
+  keys?: StoredKeys,
 ): Promise<RegisteredBackup> {
-  const document = await bundleWithAttachments(client, store);
-  const notes = hasPendingRotation(splitAttachments(document).attachments)
-    ? ['the export includes the new keys of the rotation in progress. Export again after it completes']
-    : [];
+  // Reports a missing or invalid bundle by the name of its Secret.
+  await store.readBundle();
+  const { copies, files } = keys ?? (await store.readKeys());
+  const carried = Object.fromEntries(
+    Object.entries(files).filter(([name]) => name === BUNDLE_FILE || isAttachmentName(name)),
+  );
+  const document = await bundleWithAttachments(store, carried, `Secret ${store.namespace}/${copies.name}`);
+  const notes = [
+    hasPendingRotation(splitAttachments(document).attachments) &&
+      'the export includes the new keys of the rotation in progress. Export again after it completes',
+    isOnRecoveryCopy(copies) &&
+      `the Secret ${copies.name} was reverted or deleted, so these keys come from the Secret ${store.name}.recovery`,
+  ].filter((note) => note !== false);
   return {
     ...(await exportDocument(document, options)),
     async recordSaved() {
       try {
-        await store.markExported(document.bundle);
+        await store.markExported(carried);
         return notes;
       } catch (error) {
         if (!isKubeError(error, 'forbidden')) throw error;
@@ -35,19 +45,19 @@ export async function backUpRegistered(
   };
 }
 
-/**
- * The bundle of a TalosCluster with everything attached that a cluster directory needs to take over from the controller.
- * The bundle and the records come from one version of the Secret, so they match even while a rotation runs.
- */
-async function bundleWithAttachments(client: KubeClient, store: KubernetesStore): Promise<BundleDocument> {
-  const { name } = (await store.readCluster()).spec.bundleSecretRef;
-  const path = `Secret ${store.namespace}/${name}`;
-  const secret = await objectsOf<SecretObject>(client, SECRET, store.namespace).get(name);
-  const files = new Map(
-    Object.entries(secret?.data ?? {}).map(([key, value]) => [key, decodeText(Buffer.from(value, 'base64'))]),
-  );
-  const bundle = files.get('secrets.yaml');
-  if (bundle === undefined) throw new StoreError('missing', path, 'not found, or it has no key secrets.yaml');
-  const attachments = new Map([...files, ...(await readKeyDocuments(store))].filter(([key]) => isAttachmentName(key)));
-  return openBundle(Buffer.from(attach(bundle, attachments)), { path });
+/** Whether the keys come from the recovery Secret alone. */
+export function isOnRecoveryCopy({ standing }: StoredKeys['copies']): boolean {
+  return standing === 'reverted' || standing === 'unusable';
+}
+
+/** The bundle with everything attached that a cluster directory needs to take over from the controller. */
+async function bundleWithAttachments(store: KubernetesStore, files: SecretData, path: string): Promise<BundleDocument> {
+  const { [BUNDLE_FILE]: stored = '', ...others } = files;
+  // An earlier export that was put back into the Secret still has its own attachments.
+  const { bundle } = splitAttachments({ path, expose: () => Buffer.from(stored, 'base64') });
+  const attachments = new Map([
+    ...[...(await readKeyDocuments(store))].filter(([name]) => !isKeyDocument(name) && !isBundleFile(name)),
+    ...Object.entries(others).map(([name, value]) => [name, decodeText(Buffer.from(value, 'base64'))] as const),
+  ]);
+  return openBundle(Buffer.from(attach(decodeText(bundle), attachments)), { path });
 }

@@ -1,81 +1,163 @@
 import { randomBytes } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
-import type { KubeClient } from '../../../pkg/kube/index.ts';
-import { type BundleCache, type BundleFiles, readBundleFile } from '../directory/bundle-files.ts';
+import type { TalosCluster } from '../../../api/v1alpha1/resources/index.ts';
+import { isKubeError, type KubeClient } from '../../../pkg/kube/index.ts';
+import type { BundleCache, BundleFiles } from '../directory/bundle-files.ts';
 import { StoreError } from '../error.ts';
+import { BUNDLE_FILE, isBundleFile } from '../key-files.ts';
+import { getCluster } from './clusters.ts';
 import { checkStored, fileSecrets, type SecretObject } from './file-secrets.ts';
+import { bundleOnly, compareCopies, type KeyCopies, keysIn } from './key-copies.ts';
+import { hasMetadata, holdFor, receiptsOf, type SecretData, storedReceipts } from './key-hold.ts';
 import { memoryFiles } from './memory-files.ts';
 import { type ObjectName, objectsOf, retryOnConflict, SECRET } from './objects.ts';
 import { openPlainBundle } from './plain-bundle.ts';
 import { recoverySecret } from './recovery-secret.ts';
 
-/** The bundle, the replaced bundle and the rotation records. */
-const KEY_MATERIAL = /^(secrets|rotation|keyrotation|joinrotation)\./;
-
-/** Runs `work` on one version of the bundle Secret, and stores all that it changed in one update. */
+/** Runs `work` on one version of the keys, and stores all that it changed in one update. */
 export type BundleTransaction = <T>(work: (at: BundleFiles) => Promise<T>) => Promise<T>;
 
-/**
- * Presents the keys of the bundle Secret as the files of a cluster directory, so that both stores share the rules for
- * records and bundles. The Secret is never created or deleted here.
- */
-export function bundleSecret(
-  client: KubeClient,
-  cluster: ObjectName,
-  secretName: () => Promise<string>,
-): BundleTransaction {
+/** The bundle Secret together with its recovery copy. The bundle Secret is never created or deleted here. */
+export interface BundleSecret {
+  /** Presents the keys as the files of a cluster directory, so that both stores share the rules for records and bundles. */
+  readonly transact: BundleTransaction;
+  /** Errors: `missing` if neither Secret exists. */
+  read(): Promise<NamedCopies>;
+  /** Stores receipts, and adds or removes the finalizers accordingly. */
+  updateHold(receipts: readonly string[]): Promise<void>;
+  /** Makes the bundle of one copy count from now on. Returns the Secret that the overwritten keys were moved to, if any. */
+  prefer(copy: 'secret' | 'recovery', seen: NamedCopies): Promise<string | undefined>;
+}
+
+export interface NamedCopies extends KeyCopies {
+  /** The name of the bundle Secret. */
+  readonly name: string;
+}
+
+export function bundleSecret(client: KubeClient, cluster: ObjectName, secretName: () => Promise<string>): BundleSecret {
   const secrets = objectsOf<SecretObject>(client, SECRET, cluster.namespace);
   const archive = fileSecrets(client, cluster, 'archive');
+  const recovery = recoverySecret(client, cluster);
   const cache: BundleCache = { documents: new Map(), record: undefined };
   const uniqueName = (): string => randomBytes(8).toString('hex');
+  const pathOf = (name: string): string => `Secret ${cluster.namespace}/${name}`;
+  const notFound = (name: string): StoreError =>
+    new StoreError('missing', pathOf(name), 'not found. Create or restore it; Ichor never generates a bundle');
+  let last: { readonly versions: string; readonly copies: KeyCopies } | undefined;
 
-  async function keepCopy(secret: SecretObject, at: BundleFiles, wanted: Map<string, string | null>): Promise<void> {
-    const material = [...wanted].flatMap(([key, value]) =>
-      KEY_MATERIAL.test(key) && value !== null ? [[key, value]] : [],
-    );
-    const stored = secret.data?.['secrets.yaml'];
-    const isReplaced = stored !== undefined && stored !== wanted.get('secrets.yaml');
-    await recoverySecret(client, cluster).keep(at.directory, {
-      data: Object.fromEntries(material),
-      bundle: (await readBundleFile(at)).bundle,
-      replaces: isReplaced
-        ? (await openPlainBundle(Buffer.from(stored, 'base64'), { path: at.directory })).bundle
-        : undefined,
+  /** A user may be allowed to read only the bundle Secret. Then the controller's finding decides whether that is safe. */
+  async function readRecovery(): Promise<SecretObject | undefined> {
+    try {
+      return await recovery.read();
+    } catch (error) {
+      if (isKubeError(error, 'forbidden') && !isReportedReverted(await getCluster(client, cluster))) return undefined;
+      throw error;
+    }
+  }
+
+  async function read(): Promise<NamedCopies> {
+    const name = await secretName();
+    const both = await Promise.all([secrets.get(name), readRecovery()]);
+    if (both.every((each) => each === undefined)) throw notFound(name);
+    const versions = both.map((each) => each && each.metadata.uid + each.metadata.resourceVersion).join();
+    if (last?.versions !== versions) last = { versions, copies: await compareCopies(...both) };
+    return { ...last.copies, name };
+  }
+
+  /** Brings the bundle Secret in line with keys that are already safe in the recovery Secret. */
+  async function mirror(seen: NamedCopies, keys: SecretData): Promise<void> {
+    let { secret } = seen;
+    await retryOnConflict(async () => {
+      if (secret === undefined) return;
+      const version = secret;
+      const metadata = holdFor(version, keys, seen.receipts);
+      try {
+        await secrets.patch(version, { metadata, data: changes(keysIn(version), keys) });
+      } catch (error) {
+        if (!isKubeError(error, 'conflict', 'not-found')) throw error;
+        // A GitOps tool came first. Another writer's newer keys must not be overwritten, so this reads both again.
+        const now = await read();
+        secret = Object.keys(changes(keysIn(now.recovery), keys)).length === 0 ? now.secret : undefined;
+        if (secret !== undefined) throw error;
+      }
     });
   }
 
-  async function commit(secret: SecretObject, at: BundleFiles, contents: Map<string, Uint8Array>): Promise<void> {
-    const { directory } = at;
-    const wanted = new Map<string, string | null>(Object.keys(secret.data ?? {}).map((key) => [key, null]));
-    for (const [path, bytes] of contents) {
-      if (dirname(path) === directory) wanted.set(basename(path), Buffer.from(bytes).toString('base64'));
-      // An archive is stored before the update that removes its original.
-      else await archive.write(basename(path), bytes);
+  async function commit(copies: NamedCopies, before: SecretData, after: SecretData): Promise<void> {
+    const { name, secret } = copies;
+    const changed = Object.entries(changes(before, after));
+    if (changed.length === 0) return;
+    if (secret?.immutable)
+      throw new StoreError('read-only', pathOf(name), 'is immutable. Recreate it without "immutable: true"');
+    if (changed.some(([key]) => isBundleFile(key))) {
+      const keys = keysIn({ data: after });
+      await recovery.write(copies, keys, name);
+      return mirror(copies, keys);
     }
-    const changes = [...wanted].filter(([key, value]) => secret.data?.[key] !== value);
-    if (changes.length === 0) return;
-    if (secret.immutable)
-      throw new StoreError('read-only', directory, 'is immutable. Recreate it without "immutable: true"');
-    if (changes.some(([key]) => KEY_MATERIAL.test(key))) await keepCopy(secret, at, wanted);
-    await secrets.patch(secret, { data: Object.fromEntries(changes) });
-    checkStored(directory, await secrets.get(secret.metadata.name), Object.fromEntries(changes));
+    if (secret === undefined) throw notFound(name);
+    const data = Object.fromEntries(changed);
+    await secrets.patch(secret, { data });
+    checkStored(pathOf(name), await secrets.get(name), data);
   }
 
-  return (work) =>
+  const transact: BundleTransaction = (work) =>
     retryOnConflict(async () => {
-      const name = await secretName();
-      const directory = `Secret ${cluster.namespace}/${name}`;
-      const secret = await secrets.get(name);
-      if (secret === undefined) {
-        throw new StoreError('missing', directory, 'not found. Create or restore it; Ichor never generates a bundle');
-      }
+      const copies = await read();
+      const directory = pathOf(copies.name);
+      const others = Object.entries(copies.secret?.data ?? {}).filter(([key]) => !isBundleFile(key));
+      const before = { ...Object.fromEntries(others), ...copies.keys };
       const contents = new Map<string, Uint8Array>(
-        Object.entries(secret.data ?? {}).map(([key, value]) => [join(directory, key), Buffer.from(value, 'base64')]),
+        Object.entries(before).map(([key, value]) => [join(directory, key), Buffer.from(value, 'base64')]),
       );
       const files = memoryFiles(contents);
-      const at: BundleFiles = { files, directory, uniqueName, cache, credentials: {}, open: openPlainBundle };
-      const result = await work(at);
-      await commit(secret, at, contents);
+      const result = await work({ files, directory, uniqueName, cache, credentials: {}, open: openPlainBundle });
+      const after: Record<string, string> = {};
+      for (const [path, bytes] of contents) {
+        if (dirname(path) === directory) after[basename(path)] = Buffer.from(bytes).toString('base64');
+        // An archive is stored before the update that removes its original.
+        else await archive.write(basename(path), bytes);
+      }
+      await commit(copies, before, after);
       return result;
     });
+
+  return {
+    transact,
+    read,
+    updateHold: (added) =>
+      retryOnConflict(async () => {
+        const copies = await read();
+        const { secret, keys } = copies;
+        // A Secret whose keys Ichor has never changed stays exactly as the user wrote it.
+        if (copies.recovery === undefined && storedReceipts(secret) === undefined) return;
+        const receipts = [...copies.receipts, ...receiptsOf(keys).filter((each) => added.includes(each))];
+        // The recovery Secret goes last: once it is released it may disappear, and with it the right keys to compare.
+        const metadata = holdFor(secret, keys, receipts);
+        if (secret !== undefined && !hasMetadata(secret, metadata)) await secrets.patch(secret, { metadata });
+        await recovery.updateHold({ ...copies, receipts });
+      }),
+    async prefer(copy, seen) {
+      if (copy === 'recovery') {
+        await recovery.write(seen, keysIn(seen.recovery), seen.name);
+        return undefined;
+      }
+      const keys = bundleOnly(keysIn(seen.secret));
+      if (keys[BUNDLE_FILE] === undefined) throw notFound(seen.name);
+      const movedTo = await recovery.setAside(seen);
+      const adopted = { ...seen, receipts: [...receiptsOf(keys), ...seen.receipts] };
+      await recovery.write(adopted, keys, seen.name);
+      await mirror(adopted, keys);
+      return movedTo;
+    },
+  };
+}
+
+/** The merge patch from one set of files to another. */
+function changes(from: SecretData, to: SecretData): Record<string, string | null> {
+  const names = Object.keys({ ...from, ...to }).filter((name) => from[name] !== to[name]);
+  return Object.fromEntries(names.map((name) => [name, to[name] ?? null]));
+}
+
+function isReportedReverted(cluster: TalosCluster | undefined): boolean {
+  return cluster?.status?.conditions.some(({ reason }) => reason === 'SecretReverted') ?? false;
 }

@@ -5,15 +5,13 @@ import {
   type TalosCluster,
   TalosClusterSpec,
 } from '../../../api/v1alpha1/resources/index.ts';
-import { exportFingerprint, joinSecretsOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { bundleFields, exportFingerprint, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import type { KubeClient } from '../../../pkg/kube/index.ts';
-import { joinFingerprints } from '../../../pkg/pki/index.ts';
 import { StoreError } from '../error.ts';
+import { BUNDLE_FILE } from '../key-files.ts';
 import type { SecretObject } from './file-secrets.ts';
 import { labelsFor, type ObjectName, objectsOf, SECRET } from './objects.ts';
 import { openPlainBundle } from './plain-bundle.ts';
-
-const BUNDLE_KEY = 'secrets.yaml';
 
 /** The clusters of one namespace, or of all. */
 export function listClusters(client: KubeClient, namespace?: string): Promise<readonly TalosCluster[]> {
@@ -36,9 +34,12 @@ export function backupFingerprint(bundle: SecretsBundle, documents: readonly (st
   return createHash('sha256').update(parts.join('\n')).digest('hex');
 }
 
-/** Changes when a join secret in the bundle is rotated. */
-export function joinDigest(bundle: SecretsBundle): string {
-  return Object.values(joinFingerprints(joinSecretsOf(bundle))).join();
+/** Changes with every secret in the bundle, and not with its formatting. */
+export function bundleDigest(bundle: SecretsBundle): string {
+  return createHash('sha256')
+    .update(JSON.stringify(bundleFields(bundle)))
+    .digest('hex')
+    .slice(0, 16);
 }
 
 export interface Registration extends ObjectName {
@@ -68,28 +69,28 @@ export async function registerCluster(client: KubeClient, registration: Registra
   const clusters = objectsOf<TalosCluster>(client, TALOS_CLUSTER, namespace);
   const present = await clusters.get(name);
   const bundleSecretRef = present?.spec.bundleSecretRef ?? { name: `${name}-bundle` };
-  await ensureSecret(client, registration, bundleSecretRef.name);
+  await ensureBundleSecret(client, registration, bundleSecretRef.name);
   const spec = { endpoints, bundleSecretRef, kubernetesEndpoint: registration.kubernetesEndpoint };
   return present ? clusters.patch(name, { spec }) : clusters.create(name, { spec });
 }
 
-async function ensureSecret(
+/** Creates a bundle Secret, unless it exists with the same keys. Errors: `exists` if it holds other keys. */
+export async function ensureBundleSecret(
   client: KubeClient,
-  { namespace, name, bundle }: Registration,
+  { namespace, name, bundle }: Pick<Registration, 'namespace' | 'name' | 'bundle'>,
   secretName: string,
 ): Promise<void> {
   const secrets = objectsOf<SecretObject>(client, SECRET, namespace);
   const path = `Secret ${namespace}/${secretName}`;
-  const given = await openPlainBundle(bundle, { path: BUNDLE_KEY });
+  const given = await openPlainBundle(bundle, { path: BUNDLE_FILE });
   const present = await secrets.get(secretName);
   if (present === undefined) {
-    const data = { [BUNDLE_KEY]: Buffer.from(bundle).toString('base64') };
+    const data = { [BUNDLE_FILE]: Buffer.from(bundle).toString('base64') };
     await secrets.create(secretName, { metadata: { labels: labelsFor(name, 'bundle') }, data });
     return;
   }
-  const stored = await openPlainBundle(Buffer.from(present.data?.[BUNDLE_KEY] ?? '', 'base64'), { path });
-  const digestOf = (each: SecretsBundle): string => backupFingerprint(each, [joinDigest(each)]);
-  if (digestOf(stored.bundle) !== digestOf(given.bundle)) {
+  const stored = await openPlainBundle(Buffer.from(present.data?.[BUNDLE_FILE] ?? '', 'base64'), { path });
+  if (bundleDigest(stored.bundle) !== bundleDigest(given.bundle)) {
     throw new StoreError(
       'exists',
       path,

@@ -2,6 +2,8 @@ import type { V1Secret } from '@kubernetes/client-node';
 import type { KubeClient, KubeObject } from '../../../pkg/kube/index.ts';
 import { changedMeanwhile, checkCondition, type WriteCondition } from '../documents.ts';
 import { StoreError } from '../error.ts';
+import { isKeyDocument } from '../key-files.ts';
+import { holdFor, storedReceipts, withoutHold } from './key-hold.ts';
 import { labelsFor, type ObjectName, objectsOf, retryOnConflict, SECRET, selectorOf } from './objects.ts';
 
 export type SecretObject = KubeObject & Pick<V1Secret, 'data' | 'immutable'>;
@@ -11,6 +13,7 @@ export interface FileSecrets {
   read(name: string): Promise<Buffer | undefined>;
   write(name: string, bytes: Uint8Array, options?: WriteCondition): Promise<void>;
   remove(name: string): Promise<void>;
+  /** Oldest first. */
   list(): Promise<string[]>;
 }
 
@@ -28,8 +31,10 @@ export function fileSecrets(client: KubeClient, cluster: ObjectName, kind: 'arch
       retryOnConflict(async () => {
         const where = `Secret ${cluster.namespace}/${secretName(name)}`;
         const encoded = Buffer.from(bytes).toString('base64');
-        const fields = { metadata: { labels }, data: { [name]: encoded } };
+        const data = { [name]: encoded };
         const present = await secrets.get(secretName(name));
+        const hold = isKeyDocument(name) && holdFor(present, data, storedReceipts(present) ?? []);
+        const fields = { metadata: { labels, ...hold }, data };
         const replaces =
           options?.replaces === undefined ? {} : { replaces: Buffer.from(options.replaces).toString('base64') };
         checkCondition(where, present?.data?.[name], encoded, { ...options, ...replaces });
@@ -42,8 +47,17 @@ export function fileSecrets(client: KubeClient, cluster: ObjectName, kind: 'arch
         if (options !== undefined && stored?.data?.[name] !== encoded) throw changedMeanwhile(where);
         checkStored(where, stored, fields.data);
       }),
-    remove: (name) => secrets.delete(secretName(name)),
-    list: async () => (await secrets.list(selectorOf(labels))).flatMap(({ data }) => Object.keys(data ?? {})),
+    remove: (name) =>
+      retryOnConflict(async () => {
+        const held = isKeyDocument(name) ? await secrets.get(secretName(name)) : undefined;
+        // Emptied in the same write, so that the controller does not put the finalizer back.
+        if (held) await secrets.patch(held, { metadata: { finalizers: withoutHold(held) }, data: { [name]: null } });
+        await secrets.delete(secretName(name));
+      }),
+    list: async () =>
+      (await secrets.list(selectorOf(labels)))
+        .toSorted((a, b) => a.metadata.creationTimestamp.localeCompare(b.metadata.creationTimestamp))
+        .flatMap(({ data }) => Object.keys(data ?? {})),
   };
 }
 

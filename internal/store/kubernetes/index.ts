@@ -1,5 +1,7 @@
 export {
+  bundleDigest,
   clusterLease,
+  ensureBundleSecret,
   getCluster,
   listClusters,
   type Registration,
@@ -7,6 +9,10 @@ export {
 } from './clusters.ts';
 export { connectManagement, type Management, type ManagementOptions } from './connection.ts';
 export type { SecretObject } from './file-secrets.ts';
+export { hasStoredKeys, readInitialBundle } from './initial-bundle.ts';
+export { bundleIn, keysIn } from './key-copies.ts';
+export { findBundleSecret, fingerprintOfKeys, type StoredKeys } from './key-custody.ts';
+export { receiptsOf, type SecretData, unexportedIn } from './key-hold.ts';
 export { kubeconfigFiles } from './kubeconfig.ts';
 export {
   collectionPath,
@@ -21,5 +27,6 @@ export {
   SECRET,
 } from './objects.ts';
 export { parseOperation } from './operations.ts';
+export { mergeOldArchives, pruneEvidence } from './retention.ts';
 export { type RetryPolicy, withRetry } from './retry.ts';
 export { type KubernetesStore, type KubernetesStoreOptions, openKubernetesStore } from './store.ts';

@@ -9,6 +9,7 @@ import {
 import {
   CLUSTER_LABEL,
   COMPLETED_ANNOTATION,
+  manifestType,
   type OperationResource,
   operationFromResource,
   POLICY_LABEL,
@@ -51,7 +52,10 @@ export function operationStore(client: KubeClient, cluster: ObjectName): Operati
       const metadata = { finalizers, annotations, labels: { [CLUSTER_LABEL]: cluster.name } };
       try {
         return parseOperation(
-          await objects.create(name, { metadata, spec: { ...spec, clusterRef: { name: cluster.name } } }),
+          await objects.create(name, {
+            metadata,
+            spec: { ...spec, type: manifestType(spec.type), clusterRef: { name: cluster.name } },
+          }),
         );
       } catch (error) {
         throw translate(error, name);
@@ -149,7 +153,7 @@ function isReleased({ metadata }: TalosOperation): boolean {
 
 /** An invalid operation that never started must not stop the cluster's other operations. */
 export function parseUnlessRejected(resource: OperationResource): TalosOperation[] {
-  if (resource.status?.reason === 'NameReused') return [];
+  if (['NameReused', 'CompletionUnverified'].includes(resource.status?.reason ?? '')) return [];
   try {
     return [parseOperation(resource)];
   } catch (error) {

@@ -1,80 +1,85 @@
-import { hash } from 'node:crypto';
-import { joinSecretsOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import type { KubeClient } from '../../../pkg/kube/index.ts';
-import { joinFingerprints } from '../../../pkg/pki/index.ts';
 import { StoreError } from '../error.ts';
-import { backupFingerprint } from './clusters.ts';
-import type { SecretObject } from './file-secrets.ts';
+import { BUNDLE_FILE } from '../key-files.ts';
+import { bundleDigest } from './clusters.ts';
+import { checkStored, type SecretObject } from './file-secrets.ts';
+import { bundleIn, digestsOf, type KeyCopies, keysIn, REPLACED_ANNOTATION } from './key-copies.ts';
+import { hasMetadata, holdFor, type SecretData } from './key-hold.ts';
 import { labelsFor, type ObjectName, objectsOf, SECRET } from './objects.ts';
 
-/** Digests of the bundles that rotations have replaced, newest first. */
-const REPLACED_ANNOTATION = 'ichor.maesh.dev/replaced-bundles';
+/** Names the bundle Secret, for an export after the TalosCluster is gone. */
+const BUNDLE_SECRET_ANNOTATION = 'ichor.maesh.dev/bundle-secret';
 const REMEMBERED = 1_000;
 
-/** One update of the bundle Secret. */
-export interface KeyUpdate {
-  /** All key material after the update, in base64. */
-  readonly data: Readonly<Record<string, string>>;
-  readonly bundle: SecretsBundle;
-  /** The bundle before the update, if the update replaces it. */
-  readonly replaces: SecretsBundle | undefined;
-}
-
 /**
- * The Secret `CLUSTER.recovery`. A GitOps tool or a person may revert or delete the bundle Secret, so that must not hold
- * the only copy of a new key. `where` names the bundle Secret. Errors: `conflict` if it holds a replaced bundle.
+ * The Secret `CLUSTER.recovery`. A GitOps tool or a person may revert or delete the bundle Secret, so every change to
+ * the keys is stored here first. Writes fail with a conflict if the Secret has changed since `copies` was read.
  */
 export interface RecoverySecret {
-  /** Call before the update. */
-  keep(where: string, update: KeyUpdate): Promise<void>;
-  refuseReplaced(where: string, bundle: SecretsBundle): Promise<void>;
+  readonly name: string;
+  read(): Promise<SecretObject | undefined>;
+  /** Stores these files in place of `copies.keys`. */
+  write(copies: KeyCopies, keys: SecretData, bundleSecret: string): Promise<void>;
+  /** Brings the finalizer and the annotations in line with `copies`. */
+  updateHold(copies: KeyCopies): Promise<void>;
+  /** Copies the content to a Secret of its own, before other keys overwrite it. Returns that Secret's name. */
+  setAside(copies: KeyCopies): Promise<string>;
 }
 
 export function recoverySecret(client: KubeClient, cluster: ObjectName): RecoverySecret {
   const secrets = objectsOf<SecretObject>(client, SECRET, cluster.namespace);
   const name = `${cluster.name}.recovery`;
-
-  function refuse(where: string, bundle: SecretsBundle, present: SecretObject | undefined): void {
-    if (!digestsOf(bundle).some((digest) => replacedIn(present).includes(digest))) return;
-    throw new StoreError(
-      'conflict',
-      where,
-      `holds a bundle that a rotation has replaced. Stop whatever syncs this Secret, and restore it from the Secret ${name}. ` +
-        `If the nodes do use this older bundle, copy ${name} elsewhere and delete it`,
-    );
-  }
+  const labels = labelsFor(cluster.name, 'recovery');
+  const where = `Secret ${cluster.namespace}/${name}`;
+  const listed = (digests: readonly string[]): Record<string, string> => ({
+    [REPLACED_ANNOTATION]: [...new Set(digests)].slice(0, REMEMBERED).join(),
+  });
 
   return {
-    refuseReplaced: async (where, bundle) => refuse(where, bundle, await secrets.get(name)),
-    async keep(where, { data, bundle, replaces }) {
-      const present = await secrets.get(name);
-      if (replaces === undefined) refuse(where, bundle, present);
-      const replaced = new Set([...(replaces ? [digestOf(replaces)] : []), ...replacedIn(present)]);
-      // A rotation may return to an earlier supplied key.
-      for (const digest of digestsOf(bundle)) replaced.delete(digest);
-      const metadata = {
-        labels: labelsFor(cluster.name, 'recovery'),
-        annotations: { [REPLACED_ANNOTATION]: [...replaced].slice(0, REMEMBERED).join() },
-      };
-      const cleared = Object.fromEntries(Object.keys(present?.data ?? {}).map((key) => [key, null]));
-      if (present) await secrets.patch(present, { metadata, data: { ...cleared, ...data } });
-      else await secrets.create(name, { metadata, data });
+    name,
+    read: () => secrets.get(name),
+    async write(copies, keys, bundleSecret) {
+      const { recovery, receipts } = copies;
+      const hold = holdFor(recovery, keys, receipts);
+      const replaced = listed(await replacedAfter(copies, keys));
+      const annotations = { ...hold.annotations, ...replaced, [BUNDLE_SECRET_ANNOTATION]: bundleSecret };
+      const metadata = { ...hold, labels, annotations };
+      const data = { ...Object.fromEntries(Object.keys(keysIn(recovery)).map((key) => [key, null])), ...keys };
+      if (recovery) await secrets.patch(recovery, { metadata, data });
+      else await secrets.create(name, { metadata, data: keys });
+      const stored = await secrets.get(name);
+      // A deleted Secret disappears as soon as it holds only exported keys.
+      if (stored !== undefined || hold.finalizers.length > 0) checkStored(where, stored, data);
+    },
+    async updateHold({ recovery, receipts, replaced }) {
+      if (recovery === undefined) return;
+      const hold = holdFor(recovery, keysIn(recovery), receipts);
+      const metadata = { ...hold, annotations: { ...hold.annotations, ...listed(replaced) } };
+      if (!hasMetadata(recovery, metadata)) await secrets.patch(recovery, { metadata });
+    },
+    async setAside({ recovery, receipts }) {
+      if (recovery === undefined) throw new StoreError('missing', where, 'not found');
+      const { uid, resourceVersion } = recovery.metadata;
+      const copy = `${name}.${uid.slice(0, 8)}-${resourceVersion}`;
+      const data = keysIn(recovery);
+      if ((await secrets.get(copy)) === undefined)
+        await secrets.create(copy, { metadata: { ...holdFor(undefined, data, receipts), labels }, data });
+      return copy;
     },
   };
 }
 
-function replacedIn(secret: SecretObject | undefined): string[] {
-  return secret?.metadata.annotations?.[REPLACED_ANNOTATION]?.match(/\w+/g) ?? [];
+/** The bundle Secret that a recovery Secret was written for. Earlier releases did not record it. */
+export function bundleSecretOf(recovery: SecretObject): string | undefined {
+  return recovery.metadata.annotations?.[BUNDLE_SECRET_ANNOTATION];
 }
 
-function digestOf(bundle: SecretsBundle): string {
-  return hash('sha256', backupFingerprint(bundle) + JSON.stringify(joinFingerprints(joinSecretsOf(bundle)))).slice(
-    0,
-    16,
-  );
-}
-
-/** Earlier versions stored digests that leave out the join secrets. */
-function digestsOf(bundle: SecretsBundle): string[] {
-  return [digestOf(bundle), backupFingerprint(bundle).slice(0, 16)];
+async function replacedAfter({ keys: before, recovery, replaced }: KeyCopies, after: SecretData): Promise<string[]> {
+  const earlier = [before, keysIn(recovery)].filter((each) => each[BUNDLE_FILE] !== after[BUNDLE_FILE]);
+  const bundles = (await Promise.all(earlier.map(bundleIn))).filter((each) => each !== undefined);
+  if (bundles.length === 0) return [...replaced];
+  // A rotation may return to an earlier supplied key.
+  const bundle = await bundleIn(after);
+  const current = bundle === undefined ? [] : digestsOf(bundle);
+  return [...bundles.map(bundleDigest), ...replaced].filter((digest) => !current.includes(digest));
 }

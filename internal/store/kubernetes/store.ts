@@ -1,16 +1,8 @@
 import { join } from 'node:path';
-import {
-  BUNDLE_EXPORTED_ANNOTATION,
-  TALOS_CLUSTER,
-  TALOS_MACHINE,
-  type TalosCluster,
-  type TalosMachine,
-} from '../../../api/v1alpha1/resources/index.ts';
-import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { TALOS_MACHINE, type TalosCluster, type TalosMachine } from '../../../api/v1alpha1/resources/index.ts';
 import { type KubeClient, type KubeRequest, readLease } from '../../../pkg/kube/index.ts';
 import type { ClusterAccess } from '../access.ts';
 import { openArchive, revokeArchive } from '../archive.ts';
-import { BACKUP_KEYS_DOCUMENT } from '../backup-keys.ts';
 import {
   readBundleFile,
   readClusterState,
@@ -20,44 +12,37 @@ import {
   settlePreviousFiles,
   writeRecordFile,
 } from '../directory/bundle-files.ts';
-import { ENCRYPTION_PATCH_DOCUMENT, RECORD_DOCUMENTS } from '../documents.ts';
 import { StoreError } from '../error.ts';
 import type { ClusterStore, CredentialName } from '../store.ts';
 import { auditStore } from './audit.ts';
 import { type BundleTransaction, bundleSecret } from './bundle-secret.ts';
-import { backupFingerprint, clusterLease, getCluster, joinDigest } from './clusters.ts';
+import { clusterLease, getCluster } from './clusters.ts';
 import type { Management } from './connection.ts';
 import { documentStore } from './documents.ts';
 import { fileSecrets } from './file-secrets.ts';
+import { type KeyCustody, keyCustody } from './key-custody.ts';
 import { listForCluster, type ObjectName, objectsOf } from './objects.ts';
 import { operationStore } from './operations.ts';
 import { ageFilesOnly } from './plain-bundle.ts';
-import { recoverySecret } from './recovery-secret.ts';
 import { type RetryPolicy, withRetry } from './retry.ts';
 
 export interface KubernetesStoreOptions extends ObjectName {
   /** The cluster's Lease. Without it, records and the bundle cannot be changed. Once it is lost, nothing can. */
   readonly lock?: { isHeld(): boolean } | undefined;
   readonly retry?: RetryPolicy | undefined;
+  /** The name of the bundle Secret, to read the keys of a cluster that has no TalosCluster. */
+  readonly bundleSecret?: string | undefined;
 }
 
 /** A cluster's state in custom resources and its bundle Secret. Failed API calls throw KubeErrors. */
-export interface KubernetesStore extends ClusterStore, ObjectName {
+export interface KubernetesStore extends ClusterStore, KeyCustody, ObjectName {
   /** Errors: `missing`. */
   readCluster(): Promise<TalosCluster>;
   listMachines(): Promise<readonly TalosMachine[]>;
   access(): Promise<ClusterAccess>;
   /** The controller replica that the cluster's Lease names. */
   leaseHolder(): Promise<string | undefined>;
-  /** Errors: `conflict` if the Secret went back to a bundle that a finished rotation replaced. */
-  checkNotReverted(): Promise<void>;
-  /** Identifies what a backup must hold: this bundle and the documents with further keys. */
-  backupFingerprint(bundle: SecretsBundle): Promise<string>;
-  /** Records that this bundle was exported, which clears `BundleBackupStale` if it is the current one. */
-  markExported(bundle: SecretsBundle): Promise<void>;
 }
-
-const KEY_DOCUMENTS = [ENCRYPTION_PATCH_DOCUMENT, 'retired-keys.yaml'];
 
 /** Makes no call before the first use. */
 export function openKubernetesStore(
@@ -69,7 +54,7 @@ export function openKubernetesStore(
   // The fence is inside the retry, so that it is checked before every attempt.
   const guarded = lock ? fenced(management.client, lock, where) : management.client;
   const client = retry ? withRetry(guarded, retry) : guarded;
-  let secretName: string | undefined;
+  let secretName = options.bundleSecret;
 
   async function readCluster(): Promise<TalosCluster> {
     const cluster = await getCluster(client, options);
@@ -78,25 +63,18 @@ export function openKubernetesStore(
     return cluster;
   }
 
-  const secret = bundleSecret(
+  const copies = bundleSecret(
     client,
     options,
     async () => secretName ?? (await readCluster()).spec.bundleSecretRef.name,
   );
+  const secret = copies.transact;
   const asHolder: BundleTransaction = (work) =>
     lock
       ? secret(work)
       : Promise.reject(new StoreError('not-locked', where, 'only the holder of its Lease may change its keys'));
   const documents = documentStore(client, options, secret);
   const archive = fileSecrets(client, options, 'archive');
-
-  async function fingerprint(bundle: SecretsBundle): Promise<string> {
-    const names = [BACKUP_KEYS_DOCUMENT, ...KEY_DOCUMENTS];
-    const [backupKeys, ...others] = await Promise.all(names.map((each) => documents.readDocument(each)));
-    // Join secrets count only after one was rotated, so the fingerprints of earlier exports stay valid.
-    return backupFingerprint(bundle, backupKeys === undefined ? others : [...others, backupKeys, joinDigest(bundle)]);
-  }
-
   const listMachines = (): Promise<readonly TalosMachine[]> =>
     listForCluster(objectsOf<TalosMachine>(client, TALOS_MACHINE, namespace), name);
   const writeCredential = (key: CredentialName, text: string): Promise<void> =>
@@ -113,7 +91,7 @@ export function openKubernetesStore(
     ...operationStore(client, options),
     ...auditStore(client, options),
     ...documents,
-    backupFingerprint: fingerprint,
+    ...keyCustody(client, options, copies),
     readCluster,
     endpoints: async () => (await readCluster()).spec.endpoints,
     listMachines,
@@ -123,17 +101,6 @@ export function openKubernetesStore(
       return { nodeAddresses: Object.fromEntries(overrides), kubernetesEndpoint: cluster.spec.kubernetesEndpoint };
     },
     leaseHolder: async () => (await readLease(client, clusterLease(options)))?.holder || undefined,
-    checkNotReverted: () =>
-      secret(async (at) => {
-        // A record holds the newer keys, and its rotation writes them to the bundle again.
-        const files = await at.files.list(at.directory);
-        if (['rotation.yaml', ...RECORD_DOCUMENTS].some((name) => files.includes(name))) return;
-        await recoverySecret(client, options).refuseReplaced(at.directory, (await readBundleFile(at)).bundle);
-      }),
-    async markExported(bundle) {
-      const annotations = { [BUNDLE_EXPORTED_ANNOTATION]: await fingerprint(bundle) };
-      await objectsOf(client, TALOS_CLUSTER, namespace).patch(name, { metadata: { annotations } });
-    },
 
     readArchive: () => openArchive(ageFilesOnly(archive), { ...documents, readBundle: () => secret(readBundleFile) }),
     readBundle: () => secret(readBundleFile),

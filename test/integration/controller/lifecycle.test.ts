@@ -22,19 +22,15 @@ describeReal('the life of an operation under two replicas', { tools: MANAGEMENT_
   });
   afterAll(() => running.disposeAsync());
 
-  it.concurrent('blocks on a restored, edited or deleted Secret, and finishes with the same keys', async () => {
+  it.concurrent('finishes with the same keys after its Secret was restored, edited and deleted', async () => {
     await using lab = await startManagedLab(server);
     const { secrets, operations, until, store } = lab;
     await lab.apply('rotate');
     const { certificates } = (await until('rotate', { reason: 'AwaitingCredentials' })).status.caRotation;
 
     await secrets.patch('lab-bundle', { data: { 'rotation.yaml': null } });
-    await until('rotate', { phase: 'Paused', reason: 'RecordLost' });
     await secrets.patch('lab-bundle', { stringData: { 'secrets.yaml': 'cluster: {}' } });
-    await until('rotate', { reason: 'BundleUnavailable', message: expect.stringContaining('lab-bundle/secrets.yaml') });
     await secrets.delete('lab-bundle');
-    await until('rotate', { reason: 'BundleUnavailable', message: expect.stringContaining('not found') });
-    await secrets.create('lab-bundle', { data: (await secrets.get('lab.recovery'))?.data });
     await lab.acknowledge('rotate');
     await until('rotate', { phase: 'Completed' });
     await lab.untilCondition('BundleBackupStale', 'BundleChanged');
@@ -42,10 +38,12 @@ describeReal('the life of an operation under two replicas', { tools: MANAGEMENT_
 
     // No changed spec, copy without status or recreated manifest starts the finished operation again.
     const { metadata } = await operations.patch('rotate', { spec: { previousBundle: 'Remove' } });
-    await lab.apply('restored', {}, { annotations: metadata.annotations });
-    await eventually(async () =>
-      expect(conditionOf(await operations.get('restored'), 'Complete')?.status).toBe('True'),
-    );
+    await lab.apply('copy', {}, { annotations: metadata.annotations });
+    await until('copy', { phase: 'Pending', reason: 'CompletionUnverified' });
+    await operations.delete('rotate');
+    await lab.untilGone('rotate');
+    await lab.apply('rotate', {}, { annotations: metadata.annotations });
+    await until('rotate', { phase: 'Completed', observedGeneration: 1 });
     await operations.delete('rotate');
     await lab.untilGone('rotate');
     await lab.apply('rotate');

@@ -17,10 +17,9 @@ import {
   parseOperation,
   registerCluster,
   SECRET,
-  type SecretObject,
   withRetry,
 } from '../../../internal/store/kubernetes/index.ts';
-import { bundleFingerprint, createRotationRecord } from '../../../pkg/bundle/index.ts';
+import { createRotationRecord } from '../../../pkg/bundle/index.ts';
 import { createSystemClock } from '../../../pkg/clock/index.ts';
 import { whoAmI } from '../../../pkg/kube/index.ts';
 import { aBundleDocument, aNewCa } from '../../builders/bundle.ts';
@@ -64,37 +63,6 @@ describeReal("Ichor's API on a real API server", { tools: MANAGEMENT_TOOLS }, ()
     );
     const bundle = await document.replace({ etcd: await aNewCa('etcd') }).write();
     await expect(registerCluster(server.client, { ...cluster, bundle })).rejects.toMatchObject({ kind: 'exists' });
-  });
-
-  it('keeps the new keys in the recovery Secret when the bundle Secret is reverted after a rotation', async () => {
-    const cluster = await newCluster();
-    const document = await aBundleDocument();
-    const { bundle } = document;
-    await registerCluster(server.client, { ...cluster, bundle: await document.write() });
-    const store = openKubernetesStore(server, { ...cluster, lock: { isHeld: () => true } });
-    const secrets = objectsOf<SecretObject>(server.client, SECRET, cluster.namespace);
-    const dataOf = async (name: string) => (await secrets.get(name))?.data;
-    const inGit = await dataOf('prod-bundle');
-    const etcd = await aNewCa('etcd');
-    const record = createRotationRecord(bundle, { etcd });
-    await store.writeRecord(record);
-    await store.replaceBundle(bundleFingerprint(bundle), { etcd });
-
-    // While the record exists, the rotation can still repair the bundle, and cannot end without that.
-    await secrets.patch('prod-bundle', { data: inGit });
-    await store.checkNotReverted();
-    await expect(store.removeRecord()).rejects.toThrow('prod.recovery');
-    await store.replaceBundle(bundleFingerprint(bundle), { etcd });
-    await store.settlePrevious('Remove');
-    await store.removeRecord();
-    const rotated = await dataOf('prod-bundle');
-
-    await secrets.patch('prod-bundle', { data: inGit });
-    await expect(store.checkNotReverted()).rejects.toThrow('holds a bundle that a rotation has replaced');
-    await expect(store.writeRecord(record)).rejects.toThrow('prod.recovery');
-    expect(await dataOf('prod.recovery')).toEqual(rotated);
-    await secrets.patch('prod-bundle', { data: rotated });
-    await store.checkNotReverted();
   });
 
   it("leaves the approval and the key of a pair's revision to its policy", async () => {

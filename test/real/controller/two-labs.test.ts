@@ -17,7 +17,7 @@ async function finish({ acknowledge, until, untilCondition, store, operations, s
     expect(caOf(bundle, name).certificate.fingerprint).toBe(fingerprint);
   }
   expect(Object.keys((await secrets.get('lab-bundle'))?.data ?? {})).toEqual(['secrets.yaml']);
-  await store.markExported(bundle);
+  await store.markExported((await store.readKeys()).files);
   await untilCondition('BundleBackupStale', 'BackupCurrent');
   await eventually(async () => expect(await store.leaseHolder()).toBeUndefined());
 }

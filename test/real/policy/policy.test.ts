@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { armor, Decrypter, generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { afterAll, beforeAll, expect, it, onTestFailed } from 'vitest';
-import { ROTATION_POLICY, TALOS_CLUSTER } from '../../../api/v1alpha1/resources/index.ts';
+import { ROTATION_POLICY, TALOS_CLUSTER, UNEXPORTED_KEYS_FINALIZER } from '../../../api/v1alpha1/resources/index.ts';
 import type { Lab } from '../../../internal/lab/index.ts';
 import { storedObjects } from '../../../internal/simulator/index.ts';
 import { restartStaticPods } from '../../../internal/simulator/transitions.ts';
@@ -101,11 +101,11 @@ describeReal('a RotationPolicy', { tools: MANAGEMENT_TOOLS }, () => {
     await objectsOf(server.client, TALOS_CLUSTER, store.namespace).patch('lab', {
       spec: { endpoints: (await store.readCluster()).spec.endpoints.map((each) => `${each}:50000`) },
     });
-    await managed.untilCondition('Ready', 'BundleUnavailable');
-    await eventually(async () => expect(conditionOf(await policy.read(), 'Ready')?.message).toContain('lab.recovery'));
+    await managed.untilCondition('BundleSecretStale', 'SecretReverted');
+    await managed.untilCondition('Ready', 'Healthy');
     expect((await secrets.get('lab-export'))?.data).toEqual(exported);
-    await managed.apply('next');
-    await managed.until('next', { phase: 'Pending', reason: 'BundleUnavailable' });
+    // Deleting the namespace would delete the policy's export too, so that releases nothing.
+    expect((await secrets.get('lab.recovery'))?.metadata).toMatchObject({ finalizers: [UNEXPORTED_KEYS_FINALIZER] });
   }, 600_000);
 });
 

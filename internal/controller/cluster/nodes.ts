@@ -1,0 +1,68 @@
+import { isKubeError } from '../../../pkg/kube/index.ts';
+import { type EncryptionLayout, readLayout } from '../../../pkg/machineconfig/index.ts';
+import { type ClusterView, createClusterView } from '../../operations/cluster-view.ts';
+import { draftOperation } from '../../operations/operations.ts';
+import { secretDrift } from '../../operations/status/secret-drift.ts';
+import { LOOK_AT_ALL } from '../../operations/status/status.ts';
+import type { MachineObservation } from '../../rotation/observation.ts';
+import type { ClusterStore } from '../../store/index.ts';
+import { isRecordFile } from '../../store/key-files.ts';
+import { bundleIn, type KubernetesStore, keysIn } from '../../store/kubernetes/index.ts';
+import type { ControllerContext } from '../context.ts';
+import type { ClusterKeys } from './keys.ts';
+import { driftVerdict, type Nodes } from './status.ts';
+
+/** Reads every node and compares it with the store's bundle. */
+export async function readNodes({ connections, clock }: ControllerContext, store: ClusterStore): Promise<Nodes> {
+  using view = createClusterView({ store, connections, clock });
+  const draft = draftOperation(LOOK_AT_ALL, clock.now());
+  try {
+    // In the stage Done, an observation reads the nodes and no pods or namespaces.
+    const seen = await view.observe({ ...draft, status: { ...draft.status, stage: 'Done' } });
+    const planes = seen.machines.filter(({ role }) => role === 'controlplane');
+    const secrets = await secretDrift(store, view.session, seen.machines);
+    return { ...seen, secrets, layouts: await Promise.all(planes.map((plane) => layoutOf(view, plane))) };
+  } catch (error) {
+    if (isKubeError(error)) throw error;
+    // For example, no client certificate can be issued from an expired CA.
+    return { machines: [], machinesIncomplete: error instanceof Error ? error.message : String(error) };
+  }
+}
+
+async function layoutOf({ session }: ClusterView, plane: MachineObservation): Promise<EncryptionLayout | undefined> {
+  if (!plane.talos.known) return undefined;
+  return session
+    .talos(plane, async (client) => readLayout((await client.configuration('active')).config.expose(), plane.name))
+    .catch(() => undefined);
+}
+
+/**
+ * When the bundle Secret and the recovery Secret disagree, the nodes decide. If they do not match the copy in use and
+ * all match the other one, switches to that one and returns a sentence for an Event.
+ */
+export async function followNodes(
+  context: ControllerContext,
+  store: KubernetesStore,
+  { copies, bundle: inUse }: ClusterKeys,
+  nodes: Nodes,
+): Promise<string | undefined> {
+  const { standing, name } = copies;
+  const drifted = driftVerdict(nodes).status;
+  if ((standing !== 'reverted' && standing !== 'newer') || drifted === 'False') return undefined;
+  const other = standing === 'reverted' ? 'secret' : 'recovery';
+  const bundle = await bundleIn(keysIn(copies[other]));
+  if (bundle === undefined) return undefined;
+  // Nodes that do not answer say nothing against the copy in use, unless its Talos CA may be the cause.
+  if (drifted === 'Unknown' && bundle.talos.certificate.fingerprint === inUse.talos.certificate.fingerprint)
+    return undefined;
+  const withOther: ClusterStore = {
+    ...store,
+    readState: async () => ({ bundle, previous: undefined, record: undefined }),
+    readDocument: async (file) => (isRecordFile(file) ? undefined : store.readDocument(file)),
+  };
+  if (driftVerdict(await readNodes(context, withOther)).status !== 'False') return undefined;
+  const movedTo = await store.preferCopy(other, copies);
+  return movedTo === undefined
+    ? `the nodes use the keys in the Secret ${store.name}.recovery, and not those in ${name}`
+    : `the nodes use the keys in the Secret ${name}. The earlier recovery copy is now the Secret ${movedTo}`;
+}

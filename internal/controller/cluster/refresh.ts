@@ -1,0 +1,105 @@
+import {
+  type ConditionState,
+  type OperationResource,
+  TALOS_CLUSTER,
+  TALOS_OPERATION,
+  type TalosCluster,
+} from '../../../api/v1alpha1/resources/index.ts';
+import {
+  type KubernetesStore,
+  listForCluster,
+  mergeOldArchives,
+  objectsOf,
+  parseOperation,
+  pruneEvidence,
+} from '../../store/kubernetes/index.ts';
+import { rotating } from '../conditions.ts';
+import type { ControllerContext } from '../context.ts';
+import { syncMachines } from '../machine/sync.ts';
+import { strandedRecords } from '../operation/interrupted.ts';
+import { isRunning, isSetAside } from '../operation/order.ts';
+import { trackKeyChanges } from './key-history.ts';
+import { type ClusterKeys, loadKeys, secretVerdict } from './keys.ts';
+import { followNodes, readNodes } from './nodes.ts';
+import { type ClusterFacts, statusOf } from './summary.ts';
+
+/** The conditions for which `False` is the bad value. */
+const POSITIVE = ['Ready', 'EtcdDataEncryptionUpToDate'];
+
+/** Reads a cluster's Secrets, operations and nodes, and writes its status. */
+export async function refresh(
+  context: ControllerContext,
+  store: KubernetesStore,
+  cluster: TalosCluster,
+  observedInputs: string,
+): Promise<void> {
+  const { metadata } = cluster;
+  const { keys, problem } = await loadKeys(context, store, cluster);
+  const operations = await operationsOf(context, cluster, keys);
+  const { running, changing, stranded } = activityOf(operations, Object.keys(keys?.files ?? {}));
+  const nodes = problem ? { machines: [], machinesIncomplete: problem.message } : await readNodes(context, store);
+  const switched = keys && running === undefined && (await followNodes(context, store, keys, nodes));
+  if (switched) {
+    context.events.record(cluster, { type: 'Warning', reason: 'BundleSwitched', note: switched });
+    return refresh(context, store, cluster, observedInputs);
+  }
+
+  const now = context.clock.now();
+  const override = changing && rotating(changing);
+  const notReady = await syncMachines(context, cluster, {
+    nodes,
+    staleBoots: keys?.history.staleBoots ?? [],
+    override,
+  });
+  const history = keys && (await trackKeyChanges(store, keys.history.keyChanges, operations, now));
+  const secret = await secretVerdict(context, cluster, keys);
+  const facts = { keys, problem, nodes, notReady, changing, stranded, history, secret, now };
+  const status = { ...statusOf(cluster, facts), observedInputs, activeOperation: running?.metadata.name };
+  await objectsOf(context.client, TALOS_CLUSTER, metadata.namespace).replaceStatus(cluster, status);
+  announce(context, cluster, status.conditions);
+
+  const { historyLimit } = cluster.spec;
+  if (historyLimit === undefined || keys === undefined || running !== undefined) return;
+  const names = operations.map((each) => each.metadata.name);
+  await mergeOldArchives(context.client, store, historyLimit);
+  await pruneEvidence(store, historyLimit, names);
+}
+
+interface Activity extends Pick<ClusterFacts, 'changing' | 'stranded'> {
+  readonly running: OperationResource | undefined;
+}
+
+function activityOf(operations: readonly OperationResource[], files: readonly string[]): Activity {
+  const started = operations.filter(isRunning);
+  const running = started.find((each) => !isSetAside(each)) ?? started[0];
+  // An operation that is blocked in its preflight has not resumed a record, so it does not hide one.
+  const resuming = started.filter(({ status }) => status?.stage !== 'Pending' || status.phase !== 'Paused');
+  return {
+    running,
+    changing: running && running.status?.stage !== 'Pending' ? parseOperation(running) : undefined,
+    stranded: strandedRecords(files, resuming),
+  };
+}
+
+/** A record without an operation may only mean that the cache is behind, so then this asks the API server. */
+async function operationsOf(
+  { client, operations }: ControllerContext,
+  { metadata }: TalosCluster,
+  keys: ClusterKeys | undefined,
+): Promise<readonly OperationResource[]> {
+  const cached = operations.ofCluster(metadata);
+  if (strandedRecords(Object.keys(keys?.files ?? {}), cached.filter(isRunning)).length === 0) return cached;
+  return listForCluster(objectsOf<OperationResource>(client, TALOS_OPERATION, metadata.namespace), metadata.name);
+}
+
+/** Records one Warning for each new reason. A rotation that is running is no fault. */
+function announce({ events }: ControllerContext, cluster: TalosCluster, conditions: readonly ConditionState[]): void {
+  const known = new Set(['ReEncrypting']);
+  for (const { type, status, reason, message } of conditions) {
+    const isBad = status === (POSITIVE.includes(type) ? 'False' : 'True');
+    const isNew = !cluster.status?.conditions.some((each) => each.type === type && each.reason === reason);
+    if (!isBad || !isNew || known.has(reason)) continue;
+    known.add(reason);
+    events.record(cluster, { type: 'Warning', reason, note: message });
+  }
+}

@@ -1,0 +1,82 @@
+import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import {
+  type KeyChange,
+  stampConditions,
+  type TalosCluster,
+  type TalosClusterStatus,
+} from '../../../api/v1alpha1/resources/index.ts';
+import { KEY_RECORD_DOCUMENT } from '../../store/documents.ts';
+import { fingerprintOfKeys } from '../../store/kubernetes/index.ts';
+import { rotating, type Verdict, verdict } from '../conditions.ts';
+import { interruptedMessage } from '../operation/interrupted.ts';
+import { encryptionState } from './encryption.ts';
+import type { ClusterKeys } from './keys.ts';
+import { backupVerdict, certificatesOf, driftVerdict, expiryVerdict, type Nodes, readyVerdict } from './status.ts';
+
+/** What one refresh found. */
+export interface ClusterFacts {
+  readonly keys: ClusterKeys | undefined;
+  /** Why there are no keys. */
+  readonly problem: Verdict | undefined;
+  readonly nodes: Nodes;
+  readonly notReady: readonly string[];
+  /** The operation that is past its preflight. */
+  readonly changing: TalosOperation | undefined;
+  /** Rotation records that no operation is resuming. */
+  readonly stranded: readonly string[];
+  readonly history: KeyChange[] | undefined;
+  /** The condition `BundleSecretStale`. */
+  readonly secret: Verdict;
+  readonly now: number;
+}
+
+/**
+ * The status that follows from these facts. No condition depends on the previous status, except that the last known
+ * certificates stay while the bundle cannot be read, so that expiry alerts keep working.
+ */
+export function statusOf({ metadata, status: before }: TalosCluster, facts: ClusterFacts): TalosClusterStatus {
+  const { keys, nodes, changing, stranded, now } = facts;
+  const history = facts.history ?? before?.secretEncryption?.history ?? [];
+  const { upToDate, ...encryption } = encryptionState({
+    layouts: nodes.layouts ?? [],
+    running: changing,
+    history,
+    isInterrupted: stranded.includes(KEY_RECORD_DOCUMENT),
+    drift: (nodes.secrets?.drift ?? []).filter(({ target }) => target === 'etcd-encryption').map(({ line }) => line),
+  });
+  const certificates = keys ? certificatesOf(keys.bundle) : (before?.certificates ?? []);
+  const bundleFingerprint = keys ? fingerprintOfKeys(keys.bundle, keys.files) : before?.bundleFingerprint;
+  const backup = backupVerdict(metadata, keys?.notBackedUp);
+  const { ready, drifted } = healthOf(facts);
+  const conditions = [
+    { type: 'Ready', ...ready },
+    { type: 'Drifted', ...drifted },
+    { type: 'CertificatesExpiring', ...expiryVerdict(certificates, now) },
+    { type: 'BundleBackupStale', ...backup },
+    { type: 'BundleSecretStale', ...facts.secret },
+    { type: 'EtcdDataEncryptionUpToDate', ...upToDate },
+  ];
+  return {
+    ...{ certificates, bundleFingerprint },
+    observedGeneration: metadata.generation,
+    observedAt: new Date(now).toISOString(),
+    nextExpiry: certificates.map(({ notAfter }) => notAfter).sort()[0],
+    machines: nodes.machines.length || before?.machines,
+    backupFingerprint: backup.status === 'False' ? bundleFingerprint : before?.backupFingerprint,
+    interruptedRotations: stranded.length > 0 ? [...stranded] : undefined,
+    secretEncryption: { ...encryption, history },
+    conditions: stampConditions(before?.conditions, conditions, now),
+  };
+}
+
+function healthOf({ problem, stranded, changing, nodes, notReady }: ClusterFacts): {
+  ready: Verdict;
+  drifted: Verdict;
+} {
+  if (stranded.length > 0) {
+    const ready = verdict('False', 'RotationInterrupted', interruptedMessage(stranded));
+    return { ready, drifted: { ...ready, status: 'True' } };
+  }
+  const inProgress = changing && rotating(changing);
+  return { ready: problem ?? inProgress ?? readyVerdict(nodes, notReady), drifted: inProgress ?? driftVerdict(nodes) };
+}

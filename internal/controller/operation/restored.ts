@@ -1,0 +1,30 @@
+import { type OperationStatus, pendingStatus, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import { COMPLETED_ANNOTATION, type OperationResource } from '../../../api/v1alpha1/resources/index.ts';
+import type { Completion } from '../../store/cluster-history.ts';
+import { parseUnlessRejected } from '../../store/kubernetes/operations.ts';
+import type { Obstacle } from './order.ts';
+
+/** The status of an operation that was restored without one, if the stored evidence shows that it ran as it is written. */
+export function restoredStatus(
+  resource: OperationResource,
+  completion: Completion | undefined,
+): OperationStatus | undefined {
+  const [operation] = parseUnlessRejected({ ...resource, status: undefined });
+  if (operation === undefined || completion === undefined) return undefined;
+  if (!targetsOfOperation(operation).every((target) => completion.targets.includes(target))) return undefined;
+  return {
+    ...pendingStatus(),
+    observedGeneration: resource.metadata.generation,
+    phase: 'Completed',
+    stage: 'Done',
+    reason: 'Completed',
+    message: 'restored copy of an operation whose completion is in the stored evidence',
+    completedAt: completion.completedAt,
+  };
+}
+
+/** Such a copy does not run either: its evidence may not have been restored. */
+export const UNVERIFIED: Obstacle = {
+  reason: 'CompletionUnverified',
+  message: `it has the annotation ${COMPLETED_ANNOTATION}, but the cluster has no evidence that it ran. To run it, remove the annotation`,
+};

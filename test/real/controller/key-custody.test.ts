@@ -1,0 +1,215 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { BUNDLE_EXPORTED_ANNOTATION, TALOS_CLUSTER } from '../../../api/v1alpha1/resources/index.ts';
+import { runCli } from '../../../internal/cli/run-cli.ts';
+import { evidenceOf } from '../../../internal/engine/report/evidence.ts';
+import { splitAttachments } from '../../../internal/operations/export/attachments.ts';
+import { backUpRegistered } from '../../../internal/operations/export/registered.ts';
+import { registerWithController } from '../../../internal/operations/register.ts';
+import { retireBackupKey } from '../../../internal/store/backup-keys.ts';
+import { readCompletion } from '../../../internal/store/cluster-history.ts';
+import { writeEvidence } from '../../../internal/store/evidence.ts';
+import { backupFingerprint } from '../../../internal/store/kubernetes/clusters.ts';
+import {
+  bundleDigest,
+  mergeOldArchives,
+  objectsOf,
+  openKubernetesStore,
+  pruneEvidence,
+  registerCluster,
+  SECRET,
+  type SecretObject,
+} from '../../../internal/store/kubernetes/index.ts';
+import {
+  backupKey,
+  bundleFingerprint,
+  createEnvelope,
+  createRotationRecord,
+  openBundle,
+} from '../../../pkg/bundle/index.ts';
+import { createSystemClock } from '../../../pkg/clock/index.ts';
+import { Secret } from '../../../pkg/pki/index.ts';
+import { aBundleDocument, aNewCa } from '../../builders/bundle.ts';
+import { aCliEnvironment } from '../../builders/cli.ts';
+import { anObservation } from '../../builders/rotation.ts';
+import { describeReal } from '../../support/real.ts';
+import { MANAGEMENT_TOOLS, type ManagementCluster, startManagementCluster } from './management.ts';
+
+let server: ManagementCluster;
+
+async function aCluster() {
+  const at = { namespace: await server.newNamespace(), name: 'prod', endpoints: ['127.0.0.1:1'] };
+  const document = await aBundleDocument();
+  await registerCluster(server.client, { ...at, bundle: await document.write() });
+  const store = openKubernetesStore(server, { ...at, lock: { isHeld: () => true } });
+  const secrets = objectsOf<SecretObject>(server.client, SECRET, at.namespace);
+  const inGit = (await secrets.get('prod-bundle'))?.data;
+  const names = async () => (await secrets.list()).map(({ metadata }) => metadata.name);
+
+  /** Replaces the etcd CA as a rotation does, and calls `between` after each write. */
+  async function rotate(between = async () => {}) {
+    const { bundle } = await store.readState();
+    const etcd = await aNewCa('etcd');
+    await store.writeRecord(createRotationRecord(bundle, { etcd }));
+    await between();
+    await store.replaceBundle(bundleFingerprint(bundle), { etcd });
+    await between();
+    await store.removeRecord();
+    await between();
+    await store.settlePrevious('Archive');
+    await between();
+    return etcd.certificate.fingerprint;
+  }
+
+  async function exportWithCli() {
+    const directory = server.plane.directory;
+    const file = join(directory, `${at.namespace}.yaml`);
+    const { environment, printed } = aCliEnvironment({ directory, env: { KUBECONFIG: server.kubeconfig } });
+    const argv = ['cluster', 'bundle-export', 'prod', '-n', at.namespace, '--to', file, '--force'];
+    expect(await runCli(argv, { ...environment, clock: createSystemClock() }), printed.stderr).toBe(0);
+    const exported = await openBundle(await readFile(file), { path: file });
+    return { exported, attachments: [...splitAttachments(exported).attachments.keys()], text: printed.stdout };
+  }
+
+  return {
+    ...{ at, document, store, secrets, inGit, names, rotate, exportWithCli },
+    clusters: objectsOf(server.client, TALOS_CLUSTER, at.namespace),
+    async deleteSecrets() {
+      for (const name of await names()) await secrets.delete(name);
+    },
+  };
+}
+
+describeReal("a cluster's keys on a real API server", { tools: MANAGEMENT_TOOLS }, () => {
+  beforeAll(async () => {
+    server = await startManagementCluster();
+  });
+  afterAll(() => server?.[Symbol.asyncDispose]());
+
+  it.each(['applies', 'replaces'])('survive a tool that %s the first bundle after every write', async (how) => {
+    const { store, secrets, inGit, rotate, exportWithCli } = await aCluster();
+    const revert = async () => {
+      const added = how === 'replaces' ? Object.keys((await secrets.get('prod-bundle'))?.data ?? {}) : [];
+      await secrets.patch('prod-bundle', {
+        data: { ...Object.fromEntries(added.map((key) => [key, null])), ...inGit },
+      });
+    };
+    await rotate(revert);
+    const second = await rotate(revert);
+
+    expect(await store.readState()).toMatchObject({ record: undefined });
+    expect(await store.readArchive()).toHaveLength(2);
+    const { exported, attachments, text } = await exportWithCli();
+    expect([exported.bundle.etcd.certificate.fingerprint, attachments]).toEqual([second, []]);
+    expect(text).toContain('prod.recovery');
+    expect((await store.readBundle()).bundle.etcd.certificate.fingerprint).toBe(second);
+  });
+
+  it('outlive their Secrets and their TalosCluster until they are exported', async () => {
+    const { store, document, clusters, names, rotate, deleteSecrets, exportWithCli } = await aCluster();
+    const etcd = await rotate();
+    await retireBackupKey(store, document.bundle);
+    await store.writeDocument('encryption-patch.yaml', 'a: 1\n');
+    await store.removeDocument('encryption-patch.yaml');
+    await clusters.delete('prod');
+    await deleteSecrets();
+    expect(await names()).toEqual(['prod-bundle', 'prod.document.retired-backup-keys-yaml', 'prod.recovery']);
+
+    const { exported, attachments } = await exportWithCli();
+
+    expect([exported.bundle.etcd.certificate.fingerprint, attachments]).toEqual([etcd, ['retired-backup-keys.yaml']]);
+    expect(await names()).toEqual([]);
+  });
+
+  it('are held from the first record, and released by an abort', async () => {
+    const { store, document, names, deleteSecrets } = await aCluster();
+    await store.writeRecord(createRotationRecord(document.bundle, { etcd: await aNewCa('etcd') }));
+    await deleteSecrets();
+    expect((await store.readState()).record).toBeDefined();
+    await store.removeRecord();
+    expect(await names()).toEqual([]);
+  });
+
+  it('are not released by an export that was taken before they changed', async () => {
+    const { store, rotate } = await aCluster();
+    await rotate();
+    const early = await backUpRegistered({ store }, { path: 'export' });
+    await rotate();
+    await early.recordSaved();
+    expect((await store.protectKeys(await store.readCluster())).unexported).toEqual(['secrets.yaml']);
+  });
+
+  it('are not held if they came from the user', async () => {
+    const from = await aCluster();
+    await retireBackupKey(from.store, from.document.bundle);
+    const { at, store, names, deleteSecrets } = await aCluster();
+    await registerWithController(server.client, { ...at, document: (await from.exportWithCli()).exported });
+    expect(Object.keys((await store.protectKeys(await store.readCluster())).files)).toHaveLength(2);
+    await deleteSecrets();
+    expect(await names()).toEqual([]);
+  });
+
+  it.each([true, false])('are taken over from the previous release (exported: %s)', async (wasExported) => {
+    const { document, store, secrets, clusters } = await aCluster();
+    const rotated = document.replace({ etcd: await aNewCa('etcd') });
+    const replaced = { 'ichor.maesh.dev/replaced-bundles': backupFingerprint(document.bundle).slice(0, 16) };
+    const data = { 'secrets.yaml': Buffer.from(await rotated.write()).toString('base64') };
+    await secrets.create('prod.recovery', { metadata: { annotations: replaced }, data });
+    const fingerprint = backupFingerprint((wasExported ? rotated : document).bundle, [undefined, undefined]);
+    await clusters.patch('prod', { metadata: { annotations: { [BUNDLE_EXPORTED_ANNOTATION]: fingerprint } } });
+
+    const { unexported } = await store.protectKeys(await store.readCluster());
+
+    expect(unexported).toEqual(wasExported ? [] : ['secrets.yaml']);
+    expect(bundleDigest((await store.readBundle()).bundle)).toBe(bundleDigest(rotated.bundle));
+  });
+
+  it('move to a Secret of their own when the nodes use the older bundle after all', async () => {
+    const { document, store, secrets, inGit, rotate } = await aCluster();
+    await rotate();
+    const newer = (await secrets.get('prod.recovery'))?.data;
+    await secrets.patch('prod-bundle', { data: inGit });
+
+    const movedTo = await store.preferCopy('secret', (await store.readKeys()).copies);
+
+    expect((await secrets.get(`${movedTo}`))?.data).toEqual(newer);
+    expect(bundleDigest((await store.readBundle()).bundle)).toBe(bundleDigest(document.bundle));
+  });
+
+  it('stay in the merged archive when older archives are removed', async () => {
+    const { document, store, secrets, names, rotate } = await aCluster();
+    const fingerprints = [document.bundle.etcd.certificate.fingerprint];
+    for (let round = 0; round < 4; round += 1) {
+      fingerprints.push(await rotate());
+      await mergeOldArchives(server.client, store, 1);
+    }
+
+    expect((await names()).filter((name) => name.includes('.archive.'))).toHaveLength(2);
+    const sealed = (await secrets.get('prod.archive.merged-1-json-gz-age'))?.data?.['merged-1.json.gz.age'] ?? '';
+    const passphrase = Secret.of('passphrase', backupKey(document.bundle).expose());
+    const packed = await createEnvelope({ passphrase }, { armored: true }).open(
+      Buffer.from(sealed, 'base64'),
+      'merged',
+    );
+    const texts: string[] = JSON.parse(gunzipSync(packed).toString());
+    const merged = await Promise.all(texts.map((text) => openBundle(Buffer.from(text), { path: 'merged' })));
+    const all = [...merged.map(({ bundle }) => bundle), ...(await store.readArchive())];
+    expect(all.map(({ etcd }) => etcd.certificate.fingerprint).sort()).toEqual(fingerprints.slice(0, -1).sort());
+  });
+
+  it('remembers an operation whose evidence is past the limit', async () => {
+    const { store } = await aCluster();
+    for (const [day, operation] of ['exists', 'old', 'new'].entries()) {
+      const completedAt = new Date(day * 86_400_000).toISOString();
+      await writeEvidence(store, { ...evidenceOf(anObservation({ targets: ['etcd'] })), operation, completedAt });
+    }
+    const before = await readCompletion(store, 'old');
+
+    await pruneEvidence(store, 1, ['exists']);
+
+    expect(await store.listDocuments()).toEqual(['cluster-history.yaml', 'evidence-exists.yaml', 'evidence-new.yaml']);
+    expect(await readCompletion(store, 'old')).toEqual({ ...before, operation: 'old' });
+  });
+});
