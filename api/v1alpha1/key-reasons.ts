@@ -1,3 +1,5 @@
+import { STORAGE_REASONS } from './key-storage.ts';
+
 /** The reasons that only key rotations give, each with what the operator can do about it. */
 export const KEY_REASONS = {
   KeyOverlapUnsupported:
@@ -16,7 +18,8 @@ export const KEY_REASONS = {
   WritePromote: 'The API servers are switching to the new keys, one at a time.',
   Migrating: 'Stored objects are being rewritten with the new key.',
   MigrationFailed:
-    'Some objects could not be rewritten, so the old key stays. Fix or delete the objects that the message names, or the webhook that rejects them. Ichor retries automatically.',
+    'Some objects could not be rewritten, so the old key stays. Fix or delete the objects that the message names, or exempt Ichor from the webhook that rejects or changes them. Any update that you make to an object also stores it under the new key. Ichor retries automatically.',
+  ...STORAGE_REASONS,
   VerifyingKeys: 'Ichor is checking etcd and every API server. If this does not finish, fix what the message names.',
   RemovingKeys: 'Keys that nothing needs any more are being removed from the API servers, one at a time.',
   AwaitingTokens:

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { Applied, Fingerprint, InFlight, Timestamp } from './fields.ts';
+import { StorageSpecFields, StorageStatusFields } from './key-storage.ts';
 
 /** The keys that a key rotation can replace. */
 export const KEY_TARGETS = ['etcd-encryption', 'service-account'] as const;
@@ -70,6 +71,7 @@ export const KeyRotationSpec = z.strictObject({
   oldTokens: z.enum(['Wait', 'Invalidate']).optional(),
   /** Permanently lost control planes to remove from etcd and Kubernetes. */
   retiredNodes: z.array(z.string().max(253)).max(16).optional(),
+  ...StorageSpecFields,
 });
 
 /** See the schema of the same name. */
@@ -111,8 +113,12 @@ const Rewrite = z.strictObject({
   /** Where to resume. */
   cursor: z.string().optional(),
   /** The first objects that this round could not rewrite. */
-  failed: z.array(z.strictObject({ object: z.string(), message: z.string() })),
+  failed: z.array(
+    z.strictObject({ object: z.string(), message: z.string(), kind: z.enum(['Unreadable', 'Changed']).optional() }),
+  ),
   finishedAt: Timestamp.optional(),
+  /** The operation's generation at that time. */
+  generation: z.int().optional(),
   /** What etcd still held under an old key after this round. */
   remaining: z.string().optional(),
 });
@@ -150,6 +156,7 @@ export const KeyRotationStatus = z.strictObject({
     .strictObject({ machine: z.string(), keys: Fingerprint, processStartedAt: z.int(), kubeletRestarted: z.boolean() })
     .optional(),
   rewrite: Rewrite.optional(),
+  ...StorageStatusFields,
   /** When etcd showed every object under the write key of `step`. */
   storageVerifiedAt: Timestamp.optional(),
   /** When etcd last showed no object under the keys that `step` removes. */

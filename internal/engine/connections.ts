@@ -1,6 +1,7 @@
 import { request } from 'node:https';
 import type { Socket } from 'node:net';
 import { connect } from 'node:tls';
+import { connectEtcd } from '../../pkg/etcd/index.ts';
 import { createKubeClient } from '../../pkg/kube/index.ts';
 import { type Address, type Destination, dial, proxyFromEnvironment, splitAddress } from '../../pkg/net/index.ts';
 import { toPkcs8 } from '../../pkg/pki/index.ts';
@@ -19,6 +20,7 @@ export function createConnections(env: NodeJS.ProcessEnv = process.env): Connect
   return {
     talos: (options) => createTalosMachine(proxied(options, splitAddress(options.address, APID_PORT))),
     kube: (options) => createKubeClient(proxied(options, splitAddress(URL.parse(options.server)?.host ?? '', 443))),
+    etcd: (options) => connectEtcd(proxied(options, { host: options.host, port: options.port ?? 2379 })),
     probeTls: (options) => probeTls(proxied(options, options)),
     probeTrustd: (options) => probeTrustd(proxied(options, { port: TRUSTD_PORT, ...options })),
     probeHttps: (probe) => probeHttps(proxied(probe, { host: probe.address, port: probe.port })),

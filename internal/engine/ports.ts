@@ -1,6 +1,7 @@
 import type { EvacuationStatus, OperationSpec, OperationStatus, TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { BundleReplacements, RotationRecord } from '../../pkg/bundle/index.ts';
 import type { Clock } from '../../pkg/clock/index.ts';
+import type { EtcdClient, EtcdOptions } from '../../pkg/etcd/index.ts';
 import type { KubeClient, KubeClientOptions } from '../../pkg/kube/index.ts';
 import type { CertificateAndKey, Fingerprint, TokenProbe } from '../../pkg/pki/index.ts';
 import type {
@@ -48,6 +49,8 @@ export interface Connections {
   talos(machine: { readonly name: string } & TalosRoute & Identity): TalosMachine;
   /** The Kubernetes API of one control plane. */
   kube(options: KubeClientOptions): KubeClient;
+  /** The client port of one etcd member. */
+  etcd(options: EtcdOptions): Promise<EtcdClient>;
   /** One raw TLS handshake, read to its end. */
   probeTls(options: TlsProbeOptions): Promise<TlsProbe>;
   probeHttps(probe: HttpsProbe): Promise<HttpsOutcome>;

@@ -2,11 +2,12 @@ import { performServerHandshake } from 'node:http2';
 import type { Certificate, Fingerprint } from '../../pkg/pki/index.ts';
 import { APID_PORT, TRUSTD_PORT } from '../../pkg/talos/index.ts';
 import type { SimMachine } from '../simulator/index.ts';
+import { ETCD_KV_ROUTES } from './etcd-kv.ts';
 import { serveEtcdMetrics } from './etcd-metrics.ts';
 import type { LabWorld, Served } from './served.ts';
 import { serveApid } from './talos/apid.ts';
 import { type Boot, createBoot } from './talos/boot.ts';
-import { CODE, GrpcError, serveCall } from './talos/grpc.ts';
+import { CODE, GrpcError, type Route, serveCall } from './talos/grpc.ts';
 import { createProxy } from './talos/proxy.ts';
 import { serveTrustd } from './talos/trustd.ts';
 import { createTlsListener, type TlsClient, type TlsListener, type TlsMaterial } from './tls-listener.ts';
@@ -149,7 +150,7 @@ function portsOf(lab: LabWorld, machine: SimMachine, serve: Services): readonly 
     alpn: ['h2', 'http/1.1'],
     material: () =>
       plane.etcd.isRunning ? { served: certificates.leaf(machine, use, plane.etcdLeaf), accepts: pool() } : undefined,
-    serve: speakNothing,
+    serve: (client) => serveEtcd(lab, port === ETCD_CLIENT_PORT ? ETCD_KV_ROUTES : [], client),
   });
   const trustd: Port = {
     port: TRUSTD_PORT,
@@ -161,13 +162,16 @@ function portsOf(lab: LabWorld, machine: SimMachine, serve: Services): readonly 
   return [apid, trustd, etcd(ETCD_CLIENT_PORT, 'etcd-server'), etcd(ETCD_PEER_PORT, 'etcd-peer')];
 }
 
-/** HTTP/2 that answers no call: of etcd, a lab has the handshake; its members talk in memory. */
-function speakNothing({ socket }: TlsClient): void {
+/** The members of a lab's etcd talk in memory, so the peer port has only its handshake. */
+function serveEtcd(lab: LabWorld, routes: readonly Route<LabWorld>[], { socket }: TlsClient): void {
   const session = performServerHandshake(socket);
   session.on('error', () => undefined);
   session.on('stream', (stream, headers) => {
     if (!('respond' in stream)) return;
-    const refusal = new GrpcError(CODE.unimplemented, 'a lab answers no calls on this port');
-    void serveCall(stream, headers, () => Promise.reject(refusal));
+    void serveCall(stream, headers, async (call, request, reply) => {
+      const route = routes.find(({ path }) => path === call.path);
+      if (route === undefined) throw new GrpcError(CODE.unimplemented, 'a lab does not answer this call');
+      await route.answer(lab, call, request, reply);
+    });
   });
 }

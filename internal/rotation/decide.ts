@@ -16,7 +16,9 @@ const RULES: readonly Step[] = [urgent, aborted, quiescence, recorded, rebooting
 export function decide(observation: Observation, settings: Settings = DEFAULT_SETTINGS): Decision {
   const context = contextOf(observation, settings);
   const { stage } = observation.operation.status;
-  return stage === 'Done' ? over(context) : (firstDecision(RULES, context) ?? runStage(context, stage));
+  if (stage === 'Done') return over(context);
+  const decision = firstDecision(RULES, context) ?? runStage(context, stage);
+  return askTracks(context, (track) => track.explain?.(context, decision)) ?? decision;
 }
 
 /** Done is written before the records are removed, so a crash between the two ends here. */

@@ -75,6 +75,8 @@ export interface Track {
   unloaded?(context: Context, node: KnownMachine): string | undefined;
   /** Words the wait for a node. Only the first track is asked. */
   awaitNode?(context: Context, blocker: Blocker): Decision;
+  /** Finds the cause of a wait or a block, where only this track can. */
+  explain?(context: Context, decision: Decision): Decision;
 
   /** Checked after the common gates, before a stage ends. */
   readonly stageGates: readonly Gate[];

@@ -1,6 +1,9 @@
+import { type EtcdClient, EtcdError, type EtcdOptions } from '../../pkg/etcd/index.ts';
 import type { Certificate, TokenProbe } from '../../pkg/pki/index.ts';
 import type { TlsProbe, TlsProbeOptions, TrustdProbeOptions } from '../../pkg/talos/index.ts';
 import type { Connections, HttpsOutcome, HttpsProbe } from '../engine/index.ts';
+import { compactEtcd } from './etcd-disk.ts';
+import { etcdGet, etcdPut } from './etcd-kv.ts';
 import { type FaultPlan, never, type SimProcess } from './faults.ts';
 import { createSimKube } from './kube-client.ts';
 import type { SimMachine } from './machine.ts';
@@ -15,9 +18,42 @@ export function createSimConnections(world: World<Mint>, process: SimProcess, fa
     talos: ({ trust, credentials, ...route }) =>
       createSimTalos({ world, process, faults, ...route, identity: { trust, credentials } }),
     kube: (options) => createSimKube({ world, process, faults, options }),
+    etcd: async (options) => (process.isDead ? never() : connectEtcd(world, { process, faults }, options)),
     probeTls: async (options) => (process.isDead ? never() : probeTls(world, options)),
     probeHttps: async (probe) => (process.isDead ? never() : probeHttps(world, probe)),
     probeTrustd: async (options) => (process.isDead ? never() : probeTrustd(world, options)),
+  };
+}
+
+/** etcd's client port, behind the same handshake as a probe. */
+function connectEtcd(
+  world: World<Mint>,
+  { process, faults }: { readonly process: SimProcess; readonly faults: FaultPlan },
+  { host, trust, credentials }: EtcdOptions,
+): EtcdClient {
+  const unavailable = (why: string): EtcdError =>
+    new EtcdError('unavailable', `cannot reach etcd at ${host}:2379: ${why}`);
+  const { verdict, detail } = probeTls(world, { host, port: 2379, trust, credentials });
+  if (verdict !== 'accepted') throw unavailable(detail);
+  const change = <T>(name: string, perform: () => T): Promise<T> =>
+    faults.make(process, {
+      name,
+      deadlineMs: 30_000,
+      perform,
+      canLand: () => world.at(host)?.isUp === true,
+      refusal: () => unavailable('etcdserver: leader changed'),
+      silence: () => unavailable('no reply'),
+    });
+  return {
+    compact: () => change('etcd Compact', () => compactEtcd(world)),
+    update: (key, edit) =>
+      change('etcd Txn', () => {
+        const entry = etcdGet(world, key);
+        const value = entry && edit(entry);
+        if (value !== undefined) etcdPut(world, { key, value });
+        return value !== undefined;
+      }),
+    [Symbol.dispose]() {},
   };
 }
 

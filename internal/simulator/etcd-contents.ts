@@ -1,6 +1,8 @@
 import type { EtcdEntry } from '../../pkg/etcd/index.ts';
+import { databaseOf } from './etcd-disk.ts';
 import { snapshotOf } from './etcd-snapshot.ts';
 import { etcdKeyOf, storedObjects } from './kube/at-rest.ts';
+import type { SimMachine } from './machine.ts';
 import { storedValue } from './stored-value.ts';
 import type { World } from './world.ts';
 
@@ -12,7 +14,12 @@ export function etcdEntries(world: World): EtcdEntry[] {
   }));
 }
 
-/** A snapshot of the simulated etcd. It shows which key each object is under, and cannot be restored. */
-export function etcdSnapshot(world: World, storageVersion: string): Buffer {
-  return snapshotOf(`${storageVersion}.0`, etcdEntries(world));
+/** A snapshot of the simulated etcd, with a member's history and free pages. It cannot be restored. */
+export function etcdSnapshot(world: World, storageVersion: string, member?: SimMachine): Buffer {
+  const live = etcdEntries(world);
+  const { history = [], freed = [] } = member === undefined ? {} : databaseOf(world, member);
+  const liveKeys = new Set(live.map(({ key }) => key));
+  // The model has no deletion records, so the revisions of a deleted key go to the free pages at once.
+  const [kept, deleted] = [true, false].map((isLive) => history.filter(({ key }) => liveKeys.has(key) === isLive));
+  return snapshotOf(`${storageVersion}.0`, [...(kept ?? []), ...live], [...freed, ...(deleted ?? [])]);
 }

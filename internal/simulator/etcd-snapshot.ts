@@ -22,21 +22,23 @@ const LEAF_RECORDS = 256;
 
 type Row = readonly [key: Buffer, value: Buffer];
 
-/** A snapshot as etcd sends it: a bbolt file with one revision per entry, then its SHA-256. */
-export function snapshotOf(storageVersion: string, entries: readonly EtcdEntry[]): Buffer {
-  const rows = entries.map(
-    ({ key, value }, index): Row => [
-      revision(index + 1),
-      Buffer.from(
-        new BinaryWriter()
-          .tag(1, WireType.LengthDelimited)
-          .string(key)
-          .tag(5, WireType.LengthDelimited)
-          .bytes(value)
-          .finish(),
-      ),
-    ],
-  );
+function rowsOf(entries: readonly EtcdEntry[]): Row[] {
+  return entries.map(({ key, value }, index): Row => {
+    const record = new BinaryWriter().tag(1, WireType.LengthDelimited).string(key);
+    return [revision(index + 1), Buffer.from(record.tag(5, WireType.LengthDelimited).bytes(value).finish())];
+  });
+}
+
+/**
+ * A snapshot as etcd sends it: a bbolt file with one revision per entry, then its SHA-256. The `freed` entries lie in
+ * pages that the tree no longer reaches.
+ */
+export function snapshotOf(
+  storageVersion: string,
+  entries: readonly EtcdEntry[],
+  freed: readonly EtcdEntry[] = [],
+): Buffer {
+  const rows = rowsOf(entries);
   const leaves: Buffer[] = [];
   let next = FIRST_LEAF_PAGE;
   do {
@@ -54,6 +56,7 @@ export function snapshotOf(storageVersion: string, entries: readonly EtcdEntry[]
     leafPage(META_BUCKET_PAGE, 0, [[Buffer.from('storageVersion'), Buffer.from(storageVersion)]]),
     ...leaves,
     branch,
+    ...(freed.length === 0 ? [] : [leafPage(pages, 0, rowsOf(freed.slice(-0xffff)))]),
   ]);
   return Buffer.concat([file, createHash('sha256').update(file).digest()]);
 }

@@ -8,6 +8,7 @@ import type {
   TalosErrorKind,
 } from '../../pkg/talos/index.ts';
 import type { SimMember } from './etcd.ts';
+import { databaseOf, dropFreePages } from './etcd-disk.ts';
 import { joinOf } from './join.ts';
 import { shared, sharedByAll } from './kube/shared.ts';
 import { minorOf, type Running, type SimMachine, viewOf } from './machine.ts';
@@ -93,6 +94,7 @@ export function checkApidRestart({ apid }: SimMachine): void {
 /** EtcdDefragment. @throws {Refusal} */
 export function defragmentEtcd(world: World, machine: SimMachine): void {
   servingEtcd(world, machine, 'EtcdDefragment');
+  dropFreePages(world, machine);
   world.trace(`${machine.name} etcd defragmented`);
 }
 
@@ -162,18 +164,28 @@ export function etcdStatus(world: World, machine: SimMachine): EtcdStatus {
   servingEtcd(world, machine, 'EtcdStatus');
   const { leader } = world.etcd;
   const memberId = memberIdOf(world, machine.name);
-  return statusOf(machine, { memberId, leader: leader === undefined ? undefined : memberIdOf(world, leader) });
+  const { bytes, inUseBytes } = databaseOf(world, machine);
+  return statusOf(machine, {
+    memberId,
+    leader: leader === undefined ? undefined : memberIdOf(world, leader),
+    bytes,
+    inUseBytes,
+  });
 }
 
 const statusOf = shared(
-  (facts: Pick<EtcdStatus, 'memberId' | 'leader'>): EtcdStatus => ({
+  ({
+    bytes,
+    inUseBytes,
+    ...facts
+  }: Pick<EtcdStatus, 'memberId' | 'leader'> & { bytes: number; inUseBytes: number }): EtcdStatus => ({
     ...facts,
     learner: false,
     raftTerm: 1n,
     raftIndex: 1n,
     raftAppliedIndex: 1n,
-    databaseBytes: 1n,
-    databaseBytesInUse: 1n,
+    databaseBytes: BigInt(bytes),
+    databaseBytesInUse: BigInt(inUseBytes),
     errors: [],
     storageVersion: '3.6',
   }),

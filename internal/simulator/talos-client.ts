@@ -14,6 +14,7 @@ import {
 } from '../../pkg/talos/index.ts';
 import type { Read } from './call-log.ts';
 import { etcdSnapshot } from './etcd-contents.ts';
+import { etcdCommandLine } from './etcd-disk.ts';
 import { evidenceSince, type FaultPlan, never, type SimProcess } from './faults.ts';
 import { discoveredBy, isRouted, peersOf, restartApid } from './join.ts';
 import { resourceOf } from './kept-resources.ts';
@@ -234,6 +235,7 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
         checkApidRestart(machine);
         restartApid(world, machine);
       }),
+    commandLines: (call) => read('Processes', call, ({ plane }) => (plane ? [etcdCommandLine(world)] : [])),
     etcd: {
       defragment: (call) => change('EtcdDefragment', call, (machine) => defragmentEtcd(world, machine)),
       members: (call) => read('EtcdMemberList', call, (machine) => etcdMembers(world, machine)),
@@ -243,7 +245,7 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
       removeMember: (id, call) => change('EtcdRemoveMemberByID', call, () => removeEtcdMember(world, id)),
       async *snapshot(call) {
         yield await read('EtcdSnapshot', call, (machine) =>
-          etcdSnapshot(world, etcdStatus(world, machine).storageVersion),
+          etcdSnapshot(world, etcdStatus(world, machine).storageVersion, machine),
         );
       },
     },

@@ -1,4 +1,4 @@
-import { createDecipheriv } from 'node:crypto';
+import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto';
 import { xsalsa20, xsalsa20poly1305 } from '@noble/ciphers/salsa.js';
 import type { EncryptionKey, EncryptionProvider } from '../pki/index.ts';
 import type { EtcdEntry } from './entry.ts';
@@ -9,18 +9,21 @@ const GCM_NONCE_BYTES = 12;
 /** The first 32 bytes of a secretbox key stream are its Poly1305 key. */
 const POLY1305_KEY_BYTES = 32;
 
-/** One provider's format. `body` is a stored value without its prefix. Both functions may throw for a wrong key. */
+/** One provider's format. `body` is a stored value without its prefix. A wrong key may throw. */
 interface Format {
-  opens(key: Buffer, body: Buffer, etcdKey: string): boolean;
+  decrypt(key: Buffer, body: Buffer, etcdKey: string): Uint8Array | undefined;
+  encrypt(key: Buffer, plaintext: Uint8Array, etcdKey: string): Uint8Array[];
   firstBlock(key: Buffer, body: Buffer): Uint8Array;
 }
 
 const FORMATS: Readonly<Record<EncryptionProvider, Format>> = {
   // Nonce, tag, ciphertext.
   secretbox: {
-    opens(key, body) {
-      xsalsa20poly1305(key, body.subarray(0, SECRETBOX_NONCE_BYTES)).decrypt(body.subarray(SECRETBOX_NONCE_BYTES));
-      return true;
+    decrypt: (key, body) =>
+      xsalsa20poly1305(key, body.subarray(0, SECRETBOX_NONCE_BYTES)).decrypt(body.subarray(SECRETBOX_NONCE_BYTES)),
+    encrypt(key, plaintext) {
+      const nonce = randomBytes(SECRETBOX_NONCE_BYTES);
+      return [nonce, xsalsa20poly1305(key, nonce).encrypt(plaintext)];
     },
     firstBlock(key, body) {
       const block = body.subarray(SECRETBOX_NONCE_BYTES + BLOCK_BYTES).subarray(0, BLOCK_BYTES);
@@ -30,26 +33,36 @@ const FORMATS: Readonly<Record<EncryptionProvider, Format>> = {
   },
   // Nonce, ciphertext, tag. The etcd key is authenticated too.
   aesgcm: {
-    opens(key, body, etcdKey) {
-      const algorithm = `aes-${key.length * 8}-gcm` as 'aes-256-gcm';
-      const decipher = createDecipheriv(algorithm, key, body.subarray(0, GCM_NONCE_BYTES), {
+    decrypt(key, body, etcdKey) {
+      const decipher = createDecipheriv(gcmOf(key), key, body.subarray(0, GCM_NONCE_BYTES), {
         authTagLength: BLOCK_BYTES,
       });
       decipher.setAAD(Buffer.from(etcdKey)).setAuthTag(body.subarray(-BLOCK_BYTES));
-      decipher.update(body.subarray(GCM_NONCE_BYTES, -BLOCK_BYTES));
+      const plaintext = decipher.update(body.subarray(GCM_NONCE_BYTES, -BLOCK_BYTES));
       decipher.final();
-      return true;
+      return plaintext;
+    },
+    encrypt(key, plaintext, etcdKey) {
+      const nonce = randomBytes(GCM_NONCE_BYTES);
+      const cipher = createCipheriv(gcmOf(key), key, nonce).setAAD(Buffer.from(etcdKey));
+      return [nonce, cipher.update(plaintext), cipher.final(), cipher.getAuthTag()];
     },
     firstBlock: (key, body) =>
-      createDecipheriv(`aes-${key.length * 8}-gcm`, key, body.subarray(0, GCM_NONCE_BYTES)).update(
+      createDecipheriv(gcmOf(key), key, body.subarray(0, GCM_NONCE_BYTES)).update(
         body.subarray(GCM_NONCE_BYTES, GCM_NONCE_BYTES + BLOCK_BYTES),
       ),
   },
   // IV, padded ciphertext. Nothing is authenticated, so the plaintext must also start like an object.
   aescbc: {
-    opens(key, body) {
+    decrypt(key, body) {
       const decipher = createDecipheriv(`aes-${key.length * 8}-cbc`, key, body.subarray(0, BLOCK_BYTES));
-      return startsLikeObject(Buffer.concat([decipher.update(body.subarray(BLOCK_BYTES)), decipher.final()]));
+      const plaintext = Buffer.concat([decipher.update(body.subarray(BLOCK_BYTES)), decipher.final()]);
+      return startsLikeObject(plaintext) ? plaintext : undefined;
+    },
+    encrypt(key, plaintext) {
+      const iv = randomBytes(BLOCK_BYTES);
+      const cipher = createCipheriv(`aes-${key.length * 8}-cbc`, key, iv);
+      return [iv, cipher.update(plaintext), cipher.final()];
     },
     firstBlock: (key, body) =>
       createDecipheriv(`aes-${key.length * 8}-cbc`, key, body.subarray(0, BLOCK_BYTES))
@@ -57,6 +70,10 @@ const FORMATS: Readonly<Record<EncryptionProvider, Format>> = {
         .update(body.subarray(BLOCK_BYTES, 2 * BLOCK_BYTES)),
   },
 };
+
+function gcmOf(key: Buffer): 'aes-256-gcm' {
+  return `aes-${key.length * 8}-gcm` as 'aes-256-gcm';
+}
 
 /** Whether bytes start as kube-apiserver's protobuf, JSON or CBOR encoding of an object does. */
 export function startsLikeObject(bytes: Uint8Array): boolean {
@@ -71,32 +88,58 @@ export function startsLikeObject(bytes: Uint8Array): boolean {
  * value's provider is tried, those with the value's name first. An unencrypted or KMS value has no such key.
  */
 export function keyThatOpens<Key extends EncryptionKey>(keys: readonly Key[], entry: EtcdEntry): Key | undefined {
-  return firstKey(keys, entry.value, (format, key, body) => format.opens(key, body, entry.key));
+  return decrypt(keys, entry)?.key;
 }
 
 /** Like `keyThatOpens` for a value whose end may be missing. Only its first block is decrypted. */
 export function keyThatOpensStart<Key extends EncryptionKey>(keys: readonly Key[], start: Buffer): Key | undefined {
-  return firstKey(keys, start, (format, key, body) => startsLikeObject(format.firstBlock(key, body)));
+  return firstToOpen(keys, start, (format, key, body) => {
+    const block = format.firstBlock(key, body);
+    return startsLikeObject(block) ? block : undefined;
+  })?.key;
 }
 
-function firstKey<Key extends EncryptionKey>(
+/** The value as kube-apiserver would store it under the key `to`, or `undefined` if none of `from` decrypts it. */
+export function reencrypt(entry: EtcdEntry, from: readonly EncryptionKey[], to: EncryptionKey): Buffer | undefined {
+  const opened = decrypt(from, entry);
+  if (opened === undefined) return undefined;
+  const body = FORMATS[to.provider].encrypt(bytesOf(to), opened.plaintext, entry.key);
+  return Buffer.concat([Buffer.from(fullPrefix(to)), ...body]);
+}
+
+interface Opened<Key> {
+  readonly key: Key;
+  readonly plaintext: Uint8Array;
+}
+
+function decrypt<Key extends EncryptionKey>(keys: readonly Key[], entry: EtcdEntry): Opened<Key> | undefined {
+  return firstToOpen(keys, entry.value, (format, key, body) => format.decrypt(key, body, entry.key));
+}
+
+function firstToOpen<Key extends EncryptionKey>(
   keys: readonly Key[],
   value: Buffer,
-  test: (format: Format, key: Buffer, body: Buffer) => boolean,
-): Key | undefined {
+  open: (format: Format, key: Buffer, body: Buffer) => Uint8Array | undefined,
+): Opened<Key> | undefined {
   const startsWith = (prefix: string): boolean => value.toString('utf8', 0, Buffer.byteLength(prefix)) === prefix;
   const candidates = keys.filter((key) => startsWith(providerPrefix(key)));
   const named = candidates.filter((key) => startsWith(fullPrefix(key)));
-  return [...new Set([...named, ...candidates])].find((key) => {
+  for (const key of new Set([...named, ...candidates])) {
     const bodyAt = named.includes(key)
       ? Buffer.byteLength(fullPrefix(key))
       : value.indexOf(':', providerPrefix(key).length) + 1;
     try {
-      return test(FORMATS[key.provider], Buffer.from(key.secret.expose(), 'base64'), value.subarray(bodyAt));
+      const plaintext = open(FORMATS[key.provider], bytesOf(key), value.subarray(bodyAt));
+      if (plaintext !== undefined) return { key, plaintext };
     } catch {
-      return false;
+      // The wrong key, or a damaged value.
     }
-  });
+  }
+  return undefined;
+}
+
+function bytesOf({ secret }: EncryptionKey): Buffer {
+  return Buffer.from(secret.expose(), 'base64');
 }
 
 function providerPrefix({ provider }: EncryptionKey): string {

@@ -2,6 +2,7 @@ export {
   type Census,
   type CensusGroup,
   type CensusOptions,
+  countEntries,
   directoriesOf,
   isUnder,
   type ObjectCount,
@@ -12,7 +13,9 @@ export {
   storedKeyOf,
   takeCensus,
 } from './census.ts';
-export { keyThatOpens } from './ciphertext.ts';
+export { keyThatOpens, reencrypt } from './ciphertext.ts';
+export { connectEtcd, type EtcdClient, type EtcdOptions } from './client.ts';
 export { type EtcdEntry, EtcdError, REGISTRY } from './entry.ts';
 export { type ReadEtcdOptions, readEtcd } from './range.ts';
-export { readSnapshot, verifySnapshot } from './snapshot.ts';
+export { findRemnants, type Remnants } from './remnants.ts';
+export { readHistory, readSnapshot, verifySnapshot } from './snapshot.ts';

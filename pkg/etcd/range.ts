@@ -1,18 +1,10 @@
-import { isIP } from 'node:net';
-import { checkServerIdentity } from 'node:tls';
 import type { ServiceError } from '@grpc/grpc-js';
 import type { KVClient, RangeRequest, RangeResponse } from '../../proto/generated/etcd/kv.ts';
-import { type Certificate, type CertificateAndKey, toPkcs8, writeCertificates } from '../pki/index.ts';
+import { addressOf, call, connect, type EtcdEndpoint, MAX_MESSAGE_BYTES } from './connect.ts';
 import { type EtcdEntry, EtcdError } from './entry.ts';
 
 /** One etcd member, and what to read from it. */
-export interface ReadEtcdOptions {
-  readonly host: string;
-  /** Default 2379. */
-  readonly port?: number | undefined;
-  readonly trust: readonly Certificate[];
-  /** A client certificate issued by the etcd CA. */
-  readonly credentials: CertificateAndKey;
+export interface ReadEtcdOptions extends EtcdEndpoint {
   /** Default: every key. */
   readonly prefix?: string | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -22,7 +14,6 @@ export interface ReadEtcdOptions {
 const FIRST_PAGE = { limit: 8, deadlineMs: 5_000 };
 const PAGE_DEADLINE_MS = 30_000;
 const MAX_PAGE_KEYS = 500;
-const MAX_PAGE_BYTES = 32 * 1024 * 1024;
 const RESOURCE_EXHAUSTED = 8;
 
 /**
@@ -31,9 +22,8 @@ const RESOURCE_EXHAUSTED = 8;
  * @throws {EtcdError} `unavailable`
  */
 export async function* readEtcd(options: ReadEtcdOptions): AsyncGenerator<EtcdEntry> {
-  const { host, port = 2379, prefix = '', signal } = options;
-  const address = `${isIP(host) === 6 ? `[${host}]` : host}:${port}`;
-  const client = await connect(address, options);
+  const { prefix = '', signal } = options;
+  const client = await connect(options);
   // No UTF-8 text contains the byte 0xff.
   const rangeEnd = Buffer.concat([Buffer.from(prefix), Buffer.of(0xff)]);
   let request: RangeRequest = {
@@ -48,7 +38,7 @@ export async function* readEtcd(options: ReadEtcdOptions): AsyncGenerator<EtcdEn
       for (const { key, value } of kvs) yield { key: key.toString(), value };
       const last = kvs.at(-1);
       if (!more || last === undefined) return;
-      const isLarge = kvs.reduce((sum, { value }) => sum + value.length, 0) > MAX_PAGE_BYTES / 8;
+      const isLarge = kvs.reduce((sum, { value }) => sum + value.length, 0) > MAX_MESSAGE_BYTES / 8;
       request = {
         key: Buffer.concat([last.key, Buffer.of(0)]),
         rangeEnd,
@@ -58,27 +48,12 @@ export async function* readEtcd(options: ReadEtcdOptions): AsyncGenerator<EtcdEn
     }
   } catch (cause) {
     signal?.throwIfAborted();
-    throw new EtcdError('unavailable', `cannot read etcd at ${address}: ${(cause as Error).message}`, { cause });
+    throw new EtcdError('unavailable', `cannot read etcd at ${addressOf(options)}: ${(cause as Error).message}`, {
+      cause,
+    });
   } finally {
     client.close();
   }
-}
-
-async function connect(address: string, { host, trust, credentials }: ReadEtcdOptions): Promise<KVClient> {
-  const { ChannelCredentials } = await import('@grpc/grpc-js');
-  const { KVClient } = await import('../../proto/generated/etcd/kv.ts');
-  const tls = ChannelCredentials.createSsl(
-    Buffer.from(writeCertificates(trust)),
-    Buffer.from(toPkcs8(credentials.key).expose()),
-    Buffer.from(credentials.certificate.pem),
-    { checkServerIdentity: (_name, served) => checkServerIdentity(host, served) },
-  );
-  return new KVClient(address, tls, {
-    'grpc.max_receive_message_length': MAX_PAGE_BYTES,
-    'grpc.enable_http_proxy': 0,
-    // TLS does not allow an IP address as the server name. The certificate is still verified against `host`.
-    ...(isIP(host) !== 0 && { 'grpc.ssl_target_name_override': 'etcd' }),
-  });
 }
 
 async function readPage(
@@ -86,21 +61,11 @@ async function readPage(
   request: RangeRequest,
   signal: AbortSignal | undefined,
 ): Promise<RangeResponse> {
-  const { Metadata } = await import('@grpc/grpc-js');
-  signal?.throwIfAborted();
-  const { promise, resolve, reject } = Promise.withResolvers<RangeResponse>();
-  const deadline = Date.now() + (request.revision === 0n ? FIRST_PAGE.deadlineMs : PAGE_DEADLINE_MS);
-  const call = client.range(request, new Metadata(), { deadline }, (error, page) =>
-    error ? reject(error) : resolve(page),
-  );
-  const cancel = (): void => call.cancel();
-  signal?.addEventListener('abort', cancel);
+  const deadlineMs = request.revision === 0n ? FIRST_PAGE.deadlineMs : PAGE_DEADLINE_MS;
   try {
-    return await promise;
+    return await call<RangeResponse>((...rest) => client.range(request, ...rest), deadlineMs, signal);
   } catch (error) {
     if (Number((error as ServiceError).code) !== RESOURCE_EXHAUSTED || request.limit === 1n) throw error;
     return await readPage(client, { ...request, limit: request.limit / 16n || 1n }, signal);
-  } finally {
-    signal?.removeEventListener('abort', cancel);
   }
 }

@@ -32,11 +32,22 @@ export async function* verifySnapshot(chunks: AsyncIterable<Uint8Array>): AsyncG
  *
  * @throws {EtcdError} `bad-snapshot`
  */
-export async function* readSnapshot(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<EtcdEntry> {
+export function readSnapshot(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<EtcdEntry> {
+  return readRevisions(chunks, 'live');
+}
+
+/** The revisions that `readSnapshot` leaves out, and that a compaction removes. */
+export function readHistory(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<EtcdEntry> {
+  return readRevisions(chunks, 'superseded');
+}
+
+type Revisions = 'live' | 'superseded';
+
+async function* readRevisions(chunks: AsyncIterable<Uint8Array>, wanted: Revisions): AsyncGenerator<EtcdEntry> {
   const spool = new Spool();
   try {
     for await (const chunk of verifySnapshot(chunks)) spool.append(chunk);
-    yield* liveEntries(spool);
+    yield* entriesOf(spool, wanted);
   } catch (error) {
     throw error instanceof RangeError ? badSnapshot(error.message) : error;
   } finally {
@@ -45,7 +56,7 @@ export async function* readSnapshot(chunks: AsyncIterable<Uint8Array>): AsyncGen
 }
 
 /** Records are sorted by revision, so going backwards meets the newest record of each key first. */
-async function* liveEntries(spool: Spool): AsyncGenerator<EtcdEntry> {
+async function* entriesOf(spool: Spool, wanted: Revisions): AsyncGenerator<EtcdEntry> {
   const seen = new Set<string>();
   let bytes = 0;
   for (const record of readBucketBackwards(spool, 'key')) {
@@ -53,7 +64,7 @@ async function* liveEntries(spool: Spool): AsyncGenerator<EtcdEntry> {
       key: bytesField(record.value, KEY_VALUE.key).toString(),
       value: bytesField(record.value, KEY_VALUE.value),
     };
-    if (!seen.has(entry.key) && record.key.length === REVISION_BYTES) yield entry;
+    if (seen.has(entry.key) === (wanted === 'superseded') && record.key.length === REVISION_BYTES) yield entry;
     seen.add(entry.key);
     bytes += record.value.length;
     if (bytes > TURN_BYTES) bytes = await setImmediate(0);

@@ -88,6 +88,44 @@ describe('rewriteSlice', () => {
     expect([progress.done, progress.failed, progress.failures.length]).toEqual([true, failed, named]);
   });
 
+  it.each([
+    ['no admission rule', [], 1],
+    ['a mutating webhook for other resources', [{ operations: ['*'], apiGroups: ['*'], resources: ['pods'] }], 1],
+    ['a mutating webhook for creation', [{ operations: ['CREATE'], apiGroups: [''], resources: ['secrets'] }], 1],
+    ['a mutating webhook for Secrets', [{ operations: ['UPDATE'], apiGroups: [''], resources: ['secrets'] }], 2],
+    ['a mutating webhook for everything', [{ operations: ['*'], apiGroups: ['*'], resources: ['*/*'] }], 2],
+  ])('with %s, sends each Secret the right number of requests', async (_name, rules, requests) => {
+    let count = 0;
+    const { client, options } = aServer(40, ({ method, path }) => {
+      if (path.endsWith('/mutatingwebhookconfigurations'))
+        return [200, { items: [{ metadata: { name: 'hook' }, webhooks: [{ rules }] }] }];
+      if (method !== 'PATCH') return undefined;
+      count += 1;
+      const name = path.split('/').at(-1);
+      return [200, { kind: 'Secret', metadata: { namespace: 'a', name, uid: name.replace('s', 'u') } }];
+    });
+
+    expect(await rewriteSlice(client, options)).toMatchObject({ rewritten: 40, failed: 0 });
+    expect(count).toBe(40 * requests);
+  });
+
+  it('ends at the first object that comes back changed, and names fields but no values', async () => {
+    const changed = { metadata: { namespace: 'a', name: 's0', uid: 'u0', resourceVersion: '2' }, data: 'hidden' };
+    const { client, options } = aServer(40, ({ method }) => (method === 'PATCH' ? [200, changed] : undefined));
+
+    expect(await rewriteSlice(client, options)).toMatchObject({
+      ...{ done: true, rewritten: 0, total: 40 },
+      failures: [{ name: 's0', kind: 'Changed', message: 'the update changed data' }],
+    });
+  });
+
+  it('stops when its objects exceed the byte budget', async () => {
+    const { client, patched, options } = aServer(100);
+
+    expect((await rewriteSlice(client, { ...options, budgetBytes: 5_000 })).done).toBe(false);
+    expect(patched).toHaveLength(9);
+  });
+
   it('does not blame objects for an outage of etcd', async () => {
     const outage = refusal(500, { message: 'etcdserver: request timed out' });
     const { client, options } = aServer(3, ({ method }) => (method === 'PATCH' ? outage : undefined));
@@ -117,6 +155,19 @@ describe('migrateSlice', () => {
     expect(writes.map(({ method }) => method)).toEqual(['POST', 'POST', 'DELETE']);
     expect(writes[1]?.body).toEqual(writes[0]?.body);
     expect(writes[0]?.body).toHaveProperty('spec.resource', { group: '', resource: 'secrets', ...version });
+  });
+
+  it('gives up on a migration that no controller starts, and deletes it', async () => {
+    const methods: string[] = [];
+    const { client, clock, options } = aServer(3, ({ method, path }) =>
+      path.startsWith('/apis/storagemigration.k8s.io/v1') ? [200, { count: methods.push(method) }] : undefined,
+    );
+
+    let progress = await migrateSlice(client, { ...options, id: 'a' });
+    while (!progress.done) progress = await migrateSlice(client, { ...options, id: 'a', progress });
+
+    expect(progress.failures[0]?.message).toContain('no controller started the migration within 2 minutes');
+    expect([methods.at(-1), clock.now()]).toEqual(['DELETE', 120_000]);
   });
 
   it('says so if the cluster has neither API', async () => {

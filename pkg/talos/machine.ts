@@ -216,6 +216,8 @@ export interface TalosMachine {
   restartService(id: string, options?: CallOptions): Promise<void>;
   /** Sends SIGTERM to apid, which closes every connection within 10 s. Talos starts it again 5 s after it exits. */
   restartApid(options?: CallOptions): Promise<void>;
+  /** The command line of every process. Those of pods may hold secrets. */
+  commandLines(options?: CallOptions): Promise<readonly string[]>;
   readonly etcd: TalosEtcd;
   /** Returns as soon as the machine accepted; the actor ID marks the events of this reboot. */
   reboot(mode: RebootMode, options?: CallOptions): Promise<{ readonly actorId: string }>;

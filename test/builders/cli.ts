@@ -96,6 +96,7 @@ export function aCliEnvironment(options: CliOptions = {}) {
       talos: nowhere,
       kube: nowhere,
       probeTls: nowhere,
+      etcd: nowhere,
       probeHttps: nowhere,
       probeTrustd: nowhere,
       ...options.connections,

@@ -38,6 +38,7 @@ function firewalled(blocked: RegExp): Connections {
   return {
     talos: (options) => real.talos(filter(options, `${options.address}:`)),
     kube: (options) => real.kube(filter(options, options.server)),
+    etcd: (options) => real.etcd(filter(options, `${options.host}:`)),
     probeTls: (options) => real.probeTls(filter(options, `${options.host}:`)),
     probeTrustd: (options) => real.probeTrustd(filter(options, `${options.host}:`)),
     probeHttps: (options) => real.probeHttps(filter(options, `${options.address}:`)),

@@ -19,6 +19,8 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'spec.keyRotation.rewrite': 'How stored objects are rewritten, and at most how many per second.',
   'spec.keyRotation.rewrite.backend': 'Whether Ichor (`Direct`, the default) or Kubernetes rewrites the objects.',
   'spec.keyRotation.rewrite.perSecond': 'The most objects to rewrite per second.',
+  'spec.keyRotation.purgeHistory':
+    'After the last rewrite, compact and defragment etcd, and verify that no old key opens anything in a new snapshot.',
   'spec.keyRotation.kms.timeoutSeconds': 'How long an API server waits for the plugin.',
   'spec.keyRotation.keepRetiredKeys': 'How many retired keys the store keeps for restoring backups. Defaults to 8.',
   'spec.keyRotation.tokenOverlapSeconds':
@@ -76,6 +78,9 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'status.keyRotation.targetKey': 'The key that is being rolled out.',
   'status.keyRotation.nodes': 'Progress of each control plane in this step.',
   'status.keyRotation.rewrite': 'How many objects have been rewritten, and which failed.',
+  'status.keyRotation.storageCheck': 'The check of etcd and its objects before any node changes.',
+  'status.keyRotation.cleanup': 'A compaction and defragmentation of etcd in progress.',
+  'status.keyRotation.purgedAt': 'When a snapshot of every etcd member showed nothing that an old key opens.',
   'status.keyRotation.history': 'The last five encryption key changes, newest first.',
   'status.history': 'The last 50 changes of reason or message, oldest first.',
   'status.completedAt': 'When the rotation completed.',

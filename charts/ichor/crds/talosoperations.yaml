@@ -218,6 +218,9 @@ spec:
                       items:
                         type: string
                         maxLength: 253
+                    purgeHistory:
+                      description: After the last rewrite, compact and defragment etcd, and verify that no old key opens anything in a new snapshot.
+                      type: boolean
                 rotation:
                   description: Settings for the type `rotation`, which replaces CAs, keys and join secrets together.
                   type: object
@@ -927,11 +930,92 @@ spec:
                                 type: string
                               message:
                                 type: string
+                              kind:
+                                type: string
+                                enum:
+                                  - Unreadable
+                                  - Changed
                         finishedAt:
                           type: string
                           format: date-time
+                        generation:
+                          type: integer
                         remaining:
                           type: string
+                    storageCheck:
+                      description: The check of etcd and its objects before any node changes.
+                      type: object
+                      required:
+                        - time
+                        - generation
+                      properties:
+                        time:
+                          type: string
+                          format: date-time
+                        generation:
+                          type: integer
+                        problem:
+                          type: object
+                          required:
+                            - reason
+                            - message
+                          properties:
+                            reason:
+                              type: string
+                              enum:
+                                - StorageUnsupported
+                                - ObjectUnreadable
+                                - EtcdSpaceLow
+                            message:
+                              type: string
+                    unreadable:
+                      type: object
+                      required:
+                        - time
+                      properties:
+                        time:
+                          type: string
+                          format: date-time
+                        message:
+                          type: string
+                    cleanup:
+                      description: A compaction and defragmentation of etcd in progress.
+                      type: object
+                      required:
+                        - startedAt
+                        - generation
+                        - attempt
+                        - defragmented
+                      properties:
+                        startedAt:
+                          type: string
+                          format: date-time
+                        generation:
+                          type: integer
+                        attempt:
+                          type: integer
+                          minimum: 0
+                          exclusiveMinimum: true
+                        checkedAt:
+                          type: string
+                          format: date-time
+                        noRoute:
+                          type: string
+                        compactedAt:
+                          type: string
+                          format: date-time
+                        defragmenting:
+                          type: string
+                        defragmented:
+                          type: array
+                          items:
+                            type: string
+                        remaining:
+                          type: string
+                    purgedAt:
+                      description: When a snapshot of every etcd member showed nothing that an old key opens.
+                      type: string
+                      format: date-time
                     storageVerifiedAt:
                       type: string
                       format: date-time

@@ -50,6 +50,11 @@ Needs Talos 1.14 and Kubernetes 1.34 or later. Run the same command to resume.`,
     },
     { flags: '--rewrite-rate <count>', summary: 'most objects to rewrite per second (default: 1000)' },
     {
+      flags: '--purge-history',
+      summary: 'compact and defragment etcd, so that the old key opens nothing in a new snapshot',
+    },
+    { flags: '--no-purge-history', summary: 'when resuming, finish without the purge' },
+    {
       flags: '--restart-workloads',
       summary: 'restart all workloads instead of waiting for their tokens to be renewed',
     },

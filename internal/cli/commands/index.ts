@@ -14,6 +14,7 @@ import { completion } from './completion.ts';
 import { configApply } from './config-apply.ts';
 import { controller } from './controller.ts';
 import { BACKUP_COMMANDS } from './etcd-backup.ts';
+import { etcdReencrypt } from './etcd-reencrypt.ts';
 import { exitCodes } from './exit-codes.ts';
 import { LAB_COMMANDS } from './lab/commands.ts';
 import { operationContinue } from './operation-continue.ts';
@@ -33,7 +34,7 @@ export const NOUNS: readonly { readonly noun: string; readonly summary: string }
   { noun: 'cluster', summary: 'inspect a cluster and rotate its secrets' },
   { noun: 'config', summary: 'bring machine configs back to the bundle' },
   { noun: 'operation', summary: 'inspect, pause, resume or abort an operation' },
-  { noun: 'etcd', summary: 'back up etcd' },
+  { noun: 'etcd', summary: 'back up and repair etcd' },
   { noun: 'etcd backup', summary: 'take, list and decrypt encrypted etcd snapshots' },
   { noun: 'policy', summary: 'inspect rotation policies and approve their revisions' },
   { noun: 'seed', summary: 'copy seed bundles between the sides of an Active/Standby pair' },
@@ -63,6 +64,7 @@ export const COMMANDS: readonly Command[] = [
   operationDelete,
   operationRetireNode,
   ...BACKUP_COMMANDS,
+  etcdReencrypt,
   ...POLICY_COMMANDS,
   controller,
   ...LAB_COMMANDS,

@@ -4,6 +4,8 @@ import type { KeyDryRunResult, KeyRotationPlan } from '../../operations/keys/pla
 import { BROKEN_WORKLOADS_CHECK } from '../../rotation/keys/broken-workloads.ts';
 import { PRUNED_KEYS_CHECK } from '../../rotation/keys/key-files.ts';
 import { type KeyPlan, NOT_ROTATED } from '../../rotation/keys/plan.ts';
+import { HISTORY_REMAINS, PURGE_CHECK } from '../../rotation/keys/purged.ts';
+import { CHANGED_OBJECTS_CHECK } from '../../rotation/keys/rewritten.ts';
 import { duration } from '../progress/render.ts';
 
 const TITLES: Readonly<Record<KeyTarget, string>> = {
@@ -34,6 +36,8 @@ export function keyPlanText({ value: plan, spec }: KeyRotationPlan): string {
     encryption && `  New write key   ${encryption.to} for ${encryption.resources.join(', ')}`,
     encryption &&
       `  Old keys        ${encryption.removes.length === 0 ? 'none is removed' : `${encryption.removes.join(', ')} (removed in Dropping)`}`,
+    encryption &&
+      `  etcd history    ${spec.keyRotation?.purgeHistory ? 'compacted, defragmented and checked in Finalizing' : 'kept, so new snapshots still hold the old values; --purge-history removes it'}`,
     '',
     ...plan.stages.filter(({ name }) => name !== 'Pending').map(stageLine),
     '',
@@ -69,7 +73,9 @@ export function keyFacts({
   serviceAccount,
   rewrite,
   kmsKeyID,
+  evidence,
 }: KeyRotationStatus): (readonly [string, string])[] {
+  const purge = evidence?.find(({ check }) => check === PURGE_CHECK);
   const facts = [
     activeKey && (['Active key', identityText(activeKey)] as const),
     targetKey && (['Target key', identityText(targetKey)] as const),
@@ -77,6 +83,7 @@ export function keyFacts({
     serviceAccount &&
       (['Token key', `${serviceAccount.old.slice(0, 12)} to ${serviceAccount.new.slice(0, 12)}`] as const),
     rewrite && (['Rewritten', `${rewrite.done} of ${rewrite.total} objects`] as const),
+    purge && (['Purged', purge.message] as const),
   ];
   return facts.filter((fact) => fact !== undefined);
 }
@@ -109,18 +116,21 @@ export function keySummaryText(status: KeyRotationStatus): string {
 export function keyWarnings({ evidence }: KeyRotationStatus): string[] {
   const skipped = evidence?.find(({ check }) => check === BROKEN_WORKLOADS_CHECK);
   const pruned = evidence?.find(({ check }) => check === PRUNED_KEYS_CHECK);
+  const changed = evidence?.find(({ check }) => check === CHANGED_OBJECTS_CHECK);
   return [
+    changed && `Warning: admission changed objects during the rewrite. ${changed.message}`,
     skipped && `Warning: ${skipped.message}. Their pods get 401 until they are replaced or their token is renewed.`,
     pruned && `Warning: ${pruned.message}. Snapshots that need them can only be restored with an earlier export.`,
   ].filter((line) => line !== undefined);
 }
 
-/** What the user must do about the encryption patch. */
-export function keyNextSteps({ needsPatch }: KeyRotationStatus): string[] {
+/** What the user must do about the encryption patch and etcd's history. */
+export function keyNextSteps({ needsPatch, purgedAt }: KeyRotationStatus): string[] {
   if (needsPatch === undefined) return [];
   return [
     needsPatch
       ? 'Add encryption-patch.yaml to every control plane config that you generate, in place of any earlier encryption patch. It is in documents/, or in the Secret CLUSTER.document.encryption-patch-yaml.'
       : 'If you generate configs with a patch that sets encryption keys, remove it.',
+    ...(purgedAt === undefined ? [HISTORY_REMAINS] : []),
   ];
 }

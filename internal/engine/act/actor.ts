@@ -1,6 +1,7 @@
 import type { CaTarget } from '../../../api/v1alpha1/index.ts';
 import type { renderStage } from '../../../pkg/machineconfig/index.ts';
 import type { CertificateAndKey } from '../../../pkg/pki/index.ts';
+import type { Identities } from '../identities.ts';
 import type { ListedMachine } from '../machines.ts';
 import type { Observed } from '../observe/observe.ts';
 import type { OperationTime } from '../operation-time.ts';
@@ -15,6 +16,7 @@ export type Render = typeof renderStage;
 export interface Actor {
   readonly ports: Ports;
   readonly session: Session;
+  readonly identities: Identities;
   readonly observed: Observed;
   /** Uid of the operation. */
   readonly owner: string;

@@ -4,6 +4,8 @@ import { timeLeft } from '../act/apply.ts';
 import { EffectRefusedError } from '../act/effect-error.ts';
 import type { Performed } from '../track.ts';
 import { type KeyActor, viaAnyServer } from './actor.ts';
+import { compactEtcd, defragmentEtcd, verifyPurge } from './cleanup.ts';
+import { checkStorage, findUnreadable } from './inspect.ts';
 import { rewriteObjects } from './rewrite.ts';
 import { secretsOf, verifyStorage } from './storage.ts';
 import { releaseKeys, writeKeyRecord } from './store.ts';
@@ -13,6 +15,16 @@ import { verifyTokens } from './verify-tokens.ts';
 export async function actOnKeys(actor: KeyActor, effect: KeyEffect): Promise<Performed> {
   const secrets = secretsOf(actor);
   switch (effect.kind) {
+    case 'check-storage':
+      return checkStorage(actor);
+    case 'find-unreadable':
+      return findUnreadable(actor);
+    case 'compact-etcd':
+      return compactEtcd(actor);
+    case 'defragment-etcd':
+      return defragmentEtcd(actor, effect.machine);
+    case 'verify-purge':
+      return verifyPurge(actor);
     case 'rewrite-objects':
       return rewriteObjects(actor, effect.step);
     case 'verify-storage':

@@ -10,7 +10,7 @@ export interface TestSecrets {
   readonly fixture: string;
   /** Written through one node's API server during a check. */
   probe(node: string): string;
-  etcdKey(name: string): string;
+  etcdKey(name: string, prefix: string): string;
   /** Does nothing if it exists. */
   create(client: KubeClient, name: string): Promise<void>;
   /** Whether it exists. Throws if it cannot be read or its contents changed. */
@@ -36,7 +36,7 @@ export function testSecretsOf(owner: string): TestSecrets {
   return {
     fixture,
     probe: (node) => `${fixture}-${shortHash(node)}`,
-    etcdKey: (name) => `/registry/secrets/kube-system/${name}`,
+    etcdKey: (name, prefix) => `${prefix}secrets/kube-system/${name}`,
     async create(client, name) {
       await client.request({
         method: 'POST',

@@ -4,6 +4,8 @@ import { readServerMetrics, readTokenKeys } from '../../../pkg/kube/index.ts';
 import { layoutDigest, parseEncryptionFile } from '../../../pkg/machineconfig/index.ts';
 import type { TalosMachine } from '../../../pkg/talos/index.ts';
 import type { ConfigKeys, KeyMachine, NodeKeys, ServerKeys } from '../../rotation/keys/observation.ts';
+import type { Database } from '../../rotation/keys/room.ts';
+import { quotaOf } from '../../rotation/keys/server-flags.ts';
 import type { MachineObservation, TalosReading } from '../../rotation/observation.ts';
 import { digestOf } from '../observe/standing.ts';
 import type { Session } from '../session.ts';
@@ -22,6 +24,7 @@ export interface NodeCache {
   config?: { readonly of: string; readonly value: ConfigKeys };
   file?: { readonly hash: string; readonly layoutDigest: string };
   server?: { readonly of: string; readonly at: number; readonly value: ServerKeys };
+  quota?: { readonly of: string; readonly bytes: number | undefined };
 }
 
 /** What a node's keys are read with. */
@@ -53,7 +56,33 @@ async function readKeys(input: NodeInput, machine: MachineObservation, talos: Ta
   const config = cache.config.value;
   const file = await readingOf(() => session.talos(machine, (client) => readFile(client, cache)));
   const process = [talos.bootId, talos.apiServers, file.known && file.value.hash, input.withTokenKeys].join();
-  return { ...config, file, server: await readingOf(() => readServer(input, machine, process)) };
+  const server = await readingOf(() => readServer(input, machine, process));
+  const database = await readingOf(() =>
+    session.talos(machine, (client) => readDatabase(client, talos, config, cache)),
+  );
+  return { ...config, file, server, database };
+}
+
+/** A quota that was raised in the config takes effect only after a reboot, so the smaller one counts. */
+async function readDatabase(
+  client: TalosMachine,
+  { bootId, etcdService }: TalosReading,
+  { flags }: ConfigKeys,
+  cache: NodeCache,
+): Promise<Database> {
+  const { databaseBytes, databaseBytesInUse } = await client.etcd.status();
+  const process = `${bootId} ${etcdService?.startedAt}`;
+  if (cache.quota?.of !== process) cache.quota = { of: process, bytes: await runningQuota(client) };
+  const quotaBytes = Math.min(flags.etcdQuotaBytes, cache.quota.bytes ?? flags.etcdQuotaBytes);
+  return { bytes: Number(databaseBytes), inUseBytes: Number(databaseBytesInUse), quotaBytes };
+}
+
+/** Pods may run other etcd processes on a control plane. Talos's own is the one with its certificates. */
+async function runningQuota(client: TalosMachine): Promise<number | undefined> {
+  const line = (await client.commandLines().catch(() => [])).find((each) =>
+    each.includes('--cert-file=/system/secrets/etcd/'),
+  );
+  return line === undefined ? undefined : quotaOf(/--quota-backend-bytes=(\S+)/.exec(line)?.[1]);
 }
 
 async function readFile(client: TalosMachine, cache: NodeCache): Promise<NonNullable<NodeCache['file']>> {

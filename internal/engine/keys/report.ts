@@ -44,8 +44,8 @@ export function reportKeys(update: StatusUpdate): TrackStatus {
 
 /** Waits, failed calls and repeated rewrite rounds are not progress, so an alert on a stuck rotation fires. */
 function isProgress({ operation, stage }: StatusUpdate, before: KeyRotationStatus, after: KeyRotationStatus): boolean {
-  const milestones = ({ step, applied, convergedAt, storageVerifiedAt }: KeyRotationStatus): string =>
-    [step, applied.at(-1)?.machine, convergedAt, storageVerifiedAt].join();
+  const milestones = ({ step, applied, convergedAt, storageVerifiedAt, cleanup }: KeyRotationStatus): string =>
+    [step, applied.at(-1)?.machine, convergedAt, storageVerifiedAt, cleanup?.defragmented.length].join();
   const hasRewritten = after.rewrite?.round === 1 && after.rewrite.done !== before.rewrite?.done;
   return stage !== operation.status.stage || hasRewritten || milestones(before) !== milestones(after);
 }

@@ -1,47 +1,78 @@
 import type { KeyRotationStatus, KeyStep } from '../../../api/v1alpha1/index.ts';
 import { migrateSlice, type RewriteProgress, rewriteSlice } from '../../../pkg/kube/index.ts';
+import { mostSerious } from '../../../pkg/kube/rewrite-progress.ts';
+import type { StatusPatch } from '../../rotation/decision.ts';
 import { keyedResources } from '../../rotation/keys/resources.ts';
+import { CHANGED_OBJECTS_CHECK, causesOf } from '../../rotation/keys/rewritten.ts';
+import { membersOf, sliceBytes } from '../../rotation/keys/room.ts';
 import { layoutAt } from '../../rotation/keys/route.ts';
 import type { EffectResult } from '../track.ts';
-import { type KeyActor, nowOf, routeOf, viaAnyServer } from './actor.ts';
+import { type KeyActor, nowOf, passed, routeOf, viaAnyServer } from './actor.ts';
 
 type Rewrite = NonNullable<KeyRotationStatus['rewrite']>;
 
 /** Between two slices the position is saved, the gates are checked and a pause takes effect. */
 const SLICE_MS = 5_000;
 
-const NAMED_FAILURES = 20;
+/** etcd commits every 100 ms, and only then reports its new size. */
+const COMMIT_MS = 250;
+
+const MAX_EVIDENCE_LENGTH = 4_000;
 
 /** Rewrites the next slice of objects. After a finished round, it starts another. */
 export async function rewriteObjects(actor: KeyActor, step: KeyStep): Promise<EffectResult> {
-  const { spec, status } = actor.context;
+  const { spec, status, nodes, observation } = actor.context;
+  const { clock } = actor.ports;
   const current = status.rewrite?.finishedAt === undefined ? status.rewrite : undefined;
   const round = current?.round ?? (status.rewrite?.round ?? 0) + 1;
   const options = {
     resources: keyedResources(layoutAt(routeOf(actor), step)),
     progress: current && progressOf(current),
-    clock: actor.ports.clock,
+    clock,
     budgetMs: SLICE_MS,
+    budgetBytes: sliceBytes(membersOf(nodes)),
+    maxPerSecond: spec.rewrite?.perSecond,
   };
-  const progress = await viaAnyServer(actor, (client) =>
-    spec.rewrite?.backend === 'StorageVersionMigration'
+  const startedAt = clock.monotonic();
+  const progress = await viaAnyServer(actor, (client) => {
+    // After a timeout on one API server, another process may hold the lock.
+    if (actor.time.now(observation.operation) > actor.deadline) throw new Error('an API server did not answer in time');
+    return spec.rewrite?.backend === 'StorageVersionMigration'
       ? migrateSlice(client, { ...options, id: `${actor.owner}-${step}-${round}`.toLowerCase() })
-      : rewriteSlice(client, { ...options, maxPerSecond: spec.rewrite?.perSecond }),
-  );
-  const failed = progress.failures.map(({ resource, namespace, name, message }) => ({
-    object: [resource, namespace, name].filter(Boolean).join('/'),
-    message,
-  }));
+      : rewriteSlice(client, options);
+  });
+  if (!progress.done && clock.monotonic() - startedAt < SLICE_MS / 2) await clock.sleep(COMMIT_MS);
+  const { resource, migratingSince } = progress;
+  const failed = failedOf(progress);
   const rewrite: Rewrite = {
     ...{ step, round, total: progress.total, done: progress.rewritten },
-    failed: [...(current?.failed ?? []), ...failed].slice(0, NAMED_FAILURES),
+    failed: mostSerious([...(current?.failed ?? []), ...failed]),
     ...(progress.done
-      ? { finishedAt: nowOf(actor) }
-      : {
-          cursor: JSON.stringify({ resource: progress.resource, continue: progress.continue, failed: progress.failed }),
-        }),
+      ? { finishedAt: nowOf(actor), generation: observation.operation.metadata.generation }
+      : { cursor: JSON.stringify({ resource, continue: progress.continue, failed: progress.failed, migratingSince }) }),
   };
-  return { found: `rewrote ${rewrite.done} of ${rewrite.total} objects`, patch: { rewrite } };
+  return {
+    found: `rewrote ${rewrite.done} of ${rewrite.total} objects`,
+    patch: { rewrite, cleanup: undefined, ...changesRecorded(actor, failed) },
+  };
+}
+
+/** A slice's failures, as the status lists them. */
+export function failedOf({ failures }: RewriteProgress): Rewrite['failed'] {
+  return failures.map(({ resource, namespace, name, kind, message }) => ({
+    object: [resource, namespace, name].filter(Boolean).join('/'),
+    message,
+    ...(kind && { kind }),
+  }));
+}
+
+/** The next round finds a changed object in order, so only the evidence keeps its name. */
+function changesRecorded(actor: KeyActor, failed: Rewrite['failed']): StatusPatch {
+  const changed = failed.filter(({ kind }) => kind === 'Changed');
+  if (changed.length === 0) return {};
+  const earlier = actor.context.status.evidence?.find(({ check }) => check === CHANGED_OBJECTS_CHECK)?.message;
+  const message = [...causesOf(changed, changed.length), earlier].filter(Boolean).join('; ');
+  return passed(actor, CHANGED_OBJECTS_CHECK, message.slice(0, MAX_EVIDENCE_LENGTH), {}).patch ?? {};
 }
 
 function progressOf({ cursor = '{}', done, total }: Rewrite): RewriteProgress {

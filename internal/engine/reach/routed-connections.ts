@@ -61,6 +61,13 @@ export function createRoutedConnections(
       const moved = target.host === host ? {} : { server: `https://${joinAddress(target)}`, serverName: host };
       return connections.kube({ proxy: network.access.kubernetesProxy, ...options, ...moved });
     },
+    etcd: (options) =>
+      connections.etcd({
+        proxy: proxyFor(2379),
+        verifyName: options.host,
+        ...options,
+        ...translate(options.host, 2379),
+      }),
     probeTls,
     probeTrustd(options) {
       const target = translate(options.host, options.port ?? TRUSTD_PORT);

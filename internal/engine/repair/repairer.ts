@@ -81,6 +81,7 @@ export function createRepairer(options: RepairerOptions): Repairer {
       const actor = {
         ports,
         session,
+        identities,
         observed,
         owner: operation.metadata.uid,
         deadline,

@@ -88,7 +88,8 @@ export const ETCD_ROUTES: readonly Route<Session>[] = [
   streaming(MachineServiceService.etcdSnapshot, async function* (session: Session, _request, call) {
     const { lab, machine } = session.boot;
     const { storageVersion } = await served(session, call, () => etcdStatus(lab.world, machine));
-    for (const bytes of chunksOf(etcdSnapshot(lab.world, storageVersion))) yield { metadata: undefined, bytes };
+    for (const bytes of chunksOf(etcdSnapshot(lab.world, storageVersion, machine)))
+      yield { metadata: undefined, bytes };
   }),
 ];
 

@@ -13,6 +13,7 @@ import type { ClusterContext } from '../cluster-view.ts';
 import { draftOperation, type SpecChange } from '../operations.ts';
 import { untestedTalosWarnings } from '../plan/hardware-warnings.ts';
 import { keyWorkloadWarnings } from '../workloads/keys.ts';
+import { withStorageFindings } from './plan-storage.ts';
 
 /** A planned key rotation. `startOperation` takes it as it is. */
 export interface KeyRotationPlan {
@@ -38,14 +39,15 @@ export function keyRotationSpec(given: SpecChange): OperationSpec {
 
 /** Inspects the cluster and plans a key rotation. Changes nothing. */
 export async function planKeyRotation(
-  { view, clock }: ClusterContext,
+  cluster: ClusterContext,
   spec: OperationSpec,
   settings: Settings = DEFAULT_SETTINGS,
 ): Promise<KeyRotationPlan> {
+  const { view, clock } = cluster;
   // Fails with the cause if no control plane answers.
   const planes = await view.controlPlanes();
   const context = keyContextOf(await view.observe(draftOperation(spec, clock.now())), settings);
-  const plan = planKeys(context);
+  const plan = await withStorageFindings(cluster, context, planKeys(context));
   const value = {
     ...plan,
     warnings: [
@@ -55,7 +57,11 @@ export async function planKeyRotation(
     ],
   };
   let blocked = value.refusal && { message: value.refusal.message, advice: adviceFor(value.refusal.reason) };
-  if (blocked === undefined && context.spec.rewrite?.backend === 'StorageVersionMigration') {
+  if (
+    blocked === undefined &&
+    value.encryption !== undefined &&
+    context.spec.rewrite?.backend === 'StorageVersionMigration'
+  ) {
     const api = await view.session.anyKube(planes, storageMigrationApi);
     if (api === undefined)
       blocked = { message: 'the cluster does not serve StorageVersionMigration', advice: 'Use the built-in rewriter.' };

@@ -30,7 +30,7 @@ export function needsOf({ operation, store }: Pick<Observation, 'operation' | 's
     // A machine without a Node may join at any time, and would be cut off with the old CA.
     unlisted: stage !== 'Done' && (hasJoin || targets.some((target) => target.concerns === 'all')),
     draining: caRotation.etcdDraining,
-    controlPlanePods: hasJoin || targets.length > 0 ? stage !== 'Done' : stage === 'Finalizing',
+    controlPlanePods: hasJoin || targets.length > 0 ? stage !== 'Done' : stage === 'Pending' || stage === 'Finalizing',
     refusals: targets.length > 0 && stage === 'Finalizing' && store.bundleReplaced,
   };
 }

@@ -7,6 +7,13 @@ export type KeyEffect =
   | { readonly kind: 'write-key-record' }
   | { readonly kind: 'write-fixture' }
   | { readonly kind: 'remove-fixture' }
+  /** Scans etcd and rehearses the rewrite, before any node changes. */
+  | { readonly kind: 'check-storage' }
+  | { readonly kind: 'find-unreadable' }
+  /** Without a route to etcd, checks whether the API servers have compacted it. */
+  | { readonly kind: 'compact-etcd' }
+  | { readonly kind: 'defragment-etcd'; readonly machine: string }
+  | { readonly kind: 'verify-purge' }
   /** Rewrites stored objects for a few seconds. */
   | { readonly kind: 'rewrite-objects'; readonly step: KeyStep }
   | { readonly kind: 'verify-tokens'; readonly step: KeyStep }
@@ -24,6 +31,16 @@ export function wordsForKeyEffect(effect: KeyEffect): string {
       return 'write a test Secret under the current key';
     case 'remove-fixture':
       return 'delete the test Secrets';
+    case 'check-storage':
+      return 'check that every object in etcd can be read and rewritten';
+    case 'find-unreadable':
+      return 'look in etcd for objects that keep an API server from becoming ready';
+    case 'compact-etcd':
+      return 'compact etcd';
+    case 'defragment-etcd':
+      return `defragment etcd on ${effect.machine}`;
+    case 'verify-purge':
+      return 'try the old keys on a new snapshot of every etcd member';
     case 'rewrite-objects':
       return 'rewrite stored objects with the new key';
     case 'verify-tokens':

@@ -1,6 +1,7 @@
 import type { KeyRotationStatus, KeyTarget } from '../../../api/v1alpha1/index.ts';
 import type { EncryptionLayout, ServiceAccountView } from '../../../pkg/machineconfig/index.ts';
 import type { MachineObservation, Observation, Reading, StaleWorkload } from '../observation.ts';
+import type { Database } from './room.ts';
 import type { NewKey, Route } from './route.ts';
 import type { ServerFlags } from './server-flags.ts';
 
@@ -36,6 +37,8 @@ export interface ConfigKeys {
 export interface NodeKeys extends ConfigKeys {
   readonly file: Reading<{ readonly hash: string; readonly layoutDigest: string }>;
   readonly server: Reading<ServerKeys>;
+  /** The size of its etcd member. */
+  readonly database?: Reading<Database>;
 }
 
 /** A control plane during a key rotation. */

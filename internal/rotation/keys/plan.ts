@@ -14,6 +14,8 @@ import { ciphersOf } from './adopt.ts';
 import { unreadyWorkloads } from './broken-workloads.ts';
 import type { KeyContext } from './context.ts';
 import { STEP_WORDS } from './effects.ts';
+import { survivingPodsReady } from './gates.ts';
+import { ignoredOptions } from './ignored-options.ts';
 import type { EncryptionPlan } from './observation.ts';
 import { positionsOf } from './position.ts';
 import { PLACEHOLDER, planEncryption, preflight } from './preflight.ts';
@@ -136,12 +138,19 @@ function writerLabel(layout: EncryptionLayout): string {
 
 type Warning = string | false | undefined;
 
-function clusterWarnings({ nodes, record }: KeyContext, encryption: EncryptionPlan | undefined): Warning[] {
+function clusterWarnings(context: KeyContext, encryption: EncryptionPlan | undefined): Warning[] {
+  const { nodes, record, spec } = context;
+  const unready = context.observation.kubernetes.unreadyControlPlanePods?.known
+    ? survivingPodsReady(context)
+    : undefined;
   const final = encryption === undefined ? [] : finalLayout(encryption.route);
   const before = encryption === undefined ? [] : layoutAt(encryption.route, 'Before');
   return [
     record && 'An earlier operation left keyrotation.yaml. This one continues with its keys and targets.',
-    nodes.length === 1 && 'With one control plane, the Kubernetes API is unavailable during each restart.',
+    ...ignoredOptions(context, { before, final }),
+    unready && `The rotation cannot finish until this is fixed: ${unready.message}.`,
+    nodes.length === 1 &&
+      `With one control plane, the Kubernetes API is unavailable during each restart${spec.purgeHistory ? ' and the defragmentation' : ''}.`,
     encryption &&
       encryption.origins.length > 1 &&
       'The control planes have different encryption keys. Each gets all of them first.',
@@ -179,6 +188,9 @@ function tokenWarnings(context: KeyContext): Warning[] {
     context.record === undefined &&
       context.nodes.some(({ keys }) => keys.value.serviceAccount?.accepted.length) &&
       'The control planes accept other service-account keys too. Those stay valid.',
+    !invalidates &&
+      context.nodes.some(({ keys: { value } }) => value.server.known && value.server.value.staleTokens > 0) &&
+      'Some clients do not reload their tokens (serviceaccount_stale_tokens_total is above 0). If they still run, they will block the rotation in Rewriting.',
     requestedTokensWarning(context),
     'Tokens that were copied out of the cluster stop working in Dropping.',
   ];

@@ -1,4 +1,4 @@
-import { layoutDigest } from '../../../pkg/machineconfig/index.ts';
+import { type EncryptionLayout, layoutDigest } from '../../../pkg/machineconfig/index.ts';
 import { Secret } from '../../../pkg/pki/index.ts';
 import { firstBlocker } from '../context.ts';
 import type { Blocker } from '../decision.ts';
@@ -12,7 +12,8 @@ import { clusterHealthy, everyNodeRead, noForeignKeys, whyNotLoaded } from './ga
 import { kmsPluginRuns } from './kms.ts';
 import { memberOf } from './membership.ts';
 import type { EncryptionPlan } from './observation.ts';
-import { layoutAt, type NewKey, planRoute, routeRequest } from './route.ts';
+import { writerFor } from './resources.ts';
+import { finalLayout, layoutAt, type NewKey, planRoute, routeRequest } from './route.ts';
 import { changesEncryption, changesSigner } from './targets.ts';
 
 /** Stands in for the new key while a route is only checked or shown. */
@@ -61,12 +62,25 @@ export function planEncryption(
 /** The requested encryption change is possible from the nodes' current keys. */
 export function routeExists(context: KeyContext): Blocker | undefined {
   try {
-    if (changesEncryption(context.targets)) planEncryption(context, PLACEHOLDER);
-    return undefined;
+    if (!changesEncryption(context.targets)) return undefined;
+    return oneEtcd(context, finalLayout(planEncryption(context, PLACEHOLDER).route));
   } catch (error) {
     if (error instanceof KeyConflictError) return { reason: 'KeyConflict', message: error.message };
     throw error;
   }
+}
+
+/** The scans see only the etcd that Talos runs, so an object elsewhere could lose its key unnoticed. */
+function oneEtcd({ nodes }: KeyContext, layout: EncryptionLayout): Blocker | undefined {
+  for (const { name, keys } of nodes) {
+    const resource = keys.value.flags.storedElsewhere.find((each) => writerFor(layout, each).provider !== 'identity');
+    if (resource === undefined) continue;
+    return {
+      reason: 'StorageUnsupported',
+      message: `--etcd-servers-overrides on ${name} keeps ${resource} in another etcd, which Ichor cannot check`,
+    };
+  }
+  return undefined;
 }
 
 function isOlder(version: string, minor: number): boolean {

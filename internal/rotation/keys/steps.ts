@@ -15,6 +15,7 @@ import { survivingPodsReady } from './gates.ts';
 import { kmsKeyShared } from './kms.ts';
 import { memberOf } from './membership.ts';
 import { indexesOf, positionsOf } from './position.ts';
+import { purged } from './purged.ts';
 import { rewritten } from './rewritten.ts';
 import { ROLLOUT_REASONS, UNVERIFIED } from './rollout.ts';
 import { isRemoval, POSITIONS } from './route.ts';
@@ -40,7 +41,7 @@ const AFTER_ROLLOUT: Readonly<Record<KeyStep, readonly KeyRule[]>> = {
 };
 
 /** What must follow the last rollout. */
-const FINAL_RULES: readonly KeyRule[] = [rewritten];
+const FINAL_RULES: readonly KeyRule[] = [rewritten, purged];
 
 /** Verifies the current step after its rollout, and moves on to the next one if that belongs to this stage. */
 export function settleStep(context: KeyContext): Decision | undefined {

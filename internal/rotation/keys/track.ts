@@ -16,6 +16,7 @@ import { writerFor } from './resources.ts';
 import { rolloutTo, UNVERIFIED } from './rollout.ts';
 import { finalLayout, routeRequest } from './route.ts';
 import { enterStage, followNodes, STEP_STAGES, settleStep, stepOfNodes } from './steps.ts';
+import { storageChecked, withUnreadableNamed } from './storage-checked.ts';
 
 /** Longer than a call of a deleted operation can take to land, even through a proxy. */
 const ADOPTION_MS = 100_000;
@@ -32,6 +33,7 @@ export const keyTrack: Track = {
   enter: (context, stage) => enterStage(keysOf(context), stage),
   urgent: asStep(retire),
   inspect: asStep((keys) => inStep(keys) ?? retargeted(keys)),
+  explain: (context, decision) => withUnreadableNamed(keysOf(context), decision),
   stageGates: [],
   settle: asStep(settleStep),
   isVerified: (context) => keysOf(context).status.verifiedAt !== undefined,
@@ -75,7 +77,8 @@ function prepare(context: KeyContext): Decision | undefined {
   if (record === undefined) return perform({ kind: 'write-key-record' }, 'KeysStored');
   const { adoptedFrom } = recordState(context);
   const waiting = adoptedFrom === undefined ? undefined : adoption(shared, adoptedFrom, ADOPTION_MS);
-  if (waiting !== undefined || record.encryption === undefined || status.fixtureWrittenAt !== undefined) return waiting;
+  if (waiting !== undefined || record.encryption === undefined) return waiting;
+  if (status.fixtureWrittenAt !== undefined) return storageChecked(context);
   return perform({ kind: 'write-fixture' }, 'Starting', { fixtureWrittenAt: timestamp(shared) });
 }
 

@@ -1,7 +1,9 @@
 import { directoriesOf, REGISTRY } from '../../../pkg/etcd/index.ts';
 import { type KubeObject, toTime } from '../../../pkg/kube/index.ts';
 import { IDENTITY, isSameKey, keysFor, type StorageKey } from '../encryption.ts';
+import { supersede } from '../etcd-disk.ts';
 import type { SimMachine } from '../machine.ts';
+import { storedValue } from '../stored-value.ts';
 import type { World } from '../world.ts';
 import { SECRETS } from './config-maps.ts';
 import { type ApiReply, type ApiRequest, failure } from './request.ts';
@@ -64,9 +66,19 @@ export function encryptWritten(
   if (request.method === 'GET' || request.method === 'DELETE' || reply.status >= 300 || isDryRun(request)) return;
   const { resource, namespace } = route;
   const name = route.name ?? (reply.body as KubeObject).metadata.name;
-  const object = { resource, namespace, name, key: keysFor(machine, resource)[0] ?? IDENTITY };
+  storeUnder(world, { resource, namespace, name, key: keysFor(machine, resource)[0] ?? IDENTITY });
+}
+
+/** Records the key of an object. Its revision under another key stays in etcd's history. */
+export function storeUnder(world: World, object: StoredObject): void {
+  const { resource, namespace, name } = object;
   const { storage, secrets } = world.kubernetes;
-  if (storage.find(resource, namespace, name) !== undefined) storage.atRest.set(etcdKeyOf(object), object);
+  const etcdKey = etcdKeyOf(object);
+  const isOwn = resource === SECRETS && namespace === 'kube-system';
+  const before = storage.atRest.get(etcdKey)?.key ?? (isOwn ? secrets.get(name) : undefined);
+  if (before !== undefined && !isSameKey(before, object.key))
+    supersede(world, { key: etcdKey, value: storedValue(etcdKey, before) });
+  if (storage.find(resource, namespace, name) !== undefined) storage.atRest.set(etcdKey, object);
   else if (resource === SECRETS) secrets.set(name, object.key);
 }
 
@@ -75,7 +87,7 @@ export function addSecrets(world: World, count: number, under?: StorageKey): voi
   const [plane] = world.planes();
   const key = under ?? (plane && keysFor(plane, SECRETS)[0]) ?? IDENTITY;
   const { storage } = world.kubernetes;
-  const first = storage.list(SECRETS).length;
+  const first = storage.list(SECRETS).filter(({ metadata }) => metadata.namespace === 'default').length;
   for (let index = first; index < first + count; index += 1) {
     const id = { namespace: 'default', name: `secret-${index}` };
     const metadata = { ...id, uid: uidOf(id.name), resourceVersion: '', creationTimestamp: toTime(world.clock.now()) };

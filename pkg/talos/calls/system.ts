@@ -16,7 +16,7 @@ const UPTIME_FILE = '/proc/uptime';
 export function createSystemCalls(
   { invoker, deadlines, now }: CallContext,
   { resources, files }: { readonly resources: ResourceCalls; readonly files: FileCalls },
-): Pick<TalosMachine, 'version' | 'time' | 'checkTimeServer' | 'reboot' | 'bootId'> {
+): Pick<TalosMachine, 'version' | 'time' | 'checkTimeServer' | 'reboot' | 'bootId' | 'commandLines'> {
   /**
    * The clock, from the kernel's boot time (whole seconds) and its age: Talos's own
    * call asks an NTP server first, which may be out of reach.
@@ -54,6 +54,12 @@ export function createSystemCalls(
     async checkTimeServer(server, options) {
       const kind = { call: 'TimeCheck', deadlineMs: deadlines.readMs };
       only(invoker, kind, (await invoker.unary(TimeServiceService.timeCheck, { server }, kind, options)).messages);
+    },
+
+    async commandLines(options) {
+      const kind = { call: 'Processes', deadlineMs: deadlines.readMs };
+      const reply = await invoker.unary(MachineServiceService.processes, Empty.create(), kind, options);
+      return only(invoker, kind, reply.messages).processes.map(({ args }) => args);
     },
 
     async reboot(mode, options) {

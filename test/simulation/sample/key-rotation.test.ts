@@ -259,7 +259,7 @@ describe('the old encryption key', () => {
       on: [[/^Finalizing.*final name on cp1/, (cluster) => revert(cluster, 'cp3', true)]],
       end: 'blocked',
     });
-    expect(stateOf(result)).toMatch(/informer-sync|written-after-revert/);
+    expect(stateOf(result)).toMatch(/ObjectUnreadable.*written-after-revert/);
     expect(result.store.texts.get('retired-keys.yaml')).toContain(OLD_SECRET);
   });
 

@@ -1,0 +1,167 @@
+import type { KeyRotationStatus } from '../../../api/v1alpha1/index.ts';
+import type { Clock } from '../../../pkg/clock/index.ts';
+import { type Census, directoriesOf } from '../../../pkg/etcd/index.ts';
+import {
+  coversResource,
+  type RewriteProgress,
+  resolveResources,
+  rewriteSlice,
+  type StoredResource,
+} from '../../../pkg/kube/index.ts';
+import { compactionSecondsOf } from '../../rotation/keys/cleanup.ts';
+import type { KeyContext } from '../../rotation/keys/context.ts';
+import { keyedResources } from '../../rotation/keys/resources.ts';
+import { causesOf } from '../../rotation/keys/rewritten.ts';
+import { compactionMinutes, forecastRoom, membersOf } from '../../rotation/keys/room.ts';
+import { finalLayout, keysLost, layoutAt, POSITIONS, type Route } from '../../rotation/keys/route.ts';
+import type { EffectResult } from '../track.ts';
+import { messageOf } from '../unknown.ts';
+import { type KeyActor, nowOf, routeOf, viaAnyServer } from './actor.ts';
+import { type EtcdDialer, openEtcd } from './etcd-port.ts';
+import { failedOf } from './rewrite.ts';
+import { describeUnreadable, isReadWith, namesOf, prefixOf, scan } from './scan.ts';
+import { secretsOf } from './storage.ts';
+
+/** What would stop or delay the rewrites of a rotation. */
+export interface StorageFindings {
+  readonly problem?: NonNullable<KeyRotationStatus['storageCheck']>['problem'];
+  readonly warnings: readonly string[];
+}
+
+/** What etcd and its objects are inspected with. */
+export interface Inspector extends EtcdDialer {
+  readonly ports: EtcdDialer['ports'] & { readonly clock: Clock };
+}
+
+/** How long the dry run of the rewrite may take. */
+const DRY_RUN_MS = 30_000;
+
+/**
+ * Scans etcd once and rehearses the rewrite as a server-side dry run. Changes nothing.
+ *
+ * @param probe the etcd key of an object that the scan must find.
+ */
+export async function inspectStorage(inspector: Inspector, route: Route, probe?: string): Promise<StorageFindings> {
+  const { session, context, ports } = inspector;
+  const prefix = prefixOf(context);
+  const census = await scan(inspector, probe === undefined ? [] : [probe]);
+  const isFound =
+    probe === undefined ? census.groups.some(({ directory }) => directory !== '') : probe in census.watched;
+  if (!isFound) {
+    const message = `the API servers' objects are not in etcd under ${prefix}, which is their --etcd-prefix`;
+    return { problem: { reason: 'StorageUnsupported', message }, warnings: [] };
+  }
+  const unreadable = describeUnreadable(context, census);
+  if (unreadable !== undefined) return { problem: { reason: 'ObjectUnreadable', message: unreadable }, warnings: [] };
+
+  const patterns = keyedResources(finalLayout(route));
+  const { resources, rehearsal } = await session.anyKube(context.nodes, async (client) => ({
+    resources: await resolveResources(client, patterns),
+    rehearsal: await rewriteSlice(client, {
+      ...{ resources: patterns, clock: ports.clock, dryRun: true, budgetMs: DRY_RUN_MS },
+      maxPerSecond: context.spec.rewrite?.perSecond,
+    }),
+  }));
+  const unlisted = failedOf(rehearsal).filter(({ kind }) => kind === 'Unreadable');
+  if (unlisted.length > 0)
+    return { problem: { reason: 'ObjectUnreadable', message: causesOf(unlisted).join('; ') }, warnings: [] };
+
+  const directories = new Set(resources.flatMap(directoriesOf));
+  const { refusal, warnings } = await inspectRoom(inspector, {
+    objectBytes: [...directories].reduce((sum, directory) => sum + (census.bytes.get(directory) ?? 0), 0),
+    rewrites: route.length === POSITIONS.length ? 2 : 1,
+  });
+  return {
+    ...(refusal !== undefined && { problem: { reason: 'EtcdSpaceLow', message: refusal } }),
+    warnings: [
+      ...unmatchedResources(context, resources),
+      ...unservedObjects(census, route, directories),
+      ...rehearsalWarnings(rehearsal),
+      ...warnings,
+    ],
+  };
+}
+
+async function inspectRoom(
+  inspector: Inspector,
+  load: { readonly objectBytes: number; readonly rewrites: number },
+): Promise<{ readonly refusal: string | undefined; readonly warnings: string[] }> {
+  const { nodes, spec } = inspector.context;
+  const compactionSeconds = compactionSecondsOf(nodes);
+  const canPause = spec.rewrite?.backend !== 'StorageVersionMigration';
+  const forecast = (hasRoute: boolean): ReturnType<typeof forecastRoom> =>
+    forecastRoom(membersOf(nodes), { ...load, hasRoute, compactionSeconds, canPause });
+  // A firewalled port costs a timeout, so it is tried only if the answer matters.
+  const isPurging = spec.purgeHistory === true;
+  const noRoute = isPurging || forecast(true).warning !== undefined ? await whyNoRoute(inspector) : undefined;
+  const { refusal, warning } = forecast(noRoute === undefined);
+  const warnings = warning === undefined ? [] : [warning];
+  if (!isPurging || noRoute === undefined) return { refusal, warnings };
+  const wait =
+    compactionSeconds === 0
+      ? 'The purge will be blocked until you compact etcd, because --etcd-compaction-interval is 0'
+      : `The purge will wait up to ${compactionMinutes(compactionSeconds)} minutes for the API servers to compact etcd`;
+  return { refusal, warnings: [...warnings, `${wait}. Ichor cannot do it: ${noRoute}.`] };
+}
+
+async function whyNoRoute(inspector: Inspector): Promise<string | undefined> {
+  const opened = await openEtcd(inspector);
+  if (typeof opened === 'string') return opened;
+  opened[Symbol.dispose]();
+  return undefined;
+}
+
+/** A name without its group, a singular or a typing error would be accepted by Kubernetes and encrypt nothing. */
+function unmatchedResources({ spec }: KeyContext, resources: readonly StoredResource[]): string[] {
+  return (spec.resources ?? [])
+    .filter((pattern) => !resources.some((resource) => coversResource(pattern, resource)))
+    .map(
+      (pattern) =>
+        `${pattern} matches no resource that the cluster stores, so nothing is encrypted for it now. Use the plural and its API group, as in deployments.apps.`,
+    );
+}
+
+function unservedObjects({ groups }: Census, route: Route, served: ReadonlySet<string>): string[] {
+  const lost = keysLost(layoutAt(route, 'Before'), finalLayout(route));
+  const unserved = groups.filter((group) => !served.has(group.directory) && isReadWith(group, lost));
+  if (unserved.length === 0) return [];
+  return [
+    `No API serves these objects, so Ichor cannot rewrite them, and they will block the removal of the old key: ${namesOf(unserved)}.`,
+  ];
+}
+
+function rehearsalWarnings(rehearsal: RewriteProgress): string[] {
+  const { done, rewritten, failed, total } = rehearsal;
+  const causes = causesOf(failedOf(rehearsal), 10).join('; ');
+  return [
+    failed > 0 &&
+      `${failed === 1 ? '1 object' : `${failed} objects`} cannot be rewritten unchanged. Unless you fix that, the rotation will be blocked in Rewriting, with both keys in place. ${causes}`,
+    !done && `A dry run checked only ${rewritten + failed} of about ${total} objects in ${DRY_RUN_MS / 1_000} seconds.`,
+  ].filter((each) => typeof each === 'string');
+}
+
+/** Finding the test Secret shows that the scan reads the etcd that the API servers write to. */
+export async function checkStorage(actor: KeyActor): Promise<EffectResult> {
+  const secrets = secretsOf(actor);
+  await viaAnyServer(actor, (client) => secrets.create(client, secrets.fixture));
+  const probe = secrets.etcdKey(secrets.fixture, prefixOf(actor.context));
+  const { problem, warnings } = await inspectStorage(actor, routeOf(actor), probe);
+  const { generation } = actor.context.observation.operation.metadata;
+  return {
+    found:
+      problem?.message ??
+      ['Every object in etcd is readable, and there is room to rewrite them.', ...warnings].join(' '),
+    patch: { storageCheck: { time: nowOf(actor), generation, ...(problem && { problem }) } },
+  };
+}
+
+/** Only adds a cause to a wait, so a failure of the scan must not replace that wait's own message. */
+export async function findUnreadable(actor: KeyActor): Promise<EffectResult> {
+  try {
+    const message = describeUnreadable(actor.context, await scan(actor));
+    const unreadable = { time: nowOf(actor), ...(message !== undefined && { message }) };
+    return { found: message ?? 'every object in etcd has its key on a control plane', patch: { unreadable } };
+  } catch (error) {
+    return { found: `cannot scan etcd: ${messageOf(error)}`, patch: { unreadable: { time: nowOf(actor) } } };
+  }
+}

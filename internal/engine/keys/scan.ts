@@ -1,0 +1,93 @@
+import { type Census, type CensusGroup, isUnder, REGISTRY, type Storage, takeCensus } from '../../../pkg/etcd/index.ts';
+import { type Cipher, cipherLabel, isLocalKey } from '../../../pkg/machineconfig/index.ts';
+import type { EncryptionKey } from '../../../pkg/pki/index.ts';
+import { ciphersOf, distinct } from '../../rotation/keys/adopt.ts';
+import { isLeader } from '../../rotation/keys/cleanup.ts';
+import type { KeyContext, KeyNode } from '../../rotation/keys/context.ts';
+import { someNames } from '../../rotation/names.ts';
+import { readCurrentKeys, readRetiredKeys } from '../../store/retired-keys.ts';
+import type { EngineStore } from '../ports.ts';
+import type { Session } from '../session.ts';
+
+/** What etcd is read with, by the engine and by a plan. */
+export interface Scanner {
+  readonly session: Session;
+  readonly context: KeyContext;
+  readonly ports: { readonly store: Pick<EngineStore, 'readDocument' | 'readState'> };
+}
+
+/** Enough for etcd's largest supported database over a slow link. */
+const SNAPSHOT_DEADLINE_MS = 1_800_000;
+
+/** Where the API servers keep their objects in etcd. */
+export function prefixOf({ nodes }: KeyContext): string {
+  return nodes[0]?.keys.value.flags.etcdPrefix ?? REGISTRY;
+}
+
+/** The keys that some control plane's config has now. */
+export function ciphersOnNodes({ nodes }: KeyContext): Cipher[] {
+  return distinct(nodes.flatMap(({ keys }) => ciphersOf(keys.value.layout)));
+}
+
+/** Every key that the nodes, the rotation and the store know, those in use first. */
+export async function knownKeys({ context, ports: { store } }: Scanner): Promise<EncryptionKey[]> {
+  return distinct([
+    ...ciphersOnNodes(context),
+    ...(context.record?.encryption?.route.flatMap(ciphersOf) ?? []),
+    ...(await readCurrentKeys(store, (await store.readState()).bundle)),
+    ...(await readRetiredKeys(store)),
+  ]).filter(isLocalKey);
+}
+
+/** Reads a snapshot, which needs no access to etcd's own port. By default it is the leader's, who has every write. */
+export function withSnapshot<T>(
+  { session, context }: Scanner,
+  read: (chunks: AsyncIterable<Uint8Array>) => Promise<T>,
+  node: KeyNode | undefined = context.nodes.find(isLeader),
+): Promise<T> {
+  if (node === undefined) throw new Error('cannot read etcd: no control plane is its leader');
+  return session.talos(node, ({ etcd }) => read(etcd.snapshot({ deadlineMs: SNAPSHOT_DEADLINE_MS })));
+}
+
+/** Counts the live objects by the key that opens them. */
+export async function scan(scanner: Scanner, watch: readonly string[] = []): Promise<Census> {
+  const options = { keys: await knownKeys(scanner), prefix: prefixOf(scanner.context), watch };
+  return withSnapshot(scanner, (chunks) => takeCensus({ ...options, snapshot: () => chunks }));
+}
+
+/** Whether an API server would read a value with one of these ciphers: the name must match, and the key must open it. */
+export function isReadWith(stored: Storage, ciphers: readonly Cipher[]): boolean {
+  return ciphers.some(
+    (cipher) =>
+      isUnder(stored, { provider: cipher.provider, keyName: cipher.name }) &&
+      (!isLocalKey(cipher) || stored.openedBy?.secret.equals(cipher.secret) === true),
+  );
+}
+
+/** Whether a group is of this cluster and encrypted with a key that no control plane has. */
+export function isUnreadable(context: KeyContext, group: CensusGroup): boolean {
+  return group.directory !== '' && group.provider !== 'identity' && !isReadWith(group, ciphersOnNodes(context));
+}
+
+/** Names the objects that no API server can decrypt, and whether Ichor has their key. */
+export function describeUnreadable(context: KeyContext, { groups }: Census): string | undefined {
+  const unreadable = groups.filter((group) => isUnreadable(context, group));
+  const causes = Map.groupBy(unreadable, ({ provider, keyName, openedBy }) => {
+    const label = cipherLabel({ provider, name: keyName });
+    return openedBy === undefined
+      ? `objects need a key ${label} that neither the API servers nor Ichor has`
+      : `objects need a retired key ${label} that no API server has`;
+  });
+  return [...causes].map(([cause, each]) => `${cause}: ${namesOf(each)}`).join('; ') || undefined;
+}
+
+/** The number of objects in some groups. */
+export function countOf(groups: readonly CensusGroup[]): number {
+  return groups.reduce((sum, { count }) => sum + count, 0);
+}
+
+/** The etcd keys of the first objects in some groups. */
+export function namesOf(groups: readonly CensusGroup[]): string {
+  const examples = groups.flatMap((group) => group.examples);
+  return someNames(examples, 5, countOf(groups));
+}

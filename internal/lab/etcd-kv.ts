@@ -1,0 +1,25 @@
+import { KVService } from '../../proto/generated/etcd/kv.ts';
+import { compactEtcd } from '../simulator/etcd-disk.ts';
+import { etcdGet, etcdPut } from '../simulator/etcd-kv.ts';
+import { historyOf } from '../simulator/kube/index.ts';
+import type { LabWorld } from './served.ts';
+import { type Route, unary } from './talos/grpc.ts';
+
+/** The calls that Ichor makes on etcd's client port. A read is of one key, and every comparison holds. */
+export const ETCD_KV_ROUTES: readonly Route<LabWorld>[] = [
+  unary(KVService.range, ({ world }: LabWorld, { key }) => {
+    const revision = BigInt(historyOf(world).latest());
+    const value = etcdGet(world, key.toString())?.value;
+    return { header: { revision }, kvs: value ? [{ key, value, modRevision: revision, lease: 0n }] : [], more: false };
+  }),
+  unary(KVService.txn, (lab: LabWorld, { success }) => {
+    for (const { requestPut: put } of success)
+      if (put) etcdPut(lab.world, { key: put.key.toString(), value: put.value });
+    lab.changed();
+    return { succeeded: true };
+  }),
+  unary(KVService.compact, ({ world }: LabWorld) => {
+    compactEtcd(world);
+    return {};
+  }),
+];

@@ -1,0 +1,39 @@
+import type { KeyRotationSpec, KeyTarget } from '../../../api/v1alpha1/index.ts';
+import { type EncryptionLayout, isLocalKey } from '../../../pkg/machineconfig/index.ts';
+import { includesCipher } from './adopt.ts';
+import type { KeyContext } from './context.ts';
+import { ciphersFor } from './resources.ts';
+
+/** The fields of a spec that concern only one of the keys. */
+const FIELDS: Readonly<Record<KeyTarget, readonly (keyof KeyRotationSpec)[]>> = {
+  'etcd-encryption': ['provider', 'kms', 'resources', 'keyName', 'keyFrom', 'retainKeys', 'rewrite', 'purgeHistory'],
+  'service-account': ['tokenOverlapSeconds', 'oldTokens'],
+};
+
+/** A warning for each option of the spec that will have no effect, or less than it says. */
+export function ignoredOptions(
+  { spec, targets, observation }: KeyContext,
+  { before, final }: { readonly before: EncryptionLayout; readonly final: EncryptionLayout },
+): (string | false)[] {
+  const unselected = Object.entries(FIELDS)
+    .filter(([target]) => !targets.some((each) => each === target))
+    .map(([target, fields]) => ({ target, fields: fields.filter((field) => spec[field] !== undefined) }))
+    .filter(({ fields }) => fields.length > 0);
+  const strangers = (spec.retiredNodes ?? []).filter((node) => !observation.machines.some(({ name }) => name === node));
+  const kept = ciphersFor(before, 'secrets').filter(
+    (cipher) => isLocalKey(cipher) && includesCipher(ciphersFor(final, 'secrets'), cipher),
+  );
+  return [
+    ...unselected.map(
+      ({ target, fields }) => `The ${target} key is not rotated, so Ichor ignores ${fields.join(', ')}.`,
+    ),
+    strangers.length > 0 && `retiredNodes names no control plane of this cluster: ${strangers.join(', ')}.`,
+    spec.rewrite?.backend === 'StorageVersionMigration' &&
+      spec.rewrite.perSecond !== undefined &&
+      'The rate limit does not apply to a StorageVersionMigration.',
+    final.length > 0 &&
+      (spec.retainKeys ?? 0) > 0 &&
+      kept.length === 0 &&
+      "No old key is retained. Ichor can retain only a local key whose name differs from the new key's.",
+  ];
+}

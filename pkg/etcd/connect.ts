@@ -1,0 +1,67 @@
+import { isIP } from 'node:net';
+import { checkServerIdentity } from 'node:tls';
+import type { CallOptions, ClientUnaryCall, Metadata, ServiceError } from '@grpc/grpc-js';
+import type { KVClient } from '../../proto/generated/etcd/kv.ts';
+import { type Certificate, type CertificateAndKey, toPkcs8, writeCertificates } from '../pki/index.ts';
+
+/** The client port of one etcd member. */
+export interface EtcdEndpoint {
+  readonly host: string;
+  /** Default 2379. */
+  readonly port?: number | undefined;
+  /** The name that the member's certificate must have. Default: `host`. */
+  readonly verifyName?: string | undefined;
+  readonly trust: readonly Certificate[];
+  /** A client certificate issued by the etcd CA. */
+  readonly credentials: CertificateAndKey;
+}
+
+/** The largest reply. */
+export const MAX_MESSAGE_BYTES = 32 * 1024 * 1024;
+
+/** `host:port` */
+export function addressOf({ host, port = 2379 }: EtcdEndpoint): string {
+  return `${isIP(host) === 6 ? `[${host}]` : host}:${port}`;
+}
+
+/** The caller closes the client. */
+export async function connect(endpoint: EtcdEndpoint): Promise<KVClient> {
+  const { host, verifyName = host, trust, credentials } = endpoint;
+  const { ChannelCredentials } = await import('@grpc/grpc-js');
+  const { KVClient } = await import('../../proto/generated/etcd/kv.ts');
+  const tls = ChannelCredentials.createSsl(
+    Buffer.from(writeCertificates(trust)),
+    Buffer.from(toPkcs8(credentials.key).expose()),
+    Buffer.from(credentials.certificate.pem),
+    { checkServerIdentity: (_name, served) => checkServerIdentity(verifyName, served) },
+  );
+  return new KVClient(addressOf(endpoint), tls, {
+    'grpc.max_receive_message_length': MAX_MESSAGE_BYTES,
+    'grpc.enable_http_proxy': 0,
+    // TLS does not allow an IP address as the server name. The certificate is still verified.
+    ...(isIP(host) !== 0 && { 'grpc.ssl_target_name_override': 'etcd' }),
+  });
+}
+
+type Start<Reply> = (
+  metadata: Metadata,
+  options: Partial<CallOptions>,
+  done: (error: ServiceError | null, reply: Reply) => void,
+) => ClientUnaryCall;
+
+/** One unary call as a promise. */
+export async function call<Reply>(start: Start<Reply>, deadlineMs: number, signal?: AbortSignal): Promise<Reply> {
+  const { Metadata } = await import('@grpc/grpc-js');
+  signal?.throwIfAborted();
+  const { promise, resolve, reject } = Promise.withResolvers<Reply>();
+  const started = start(new Metadata(), { deadline: Date.now() + deadlineMs }, (error, reply) =>
+    error ? reject(error) : resolve(reply),
+  );
+  const cancel = (): void => started.cancel();
+  signal?.addEventListener('abort', cancel);
+  try {
+    return await promise;
+  } finally {
+    signal?.removeEventListener('abort', cancel);
+  }
+}

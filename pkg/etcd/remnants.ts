@@ -1,0 +1,103 @@
+import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
+import type { EncryptionKey } from '../pki/index.ts';
+import { directoryOf, isUnder, type ObjectCount, type StoredKey, storedKeyOf } from './census.ts';
+import { keyThatOpensStart, startsLikeObject } from './ciphertext.ts';
+import type { EtcdEntry } from './entry.ts';
+import { verifySnapshot } from './snapshot.ts';
+
+/** What must not be left anywhere in a database file. */
+export interface RemnantOptions {
+  /** kube-apiserver's `--etcd-prefix`, with a slash at each end. */
+  readonly prefix: string;
+  /** Values that one of these keys decrypts. */
+  readonly keys: readonly EncryptionKey[];
+  /** Values of these KMS providers, whose keys cannot be tried. */
+  readonly providers: readonly StoredKey[];
+  /** Unencrypted values in these directories. */
+  readonly encrypted: ReadonlySet<string>;
+}
+
+/** The values that were found, and how many were examined. */
+export interface Remnants extends ObjectCount {
+  readonly examined: number;
+}
+
+const EXAMPLES = 10;
+/** The tag of field 1 of etcd's KeyValue message, and the number of its value. */
+const KEY_TAG = 0x0a;
+const VALUE_FIELD = 5;
+/** A tag, and a length of up to two bytes. */
+const HEAD_BYTES = 3;
+/** Enough for the longest etcd key, the revisions, the prefix and the first block of a value. */
+const RECORD_BYTES = 2_048;
+/** Talos sends a snapshot in very small chunks. */
+const WINDOW_BYTES = 1024 * 1024;
+
+/**
+ * Searches every byte of a snapshot for records, as someone who stole it would: old revisions and free pages count as
+ * well as live keys. Nothing is written to disk, and only the first block of a value is decrypted.
+ *
+ * @throws {EtcdError} `bad-snapshot`
+ */
+export async function findRemnants(chunks: AsyncIterable<Uint8Array>, options: RemnantOptions): Promise<Remnants> {
+  const found = { examined: 0, count: 0, examples: [] as string[] };
+  for await (const record of recordsIn(verifySnapshot(chunks), options.prefix)) {
+    found.examined += 1;
+    if (!isRemnant(record, options)) continue;
+    found.count += 1;
+    if (found.examples.length < EXAMPLES && !found.examples.includes(record.key)) found.examples.push(record.key);
+  }
+  return found;
+}
+
+function isRemnant({ key, value }: EtcdEntry, { prefix, keys, providers, encrypted }: RemnantOptions): boolean {
+  const stored = storedKeyOf(value);
+  if (stored.provider === 'identity') return encrypted.has(directoryOf(key, prefix)) && startsLikeObject(value);
+  return providers.some((provider) => isUnder(stored, provider)) || keyThatOpensStart(keys, value) !== undefined;
+}
+
+/** Records with the start of their values. Windows overlap, so that none is cut. */
+async function* recordsIn(chunks: AsyncIterable<Uint8Array>, prefix: string): AsyncGenerator<EtcdEntry> {
+  let pending: Uint8Array[] = [Buffer.alloc(HEAD_BYTES)];
+  let size = 0;
+  for await (const chunk of chunks) {
+    pending.push(chunk);
+    size += chunk.length;
+    if (size < WINDOW_BYTES) continue;
+    const window = Buffer.concat(pending);
+    const end = window.length - RECORD_BYTES;
+    yield* recordsBefore(window, end, prefix);
+    pending = [window.subarray(end - HEAD_BYTES)];
+    size = 0;
+  }
+  const window = Buffer.concat(pending);
+  yield* recordsBefore(window, window.length, prefix);
+}
+
+function* recordsBefore(window: Buffer, end: number, prefix: string): Generator<EtcdEntry> {
+  for (let at = window.indexOf(prefix, HEAD_BYTES); at >= 0 && at < end; at = window.indexOf(prefix, at + 1)) {
+    const start = (window[at - 2] ?? 0) >= 0x80 ? at - 3 : at - 2;
+    const record = window[start] === KEY_TAG ? recordIn(window.subarray(start, at + RECORD_BYTES)) : undefined;
+    if (record !== undefined) yield record;
+  }
+}
+
+/** Between the key and the value there are only revision numbers. A deletion has no value. */
+function recordIn(bytes: Buffer): EtcdEntry | undefined {
+  const reader = new BinaryReader(bytes.subarray(1));
+  try {
+    const key = reader.string();
+    for (let previous = 1; ; ) {
+      const [field, type] = reader.tag();
+      if (field === VALUE_FIELD && type === WireType.LengthDelimited) {
+        const length = reader.uint32();
+        return { key, value: bytes.subarray(1 + reader.pos).subarray(0, length) };
+      }
+      if (field <= previous || field > VALUE_FIELD || type !== WireType.Varint) return undefined;
+      reader.skip(type);
+      previous = field;
+    }
+  } catch {
+    return undefined;
+  }
+}

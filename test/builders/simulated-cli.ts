@@ -1,0 +1,52 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished } from 'vitest';
+import { EXIT_CODES } from '../../internal/cli/exit-codes.ts';
+import { runCli } from '../../internal/cli/run-cli.ts';
+import {
+  addSecrets,
+  BRISK,
+  createFaultPlan,
+  createProcess,
+  createSimConnections,
+  createWorld,
+  type Mint,
+} from '../../internal/simulator/index.ts';
+import { aCliEnvironment, aFolder, type CliRun } from './cli.ts';
+import { aTalosconfig } from './talosconfig.ts';
+
+/** A simulated cluster with a real directory. Time passes only while a command sleeps. */
+export async function aSimulatedCluster(mint: Mint, controlPlanes: number) {
+  const folder = aFolder();
+  onTestFinished(() => folder[Symbol.dispose]());
+  const world = createWorld({ seed: 1, controlPlanes, workers: 0, mint, timing: BRISK });
+  addSecrets(world, 3);
+  const endpoints = world.planes().map(({ address }) => address);
+  writeFileSync(join(folder.path, 'secrets.yaml'), await mint.bundle().write(), { mode: 0o600 });
+  writeFileSync(
+    join(folder.path, 'talosconfig'),
+    await aTalosconfig(world.bundle.talos, world.clock.now(), { endpoints }),
+    { mode: 0o600 },
+  );
+  const faults = createFaultPlan(world, []);
+  const sleep = (ms: number): Promise<void> => world.clock.run(world.clock.sleep(ms));
+  async function ichor(line: string): Promise<CliRun> {
+    const connections = createSimConnections(world, createProcess('cli'), faults);
+    const { environment, printed, questions } = aCliEnvironment({ directory: folder.path, connections });
+    const code = await runCli(line.split(' '), { ...environment, clock: { ...world.clock, sleep } });
+    return { code, ...printed, questions };
+  }
+  return {
+    world,
+    ichor,
+    sleep,
+    path: folder.path,
+    read: (name: string) => readFileSync(join(folder.path, name), 'utf8'),
+  };
+}
+
+/** The output of a command that ended as expected. */
+export function exited({ code, stdout, stderr }: CliRun, expected: keyof typeof EXIT_CODES = 'ok'): string {
+  expect(code, stderr).toBe(EXIT_CODES[expected].code);
+  return stdout;
+}
