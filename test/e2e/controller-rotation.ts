@@ -17,10 +17,9 @@ import { startIchor } from './ichor-process.ts';
 import { credentialsIn } from './kubeconfig-credentials.ts';
 import { describePods, installChart, killPod, NAMESPACE } from './self-hosted.ts';
 
-const EXAMPLE = join(ROOT, 'docs/examples/ca-rotation.yaml');
-const { metadata, spec } = parse(readFileSync(EXAMPLE, 'utf8'));
-const OPERATION = `/apis/ichor.maesh.dev/v1alpha1/namespaces/${NAMESPACE}/talosoperations/${metadata.name}`;
-const LEASE = `/apis/coordination.k8s.io/v1/namespaces/${NAMESPACE}/leases/ichor-${spec.clusterRef.name}`;
+/** The TalosCluster that the examples name. */
+const NAME = 'prod';
+const LEASE = `/apis/coordination.k8s.io/v1/namespaces/${NAMESPACE}/leases/ichor-${NAME}`;
 
 /** The run fails if the operation's status does not change for this long. */
 const STALLED_MS = 420_000;
@@ -42,7 +41,11 @@ export interface ControllerRotation {
 export async function rotateWithController(
   cluster: TalosCluster,
   extraArgs: readonly string[] = [],
+  example = 'ca-rotation.yaml',
 ): Promise<ControllerRotation> {
+  const file = join(ROOT, 'docs/examples', example);
+  const { metadata } = parse(readFileSync(file, 'utf8'));
+  const path = `/apis/ichor.maesh.dev/v1alpha1/namespaces/${NAMESPACE}/talosoperations/${metadata.name}`;
   await installChart(cluster, {
     // On the control planes, the controller has to drain and reboot its own nodes.
     nodeSelector: { 'node-role.kubernetes.io/control-plane': '' },
@@ -53,7 +56,7 @@ export async function rotateWithController(
   await using directory = await operatorDirectory(cluster);
   const kubeconfig = join(directory.path, 'kubeconfig');
   async function ichor(command: string, ...args: string[]): Promise<void> {
-    const target = [spec.clusterRef.name, '--kubeconfig', kubeconfig, '-n', NAMESPACE];
+    const target = [NAME, '--kubeconfig', kubeconfig, '-n', NAMESPACE];
     const started = startIchor(['cluster', command, ...target, ...args], { home: directory.path });
     const code = await started.ended;
     if (code !== 0) throw new Error(`ichor cluster ${command} exited with code ${code}:\n${started.output()}`);
@@ -67,13 +70,13 @@ export async function rotateWithController(
     timeoutMs: BUSY_ATTEMPT_MS,
   });
   const started = performance.now();
-  succeeded('apply the operation', await cluster.kubectl(['-n', NAMESPACE, 'apply', '-f', EXAMPLE]));
+  succeeded('apply the operation', await cluster.kubectl(['-n', NAMESPACE, 'apply', '-f', file]));
   const boots = () => cluster.machines.reduce((sum, machine) => sum + machine.boots(), 0);
   const bootsBefore = boots();
   const holdersOfFirstMarker = new Set<string>();
   let killedDuringReboot: string | undefined;
 
-  await followUntil(cluster, 'AwaitingCredentials', ({ caRotation }, holder) => {
+  await followUntil(cluster, path, 'AwaitingCredentials', ({ caRotation }, holder) => {
     if (caRotation.etcdRebooting === undefined || !holder) return;
     const [pod = ''] = holder.split('_');
     if (boots() === bootsBefore) holdersOfFirstMarker.add(holder);
@@ -87,9 +90,9 @@ export async function rotateWithController(
   traffic.use(credentialsIn(`${kubeconfig}.new`));
   await ichor('credentials', '--credentials-dir', directory.path, '--acknowledge');
   await directory.handBack();
-  await followUntil(cluster, 'Completed');
+  await followUntil(cluster, path, 'Completed');
   await waitFor('the operation to release its finalizer', 120_000, async () => {
-    const operation = JSON.parse(succeeded('read the operation', await cluster.kubectl(['get', '--raw', OPERATION])));
+    const operation = JSON.parse(succeeded('read the operation', await cluster.kubectl(['get', '--raw', path])));
     return !operation.metadata.finalizers?.length;
   });
   const wallMs = performance.now() - started;
@@ -108,6 +111,7 @@ export async function rotateWithController(
 /** Prints the operation's progress until its status has this reason. */
 async function followUntil(
   cluster: TalosCluster,
+  path: string,
   reason: string,
   onStatus?: (status: OperationStatus, leaseHolder: string | undefined) => void,
 ): Promise<void> {
@@ -121,7 +125,7 @@ async function followUntil(
   let last = { line: '', at: Date.now() };
   while (Date.now() - last.at < STALLED_MS) {
     await sleep(1_000);
-    const status = (await get<{ status?: OperationStatus }>(OPERATION))?.status;
+    const status = (await get<{ status?: OperationStatus }>(path))?.status;
     if (status === undefined) continue;
     const line = `${status.stage} ${status.reason}: ${status.message}`;
     if (line !== last.line) {

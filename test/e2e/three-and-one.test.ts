@@ -7,6 +7,7 @@ import { rigClusterSuite } from '../talos/cluster-suite.ts';
 import { RIG_TOOLS } from '../talos/parts.ts';
 import { lockThreeControlPlanes } from '../talos/teardown.ts';
 import { workloadsSuite } from '../talos/workloads-suite.ts';
+import { keyRotationSuite } from './key-rotation-suite.ts';
 import { rotateAllSuite } from './rotate-all.ts';
 
 // Every suite that needs three control planes and a worker, on one cluster: bringing it up takes longer than
@@ -28,6 +29,7 @@ describeReal('one cluster of three control planes and a worker', { tools: RIG_TO
   rigClusterSuite(() => cluster);
   workloadsSuite(() => cluster);
   rotateAllSuite(() => cluster);
+  keyRotationSuite(() => cluster);
   // Last: it leaves the cluster on CAs that nobody has credentials of.
   threeControlPlanesConformance(() => cluster);
 });

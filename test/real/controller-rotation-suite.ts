@@ -3,22 +3,22 @@ import { CA_TARGETS } from '../../api/v1alpha1/index.ts';
 import { type ControllerRotation, rotateWithController } from '../e2e/controller-rotation.ts';
 import {
   type Before,
-  bundleIn,
   expectHealthy,
-  expectIdentityKept,
   expectOldRefused,
   expectValidConfigurations,
   takeBefore,
 } from '../e2e/end-state.ts';
 import { findKeyBytes, keysOf } from '../e2e/key-scan.ts';
+import { leak } from '../e2e/leak.ts';
 import { NAMESPACE, uninstallChart } from '../e2e/self-hosted.ts';
 import { succeeded } from '../talos/clients.ts';
 import type { TalosCluster } from '../talos/cluster.ts';
 
-/** Leaves the cluster and its directory on new CAs, with the chart uninstalled. */
+/** Leaves the cluster and its directory on new secrets, with the chart uninstalled. */
 export function controllerRotationSuite(cluster: () => TalosCluster): void {
-  describe('a controller that rotates all four CAs of its own cluster', () => {
+  describe('a controller that replaces all nine secrets of its own cluster after a leak', () => {
     let before: Before;
+    let leaked: Awaited<ReturnType<typeof leak>>;
     let oldKeys: string[];
     let rotation: ControllerRotation;
     const kubectl = async (line: string) =>
@@ -27,7 +27,8 @@ export function controllerRotationSuite(cluster: () => TalosCluster): void {
     beforeAll(async () => {
       before = await takeBefore(cluster());
       oldKeys = await keysOf(cluster().secretsFile);
-      rotation = await rotateWithController(cluster(), ['--settle=10s']);
+      leaked = await leak(cluster());
+      rotation = await rotateWithController(cluster(), ['--settle=10s'], 'leak-response.yaml');
       console.info(JSON.stringify({ ...rotation, traffic: { ...rotation.traffic, examples: undefined } }));
     }, 2_400_000);
 
@@ -53,14 +54,14 @@ export function controllerRotationSuite(cluster: () => TalosCluster): void {
       expect(reboots).toEqual([2, 2, 2, 0]);
     });
 
-    it('leaves a healthy cluster with valid configs and the same identity', async () => {
+    it('leaves a healthy cluster with valid configs', async () => {
       await expectHealthy(cluster());
       await expectValidConfigurations(cluster());
-      expectIdentityKept(before.bundle, await bundleIn(cluster().directory));
     });
 
     it('has the old credentials rejected everywhere', async () => {
       await expectOldRefused(cluster(), before, CA_TARGETS);
+      await leaked.expectWorthless();
     });
 
     it('puts no key in its logs, events, status or audit trail', async () => {

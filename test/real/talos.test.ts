@@ -6,7 +6,6 @@ import type { TalosCluster } from '../talos/cluster.ts';
 import { RIG_TOOLS } from '../talos/parts.ts';
 import { lockThreeControlPlanes } from '../talos/teardown.ts';
 import { controllerRotationSuite } from './controller-rotation-suite.ts';
-import { keyRotationSuite } from './key-rotation-suite.ts';
 
 const NEEDS = { tools: RIG_TOOLS, programs: ['helm', 'nft'], root: true, linux: true };
 
@@ -25,5 +24,4 @@ describeReal('real Talos with three control planes and a worker', NEEDS, () => {
   });
 
   controllerRotationSuite(() => cluster);
-  keyRotationSuite(() => cluster);
 });

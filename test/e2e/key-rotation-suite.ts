@@ -12,11 +12,11 @@ import {
   whoAmI,
 } from '../../pkg/kube/index.ts';
 import { Secret } from '../../pkg/pki/index.ts';
-import { type OperatorDirectory, operatorDirectory } from '../e2e/cluster-directory.ts';
-import { type IchorProcess, readAudit, startIchor, untilAudit } from '../e2e/ichor-process.ts';
 import type { TalosCluster } from '../talos/cluster.ts';
 import { regenerateConfiguration } from '../talos/configuration.ts';
 import { BUSY_ATTEMPT_MS, kubeconfigCredentials, startTraffic } from '../talos/traffic.ts';
+import { type OperatorDirectory, operatorDirectory } from './cluster-directory.ts';
+import { type IchorProcess, readAudit, startIchor, untilAudit } from './ichor-process.ts';
 
 const SECRETS = 2_000;
 const NAMESPACE = 'key-rotation';

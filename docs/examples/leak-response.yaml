@@ -1,0 +1,12 @@
+# Replaces all nine secrets of the TalosCluster "prod" after its secrets.yaml has leaked.
+# Each control plane reboots twice, and every workload restarts at most twice.
+apiVersion: ichor.maesh.dev/v1alpha1
+kind: TalosOperation
+metadata:
+  name: rotate-everything
+spec:
+  clusterRef:
+    name: prod
+  type: rotation
+  rotation:
+    compromised: true

@@ -1,0 +1,22 @@
+import { readFile } from 'node:fs/promises';
+import { expect } from 'vitest';
+import type { TalosCluster } from '../talos/cluster.ts';
+import { holdApidConnection, NINE_SECRETS, tryLeakedSecrets, workingSecrets } from './leak-check.ts';
+
+/** Takes what a leak gives away: the bundle, of which all nine secrets must work, and a connection to the worker. */
+export async function leak(cluster: TalosCluster) {
+  const bundle = await readFile(cluster.secretsFile, 'utf8');
+  const trials = await tryLeakedSecrets(cluster, bundle);
+  expect(workingSecrets(trials), JSON.stringify(trials.filter(({ works }) => !works))).toEqual([...NINE_SECRETS]);
+  const connection = await holdApidConnection(cluster.workers[0], bundle);
+  return {
+    /** The cluster's own files must hold the new credentials. */
+    async expectWorthless() {
+      const after = await tryLeakedSecrets(cluster, bundle);
+      expect(new Set(after.map(({ secret }) => secret))).toEqual(new Set(NINE_SECRETS));
+      expect(after.filter(({ works }) => works)).toEqual([]);
+      expect(await connection.makesCalls()).toBe(false);
+    },
+    connection,
+  };
+}
