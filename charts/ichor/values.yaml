@@ -10,9 +10,15 @@ imagePullSecrets: []
 # Replicas share the clusters. If one stops, another resumes its rotations.
 replicas: 2
 
-# false: manage the TalosClusters in the release's namespace, with no rights outside it.
-# true: manage every namespace. The controller can then read every Secret in the cluster.
+# Existing namespaces to manage in addition to the release's own. The controller has no rights in any other.
+namespaces: []
+# Manage every namespace instead. The controller can then read every Secret and ConfigMap in the cluster, which
+# usually amounts to cluster-admin. Only the admission policies keep it from changing those that are not its own.
 clusterWide: false
+
+# Enforce the roles with admission policies, on Kubernetes 1.30 and newer. Without them, anyone who can edit a
+# RotationPolicy or a TalosOperation can obtain keys.
+admissionPolicies: true
 
 logLevel: info
 

@@ -26,7 +26,11 @@ function helm(command: string[], values: string[]) {
 
 async function render(...values: string[]) {
   const objects = parseAllDocuments(await helm(['template', 'ichor'], values)).map((each) => each.toJS());
-  return { kinds: objects.map(({ kind }) => kind), get: (kind: string) => objects.find((each) => each.kind === kind) };
+  return {
+    objects,
+    kinds: objects.map(({ kind }) => kind),
+    get: (kind: string) => objects.find((each) => each.kind === kind),
+  };
 }
 
 /** Alerts are evaluated at this time, in seconds. */
@@ -86,6 +90,8 @@ describeReal('the Helm chart', { programs: ['helm', 'promtool'] }, () => {
       'RoleBinding',
       'Service',
       'ServiceAccount',
+      'ValidatingAdmissionPolicy',
+      'ValidatingAdmissionPolicyBinding',
     ]);
     expect(get('Deployment').spec.replicas).toBe(2);
     expect(get('Deployment').spec.template.spec.containers).toMatchObject([
@@ -100,6 +106,29 @@ describeReal('the Helm chart', { programs: ['helm', 'promtool'] }, () => {
     expect(get('Deployment').spec.template.spec.containers[0].args).toEqual(['controller', '--log-level=info']);
   });
 
+  it('has rights only in the listed namespaces, and watches those', async () => {
+    const { objects, get } = await render('namespaces={a,ops,b}');
+
+    expect(
+      objects.filter(({ kind }) => kind.endsWith('RoleBinding')).map(({ metadata }) => metadata.namespace),
+    ).toEqual(['ops', 'a', 'b']);
+    expect(get('Deployment').spec.template.spec.containers[0].args).toContain('--namespace=ops,a,b');
+  });
+
+  it.each(['clusterWide=true', 'namespaces={a}'])('keeps both forms of the user roles with %s', async (value) => {
+    const names = (await render(value)).objects.map(
+      ({ kind, metadata }) => `${kind} ${metadata.namespace ?? '*'} ${metadata.name}`,
+    );
+
+    for (const role of ['ichor-viewer', 'ichor-operator'])
+      expect(names).toEqual(expect.arrayContaining([`Role ops ${role}`, `ClusterRole * ${role}`]));
+  });
+
+  it('leaves out the admission policies on request, and on Kubernetes 1.29', async () => {
+    expect(await helm(['template', 'ichor'], ['admissionPolicies=false'])).not.toContain('AdmissionPolicy');
+    expect(await helm(['template', 'ichor', '--kube-version=1.29.4'], [])).not.toContain('AdmissionPolicy');
+  });
+
   it('passes only flags that the controller has', async () => {
     const [, ...args] = (await render(...EVERYTHING)).get('Deployment').spec.template.spec.containers[0].args;
     const known = COMMANDS.find(({ path }) => path.join() === 'controller')?.options.flatMap(({ flags }) =>
@@ -112,6 +141,7 @@ describeReal('the Helm chart', { programs: ['helm', 'promtool'] }, () => {
   it.each([
     ['image.repository=', 'image.repository is required'],
     ['ui.enabled=true', 'ui.tlsSecret is required'],
+    ['clusterWide=true,namespaces={a}', 'either clusterWide or namespaces'],
     ['replica=3', 'replica'],
     ['evacuationHooks={relative}', 'evacuationHooks'],
   ])('rejects %s and names the value', async (value, named) => {
