@@ -97,10 +97,6 @@ export interface ClusterStore extends DocumentStore {
   readAudit(): Promise<{ readonly entries: readonly AuditEntry[]; readonly torn: number }>;
 
   readCredential(name: CredentialName): Promise<string | undefined>;
-  writeCredential(name: CredentialName, text: string): Promise<void>;
-  /** Idempotent. */
-  removeCredential(name: CredentialName): Promise<void>;
   /** Errors: `missing`. */
   readTalosconfig(): Promise<string>;
-  writeTalosconfig(text: string): Promise<void>;
 }

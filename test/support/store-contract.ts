@@ -222,12 +222,8 @@ export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>):
     expect(await other.readAudit()).toEqual({ entries, torn: 0 });
   });
 
-  it('stores credentials', async () => {
+  it('says that a credential is missing', async () => {
     await expect(other.readTalosconfig()).rejects.toMatchObject({ kind: 'missing' });
-    const text = 'context: a\ncontexts:\n  a:\n    endpoints: [127.0.0.1]\n';
-    await holder.writeTalosconfig(text);
-    expect(await other.readTalosconfig()).toBe(text);
-    await holder.removeCredential('talosconfig');
     expect(await other.readCredential('talosconfig')).toBeUndefined();
   });
 }

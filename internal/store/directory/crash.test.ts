@@ -117,7 +117,6 @@ async function rotate(store: EmbeddedStore, promised: Promised): Promise<void> {
   promised.removed = true;
   await store.settlePrevious('Remove');
   if (operation !== undefined) await store.updateOperation(operation, { annotations: { done: 'yes' } });
-  await store.writeTalosconfig('context: new\n');
   await store.releaseLock();
 }
 
@@ -143,12 +142,7 @@ async function expectNothingLost(disk: MemoryDisk, promised: Promised, pid: numb
 
 function expectFinished(disk: MemoryDisk): void {
   const files = [...disk.names.keys()].filter((path) => !path.startsWith(`${DIRECTORY}/lock/`)).sort();
-  expect(files).toEqual([
-    '/cluster/audit.jsonl',
-    '/cluster/operations/rotate-1.yaml',
-    '/cluster/secrets.yaml',
-    '/cluster/talosconfig',
-  ]);
+  expect(files).toEqual(['/cluster/audit.jsonl', '/cluster/operations/rotate-1.yaml', '/cluster/secrets.yaml']);
   expect([...disk.names.keys()].filter((path) => path.includes('.tmp'))).toEqual([]);
   expect(Buffer.from(disk.names.get('/cluster/secrets.yaml')?.bytes ?? []).equals(replacedBytes)).toBe(true);
 }

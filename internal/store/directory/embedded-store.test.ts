@@ -347,25 +347,25 @@ describe('the audit trail', () => {
 });
 
 describe('credentials in a store', () => {
-  it('are replaced whole, and the endpoints come from the current context of the talosconfig', async () => {
+  it('give the endpoints of the current context of the talosconfig', async () => {
     const store = await open();
     await expect(store.endpoints()).rejects.toThrow('talosconfig: not found');
-    await store.writeTalosconfig(
+    writeFileSync(
+      at('talosconfig'),
       'context: c1\ncontexts:\n  c1:\n    endpoints: [10.0.0.1, 10.0.0.2]\n    nodes: [10.0.0.2, 10.0.0.3]\n',
     );
 
     expect(await store.endpoints()).toEqual(['10.0.0.1', '10.0.0.2', '10.0.0.3']);
-    await store.writeCredential('kubeconfig.new', 'x');
-    expect(await store.readCredential('kubeconfig.new')).toBe('x');
-    await store.removeCredential('kubeconfig.new');
     expect(await store.readCredential('kubeconfig.new')).toBeUndefined();
+    writeFileSync(at('kubeconfig.new'), 'x');
+    expect(await store.readCredential('kubeconfig.new')).toBe('x');
   });
 
   it('are addresses where the talosconfig has them with the port of the Talos API, as talosctl takes them', async () => {
     const store = await open();
     const endpoints =
       '["10.0.0.1:50000", "[fd00::1]:50000", "fd00::2", "[fd00::3]", "cp.example:50000", "lb.example:443"]';
-    await store.writeTalosconfig(`context: c1\ncontexts:\n  c1:\n    endpoints: ${endpoints}\n`);
+    writeFileSync(at('talosconfig'), `context: c1\ncontexts:\n  c1:\n    endpoints: ${endpoints}\n`);
 
     expect(await store.endpoints()).toEqual([
       '10.0.0.1',
@@ -437,7 +437,7 @@ describe('the folder of a store', () => {
     const { bundle } = await store.readBundle();
     await store.createOperation({ name: 'rotate-1', spec });
     await store.appendAudit(entry);
-    await store.writeTalosconfig('context: ""\n');
+    await store.writeDocument('notes.yaml', 'a: 1');
     await store.writeRecord(createRotationRecord(bundle, { etcd: await aNewCa('etcd') }));
 
     const files = readdirSync(directory, { recursive: true, withFileTypes: true });

@@ -10,7 +10,7 @@ import { fromFileSystem, StoreError } from '../error.ts';
 import { knownCas } from '../known-cas.ts';
 import type { ClusterStore } from '../store.ts';
 import { readAccess } from './access-files.ts';
-import { clearTemporaries, removeFile, replaceFile, replaceUserFile } from './atomic-file.ts';
+import { clearTemporaries, removeFile, replaceFile } from './atomic-file.ts';
 import { appendAuditEntry, parseAudit } from './audit.ts';
 import {
   type BundleFiles,
@@ -266,22 +266,8 @@ class DirectoryStore implements EmbeddedStore {
     return readTextFile(this.#files, credentialPath(this.directory, name));
   }
 
-  async writeCredential(...[name, text]: Parameters<ClusterStore['writeCredential']>) {
-    const path = credentialPath(this.directory, name);
-    await this.#keepOutOfGit(path);
-    return this.#write(() => replaceUserFile(this.#bundles, path, Buffer.from(text)));
-  }
-
-  removeCredential(name: Parameters<ClusterStore['removeCredential']>[0]) {
-    return this.#write(() => removeFile(this.#files, credentialPath(this.directory, name)));
-  }
-
   readTalosconfig(): Promise<string> {
     return findTalosconfig(this.#talosconfig);
-  }
-
-  writeTalosconfig(text: string): Promise<void> {
-    return this.writeCredential('talosconfig', text);
   }
 
   /** A write of the one who acts on the cluster. */

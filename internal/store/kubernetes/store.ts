@@ -77,8 +77,6 @@ export function openKubernetesStore(
   const archive = fileSecrets(client, options, 'archive');
   const listMachines = (): Promise<readonly TalosMachine[]> =>
     listForCluster(objectsOf<TalosMachine>(client, TALOS_MACHINE, namespace), name);
-  const writeCredential = (key: CredentialName, text: string): Promise<void> =>
-    secret((at) => at.files.create(join(at.directory, key), Buffer.from(text)));
 
   async function readCredential(key: CredentialName): Promise<string | undefined> {
     const bytes = await secret((at) => at.files.read(join(at.directory, key)));
@@ -119,9 +117,6 @@ export function openKubernetesStore(
       }),
 
     readCredential,
-    writeCredential,
-    removeCredential: (key) => secret((at) => at.files.remove(join(at.directory, key))),
-    writeTalosconfig: (text) => writeCredential('talosconfig', text),
     async readTalosconfig() {
       const text = await readCredential('talosconfig');
       if (text === undefined) throw new StoreError('missing', where, 'its bundle Secret holds no talosconfig');

@@ -64,7 +64,7 @@ describe('a process that writes and is killed with SIGKILL', () => {
       expect(entries.length).toBeGreaterThanOrEqual(stored);
       expect(torn).toBeLessThanOrEqual(index + 1);
       if (record !== undefined) expect(record.operation).toBe('uid-1');
-      expect(await store.readTalosconfig()).toMatch(/^context: x{20000}\d+\n$/);
+      expect(await store.readDocument('large.yaml')).toMatch(/^context: x{20000}\d+\n$/);
     }
 
     const last = await openEmbeddedStore({ directory });

@@ -30,7 +30,7 @@ for (let round = 1 + Number(operation.metadata.annotations.round ?? 0); ; round 
     phase: 'before',
     message: 'm',
   });
-  await store.writeTalosconfig(`context: ${'x'.repeat(20_000)}${round}\n`);
+  await store.writeDocument('large.yaml', `context: ${'x'.repeat(20_000)}${round}\n`);
   try {
     operation = await store.updateOperation(operation, { annotations: { round: String(round) } });
   } catch (error) {
