@@ -88,8 +88,8 @@ function sourceCopy({ kind, path, resource }: Origin, directory: string): StaleC
     return { what, refresh, ...exported('terraform') };
   }
   if (kind === 'cluster-api') {
-    const refresh = 'Put this export in its "bundle" key, and update the -ca, -kubeconfig and bootstrap data Secrets:';
-    return { what: `The Cluster API Secret ${resource ?? 'CLUSTER-talos'}`, refresh, ...exported('talosctl') };
+    const refresh = 'Export the Secrets and follow the printed steps:';
+    return { what: `The Cluster API Secret ${resource ?? 'CLUSTER-talos'}`, refresh, ...exported('cluster-api') };
   }
   if (path === undefined) {
     const what = 'The password manager or template that the bundle was piped from';

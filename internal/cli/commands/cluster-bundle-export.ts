@@ -8,6 +8,7 @@ export const clusterBundleExport: Command = {
   original        the stored file, still encrypted if it is
   talosctl        decrypted, in the layout of talosctl gen secrets
   terraform       the same file, and the commands that load it into a Terraform state
+  cluster-api     the Secrets of a Cluster API Cluster, and the commands that apply them
   changed-fields  decrypted JSON of the fields that rotations changed, for a password manager
 
 For a TalosCluster, the original format also includes the keys of a rotation in progress,
@@ -21,7 +22,7 @@ The file gets mode 0600. Keys are never printed to a terminal.`,
     {
       flags: '--format <format>',
       summary: 'what to export',
-      choices: ['original', 'talosctl', 'terraform', 'changed-fields'],
+      choices: ['original', 'talosctl', 'terraform', 'cluster-api', 'changed-fields'],
       default: 'original',
     },
     {

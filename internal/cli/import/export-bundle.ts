@@ -1,11 +1,14 @@
 import { basename, join, resolve } from 'node:path';
 import { parseTalosconfig } from '../../../pkg/talos/index.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
+import { clusterApiName, clusterApiSteps } from '../../operations/export/cluster-api.ts';
 import { backUpDirectory } from '../../operations/export/directory.ts';
 import {
+  type ExportedBundle,
   type ExportFormat,
   type ExportOptions,
   exportBundle,
+  exportClusterApi,
   writeExport,
 } from '../../operations/export/export-bundle.ts';
 import { backUpRegistered, type RegisteredBackup } from '../../operations/export/registered.ts';
@@ -24,8 +27,12 @@ import { refuseOwnFile } from '../own-files.ts';
 const FORMATS: Readonly<Record<string, ExportFormat>> = {
   talosctl: 'talosctl',
   terraform: 'talosctl',
+  'cluster-api': 'talosctl',
   'changed-fields': 'changed-fields',
 };
+
+/** The commands that the printed steps pass an export to. */
+const READERS: Readonly<Record<string, string>> = { terraform: 'terraform import', 'cluster-api': 'kubectl apply' };
 
 /** `ichor cluster bundle-export` */
 export async function runExport(invocation: Invocation): Promise<ExitName> {
@@ -37,7 +44,7 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
   const format = FORMATS[text(options, 'format') ?? ''] ?? 'original';
   const how = { path: path ?? 'standard output', format, recipients: list(options, 'recipient') };
   const backup = format === 'original' ? await backUp(cluster, how) : undefined;
-  const exported = backup ?? (await exportBundle(cluster.store, how));
+  const { exported, steps } = backup ? { exported: backup, steps: [] } : await exportForTool(invocation, cluster, how);
   const { bytes, encrypted, fingerprint, certificates } = exported;
   if (backup === undefined && (await cluster.store.listDocuments()).includes(ENCRYPTION_PATCH_DOCUMENT)) {
     environment.stderr.write(
@@ -50,7 +57,6 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
   }
   await writeExport(path, exported);
   for (const note of (await backup?.recordSaved()) ?? []) output.say(`note: ${note}`);
-  const steps = text(options, 'format') === 'terraform' ? await stepsFor(path, cluster.directory) : [];
   await output.result(
     { path, encrypted, fingerprint, certificates, ...(steps.length > 0 && { steps }) },
     [
@@ -85,8 +91,9 @@ function backUp(target: Target | DeletedCluster, how: ExportOptions): Promise<Re
 function destinationOf({ options, environment, output }: Invocation): string | undefined {
   const [to, format] = [text(options, 'to'), text(options, 'format')];
   if (to === undefined) throw new CliError('usage', '--to is required');
-  if (format === 'terraform' && list(options, 'recipient') !== undefined) {
-    throw new CliError('usage', 'terraform import cannot read an encrypted file', 'Omit --recipient.');
+  const reader = READERS[format ?? ''];
+  if (reader !== undefined && list(options, 'recipient') !== undefined) {
+    throw new CliError('usage', `${reader} cannot read an encrypted file`, 'Omit --recipient.');
   }
   if (to !== '-') return resolve(environment.workingDirectory, to);
   if (environment.stdout.isTerminal) {
@@ -108,9 +115,24 @@ async function checkDestination(path: string, directory: string | undefined, for
   throw new CliError('refused', `${path} already exists`, 'Choose another file, or use --force. Nothing was changed.');
 }
 
-async function stepsFor(path: string, directory: string | undefined): Promise<string[]> {
+/** An export in another tool's format, and the commands that load it there. */
+async function exportForTool(
+  { argument, options }: Invocation,
+  { directory, store }: Target | DeletedCluster,
+  how: ExportOptions & { readonly format: ExportFormat },
+): Promise<{ readonly exported: ExportedBundle; readonly steps: readonly string[] }> {
   const origin = directory === undefined ? undefined : await readOrigin(directory);
-  return terraformSteps(path, origin?.kind === 'terraform' ? origin.resource : undefined);
+  const format = text(options, 'format');
+  if (format === 'cluster-api') {
+    const name = clusterApiName(origin, argument ?? text(options, 'cluster'));
+    const exported = await exportClusterApi((await store.readBundle()).bundle, name, how);
+    return { exported, steps: clusterApiSteps(how.path, name) };
+  }
+  const resource = origin?.kind === 'terraform' ? origin.resource : undefined;
+  return {
+    exported: await exportBundle(store, how),
+    steps: format === 'terraform' ? terraformSteps(how.path, resource) : [],
+  };
 }
 
 /**

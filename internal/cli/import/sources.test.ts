@@ -1,6 +1,7 @@
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { parse, parseAllDocuments } from 'yaml';
 import { encodeText } from '../../../pkg/yaml/index.ts';
 import { aBundleDocument, aNewCa, bundleFixture } from '../../../test/builders/bundle.ts';
 import { MADE_AT } from '../../../test/builders/certificates.ts';
@@ -41,6 +42,34 @@ describe('the talosconfig in TALOSCONFIG', () => {
 });
 
 describe('an export', () => {
+  it('for Cluster API has the Secrets of the Cluster that was imported', async () => {
+    using folder = aFolder();
+    const ichor = (line: string, input = '') => runInProcess(line.split(' '), { directory: folder.path, stdin: input });
+    writeFileSync(join(folder.path, 'mine'), talosconfig);
+    const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'no-talos' }, data: { bundle: btoa(stdin) } };
+    await ichor(`${IMPORT.join(' ')} - --talosconfig mine`, JSON.stringify(secret));
+
+    const run = await ichor('cluster bundle-export --dir new --format cluster-api --to out.yaml');
+
+    expect(run.stdout, run.stderr).toContain('kubectl delete secret --ignore-not-found no-kubeconfig');
+    const text = readFileSync(join(folder.path, 'out.yaml'), 'utf8');
+    const [talos, ca] = parseAllDocuments(text, { version: '1.1' }).map((document) => document.toJS());
+    expect(talos.metadata).toEqual({ name: 'no-talos', labels: { 'cluster.x-k8s.io/cluster-name': 'no' } });
+    expect(parse(atob(talos.data.bundle))).toEqual(parse(stdin));
+    const { crt, key } = parse(stdin).certs.k8s;
+    expect(ca).toMatchObject({ metadata: { name: 'no-ca' }, data: { 'tls.crt': crt, 'tls.key': key } });
+  });
+
+  it('for Cluster API needs the name of the Cluster', async () => {
+    using folder = aClusterFolder();
+
+    const run = await runInProcess(['cluster', 'bundle-export', '--format', 'cluster-api', '--to', 'out.yaml'], {
+      directory: folder.path,
+    });
+
+    expect([run.code, run.stderr]).toEqual([2, expect.stringContaining('Pass it as NAME')]);
+  });
+
   it('is not printed to a terminal', async () => {
     using folder = aClusterFolder();
 

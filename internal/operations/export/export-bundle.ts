@@ -14,6 +14,7 @@ import type { CaTarget } from '../../../pkg/pki/index.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { OperationError } from '../error.ts';
 import { writeKeyFile, writePrivateFile } from '../handoff/private-file.ts';
+import { clusterApiSecrets } from './cluster-api.ts';
 
 /**
  * - `original`: the stored file, still encrypted if it is.
@@ -60,6 +61,15 @@ export async function exportBundle(
     .map(([field, value]) => [field.join('.'), value] as const)
     .filter(([name]) => changed.has(name));
   return exportPlain(Buffer.from(`${JSON.stringify(Object.fromEntries(fields), undefined, 2)}\n`), bundle, options);
+}
+
+/** Exports the Secrets of Cluster API's Talos bootstrap provider for the Cluster of this name. */
+export function exportClusterApi(
+  bundle: SecretsBundle,
+  cluster: string,
+  options: ExportOptions,
+): Promise<ExportedBundle> {
+  return exportPlain(Buffer.from(clusterApiSecrets(bundle, cluster)), bundle, options);
 }
 
 /** Exports a bundle as it is, or encrypted for other recipients. */
