@@ -31,7 +31,7 @@ export function crashPath(directory: string): string {
 
 /** What a cluster directory can hold: made by the lab, or by ichor while it worked on the lab. */
 const CLUSTER_FILES =
-  /^(secrets\.yaml|secrets\.previous-[0-9a-f]{12}\.yaml|(key)?rotation\.yaml|(talosconfig|kubeconfig)(\.new|\.old|\.backup-[0-9a-f]{12})?|audit\.jsonl|operations|documents|archive|lock|lab|\..+\.tmp)$/;
+  /^(secrets\.yaml|secrets\.previous-[0-9a-f]{12}\.yaml|(key|join)?rotation\.yaml|(talosconfig|kubeconfig)(\.new|\.old|\.backup-[0-9a-f]{12})?|audit\.jsonl|operations|documents|archive|lock|lab|\..+\.tmp)$/;
 
 /** Who runs a lab in a directory, and whether that process lives. */
 export async function readLabRecord(
