@@ -103,6 +103,7 @@ export function withRotationDefaults(spec: OperationSpec): OperationSpec {
     ...(cas.length > 0 && { caRotation: { targets: cas } }),
     ...(keys.length > 0 && {
       keyRotation: {
+        ...(isLeaked && keys.includes('etcd-encryption') && { purgeHistory: true }),
         ...spec.keyRotation,
         targets: keys,
         ...(isLeaked && { oldTokens: 'Invalidate', retainKeys: 0 }),

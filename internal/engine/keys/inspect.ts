@@ -51,7 +51,7 @@ export async function inspectStorage(inspector: Inspector, route: Route, probe?:
     const message = `the API servers' objects are not in etcd under ${prefix}, which is their --etcd-prefix`;
     return { problem: { reason: 'StorageUnsupported', message }, warnings: [] };
   }
-  const unreadable = describeUnreadable(context, census);
+  const unreadable = describeUnreadable(census);
   if (unreadable !== undefined) return { problem: { reason: 'ObjectUnreadable', message: unreadable }, warnings: [] };
 
   const patterns = keyedResources(finalLayout(route));
@@ -158,7 +158,7 @@ export async function checkStorage(actor: KeyActor): Promise<EffectResult> {
 /** Only adds a cause to a wait, so a failure of the scan must not replace that wait's own message. */
 export async function findUnreadable(actor: KeyActor): Promise<EffectResult> {
   try {
-    const message = describeUnreadable(actor.context, await scan(actor));
+    const message = describeUnreadable(await scan(actor));
     const unreadable = { time: nowOf(actor), ...(message !== undefined && { message }) };
     return { found: message ?? 'every object in etcd has its key on a control plane', patch: { unreadable } };
   } catch (error) {

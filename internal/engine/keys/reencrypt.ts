@@ -1,12 +1,12 @@
 import { directoryOf, storedKeyOf } from '../../../pkg/etcd/census.ts';
 import { directoriesOf, type EtcdEntry, keyThatOpens, readSnapshot, reencrypt } from '../../../pkg/etcd/index.ts';
 import { resolveResources } from '../../../pkg/kube/index.ts';
-import { cipherLabel, isLocalKey } from '../../../pkg/machineconfig/index.ts';
+import { cipherLabel, type EncryptionLayout, isLocalKey } from '../../../pkg/machineconfig/index.ts';
 import type { EncryptionKey } from '../../../pkg/pki/index.ts';
-import { includesCipher } from '../../rotation/keys/adopt.ts';
+import { ciphersOf, includesCipher } from '../../rotation/keys/adopt.ts';
 import { ciphersFor, keyedResources } from '../../rotation/keys/resources.ts';
 import { type EtcdDialer, openEtcd } from './etcd-port.ts';
-import { ciphersOnNodes, isReadWith, knownKeys, prefixOf, withSnapshot } from './scan.ts';
+import { currentLayouts, isReadWith, knownKeys, prefixOf, withSnapshot } from './scan.ts';
 
 /** An object that no API server could decrypt, and what became of it. */
 export interface UnreadableObject {
@@ -26,7 +26,8 @@ export interface UnreadableObject {
  */
 export async function reencryptUnreadable(dialer: EtcdDialer, dryRun: boolean): Promise<UnreadableObject[]> {
   const keys = await knownKeys(dialer);
-  const loaded = ciphersOnNodes(dialer.context);
+  const layouts = await currentLayouts(dialer);
+  const loaded = layouts.flatMap(ciphersOf);
   const prefix = prefixOf(dialer.context);
   const unreadable = (entry: EtcdEntry): { readonly from: string; readonly isKnown: boolean } | undefined => {
     const stored = storedKeyOf(entry.value);
@@ -45,7 +46,7 @@ export async function reencryptUnreadable(dialer: EtcdDialer, dryRun: boolean): 
   });
   if (found.length === 0) return [];
 
-  const writers = await commonKeys(dialer);
+  const writers = await commonKeys(dialer, layouts);
   const opened = await openEtcd(dialer);
   using etcd = typeof opened === 'string' ? undefined : opened;
   const results: UnreadableObject[] = [];
@@ -62,11 +63,10 @@ export async function reencryptUnreadable(dialer: EtcdDialer, dryRun: boolean): 
 }
 
 /** For each directory of etcd, the first key that every control plane reads it with. */
-async function commonKeys({
-  session,
-  context: { nodes },
-}: EtcdDialer): Promise<Map<string, EncryptionKey | undefined>> {
-  const layouts = nodes.map(({ keys }) => keys.value.layout);
+async function commonKeys(
+  { session, context: { nodes } }: EtcdDialer,
+  layouts: readonly EncryptionLayout[],
+): Promise<Map<string, EncryptionKey | undefined>> {
   const patterns = [...new Set(layouts.flatMap(keyedResources))];
   const resources = await session.anyKube(nodes, (client) => resolveResources(client, patterns));
   return new Map(

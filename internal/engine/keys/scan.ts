@@ -1,9 +1,10 @@
 import { type Census, type CensusGroup, isUnder, REGISTRY, type Storage, takeCensus } from '../../../pkg/etcd/index.ts';
-import { type Cipher, cipherLabel, isLocalKey } from '../../../pkg/machineconfig/index.ts';
+import { type Cipher, cipherLabel, type EncryptionLayout, isLocalKey } from '../../../pkg/machineconfig/index.ts';
 import type { EncryptionKey } from '../../../pkg/pki/index.ts';
-import { ciphersOf, distinct } from '../../rotation/keys/adopt.ts';
+import { ciphersOf, distinct, includesCipher } from '../../rotation/keys/adopt.ts';
 import { isLeader } from '../../rotation/keys/cleanup.ts';
 import type { KeyContext, KeyNode } from '../../rotation/keys/context.ts';
+import { writerFor } from '../../rotation/keys/resources.ts';
 import { someNames } from '../../rotation/names.ts';
 import { readCurrentKeys, readRetiredKeys } from '../../store/retired-keys.ts';
 import type { EngineStore } from '../ports.ts';
@@ -24,15 +25,18 @@ export function prefixOf({ nodes }: KeyContext): string {
   return nodes[0]?.keys.value.flags.etcdPrefix ?? REGISTRY;
 }
 
-/** The keys that some control plane's config has now. */
-export function ciphersOnNodes({ nodes }: KeyContext): Cipher[] {
-  return distinct(nodes.flatMap(({ keys }) => ciphersOf(keys.value.layout)));
+/** The layouts of the control planes, without those that went back to a retired write key, unless all did. */
+export async function currentLayouts({ context, ports }: Scanner): Promise<EncryptionLayout[]> {
+  const retired = await readRetiredKeys(ports.store);
+  const layouts = context.nodes.map(({ keys }) => keys.value.layout);
+  const current = layouts.filter((layout) => !includesCipher(retired, writerFor(layout, 'secrets')));
+  return current.length > 0 ? current : layouts;
 }
 
 /** Every key that the nodes, the rotation and the store know, those in use first. */
 export async function knownKeys({ context, ports: { store } }: Scanner): Promise<EncryptionKey[]> {
   return distinct([
-    ...ciphersOnNodes(context),
+    ...context.nodes.flatMap(({ keys }) => ciphersOf(keys.value.layout)),
     ...(context.record?.encryption?.route.flatMap(ciphersOf) ?? []),
     ...(await readCurrentKeys(store, (await store.readState()).bundle)),
     ...(await readRetiredKeys(store)),
@@ -49,10 +53,21 @@ export function withSnapshot<T>(
   return session.talos(node, ({ etcd }) => read(etcd.snapshot({ deadlineMs: SNAPSHOT_DEADLINE_MS })));
 }
 
+/** A census of etcd. */
+export interface Scan extends Census {
+  /** The groups of this cluster whose key no current control plane has. */
+  readonly unreadable: readonly CensusGroup[];
+}
+
 /** Counts the live objects by the key that opens them. */
-export async function scan(scanner: Scanner, watch: readonly string[] = []): Promise<Census> {
+export async function scan(scanner: Scanner, watch: readonly string[] = []): Promise<Scan> {
   const options = { keys: await knownKeys(scanner), prefix: prefixOf(scanner.context), watch };
-  return withSnapshot(scanner, (chunks) => takeCensus({ ...options, snapshot: () => chunks }));
+  const loaded = (await currentLayouts(scanner)).flatMap(ciphersOf);
+  const census = await withSnapshot(scanner, (chunks) => takeCensus({ ...options, snapshot: () => chunks }));
+  const unreadable = census.groups.filter(
+    (group) => group.directory !== '' && group.provider !== 'identity' && !isReadWith(group, loaded),
+  );
+  return { ...census, unreadable };
 }
 
 /** Whether an API server would read a value with one of these ciphers: the name must match, and the key must open it. */
@@ -64,19 +79,13 @@ export function isReadWith(stored: Storage, ciphers: readonly Cipher[]): boolean
   );
 }
 
-/** Whether a group is of this cluster and encrypted with a key that no control plane has. */
-export function isUnreadable(context: KeyContext, group: CensusGroup): boolean {
-  return group.directory !== '' && group.provider !== 'identity' && !isReadWith(group, ciphersOnNodes(context));
-}
-
-/** Names the objects that no API server can decrypt, and whether Ichor has their key. */
-export function describeUnreadable(context: KeyContext, { groups }: Census): string | undefined {
-  const unreadable = groups.filter((group) => isUnreadable(context, group));
+/** Names the objects that the API servers cannot decrypt, and whether Ichor has their key. */
+export function describeUnreadable({ unreadable }: Scan): string | undefined {
   const causes = Map.groupBy(unreadable, ({ provider, keyName, openedBy }) => {
     const label = cipherLabel({ provider, name: keyName });
     return openedBy === undefined
       ? `objects need a key ${label} that neither the API servers nor Ichor has`
-      : `objects need a retired key ${label} that no API server has`;
+      : `objects need a retired key ${label} that the API servers no longer have`;
   });
   return [...causes].map(([cause, each]) => `${cause}: ${namesOf(each)}`).join('; ') || undefined;
 }

@@ -8,7 +8,7 @@ import type { EffectResult } from '../track.ts';
 import { type KeyActor, nowOf, passed, routeOf, viaAnyServer } from './actor.ts';
 import { type TestSecrets, testSecretsOf } from './fixture.ts';
 import { onOwnServer } from './own-server.ts';
-import { countOf, describeUnreadable, isReadWith, isUnreadable, namesOf, prefixOf, scan } from './scan.ts';
+import { countOf, describeUnreadable, isReadWith, namesOf, prefixOf, type Scan, scan } from './scan.ts';
 
 /** The test Secrets of this rotation. */
 export function secretsOf({ context, owner }: KeyActor): TestSecrets {
@@ -49,11 +49,11 @@ export async function verifyStorage(actor: KeyActor, step: KeyStep): Promise<Eff
   const writer = writerFor(layout, 'secrets');
   const { census, hasFixture, kmsKeyID } = await probeServers(actor, writer);
   const old = await outdated(actor, census, { layout, next, kmsKeyID });
-  const unreadable = describeUnreadable(context, census);
+  const unreadable = describeUnreadable(census);
   const hasUnlisted = rewrite?.failed.some(({ kind }) => kind === 'Unreadable') === true;
   const remaining = [
     unreadable ?? (hasUnlisted && 'the API server cannot return every object'),
-    describe(old.filter((group) => !isUnreadable(context, group))),
+    describe(old.filter((group) => !census.unreadable.includes(group))),
   ]
     .filter(Boolean)
     .join('; ');
@@ -83,7 +83,7 @@ export async function verifyStorage(actor: KeyActor, step: KeyStep): Promise<Eff
 }
 
 interface Probed {
-  readonly census: Census;
+  readonly census: Scan;
   readonly hasFixture: boolean;
   readonly kmsKeyID: string | undefined;
 }

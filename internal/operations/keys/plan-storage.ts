@@ -25,6 +25,6 @@ async function findingsFor(inspector: Inspector, { encryption }: KeyPlan): Promi
   if (!hasUnreadyServer(context)) return { warnings: [] };
   // The plan is refused already. If the scan fails too, that refusal stands.
   const census = await scan(inspector).catch(() => undefined);
-  const message = census && describeUnreadable(context, census);
+  const message = census && describeUnreadable(census);
   return { ...(message !== undefined && { problem: { reason: 'ObjectUnreadable', message } }), warnings: [] };
 }

@@ -15,9 +15,12 @@ export function ignoredOptions(
   { spec, targets, observation }: KeyContext,
   { before, final }: { readonly before: EncryptionLayout; readonly final: EncryptionLayout },
 ): (string | false)[] {
+  // After a leak, `oldTokens` is set whether or not it was requested.
+  const isRequested = (field: keyof KeyRotationSpec): boolean =>
+    Boolean(spec[field]) && !(field === 'oldTokens' && observation.operation.spec.rotation?.compromised);
   const unselected = Object.entries(FIELDS)
     .filter(([target]) => !targets.some((each) => each === target))
-    .map(([target, fields]) => ({ target, fields: fields.filter((field) => spec[field] !== undefined) }))
+    .map(([target, fields]) => ({ target, fields: fields.filter(isRequested) }))
     .filter(({ fields }) => fields.length > 0);
   const strangers = (spec.retiredNodes ?? []).filter((node) => !observation.machines.some(({ name }) => name === node));
   const kept = ciphersFor(before, 'secrets').filter(

@@ -204,7 +204,7 @@ describe('an object under a retired key with the name of the current one', () =>
     addSecrets(world, 1, { ...OLD, secret: 'unknown' });
 
     expect(exited(await ichor('cluster rotate-key --dry-run'))).toMatch(
-      /a retired key secretbox:key2 that no API server has: \/registry\/secrets\/default\/secret-3.*ichor etcd reencrypt/s,
+      /a retired key secretbox:key2 that the API servers no longer have: \/registry\/secrets\/default\/secret-3.*ichor etcd reencrypt/s,
     );
     expect(exited(await ichor('etcd reencrypt --dry-run'), 'check-failed')).toContain('Would re-encrypt');
     expect(
