@@ -18,6 +18,6 @@ export function staleWorkloadLines(stale: StaleWorkloads | undefined): string[] 
 export function workloadLines(operation: TalosOperation | undefined): string[] {
   if (operation === undefined) return [];
   const lines = staleWorkloadLines(staleWorkloadsOf(operation));
-  if (operation.status.caRotation.rootCaBundle === undefined) return lines;
+  if (operation.status.caRotation.rootCaBundle === undefined || operation.spec.rotation?.compromised) return lines;
   return [...lines, 'A pod that loaded both CAs during the rotation may trust the old one until it next starts.'];
 }

@@ -2,6 +2,7 @@ import { type CaRotationStatus, isAtLeast, type TalosOperation } from '../../api
 import { listPodOwners, mayPredate } from '../../pkg/kube/index.ts';
 import { viaAny } from '../engine/observe/kubernetes.ts';
 import { ownerText } from '../engine/observe/workloads.ts';
+import { rootCaFinalAt } from '../rotation/ca/stages/root-ca-bundle.ts';
 import { CLOCKS_APART_MS } from '../rotation/gates/clocks-agree.ts';
 import type { Observation } from '../rotation/observation.ts';
 import type { ClusterContext } from './cluster-view.ts';
@@ -29,7 +30,9 @@ export function staleWorkloadsOf(
   };
 }
 
-function adviceOf({ status }: TalosOperation): string {
+function adviceOf({ spec, status }: TalosOperation): string {
+  if (spec.rotation?.compromised && isAtLeast(status.stage, 'Issuing'))
+    return 'Those that read ca.crt only at startup trust the leaked CA until you restart them.';
   if (isAtLeast(status.stage, 'Issuing'))
     return 'Those that read ca.crt only at startup have no API access until you restart them.';
   const state = status.caRotation.rootCaBundle?.state;
@@ -59,8 +62,7 @@ export async function currentStaleWorkloads(
     .at(-1);
   const recorded = last?.status.caRotation.staleWorkloads;
   if (last === undefined || recorded === undefined || recorded.total === 0) return undefined;
-  const published = last.status.conditions.find(({ type, status }) => type === 'RootCaPublished' && status === 'True');
-  const publishedAt = Date.parse(published?.lastTransitionTime ?? last.status.completedAt ?? '');
+  const publishedAt = Date.parse(rootCaFinalAt(last) ?? last.status.completedAt ?? '');
   if (Number.isNaN(publishedAt)) return staleWorkloadsOf(last);
   const ask = observation.machines.filter(({ role, talos }) => role === 'controlplane' && talos.known);
   const live = await viaAny({ session: view.session, ask }, (client) =>

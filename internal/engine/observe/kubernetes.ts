@@ -11,7 +11,7 @@ import {
   readTalosAccess,
 } from '../../../pkg/kube/index.ts';
 import type { Certificate } from '../../../pkg/pki/index.ts';
-import { bundleInUse } from '../../rotation/ca/stages/root-ca-bundle.ts';
+import { bundleInUse, rootCaFinalAt } from '../../rotation/ca/stages/root-ca-bundle.ts';
 import type {
   AuthenticationReading,
   KubernetesObservation,
@@ -135,13 +135,13 @@ async function observePods(input: KubernetesInput): Promise<Pick<KubernetesObser
     : undefined;
   const kubernetes = rootCaBundle === undefined ? {} : { rootCaBundle };
   if (!needs.stalePods || rootCaBundle?.known === false) return kubernetes;
-  const { stage, conditions } = operation.status;
+  const { stage } = operation.status;
   const bundle = bundleInUse({ operation, kubernetes });
-  const published = conditions.find((each) => each.type === 'RootCaPublished' && each.status === 'True');
+  const published = rootCaFinalAt(operation);
   // A scan is of no use until new pods get the new CA.
   if (stage === 'Accepting' ? bundle?.missing.length !== 0 : stage === 'Issuing' && published === undefined)
     return kubernetes;
-  const publishedAt = published === undefined ? Number.POSITIVE_INFINITY : Date.parse(published.lastTransitionTime);
+  const publishedAt = published === undefined ? Number.POSITIVE_INFINITY : Date.parse(published);
   const query = { operation, now, aheadMs, publishedAt, bundledAt: bundle?.since ?? new Map<string, number>() };
   return {
     ...kubernetes,

@@ -3,6 +3,7 @@ import type { Context, Settings, Step } from '../context.ts';
 import { aggregatorSettled } from './stages/aggregator-settled.ts';
 import { apidRestarted } from './stages/apid-restarted.ts';
 import { authenticationReset } from './stages/authentication-reset.ts';
+import { oldRootCaWithdrawn } from './stages/old-root-ca-withdrawn.ts';
 import {
   bundleInUse,
   projectionMs,
@@ -33,7 +34,7 @@ export function isPlanned({ observation }: Context, stage: CaStage, step: Step):
   if (step === rootCaBundled || step === rootCaProjected || step === rootCaBundleRemoved) return hasBundle;
   if (step === rootCaPublished) return !hasBundle;
   if (step === workloadsRestarted) return hasBundle || stage === 'Issuing';
-  return step !== workloadsListed;
+  return step !== workloadsListed && step !== oldRootCaWithdrawn;
 }
 
 /** How the plan words a settle of a target. */

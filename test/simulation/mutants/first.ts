@@ -158,7 +158,7 @@ export const PROTOCOL: readonly Mutant[] = [
     edits: [
       edit(
         'internal/rotation/ca/targets/kubernetes.ts',
-        '    Issuing: [rootCaBundled, rootCaPublished, workloadsRestarted, workloadsListed],\n',
+        '    Issuing: [rootCaBundled, rootCaPublished, workloadsRestarted, oldRootCaWithdrawn, workloadsListed],\n',
         '',
       ),
     ],

@@ -31,7 +31,23 @@ export function bundleInUse({
   const reading = kubernetes.rootCaBundle;
   if (operation.spec.rootCaBundle === 'Skip' || !reading?.known || reading.value.policy === 'unsupported')
     return undefined;
-  return isAtLeast(operation.status.stage, 'Issuing') && reading.value.marked.length === 0 ? undefined : reading.value;
+  const isOver = reading.value.marked.length === 0 || withdrawnAt(operation) !== undefined;
+  return isAtLeast(operation.status.stage, 'Issuing') && isOver ? undefined : reading.value;
+}
+
+/** After a leak, when Ichor last took the old CA out of a `kube-root-ca.crt`. */
+function withdrawnAt({ spec, status }: TalosOperation): string | undefined {
+  const { state, changedAt } = status.caRotation.rootCaBundle ?? {};
+  return spec.rotation?.compromised && (state === 'Removing' || state === 'Removed') ? changedAt : undefined;
+}
+
+/** Since when a new pod in a namespace without the bundle gets the CAs that it may keep. */
+export function rootCaFinalAt(operation: TalosOperation): string | undefined {
+  const published = operation.status.conditions.find(
+    (each) => each.type === 'RootCaPublished' && each.status === 'True',
+  );
+  const [at, withdrawn] = [published?.lastTransitionTime, withdrawnAt(operation)];
+  return at !== undefined && withdrawn !== undefined && Date.parse(withdrawn) > Date.parse(at) ? withdrawn : at;
 }
 
 /** Keeps both Kubernetes CAs in every `kube-root-ca.crt`, so that pods trust the new CA before an API server uses it. */

@@ -4,8 +4,7 @@ import { hold } from '../../hold.ts';
 import { someNames } from '../../names.ts';
 import type { StaleWorkload } from '../../workloads/model.ts';
 import { heldText, restartStale } from '../../workloads/restart.ts';
-import { conditionOf } from './condition.ts';
-import { bundleInUse } from './root-ca-bundle.ts';
+import { bundleInUse, rootCaFinalAt } from './root-ca-bundle.ts';
 import { workloadsListed } from './workloads-listed.ts';
 
 /**
@@ -26,7 +25,7 @@ export function workloadsRestarted(context: Context): Decision | undefined {
   const reason = 'RestartingWorkloads';
   const { decision, held } = restartStale(context, {
     stale: reading.value,
-    changedAt: conditionOf(context, 'RootCaPublished')?.lastTransitionTime ?? context.status.stageStartedAt,
+    changedAt: rootCaFinalAt(context.observation.operation) ?? context.status.stageStartedAt,
     reason,
     symptom: 'started with the old root CA',
   });

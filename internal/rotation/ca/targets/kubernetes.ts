@@ -1,5 +1,6 @@
 import { afterControlPlanes, duringReboots } from '../stages/alongside.ts';
 import { authenticationReset } from '../stages/authentication-reset.ts';
+import { oldRootCaWithdrawn } from '../stages/old-root-ca-withdrawn.ts';
 import { rootCaBundled, rootCaBundledEarly, rootCaBundleRemoved, rootCaProjected } from '../stages/root-ca-bundle.ts';
 import { rootCaPublished } from '../stages/root-ca-published.ts';
 import { workloadsListed } from '../stages/workloads-listed.ts';
@@ -43,8 +44,8 @@ export const kubernetes: TargetDescriptor = {
   settle: {
     Accepting: [rootCaBundled, workloadsRestarted],
     AwaitingCredentials: [rootCaBundled, workloadsRestarted, rootCaProjected],
-    Issuing: [rootCaBundled, rootCaPublished, workloadsRestarted, workloadsListed],
-    // The bundle stays through Dropping: until then kubelets may serve certificates from the old CA.
+    Issuing: [rootCaBundled, rootCaPublished, workloadsRestarted, oldRootCaWithdrawn, workloadsListed],
+    // Except after a leak, the bundle stays through Dropping: until then kubelets may serve certificates from the old CA.
     Finalizing: [workloadsListed, rootCaBundleRemoved, authenticationReset],
   },
   alongside: {
