@@ -28,12 +28,16 @@ const KEY_SPECS: readonly KeyRotationSpec[] = [
 /** The happenings of the CA swarm are drawn for a rotation of this length. */
 const SWARM_MS = 600_000;
 
+/** The swarm's happenings, spread over a rotation of another length. */
+export function timed(happenings: readonly Happening[], lastsMs: number): Happening[] {
+  return happenings.map((each) => ({ ...each, at: Math.round((each.at * lastsMs) / SWARM_MS) }));
+}
+
 /** A key rotation under the faults that `swarm` draws for this seed, and under some that concern only keys. */
 export function keySwarm(seed: number): Scenario {
   const random = createRandom(seed, 'swarm/keys');
   const { controlPlanes, workers, shape, faultRate, outcomes, happenings = [] } = swarm(seed);
   const lastsMs = 60_000 + controlPlanes * 70_000;
-  const drawn = happenings.map((each) => ({ ...each, at: Math.round((each.at * lastsMs) / SWARM_MS) }));
   return {
     ...{ seed, controlPlanes, workers, targets: [], settings: TOKEN_WAIT },
     ...(shape && { shape }),
@@ -43,7 +47,7 @@ export function keySwarm(seed: number): Scenario {
       keyRotation: random.pick(KEY_SPECS),
       restartWorkloads: random.pick(['Never', 'System', 'Rolling'] as const),
     },
-    happenings: [...withFixedPlanes(drawn), ...keyHappeningsOf(random, controlPlanes, lastsMs)],
+    happenings: [...withFixedPlanes(timed(happenings, lastsMs)), ...keyHappeningsOf(random, controlPlanes, lastsMs)],
   };
 }
 

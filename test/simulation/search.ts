@@ -4,12 +4,17 @@ import type { CaTarget } from '../../api/v1alpha1/index.ts';
 import { createMint, type Mint } from '../../internal/simulator/index.ts';
 import { checkersFor, type RunResult, recoveryFaults, run, type Scenario, singleFaults } from './harness/index.ts';
 import { keySwarm } from './key-scenarios.ts';
+import { rotationSwarm } from './rotation-scenarios.ts';
 import { plain, shortened, swarm, TARGET_SETS, TOPOLOGIES } from './scenarios.ts';
 import { shrink } from './shrink.ts';
 import { storyOf } from './story.ts';
 import { failuresOf } from './verdict.ts';
 
-const SWARMS: Readonly<Record<string, (seed: number) => Scenario>> = { ca: swarm, keys: keySwarm };
+const SWARMS: Readonly<Record<string, (seed: number) => Scenario>> = {
+  ca: swarm,
+  keys: keySwarm,
+  combined: rotationSwarm,
+};
 
 /** Searches for a run that breaks a property; `kill-mutants.ts` shows that it would find one. See `docs/development/fault-search.md`. */
 const { values } = parseArgs({

@@ -7,7 +7,7 @@ export function storyOf(scenario: Scenario, result: RunResult, options: { readon
   const faults = result.fired.map((fault) => `${textOf(fault)} (${result.calls[fault.at]})`);
   const lines = world.lines.slice(Math.max(0, world.lines.length - (options.lines ?? 60)));
   return [
-    `${scenario.controlPlanes}+${scenario.workers}, ${scenario.spec?.type ?? 'CARotation'} ${scenario.targets.join(', ')}, seed ${scenario.seed}, hash ${result.hash}`,
+    `${scenario.controlPlanes}+${scenario.workers}, ${scenario.spec?.type ?? 'CARotation'} ${(scenario.spec?.rotation?.targets ?? scenario.targets).join(', ')}, seed ${scenario.seed}, hash ${result.hash}`,
     ...failuresOf(scenario, result).map((failure) => `  FAILED ${failure}`),
     ...faults.map((fault) => `  fault: ${fault}`),
     ...(scenario.happenings ?? []).map((each) => `  happening: ${JSON.stringify(each)}`),

@@ -74,7 +74,7 @@ function damage(world: World<Mint>, store: SimStore, { to, forMs }: Extract<Happ
     return;
   }
   if (record === undefined) {
-    damageKeyRecord(world, store, to, forMs);
+    damageOtherRecord(world, store, to, forMs);
     return;
   }
   store.isDamaged = true;
@@ -88,8 +88,8 @@ function damage(world: World<Mint>, store: SimStore, { to, forMs }: Extract<Happ
   });
 }
 
-function damageKeyRecord(world: World, store: SimStore, to: string, forMs: number): void {
-  const name = 'keyrotation.yaml';
+function damageOtherRecord(world: World, store: SimStore, to: string, forMs: number): void {
+  const name = store.texts.has('joinrotation.yaml') ? 'joinrotation.yaml' : 'keyrotation.yaml';
   const record = store.texts.get(name);
   if (record === undefined) return;
   store.isDamaged = true;

@@ -1,3 +1,4 @@
+import { JOIN_TARGETS, KEY_TARGETS, rotationTargetsOf } from '../../../../api/v1alpha1/index.ts';
 import type { Checker, Scenario } from '../run.ts';
 import { abort } from './abort.ts';
 import { apiAvailable } from './api-available.ts';
@@ -14,7 +15,8 @@ import { foreignCordonKept } from './foreign-cordon-kept.ts';
 import { gateReleased } from './gate-released.ts';
 import { handOff } from './hand-off.ts';
 import { issuance } from './issuance.ts';
-import { KEY_CHECKERS } from './keys.ts';
+import { JOIN_CHECKERS } from './join.ts';
+import { KEY_CHECKERS, KEY_TRACK_CHECKERS, ROLLOUT_CHECKERS } from './keys.ts';
 import { keysDurable } from './keys-durable.ts';
 import { kubeletsServed } from './kubelets-served.ts';
 import { leastSpread } from './least-spread.ts';
@@ -36,6 +38,7 @@ import { tokensAccepted } from './tokens-accepted.ts';
 import { trustOverlap } from './trust-overlap.ts';
 import { truthful } from './truthful.ts';
 import { validInTime } from './valid-in-time.ts';
+import { oldCaDistrusted, restartBudget } from './workloads.ts';
 /** Every property that a run is held to; each run has checkers of its own. */
 export const CHECKERS: readonly (() => Checker)[] = [
   trustOverlap,
@@ -76,7 +79,18 @@ export const CHECKERS: readonly (() => Checker)[] = [
   gateReleased,
 ];
 
-/** The properties of a scenario's operation type. */
-export function checkersFor({ spec }: Scenario): readonly (() => Checker)[] {
-  return spec?.type === 'KeyRotation' ? KEY_CHECKERS : CHECKERS;
+/** These assume that nothing but CAs changes. */
+const FOR_CAS_ALONE: readonly (() => Checker)[] = [tokensAccepted, foreignBytes, effectBudget, declaredRequests];
+
+/** The properties of a scenario's operation type and targets. */
+export function checkersFor({ spec, targets: cas }: Scenario): readonly (() => Checker)[] {
+  if (spec?.type !== 'Rotation') return spec?.type === 'KeyRotation' ? KEY_CHECKERS : CHECKERS;
+  const targets = rotationTargetsOf(spec.rotation);
+  return [
+    ...(cas.length > 0 ? CHECKERS.filter((each) => !FOR_CAS_ALONE.includes(each)) : ROLLOUT_CHECKERS),
+    ...(KEY_TARGETS.some((each) => targets.includes(each)) ? KEY_TRACK_CHECKERS : [tokensAccepted]),
+    ...(JOIN_TARGETS.some((each) => targets.includes(each)) ? JOIN_CHECKERS : []),
+    restartBudget,
+    oldCaDistrusted,
+  ];
 }

@@ -48,7 +48,7 @@ export function isCompleted({ operation, store }: Moment): boolean {
 }
 
 /** Whoever restores a damaged record may do so after the end. */
-function wasDamaged({ scenario }: Moment): boolean {
+export function wasDamaged({ scenario }: Moment): boolean {
   return (scenario.happenings ?? []).some(({ what }) => what === 'damage');
 }
 

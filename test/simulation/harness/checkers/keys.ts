@@ -21,10 +21,9 @@ export const KEY_TRACK_CHECKERS: readonly (() => Checker)[] = [
   keysRestored,
 ];
 
-/** The properties that a key rotation is held to. */
-export const KEY_CHECKERS: readonly (() => Checker)[] = [
+/** The properties of any rotation that changes no CA. */
+export const ROLLOUT_CHECKERS: readonly (() => Checker)[] = [
   secretsReadable,
-  ...KEY_TRACK_CHECKERS,
   oneRestart,
   stageMonotone,
   fenced,
@@ -33,6 +32,9 @@ export const KEY_CHECKERS: readonly (() => Checker)[] = [
   abort,
   quiet,
 ];
+
+/** The properties that a key rotation is held to. */
+export const KEY_CHECKERS: readonly (() => Checker)[] = [...ROLLOUT_CHECKERS, ...KEY_TRACK_CHECKERS];
 
 type TokenKeys = NonNullable<NonNullable<SimMachine['plane']>['apiServer']['tokenKeys']>;
 
@@ -57,19 +59,15 @@ function tokensOverlap(): Checker {
       const { world, operation } = moment;
       const servers = tokenKeysOf(moment);
       const old = world.bundle.serviceAccount.fingerprint;
-      const signers = servers.map(({ issuer }) => issuer).filter((key) => key !== old || !wasReverted(moment));
+      // Ichor brings a reverted node forward step by step, so it may sign with the old key for one more.
+      const isAnyBehind = world.planes().some(revertsOf(moment).wasReverted);
+      const signers = servers.map(({ issuer }) => issuer).filter((key) => key !== old || !isAnyBehind);
       const inUse = isAtLeast(operation?.status.stage ?? 'Done', 'Dropping') ? signers : [old, ...signers];
       return servers.every((server) => inUse.every((key) => accepts(server, key)))
         ? undefined
         : 'an API server refuses tokens that are in use';
     },
   };
-}
-
-/** Ichor brings a reverted node forward one step at a time, so it may sign with the old key for one more. */
-function wasReverted({ world, scenario }: Moment): boolean {
-  const now = world.clock.monotonic();
-  return (scenario.happenings ?? []).some(({ what, at }) => (what === 'revert' || what === 'restore') && at <= now);
 }
 
 /** The kubelet renews a mounted token after 80% of 3,607 seconds. */

@@ -1,8 +1,8 @@
-import { CA_TARGETS } from '../../../../api/v1alpha1/index.ts';
+import { CA_TARGETS, rotationTargetsOf } from '../../../../api/v1alpha1/index.ts';
 import type { Checker, Moment } from '../run.ts';
 import { issuerOf, keysHeld, pairOf } from './material.ts';
 
-/** S20: whatever machines show is signed by a CA whose key is held, and nothing of a bundle but its CAs ever changes: backups of etcd stay readable. */
+/** S20: whatever machines show is signed by a CA whose key is held, and nothing of a bundle but the targets ever changes: backups of etcd stay readable. */
 export function recoverable(): Checker {
   return {
     property: 'S20 recoverable',
@@ -15,15 +15,17 @@ export function recoverable(): Checker {
   };
 }
 
-function changedBesides({ world, store }: Moment): string | undefined {
+function changedBesides({ world, store, scenario: { spec } }: Moment): string | undefined {
   const born = world.bundle;
   const held = store.document.bundle;
   if (born === held) return undefined;
-  if (held.clusterId !== born.clusterId) return 'cluster ID';
-  if (held.clusterSecret.expose() !== born.clusterSecret.expose()) return 'cluster secret';
-  if (held.secretboxEncryptionSecret?.expose() !== born.secretboxEncryptionSecret?.expose()) return 'encryption key';
-  if (held.trustdToken.expose() !== born.trustdToken.expose()) return 'machine token';
-  return undefined;
+  const targets = spec?.type === 'Rotation' ? rotationTargetsOf(spec.rotation) : [];
+  const changed = {
+    'cluster-identity': held.clusterId !== born.clusterId || !held.clusterSecret.equals(born.clusterSecret),
+    'etcd-encryption': held.secretboxEncryptionSecret?.expose() !== born.secretboxEncryptionSecret?.expose(),
+    'talos-token': !held.trustdToken.equals(born.trustdToken),
+  };
+  return Object.entries(changed).find(([name, is]) => is && !targets.some((each) => each === name))?.[0];
 }
 
 function withoutKey(moment: Moment): string | undefined {

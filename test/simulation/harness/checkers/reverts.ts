@@ -6,6 +6,8 @@ import type { Moment } from '../run.ts';
 export interface Reverts {
   /** Whether the node has, runs or will boot a config that someone put back. */
   isReverted(machine: SimMachine): boolean;
+  /** Whether that was so at any time. */
+  readonly wasReverted: (machine: SimMachine) => boolean;
   /** Whether the revert came after Ichor's last check of the nodes. */
   isUnseen(machine: SimMachine): boolean;
   /** Whether a revert is why this node's API server lacks this key. */
@@ -49,6 +51,7 @@ function createWatch(): (moment: Moment) => Reverts {
   const view: Reverts = {
     isUnseen: (machine) => reverts.some((each) => each.machine === machine && each.reconciles >= checked),
     isReverted: (machine) => reverts.some((each) => each.machine === machine && !each.isOver),
+    wasReverted: (machine) => reverts.some((each) => each.machine === machine),
     mayLack: (machine, key) => excuses.some((each) => each.machine === machine && isSameKey(each.key, key)),
     isHarmed: (machine) => excuses.some((each) => each.machine === machine),
   };
@@ -66,7 +69,8 @@ function createWatch(): (moment: Moment) => Reverts {
     const { world } = moment;
     for (; seen < world.lines.length; seen += 1) note(moment, world.lines[seen]?.what ?? '');
     const { operation, faults } = moment;
-    if (operation === undefined || operation.status.keyRotation?.verifiedAt !== undefined)
+    const isVerified = moment.scenario.targets.length === 0 && operation?.status.keyRotation?.verifiedAt !== undefined;
+    if (isVerified || (operation?.status.stage ?? 'Done') === 'Done')
       checked = Math.min(checked, faults.log.reconciles);
     excuses = excuses.filter(({ machine, key }) => !configsOf(machine).every((config) => holds(config, key)));
     for (const revert of reverts) {

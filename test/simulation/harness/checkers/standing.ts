@@ -12,7 +12,7 @@ export function behindStage(moment: Moment, machine: SimMachine, target: CaTarge
   if (stage === 'AwaitingCredentials' || stage === 'Issuing') {
     return accepted.includes(pair.new) ? undefined : `does not accept the new ${target} CA`;
   }
-  if (stage === 'Dropping') {
+  if (stage === 'Rewriting' || stage === 'Dropping') {
     const issuer = issuerOf(machine, target);
     return issuer === undefined || issuer === pair.new ? undefined : `shows a leaf of the old ${target} CA`;
   }

@@ -1,0 +1,58 @@
+import { servingIssuer } from '../../../../internal/simulator/index.ts';
+import { once } from '../../../../internal/simulator/kube/shared.ts';
+import { type Fingerprint, parseCertificates } from '../../../../pkg/pki/index.ts';
+import type { Checker, Moment } from '../run.ts';
+import { pairOf } from './material.ts';
+import { type Reverts, revertsOf } from './reverts.ts';
+
+/** S13: a workload is restarted at most twice, once for the Kubernetes CA and once for its tokens. */
+export function restartBudget(): Checker {
+  return {
+    property: 'S13 workload restarts',
+    end(moment) {
+      const { world, faults } = moment;
+      // After a revert, pods may have started with the old CA or key again.
+      if (world.planes().some(revertsOf(moment).wasReverted)) return undefined;
+      const restarts = world.lines.flatMap(({ what }) => /^(coredns|web|kube-proxy) restarted$/.exec(what)?.[1] ?? []);
+      for (const [name, { length }] of Map.groupBy(restarts, (each) => each)) {
+        // A request without an answer is repeated, and both may take effect.
+        const unanswered = faults.fired.filter(({ at }) => faults.calls[at]?.endsWith(`/${name}`)).length;
+        if (length > 2 + unanswered) return `${name} was restarted ${length} times`;
+      }
+      return undefined;
+    },
+  };
+}
+
+/** S6: after a leak, every pod has started since its `ca.crt` last held the old CA. None lacked the CA that it needed. */
+export function oldCaDistrusted(): Checker {
+  /** The `ca.crt` that each pod read at its start. */
+  const loaded = new Map<string, string>();
+  const applies = ({ scenario: { spec, targets }, world }: Moment, reverts: Reverts): boolean =>
+    spec?.rotation?.compromised === true &&
+    spec.restartWorkloads === 'Rolling' &&
+    targets.includes('kubernetes') &&
+    !world.planes().some(reverts.wasReverted);
+  const trusts = (uid: string, ca: Fingerprint): boolean => printsIn(loaded.get(uid) ?? '').includes(ca);
+  return {
+    property: 'S6 no pod trusts a leaked CA',
+    check(moment) {
+      if (!applies(moment, revertsOf(moment))) return undefined;
+      const { workloads, rootCas } = moment.world.kubernetes;
+      for (const { uid, namespace } of workloads.pods)
+        if (!loaded.has(uid)) loaded.set(uid, rootCas.get(namespace) ?? '');
+      const served = moment.world.planes().map(servingIssuer);
+      const pod = workloads.pods.find(({ uid, leaving }) => !leaving && !served.every((ca) => trusts(uid, ca)));
+      return pod && `${pod.name} does not trust the certificate of an API server`;
+    },
+    end(moment) {
+      if (!applies(moment, revertsOf(moment)) || moment.operation?.status.stage !== 'Done') return undefined;
+      const pod = moment.world.kubernetes.workloads.pods.find(({ uid }) =>
+        trusts(uid, pairOf(moment, 'kubernetes').old),
+      );
+      return pod && `${pod.name} still trusts the old Kubernetes CA`;
+    },
+  };
+}
+
+const printsIn = once((pem) => (pem === '' ? [] : parseCertificates(pem).map(({ fingerprint }) => fingerprint)));

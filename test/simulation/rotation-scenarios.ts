@@ -1,0 +1,69 @@
+import {
+  CA_TARGETS,
+  isCaTarget,
+  JOIN_TARGETS,
+  KEY_TARGETS,
+  type OperationSpec,
+  TARGETS,
+  type Target,
+  withRotationDefaults,
+} from '../../api/v1alpha1/index.ts';
+import { createRandom } from '../../internal/simulator/index.ts';
+import type { Scenario } from './harness/index.ts';
+import { keyHappeningsOf, TOKEN_WAIT, timed, withFixedPlanes } from './key-scenarios.ts';
+import { plain, shortened, swarm } from './scenarios.ts';
+
+/** Each track with each other one, and the join secrets alone. All nine come most often. */
+const TARGET_SETS: readonly (readonly Target[])[] = [
+  TARGETS,
+  TARGETS,
+  TARGETS,
+  JOIN_TARGETS,
+  ['talos', 'kubernetes', ...JOIN_TARGETS],
+  [...CA_TARGETS, ...KEY_TARGETS],
+  ['kubernetes', 'service-account'],
+  [...KEY_TARGETS, ...JOIN_TARGETS],
+];
+
+interface Options {
+  readonly compromised?: boolean;
+  readonly restartWorkloads?: OperationSpec['restartWorkloads'];
+}
+
+function rotationOf(targets: readonly Target[], options: Options): Pick<Scenario, 'targets' | 'spec' | 'settings'> {
+  const { compromised = false, restartWorkloads = 'System' } = options;
+  const rotation = { targets: [...targets], compromised };
+  const spec = { type: 'Rotation', rotation, restartWorkloads, paused: false, previousBundle: 'Remove' } as const;
+  return { targets: targets.filter(isCaTarget), spec: withRotationDefaults(spec), settings: TOKEN_WAIT };
+}
+
+/** A combined rotation without faults and with short waits. */
+export function rotation(topology: string, targets: readonly Target[] = TARGETS, options: Options = {}): Scenario {
+  return shortened({ ...plain(topology, []), ...rotationOf(targets, options) });
+}
+
+/** A combined rotation under the faults that `swarm` draws for this seed, and under those that concern keys. */
+export function rotationSwarm(seed: number): Scenario {
+  const random = createRandom(seed, 'swarm/rotation');
+  const { controlPlanes, workers, shape, faultRate, outcomes, happenings = [] } = swarm(seed);
+  const targets = random.pick(TARGET_SETS);
+  const compromised = random.chance(0.4);
+  const lastsMs = 60_000 + controlPlanes * (targets === JOIN_TARGETS ? 15_000 : 150_000);
+  // After a leak, a node that joins blocks the rotation until the user approves it.
+  const drawn = withFixedPlanes(timed(happenings, lastsMs)).filter(({ what }) => !compromised || what !== 'join');
+  const forKeys = keyHappeningsOf(random, controlPlanes, lastsMs).filter(
+    ({ what }) => what !== 'stale-key-files' || targets.includes('etcd-encryption'),
+  );
+  return {
+    ...{ seed, controlPlanes, workers },
+    ...rotationOf(targets, { compromised, restartWorkloads: random.pick(['Never', 'System', 'Rolling'] as const) }),
+    ...(shape && { shape }),
+    ...(outcomes && { outcomes, faultRate: faultRate ?? 0 }),
+    happenings: [
+      ...drawn,
+      ...(random.chance(0.5) ? forKeys : []),
+      // An abort is possible only early on.
+      ...(random.chance(0.15) ? [{ at: random.between(0, lastsMs / 3), what: 'delete' } as const] : []),
+    ],
+  };
+}
