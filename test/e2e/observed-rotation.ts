@@ -31,6 +31,8 @@ export interface ObservedRotation {
 export interface RotationRequest {
   readonly cluster: TalosCluster;
   readonly directory: string;
+  /** `rotate-ca` unless given. */
+  readonly command?: string;
   /** Arguments after `cluster rotate-ca`: targets and options. */
   readonly args: readonly string[];
   /** When an attempt of a client counts as failed, in milliseconds; the traffic's own default unless given. */
@@ -58,7 +60,7 @@ export async function observeRotation(request: RotationRequest): Promise<Observe
     ...(request.attemptMs !== undefined && { timeoutMs: request.attemptMs }),
   });
   const started = performance.now();
-  const args = ['cluster', 'rotate-ca', '--dir', directory, '--yes', '--follow', ...request.args];
+  const args = ['cluster', request.command ?? 'rotate-ca', '--dir', directory, '--yes', '--follow', ...request.args];
   const ichor = startIchor(args, { home: directory, program: request.program });
   const usage = watchUsage(ichor);
   const follow = setInterval(() => request.onOutput?.(ichor.output()), 500);

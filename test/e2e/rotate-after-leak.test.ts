@@ -2,14 +2,13 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { describeReal } from '../support/real.ts';
-import { succeeded } from '../talos/clients.ts';
 import { type TalosCluster, talosCluster } from '../talos/cluster.ts';
 import { joinWorker } from '../talos/join-worker.ts';
 import { KUBE_PROXY_PATCH } from '../talos/kube-proxy.ts';
 import { RIG_TOOLS } from '../talos/parts.ts';
 import { lockThreeControlPlanes } from '../talos/teardown.ts';
 import { BUSY_ATTEMPT_MS, startTraffic } from '../talos/traffic.ts';
-import { deployWorkloads, type Workloads } from '../talos/workloads.ts';
+import { createSecrets, deployWorkloads, type Workloads } from '../talos/workloads.ts';
 import { countInCluster } from '../talos/workloads-clients.ts';
 import { type OperatorDirectory, operatorDirectory } from './cluster-directory.ts';
 import { expectHealthy } from './end-state.ts';
@@ -73,14 +72,7 @@ describeReal('ichor cluster rotate --all --compromised', { tools: RIG_TOOLS, roo
     );
     directory = stack.use(await operatorDirectory(cluster));
     workloads = await deployWorkloads(cluster);
-    const items = Array.from({ length: 500 }, (_, index) => ({
-      apiVersion: 'v1',
-      kind: 'Secret',
-      metadata: { name: `secret-${index}` },
-      stringData: { value: `value ${index}` },
-    }));
-    const input = JSON.stringify({ apiVersion: 'v1', kind: 'List', items });
-    succeeded('create Secrets', await cluster.kubectl(['create', '-f', '-'], { input, timeoutMs: 300_000 }));
+    await createSecrets(cluster, 500);
     backup = /"name": "([^"]+)"/.exec(await run('etcd backup now -o json'))[1];
     leaked = await leak(cluster);
   });

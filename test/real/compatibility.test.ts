@@ -7,12 +7,22 @@ import { bundleIn, expectNothingLeft } from '../e2e/end-state.ts';
 import { buildIchor, startIchor, untilAudit } from '../e2e/ichor-process.ts';
 import { folderOf } from '../support/folder.ts';
 import { describeReal } from '../support/real.ts';
-import { checkOutRelease } from '../support/released-ichor.ts';
+import { checkOutRelease, RELEASES } from '../support/released-ichor.ts';
 import { output, run } from '../support/run.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 const CURRENT = await buildIchor();
 const ROTATE = 'cluster rotate-ca --all --yes --settle 1s --previous-bundle remove';
+
+const ROTATE_KEYS = 'cluster rotate-key --all --yes --settle 1s --restart-workloads';
+const KEY_STOPS = [
+  ['Pending', 'write-key-record'],
+  ['Accepting', 'apply-keys'],
+  ['Issuing', 'apply-keys'],
+  ['Rewriting', 'rewrite-objects'],
+  ['Dropping', 'apply-keys'],
+  ['Finalizing', 'apply-keys'],
+];
 
 /** Prints everything in a source tree that programs can depend on, one item a line. */
 const PRINT_INTERFACE = `
@@ -71,12 +81,15 @@ async function aLab() {
   };
 }
 
-describeReal('compatibility with the first release', { programs: ['git', 'tar'] }, () => {
+for (const commit of RELEASES)
+  describeReal(`compatibility with the release ${commit}`, { programs: ['git', 'tar'] }, () => releaseSuite(commit));
+
+function releaseSuite(commit: (typeof RELEASES)[number]) {
   let release: Awaited<ReturnType<typeof checkOutRelease>>;
   let released: string;
 
   beforeAll(async () => {
-    release = await checkOutRelease();
+    release = await checkOutRelease(commit);
     released = join(release.path, 'dist', 'ichor.js');
   });
 
@@ -131,6 +144,36 @@ describeReal('compatibility with the first release', { programs: ['git', 'tar'] 
     900_000,
   );
 
+  // The first release could not rotate keys.
+  it.concurrent.each(commit === RELEASES[0] ? [] : KEY_STOPS)(
+    'completes a key rotation that the release left in %s, with the same keys',
+    async (stage, effect) => {
+      await using lab = await aLab();
+      const { directory } = lab;
+      const old = startIchor([...ROTATE_KEYS.split(' '), '--dir', directory], { home: directory, program: released });
+      await untilAudit(
+        directory,
+        old,
+        0,
+        (each) => each.stage === stage && each.effect === effect && each.phase === 'after',
+      );
+      old.kill9();
+      expect(await old.ended, old.output()).toBe(137);
+      const stopped = (await lab.ask(released, 'operation get')).json;
+      const record = readFileSync(join(directory, 'keyrotation.yaml'), 'utf8');
+
+      const { code, json, stderr } = await lab.ask(CURRENT, ROTATE_KEYS);
+
+      expect(code, stderr).toBe(0);
+      expect(json.operation).toMatchObject({ metadata: { uid: stopped.metadata.uid }, status: { phase: 'Completed' } });
+      const { secretboxEncryptionSecret, serviceAccount } = await bundleIn(directory);
+      const recorded = [secretboxEncryptionSecret.expose(), btoa(serviceAccount.privateKey.expose())];
+      expect(recorded.map((value) => record.includes(value))).toEqual([true, true]);
+      expect((await lab.ask(CURRENT, 'cluster status --check')).code).toBe(0);
+    },
+    900_000,
+  );
+
   it.concurrent('opens a finished directory, and answers with the same exit codes, JSON fields and metrics', async () => {
     await using lab = await aLab();
     const rotate = 'cluster rotate-ca --ca talos --yes --follow --settle 1s --metrics-file ../metrics.prom';
@@ -164,4 +207,4 @@ describeReal('compatibility with the first release', { programs: ['git', 'tar'] 
     expect(firstMetrics).not.toEqual([]);
     expect(missingFrom(metrics(), firstMetrics)).toEqual([]);
   }, 900_000);
-});
+}

@@ -3,7 +3,7 @@ import { describe, it } from 'vitest';
 import { demoSummary, runDemo } from '../../internal/lab/index.ts';
 
 describe('the demo', () => {
-  it('replaces all four CAs of a lab under traffic, without a request that fails', async () => {
+  it('replaces all nine secrets of a lab under traffic, without a request that fails', async () => {
     const result = await runDemo({
       program: [process.execPath, 'cmd/ichor/main.ts'],
       controlPlanes: 3,
@@ -19,10 +19,10 @@ describe('the demo', () => {
       result.reboots.map(({ machine, times }) => `${machine} ${times}`),
       ['cp1 2', 'cp2 2', 'cp3 2', 'w1 0'],
     );
-    assert.equal(result.proofs.length, 13);
+    assert.equal(result.proofs.length, 13 + 10 + 7);
     assert.deepEqual(
       result.stages.map(({ stage }) => stage).filter((stage) => stage !== 'Pending'),
-      ['Accepting', 'AwaitingCredentials', 'Issuing', 'Dropping', 'Finalizing', 'Done'],
+      ['Accepting', 'AwaitingCredentials', 'Issuing', 'Rewriting', 'Dropping', 'Finalizing', 'Done'],
     );
   });
 });

@@ -260,3 +260,15 @@ function deployment(name: string, { replicas, pod }: { replicas: number; pod: ob
     },
   };
 }
+
+/** Creates small Secrets in the default namespace, so that a rewrite has something to do. */
+export async function createSecrets(cluster: TalosCluster, count: number): Promise<void> {
+  const items = Array.from({ length: count }, (_, index) => ({
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: { name: `secret-${index}` },
+    stringData: { value: `value ${index}` },
+  }));
+  const input = JSON.stringify({ apiVersion: 'v1', kind: 'List', items });
+  succeeded('create Secrets', await cluster.kubectl(['create', '-f', '-'], { input, timeoutMs: 300_000 }));
+}

@@ -6,6 +6,7 @@ import { openBundle, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { createSystemClock } from '../../../pkg/clock/index.ts';
 import { openLab } from '../run-lab.ts';
 import type { LabStatus } from '../status.ts';
+import { proveJoinSecrets } from './join-proofs.ts';
 import { prepareKeyProofs } from './key-proofs.ts';
 import { clientsOf, type Proof, proveRotation } from './proofs.ts';
 import { type StageTime, watchStages } from './stage-watch.ts';
@@ -15,7 +16,7 @@ import { kubeconfigCredentials, startTraffic, type Traffic, type TrafficReport }
 export interface DemoOptions {
   /** How ichor is started. */
   readonly program: readonly string[];
-  /** Rotates both keys instead of the CAs. */
+  /** Rotates only the two keys. */
   readonly keys?: boolean;
   readonly controlPlanes: number;
   readonly workers: number;
@@ -32,7 +33,7 @@ export interface DemoOptions {
 /** How it went. */
 export interface DemoResult {
   readonly keys?: boolean | undefined;
-  /** Of `ichor cluster rotate-ca`. */
+  /** Of `ichor cluster rotate`. */
   readonly exitCode: number;
   /** What `ichor` said on standard error, where its output went nowhere. */
   readonly said: string;
@@ -46,7 +47,7 @@ export interface DemoResult {
 }
 
 /**
- * A lab, steady traffic through all of its API servers, all four CAs rotated by
+ * A lab, steady traffic through all of its API servers, all nine secrets rotated by
  * `ichor` in a process of its own, the proofs, and nothing left at the end.
  */
 export async function runDemo(options: DemoOptions): Promise<DemoResult> {
@@ -67,9 +68,11 @@ async function rotate(options: DemoOptions, directory: string, status: () => Lab
   const old = await bundleIn(directory);
   const kubeconfig = join(directory, 'kubeconfig');
   const planes = status().machines.filter((machine) => machine.role === 'controlplane');
-  const prove = options.keys
-    ? await prepareKeyProofs(planes, await readFile(kubeconfig, 'utf8'), old)
-    : await prepareCaProofs(status, old);
+  const checks = [
+    ...(options.keys ? [] : [await prepareCaProofs(status, old)]),
+    await prepareKeyProofs(planes, () => readFile(kubeconfig, 'utf8'), old),
+    ...(options.keys ? [] : [(bundle: SecretsBundle) => proveJoinSecrets(planes, old, bundle)]),
+  ];
   await using traffic = startTraffic({
     servers: planes.map(({ address, apiServerPort }) => `https://${address}:${apiServerPort}`),
     credentials: kubeconfigCredentials(await readFile(kubeconfig, 'utf8')),
@@ -89,7 +92,7 @@ async function rotate(options: DemoOptions, directory: string, status: () => Lab
   traffic.use(kubeconfigCredentials(await readFile(kubeconfig, 'utf8')));
   const bundle = await bundleIn(directory);
   // Nothing is proved of a rotation that did not end.
-  const proofs = exitCode === 0 ? await prove(bundle) : [];
+  const proofs = exitCode === 0 ? (await Promise.all(checks.map((check) => check(bundle)))).flat() : [];
   const report = await traffic.stop();
   return {
     keys: options.keys,
@@ -115,7 +118,15 @@ async function prepareCaProofs(
 }
 
 function argumentsOf({ keys, settle }: DemoOptions): string[] {
-  return ['cluster', keys ? 'rotate-key' : 'rotate-ca', '--all', '--yes', '--follow', '--settle', settle];
+  return [
+    'cluster',
+    ...(keys ? ['rotate-key'] : ['rotate', '--compromised']),
+    '--all',
+    '--yes',
+    '--follow',
+    '--settle',
+    settle,
+  ];
 }
 
 async function bundleIn(directory: string): Promise<SecretsBundle> {
@@ -171,9 +182,9 @@ function introduction(options: DemoOptions, { machines, directory }: LabStatus):
     `A lab of ${count('controlplane')} control planes and ${count('worker')} worker runs in ${directory}.`,
     'Its nodes are simulated, but their APIs, certificates and handshakes are real.',
     `To be quick, machines boot in ${bootSeconds} s and settles take ${settle.replace(/s$/, ' s')} (--settle); in production they take ${keys ? 'up to 65 minutes' : '120 s'}.`,
-    `npm run ${keys ? 'test:real' : 'rotate:real'} does the same on real Talos Linux (it needs Linux, root and Go).`,
+    'npm run test:real rotates real Talos Linux (it needs Linux, root and Go).',
     '',
-    `Steady clients read and write through all API servers while ichor replaces ${keys ? 'both keys' : 'the four certificate authorities'}:`,
+    `Steady clients read and write through all API servers while ichor replaces ${keys ? 'both keys' : 'all nine secrets'}:`,
     `  ichor ${argumentsOf(options).join(' ')}`,
     '',
   ].join('\n');

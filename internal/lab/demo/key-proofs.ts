@@ -16,7 +16,7 @@ const VALUE = btoa('written before the rotation');
 /** Stores a Secret and takes a token through each API server. Returns the checks to run with the new bundle. */
 export async function prepareKeyProofs(
   planes: readonly MachineStatus[],
-  kubeconfig: string,
+  kubeconfig: () => Promise<string>,
   old: SecretsBundle,
 ): Promise<(bundle: SecretsBundle) => Promise<Proof[]>> {
   async function through<T>(
@@ -24,7 +24,7 @@ export async function prepareKeyProofs(
     work: (client: KubeClient) => Promise<T>,
   ): Promise<T> {
     const client = createKubeClient(
-      await fromKubeconfig(kubeconfig, { server: `https://${address}:${apiServerPort}`, where: 'kubeconfig' }),
+      await fromKubeconfig(await kubeconfig(), { server: `https://${address}:${apiServerPort}`, where: 'kubeconfig' }),
     );
     return work(client).finally(() => client.close());
   }
@@ -66,6 +66,7 @@ async function prepare(before: KubeClient, name: string): Promise<(after: KubeCl
   };
 }
 
-function proof(what: string, holds: boolean): Proof {
+/** A check that needs no explanation. */
+export function proof(what: string, holds: boolean): Proof {
   return { what, holds, found: holds ? 'confirmed' : 'not confirmed' };
 }

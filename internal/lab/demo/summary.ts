@@ -24,7 +24,7 @@ export function demoSummary(result: DemoResult): string {
     ...(traffic.failed === 0 ? [] : ['First failures:', ...traffic.failures.slice(0, 5).map((line) => `  ${line}`)]),
     '',
     isWhole
-      ? `${result.keys ? 'Both keys' : 'All four certificate authorities'} were replaced, and no request failed.`
+      ? `${result.keys ? 'Both keys' : 'All nine secrets'} were replaced, and no request failed.`
       : `The demo failed: ${exitCode === 0 ? `${failed.length} checks failed` : 'the rotation did not end'}, ${traffic.failed} requests failed, ${traffic.lostWrites} writes were lost.`,
   ].join('\n');
 }
