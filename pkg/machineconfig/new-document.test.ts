@@ -1,5 +1,4 @@
 import { beforeAll, describe, expect, it } from 'vitest';
-import type { YAMLMap } from 'yaml';
 import {
   aMachineConfig,
   type ClusterMaterial,
@@ -7,12 +6,8 @@ import {
   someMaterial,
 } from '../../test/builders/machine-config.ts';
 import { aPlainWorker } from '../../test/builders/plain-worker.ts';
-import { accessOf } from './access.ts';
 import { type Change, renderStage, stageOf, type Target } from './index.ts';
-import type { CaChange } from './model.ts';
-import { addDocument, MOVED_COMMENT } from './new-document.ts';
-import { clusterOf } from './role.ts';
-import { applyEdits } from './yaml/edits.ts';
+import { MOVED_COMMENT } from './new-document.ts';
 
 const TALOS = { talosVersion: 'v1.14.1' };
 
@@ -44,22 +39,10 @@ describe('a document that takes over old fields', () => {
     expect(MOVING.reduce(accepting, renderStage(config, rest, 'Accepting', TALOS))).toBe(atOnce);
   });
 
-  /** The Accepting config as earlier releases wrote it, when they moved the aggregator CA too. */
-  function movedAggregator(config: string): string {
-    const { old, new: next } = change('kubernetes-aggregator')[0] as CaChange;
-    const access = accessOf(config);
-    return applyEdits(config, [
-      ...access.changes.removeField(clusterOf(access) as YAMLMap, 'aggregatorCA'),
-      addDocument(access, 'KubeAggregatorCAConfig', {
-        issuingCA: { cert: old.certificate.pem, key: old.key.expose() },
-        acceptedCAs: [next.certificate.pem],
-      }),
-    ]);
-  }
-
-  it.each(['kubernetes-aggregator', 'service-account'] as const)('is removed again when %s is dropped', (target) => {
+  it('is removed again when the old service-account key is dropped', () => {
+    const target = 'service-account';
     const config = aMachineConfig({ material: before });
-    const moved = target === 'service-account' ? accepting(config, target) : movedAggregator(config);
+    const moved = accepting(config, target);
     const issuing = renderStage(moved, change(target), 'Issuing', TALOS);
     expect(kinds(issuing)).toHaveLength(kinds(config).length + 1);
 

@@ -3,7 +3,7 @@ import type { Edit } from './yaml/edits.ts';
 import { fieldLines, type Value } from './yaml/emit.ts';
 
 /** The documents that a move may create, in the order in which Talos itself writes them. */
-const ORDER = ['KubeAggregatorCAConfig', 'KubeEtcdEncryptionConfig', 'KubeServiceAccountConfig'] as const;
+const ORDER = ['KubeEtcdEncryptionConfig', 'KubeServiceAccountConfig'] as const;
 
 /** A kind of document that can take over fields of the old document. */
 export type MovableKind = (typeof ORDER)[number];

@@ -1,7 +1,7 @@
 import { type Access, accessOf } from './access.ts';
 import { MachineConfigError } from './error.ts';
 import type { Change, RenderStage } from './model.ts';
-import { isAppendedDocument, type MovableKind } from './new-document.ts';
+import { isAppendedDocument } from './new-document.ts';
 import { refuseProblems, refuseUnknownKinds } from './problems.ts';
 import { returnFields } from './return-fields.ts';
 import { inRenderingOrder, rendererOf } from './targets/index.ts';
@@ -15,12 +15,6 @@ export interface RenderOptions {
   /** The machine or file, for errors. */
   readonly where?: string;
 }
-
-/** The document that a target moves to while two of its values are accepted. Only earlier releases moved the aggregator CA. */
-const MOVED_TO: Readonly<Partial<Record<Change['target'], MovableKind>>> = {
-  'kubernetes-aggregator': 'KubeAggregatorCAConfig',
-  'service-account': 'KubeServiceAccountConfig',
-};
 
 /**
  * Renders a parsed configuration; the contract is that of `renderStage`.
@@ -40,11 +34,9 @@ export function render(access: Access, changes: readonly Change[], stage: Render
   if (needsNewline) return render(accessOf(text + eol, where, access.known), changes, stage, options);
   const rendered = applyEdits(text, edits);
   if (rendered === text) return text;
-  let written = accessOf(rendered, where, access.known);
-  for (const { target } of stage === 'Dropping' ? changes : []) {
-    const kind = MOVED_TO[target];
-    if (kind !== undefined) written = returnFields(written, kind);
-  }
+  const edited = accessOf(rendered, where, access.known);
+  const hasOneSigner = stage === 'Dropping' && changes.some(({ target }) => target === 'service-account');
+  const written = hasOneSigner ? returnFields(edited, 'KubeServiceAccountConfig') : edited;
   prove(written, changes, stage);
   return written.config.text;
 }

@@ -17,7 +17,6 @@ import { lineEnd } from './yaml/source.ts';
 type Conversion = (document: unknown, access: Access) => Readonly<Record<string, Value>> | undefined;
 
 const head = { apiVersion: z.string(), kind: z.string() };
-const Aggregator = z.strictObject({ ...head, issuingCA: z.strictObject({ cert: z.string(), key: z.string() }) });
 const Encryption = z.strictObject({ ...head, config: z.strictObject({ resources: z.unknown() }) });
 const ServiceAccount = z.strictObject({
   ...head,
@@ -26,13 +25,6 @@ const ServiceAccount = z.strictObject({
 
 /** `after` lists the fields to write behind, best first, so that the result is in the order of `talosctl gen config`. */
 const RETURNS: Readonly<Record<MovableKind, { readonly after: readonly string[]; readonly fieldsOf: Conversion }>> = {
-  KubeAggregatorCAConfig: {
-    after: ['ca'],
-    fieldsOf(document) {
-      const ca = Aggregator.safeParse(document).data?.issuingCA;
-      return ca && { aggregatorCA: { crt: legacyShape.write(ca.cert), key: legacyShape.write(ca.key) } };
-    },
-  },
   KubeEtcdEncryptionConfig: {
     after: ['token'],
     fieldsOf(document, { config }) {

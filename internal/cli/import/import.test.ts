@@ -66,7 +66,7 @@ describe('ichor cluster import', () => {
       using folder = aFolder();
       const [before, after] = [await someMaterial('key2'), await someMaterial('key3')];
       writeFileSync(join(folder.path, 'config'), await aTalosconfig(before.talos, MADE_AT));
-      const targets = shape === 'legacy' ? ['talos', 'kubernetes'] : ['talos', 'kubernetes', 'kubernetes-aggregator'];
+      const targets = shape !== 'typed' ? ['talos', 'kubernetes'] : ['talos', 'kubernetes', 'kubernetes-aggregator'];
       const changes = changesBetween(before, after).filter(({ target }) => targets.includes(target));
       const config = aConfig({ shape, material: before });
       const noted = async (found: string, directory: string) => {
