@@ -169,7 +169,7 @@ spec:
                       minimum: 0
                       maximum: 32
                     keepRetiredKeys:
-                      description: How many retired keys the store keeps for restoring backups. Defaults to 8.
+                      description: How many retired keys the store keeps for restoring backups. Older ones are pruned. Defaults to all.
                       type: integer
                       minimum: 1
                       maximum: 32

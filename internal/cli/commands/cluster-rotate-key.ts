@@ -44,6 +44,10 @@ Needs Talos 1.14 and Kubernetes 1.34 or later. Run the same command to resume.`,
     },
     { flags: '--retain-keys <count>', summary: 'old encryption keys to leave on the nodes for reading (default: 0)' },
     {
+      flags: '--keep-retired-keys <count>',
+      summary: 'retired keys to keep in the store; older ones are pruned (default: all)',
+    },
+    {
       flags: '--rewriter <name>',
       summary: 'what rewrites stored objects (default: direct)',
       choices: ['direct', 'storage-version-migration'],

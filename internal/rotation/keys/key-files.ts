@@ -1,3 +1,5 @@
+import type { EncryptionLayout } from '../../../pkg/machineconfig/index.ts';
+import { fitsLegacyFields } from '../../../pkg/machineconfig/return-fields.ts';
 import type { KeyContext } from './context.ts';
 
 /** The name of the status evidence that lists the retired keys that a rotation discarded. */
@@ -9,4 +11,15 @@ export function pruningWarning({ spec: { keepRetiredKeys } }: KeyContext): strin
     keepRetiredKeys !== undefined &&
     `Ichor will prune all but the newest ${keepRetiredKeys} retired keys and those of listed backups. Older snapshots from other tools will need an earlier export.`
   );
+}
+
+/** Warns that a config that Talos 1.13 can load now will get a document that only later versions know. */
+export function rollbackWarning({ nodes }: KeyContext, final: EncryptionLayout): string | false {
+  const isLegacy = nodes.some(
+    ({ keys }) => keys.value.serviceAccount?.shape === 'legacy' && fitsLegacyFields(keys.value.layout),
+  );
+  if (!isLegacy) return false;
+  return final.length === 0 || fitsLegacyFields(final)
+    ? 'Do not roll back to Talos 1.13 during the rotation. Until it is complete, the configs have documents that need Talos 1.14.'
+    : 'The new encryption settings need a KubeEtcdEncryptionConfig document. Talos 1.13 cannot load it, so you will not be able to roll back to that version.';
 }

@@ -16,6 +16,7 @@ import type { KeyContext } from './context.ts';
 import { STEP_WORDS } from './effects.ts';
 import { survivingPodsReady } from './gates.ts';
 import { ignoredOptions } from './ignored-options.ts';
+import { pruningWarning, rollbackWarning } from './key-files.ts';
 import type { EncryptionPlan } from './observation.ts';
 import { positionsOf } from './position.ts';
 import { PLACEHOLDER, planEncryption, preflight } from './preflight.ts';
@@ -163,6 +164,8 @@ function clusterWarnings(context: KeyContext, encryption: EncryptionPlan | undef
       'Keep the current KMS plugin and its key until the rotation is complete. Older etcd snapshots need that key, and Ichor cannot save it.',
     ciphersOf(final).some(({ provider }) => provider === 'aesgcm') &&
       'An aesgcm key is safe for about 200,000 writes. Rotate it on a schedule.',
+    rollbackWarning(context, final),
+    pruningWarning(context),
     'Do not apply generated machine configs, add control planes or upgrade until the rotation is complete.',
   ];
 }
