@@ -1,4 +1,5 @@
-import { CLOCKS_DIFFER, isValidityError } from '../../pkg/talos/errors.ts';
+import { CLOCKS_DIFFER } from '../../pkg/pki/errors.ts';
+import { isValidityError } from '../../pkg/talos/errors.ts';
 import { OperationError } from '../operations/error.ts';
 import type { ExitName } from './exit-codes.ts';
 

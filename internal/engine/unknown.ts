@@ -1,5 +1,5 @@
 import { isKubeError } from '../../pkg/kube/index.ts';
-import { CLOCKS_DIFFER } from '../../pkg/talos/errors.ts';
+import { CLOCKS_DIFFER } from '../../pkg/pki/errors.ts';
 import { isTalosError, isValidityError } from '../../pkg/talos/index.ts';
 import type { Reading, UnknownWhy } from '../rotation/observation.ts';
 

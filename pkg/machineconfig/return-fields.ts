@@ -1,5 +1,5 @@
 import { type ParsedNode, parseAllDocuments } from 'yaml';
-import { z } from 'zod';
+import { fieldAt, stringAt } from '../yaml/index.ts';
 import { type Access, accessOf } from './access.ts';
 import { cipherLabel, type EncryptionLayout, isLocalKey, layoutFrom } from './encryption-layout.ts';
 import { LEGACY_KEYS } from './encryption-rules.ts';
@@ -16,29 +16,24 @@ import { lineEnd } from './yaml/source.ts';
 /** Fields of `cluster`, or undefined if they cannot say what the document says. */
 type Conversion = (document: unknown, access: Access) => Readonly<Record<string, Value>> | undefined;
 
-const head = { apiVersion: z.string(), kind: z.string() };
-const Encryption = z.strictObject({ ...head, config: z.strictObject({ resources: z.unknown() }) });
-const ServiceAccount = z.strictObject({
-  ...head,
-  issuer: z.strictObject({ privateKey: z.string(), issuerURL: z.string() }),
-});
-
 /** `after` lists the fields to write behind, best first, so that the result is in the order of `talosctl gen config`. */
 const RETURNS: Readonly<Record<MovableKind, { readonly after: readonly string[]; readonly fieldsOf: Conversion }>> = {
   KubeEtcdEncryptionConfig: {
     after: ['token'],
     fieldsOf(document, { config }) {
-      const { data } = Encryption.safeParse(document);
-      return data && legacyEncryptionFields(layoutFrom(data.config.resources, config.where ?? 'the config'));
+      if (!hasOnly(document, 'config', ['resources'])) return undefined;
+      return legacyEncryptionFields(layoutFrom(fieldAt(document, 'config', 'resources'), config.where ?? 'the config'));
     },
   },
   KubeServiceAccountConfig: {
     after: ['aggregatorCA', 'ca'],
     fieldsOf(document, access) {
-      const issuer = ServiceAccount.safeParse(document).data?.issuer;
+      const key = stringAt(document, 'issuer', 'privateKey');
+      if (key === undefined || !hasOnly(document, 'issuer', ['privateKey', 'issuerURL'])) return undefined;
       // With the v1alpha1 field, the issuer is always the cluster endpoint.
-      if (issuer === undefined || issuer.issuerURL !== clusterOf(access)?.getIn(['controlPlane', 'endpoint'])) return;
-      return { serviceAccount: { key: legacyShape.write(issuer.privateKey) } };
+      const endpoint = clusterOf(access)?.getIn(['controlPlane', 'endpoint']);
+      if (stringAt(document, 'issuer', 'issuerURL') !== endpoint) return undefined;
+      return { serviceAccount: { key: legacyShape.write(key) } };
     },
   },
 };
@@ -69,6 +64,13 @@ export function returnFields(access: Access, kind: MovableKind): Access {
   ];
   const returned = accessOf(applyEdits(text, edits), where, access.known);
   return problemsOf(returned).length === 0 ? returned : access;
+}
+
+/** Whether a document has no section but this one, and no other keys in it. */
+function hasOnly(document: unknown, section: string, keys: readonly string[]): boolean {
+  const isWithin = (value: unknown, allowed: readonly string[]): boolean =>
+    Object.keys(Object(value)).every((key) => allowed.includes(key));
+  return isWithin(document, ['apiVersion', 'kind', section]) && isWithin(fieldAt(document, section), keys);
 }
 
 /** Whether the v1alpha1 fields can express a layout. */

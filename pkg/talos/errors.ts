@@ -1,3 +1,5 @@
+import { CLOCKS_DIFFER } from '../pki/errors.ts';
+
 /**
  * Why a call to a machine failed, decided once, here, for the whole product.
  *
@@ -38,9 +40,6 @@ export type TalosErrorKind =
   | 'interrupted'
   | 'too-large'
   | 'malformed';
-
-/** In the detail of an error whose only cause can be a wrong clock. */
-export const CLOCKS_DIFFER = 'the clocks of this host and the node differ';
 
 /**
  * What is certain after a failed call. `not-done`: the machine did nothing and

@@ -1,4 +1,4 @@
-import { CLOCKS_DIFFER } from '../../../pkg/talos/errors.ts';
+import { CLOCKS_DIFFER } from '../../../pkg/pki/errors.ts';
 import type { Context } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 import type { MachineObservation } from '../observation.ts';

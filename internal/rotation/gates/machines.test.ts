@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CLOCKS_DIFFER } from '../../../pkg/talos/errors.ts';
+import { CLOCKS_DIFFER } from '../../../pkg/pki/errors.ts';
 import type { MachineOptions } from '../../../test/builders/machine.ts';
 import { anObservation, type ObservationOptions } from '../../../test/builders/rotation.ts';
 import { contextOf } from '../tracks.ts';
