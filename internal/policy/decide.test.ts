@@ -43,6 +43,24 @@ describe('the schedule', () => {
     });
   });
 
+  it('rotates each join secret on its own interval', () => {
+    const world = adopted({
+      etcdEncryption: undefined,
+      talosToken: { interval: '7d' },
+      bootstrapToken: { interval: '10d' },
+      clusterIdentity: { interval: '12d' },
+    });
+    const started = [];
+
+    for (let day = 1; day <= 15; day++) {
+      if (!world.step(24 * HOUR).includes('create a')) continue;
+      started.push(`${day} ${world.status()?.current?.kind}`);
+      world.complete();
+    }
+
+    expect(started).toEqual(['7 talosToken', '10 bootstrapToken', '12 clusterIdentity', '14 talosToken']);
+  });
+
   it('counts a manual rotation', () => {
     const world = adopted();
     const other = adopted({ etcdEncryption: { interval: '6d' } });

@@ -14,7 +14,7 @@ export interface Due {
 /** The next rotation of each kind, earliest first. */
 export function dueRotations(observation: PolicyObservation, tracked: Tracked): Due[] {
   const { now, settings, policy } = observation;
-  const { etcdEncryption, serviceAccount } = policy.spec;
+  const { etcdEncryption } = policy.spec;
   const encryption = tracked.cluster.side?.role === 'Standby' ? undefined : etcdEncryption;
   // The Standby cannot read what the Active writes with a manually rotated key.
   const isOffPair = encryption?.deterministic !== undefined && tracked.status.replacedBy !== undefined;
@@ -24,12 +24,12 @@ export function dueRotations(observation: PolicyObservation, tracked: Tracked): 
   // A change keeps the time at which it was first due, so that a late one shows as overdue.
   const changedAt = Math.min(now, Date.parse(tracked.status.nextRun ?? '') || now);
   const interval = encryption?.keySecretRef === undefined ? encryption?.interval : undefined;
-  const times: Record<RunKind, number> = {
-    certificateAuthorities: caDue(observation, tracked),
-    etcdEncryption: isChanged ? changedAt : keyDue(tracked, 'etcdEncryption', interval),
-    serviceAccount: keyDue(tracked, 'serviceAccount', serviceAccount?.interval),
-  };
-  return RUN_KINDS.map((kind) => ({ kind, at: times[kind], isChange: isChanged && kind === 'etcdEncryption' }))
+  function dueAt(kind: RunKind): number {
+    if (kind === 'certificateAuthorities') return caDue(observation, tracked);
+    if (kind === 'etcdEncryption') return isChanged ? changedAt : keyDue(tracked, kind, interval);
+    return keyDue(tracked, kind, policy.spec[kind]?.interval);
+  }
+  return RUN_KINDS.map((kind) => ({ kind, at: dueAt(kind), isChange: isChanged && kind === 'etcdEncryption' }))
     .filter(({ at }) => Number.isFinite(at))
     .sort((a, b) => a.at - b.at);
 }

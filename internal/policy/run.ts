@@ -17,6 +17,9 @@ const NAME_PARTS: Readonly<Record<RunKind, string>> = {
   certificateAuthorities: 'ca',
   etcdEncryption: 'etcd',
   serviceAccount: 'sa',
+  talosToken: 'tt',
+  bootstrapToken: 'bt',
+  clusterIdentity: 'id',
 };
 
 /** Waits that take as long as they take. */

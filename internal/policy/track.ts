@@ -78,20 +78,20 @@ function runNumber({ metadata }: TalosOperation): number {
 
 /** What an operation rotates, in a policy's terms. */
 export function kindsOf(operation: TalosOperation): RunKind[] {
-  const kinds = targetsOfOperation(operation).flatMap((target) => KIND_OF[target] ?? []);
+  const kinds = targetsOfOperation(operation).map((target) => KIND_OF[target]);
   return [...new Set(kinds)];
 }
 
-const KIND_OF: Readonly<Record<Target, RunKind | undefined>> = {
+const KIND_OF: Readonly<Record<Target, RunKind>> = {
   talos: 'certificateAuthorities',
   kubernetes: 'certificateAuthorities',
   etcd: 'certificateAuthorities',
   'kubernetes-aggregator': 'certificateAuthorities',
   'etcd-encryption': 'etcdEncryption',
   'service-account': 'serviceAccount',
-  'talos-token': undefined,
-  'bootstrap-token': undefined,
-  'cluster-identity': undefined,
+  'talos-token': 'talosToken',
+  'bootstrap-token': 'bootstrapToken',
+  'cluster-identity': 'clusterIdentity',
 };
 
 function follow(status: PolicyClusterStatus, operation: TalosOperation): PolicyClusterStatus {

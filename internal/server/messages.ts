@@ -2,6 +2,7 @@ import { create } from '@bufbuild/protobuf';
 import { type Timestamp, timestampFromMs } from '@bufbuild/protobuf/wkt';
 import {
   isCaTarget,
+  KEY_TARGETS,
   operationAbandonable,
   REQUESTED_BY_ANNOTATION,
   type TalosOperation,
@@ -80,7 +81,9 @@ export function operationMessage(
     cluster,
     name: metadata.name,
     caTargets: targets.filter(isCaTarget),
-    keyTargets: targets.filter((target) => !isCaTarget(target)),
+    keyTargets: KEY_TARGETS.filter((target) => targets.includes(target)),
+    targets: [...targets],
+    compromised: operation.spec.rotation?.compromised === true,
     ...standingOf(operation, stop),
     stage: status.stage,
     requestedBy: metadata.annotations[REQUESTED_BY_ANNOTATION] ?? '',

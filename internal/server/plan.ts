@@ -5,11 +5,11 @@ import {
   type OperationSpec,
   operationAbandonable,
   pendingStatus,
-  type TalosOperation,
+  TARGETS,
 } from '../../api/v1alpha1/index.ts';
 import {
+  type CreateOperationRequest,
   type PlanOperationRequest,
-  type PlanOperationResponse,
   PlanOperationResponseSchema,
 } from '../../proto/generated/ichor/v1/service_pb.ts';
 import type { ClusterContext } from '../operations/cluster-view.ts';
@@ -17,28 +17,43 @@ import { OperationError } from '../operations/error.ts';
 import { keyRotationSpec, planKeyRotation } from '../operations/keys/plan.ts';
 import { planCaRotation } from '../operations/plan/plan.ts';
 import { type CaRotationRequest, caRotationRequest, settingsOf } from '../operations/request.ts';
+import { rotationSpec } from '../operations/rotation/plan.ts';
 import type { StaleCopy } from '../operations/stale-copies.ts';
 import { startCaRotation, startOperation } from '../operations/start.ts';
 import type { Settings } from '../rotation/context.ts';
 import { RESTART_MS } from '../rotation/keys/plan.ts';
+import { type RequestedPlan, seconds } from './requested-plan.ts';
+import { planTogether } from './rotation-plan.ts';
 
-export interface RequestedPlan {
-  readonly response: PlanOperationResponse;
-  start(name: string, annotations: Readonly<Record<string, string>>): Promise<TalosOperation>;
-}
+type Request = Omit<PlanOperationRequest, '$typeName'> & Partial<Pick<CreateOperationRequest, 'approvedNodes'>>;
 
 /** Plans the rotation that a plan or create request describes. Errors: `usage` for invalid targets. */
 export async function planRequested(
   context: ClusterContext,
-  request: Pick<PlanOperationRequest, 'caTargets' | 'keyTargets' | 'restartWorkloads'>,
+  request: Request,
   settleMs: number | undefined,
 ): Promise<RequestedPlan> {
   const cas = targetsIn('ca_targets', request.caTargets, CA_TARGETS);
   const keys = targetsIn('key_targets', request.keyTargets, KEY_TARGETS);
+  const targets = targetsIn('targets', request.targets, TARGETS);
+  const { compromised, approvedNodes = [] } = request;
+  if (targets && (cas ?? keys))
+    throw new OperationError('usage', 'targets cannot be combined with ca_targets or key_targets');
+  if (compromised && !targets) throw new OperationError('usage', 'compromised requires targets');
+  if (approvedNodes.length > 0 && !compromised)
+    throw new OperationError('usage', 'approved_nodes requires compromised');
   if (cas && keys)
-    throw new OperationError('usage', 'set either ca_targets or key_targets: one operation cannot rotate both');
+    throw new OperationError(
+      'usage',
+      'set either ca_targets or key_targets: these fields cannot rotate both',
+      'Use targets.',
+    );
   const given = request.restartWorkloads ? { restartWorkloads: 'Rolling' as const } : {};
   const rehearsal = settleMs === undefined ? {} : { settleMs };
+  if (targets) {
+    const spec = rotationSpec({ targets, ...(compromised && { compromised }) }, given);
+    return planTogether(context, spec, approvedNodes, rehearsal);
+  }
   if (keys)
     return planKeys(context, keyRotationSpec({ ...given, keyRotation: { targets: keys } }), settingsOf(rehearsal));
   return planCas(context, { ...caRotationRequest(cas, given), ...rehearsal });
@@ -61,15 +76,12 @@ export function staleCopyWarning({ what, refresh, export: file }: StaleCopy): st
   return `${what} will still hold the old keys. ${refresh}${command}`;
 }
 
-function seconds(ms: number): number {
-  return Math.round(ms / 1_000);
-}
-
 async function planCas(context: ClusterContext, request: CaRotationRequest): Promise<RequestedPlan> {
   const plan = await planCaRotation(context, request);
   const { value, blocked } = plan;
   const response = create(PlanOperationResponseSchema, {
     caTargets: [...plan.request.targets],
+    targets: [...plan.request.targets],
     plan: {
       stages: value.stages
         .filter(({ name }) => name !== 'Pending')
@@ -117,6 +129,7 @@ async function planKeys(context: ClusterContext, spec: OperationSpec, settings: 
   };
   const response = create(PlanOperationResponseSchema, {
     keyTargets: [...value.targets],
+    targets: [...value.targets],
     plan: {
       stages: value.stages
         .filter(({ name }) => name !== 'Pending')

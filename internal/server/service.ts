@@ -2,7 +2,7 @@ import { Code, ConnectError, type HandlerContext, type ServiceImpl } from '@conn
 import { operationAbandonable, REQUESTED_BY_ANNOTATION, type TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { Clock } from '../../pkg/clock/index.ts';
 import { PointOfNoReturnSchema } from '../../proto/generated/ichor/v1/plan_pb.ts';
-import type { RotationService } from '../../proto/generated/ichor/v1/service_pb.ts';
+import type { CreateOperationRequest, RotationService } from '../../proto/generated/ichor/v1/service_pb.ts';
 import type { Connections } from '../engine/index.ts';
 import { messageOf } from '../engine/unknown.ts';
 import { auditUserAction } from '../operations/audit.ts';
@@ -150,7 +150,7 @@ function lifecycle(shared: Shared) {
       const plan = await planRequested(live, request, settleMs);
       // TalosOperations share a namespace with those of other clusters, and a name has at most 63 characters.
       const prefix = request.namespace === '' ? '' : `${request.cluster.slice(0, 36)}-`;
-      const name = operationName(live.clock.now(), `${prefix}rotate-${request.keyTargets.length > 0 ? 'key' : 'ca'}`);
+      const name = operationName(live.clock.now(), prefix + commandOf(request));
       const operation = await call.cluster.start(() =>
         plan.start(name, { [REQUESTED_BY_ANNOTATION]: call.caller.name }),
       );
@@ -223,6 +223,12 @@ function confirmations(shared: Shared) {
       return {};
     },
   } satisfies Partial<Service>;
+}
+
+/** The CLI command that starts the same rotation. Operations are named after it. */
+function commandOf({ targets, keyTargets }: CreateOperationRequest): string {
+  if (targets.length > 0) return 'rotate';
+  return keyTargets.length > 0 ? 'rotate-key' : 'rotate-ca';
 }
 
 /** Opens connections to a cluster's nodes for one call. */

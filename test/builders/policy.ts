@@ -1,6 +1,7 @@
 import type { z } from 'zod';
 import type { OperationStatus, TalosOperation } from '../../api/v1alpha1/index.ts';
 import {
+  JOIN_KINDS,
   type PairReport,
   type PolicyClusterStatus,
   type RotationPolicy,
@@ -151,6 +152,10 @@ export class PolicyWorld {
           targets: run.kind === 'serviceAccount' ? ['service-account'] : [],
           awaitApproval: seed !== undefined,
         },
+        ...(run.kind in JOIN_KINDS && {
+          type: 'Rotation',
+          rotation: { targets: [JOIN_KINDS[run.kind as keyof typeof JOIN_KINDS]] },
+        }),
         paused: false,
         restartWorkloads: 'Never',
         previousBundle: 'Archive',

@@ -169,6 +169,13 @@ describe('the local server', () => {
     ['invalid_argument', 'unknown target "ectd"', { caTargets: ['ectd'] }],
     ['invalid_argument', 'caTarget', { caTarget: ['etcd'] }],
     ['invalid_argument', 'cannot rotate both', { caTargets: ['etcd'], keyTargets: ['service-account'] }],
+    ['invalid_argument', 'cannot be combined', { caTargets: ['etcd'], targets: ['talos-token'] }],
+    ['invalid_argument', 'compromised requires targets', { compromised: true }],
+    [
+      'failed_precondition',
+      'not among the approved nodes',
+      { targets: ['talos-token'], compromised: true, approvedNodes: [{ name: 'cp1', address: '192.0.2.1' }] },
+    ],
     ['not_found', 'cluster other not found', { cluster: 'other' }],
     ['resource_exhausted', '65536', { cluster: 'x'.repeat(70_000) }],
   ])('answers %s: %s', async (code, message, body) => {

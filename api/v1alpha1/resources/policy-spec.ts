@@ -92,6 +92,8 @@ const EtcdEncryption = z.object({
 });
 export type EncryptionPolicy = z.infer<typeof EtcdEncryption>;
 
+const Interval = z.object({ interval: Duration.default('90d').describe('Time between rotations.') });
+
 export const RotationPolicySpec = z.object({
   clusters: z
     .object({
@@ -100,10 +102,10 @@ export const RotationPolicySpec = z.object({
     })
     .describe("The clusters in the policy's namespace that match either field, at most 500."),
   etcdEncryption: EtcdEncryption.optional().describe('Rotates the etcd encryption key. `{}` uses the defaults.'),
-  serviceAccount: z
-    .object({ interval: Duration.default('90d').describe('Time between rotations.') })
-    .optional()
-    .describe('Rotates the service-account key.'),
+  serviceAccount: Interval.optional().describe('Rotates the service-account key.'),
+  talosToken: Interval.optional().describe('Rotates `machine.token`. Needs Talos 1.14.'),
+  bootstrapToken: Interval.optional().describe('Rotates `cluster.token`, with which kubelets join.'),
+  clusterIdentity: Interval.optional().describe('Rotates `cluster.id` and `cluster.secret`. Not with KubeSpan.'),
   certificateAuthorities: z
     .object({
       targets: z

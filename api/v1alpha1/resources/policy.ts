@@ -17,8 +17,22 @@ export const RUN_ANNOTATIONS = {
 } as const;
 
 /** The kinds of rotation, named after their fields in the spec. */
-export const RUN_KINDS = ['certificateAuthorities', 'etcdEncryption', 'serviceAccount'] as const;
+export const RUN_KINDS = [
+  'certificateAuthorities',
+  'etcdEncryption',
+  'serviceAccount',
+  'talosToken',
+  'bootstrapToken',
+  'clusterIdentity',
+] as const;
 export type RunKind = (typeof RUN_KINDS)[number];
+
+/** The join secret that each of these kinds rotates. */
+export const JOIN_KINDS = {
+  talosToken: 'talos-token',
+  bootstrapToken: 'bootstrap-token',
+  clusterIdentity: 'cluster-identity',
+} as const;
 
 export const PAIR_ROLES = ['Active', 'Standby'] as const;
 export type PairRole = (typeof PAIR_ROLES)[number];
@@ -114,8 +128,9 @@ export const ROTATION_POLICY: ResourceDefinition = {
   maxNameLength: 63,
   rules: [
     {
-      rule: 'has(self.etcdEncryption) || has(self.serviceAccount) || has(self.certificateAuthorities)',
-      message: 'set etcdEncryption, serviceAccount or certificateAuthorities',
+      rule: RUN_KINDS.map((field) => `has(self.${field})`).join(' || '),
+      message:
+        'set etcdEncryption, serviceAccount, certificateAuthorities, talosToken, bootstrapToken or clusterIdentity',
     },
     {
       rule: 'has(self.clusters.names) || has(self.clusters.selector)',

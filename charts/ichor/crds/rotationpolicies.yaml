@@ -313,6 +313,39 @@ spec:
                       minLength: 2
                       maxLength: 32
                       pattern: ^([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,9}s)?$
+                talosToken:
+                  description: Rotates `machine.token`. Needs Talos 1.14.
+                  type: object
+                  properties:
+                    interval:
+                      description: Time between rotations.
+                      default: 90d
+                      type: string
+                      minLength: 2
+                      maxLength: 32
+                      pattern: ^([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,9}s)?$
+                bootstrapToken:
+                  description: Rotates `cluster.token`, with which kubelets join.
+                  type: object
+                  properties:
+                    interval:
+                      description: Time between rotations.
+                      default: 90d
+                      type: string
+                      minLength: 2
+                      maxLength: 32
+                      pattern: ^([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,9}s)?$
+                clusterIdentity:
+                  description: Rotates `cluster.id` and `cluster.secret`. Not with KubeSpan.
+                  type: object
+                  properties:
+                    interval:
+                      description: Time between rotations.
+                      default: 90d
+                      type: string
+                      minLength: 2
+                      maxLength: 32
+                      pattern: ^([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,9}s)?$
                 certificateAuthorities:
                   description: Rotates CAs. The credentials hand-off still waits for a person.
                   type: object
@@ -438,8 +471,8 @@ spec:
                         maxLength: 2048
                         pattern: ^age1[a-z0-9]+$
               x-kubernetes-validations:
-                - rule: has(self.etcdEncryption) || has(self.serviceAccount) || has(self.certificateAuthorities)
-                  message: set etcdEncryption, serviceAccount or certificateAuthorities
+                - rule: has(self.certificateAuthorities) || has(self.etcdEncryption) || has(self.serviceAccount) || has(self.talosToken) || has(self.bootstrapToken) || has(self.clusterIdentity)
+                  message: set etcdEncryption, serviceAccount, certificateAuthorities, talosToken, bootstrapToken or clusterIdentity
                 - rule: has(self.clusters.names) || has(self.clusters.selector)
                   message: set names or selector
                   fieldPath: .clusters
@@ -529,6 +562,9 @@ spec:
                               - certificateAuthorities
                               - etcdEncryption
                               - serviceAccount
+                              - talosToken
+                              - bootstrapToken
+                              - clusterIdentity
                           operation:
                             description: Name of the TalosOperation.
                             type: string
@@ -574,6 +610,9 @@ spec:
                                 - certificateAuthorities
                                 - etcdEncryption
                                 - serviceAccount
+                                - talosToken
+                                - bootstrapToken
+                                - clusterIdentity
                             operation:
                               description: Name of the TalosOperation.
                               type: string

@@ -4,6 +4,7 @@ import { APPROVAL_ANNOTATION, type KeyRotationSpec } from '../../../api/v1alpha1
 import {
   CLUSTER_LABEL,
   DERIVATION_ALGORITHM,
+  JOIN_KINDS,
   POLICY_LABEL,
   type PolicyClusterStatus,
   SeedBundle,
@@ -93,6 +94,8 @@ async function operationSpec(store: DocumentStore, observed: Observed, target: R
       return { type: 'key-rotation', keyRotation: { targets: ['service-account'] }, restartWorkloads };
     case 'etcdEncryption':
       return { type: 'key-rotation', keyRotation: await encryptionSpec(store, observed, target) };
+    default:
+      return { type: 'rotation', rotation: { targets: [JOIN_KINDS[target.run.kind]] } };
   }
 }
 

@@ -1,4 +1,5 @@
 import {
+  JOIN_KINDS,
   POLICY_REASONS,
   type PolicyClusterStatus,
   type PolicyReason,
@@ -35,11 +36,8 @@ export function policyOverview(policy: RotationPolicy): PolicyOverview {
   };
 }
 
-function schedulesOf({
-  etcdEncryption,
-  serviceAccount,
-  certificateAuthorities: cas,
-}: RotationPolicySpec): PolicyOverview['schedules'] {
+function schedulesOf(spec: RotationPolicySpec): PolicyOverview['schedules'] {
+  const { etcdEncryption, serviceAccount, certificateAuthorities: cas } = spec;
   return [
     cas && {
       targets: cas.targets,
@@ -50,6 +48,10 @@ function schedulesOf({
       due: etcdEncryption.keySecretRef ? 'when the supplied key changes' : `every ${etcdEncryption.interval}`,
     },
     serviceAccount && { targets: ['service-account'], due: `every ${serviceAccount.interval}` },
+    ...Object.entries(JOIN_KINDS).map(([kind, target]) => {
+      const join = spec[kind as keyof typeof JOIN_KINDS];
+      return join && { targets: [target], due: `every ${join.interval}` };
+    }),
   ].filter((schedule) => schedule !== undefined);
 }
 

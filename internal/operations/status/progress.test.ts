@@ -1,5 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import type { OperationStatus, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import {
+  type OperationStatus,
+  type TalosOperation,
+  type Target,
+  withRotationDefaults,
+} from '../../../api/v1alpha1/index.ts';
 import { ago, anOperation, wasTold } from '../../../test/builders/rotation.ts';
 import { nodeProgressOf, stageProgressOf, standingOf } from './progress.ts';
 
@@ -54,6 +59,35 @@ describe('stageProgressOf', () => {
     expect(stages.filter((each) => each.pointOfNoReturn).map(({ name }) => name)).toEqual([stage]);
     expect(stages.some(({ name }) => name === 'AwaitingCredentials')).toBe(handoff);
   });
+});
+
+describe('a rotation of several kinds of secret', () => {
+  function rotation(targets: Target[]): TalosOperation {
+    const operation = anOperation({ status: { applied, targets: [] } });
+    return { ...operation, spec: withRotationDefaults({ ...operation.spec, type: 'Rotation', rotation: { targets } }) };
+  }
+
+  it.each([
+    [['talos-token'], 'Accepting Finalizing', 'pending unaffected unaffected'],
+    [['talos-token', 'etcd'], 'Accepting Issuing Dropping Finalizing', 'pending unaffected unaffected'],
+    [
+      ['talos', 'service-account'],
+      'Accepting AwaitingCredentials Issuing Rewriting Dropping Finalizing',
+      'pending pending pending',
+    ],
+  ] as [Target[], string, string][])(
+    'of %j shows its own stages, and those that change a worker',
+    (targets, stages, worker) => {
+      const operation = rotation(targets);
+
+      expect(
+        stageProgressOf(operation)
+          .map(({ name }) => name)
+          .join(' '),
+      ).toBe(stages);
+      expect(nodeProgressOf(operation, NODES).at(-1)?.cells.join(' ')).toBe(worker);
+    },
+  );
 });
 
 describe('standingOf', () => {

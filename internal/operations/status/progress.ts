@@ -8,6 +8,7 @@ import {
   stagesOf,
   type TalosOperation,
   targetsOfOperation,
+  tracksOf,
 } from '../../../api/v1alpha1/index.ts';
 import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
 import { isUnderWay } from '../operations.ts';
@@ -60,12 +61,20 @@ export function hasHandoff(operation: TalosOperation): boolean {
   return descriptorsOf(targetsOfOperation(operation).filter(isCaTarget)).some(({ handOff }) => handOff);
 }
 
+function passesThrough(operation: TalosOperation, stage: OperationStage): boolean {
+  const tracks = tracksOf(operation.spec);
+  if (stage === 'AwaitingCredentials') return hasHandoff(operation);
+  if (stage === 'Rewriting') return tracks.includes('keys');
+  // Join secrets are replaced in one step.
+  return (stage !== 'Issuing' && stage !== 'Dropping') || tracks.some((track) => track !== 'join');
+}
+
 /** The stages that this operation passes through. */
 export function stageProgressOf(operation: TalosOperation): StageProgress[] {
   const { spec, status } = operation;
   const stages = stagesOf(operation)
     .filter((name) => name !== 'Pending' && name !== 'Done')
-    .filter((name) => name !== 'AwaitingCredentials' || hasHandoff(operation));
+    .filter((name) => passesThrough(operation, name));
   const final = stages.find((stage) => !operationAbandonable({ spec, status: { ...status, stage } }).abandonable);
   return stages.map((name) => ({
     name,
@@ -102,7 +111,8 @@ export function nodeProgressOf(
     role,
     cells: NODE_STAGES.map((column) => {
       if (trouble?.name === name && column === heldUp) return trouble.cell;
-      if (role === 'worker' && !affectsWorkers) return 'unaffected';
+      const joins = column === 'Accepting' && tracksOf(operation.spec).includes('join');
+      if (!passesThrough(operation, column) || (role === 'worker' && !affectsWorkers && !joins)) return 'unaffected';
       if (column === stage) return current.get(name) ?? 'pending';
       return isAtLeast(stage, column) ? 'done' : 'pending';
     }),
@@ -111,8 +121,8 @@ export function nodeProgressOf(
 
 const KEY_CELLS = { Pending: 'pending', Deploying: 'applied', Success: 'done', Unknown: 'applied' } as const;
 
-function currentCells({ status }: TalosOperation, nodes: readonly NodeName[]): Map<string, Cell> {
-  if (status.keyRotation?.nodes !== undefined)
+function currentCells({ spec, status }: TalosOperation, nodes: readonly NodeName[]): Map<string, Cell> {
+  if (status.keyRotation?.nodes !== undefined && tracksOf(spec).length === 1)
     return new Map(status.keyRotation.nodes.map(({ name, state }) => [name, KEY_CELLS[state]]));
   const { targets, etcdRestarted, etcdDraining, etcdRebooting } = status.caRotation;
   const applied = rolloutOf(status).applied.filter(({ stage }) => stage === status.stage);

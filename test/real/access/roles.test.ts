@@ -1,12 +1,12 @@
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { afterAll, beforeAll, describe, expect, it, onTestFailed } from 'vitest';
 import { API_VERSION } from '../../../api/v1alpha1/index.ts';
-import { ROTATION_POLICY, TALOS_OPERATION } from '../../../api/v1alpha1/resources/index.ts';
+import { ROTATION_POLICY, type RotationPolicy, TALOS_OPERATION } from '../../../api/v1alpha1/resources/index.ts';
 import { collectionPath, objectsOf, SECRET } from '../../../internal/store/kubernetes/index.ts';
 import { isKubeError, type KubeClient } from '../../../pkg/kube/index.ts';
 import { RotationService } from '../../../proto/generated/ichor/v1/service_pb.ts';
-import { runInProcess } from '../../builders/cli.ts';
 import { apiClient, callEveryRoute } from '../../support/api-client.ts';
+import { builtIchor } from '../../support/built-ichor.ts';
 import { describeReal } from '../../support/real.ts';
 import { run } from '../../support/run.ts';
 import { toolPath } from '../../tools/tools.ts';
@@ -248,7 +248,10 @@ describeReal("the chart's roles", { tools: [...MANAGEMENT_TOOLS, 'kubectl'], pro
       keyholder.kubeconfig,
       '--yes',
     ];
-    const approved = await runInProcess(approve, { now: Date.now() });
+    const approved = await run(process.execPath, [await builtIchor({ withUi: true }), ...approve], {
+      cwd: server.plane.directory,
+      timeoutMs: 180_000,
+    });
     expect(approved.code, approved.stderr).toBe(0);
     await managed.until('keys', { phase: 'Completed' });
     expect(await confirmations('keys')).toEqual([`${keyholder.name} approved the new keys.`]);
@@ -256,11 +259,15 @@ describeReal("the chart's roles", { tools: [...MANAGEMENT_TOOLS, 'kubectl'], pro
     await objectsOf(server.client, ROTATION_POLICY, namespace).create('weekly', {
       spec: {
         clusters: { names: ['lab'] },
-        etcdEncryption: {},
+        talosToken: { interval: '1s' },
         export: { recipients: [await identityToRecipient(await generateX25519Identity())] },
       },
     });
     await eventually(async () => expect(await managed.secrets.get('lab-export')).toBeDefined());
+    await eventually(async () => {
+      const policy = await objectsOf<RotationPolicy>(server.client, ROTATION_POLICY, namespace).get('weekly');
+      expect(policy?.status?.clusters[0]?.lastRuns.map(({ kind }) => kind)).toContain('talosToken');
+    });
     expect(replica.log()).not.toMatch(/forbidden|may write only/i);
 
     const secrets = objectsOf(chart.controller.client, SECRET, namespace);

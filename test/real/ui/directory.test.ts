@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readdir } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect, it } from 'vitest';
@@ -63,5 +63,46 @@ describeReal('ichor ui in Chromium', { programs: ['chromium'] }, () => {
         timeout: 60_000,
       })
       .toEqual([]);
+  });
+
+  it('rotates a choice of secrets after a leak', async () => {
+    using folder = aFolder();
+    const directory = join(folder.path, 'lab');
+    await using _lab = await startLab({ ...LAB, directory });
+    await using browser = await launchBrowser();
+    await using ui = await startUi(directory);
+    await using tab = await openTab(browser, ui.url);
+    const { page } = tab;
+    await page.getByRole('link', { name: 'lab', exact: true }).click();
+    await tab.press('Rotate');
+    await page.getByRole('tab', { name: 'All secrets' }).click();
+    const boxes = page.getByRole('group', { name: 'Targets' }).getByRole('checkbox', { checked: true });
+    await expect.poll(() => boxes.count()).toBe(9);
+
+    await page.getByText('After a leak').click();
+    for (const title of ['Talos API CA', 'Kubernetes API CA', 'etcd CA', 'Aggregator CA', 'Service account key'])
+      await page.getByRole('dialog').getByText(title, { exact: true }).click();
+    await tab.see('Some secrets are not selected');
+    await tab.inspect('start-all');
+    await tab.press('Review plan');
+    await tab.see(/^w1 \(127\./);
+    await tab.inspect('plan-leak');
+    await tab.press('Start rotation');
+    await tab.see('Rotation after a leak');
+    await tab.see('Report (JSON)');
+    await tab.inspect('completed-leak');
+
+    const { report } = JSON.parse(await readFile(await tab.download('Report (JSON)'), 'utf8'));
+    expect(report.replaced.map(({ target }: { target: string }) => target)).toEqual([
+      'etcd-encryption',
+      'talos-token',
+      'bootstrap-token',
+      'cluster-identity',
+    ]);
+    expect(await page.getByRole('row', { name: /^w1/ }).getByRole('cell').allTextContents()).toEqual([
+      'Done',
+      ...Array(3).fill('Not affected'),
+    ]);
+    expect(tab.problems).toEqual([]);
   });
 });

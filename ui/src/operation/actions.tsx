@@ -9,7 +9,8 @@ import { download } from '../download.ts';
 
 export function Actions({ operation, action, may }: { operation: Operation; action: Action; may: May }): ReactNode {
   const target = refOf(operation);
-  const { state, abandonable } = operation;
+  const { state, abandonable, targets, caTargets, keyTargets } = operation;
+  const hasJoinSecrets = targets.length > caTargets.length + keyTargets.length;
   const remove = () => api.deleteOperation(target);
   async function report(format: 'html' | 'json'): Promise<void> {
     download(`${target.name}-report.${format}`, (await api.getReport(target))[format]);
@@ -52,7 +53,7 @@ export function Actions({ operation, action, may }: { operation: Operation; acti
       {may('DeleteOperation') && (
         <ConfirmButton label="Abandon" variant="destructive" question="Abandon this rotation?" work={remove}>
           {abandonable
-            ? 'The cluster keeps its current CAs and keys, and the new ones are discarded.'
+            ? `The cluster keeps its current CAs and keys, and the new ones are discarded.${hasJoinSecrets ? ' The join secrets are still replaced.' : ''}`
             : 'This rotation has passed the point of no return, so Ichor will refuse. You can pause it instead.'}
         </ConfirmButton>
       )}

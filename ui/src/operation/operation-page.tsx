@@ -11,7 +11,7 @@ import { Empty, Page } from '../components/layout.tsx';
 import { Loaded } from '../components/loaded.tsx';
 import { count, dateTime, reasonTitle, span } from '../format.ts';
 import { clusterPath } from '../routes.ts';
-import { hasHandoff } from '../targets.ts';
+import { hasHandoff, kindOf } from '../targets.ts';
 import { Actions } from './actions.tsx';
 import { Credentials } from './credentials.tsx';
 import { NodeGrid } from './node-grid.tsx';
@@ -51,9 +51,11 @@ export function OperationPage({ target }: { target: OperationRef }): ReactNode {
   );
 }
 
-function subtitleOf({ keyTargets, createdAt, completedAt, requestedBy }: Operation): string {
+function subtitleOf({ targets, compromised, createdAt, completedAt, requestedBy }: Operation): string {
   return [
-    keyTargets.length > 0 ? 'Key rotation' : 'CA rotation',
+    compromised
+      ? 'Rotation after a leak'
+      : { cas: 'CA rotation', keys: 'Key rotation', secrets: 'Rotation' }[kindOf(targets)],
     `Started ${dateTime(createdAt)}${requestedBy && ` by ${requestedBy}`}`,
     ...(createdAt && completedAt ? [`Took ${span(timestampMs(completedAt) - timestampMs(createdAt))}`] : []),
   ].join(' · ');

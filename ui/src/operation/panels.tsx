@@ -6,7 +6,7 @@ import { Icon } from '../components/icon.tsx';
 import { Card } from '../components/layout.tsx';
 import { Paged } from '../components/paged.tsx';
 import { count, dateTime, reasonTitle, timeOfDay, words } from '../format.ts';
-import { targetTitle } from '../targets.ts';
+import { kindOf, targetTitle } from '../targets.ts';
 
 export function Stepper({ operation }: { operation: Operation }): ReactNode {
   const tones: Readonly<Record<string, string>> = { done: 'success', current: lookOf(operation.state).tone };
@@ -63,13 +63,9 @@ export function Rewrite({ progress: { rewritten, total } }: { progress: RewriteP
   );
 }
 
-export function Replacements({
-  operation: { caTargets, keyTargets, replacements },
-}: {
-  operation: Operation;
-}): ReactNode {
+export function Replacements({ operation: { targets, replacements } }: { operation: Operation }): ReactNode {
   return (
-    <Card title={keyTargets.length > 0 ? 'Keys' : 'Certificate authorities'}>
+    <Card title={{ cas: 'Certificate authorities', keys: 'Keys', secrets: 'Secrets' }[kindOf(targets)]}>
       <table>
         <thead>
           <tr>
@@ -79,7 +75,7 @@ export function Replacements({
           </tr>
         </thead>
         <tbody>
-          {[...caTargets, ...keyTargets].map((target) => {
+          {targets.map((target) => {
             const found = replacements.find((each) => each.target === target);
             return (
               <tr key={target}>

@@ -29,6 +29,15 @@ export function PlanView({ plan }: { plan: Plan }): ReactNode {
           <Lines lines={warnings} />
         </Notice>
       )}
+      {plan.approvedNodes.length > 0 && (
+        <Notice
+          tone="warning"
+          icon="server"
+          title="Only these nodes get the new secrets. Check that each one is yours."
+        >
+          <Lines lines={plan.approvedNodes.map(({ name, address }) => `${name} (${address})`)} />
+        </Notice>
+      )}
       <ol className="card plan-stages">
         {plan.stages.map((stage) => (
           <StageRow key={stage.name} stage={stage} isFinal={stage.name === pointOfNoReturn?.stage} />

@@ -16,22 +16,36 @@ import type { PlanOperationResponse } from '../../../proto/generated/ichor/v1/se
 import { api, type ClusterRef } from '../api/client.ts';
 import { useAction } from '../api/hooks.ts';
 import { ActionButton, Checkbox } from '../components/controls.tsx';
-import { Failure } from '../components/feedback.tsx';
+import { Failure, Notice } from '../components/feedback.tsx';
 import { Icon } from '../components/icon.tsx';
 import { navigate, operationPath } from '../routes.ts';
-import { CAS, KEYS, targetList } from '../targets.ts';
+import { CAS, KEYS, SECRETS, targetList } from '../targets.ts';
 import { PlanView } from './plan-view.tsx';
 
+const TABS = {
+  cas: { title: 'Certificate authorities', targets: CAS },
+  keys: { title: 'Keys', targets: KEYS },
+  secrets: { title: 'All secrets', targets: SECRETS },
+} as const;
+
 interface Choice {
-  readonly kind: 'cas' | 'keys';
+  readonly kind: keyof typeof TABS;
   readonly cas: string[];
   readonly keys: string[];
+  readonly secrets: string[];
+  readonly compromised: boolean;
   readonly restartWorkloads: boolean;
 }
 
 /** A plan with the request that produced it: what starts is exactly what was reviewed. */
 interface Reviewed {
-  readonly request: ClusterRef & { caTargets: string[]; keyTargets: string[]; restartWorkloads: boolean };
+  readonly request: ClusterRef & {
+    caTargets: string[];
+    keyTargets: string[];
+    targets: string[];
+    compromised: boolean;
+    restartWorkloads: boolean;
+  };
   readonly response: PlanOperationResponse;
 }
 
@@ -56,16 +70,23 @@ function Steps({ target }: { target: ClusterRef }): ReactNode {
     kind: 'cas',
     cas: [...DEFAULT_CA_TARGETS],
     keys: ['etcd-encryption'],
+    secrets: SECRETS.map(({ name }) => name),
+    compromised: false,
     restartWorkloads: false,
   });
   const [reviewed, setReviewed] = useState<Reviewed>();
   const action = useAction();
-  const affectsPods = choice[choice.kind].some((name) => name === 'kubernetes' || name === 'service-account');
+  const compromised = choice.kind === 'secrets' && choice.compromised;
+  // After a leak every workload restarts anyway.
+  const affectsPods =
+    !compromised && choice[choice.kind].some((name) => name === 'kubernetes' || name === 'service-account');
   async function plan(): Promise<void> {
     const request = {
       ...target,
       caTargets: choice.kind === 'cas' ? choice.cas : [],
       keyTargets: choice.kind === 'keys' ? choice.keys : [],
+      targets: choice.kind === 'secrets' ? choice.secrets : [],
+      compromised,
       restartWorkloads: affectsPods && choice.restartWorkloads,
     };
     setReviewed({ request, response: await api.planOperation(request) });
@@ -77,11 +98,14 @@ function Steps({ target }: { target: ClusterRef }): ReactNode {
       <Tabs
         className="stack"
         selectedKey={choice.kind}
-        onSelectionChange={(key) => setChoice({ ...choice, kind: key === 'keys' ? 'keys' : 'cas' })}
+        onSelectionChange={(key) => setChoice({ ...choice, kind: key as Choice['kind'] })}
       >
         <TabList aria-label="What to rotate">
-          <Tab id="cas">Certificate authorities</Tab>
-          <Tab id="keys">Keys</Tab>
+          {Object.entries(TABS).map(([id, { title }]) => (
+            <Tab key={id} id={id}>
+              {title}
+            </Tab>
+          ))}
         </TabList>
         <TabPanel id={choice.kind}>
           <CheckboxGroup
@@ -90,17 +114,30 @@ function Steps({ target }: { target: ClusterRef }): ReactNode {
             value={choice[choice.kind]}
             onChange={(names) => setChoice({ ...choice, [choice.kind]: names })}
           >
-            {(choice.kind === 'cas' ? CAS : KEYS).map(({ name, ...text }) => (
+            {TABS[choice.kind].targets.map(({ name, ...text }) => (
               <Checkbox key={name} value={name} {...text} />
             ))}
           </CheckboxGroup>
         </TabPanel>
       </Tabs>
+      {choice.kind === 'secrets' && (
+        <Checkbox
+          title="After a leak"
+          description="Invalidates old tokens at once, restarts every workload and keeps no copy of the old secrets."
+          isSelected={compromised}
+          onChange={(isSelected) => setChoice({ ...choice, compromised: isSelected })}
+        />
+      )}
+      {compromised && choice.secrets.length < SECRETS.length && (
+        <Notice tone="warning" title="Some secrets are not selected">
+          <p>A leaked secret that stays in place may give access to the new ones.</p>
+        </Notice>
+      )}
       {affectsPods && (
         <Checkbox
           title="Restart all affected workloads"
           description={
-            choice.kind === 'cas'
+            choice.kind !== 'keys'
               ? 'By default, Ichor restarts only system workloads.'
               : 'Shortens the wait for old tokens to be replaced.'
           }
@@ -127,14 +164,17 @@ function Review({ request, response, onBack }: Reviewed & { onBack: () => void }
   // The focus goes to the top of the plan, so that a second Enter cannot start the rotation.
   useEffect(() => top.current?.focus(), []);
   async function start(): Promise<void> {
-    const { operation } = await api.createOperation(request);
+    const { operation } = await api.createOperation({ ...request, approvedNodes: response.plan?.approvedNodes ?? [] });
     if (operation !== undefined) navigate(operationPath(operation));
   }
   return (
     <>
       <div ref={top} tabIndex={-1}>
         <Heading slot="title">Plan for {request.cluster}</Heading>
-        <p className="muted">{targetList(response)}</p>
+        <p className="muted">
+          {targetList(response)}
+          {request.compromised && ', after a leak'}
+        </p>
       </div>
       {response.plan && <PlanView plan={response.plan} />}
       <div className="stack modal-foot">

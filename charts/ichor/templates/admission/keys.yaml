@@ -43,7 +43,9 @@ spec:
         + ' requires get on secrets in this namespace.'
     # Policies select clusters by label.
     {{- include "ichor.admission.keyField" "metadata.labels" | nindent 4 }}
-    - expression: {{ include "ichor.cel.keepsAnnotation" "bundle-exported" }} || variables.readsSecrets
+    - expression: >-
+        {{ include "ichor.cel.keepsAnnotation" "bundle-exported" }}
+        && {{ include "ichor.cel.keepsAnnotation" "export-receipts" }} || variables.readsSecrets
       reason: Forbidden
       message: Recording an export of the bundle requires get on secrets in this namespace.
 {{- end }}

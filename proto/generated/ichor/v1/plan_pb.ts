@@ -10,7 +10,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file ichor/v1/plan.proto.
  */
 export const file_ichor_v1_plan: GenFile = /*@__PURE__*/
-  fileDesc("ChNpY2hvci92MS9wbGFuLnByb3RvEghpY2hvci52MSK9AgoEUGxhbhIjCgZzdGFnZXMYASADKAsyEy5pY2hvci52MS5QbGFuU3RhZ2USEwoLbWluX3JlYm9vdHMYAiABKAUSEwoLbWF4X3JlYm9vdHMYAyABKAUSGAoQZHVyYXRpb25fc2Vjb25kcxgEIAEoBRIhCgdvdXRhZ2VzGAUgAygLMhAuaWNob3IudjEuT3V0YWdlEiUKCXdvcmtsb2FkcxgGIAMoCzISLmljaG9yLnYxLldvcmtsb2FkEhAKCHdhcm5pbmdzGAcgAygJEjUKEnBvaW50X29mX25vX3JldHVybhgIIAEoCzIZLmljaG9yLnYxLlBvaW50T2ZOb1JldHVybhIPCgdibG9ja2VyGAkgASgJEg4KBmFkdmljZRgKIAEoCRIYChBkb3dudGltZV9zZWNvbmRzGAsgASgFIm8KCVBsYW5TdGFnZRIMCgRuYW1lGAEgASgJEg8KB3N1bW1hcnkYAiABKAkSDwoHcmVib290cxgDIAMoCRIdChBkdXJhdGlvbl9zZWNvbmRzGAQgASgFSACIAQFCEwoRX2R1cmF0aW9uX3NlY29uZHMiPgoGT3V0YWdlEg8KB3NlcnZpY2UYASABKAkSDQoFdGltZXMYAiABKAUSFAoMc2Vjb25kc19lYWNoGAMgASgFIjwKCFdvcmtsb2FkEg0KBW93bmVyGAEgASgJEgwKBHBvZHMYAiABKAUSEwoLcmVzdGFydGFibGUYAyABKAgiLQoPUG9pbnRPZk5vUmV0dXJuEg0KBXN0YWdlGAEgASgJEgsKA3doeRgCIAEoCWIGcHJvdG8z");
+  fileDesc("ChNpY2hvci92MS9wbGFuLnByb3RvEghpY2hvci52MSLtAgoEUGxhbhIjCgZzdGFnZXMYASADKAsyEy5pY2hvci52MS5QbGFuU3RhZ2USEwoLbWluX3JlYm9vdHMYAiABKAUSEwoLbWF4X3JlYm9vdHMYAyABKAUSGAoQZHVyYXRpb25fc2Vjb25kcxgEIAEoBRIhCgdvdXRhZ2VzGAUgAygLMhAuaWNob3IudjEuT3V0YWdlEiUKCXdvcmtsb2FkcxgGIAMoCzISLmljaG9yLnYxLldvcmtsb2FkEhAKCHdhcm5pbmdzGAcgAygJEjUKEnBvaW50X29mX25vX3JldHVybhgIIAEoCzIZLmljaG9yLnYxLlBvaW50T2ZOb1JldHVybhIPCgdibG9ja2VyGAkgASgJEg4KBmFkdmljZRgKIAEoCRIYChBkb3dudGltZV9zZWNvbmRzGAsgASgFEi4KDmFwcHJvdmVkX25vZGVzGAwgAygLMhYuaWNob3IudjEuQXBwcm92ZWROb2RlIi0KDEFwcHJvdmVkTm9kZRIMCgRuYW1lGAEgASgJEg8KB2FkZHJlc3MYAiABKAkibwoJUGxhblN0YWdlEgwKBG5hbWUYASABKAkSDwoHc3VtbWFyeRgCIAEoCRIPCgdyZWJvb3RzGAMgAygJEh0KEGR1cmF0aW9uX3NlY29uZHMYBCABKAVIAIgBAUITChFfZHVyYXRpb25fc2Vjb25kcyI+CgZPdXRhZ2USDwoHc2VydmljZRgBIAEoCRINCgV0aW1lcxgCIAEoBRIUCgxzZWNvbmRzX2VhY2gYAyABKAUiPAoIV29ya2xvYWQSDQoFb3duZXIYASABKAkSDAoEcG9kcxgCIAEoBRITCgtyZXN0YXJ0YWJsZRgDIAEoCCItCg9Qb2ludE9mTm9SZXR1cm4SDQoFc3RhZ2UYASABKAkSCwoDd2h5GAIgASgJYgZwcm90bzM");
 
 /**
  * @generated from message ichor.v1.Plan
@@ -76,6 +76,13 @@ export type Plan = Message<"ichor.v1.Plan"> & {
    * @generated from field: int32 downtime_seconds = 11;
    */
   downtimeSeconds: number;
+
+  /**
+   * After a leak: the only nodes that get the new secrets.
+   *
+   * @generated from field: repeated ichor.v1.ApprovedNode approved_nodes = 12;
+   */
+  approvedNodes: ApprovedNode[];
 };
 
 /**
@@ -84,6 +91,28 @@ export type Plan = Message<"ichor.v1.Plan"> & {
  */
 export const PlanSchema: GenMessage<Plan> = /*@__PURE__*/
   messageDesc(file_ichor_v1_plan, 0);
+
+/**
+ * @generated from message ichor.v1.ApprovedNode
+ */
+export type ApprovedNode = Message<"ichor.v1.ApprovedNode"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * @generated from field: string address = 2;
+   */
+  address: string;
+};
+
+/**
+ * Describes the message ichor.v1.ApprovedNode.
+ * Use `create(ApprovedNodeSchema)` to create a new message.
+ */
+export const ApprovedNodeSchema: GenMessage<ApprovedNode> = /*@__PURE__*/
+  messageDesc(file_ichor_v1_plan, 1);
 
 /**
  * @generated from message ichor.v1.PlanStage
@@ -119,7 +148,7 @@ export type PlanStage = Message<"ichor.v1.PlanStage"> & {
  * Use `create(PlanStageSchema)` to create a new message.
  */
 export const PlanStageSchema: GenMessage<PlanStage> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_plan, 1);
+  messageDesc(file_ichor_v1_plan, 2);
 
 /**
  * @generated from message ichor.v1.Outage
@@ -146,7 +175,7 @@ export type Outage = Message<"ichor.v1.Outage"> & {
  * Use `create(OutageSchema)` to create a new message.
  */
 export const OutageSchema: GenMessage<Outage> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_plan, 2);
+  messageDesc(file_ichor_v1_plan, 3);
 
 /**
  * A workload that must restart to pick up the new CA or key.
@@ -179,7 +208,7 @@ export type Workload = Message<"ichor.v1.Workload"> & {
  * Use `create(WorkloadSchema)` to create a new message.
  */
 export const WorkloadSchema: GenMessage<Workload> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_plan, 3);
+  messageDesc(file_ichor_v1_plan, 4);
 
 /**
  * A stage in which an operation can no longer be abandoned.
@@ -203,5 +232,5 @@ export type PointOfNoReturn = Message<"ichor.v1.PointOfNoReturn"> & {
  * Use `create(PointOfNoReturnSchema)` to create a new message.
  */
 export const PointOfNoReturnSchema: GenMessage<PointOfNoReturn> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_plan, 4);
+  messageDesc(file_ichor_v1_plan, 5);
 
