@@ -89,6 +89,7 @@ const CaRotationStatus = z.strictObject({
   /** The control plane that was asked to give up etcd's leadership in this step; asked once, best effort. */
   etcdForfeited: z.string().optional(),
   evacuation: Evacuation.optional(),
+  leftOutNodes: z.array(z.string()).optional(),
   rootCaBundle: RootCaBundleStatus.optional(),
   staleWorkloads: StaleWorkloadsStatus.optional(),
   apidRestarts: z.array(ApidRestart).optional(),

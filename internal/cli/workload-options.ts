@@ -1,11 +1,18 @@
 import type { OperationSpec } from '../../api/v1alpha1/index.ts';
 import { CliError } from './cli-error.ts';
-import { type Command, flag, type OptionValues, text } from './command.ts';
+import { type Command, flag, list, type OptionSpec, type OptionValues, text } from './command.ts';
 
 const RESTART_POLICIES = { system: 'System', rolling: 'Rolling', wait: 'Wait', never: 'Never' } as const;
 const BUNDLE_CHOICES = { publish: 'Publish', skip: 'Skip' } as const;
 const DRAIN_CHOICES = { auto: 'Auto', always: 'Always', never: 'Never' } as const;
 const REBOOT_MODES = { default: 'Default', powercycle: 'PowerCycle' } as const;
+
+/** For every kind of rotation. */
+export const EXCLUDE_NODE_OPTION: OptionSpec = {
+  flags: '--exclude-node <names>',
+  summary: 'workers to go on without; one that misses a Talos CA rotation must be reset at its console',
+  isList: true,
+};
 
 /** Options that decide what a CA rotation does to pods and nodes. They can be changed while it runs. */
 export const WORKLOAD_OPTIONS: NonNullable<Command['options']> = [
@@ -29,12 +36,13 @@ export const WORKLOAD_OPTIONS: NonNullable<Command['options']> = [
     summary: 'how to reboot control planes; powercycle goes through the firmware instead of kexec',
     choices: Object.keys(REBOOT_MODES),
   },
+  EXCLUDE_NODE_OPTION,
 ];
 
 /** The spec fields set by `WORKLOAD_OPTIONS` and `--restart-workloads`. Errors: `usage`. */
 export function workloadOptionsOf(
   options: OptionValues,
-): Partial<Pick<OperationSpec, 'restartWorkloads' | 'rootCaBundle' | 'drain' | 'rebootMode'>> {
+): Partial<Pick<OperationSpec, 'restartWorkloads' | 'rootCaBundle' | 'drain' | 'rebootMode' | 'excludeNodes'>> {
   const choice = <T>(name: string, choices: Readonly<Record<string, T>>): T | undefined =>
     choices[text(options, name) ?? ''];
   const isRolling = flag(options, 'restartWorkloads');
@@ -45,10 +53,12 @@ export function workloadOptionsOf(
   const rootCaBundle = choice('rootCaBundle', BUNDLE_CHOICES);
   const drain = choice('drain', DRAIN_CHOICES);
   const rebootMode = choice('rebootMode', REBOOT_MODES);
+  const excluded = list(options, 'excludeNode');
   return {
     ...(restartWorkloads && { restartWorkloads }),
     ...(rootCaBundle && { rootCaBundle }),
     ...(drain && { drain }),
     ...(rebootMode && { rebootMode }),
+    ...(excluded && { excludeNodes: [...new Set(excluded)] }),
   };
 }

@@ -30,17 +30,19 @@ export function completionOf(operation: TalosOperation | undefined, observation:
       completedAt === undefined || created === undefined ? undefined : Date.parse(completedAt) - Date.parse(created),
     message,
     certificates,
-    machines: (observation?.machines ?? []).map(({ name, talos }) => ({
-      machine: name,
-      fingerprints: talos.known
-        ? Object.fromEntries(
-            targets.flatMap((target) => {
-              const found = trustedBy(talos.value.pki, target);
-              return found.length === 0 ? [] : [[target, found]];
-            }),
-          )
-        : {},
-    })),
+    machines: (observation?.machines ?? [])
+      .filter(({ name }) => !operation?.status.caRotation.leftOutNodes?.includes(name))
+      .map(({ name, talos }) => ({
+        machine: name,
+        fingerprints: talos.known
+          ? Object.fromEntries(
+              targets.flatMap((target) => {
+                const found = trustedBy(talos.value.pki, target);
+                return found.length === 0 ? [] : [[target, found]];
+              }),
+            )
+          : {},
+      })),
   };
 }
 

@@ -11,6 +11,7 @@ export interface CaRotationRequest {
   readonly rootCaBundle?: OperationSpec['rootCaBundle'];
   readonly drain?: OperationSpec['drain'];
   readonly rebootMode?: OperationSpec['rebootMode'];
+  readonly excludeNodes?: OperationSpec['excludeNodes'];
   readonly previousBundle: OperationSpec['previousBundle'];
   readonly workerBatchSize?: OperationSpec['workerBatchSize'];
   readonly unreachableEndpoints?: OperationSpec['unreachableEndpoints'];
@@ -58,6 +59,7 @@ export function specOf(request: CaRotationRequest): OperationSpec {
     ...(request.rootCaBundle !== undefined && { rootCaBundle: request.rootCaBundle }),
     ...(request.drain !== undefined && { drain: request.drain }),
     ...(request.rebootMode !== undefined && { rebootMode: request.rebootMode }),
+    ...(request.excludeNodes !== undefined && { excludeNodes: request.excludeNodes }),
     previousBundle: request.previousBundle,
     ...(request.unreachableEndpoints !== undefined && { unreachableEndpoints: request.unreachableEndpoints }),
     ...(request.workerBatchSize !== undefined && { workerBatchSize: request.workerBatchSize }),

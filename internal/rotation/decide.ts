@@ -1,5 +1,6 @@
 import { ROTATION_FINALIZER } from '../../api/v1alpha1/index.ts';
 import { aborted } from './abort.ts';
+import { withExcludedWorkers } from './best-effort.ts';
 import { rebooting } from './ca/rebooting.ts';
 import { type Context, DEFAULT_SETTINGS, firstDecision, type Settings, type Step } from './context.ts';
 import { blockedBy, type Decision, SETTLE_RECHECK_MS, waitFor } from './decision.ts';
@@ -14,6 +15,10 @@ const RULES: readonly Step[] = [urgent, aborted, quiescence, recorded, rebooting
 
 /** What an operation of any type does next, from one observation alone. */
 export function decide(observation: Observation, settings: Settings = DEFAULT_SETTINGS): Decision {
+  return withExcludedWorkers(observation, settings, (each) => decideForOthers(each, settings));
+}
+
+function decideForOthers(observation: Observation, settings: Settings): Decision {
   const context = contextOf(observation, settings);
   const { stage } = observation.operation.status;
   if (stage === 'Done') return over(context);

@@ -8,7 +8,7 @@ const sick = { kubelet: { running: true, healthy: false } };
 
 describe('a pass', () => {
   it.each<[string, ObservationOptions, string]>([
-    ['a machine does not answer', { except: { w1: { unknown: 'unreachable' } } }, 'MachineUnknown'],
+    ['a machine does not answer', { except: { cp3: { unknown: 'unreachable' } } }, 'MachineUnknown'],
     [
       'somebody else changed a configuration',
       { except: { w1: { standing: { etcd: { stage: 'Foreign', why: 'another CA' } } } } },

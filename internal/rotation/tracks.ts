@@ -3,6 +3,7 @@ import { targetsOf } from './ca/needs.ts';
 import { descriptorsOf } from './ca/targets/index.ts';
 import { caTrack } from './ca/track.ts';
 import { type Context, DEFAULT_SETTINGS, type Settings } from './context.ts';
+import { setAside, withoutSetAside } from './excluded.ts';
 import { joinTrack } from './join/track.ts';
 import { type KeyContext, keysOf } from './keys/context.ts';
 import { keyTrack } from './keys/track.ts';
@@ -17,7 +18,8 @@ export function contextOf(observation: Observation, settings: Settings = DEFAULT
   const targets = descriptorsOf(targetsOf(observation));
   const { applied, inFlight, stageStartedAt } = rolloutOf(status);
   return {
-    observation,
+    observation: withoutSetAside(observation),
+    setAside: setAside(observation),
     settings,
     stage: status.stage === 'Rewriting' ? 'Issuing' : status.stage,
     status: status.keyRotation ? { ...status.caRotation, applied, inFlight, stageStartedAt } : status.caRotation,

@@ -199,6 +199,7 @@ export async function scanWorkloads<Kept>(
 export interface WorkloadPod {
   readonly name: string;
   readonly uid: string;
+  readonly node: string | undefined;
   /** A terminating pod is not ready. */
   readonly isReady: boolean;
   readonly system: SystemRole | undefined;
@@ -219,7 +220,13 @@ export async function listWorkloadPods(
       if (isFinished(pod) || !selects(selector, labels) || !isControlledBy(pod, of)) return undefined;
       const isReady =
         pod.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') === true;
-      return { name, uid, isReady: isReady && deletionTimestamp === undefined, system: systemRoleOf(pod) };
+      return {
+        name,
+        uid,
+        node: pod.spec.nodeName,
+        isReady: isReady && deletionTimestamp === undefined,
+        system: systemRoleOf(pod),
+      };
     },
   );
 }

@@ -50,12 +50,16 @@ export async function writeConfiguration(
   await talosctl([...talosconfig, 'config', 'node', addresses[0] ?? '']);
 }
 
-/** Generates the control plane config again, from the cluster's current secrets.yaml. Returns the file. */
-export async function regenerateConfiguration(directory: string, patchFiles: readonly string[] = []): Promise<string> {
+/** Generates a role's config again, from the cluster's current secrets.yaml. Returns the file. */
+export async function regenerateConfiguration(
+  directory: string,
+  patchFiles: readonly string[] = [],
+  role = 'controlplane',
+): Promise<string> {
   const generate: string[] = JSON.parse(await readFile(join(directory, 'gen-config.json'), 'utf8'));
-  const file = join(directory, 'controlplane.yaml');
+  const file = join(directory, `${role}.yaml`);
   const patches = patchFiles.map((patch) => `--config-patch-control-plane=@${patch}`);
-  await talosctl([...generate, ...patches, '--output-types', 'controlplane', '--force', '-o', file]);
+  await talosctl([...generate, ...patches, '--output-types', role, '--force', '-o', file]);
   return file;
 }
 

@@ -25,11 +25,13 @@ export async function createMachine(record: ClusterRecord, name: string, number:
   await writeFile(join(directory, 'etc/hostname'), `${name}\n`);
   await writeFile(join(directory, 'etc/resolv.conf'), `nameserver ${gatewayOf(network)}\n`);
   await writeFile(join(directory, 'etc/hosts'), `127.0.0.1 localhost\n${addressOf(network, number)} ${name}\n`);
-  // Talos reads its first configuration from the environment; later boots find
-  // the one that it kept in /system/state.
-  const configuration = await readFile(join(record.directory, `${role}.yaml`));
-  await writeFile(join(directory, 'userdata'), configuration.toString('base64'), { mode: 0o600 });
+  await writeUserData(directory, join(record.directory, `${role}.yaml`));
   await createVolumes(record, directory, number);
+}
+
+/** Talos reads its first config from the environment. Later boots find the one that it saved in /system/state. */
+export async function writeUserData(directory: string, configFile: string): Promise<void> {
+  await writeFile(join(directory, 'userdata'), (await readFile(configFile)).toString('base64'), { mode: 0o600 });
 }
 
 /** Empty volumes. STATE is a file system of its own, so that it can be full without the rest. */

@@ -6,7 +6,15 @@ import { type CgroupVersion, cgroupMemory, cgroupProcesses, killCgroup, v1Hierar
 import { addressOf, attachMachine, isPlugged, namespaceOf, plugMachine } from './host/network.ts';
 import { launch } from './launch.ts';
 import { cgroupOf, machineDirectory } from './layout.ts';
-import { emptyVolumes, fillState, freeState, type MachineRole, pathOnHost, roleOf } from './machine-files.ts';
+import {
+  emptyVolumes,
+  fillState,
+  freeState,
+  type MachineRole,
+  pathOnHost,
+  roleOf,
+  writeUserData,
+} from './machine-files.ts';
 import { programsOf } from './machine-programs.ts';
 import type { ClusterRecord } from './record.ts';
 import { waitFor } from './wait.ts';
@@ -55,8 +63,8 @@ export interface RigMachine {
   console(): Promise<string>;
   /** The log that Talos keeps of a service, current boot. */
   log(service: string): Promise<string>;
-  /** Another machine under the same name and address: power loss, empty volumes, first boot. */
-  replace(): Promise<void>;
+  /** Another machine under the same name and address: power loss, empty volumes, first boot with this config file or its first. */
+  replace(configFile?: string): Promise<void>;
   /** Undoes all of the above: power, network, frozen processes, a full STATE, a held boot. */
   mend(): Promise<void>;
 }
@@ -102,9 +110,10 @@ export function openMachine(record: ClusterRecord, name: string, number: number,
     readFile: async (path) => await readFile(pathOnHost(directory, init(), path)),
     console: () => readFile(join(directory, 'console.log'), 'utf8'),
     log: async (service) => (await machine.readFile(`/var/log/${service}.log`)).toString(),
-    async replace() {
+    async replace(configFile) {
       if (machine.isOn()) await machine.powerOff();
       await emptyVolumes(record, directory, number);
+      if (configFile !== undefined) await writeUserData(directory, configFile);
       await note('replaced by a machine with empty volumes');
       await machine.powerOn();
     },

@@ -314,6 +314,14 @@ spec:
                   enum:
                     - Default
                     - PowerCycle
+                excludeNodes:
+                  description: Workers that the rotation does not wait for. One that misses a rotation of the Talos CA must be reset at its console.
+                  maxItems: 500
+                  type: array
+                  items:
+                    type: string
+                    minLength: 1
+                    maxLength: 253
               x-kubernetes-validations:
                 - rule: "has(self.clusterRef) ? has(oldSelf.clusterRef) && self.clusterRef == oldSelf.clusterRef : !(has(oldSelf.clusterRef))"
                   message: is immutable
@@ -602,6 +610,11 @@ spec:
                             at:
                               type: string
                               format: date-time
+                    leftOutNodes:
+                      description: The excluded workers that were not up to date at the end of the last stage.
+                      type: array
+                      items:
+                        type: string
                     rootCaBundle:
                       description: Whether both Kubernetes CAs are published in kube-root-ca.crt.
                       type: object

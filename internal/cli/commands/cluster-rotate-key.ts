@@ -8,6 +8,7 @@ import {
   TAKE_OVER_OPTION,
   TARGET_OPTIONS,
 } from '../command.ts';
+import { EXCLUDE_NODE_OPTION } from '../workload-options.ts';
 import { clusterRotateCa } from './cluster-rotate-ca.ts';
 
 /** Written out, so that printing the help does not load the API. */
@@ -68,6 +69,7 @@ Needs Talos 1.14 and Kubernetes 1.34 or later. Run the same command to resume.`,
         'which workloads to restart for a new service-account key (default: system, which is networking and DNS)',
       choices: ['system', 'rolling', 'never'],
     },
+    EXCLUDE_NODE_OPTION,
     {
       flags: '--token-overlap <duration>',
       summary: 'least time that both service-account keys are valid before and after the switch',

@@ -1,5 +1,6 @@
 import { nextOf } from '../../operations/operations.ts';
 import { setOperationPaused } from '../../operations/pause.ts';
+import { newExclusionWarning } from '../../rotation/excluded.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { openTarget, runnerOf } from '../open-target.ts';
@@ -19,6 +20,8 @@ export async function setPaused(invocation: Invocation, paused: boolean): Promis
     ...workloadOptionsOf(options),
     ...hook,
   });
+  const warning = newExclusionWarning(changed, workloadOptionsOf(options).excludeNodes);
+  if (warning !== undefined) invocation.output.say(warning);
   const { name } = changed.metadata;
   const next = nextOf(changed, await runnerOf(cluster));
   const text = paused

@@ -10,6 +10,7 @@ import { refreshTalosconfig } from '../../operations/handoff/refresh.ts';
 import { retryHandoff } from '../../operations/handoff/retry.ts';
 import { changeSpec, operationName, operationUnderWay } from '../../operations/operations.ts';
 import type { RunOutcome } from '../../operations/run.ts';
+import { newExclusionWarning } from '../../rotation/excluded.ts';
 import { createSilentLogger, type Logger } from '../../telemetry/index.ts';
 import { CliError } from '../cli-error.ts';
 import { type Invocation, text } from '../command.ts';
@@ -192,6 +193,8 @@ async function resume(
     (await rotation.resumed?.(operation, view)) ?? rotation.request.given,
   );
   output.say(`Resuming operation ${name} (uid ${uid}), stage ${stage}: ${targets.join(', ')}`);
+  const warning = newExclusionWarning(changed, rotation.request.given.excludeNodes);
+  if (warning !== undefined) output.say(warning);
   if (changed.spec.evacuationHook !== undefined) output.say(`evacuation hook: ${changed.spec.evacuationHook}`);
   return changed;
 }

@@ -92,6 +92,7 @@ function statusText(status: Status, location: string): string {
     ...(status.bundleBackupStale
       ? ['BundleBackupStale: a rotation changed the bundle. Run "ichor cluster bundle-export"']
       : []),
+    ...(status.leftOut === undefined ? [] : [`operation ${status.leftOut.operation}: ${status.leftOut.message}`]),
     ...staleWorkloadLines(status.staleWorkloads),
     ...credentials.map(({ file, standing }) => `${file}: ${standing}`),
   ].join('\n');

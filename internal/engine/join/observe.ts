@@ -2,6 +2,7 @@ import { joinSecretsOf } from '../../../pkg/bundle/index.ts';
 import { readBootstrapSecret } from '../../../pkg/kube/index.ts';
 import { joinFingerprints } from '../../../pkg/pki/index.ts';
 import { readLoadedJoinSecrets } from '../../../pkg/talos/index.ts';
+import { withoutSetAside } from '../../rotation/excluded.ts';
 import type { JoinObservation, NodeJoin } from '../../rotation/join/observation.ts';
 import { needsProbes } from '../../rotation/join/verify.ts';
 import type { MachineObservation, Observation } from '../../rotation/observation.ts';
@@ -35,7 +36,7 @@ export async function observeJoin(input: ObserveInput, base: Observed): Promise<
     bundle: joinFingerprints(joinSecretsOf(state.bundle)),
   };
   const observation: Observation = { ...base.observation, machines, join };
-  if (record !== undefined && needsProbes(observation)) {
+  if (record !== undefined && needsProbes(withoutSetAside(observation))) {
     const ask = machines.filter(({ role }) => role === 'controlplane');
     const { bootstrapToken } = record.old;
     const [probes, hasOldSecret] = await Promise.all([

@@ -26,7 +26,11 @@ export async function readOldTokens(
   ]);
   const policy = convergedAt === undefined ? 'Never' : spec.restartWorkloads;
   const changedAt = (): number => parseTime(convergedAt) ?? Number.POSITIVE_INFINITY;
-  const holders = await readRollouts(client, { policy, now, changedAt, requests }, entries);
+  const holders = await readRollouts(
+    client,
+    { policy, now, changedAt, requests, excluded: spec.excludeNodes },
+    entries,
+  );
   return {
     holders: holders.map((holder) => ({ lifetimes: [], ...holder })),
     secrets: secrets.filter(({ token }) => isTokenOf(token, old)).map(({ name }) => name),

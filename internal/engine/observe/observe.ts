@@ -2,6 +2,7 @@ import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { isAtLeast } from '../../../api/v1alpha1/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { needsOf } from '../../rotation/ca/needs.ts';
+import { hasDroppedOldCas, isDispensable } from '../../rotation/excluded.ts';
 import type { MachineObservation, Needs, Observation } from '../../rotation/observation.ts';
 import { authoritiesOf, type Identities } from '../identities.ts';
 import { type ListedMachine, listMachines } from '../machines.ts';
@@ -9,6 +10,7 @@ import { changesOf, observeStore, ownersOf } from '../material.ts';
 import { createOperationTime, type OperationTime } from '../operation-time.ts';
 import type { ClusterState, Ports } from '../ports.ts';
 import type { Session } from '../session.ts';
+import { createSparingReader, type SparingReader } from './absent-workers.ts';
 import { observeEtcdServed } from './etcd-served.ts';
 import { createHeartbeats, type Heartbeats } from './heartbeats.ts';
 import { observeKubernetes } from './kubernetes.ts';
@@ -25,6 +27,7 @@ export interface Memory {
   readonly configs: ConfigReader;
   readonly heartbeats: Heartbeats;
   readonly rebootRisks: RebootRiskReader;
+  readonly sparingly: SparingReader;
   readonly time: OperationTime;
   readonly members: Members;
   readonly workloads: WorkloadMemory;
@@ -37,6 +40,7 @@ export function createMemory(clock: Clock, configs: ConfigReader = createConfigR
     configs,
     heartbeats: createHeartbeats(clock),
     rebootRisks: createRebootRiskReader(clock),
+    sparingly: createSparingReader(clock),
     time: createOperationTime(clock),
     workloads: {},
     members: { asked: new Map(), listed: new Set() },
@@ -101,7 +105,9 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
     return { ...seen, etcdServed: await observeEtcdServed({ session, machine: seen, authorities, allowIndirect }) };
   }
   const inScope = list.machines.filter(({ role }) => role === (scope?.role ?? role));
-  const machines = await Promise.all(inScope.map(lookAt));
+  const read = (each: ListedMachine): Promise<MachineObservation> =>
+    isDispensable(operation, each) ? memory.sparingly(each, () => lookAt(each)) : lookAt(each);
+  const machines = await Promise.all(inScope.map(read));
   const ready = machines.filter((machine) => machine.apiServer?.known === true && machine.apiServer.value.ready);
   const kubernetes = await observeKubernetes({
     session,
@@ -118,14 +124,15 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
       .filter((change) => change.target === 'talos')
       .flatMap((change) => [change.old.certificate, change.new.certificate]),
   });
+  const probed = machines.filter((each) => !isDispensable(operation, each) || hasDroppedOldCas(each));
   const refusals =
     needs.refusals && isSettled(operation, needs)
       ? await observeRefusals({
           connections: session.connections,
           clock: ports.clock,
           state,
-          machines: machines.map(locate),
-          reported: allowIndirect ? machines : [],
+          machines: probed.map(locate),
+          reported: allowIndirect ? probed : [],
           issueLeaf: input.identities.issue,
         })
       : undefined;

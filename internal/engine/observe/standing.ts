@@ -161,7 +161,8 @@ const ACCEPTED: Readonly<Record<CaTarget, (view: MachineConfigView) => readonly 
   talos: (view) => view.talos.accepted,
   kubernetes: (view) => view.kubernetes.accepted,
   etcd: () => [],
-  'kubernetes-aggregator': (view) => view.aggregator?.accepted ?? [],
+  'kubernetes-aggregator': ({ aggregator }) =>
+    aggregator ? [...aggregator.besideIssuing, ...aggregator.accepted] : [],
 };
 
 /** What issues (or, on workers, is trusted) for each target; `undefined` where the machine has none. */

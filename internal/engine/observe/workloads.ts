@@ -51,14 +51,14 @@ export async function readStaleWorkloads(
   const scan = await currentScan(client, query, memory.scan);
   memory.scan = scan;
   const changedAt = (namespace: string): number => trustedSince(query, namespace);
-  const policy = query.operation.spec.restartWorkloads;
-  return readRollouts(client, { policy, now: query.now, changedAt, requests }, scan.entries);
+  const { restartWorkloads: policy, excludeNodes: excluded } = query.operation.spec;
+  return readRollouts(client, { policy, now: query.now, changedAt, requests, excluded }, scan.entries);
 }
 
 async function currentScan(client: KubeClient, query: WorkloadQuery, last: Scan | undefined): Promise<Scan> {
   const { operation, now, bundledAt, publishedAt } = query;
   const { stage, reason } = operation.status;
-  const key = [operation.metadata.uid, stage, publishedAt, bundledAt.size > 0].join();
+  const key = [operation.metadata.uid, stage, publishedAt, bundledAt.size > 0, operation.spec.excludeNodes].join();
   const isAwaited = reason === 'RestartingWorkloads' || reason === 'AwaitingWorkloadRestarts';
   const changed = [...bundledAt.keys()].filter((name) => last?.bundledAt.get(name) !== bundledAt.get(name));
   if (last?.key !== key || changed.length > MAX_NAMESPACE_SCANS || (isAwaited && now >= last.freshUntil)) {
@@ -81,6 +81,7 @@ async function scanPods(
   let pods = 0;
   const owners = await listPodOwners(client, { namespace }, (pod) => {
     pods += 1;
+    if (query.operation.spec.excludeNodes?.includes(pod.spec.nodeName ?? '')) return false;
     return mayPredate(pod, trustedSince(query, pod.metadata.namespace ?? ''), query.aheadMs + CLOCKS_APART_MS);
   });
   return { entries: owners.map(entryOf), pods };

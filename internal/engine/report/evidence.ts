@@ -1,5 +1,6 @@
 import { REQUESTED_BY_ANNOTATION, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { apidFailures } from '../../rotation/ca/stages/apid-restarted.ts';
+import { leftOutNote } from '../../rotation/excluded.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import type { Evidence } from '../../store/evidence.ts';
 import { confirmationsOf } from './confirmations.ts';
@@ -31,7 +32,7 @@ export function evidenceOf({
     probes: [...refusals, ...(join?.probes ?? []), ...identityProof(operation, machines.length)],
     checks: status.keyRotation?.evidence ?? [],
     objectsRewritten: status.keyRotation?.rewrite?.done,
-    gaps: gapsOf(operation),
+    gaps: [leftOutNote(operation) ?? [], gapsOf(operation)].flat(),
   };
 }
 

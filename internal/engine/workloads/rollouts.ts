@@ -34,6 +34,8 @@ export interface RolloutQuery {
   /** Since when new pods in a namespace get the change. */
   readonly changedAt: (namespace: string) => number;
   readonly requests: RestartRequests;
+  /** Nodes whose pods may never be replaced. */
+  readonly excluded?: readonly string[] | undefined;
 }
 
 const HELD_RECHECK_MS = 20_000;
@@ -119,9 +121,10 @@ async function readRollout(client: KubeClient, query: RolloutQuery, entry: Entry
   const annotated = restartAskedAt(object);
   const since = isRestartAfter(annotated, query.changedAt(name.namespace)) ? annotated : undefined;
   const progress =
-    request !== undefined && since === undefined
+    (await progressPastExcluded(client, name, object, { request, excluded: query.excluded })) ??
+    (request !== undefined && since === undefined
       ? await progressWithoutAnnotation(client, name, object, request)
-      : progressOf(name, object, since);
+      : progressOf(name, object, since));
   if (progress === 'replaced' && request === undefined) return progress;
   const covering = await coveringBudgets(client, name.namespace, object);
   const budgets = covering.length === 0 ? {} : { budgets: covering.map((each) => `${name.namespace}/${each.name}`) };
@@ -155,6 +158,31 @@ async function progressWithoutAnnotation(
   const ready = pods.filter(({ isReady }) => isReady).length;
   const wanted = Math.max(pods.length, wantedPods(name.kind, object));
   if (ready < wanted) return inProgress(`${ready} of ${wanted} pods are ready`);
+  const old = pods.find(({ uid }) => request.pods.has(uid));
+  return old === undefined ? 'replaced' : { evict: { name: old.name, uid: old.uid } };
+}
+
+/**
+ * A DaemonSet's pod on a node that is off never becomes available. It uses up `maxUnavailable`, so the rollout stops,
+ * and the other pods are evicted instead. `undefined` for a workload without that problem.
+ */
+async function progressPastExcluded(
+  client: KubeClient,
+  name: WorkloadName,
+  object: WorkloadObject,
+  { request, excluded = [] }: { readonly request: RestartRequest | undefined } & Pick<RolloutQuery, 'excluded'>,
+): Promise<Rollout | undefined> {
+  if (name.kind !== 'DaemonSet' || excluded.length === 0) return undefined;
+  const all = await listWorkloadPods(client, name, object);
+  const pods = all.filter(({ node = '' }) => !excluded.includes(node));
+  if (pods.length === all.length) return undefined;
+  const ready = pods.filter(({ isReady }) => isReady).length;
+  const wanted = Math.max(all.length, wantedPods(name.kind, object)) - (all.length - pods.length);
+  if (ready < wanted) {
+    const since = request?.evictedAt ?? request?.at;
+    return { restart: { message: `${ready} of ${wanted} pods are ready`, ...(since !== undefined && { since }) } };
+  }
+  if (request === undefined) return {};
   const old = pods.find(({ uid }) => request.pods.has(uid));
   return old === undefined ? 'replaced' : { evict: { name: old.name, uid: old.uid } };
 }

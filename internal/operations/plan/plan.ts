@@ -9,6 +9,7 @@ import {
 import { type Certificate, verifyChain } from '../../../pkg/pki/index.ts';
 import { targetsOf } from '../../rotation/ca/needs.ts';
 import { type Plan, planOf } from '../../rotation/ca/plan.ts';
+import { setAsideWarnings } from '../../rotation/excluded.ts';
 import { passesByItself } from '../../rotation/hold.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import type { ClusterContext, ClusterView } from '../cluster-view.ts';
@@ -59,6 +60,7 @@ export interface CaRotationPlan {
 export async function planCaRotation(
   { store, view, clock }: ClusterContext,
   asked: CaRotationRequest,
+  { isPart = false }: { readonly isPart?: boolean } = {},
 ): Promise<CaRotationPlan> {
   const now = clock.now();
   const observation = await observeForPlan(view, asked, now);
@@ -81,6 +83,8 @@ export async function planCaRotation(
     ...plan,
     warnings: [
       ...expiryWarnings((await store.readState()).bundle, now),
+      // What a worker would miss depends on the whole operation.
+      ...(isPart ? [] : setAsideWarnings(observation)),
       ...leftRecord(observation, request),
       ...settleWarning(request),
       ...untestedTalosWarnings(observation.machines),

@@ -1,5 +1,6 @@
 import { renderJoinSecrets } from '../../../pkg/machineconfig/index.ts';
 import { newJoinSecrets, Secret } from '../../../pkg/pki/index.ts';
+import { withoutSetAside } from '../../rotation/excluded.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { dryRunKeyRotation, type KeyDryRunResult } from '../keys/plan.ts';
 import { type DryRun, dryRunCaRotation } from '../plan/dry-run.ts';
@@ -25,7 +26,7 @@ export async function dryRunRotation(cluster: ClusterContext, plan: RotationPlan
 async function dryRunJoin({ view }: ClusterContext, plan: RotationPlan): Promise<RotationDryRun['join']> {
   const secrets = newJoinSecrets(plan.value.join);
   const results = [];
-  for (const node of plan.observation.machines) {
+  for (const node of withoutSetAside(plan.observation).machines) {
     const { warnings } = await view.session.talos(node, async (client) => {
       const { config } = await client.configuration('active');
       const next = renderJoinSecrets(config.expose(), secrets, `the configuration of ${node.name}`);

@@ -11,6 +11,7 @@ import {
   withRotationDefaults,
 } from '../../../api/v1alpha1/index.ts';
 import type { Context, Settings } from '../../rotation/context.ts';
+import { setAsideWarnings } from '../../rotation/excluded.ts';
 import { passesByItself } from '../../rotation/hold.ts';
 import { joinTargets } from '../../rotation/join/state.ts';
 import { joinTrack } from '../../rotation/join/track.ts';
@@ -77,12 +78,16 @@ export async function planRotation(
   const { type: _type, paused: _paused, caRotation, keyRotation, rotation, ...common } = asked;
   const plans = (track: 'ca' | 'keys'): boolean => blocker === undefined && tracksOf(asked).includes(track);
   const ca = plans('ca')
-    ? await planCaRotation(cluster, { ...caRotationRequest(caRotation?.targets, common), ...rehearsal })
+    ? await planCaRotation(
+        cluster,
+        { ...caRotationRequest(caRotation?.targets, common), ...rehearsal },
+        { isPart: true },
+      )
     : undefined;
   const keys = plans('keys')
     ? await planKeyRotation(cluster, { ...common, type: 'KeyRotation', paused: false, keyRotation }, settings)
     : undefined;
-  const nodes = observation.machines.map(({ name, address }) => ({ name, address }));
+  const nodes = context.observation.machines.map(({ name, address }) => ({ name, address }));
   const value = planValue(context, { ca: ca?.value, keys: keys?.value, refused });
   return {
     spec: rotation?.compromised ? { ...asked, rotation: { ...rotation, nodes } } : asked,
@@ -151,6 +156,7 @@ function planValue(context: Context, { ca, keys, refused }: Parts): RotationPlan
     warnings: [
       ...new Set([
         ...(compromised ? LEAK_WARNINGS : []),
+        ...setAsideWarnings({ operation, machines: context.setAside ?? [] }),
         ...(join.length > 0 ? JOIN_WARNINGS : []),
         ...(ca?.warnings ?? []),
         ...(keys?.warnings ?? []),

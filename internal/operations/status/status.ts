@@ -7,6 +7,7 @@ import { trustedBy } from '../completion.ts';
 import { draftOperation, operationUnderWay } from '../operations.ts';
 import { currentStaleWorkloads, type StaleWorkloads } from '../stale-workloads.ts';
 import { driftOf } from './drift.ts';
+import { type LeftOut, leftOutOf } from './left-out.ts';
 import { secretDrift } from './secret-drift.ts';
 
 /** The live state of a cluster. */
@@ -19,6 +20,8 @@ export interface ClusterStatus {
   readonly incomplete: string | null;
   /** Absent if no workload needs a restart. */
   readonly staleWorkloads?: StaleWorkloads | undefined;
+  /** Absent if no worker is missing since a rotation. */
+  readonly leftOut?: LeftOut | undefined;
   readonly drift: readonly string[];
   /** Rotation records that no operation is using. Absent if there are none. */
   readonly strandedRecords?: readonly string[];
@@ -44,6 +47,7 @@ export async function clusterStatus({ store, view, clock }: ClusterContext): Pro
     machines: observation.machines.map((machine) => machineStatus(machine, secrets.unread.get(machine.name))),
     incomplete: observation.machinesIncomplete ?? null,
     staleWorkloads: await currentStaleWorkloads({ store, view }, observation),
+    leftOut: leftOutOf(await store.listOperations(), observation.machines),
     drift: [...driftOf(observation), ...secrets.drift.map(({ line }) => line)],
     ...(stranded.length > 0 && { strandedRecords: stranded }),
     operation: underWay === undefined ? null : operationStatus(underWay),

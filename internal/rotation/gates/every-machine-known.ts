@@ -1,11 +1,12 @@
 import { CLOCKS_DIFFER } from '../../../pkg/pki/errors.ts';
 import type { Context } from '../context.ts';
 import type { Blocker } from '../decision.ts';
+import { wrongExclusion } from '../excluded.ts';
 import type { MachineObservation } from '../observation.ts';
 
 /** A machine that does not answer is unknown: nothing is done, and nothing counts as done, while there is one. */
 export function everyMachineKnown(context: Context): Blocker | undefined {
-  const blocker = firstUnknown(context);
+  const blocker = wrongExclusion(context) ?? firstUnknown(context);
   // Later, a wrong clock is usually that of a node that has just booted, and waiting fixes it.
   const isClock = context.stage === 'Pending' && blocker?.message.includes(CLOCKS_DIFFER);
   return blocker && isClock ? { ...blocker, reason: 'ClocksDisagree' } : blocker;

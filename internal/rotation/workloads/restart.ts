@@ -33,7 +33,7 @@ export function restartStale(context: Context, round: RestartRound): RestartProg
   const next = left.find(({ restart, heldBy }) => restart === undefined && heldBy === undefined);
   if (next !== undefined && mayStartBeside(context, next, rolling)) {
     const { owner, evict } = next;
-    const action = evict ? `its restart was undone, so Ichor evicts ${evict.name}` : 'restarting it';
+    const action = evict ? `its rollout was undone or has stalled, so Ichor evicts ${evict.name}` : 'restarting it';
     const message = `${owner}: ${counted(next.pods, 'pod')} ${symptom}; ${action}`;
     const effect = { kind: 'restart-workload', owner, ...(evict && { evict }) } as const;
     return { held, decision: { kind: 'act', effect, reason, message } };

@@ -98,8 +98,8 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     edits: [
       edit(
         'internal/engine/observe/observe.ts',
-        '  const machines = await Promise.all(inScope.map(lookAt));\n',
-        '  const held = kept.get(memory);\n  const isHeld = held !== undefined && ports.clock.monotonic() - held.at < 10_000 && held.machines.length === list.machines.length;\n  const machines = isHeld ? held.machines : await Promise.all(inScope.map(lookAt));\n',
+        '  const machines = await Promise.all(inScope.map(read));\n',
+        '  const held = kept.get(memory);\n  const isHeld = held !== undefined && ports.clock.monotonic() - held.at < 10_000 && held.machines.length === list.machines.length;\n  const machines = isHeld ? held.machines : await Promise.all(inScope.map(read));\n',
       ),
       edit(
         'internal/engine/observe/observe.ts',

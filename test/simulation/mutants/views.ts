@@ -132,8 +132,8 @@ export const VIEW_MUTANTS: readonly Mutant[] = [
     edits: [
       edit(
         'internal/engine/observe/observe.ts',
-        'await Promise.all(inScope.map(lookAt));',
-        "(await Promise.all(inScope.map(lookAt))).filter(({ talos }) => talos.known || !talos.message.includes('the configuration of'));",
+        'await Promise.all(inScope.map(read));',
+        "(await Promise.all(inScope.map(read))).filter(({ talos }) => talos.known || !talos.message.includes('the configuration of'));",
       ),
     ],
     scenarios: [brisk('3+1', ['talos'], { happenings: [talos('hostile', { of: 'w1' })] })],

@@ -105,12 +105,23 @@ export function isFaulted({ scenario, faults }: Moment): boolean {
 }
 
 /** The machines that a stage was entered on: one that registered or booted while answers were slow, or the program frozen, was not there to be read. */
-export function readable({ world, faults }: Moment, stage: OperationStage): readonly SimMachine[] {
+export function readable(moment: Moment, stage: OperationStage): readonly SimMachine[] {
+  const { world, faults } = moment;
   const since = faults.log.entered.get(stage) ?? Number.POSITIVE_INFINITY;
   const later = world.lines.slice(world.lines.findLastIndex(({ at }) => at <= since) + 1);
   const isNew = (name: string): boolean =>
     later.some(({ what }) => what === `${name} has a Node` || what.startsWith(`${name} up in boot`));
-  return registered(world).filter(({ name }) => !isNew(name));
+  return required(moment).filter(({ name }) => !isNew(name));
+}
+
+/** The machines that a rotation must wait for. Workers hold neither the etcd CA nor the aggregator CA. */
+export function required({ world, scenario, operation }: Moment): readonly SimMachine[] {
+  const sparesWorkers =
+    operation?.spec.type === 'CARotation' &&
+    !scenario.targets.some((each) => each === 'talos' || each === 'kubernetes');
+  return registered(world).filter(
+    ({ name, role }) => role === 'controlplane' || !(sparesWorkers || operation?.spec.excludeNodes?.includes(name)),
+  );
 }
 
 /** The machines that anybody can know of: one that is on its way into the cluster has no Node yet. */

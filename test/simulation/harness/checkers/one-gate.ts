@@ -2,7 +2,7 @@ import type { AskedReboot } from '../../../../internal/simulator/call-log.ts';
 import type { SimMachine } from '../../../../internal/simulator/machine.ts';
 import { isApiServerReady } from '../../../../internal/simulator/transitions.ts';
 import type { Checker, Moment } from '../run.ts';
-import { registered } from './material.ts';
+import { registered, required } from './material.ts';
 import { watchReboots } from './reboots.ts';
 
 /** S11: one machine reboots at a time, and only behind the marker that names it and the boot it leaves. */
@@ -38,7 +38,8 @@ function unmarked({ operation }: Moment, machine: SimMachine, rebooting: Readonl
 }
 
 /** What is asked before a reboot, seen from outside: pods are gone, the configuration is kept, everybody else is well. */
-function unprepared({ world, scenario }: Moment, { machine: name }: AskedReboot): string | undefined {
+function unprepared(moment: Moment, { machine: name }: AskedReboot): string | undefined {
+  const { world, scenario } = moment;
   const machine = world.find(name);
   if (machine === undefined) return undefined;
   const why = (what: string): string => `${name} is to reboot ${what}`;
@@ -47,7 +48,7 @@ function unprepared({ world, scenario }: Moment, { machine: name }: AskedReboot)
   if (machine.persistent !== machine.config) return why('and keeps another configuration than it runs');
   if (world.etcd.alarms.length > 0) return why(`while etcd raises ${world.etcd.alarms.join()}`);
   if (world.etcd.members.some((member) => member.learner)) return why('while etcd has a learner');
-  const others = registered(world).filter((each) => each !== machine);
+  const others = required(moment).filter((each) => each !== machine);
   const away = others.find((each) => !each.isUp || each.isCutOff);
   if (away !== undefined) return why(`while ${away.name} is away`);
   const unready = others.find((each) => each.plane !== undefined && !isApiServerReady(world, each));

@@ -1,0 +1,35 @@
+import type { Clock } from '../../../pkg/clock/index.ts';
+import type { MachineObservation } from '../../rotation/observation.ts';
+import type { ListedMachine } from '../machines.ts';
+
+/** Observes a worker that the operation can do without. */
+export type SparingReader = (
+  machine: ListedMachine,
+  read: () => Promise<MachineObservation>,
+) => Promise<MachineObservation>;
+
+/** A failure that took this long was a timeout. */
+const SLOW_MS = 1_000;
+const RETRY_MS = 30_000;
+
+/**
+ * A node that is off costs a connection timeout on every route, and every observation would wait for that. So it is
+ * tried only twice a minute, and at once when its Node is Ready again.
+ */
+export function createSparingReader(clock: Pick<Clock, 'monotonic'>): SparingReader {
+  const failures = new Map<
+    string,
+    { readonly at: number; readonly seen: MachineObservation; readonly wasReady: boolean }
+  >();
+  return async ({ name, node }, read) => {
+    const last = failures.get(name);
+    const startedAt = clock.monotonic();
+    const isReady = node?.ready === 'True';
+    if (last !== undefined && startedAt - last.at < RETRY_MS && (last.wasReady || !isReady)) return last.seen;
+    const seen = await read();
+    const at = clock.monotonic();
+    if (!seen.talos.known && at - startedAt >= SLOW_MS) failures.set(name, { at, seen, wasReady: isReady });
+    else failures.delete(name);
+    return seen;
+  };
+}

@@ -1,0 +1,27 @@
+import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { concernsWorkers, leftOutNote } from '../../rotation/excluded.ts';
+import type { MachineObservation } from '../../rotation/observation.ts';
+
+/** Workers that missed the last rotation and have not come back. */
+export interface LeftOut {
+  readonly operation: string;
+  readonly nodes: readonly string[];
+  /** Names them, with the steps to bring them back. */
+  readonly message: string;
+}
+
+/** Finds them among the nodes. One that is reachable and Ready is back, and one without a Node was removed. */
+export function leftOutOf(
+  operations: readonly TalosOperation[],
+  machines: readonly MachineObservation[],
+): LeftOut | undefined {
+  const last = operations
+    .filter((each) => each.status.stage !== 'Pending' && concernsWorkers(each))
+    .sort((a, b) => a.metadata.creationTimestamp.localeCompare(b.metadata.creationTimestamp))
+    .at(-1);
+  if (last === undefined) return undefined;
+  const away = machines.filter(({ talos, node }) => !talos.known || !node.known || node.value?.ready !== true);
+  const nodes = away.map(({ name }) => name).filter((name) => last.status.caRotation.leftOutNodes?.includes(name));
+  const message = leftOutNote(last, nodes);
+  return message === undefined ? undefined : { operation: last.metadata.name, nodes, message };
+}

@@ -1,0 +1,76 @@
+import type { Settings } from './context.ts';
+import { type Act, type Decision, machinesOf } from './decision.ts';
+import { concernsWorkers, isExcluded, leftOutNote } from './excluded.ts';
+import type { MachineObservation, Observation } from './observation.ts';
+
+/** Decides for an observation, without the workers that are set aside. */
+type Decide = (observation: Observation) => Decision;
+
+/**
+ * Adds the excluded workers to a decision. For each one that is reachable, it asks what the operation would do if that
+ * worker were not excluded. A change to the worker is made and briefly waited for. Nothing else about it holds the
+ * operation up. Before a stage ends, the status records the workers that have not kept up.
+ */
+export function withExcludedWorkers(observation: Observation, settings: Settings, decide: Decide): Decision {
+  const { operation, machines } = observation;
+  const decision = decide(observation);
+  const excluded = machines.filter((machine) => isExcluded(operation, machine));
+  const recorded = operation.status.caRotation.leftOutNodes ?? [];
+  if (excluded.length + recorded.length === 0 || !concernsWorkers(operation)) return decision;
+
+  const leftOut: string[] = [];
+  for (const worker of excluded) {
+    const own = worker.talos.known ? decide(including(observation, worker)) : undefined;
+    if (own !== undefined && isWorthTaking(own, worker, { observation, settings })) return own;
+    // With nothing left to do for the others, a status update can only be about this worker.
+    if (own?.kind === 'act' && own.effect.kind === 'update-status' && endsStage(decision)) return own;
+    if (own === undefined || !endsStage(own)) leftOut.push(worker.name);
+  }
+  if (!endsStage(decision)) return namingAway(decision, excluded);
+  if (leftOut.join() !== recorded.join()) return record(leftOut);
+  const note = decision.effect.stage === 'Done' ? leftOutNote(operation) : undefined;
+  return note === undefined ? decision : { ...decision, message: `${decision.message}; but ${note}` };
+}
+
+/** An abort cannot roll back a worker that is unreachable. */
+function namingAway(decision: Decision, excluded: readonly MachineObservation[]): Decision {
+  const away = excluded.filter(({ talos }) => !talos.known).map(({ name }) => name);
+  if (decision.kind !== 'act' || decision.effect.kind !== 'abandon' || away.length === 0) return decision;
+  return { ...decision, message: `${decision.message}; ${away.join(', ')} could not be checked` };
+}
+
+function including(observation: Observation, { name }: MachineObservation): Observation {
+  const { operation } = observation;
+  const excludeNodes = operation.spec.excludeNodes?.filter((each) => each !== name);
+  return { ...observation, operation: { ...operation, spec: { ...operation.spec, excludeNodes } } };
+}
+
+function isWorthTaking(
+  decision: Decision,
+  { name }: MachineObservation,
+  { observation, settings }: { readonly observation: Observation; readonly settings: Settings },
+): boolean {
+  const { reason, caRotation } = observation.operation.status;
+  // After a failed call the others get a turn, so that a worker that refuses every config cannot stop them.
+  if (decision.kind === 'act') return machinesOf(decision.effect).includes(name) && reason !== 'CallFailed';
+  const changedAt = [
+    caRotation.applied.find(({ machine }) => machine === name)?.appliedAt,
+    caRotation.apidRestarts?.find(({ machine }) => machine === name)?.requestedAt,
+  ];
+  const isRecent = (time: string | undefined): boolean => observation.now - Date.parse(time ?? '') < settings.graceMs;
+  return decision.kind === 'wait' && changedAt.some(isRecent);
+}
+
+function endsStage(decision: Decision): decision is Act & { effect: { kind: 'enter-stage' } } {
+  return decision.kind === 'act' && decision.effect.kind === 'enter-stage';
+}
+
+function record(names: readonly string[]): Decision {
+  return {
+    kind: 'act',
+    effect: { kind: 'update-status' },
+    reason: 'NodesLeftOut',
+    message: names.length === 0 ? 'every excluded node is up to date' : `going on without ${names.join(', ')}`,
+    mark: { leftOutNodes: names.length === 0 ? undefined : [...names] },
+  };
+}
