@@ -1,4 +1,4 @@
-import type { CaTarget } from '../../api/v1alpha1/index.ts';
+import { type CaTarget, TARGETS } from '../../api/v1alpha1/index.ts';
 import { BRISK, createRandom, type Fault, type Mint } from '../../internal/simulator/index.ts';
 import {
   type Happening,
@@ -10,6 +10,7 @@ import {
   singleFaults,
 } from './harness/index.ts';
 import { keyRotation } from './key-scenarios.ts';
+import { rotation } from './rotation-scenarios.ts';
 import { OTHER_TARGET_SETS, plain, TARGET_SETS } from './scenarios.ts';
 
 /** A part of everything that can be enumerated. */
@@ -17,14 +18,21 @@ export interface Part {
   readonly topology: string;
   /** Share of the plans that is run, drawn by the seed; 1 is all of them. */
   readonly share: number;
-  /** `calls`: every outcome of every call, and crashes during the recovery. `reboots`: two faults at two reboots. `keys`: every outcome of every call of a key rotation. `reverts`: an older config on one node at every moment of it. */
-  readonly of: 'calls' | 'reboots' | 'keys' | 'reverts';
+  /**
+   * - `calls`: every outcome of every call of a CA rotation, and crashes during the recovery.
+   * - `reboots`: two faults at two reboots.
+   * - `keys`: every outcome of every call of a key rotation.
+   * - `combined`: the same for a rotation of all nine secrets after a leak.
+   * - `reverts`: an older config on one node, at every moment of a key rotation.
+   * - `aborts`: the deletion of a combined rotation, at every moment until that is too late.
+   */
+  readonly of: 'calls' | 'reboots' | 'keys' | 'combined' | 'reverts' | 'aborts';
   readonly targets?: readonly (readonly CaTarget[])[];
   /** Whether the rest of it may be left out where a computer has no time for it. */
   readonly mayEndEarly?: true;
 }
 
-/** What is gone through before anything is released: some 20,000 plans. */
+/** What is gone through before anything is released. */
 export const COMPLETE: readonly Part[] = [
   { topology: '1+0', share: 1, of: 'calls' },
   { topology: '3+0', share: 1, of: 'calls' },
@@ -32,6 +40,9 @@ export const COMPLETE: readonly Part[] = [
   { topology: '1+0', share: 1, of: 'keys' },
   { topology: '3+0', share: 1, of: 'keys' },
   { topology: '3+0', share: 1, of: 'reverts' },
+  { topology: '1+1', share: 1, of: 'combined' },
+  { topology: '3+1', share: 1, of: 'aborts' },
+  { topology: '3+1', share: 0.25, of: 'combined', mayEndEarly: true },
   { topology: '3+2', share: 0.5, of: 'calls', mayEndEarly: true },
 ];
 
@@ -41,6 +52,8 @@ const EVERYTHING: readonly Part[] = [
   ...['3+0', '3+2', '5+0'].map((topology): Part => ({ topology, share: 1, of: 'reboots', targets: [['etcd']] })),
   ...['1+0', '3+0'].map((topology): Part => ({ topology, share: 1, of: 'keys' })),
   { topology: '3+0', share: 1, of: 'reverts' },
+  { topology: '3+2', share: 1, of: 'combined' },
+  { topology: '3+2', share: 1, of: 'aborts' },
 ];
 
 /** Sets of targets by what they are called on the command line: those of a release, those that it leaves out, or both. */
@@ -102,28 +115,37 @@ export async function* enumeration(
 
 function scenariosOf({ topology, of, targets = TARGET_SETS }: Part, seed: number): Scenario[] {
   if (of === 'keys' || of === 'reverts') return [{ ...keyRotation(topology), seed }];
+  if (of === 'combined' || of === 'aborts') return [{ ...rotation(topology, TARGETS, { compromised: true }), seed }];
   return targets.map((each) => ({ ...plain(topology, each, seed), ...SHORT }));
 }
 
-function plansOf(part: Part, { calls, took }: RunResult): Pick<Scenario, 'faults' | 'happenings'>[] {
+function plansOf(part: Part, { calls, took, world }: RunResult): Pick<Scenario, 'faults' | 'happenings'>[] {
   if (part.of === 'reverts') return revertsDuring(took).map((revert) => ({ happenings: [revert] }));
+  if (part.of === 'aborts') {
+    const untilMs = world.lines.find(({ what }) => what.startsWith('Issuing'))?.at ?? 0;
+    return momentsUntil(untilMs, ABORT_EVERY_MS).map((at) => ({ happenings: [{ at, what: 'delete' }] }));
+  }
   return faultsOf(part, calls).map((faults) => ({ faults }));
 }
 
 /** Shorter than the restart of an API server. */
 const REVERT_EVERY_MS = 3_000;
+const ABORT_EVERY_MS = 1_000;
+
+function momentsUntil(endMs: number, everyMs: number): number[] {
+  return Array.from({ length: endMs / everyMs }, (_, index) => (index + 1) * everyMs);
+}
 
 /** On the first and on the last control plane of three; 9 steps back is the config from before the rotation. */
 function revertsDuring(tookMs: number): Happening[] {
-  const times = Array.from({ length: tookMs / REVERT_EVERY_MS }, (_, index) => (index + 1) * REVERT_EVERY_MS);
   const kinds = ['cp1', 'cp3'].flatMap((machine) =>
     [1, 2, 9].flatMap((steps) => [false, true].map((writes) => ({ what: 'revert', machine, steps, writes }) as const)),
   );
-  return times.flatMap((at) => kinds.map((kind) => ({ at, ...kind })));
+  return momentsUntil(tookMs, REVERT_EVERY_MS).flatMap((at) => kinds.map((kind) => ({ at, ...kind })));
 }
 
 function faultsOf(part: Part, calls: readonly string[]): Fault[][] {
-  if (part.of === 'keys') return singleFaults(calls);
+  if (part.of === 'keys' || part.of === 'combined') return singleFaults(calls);
   if (part.of === 'reboots') return pairsOfFaults(calls, (call) => call.startsWith('Reboot '));
   return [...singleFaults(calls), ...recoveryFaults(calls)];
 }

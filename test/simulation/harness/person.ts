@@ -1,7 +1,9 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { storageKeysOf } from '../../../internal/simulator/encryption.ts';
 import type { FaultPlan } from '../../../internal/simulator/faults.ts';
 import type { SimMachine } from '../../../internal/simulator/machine.ts';
 import { prints } from '../../../internal/simulator/material.ts';
+import type { SimStore } from '../../../internal/simulator/store.ts';
 import { leave } from '../../../internal/simulator/topology.ts';
 import { beginReboot, storeConfiguration } from '../../../internal/simulator/transitions.ts';
 import type { World } from '../../../internal/simulator/world.ts';
@@ -10,6 +12,7 @@ import type { Scenario } from './run.ts';
 /** Where a person is at hand. */
 export interface Surroundings {
   readonly world: World;
+  readonly store: SimStore;
   readonly faults: FaultPlan;
   readonly scenario: Scenario;
 }
@@ -48,6 +51,7 @@ interface Remedy {
 
 function remedyFor(surroundings: Surroundings, operation: TalosOperation | undefined): Remedy | undefined {
   const { world } = surroundings;
+  if (operation?.status.reason === 'ObjectUnreadable') return reencryption(surroundings, operation.status.message);
   const stranger = machineToRemove(world, operation);
   if (stranger !== undefined)
     return { what: `removes ${stranger.name}`, apply: () => leave(world, stranger, 'lost', 0) };
@@ -64,6 +68,22 @@ function remedyFor(surroundings: Surroundings, operation: TalosOperation | undef
   }
   const machine = machineToReboot(surroundings, operation);
   return machine && { what: `reboots ${machine.name}`, apply: () => beginReboot(world, machine) };
+}
+
+/** What `ichor etcd reencrypt` does, for the Secrets that the message names and a retired key opens. */
+function reencryption({ world, store }: Surroundings, message: string): Remedy | undefined {
+  const { secrets } = world.kubernetes;
+  const retired = store.texts.get('retired-keys.yaml') ?? '';
+  const names = [...secrets].filter(([name, key]) => message.includes(name) && retired.includes(key.secret));
+  const writer = world
+    .planes()
+    .flatMap(({ config }) => storageKeysOf(config).slice(0, 1))
+    .find(({ secret }) => !retired.includes(secret));
+  if (names.length === 0 || writer === undefined) return undefined;
+  const apply = (): void => {
+    for (const [name] of names) secrets.set(name, writer);
+  };
+  return { what: `re-encrypts ${names.map(([name]) => name).join(', ')}`, apply };
 }
 
 /** A control plane that joined etcd with a configuration too old to get a Node, and that the message names. */

@@ -1,6 +1,7 @@
 import { CIRCUMSTANCE_MUTANTS } from './circumstances.ts';
 import { ENGINE_MUTANTS } from './engine.ts';
 import { PROTOCOL } from './first.ts';
+import { JOIN_MUTANTS } from './join.ts';
 import { KEY_MUTANTS } from './keys.ts';
 import { MAINTENANCE_MUTANTS } from './maintenance.ts';
 import { MORE_MUTANTS } from './more.ts';
@@ -25,6 +26,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...TRUST_MUTANTS,
   ...ABANDON_MUTANTS,
   ...KEY_MUTANTS,
+  ...JOIN_MUTANTS,
   ...MAINTENANCE_MUTANTS,
   ...MORE_MUTANTS,
   ...PACKAGE_MUTANTS,

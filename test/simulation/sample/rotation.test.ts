@@ -1,8 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { TARGETS } from '../../../api/v1alpha1/index.ts';
+import { JOIN_TARGETS, TARGETS } from '../../../api/v1alpha1/index.ts';
 import { createMint } from '../../../internal/simulator/index.ts';
 import { checkersFor, run } from '../harness/index.ts';
-import { rotation } from '../rotation-scenarios.ts';
+import { keySwarm } from '../key-scenarios.ts';
+import { rotation, rotationSwarm } from '../rotation-scenarios.ts';
+import { shortened } from '../scenarios.ts';
 import { failuresOf } from '../verdict.ts';
 
 const mint = await createMint(2);
@@ -23,5 +25,34 @@ describe('workloads in a combined rotation', () => {
 
     const restarts = store.audit.filter(({ effect, phase }) => effect === 'restart-workload' && phase === 'before');
     expect(restarts.map((each) => each.stage)).toEqual([...Array(3).fill('Accepting'), ...Array(3).fill(stage)]);
+  });
+});
+
+describe('a sample of the random search', () => {
+  const small = (draw, count) =>
+    Array.from({ length: 60 }, (_, seed) => shortened(draw(seed + 1)))
+      .filter(
+        ({ controlPlanes, faultRate, happenings }) => controlPlanes <= 3 && faultRate > 0 && happenings.length > 0,
+      )
+      .slice(0, count)
+      .map((scenario) => [scenario.spec.type, scenario.seed, scenario]);
+
+  it.each([...small(keySwarm, 4), ...small(rotationSwarm, 3)])(
+    'passes for %s, seed %i',
+    async (_type, _seed, scenario) => {
+      expect((await rotate(scenario)).looks).toBeGreaterThan(0);
+    },
+  );
+});
+
+describe('an aborted combined rotation', () => {
+  it('keeps the new join secrets once one control plane has them, and restores the rest', async () => {
+    const scenario = rotation('3+1', ['talos', 'etcd-encryption', ...JOIN_TARGETS], { compromised: true });
+    const { end, store, world } = await rotate({ ...scenario, happenings: [{ at: 2_000, what: 'delete' }] });
+
+    const { talos, trustdToken } = store.document.bundle;
+    expect(end).toBe('gone');
+    expect(trustdToken.equals(world.bundle.trustdToken)).toBe(false);
+    expect(talos.certificate.fingerprint).toBe(world.bundle.talos.certificate.fingerprint);
   });
 });
