@@ -254,13 +254,11 @@ describe('deleting the operation', () => {
 });
 
 describe('the old encryption key', () => {
-  it('blocks the rotation if a reverted node writes a Secret with it after its removal', async () => {
+  it('is needed for a repair if a reverted node writes a Secret with it after its removal', async () => {
     const result = await rotate(keyRotation('3+0', {}), {
       on: [[/^Finalizing.*final name on cp1/, (cluster) => revert(cluster, 'cp3', true)]],
-      end: 'blocked',
     });
-    expect(stateOf(result)).toMatch(/ObjectUnreadable.*written-after-revert/);
-    expect(result.store.texts.get('retired-keys.yaml')).toContain(OLD_SECRET);
+    expect(result.helped).toBe('a person re-encrypts written-after-revert, because of ObjectUnreadable');
   });
 
   it('stays if an object appears under it after the rewrite', async () => {

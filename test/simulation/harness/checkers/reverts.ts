@@ -29,6 +29,8 @@ interface Revert {
 interface Excuse {
   readonly machine: SimMachine;
   readonly key: StorageKey;
+  /** The node has the key now, and will lose it when it catches up. */
+  readonly isRetired?: boolean;
 }
 
 const watches = new WeakMap<World, (moment: Moment) => Reverts>();
@@ -72,7 +74,9 @@ function createWatch(): (moment: Moment) => Reverts {
     const isVerified = moment.scenario.targets.length === 0 && operation?.status.keyRotation?.verifiedAt !== undefined;
     if (isVerified || (operation?.status.stage ?? 'Done') === 'Done')
       checked = Math.min(checked, faults.log.reconciles);
-    excuses = excuses.filter(({ machine, key }) => !configsOf(machine).every((config) => holds(config, key)));
+    excuses = excuses.filter(
+      ({ machine, key, isRetired }) => isRetired || !configsOf(machine).every((config) => holds(config, key)),
+    );
     for (const revert of reverts) {
       revert.isOver ||= !configsOf(revert.machine).includes(revert.config);
       if (revert.isKnown || revert.isOver) continue;
@@ -91,7 +95,10 @@ function harmOf(world: World, { machine, config }: Revert): Excuse[] {
   const unreadable = inUse.filter((key) => !holds(config, key)).map((key) => ({ machine, key }));
   if (own === undefined) return unreadable;
   const lacking = planes.filter((plane) => configsOf(plane).some((each) => !holds(each, own)));
-  return [...unreadable, ...lacking.map((plane) => ({ machine: plane, key: own }))];
+  // Once all the others have removed its key, only a repair recovers what it writes: the key's name is in use again.
+  const isRetired = planes.length > 1 && planes.every((plane) => plane === machine || !holds(plane.config, own));
+  const retired = isRetired ? [{ machine, key: own, isRetired }] : [];
+  return [...retired, ...unreadable, ...lacking.map((plane) => ({ machine: plane, key: own }))];
 }
 
 function configsOf({ config, persistent, plane }: SimMachine): string[] {
