@@ -269,10 +269,17 @@ async function follow(input: Following): Promise<Pick<RunResult, 'end' | 'looks'
         input.faults.looks.push({ at: world.clock.monotonic(), process: process.name, kind: decision.kind });
         input.watch.look();
         const now = world.clock.monotonic();
-        const isActive = decision.kind === 'act' || lastHappening(input.scenario) > now;
+        // A rotation that is blocked by unreadable objects keeps looking for them.
+        const isProgress = decision.kind === 'act' && decision.effect.kind !== 'find-unreadable';
+        const isActive = isProgress || lastHappening(input.scenario) > now;
         quietMs = isActive ? 0 : quietMs + Math.min(now - lookedAt, FROZEN_MS);
         lookedAt = now;
-        return input.watch.violations.length > 0 || now >= endsAt || quietMs >= QUIET_MS || looks >= MAX_LOOKS;
+        return (
+          input.watch.violations.length > 0 ||
+          now >= endsAt ||
+          (quietMs >= QUIET_MS && decision.kind !== 'act') ||
+          looks >= MAX_LOOKS
+        );
       }),
     );
     // One that was overtaken lives on and finds out for itself.

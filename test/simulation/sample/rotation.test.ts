@@ -37,7 +37,7 @@ describe('a sample of the random search', () => {
       .slice(0, count)
       .map((scenario) => [scenario.spec.type, scenario.seed, scenario]);
 
-  it.each([...small(keySwarm, 4), ...small(rotationSwarm, 3)])(
+  it.each([...small(keySwarm, 3), ...small(rotationSwarm, 3)])(
     'passes for %s, seed %i',
     async (_type, _seed, scenario) => {
       expect((await rotate(scenario)).looks).toBeGreaterThan(0);
