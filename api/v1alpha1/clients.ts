@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { Timestamp } from './fields.ts';
 
 /** The APIs whose logs name their clients. */
 export const ClientApi = z.enum(['kubernetes', 'talos']);
@@ -28,3 +29,64 @@ export type ClientState = z.infer<typeof ClientState>;
 
 /** Lists the SHA-256 fingerprints of the Kubernetes client certificates that Ichor handed out, separated by commas. */
 export const ISSUED_ANNOTATION = 'ichor.maesh.dev/issued-certificates';
+
+/** How many clients the status names. `total` counts all of them. */
+export const MAX_NAMED_CLIENTS = 50;
+
+/** Spec fields about clients and other access. All can be changed while the operation runs. */
+export const CLIENT_SPEC_FIELDS = {
+  waitForClientsSeconds: z.int().min(0).max(31_536_000).optional(),
+  waivedClients: z.array(z.string().min(1).max(512)).max(200).optional(),
+  keepTrusted: z
+    .array(z.string().regex(/^[0-9a-f]{16}$/))
+    .max(64)
+    .optional(),
+};
+
+/** The clients that a rotation affects, as the logs last showed them. */
+export const ClientsStatus = z.strictObject({
+  /** The time without gaps that every log covers. Absent while a log cannot be read. */
+  covered: z.strictObject({ from: Timestamp, to: Timestamp }).optional(),
+  /** When the operation entered Issuing. */
+  issuingAt: Timestamp.optional(),
+  total: z.int().nonnegative(),
+  /** Those that used an old credential come first, most recent first. */
+  list: z.array(
+    z.strictObject({
+      name: z.string(),
+      api: ClientApi,
+      credential: CredentialKind,
+      state: ClientState,
+      firstSeen: Timestamp,
+      lastSeen: Timestamp,
+      /** Its last request with a credential that is old or unknown. */
+      lastOldUse: Timestamp.optional(),
+    }),
+  ),
+  /** The last request of a client that did not fit within the limit on callers. */
+  unlistedUseAt: Timestamp.optional(),
+  limits: z.array(z.string()),
+});
+export type ClientsStatus = z.infer<typeof ClientsStatus>;
+
+/** One client in the status. */
+export type ClientStatus = ClientsStatus['list'][number];
+
+/** Descriptions of those fields in the CRD. */
+export const CLIENT_DESCRIPTIONS = {
+  'spec.waitForClientsSeconds':
+    'Waits until no client has used an old credential for this long: before Issuing for certificates, and before Dropping for all credentials. Absent or 0 does not wait.',
+  'spec.waivedClients':
+    'Clients not to wait for: names from `status.clients`, with or without the `@address` at the end.',
+  'spec.keepTrusted':
+    'CAs and service-account keys that a rotation after a leak may leave trusted, by the 16 digits that `ichor cluster access` shows.',
+  'status.clients': `The clients that the rotation affects (at most ${MAX_NAMED_CLIENTS}), from the audit log and the apid log, and the limits of those logs.`,
+};
+
+/** Reasons that concern clients and other access, with their advice. */
+export const CLIENT_REASONS = {
+  AwaitingClients:
+    'Give the clients new credentials; ichor cluster clients shows who has switched. To proceed without one, run ichor operation continue --waive-client NAME. To stop waiting, use --wait-for-clients 0s.',
+  UnknownTrust:
+    'A node trusts a CA or key that is not in the bundle, and a rotation would leave it in place. Remove it from the machine configs. If it is yours, give its fingerprint with --keep-trusted. ichor cluster access lists them.',
+} as const;

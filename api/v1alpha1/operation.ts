@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { CLIENT_SPEC_FIELDS, ClientsStatus } from './clients.ts';
 import { Applied, Fingerprint, InFlight, Stage, Timestamp } from './fields.ts';
 import { KeyRotationSpec, KeyRotationStatus } from './key-rotation.ts';
 import { NODE_SPEC_FIELDS } from './nodes.ts';
@@ -143,6 +144,7 @@ export const TalosOperation = z.strictObject({
      */
     evacuationHook: ProgramPath.optional(),
     ...NODE_SPEC_FIELDS,
+    ...CLIENT_SPEC_FIELDS,
   }),
   status: z.strictObject({
     observedGeneration: z.int().nonnegative(),
@@ -155,6 +157,7 @@ export const TalosOperation = z.strictObject({
     /** Present if the operation replaces a key. */
     keyRotation: KeyRotationStatus.optional(),
     joinRotation: JoinRotationStatus.optional(),
+    clients: ClientsStatus.optional(),
     /** Last changes of reason or message, oldest first, at most fifty. */
     history: z.array(HistoryEntry),
     completedAt: Timestamp.optional(),

@@ -1,3 +1,4 @@
+import { CLIENT_REASONS } from './clients.ts';
 import { CONTROLLER_REASONS } from './controller-reasons.ts';
 import { KEY_REASONS } from './key-reasons.ts';
 import { NODE_REASONS } from './nodes.ts';
@@ -102,6 +103,7 @@ export const REASONS = {
   ...KEY_REASONS,
   ...ROTATION_REASONS,
   ...NODE_REASONS,
+  ...CLIENT_REASONS,
   ...WORKLOAD_REASONS,
 } as const satisfies Record<string, string>;
 

@@ -6,18 +6,20 @@ import { createKubeClient } from '../../pkg/kube/index.ts';
 import { type Address, type Destination, dial, proxyFromEnvironment, splitAddress } from '../../pkg/net/index.ts';
 import { toPkcs8 } from '../../pkg/pki/index.ts';
 import { APID_PORT, createTalosMachine, probeTls, probeTrustd, TRUSTD_PORT } from '../../pkg/talos/index.ts';
-import type { Connections, HttpsOutcome, HttpsProbe } from './ports.ts';
+import type { ConnectionsWithLogs } from './clients/capability.ts';
+import type { HttpsOutcome, HttpsProbe } from './ports.ts';
 
 /** How long one HTTPS probe may take. */
 const PROBE_MS = 5_000;
 
 /** Real sockets. A connection without a proxy of its own follows `HTTPS_PROXY` and `NO_PROXY`. */
-export function createConnections(env: NodeJS.ProcessEnv = process.env): Connections {
+export function createConnections(env: NodeJS.ProcessEnv = process.env): ConnectionsWithLogs {
   const proxied = <T extends Pick<Destination, 'proxy'>>(options: T, target: Address): T => ({
     ...options,
     proxy: options.proxy ?? proxyFromEnvironment(target, env),
   });
   return {
+    hasLogs: true,
     talos: (options) => createTalosMachine(proxied(options, splitAddress(options.address, APID_PORT))),
     kube: (options) => createKubeClient(proxied(options, splitAddress(URL.parse(options.server)?.host ?? '', 443))),
     etcd: (options) => connectEtcd(proxied(options, { host: options.host, port: options.port ?? 2379 })),

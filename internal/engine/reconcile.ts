@@ -25,6 +25,7 @@ import { act } from './act/act.ts';
 import type { Actor, Render } from './act/actor.ts';
 import { type EffectOutcome, outcomeOf } from './act/effect-error.ts';
 import { newCa } from './act/store.ts';
+import { ClientWatch } from './clients/watch.ts';
 import { countFailure, type Failures } from './failures.ts';
 import { createIdentities, type Identities, type IssueLeaf } from './identities.ts';
 import { createMemory, type Memory, type Observed } from './observe/observe.ts';
@@ -93,13 +94,17 @@ export function createEngine(options: EngineOptions): Engine {
     memory: createMemory(ports.clock, options.configs),
     failures: { text: '', count: 0 },
     waiting: undefined,
+    clients: new ClientWatch(),
     settings: options.settings ?? DEFAULT_SETTINGS,
     newCa: options.newCa ?? newCa,
     render: options.render ?? renderStage,
   };
   return {
     reconcile: (name) => reconcile(shell, name),
-    close: () => session.close(),
+    close() {
+      shell.clients.close();
+      session.close();
+    },
   };
 }
 
@@ -112,6 +117,7 @@ interface Shell {
   readonly newCa: (target: CaTarget, now: number) => Promise<CertificateAndKey>;
   readonly render: Render;
   readonly failures: Failures;
+  readonly clients: ClientWatch;
   waiting: Waiting | undefined;
 }
 
@@ -121,14 +127,16 @@ async function reconcile(shell: Shell, name: string): Promise<Reconciled | undef
   const { waiting } = shell;
   const still = waiting && (await stillWaiting(waiting, { ...shell, operation }));
   if (still !== undefined) return rest(shell, operation, still);
-  const observed = await observeOperation({ ...shell, operation });
+  const observed = shell.clients.observe(shell, await observeOperation({ ...shell, operation }));
   const { observation } = observed;
   const decision = decide(observation, shell.settings);
   const machines = watchedFor(decision);
   shell.waiting = machines && { observed, machines };
-  return decision.kind === 'act'
-    ? perform(shell, observed, decision)
-    : rest(shell, operation, { decision, observation });
+  if (decision.kind !== 'act') return rest(shell, operation, { decision, observation });
+  const { effect } = decision;
+  const final =
+    effect.kind === 'enter-stage' ? await shell.clients.beforeStage(shell, observed, effect.stage) : observed;
+  return perform(shell, final, decision);
 }
 
 async function rest(shell: Shell, operation: TalosOperation, { decision, observation }: Resting): Promise<Reconciled> {

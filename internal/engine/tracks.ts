@@ -1,4 +1,5 @@
 import { type TalosOperation, type TrackName, tracksOf } from '../../api/v1alpha1/index.ts';
+import { observeAccess } from './access/observe.ts';
 import { caTrack } from './ca-track.ts';
 import { joinTrack } from './join/track.ts';
 import { keyTrack } from './keys/track.ts';
@@ -17,5 +18,5 @@ export async function observeOperation(input: ObserveInput): Promise<Observed> {
   const tracks = engineTracks(input.operation);
   let observed = await observe(input, tracks.some(({ readsWorkers }) => readsWorkers) ? {} : { role: 'controlplane' });
   for (const track of tracks) observed = (await track.observe?.(input, observed)) ?? observed;
-  return observed;
+  return observeAccess(input, observed);
 }

@@ -14,6 +14,7 @@ import {
   type OperationChange,
   StaleOperationError,
 } from '../store/index.ts';
+import { withEarlierWaivers } from './clients/waivers.ts';
 import { OperationError } from './error.ts';
 
 /** Whether an operation still has something to do. */
@@ -68,9 +69,10 @@ export function targetsAskedFor({ spec, status }: Pick<TalosOperation, 'spec' | 
 export type SpecChange = NonNullable<OperationChange['spec']>;
 
 /** Changes what was asked for, also while a process runs the operation: it reads that at its next look. */
-export async function changeSpec(store: ClusterStore, name: string, change: SpecChange): Promise<TalosOperation> {
+export async function changeSpec(store: ClusterStore, name: string, asked: SpecChange): Promise<TalosOperation> {
   for (;;) {
     const operation = await findOperation(store, name);
+    const change = withEarlierWaivers(asked, operation.spec);
     const spec = { ...operation.spec, ...change };
     if (isDeepStrictEqual(spec, operation.spec)) return operation;
     try {

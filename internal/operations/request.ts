@@ -12,6 +12,8 @@ export interface CaRotationRequest {
   readonly drain?: OperationSpec['drain'];
   readonly rebootMode?: OperationSpec['rebootMode'];
   readonly excludeNodes?: OperationSpec['excludeNodes'];
+  readonly waitForClientsSeconds?: OperationSpec['waitForClientsSeconds'];
+  readonly waivedClients?: OperationSpec['waivedClients'];
   readonly previousBundle: OperationSpec['previousBundle'];
   readonly workerBatchSize?: OperationSpec['workerBatchSize'];
   readonly unreachableEndpoints?: OperationSpec['unreachableEndpoints'];
@@ -60,6 +62,8 @@ export function specOf(request: CaRotationRequest): OperationSpec {
     ...(request.drain !== undefined && { drain: request.drain }),
     ...(request.rebootMode !== undefined && { rebootMode: request.rebootMode }),
     ...(request.excludeNodes !== undefined && { excludeNodes: request.excludeNodes }),
+    ...(request.waitForClientsSeconds !== undefined && { waitForClientsSeconds: request.waitForClientsSeconds }),
+    ...(request.waivedClients !== undefined && { waivedClients: request.waivedClients }),
     previousBundle: request.previousBundle,
     ...(request.unreachableEndpoints !== undefined && { unreachableEndpoints: request.unreachableEndpoints }),
     ...(request.workerBatchSize !== undefined && { workerBatchSize: request.workerBatchSize }),

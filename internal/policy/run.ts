@@ -23,7 +23,12 @@ const NAME_PARTS: Readonly<Record<RunKind, string>> = {
 };
 
 /** Waits that take as long as they take. */
-const WITHOUT_DEADLINE: readonly Reason[] = ['AwaitingCredentials', 'WaitingApproval', 'AwaitingTokens'];
+const WITHOUT_DEADLINE: readonly Reason[] = [
+  'AwaitingCredentials',
+  'WaitingApproval',
+  'AwaitingTokens',
+  'AwaitingClients',
+];
 
 /** Starts a run by naming its operation in the status. Every replica arrives at the same name. */
 export function claim(observation: PolicyObservation, tracked: Tracked, kind: RunKind): Tracked {

@@ -1,5 +1,6 @@
 import type { CaTarget, OperationStage, TalosOperation, Target } from '../../api/v1alpha1/index.ts';
 import type { Certificate, Fingerprint } from '../../pkg/pki/index.ts';
+import type { ClientObservation } from './clients/observation.ts';
 import type { JoinObservation, NodeJoin } from './join/observation.ts';
 import type { RebootRisks, SavedConfigReading } from './node-disk.ts';
 import type { StaleWorkload } from './workloads/model.ts';
@@ -247,7 +248,7 @@ export interface StoreObservation {
 }
 
 /** One immutable picture of the cluster; whatever `decide` says follows from it alone. */
-export interface Observation {
+export interface Observation extends ClientObservation {
   /** When it was completed, milliseconds since the epoch. */
   readonly now: number;
   /** When the process that made it looked at this operation first, by the same clock: nobody measured what was before. */

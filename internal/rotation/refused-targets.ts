@@ -1,4 +1,5 @@
 import { type Target, targetsOfOperation, withRotationDefaults } from '../../api/v1alpha1/index.ts';
+import { trustIsKnown } from './access/gate.ts';
 import type { Settings } from './context.ts';
 import type { Blocker } from './decision.ts';
 import type { Observation } from './observation.ts';
@@ -15,7 +16,8 @@ export function startBlocker(observation: Observation, settings: Settings): Bloc
   const context = contextOf(observation, settings);
   return (
     askTracks(context, (track) => track.record(context).problem) ??
-    askTracks(context, (track) => track.preflight(context))
+    askTracks(context, (track) => track.preflight(context)) ??
+    trustIsKnown(observation)
   );
 }
 

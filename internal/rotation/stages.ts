@@ -1,8 +1,10 @@
 import { isAtLeast, OPERATION_STAGES, type OperationStage } from '../../api/v1alpha1/index.ts';
+import { trustIsKnown } from './access/gate.ts';
 import { approveNodes } from './approved-nodes.ts';
 import { roll } from './ca/roll.ts';
 import { rollUnlessServed } from './ca/roll-unless-served.ts';
 import { acknowledged, repaired } from './ca/stages/awaiting-credentials.ts';
+import { awaitClients } from './clients/wait.ts';
 import { type Context, firstBlocker, firstDecision, type Step } from './context.ts';
 import { blockedBy, type Decision } from './decision.ts';
 import { BEFORE_CHANGE } from './gates/index.ts';
@@ -45,7 +47,7 @@ export function stagesFor(context: Context): OpenStage[] {
 function leave(context: Context, current: OpenStage): Decision {
   if (current === 'Pending') return start(context);
   const next = stagesFor(context).find((stage) => !isAtLeast(current, stage));
-  if (next !== undefined) return enter(context, next);
+  if (next !== undefined) return awaitClients(context.observation, next) ?? enter(context, next);
   const message = context.tracks.map((track) => track.outcome(context)).join('; ');
   return { kind: 'act', effect: { kind: 'enter-stage', stage: 'Done' }, reason: 'Completed', message };
 }
@@ -77,7 +79,7 @@ function enter(context: Context, stage: OperationStage): Decision {
 }
 
 function preflight(context: Context): Decision | undefined {
-  const blocker = askTracks(context, (track) => track.preflight(context));
+  const blocker = askTracks(context, (track) => track.preflight(context)) ?? trustIsKnown(context.observation);
   return blocker === undefined ? undefined : blockedBy(blocker);
 }
 

@@ -22,6 +22,7 @@ import type {
 } from '../operations/fleet/fleet.ts';
 import { staleWorkloadsOf } from '../operations/stale-workloads.ts';
 import { type Stop, stageProgressOf, standingOf } from '../operations/status/progress.ts';
+import { clientFields } from './clients.ts';
 import { nodeGrid } from './node-grid.ts';
 
 function timestampOf(time: string | undefined): Timestamp | undefined {
@@ -93,6 +94,7 @@ export function operationMessage(
     staleWorkloads: status.caRotation.staleWorkloads?.owners ?? [],
     staleWorkloadCount: status.caRotation.staleWorkloads?.total ?? 0,
     staleWorkloadAdvice: staleWorkloadsOf(operation)?.advice ?? '',
+    ...clientFields(operation),
     etcdRestarted: status.caRotation.etcdRestarted,
     rewrite: rewrite && { rewritten: rewrite.done, total: rewrite.total },
     replacements: replacementsOf(operation).map((each) => ({

@@ -19,6 +19,7 @@ import type { Logger } from '../telemetry/index.ts';
 import type { Caller } from './access/access.ts';
 import { type Admitted, allowedMethods, createGate, type Gate, identify, readBundle } from './access/gate.ts';
 import { RIGHTS } from './access/rights.ts';
+import { clientWarnings } from './clients.ts';
 import { createSlots, type Slots } from './limits.ts';
 import { clusterMessage, operationMessage, operationResponse, policyMessage } from './messages.ts';
 import { planRequested, staleCopyWarning } from './plan.ts';
@@ -141,6 +142,7 @@ function lifecycle(shared: Shared) {
       const call = await gate.admit(request, context, RIGHTS.PlanOperation);
       using live = connect(shared, call, context);
       const { response } = await planRequested(live, request, settleMs);
+      response.plan?.warnings.push(...(await clientWarnings(live, shared.connections, response)));
       response.plan?.warnings.push(...(await call.cluster.staleCopies()).map(staleCopyWarning));
       return response;
     },

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { CLIENT_EVIDENCE_FIELDS } from './client-evidence.ts';
 import { type DocumentStore, isDocumentName } from './documents.ts';
 import { readTyped, writeTyped } from './typed-document.ts';
 
@@ -23,6 +24,7 @@ const Evidence = z.object({
   /** Other checks that passed. */
   checks: z.array(z.object({ check: z.string(), time: z.string(), message: z.string() })),
   objectsRewritten: z.int().optional(),
+  ...CLIENT_EVIDENCE_FIELDS,
   /** What the operation skipped or left to the user, one sentence each. */
   gaps: z.array(z.string()),
   /** After a leak, what only the user can change. */

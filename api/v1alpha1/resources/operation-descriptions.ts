@@ -1,3 +1,4 @@
+import { CLIENT_DESCRIPTIONS } from '../clients.ts';
 import { NODE_DESCRIPTIONS } from '../nodes.ts';
 import { ROTATION_DESCRIPTIONS } from '../rotation.ts';
 
@@ -43,6 +44,7 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'spec.evacuationHook':
     'Absolute path of a program that moves storage off a control plane before its reboot. The controller runs only programs that its administrator allowed.',
   ...NODE_DESCRIPTIONS,
+  ...CLIENT_DESCRIPTIONS,
   'status.observedGeneration': 'The generation that this status describes.',
   'status.phase': 'Summary. `Paused` means paused by you or blocked; the reason says which.',
   'status.stage': 'The stage that the cluster is being brought to.',

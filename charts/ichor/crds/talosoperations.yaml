@@ -322,6 +322,26 @@ spec:
                     type: string
                     minLength: 1
                     maxLength: 253
+                waitForClientsSeconds:
+                  description: "Waits until no client has used an old credential for this long: before Issuing for certificates, and before Dropping for all credentials. Absent or 0 does not wait."
+                  type: integer
+                  minimum: 0
+                  maximum: 31536000
+                waivedClients:
+                  description: "Clients not to wait for: names from `status.clients`, with or without the `@address` at the end."
+                  maxItems: 200
+                  type: array
+                  items:
+                    type: string
+                    minLength: 1
+                    maxLength: 512
+                keepTrusted:
+                  description: CAs and service-account keys that a rotation after a leak may leave trusted, by the 16 digits that `ichor cluster access` shows.
+                  maxItems: 64
+                  type: array
+                  items:
+                    type: string
+                    pattern: ^[0-9a-f]{16}$
               x-kubernetes-validations:
                 - rule: "has(self.clusterRef) ? has(oldSelf.clusterRef) && self.clusterRef == oldSelf.clusterRef : !(has(oldSelf.clusterRef))"
                   message: is immutable
@@ -1167,6 +1187,84 @@ spec:
                     bootstrapTokenRevokedAt:
                       type: string
                       format: date-time
+                clients:
+                  description: The clients that the rotation affects (at most 50), from the audit log and the apid log, and the limits of those logs.
+                  type: object
+                  required:
+                    - total
+                    - list
+                    - limits
+                  properties:
+                    covered:
+                      type: object
+                      required:
+                        - from
+                        - to
+                      properties:
+                        from:
+                          type: string
+                          format: date-time
+                        to:
+                          type: string
+                          format: date-time
+                    issuingAt:
+                      type: string
+                      format: date-time
+                    total:
+                      type: integer
+                      minimum: 0
+                    list:
+                      type: array
+                      items:
+                        type: object
+                        required:
+                          - name
+                          - api
+                          - credential
+                          - state
+                          - firstSeen
+                          - lastSeen
+                        properties:
+                          name:
+                            type: string
+                          api:
+                            type: string
+                            enum:
+                              - kubernetes
+                              - talos
+                          credential:
+                            type: string
+                            enum:
+                              - certificate
+                              - token
+                              - pod-token
+                              - bootstrap-token
+                              - external
+                              - rejected
+                              - unknown
+                          state:
+                            type: string
+                            enum:
+                              - old
+                              - unknown
+                              - needs-ca
+                              - switched
+                          firstSeen:
+                            type: string
+                            format: date-time
+                          lastSeen:
+                            type: string
+                            format: date-time
+                          lastOldUse:
+                            type: string
+                            format: date-time
+                    unlistedUseAt:
+                      type: string
+                      format: date-time
+                    limits:
+                      type: array
+                      items:
+                        type: string
                 history:
                   description: The last 50 changes of reason or message, oldest first.
                   type: array

@@ -2,11 +2,12 @@ import { type ClientList, listClients } from '../../operations/clients/list.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { operationUnderWay } from '../../operations/operations.ts';
+import { timelineOf } from '../../rotation/clients/classify.ts';
 import { flag, type Invocation, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { expectedName, openTarget } from '../open-target.ts';
 import { textTable } from '../text-table.ts';
-import { sinceOf } from './duration.ts';
+import { sinceOf } from './since.ts';
 
 /** `ichor cluster clients` */
 export async function showClients(invocation: Invocation): Promise<ExitName> {
@@ -21,8 +22,9 @@ export async function showClients(invocation: Invocation): Promise<ExitName> {
   if (expected !== undefined)
     checkClusterName(expected, [{ name: await view.clusterName(), by: 'its control planes' }]);
   const operation = await operationUnderWay(store);
+  const timeline = operation && timelineOf(operation);
   const includeOwn = flag(options, 'all');
-  const list = await listClients({ view, clock }, { since, includeOwn, operation, signal: interrupted });
+  const list = await listClients({ view, clock }, { since, includeOwn, timeline, signal: interrupted });
   await output.result(
     { operation: operation?.metadata.name ?? null, ...list },
     listText(list, operation !== undefined),

@@ -1,4 +1,5 @@
 import type { CaTarget } from '../../../api/v1alpha1/index.ts';
+import { CLIENT_OPTIONS } from '../clients/flags.ts';
 import {
   ACCESS_OPTIONS,
   BUNDLE_OPTIONS,
@@ -68,6 +69,7 @@ Take an etcd snapshot first (ichor etcd backup now).`,
       summary: 'workers to update at once after the first (default: a tenth of them, at least 5)',
     },
     EVACUATION_HOOK_OPTION,
+    ...CLIENT_OPTIONS,
     TAKE_OVER_OPTION,
     ...ACCESS_OPTIONS,
     ...BUNDLE_OPTIONS,

@@ -1,4 +1,5 @@
 import type { KeyTarget } from '../../../api/v1alpha1/index.ts';
+import { CLIENT_OPTIONS } from '../clients/flags.ts';
 import {
   ACCESS_OPTIONS,
   BUNDLE_OPTIONS,
@@ -89,6 +90,7 @@ Needs Talos 1.14 and Kubernetes 1.34 or later. Run the same command to resume.`,
     { flags: '--settle <duration>', summary: 'labs only: limit the wait for tokens, 1s to 120s' },
     ...clusterRotateCa.options.filter(({ flags }) => SHARED.test(flags)),
     ...TARGET_OPTIONS,
+    ...CLIENT_OPTIONS,
     TAKE_OVER_OPTION,
     ...ACCESS_OPTIONS,
     ...BUNDLE_OPTIONS,

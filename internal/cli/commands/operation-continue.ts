@@ -1,3 +1,4 @@
+import { CLIENT_OPTIONS, KEEP_TRUSTED_OPTION } from '../clients/flags.ts';
 import {
   BUNDLE_OPTIONS,
   type Command,
@@ -21,6 +22,8 @@ export const operationContinue: Command = {
     UNREACHABLE_OPTION,
     EVACUATION_HOOK_OPTION,
     ...WORKLOAD_OPTIONS,
+    ...CLIENT_OPTIONS,
+    KEEP_TRUSTED_OPTION,
     ...BUNDLE_OPTIONS,
     OUTPUT_OPTION,
   ],

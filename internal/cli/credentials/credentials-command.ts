@@ -9,6 +9,7 @@ import { nextOf, operationUnderWay, targetsAskedFor } from '../../operations/ope
 import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
 import { knownCas } from '../../store/index.ts';
 import { CliError } from '../cli-error.ts';
+import { clientLines } from '../clients/text.ts';
 import { flag, type Invocation, list } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { commandFor, expectedName, openTarget, runnerOf, type Target } from '../open-target.ts';
@@ -33,7 +34,7 @@ export async function showCredentials(invocation: Invocation): Promise<ExitName>
     throw mergeTooEarly(operation);
   const { record } = await cluster.store.readState();
   if (operation?.status.stage === 'AwaitingCredentials') {
-    for (const line of workloadLines(operation)) output.say(line);
+    for (const line of [...workloadLines(operation), ...clientLines(operation)]) output.say(line);
     await handOver(invocation, { cluster, view }, acknowledging ? operation.metadata.name : undefined);
   } else if (acknowledging) {
     const where =

@@ -59,6 +59,7 @@ async function shownPlan(context: ClusterContext, spec: OperationSpec, settings:
   const plan = await planKeyRotation(context, spec, settings);
   return {
     value: plan.value,
+    targets: plan.value.targets,
     text: keyPlanText(plan),
     blocked: plan.blocked,
     start: (name, annotations) => startOperation(context.store, plan, name, annotations),

@@ -3,6 +3,7 @@ import { createClusterView } from '../../operations/cluster-view.ts';
 import { type Diagnosis, diagnoseOperation } from '../../operations/explain.ts';
 import { findOperation, isUnderWay, type Runner, resumeCommand } from '../../operations/operations.ts';
 import type { Explanation } from '../../rotation/ca/explain.ts';
+import { clientLines } from '../clients/text.ts';
 import { flag, type Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { openTarget, runnerOf } from '../open-target.ts';
@@ -24,13 +25,14 @@ export async function explainOperation(invocation: Invocation): Promise<ExitName
     : createClusterView({ store: cluster.store, connections: await connections(), clock });
   const { explanation, source } = await diagnoseOperation(operation, view);
   const { uid } = operation.metadata;
-  const { phase, conditions } = operation.status;
-  const value = { ...explanation, uid, phase, conditions, runner: holder, ...source };
+  const { phase, conditions, clients } = operation.status;
+  const value = { ...explanation, uid, phase, conditions, clients, runner: holder, ...source };
   const text = [
     ...factsOf(operation),
     ...whyText(explanation, source),
     runnerText(holder, operation),
     '',
+    ...(clients === undefined ? [] : [...clientLines(operation), '']),
     ...historyText(explanation),
   ];
   await invocation.output.result(value, text.join('\n'));

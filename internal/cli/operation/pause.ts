@@ -1,6 +1,7 @@
 import { nextOf } from '../../operations/operations.ts';
 import { setOperationPaused } from '../../operations/pause.ts';
 import { newExclusionWarning } from '../../rotation/excluded.ts';
+import { clientOptionsOf } from '../clients/options.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { openTarget, runnerOf } from '../open-target.ts';
@@ -18,6 +19,7 @@ export async function setPaused(invocation: Invocation, paused: boolean): Promis
     paused,
     ...unreachableOf(options),
     ...workloadOptionsOf(options),
+    ...clientOptionsOf(options),
     ...hook,
   });
   const warning = newExclusionWarning(changed, workloadOptionsOf(options).excludeNodes);

@@ -67,7 +67,10 @@ export function createEstimator({
       const counts = remaining(picture);
       measure(counts, now);
       isWaitingForPeople =
-        picture.isBlocked || picture.reason === 'AwaitingCredentials' || picture.reason === 'PausedByUser';
+        picture.isBlocked ||
+        picture.reason === 'AwaitingCredentials' ||
+        picture.reason === 'AwaitingClients' ||
+        picture.reason === 'PausedByUser';
       const steps = (['plane', 'worker', 'roll'] as const).map((step) => counts[step] * costOf(step));
       // Each settle period runs during one round of reboots.
       const planes = picture.rows.filter(({ role }) => role === 'controlplane').length;

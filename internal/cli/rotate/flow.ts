@@ -20,6 +20,7 @@ import { commandFor, expectedName, openTarget, type Target } from '../open-targe
 import { refuseOwnFile } from '../own-files.ts';
 import { type MetricsFile, openMetricsFile } from '../progress/metrics-file.ts';
 import { checkRunOptions } from './check-options.ts';
+import { withClients, withLeakFindings } from './clients.ts';
 import type { Rotation, ShownPlan } from './rotation.ts';
 import { runRotation } from './run.ts';
 import { checkSealing } from './sealing.ts';
@@ -119,7 +120,12 @@ async function showPlan(
 ): Promise<ShownPlan & { readonly heading: string }> {
   const planned = await rotation.plan({ store: cluster.store, view, clock: environment.clock });
   if (planned.hasHandoff) await checkCredentialFiles(cluster.files);
-  const plan = await withStaleCopies(planned, 'plan', { options }, cluster);
+  const plan = await withStaleCopies(
+    await withClients(planned, { environment }, { view, rotation }),
+    'plan',
+    { options },
+    cluster,
+  );
   const heading = await clusterHeading(cluster, view);
   output.say(`${heading}\n${plan.text}`);
   return { ...plan, heading };
@@ -242,7 +248,8 @@ async function conclude(
       command: commandFor({ options }, cluster, 'cluster credentials'),
     });
   }
-  const summary = await withStaleCopies(await rotation.summary(outcome, cluster), 'summary', { options }, cluster);
+  const shown = await withStaleCopies(await rotation.summary(outcome, cluster), 'summary', { options }, cluster);
+  const summary = await withLeakFindings(shown, operation, cluster);
   await output.result({ end, operation, plan, ...summary.value }, summary.text);
   return 'ok';
 }

@@ -3,6 +3,7 @@ import { CA_TARGETS, isCaTarget, type OperationSpec } from '../../../api/v1alpha
 import { type CaRotationRequest, caRotationRequest } from '../../operations/request.ts';
 import { DEFAULT_SETTINGS } from '../../rotation/context.ts';
 import { CliError } from '../cli-error.ts';
+import { clientOptionsOf } from '../clients/options.ts';
 import { flag, list, type OptionValues, text } from '../command.ts';
 import { workloadOptionsOf } from '../workload-options.ts';
 
@@ -34,6 +35,7 @@ export function readRequest(options: OptionValues, workingDirectory: string): Ro
   const previousBundle = text(options, 'previousBundle');
   const given: RotateRequest['given'] = {
     ...workloadOptionsOf(options),
+    ...clientOptionsOf(options),
     ...(previousBundle !== undefined && { previousBundle: previousBundle === 'remove' ? 'Remove' : 'Archive' }),
     ...unreachableOf(options),
     ...batchSizeOf(text(options, 'workerBatchSize')),

@@ -39,6 +39,7 @@ async function shownPlan(context: ClusterContext, request: RotateRequest): Promi
   const plan = await planCaRotation(context, request);
   return {
     value: plan.value,
+    targets: plan.request.targets,
     text: planText(plan.value),
     blocked: plan.blocked,
     hasHandoff: plan.value.stages.some(({ name }) => name === 'AwaitingCredentials'),

@@ -2,6 +2,7 @@ import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { ClusterContext, ClusterView } from '../../operations/cluster-view.ts';
 import type { SpecChange } from '../../operations/operations.ts';
 import type { RunOutcome } from '../../operations/run.ts';
+import type { AccessList } from '../../rotation/access/model.ts';
 import type { Settings } from '../../rotation/context.ts';
 import type { Target } from '../open-target.ts';
 import type { RotateFlags } from './request.ts';
@@ -14,6 +15,9 @@ export interface Shown {
 
 /** A plan, with the two things that a user can do with it. */
 export interface ShownPlan extends Shown {
+  readonly targets?: readonly string[];
+  /** After a leak: the access that the rotation leaves in place. */
+  readonly access?: AccessList | undefined;
   /** Why the rotation cannot start now. */
   readonly blocked: { readonly message: string; readonly advice: string } | undefined;
   /** Whether the rotation replaces the user's talosconfig and kubeconfig. */

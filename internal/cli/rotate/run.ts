@@ -15,6 +15,7 @@ import { driveOperation, type RunOutcome } from '../../operations/run.ts';
 import type { Settings } from '../../rotation/context.ts';
 import { metricsOf } from '../../rotation/metrics.ts';
 import type { Logger } from '../../telemetry/index.ts';
+import { clientLines } from '../clients/text.ts';
 import type { OptionValues } from '../command.ts';
 import { clusterHeading } from '../confirm.ts';
 import { switchedLines } from '../credentials/switched.ts';
@@ -122,7 +123,8 @@ async function handOff(context: RunContext, say: (line: string) => void, name: s
   const tried = await offerCredentials({ store, view, clock, signal, say }, files);
   say(`New credentials verified and written to ${files.path('talosconfig')}.new and ${files.path('kubeconfig')}.new`);
   if (output.verbose) for (const line of tried) say(`  ${line}`);
-  for (const line of workloadLines(await store.readOperation(name))) say(line);
+  const operation = await store.readOperation(name);
+  for (const line of [...workloadLines(operation), ...clientLines(operation)]) say(line);
   if (!(await wantsToSwitch(context, name))) {
     say(`To switch to them and continue, run: ${commandFor(context, cluster, 'cluster credentials --acknowledge')}`);
     return !context.follow;

@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import type { ClientApi } from '../../../api/v1alpha1/clients.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { isTalosError } from '../../../pkg/talos/index.ts';
@@ -44,22 +45,29 @@ export function createActivityReader(options: ReaderOptions): ActivityReader {
   }
 
   async function readOne(node: Node, log: NodeLog, signal: AbortSignal): Promise<string | undefined> {
+    const done = new AbortController();
     try {
       signal.throwIfAborted();
       const now = clock.now();
-      await session.talos(node, ({ logs: calls, readFile, version }) => {
+      const reading = session.talos(node, ({ logs: calls, readFile, version }) => {
         if (calls === undefined) throw new Error('this connection cannot read logs');
         return log.read({ logs: calls, readFile, version }, { now, signal });
       });
+      // The search for a route to the node doesn't end with the signal.
+      await Promise.race([reading, aborted(signal, done.signal)]);
       return undefined;
     } catch (error) {
       if (signal.aborted) return 'reading was stopped before the end';
       return printable(isTalosError(error) ? error.detail : messageOf(error));
+    } finally {
+      done.abort();
     }
   }
 
   return {
-    async read(nodes, signal) {
+    async read(nodes, stop) {
+      const signal = AbortSignal.any([stop]);
+      setMaxListeners(0, signal);
       const inTurn = createLimiter(NODES_AT_ONCE);
       const wanted = nodes.flatMap((node) =>
         apis.filter((api) => api === 'talos' || node.role === 'controlplane').map((api) => ({ node, api })),
@@ -74,4 +82,9 @@ export function createActivityReader(options: ReaderOptions): ActivityReader {
       return { ...ledger.snapshot(), coverage };
     },
   };
+}
+
+/** Rejects when `signal` fires, unless `done` has fired before. */
+function aborted(signal: AbortSignal, done: AbortSignal): Promise<never> {
+  return new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason), { signal: done }));
 }

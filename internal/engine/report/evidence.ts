@@ -1,5 +1,6 @@
 import { REQUESTED_BY_ANNOTATION, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { apidFailures } from '../../rotation/ca/stages/apid-restarted.ts';
+import { oldCredentialUse } from '../../rotation/clients/report.ts';
 import { leftOutNote } from '../../rotation/excluded.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import type { Evidence } from '../../store/evidence.ts';
@@ -11,8 +12,10 @@ export function evidenceOf({
   now,
   machines,
   refusals = [],
+  clients,
+  accessChanges,
   join,
-}: Pick<Observation, 'operation' | 'now' | 'machines' | 'refusals' | 'join'>): Evidence {
+}: Pick<Observation, 'operation' | 'now' | 'machines' | 'refusals' | 'clients' | 'accessChanges' | 'join'>): Evidence {
   const { metadata, spec, status } = operation;
   return {
     operation: metadata.name,
@@ -32,6 +35,8 @@ export function evidenceOf({
     probes: [...refusals, ...(join?.probes ?? []), ...identityProof(operation, machines.length)],
     checks: status.keyRotation?.evidence ?? [],
     objectsRewritten: status.keyRotation?.rewrite?.done,
+    oldCredentialUse: oldCredentialUse({ operation, clients }),
+    accessChanges,
     gaps: [leftOutNote(operation) ?? [], gapsOf(operation)].flat(),
   };
 }

@@ -7,6 +7,7 @@ import {
   ROTATION_FINALIZER,
   TalosOperation,
 } from '../../../api/v1alpha1/index.ts';
+import { bounded } from '../../rotation/clients/summary.ts';
 import type { Decision, StatusPatch } from '../../rotation/decision.ts';
 import { merged } from '../../rotation/merged.ts';
 import type { Observation } from '../../rotation/observation.ts';
@@ -46,6 +47,7 @@ export function statusOf(input: StatusInput): OperationStatus {
     message: decision.message,
     caRotation,
     ...merged(reports),
+    ...(observation.clients && { clients: bounded(observation.clients) }),
     conditions: conditionsOf(operation, decision, conditions, now),
     history: historyOf(status, { time: now, stage, reason: decision.reason, message: decision.message }),
     ...(stage === 'Done' && status.completedAt === undefined ? { completedAt: now } : {}),

@@ -1,7 +1,7 @@
 import type { ClientApi } from '../../../api/v1alpha1/clients.ts';
-import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { createActivityReader } from '../../engine/clients/reader.ts';
-import { timelineOf } from '../../rotation/clients/classify.ts';
+import { LOOKBACK_MS } from '../../engine/clients/watch.ts';
+import type { Timeline } from '../../rotation/clients/classify.ts';
 import { type Client, clientsOf } from '../../rotation/clients/clients.ts';
 import { limitsOf } from '../../rotation/clients/limits.ts';
 import type { Coverage } from '../../rotation/clients/model.ts';
@@ -34,21 +34,17 @@ export interface ClientQuery {
   /** Also list Ichor and the cluster's components. */
   readonly includeOwn?: boolean | undefined;
   readonly apis?: readonly ClientApi[] | undefined;
-  /** Gives each client its state in this rotation, which need not be stored. */
-  readonly operation?: TalosOperation | undefined;
+  /** Gives each client its state in this rotation. */
+  readonly timeline?: Timeline | undefined;
   /** Ends the reading. The result holds what was read until then. */
   readonly signal: AbortSignal;
 }
 
-/** A credential that is not seen in this time before a rotation may be reported as unknown. */
-const LOOKBACK_MS = 3_600_000;
-
 /** Reads the audit log of every control plane and the apid log of every node. Errors: those of listing the nodes. */
 export async function listClients(
   { view, clock }: Pick<ClusterContext, 'view' | 'clock'>,
-  { since = 0, includeOwn, apis = ['kubernetes', 'talos'], operation, signal }: ClientQuery,
+  { since = 0, includeOwn, apis = ['kubernetes', 'talos'], timeline, signal }: ClientQuery,
 ): Promise<ClientList> {
-  const timeline = operation && timelineOf(operation);
   const readSince = timeline && timeline.startedAt - LOOKBACK_MS;
   const reader = createActivityReader({ session: view.session, clock, apis, since, readSince, includeOwn });
   const activity = await reader.read(await view.machines(), signal);

@@ -9,6 +9,7 @@ import {
 } from '../../../pkg/pki/index.ts';
 import type { TalosContext } from '../../../pkg/talos/index.ts';
 import type { ClusterState } from '../../engine/index.ts';
+import { talosMark } from '../../rotation/clients/model.ts';
 import { type KubeconfigText, withMaterial } from './kubeconfig-text.ts';
 
 /** The administrator's credentials of one cluster, as they are handed over. */
@@ -16,6 +17,8 @@ export interface AdminCredentials {
   /** A context for a talosconfig; its name is the cluster's. */
   readonly talos: TalosContext & { readonly credentials: CertificateAndKey };
   readonly kubeconfig: KubeconfigText;
+  /** Of the kubeconfig's client certificate, if Ichor issued it from a new CA. */
+  readonly kubernetesFingerprint?: string;
 }
 
 /** Old and new CA of one target, while they differ. */
@@ -59,18 +62,19 @@ export async function makeCredentials(options: MakeOptions): Promise<AdminCreden
   const talos = authoritiesFor(state, 'talos');
   const kubernetes = authoritiesFor(state, 'kubernetes');
   const isRotated = state.record?.targets.kubernetes !== undefined;
+  // apid logs a certificate's organizations and nothing else of it. Talos ignores one that is not a role.
+  const mark = state.record?.targets.talos === undefined ? [] : [talosMark(talos.issuing.certificate.fingerprint)];
+  const leaf = isRotated ? await issueLeaf(kubernetes.issuing, kubernetesAdminProfile({ now })) : undefined;
   return {
+    ...(leaf && { kubernetesFingerprint: leaf.certificate.fingerprint }),
     talos: {
       ...context,
       trust: talos.trust,
-      credentials: await issueLeaf(talos.issuing, talosAdminProfile({ now })),
+      credentials: await issueLeaf(talos.issuing, talosAdminProfile({ now, roles: ['os:admin', ...mark] })),
     },
     // Outside of a rotation of the Kubernetes CA what Talos issued is right as it is.
-    kubeconfig: isRotated
-      ? await withMaterial(options.issuedKubeconfig, {
-          trust: kubernetes.trust,
-          credentials: await issueLeaf(kubernetes.issuing, kubernetesAdminProfile({ now })),
-        })
+    kubeconfig: leaf
+      ? await withMaterial(options.issuedKubeconfig, { trust: kubernetes.trust, credentials: leaf })
       : options.issuedKubeconfig,
   };
 }

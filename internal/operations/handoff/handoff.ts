@@ -6,6 +6,7 @@ import {
 } from '../../../api/v1alpha1/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import type { EngineStore } from '../../engine/index.ts';
+import { messageOf } from '../../engine/unknown.ts';
 import { type ClusterStore, knownCas, StaleOperationError } from '../../store/index.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
@@ -14,6 +15,7 @@ import { makeCredentials } from './credentials.ts';
 import { issuedAccess, updateKubeconfig } from './kubeconfig-text.ts';
 import { newContext } from './new-context.ts';
 import { withUserRoute } from './new-kubeconfig.ts';
+import { recordIssued } from './record-issued.ts';
 import { retryHandoff } from './retry.ts';
 import { adminContextOf, updateTalosconfig } from './talosconfig-text.ts';
 import { routesOf, verifyCredentials } from './verify.ts';
@@ -51,7 +53,7 @@ export async function offerCredentials(options: HandoffOptions, files: Credentia
 
 /**
  * Issues a new talosconfig and kubeconfig, based on the user's current `files` if there are any, and verifies them over
- * new connections. Writes nothing. Retries transient errors for up to ten minutes per call.
+ * new connections. Stores only the kubeconfig's fingerprint. Retries transient errors for up to ten minutes per call.
  */
 export async function issueCredentials(
   options: HandoffOptions,
@@ -85,6 +87,11 @@ export async function issueCredentials(
     ...routesOf(view.session),
     controlPlanes: planes,
   });
+  if (credentials.kubernetesFingerprint !== undefined) {
+    await recordIssued(store, credentials.kubernetesFingerprint).catch((error: unknown) =>
+      options.say(`warning: cannot record the new kubeconfig, so its users will be listed as old: ${messageOf(error)}`),
+    );
+  }
   const texts = {
     talosconfig: updateTalosconfig(talosconfig, { ...context, ...credentials.talos }).text,
     kubeconfig: updateKubeconfig(kubeconfig, withUserRoute(issuedAccess(credentials.kubeconfig), route)).text,

@@ -2,6 +2,7 @@ import { TARGETS } from '../../../api/v1alpha1/index.ts';
 import type { Evidence } from '../../store/evidence.ts';
 import type { AuditEntry } from '../../store/index.ts';
 import { isUserAction } from '../audit.ts';
+import { clientGaps } from './clients.ts';
 import { type SecretRow, secretRows } from './secret-rows.ts';
 
 /** The circumstances of a report that the evidence does not hold. */
@@ -55,6 +56,7 @@ export function reportOf(header: ReportHeader, evidence: Evidence, audit: readon
             `${outcome === 'indirect' ? 'Checked only indirectly' : 'Not tested'}: ${what}: ${message}`,
         ),
       ...gaps,
+      ...clientGaps(evidence),
       ...targets.flatMap((target) => LIMITS[target] ?? []),
       ...(untouched.length === 0 ? [] : [`Not rotated by this operation: ${untouched.join(', ')}.`]),
       'Copies of the old keys, such as archives and backups, were not located or destroyed.',

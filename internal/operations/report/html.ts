@@ -1,3 +1,4 @@
+import { changeRows, oldUseRows } from './clients.ts';
 import type { Report } from './content.ts';
 
 const STYLE = `
@@ -48,6 +49,13 @@ export function reportHtml(report: Report): string {
       where: 'Where',
       answer: 'Answer',
     }),
+    ...table('Use of old credentials', oldUseRows(report), {
+      client: 'Client',
+      credential: 'Credential',
+      last: 'Last use',
+      seen: 'First seen',
+    }),
+    ...table('Changes in access', changeRows(report), { change: 'Change', item: 'Access' }),
     ...table('Replaced', report.replaced, { target: 'Target', old: 'Old SHA-256', new: 'New SHA-256' }),
     ...table('Old credentials rejected', report.rejected, { what: 'Test', response: 'Response' }),
     ...table('Checks passed', report.checks, { check: 'Check', time: 'Time', message: 'Result' }),

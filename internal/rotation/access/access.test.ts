@@ -69,5 +69,8 @@ it('does not report what could not be checked as removed', () => {
   ] as const;
   const end = { items: [added], unread: [{ kinds: [binding.kind], message: '' }] };
 
-  expect(accessChanges({ items: [token, binding], unread: [] }, end)).toEqual({ added: [added], removed: [token] });
+  expect(accessChanges({ items: [token, binding], unread: [] }, end)).toMatchObject({
+    added: [added],
+    removed: [token],
+  });
 });

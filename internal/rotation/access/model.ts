@@ -36,12 +36,36 @@ export function itemText({ kind, name, detail }: AccessItem): string {
   return `${kind} ${name}: ${detail}`;
 }
 
-/** What differs between two lists. An item that could not be checked at the end does not count as removed. */
-export function accessChanges(start: AccessList, end: AccessList): Record<'added' | 'removed', AccessItem[]> {
+/** How the access list changed during a rotation. */
+export interface AccessChanges {
+  readonly added: readonly AccessItem[];
+  readonly removed: readonly AccessItem[];
+  /** What could not be compared, one sentence each. */
+  readonly unchecked: readonly string[];
+}
+
+/** The most items that are reported as added, and as removed. */
+const MAX_CHANGES = 200;
+
+/** An item that could not be checked at the end does not count as removed. One that was not checked at the start is added. */
+export function accessChanges(start: AccessList, end: AccessList): AccessChanges {
   const lacking = (list: AccessList, other: AccessList): AccessItem[] => {
     const known = new Set(other.items.map(itemText));
     return list.items.filter((item) => !known.has(itemText(item)));
   };
-  const unchecked = new Set(end.unread.flatMap(({ kinds }) => kinds));
-  return { added: lacking(end, start), removed: lacking(start, end).filter(({ kind }) => !unchecked.has(kind)) };
+  const unknown = new Set(end.unread.flatMap(({ kinds }) => kinds));
+  const added = lacking(end, start);
+  const removed = lacking(start, end).filter(({ kind }) => !unknown.has(kind));
+  const isCut = Math.max(added.length, removed.length) > MAX_CHANGES;
+  return {
+    added: added.slice(0, MAX_CHANGES),
+    removed: removed.slice(0, MAX_CHANGES),
+    unchecked: [
+      ...start.unread.map(({ message }) => `Could not check at the start: ${message}`),
+      ...end.unread.map(({ message }) => `Could not check at the end: ${message}`),
+      ...(isCut
+        ? [`Only the first ${MAX_CHANGES} of ${added.length} added and ${removed.length} removed items are listed.`]
+        : []),
+    ],
+  };
 }

@@ -7,14 +7,14 @@ export interface Timeline {
   readonly targets: readonly string[];
   readonly startedAt: number;
   /** Until then only Ichor can issue from the new CAs, and nothing signs with the new key. */
-  readonly issuingAt: number | undefined;
+  readonly issuingAt?: number | undefined;
   /** From then on every API server signs tokens with the new key. */
-  readonly signingAt: number | undefined;
+  readonly signingAt?: number | undefined;
   /** The IDs of the credentials that Ichor issued from the new CAs. */
   readonly issued: ReadonlySet<string>;
 }
 
-export function timelineOf(operation: TalosOperation, recordedIssuingAt?: string): Timeline {
+export function timelineOf(operation: TalosOperation): Timeline {
   const { metadata, status } = operation;
   const talos = status.caRotation.certificates.find(({ name }) => name === 'talos');
   const certificates = metadata.annotations[ISSUED_ANNOTATION]?.split(',') ?? [];
@@ -24,7 +24,7 @@ export function timelineOf(operation: TalosOperation, recordedIssuingAt?: string
   return {
     targets: targetsOfOperation(operation),
     startedAt: Date.parse(metadata.creationTimestamp),
-    issuingAt: isAtLeast(status.stage, 'Issuing') ? Date.parse(recordedIssuingAt ?? estimate) : undefined,
+    issuingAt: isAtLeast(status.stage, 'Issuing') ? Date.parse(status.clients?.issuingAt ?? estimate) : undefined,
     signingAt: signingAt === undefined ? undefined : Date.parse(signingAt),
     issued: new Set([...certificates.map(certificateId), ...(talos === undefined ? [] : [talosMark(talos.new)])]),
   };

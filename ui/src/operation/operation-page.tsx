@@ -13,6 +13,7 @@ import { count, dateTime, reasonTitle, span } from '../format.ts';
 import { clusterPath } from '../routes.ts';
 import { hasHandoff, kindOf } from '../targets.ts';
 import { Actions } from './actions.tsx';
+import { Clients } from './clients.tsx';
 import { Credentials } from './credentials.tsx';
 import { NodeGrid } from './node-grid.tsx';
 import { History, Replacements, Rewrite, Stepper } from './panels.tsx';
@@ -84,6 +85,7 @@ function Progress({ operation, may }: { operation: Operation; may: May }): React
               <Lines lines={operation.staleWorkloads} />
             </Notice>
           )}
+          <Clients operation={operation} />
           <Replacements operation={operation} />
           {hasHandoff(operation.stages) && stage !== 'AwaitingCredentials' && state !== 'Abandoning' && (
             <Credentials key={stage} operation={operation} may={may} />

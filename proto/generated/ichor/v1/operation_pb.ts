@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file ichor/v1/operation.proto.
  */
 export const file_ichor_v1_operation: GenFile = /*@__PURE__*/
-  fileDesc("ChhpY2hvci92MS9vcGVyYXRpb24ucHJvdG8SCGljaG9yLnYxIrUFCglPcGVyYXRpb24SEQoJbmFtZXNwYWNlGAEgASgJEg8KB2NsdXN0ZXIYAiABKAkSDAoEbmFtZRgDIAEoCRISCgpjYV90YXJnZXRzGAQgAygJEhMKC2tleV90YXJnZXRzGAUgAygJEg0KBXN0YXRlGAYgASgJEg0KBXN0YWdlGAcgASgJEg4KBnJlYXNvbhgIIAEoCRIPCgdtZXNzYWdlGAkgASgJEg4KBmFkdmljZRgKIAEoCRIUCgxyZXF1ZXN0ZWRfYnkYCyABKAkSLgoKY3JlYXRlZF9hdBgMIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMAoMY29tcGxldGVkX2F0GA0gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIfCgZzdGFnZXMYDiADKAsyDy5pY2hvci52MS5TdGFnZRITCgtub2RlX3N0YWdlcxgPIAMoCRIlCgVub2RlcxgQIAMoCzIWLmljaG9yLnYxLk5vZGVQcm9ncmVzcxIWCg5ldGNkX3Jlc3RhcnRlZBgRIAMoCRIqCgdyZXdyaXRlGBIgASgLMhkuaWNob3IudjEuUmV3cml0ZVByb2dyZXNzEisKDHJlcGxhY2VtZW50cxgTIAMoCzIVLmljaG9yLnYxLlJlcGxhY2VtZW50EicKB2hpc3RvcnkYFCADKAsyFi5pY2hvci52MS5IaXN0b3J5RW50cnkSEwoLYWJhbmRvbmFibGUYFSABKAgSFwoPc3RhbGVfd29ya2xvYWRzGBYgAygJEhwKFHN0YWxlX3dvcmtsb2FkX2NvdW50GBcgASgFEh0KFXN0YWxlX3dvcmtsb2FkX2FkdmljZRgYIAEoCRIPCgd0YXJnZXRzGBkgAygJEhMKC2NvbXByb21pc2VkGBogASgIIkAKBVN0YWdlEgwKBG5hbWUYASABKAkSDQoFc3RhdGUYAiABKAkSGgoScG9pbnRfb2Zfbm9fcmV0dXJuGAMgASgIIjkKDE5vZGVQcm9ncmVzcxIMCgRuYW1lGAEgASgJEgwKBHJvbGUYAiABKAkSDQoFY2VsbHMYAyADKAkiMwoPUmV3cml0ZVByb2dyZXNzEhEKCXJld3JpdHRlbhgBIAEoBRINCgV0b3RhbBgCIAEoBSJPCgtSZXBsYWNlbWVudBIOCgZ0YXJnZXQYASABKAkSFwoPb2xkX2ZpbmdlcnByaW50GAIgASgJEhcKD25ld19maW5nZXJwcmludBgDIAEoCSJoCgxIaXN0b3J5RW50cnkSKAoEdGltZRgBIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFc3RhZ2UYAiABKAkSDgoGcmVhc29uGAMgASgJEg8KB21lc3NhZ2UYBCABKAliBnByb3RvMw", [file_google_protobuf_timestamp]);
+  fileDesc("ChhpY2hvci92MS9vcGVyYXRpb24ucHJvdG8SCGljaG9yLnYxIoUGCglPcGVyYXRpb24SEQoJbmFtZXNwYWNlGAEgASgJEg8KB2NsdXN0ZXIYAiABKAkSDAoEbmFtZRgDIAEoCRISCgpjYV90YXJnZXRzGAQgAygJEhMKC2tleV90YXJnZXRzGAUgAygJEg0KBXN0YXRlGAYgASgJEg0KBXN0YWdlGAcgASgJEg4KBnJlYXNvbhgIIAEoCRIPCgdtZXNzYWdlGAkgASgJEg4KBmFkdmljZRgKIAEoCRIUCgxyZXF1ZXN0ZWRfYnkYCyABKAkSLgoKY3JlYXRlZF9hdBgMIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMAoMY29tcGxldGVkX2F0GA0gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIfCgZzdGFnZXMYDiADKAsyDy5pY2hvci52MS5TdGFnZRITCgtub2RlX3N0YWdlcxgPIAMoCRIlCgVub2RlcxgQIAMoCzIWLmljaG9yLnYxLk5vZGVQcm9ncmVzcxIWCg5ldGNkX3Jlc3RhcnRlZBgRIAMoCRIqCgdyZXdyaXRlGBIgASgLMhkuaWNob3IudjEuUmV3cml0ZVByb2dyZXNzEisKDHJlcGxhY2VtZW50cxgTIAMoCzIVLmljaG9yLnYxLlJlcGxhY2VtZW50EicKB2hpc3RvcnkYFCADKAsyFi5pY2hvci52MS5IaXN0b3J5RW50cnkSEwoLYWJhbmRvbmFibGUYFSABKAgSFwoPc3RhbGVfd29ya2xvYWRzGBYgAygJEhwKFHN0YWxlX3dvcmtsb2FkX2NvdW50GBcgASgFEh0KFXN0YWxlX3dvcmtsb2FkX2FkdmljZRgYIAEoCRIPCgd0YXJnZXRzGBkgAygJEhMKC2NvbXByb21pc2VkGBogASgIEiEKB2NsaWVudHMYGyADKAsyEC5pY2hvci52MS5DbGllbnQSFAoMY2xpZW50X2NvdW50GBwgASgFEhUKDWNsaWVudF9saW1pdHMYHSADKAkihQEKBkNsaWVudBIMCgRuYW1lGAEgASgJEgsKA2FwaRgCIAEoCRISCgpjcmVkZW50aWFsGAMgASgJEg0KBXN0YXRlGAQgASgJEi0KCWxhc3Rfc2VlbhgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDgoGd2FpdmVkGAYgASgIIkAKBVN0YWdlEgwKBG5hbWUYASABKAkSDQoFc3RhdGUYAiABKAkSGgoScG9pbnRfb2Zfbm9fcmV0dXJuGAMgASgIIjkKDE5vZGVQcm9ncmVzcxIMCgRuYW1lGAEgASgJEgwKBHJvbGUYAiABKAkSDQoFY2VsbHMYAyADKAkiMwoPUmV3cml0ZVByb2dyZXNzEhEKCXJld3JpdHRlbhgBIAEoBRINCgV0b3RhbBgCIAEoBSJPCgtSZXBsYWNlbWVudBIOCgZ0YXJnZXQYASABKAkSFwoPb2xkX2ZpbmdlcnByaW50GAIgASgJEhcKD25ld19maW5nZXJwcmludBgDIAEoCSJoCgxIaXN0b3J5RW50cnkSKAoEdGltZRgBIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFc3RhZ2UYAiABKAkSDgoGcmVhc29uGAMgASgJEg8KB21lc3NhZ2UYBCABKAliBnByb3RvMw", [file_google_protobuf_timestamp]);
 
 /**
  * Targets, stages and reasons have the same values as in the TalosOperation resource.
@@ -165,6 +165,25 @@ export type Operation = Message<"ichor.v1.Operation"> & {
    * @generated from field: bool compromised = 26;
    */
   compromised: boolean;
+
+  /**
+   * The clients that the rotation affects, from the audit log and the apid log. A long list is truncated.
+   *
+   * @generated from field: repeated ichor.v1.Client clients = 27;
+   */
+  clients: Client[];
+
+  /**
+   * @generated from field: int32 client_count = 28;
+   */
+  clientCount: number;
+
+  /**
+   * What those logs cover and what they may have missed. Empty until they have been read.
+   *
+   * @generated from field: repeated string client_limits = 29;
+   */
+  clientLimits: string[];
 };
 
 /**
@@ -173,6 +192,50 @@ export type Operation = Message<"ichor.v1.Operation"> & {
  */
 export const OperationSchema: GenMessage<Operation> = /*@__PURE__*/
   messageDesc(file_ichor_v1_operation, 0);
+
+/**
+ * Its fields have the same values as in `status.clients`.
+ *
+ * @generated from message ichor.v1.Client
+ */
+export type Client = Message<"ichor.v1.Client"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * @generated from field: string api = 2;
+   */
+  api: string;
+
+  /**
+   * @generated from field: string credential = 3;
+   */
+  credential: string;
+
+  /**
+   * @generated from field: string state = 4;
+   */
+  state: string;
+
+  /**
+   * @generated from field: google.protobuf.Timestamp last_seen = 5;
+   */
+  lastSeen?: Timestamp | undefined;
+
+  /**
+   * @generated from field: bool waived = 6;
+   */
+  waived: boolean;
+};
+
+/**
+ * Describes the message ichor.v1.Client.
+ * Use `create(ClientSchema)` to create a new message.
+ */
+export const ClientSchema: GenMessage<Client> = /*@__PURE__*/
+  messageDesc(file_ichor_v1_operation, 1);
 
 /**
  * @generated from message ichor.v1.Stage
@@ -203,7 +266,7 @@ export type Stage = Message<"ichor.v1.Stage"> & {
  * Use `create(StageSchema)` to create a new message.
  */
 export const StageSchema: GenMessage<Stage> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_operation, 1);
+  messageDesc(file_ichor_v1_operation, 2);
 
 /**
  * @generated from message ichor.v1.NodeProgress
@@ -233,7 +296,7 @@ export type NodeProgress = Message<"ichor.v1.NodeProgress"> & {
  * Use `create(NodeProgressSchema)` to create a new message.
  */
 export const NodeProgressSchema: GenMessage<NodeProgress> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_operation, 2);
+  messageDesc(file_ichor_v1_operation, 3);
 
 /**
  * @generated from message ichor.v1.RewriteProgress
@@ -257,7 +320,7 @@ export type RewriteProgress = Message<"ichor.v1.RewriteProgress"> & {
  * Use `create(RewriteProgressSchema)` to create a new message.
  */
 export const RewriteProgressSchema: GenMessage<RewriteProgress> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_operation, 3);
+  messageDesc(file_ichor_v1_operation, 4);
 
 /**
  * @generated from message ichor.v1.Replacement
@@ -284,7 +347,7 @@ export type Replacement = Message<"ichor.v1.Replacement"> & {
  * Use `create(ReplacementSchema)` to create a new message.
  */
 export const ReplacementSchema: GenMessage<Replacement> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_operation, 4);
+  messageDesc(file_ichor_v1_operation, 5);
 
 /**
  * @generated from message ichor.v1.HistoryEntry
@@ -316,5 +379,5 @@ export type HistoryEntry = Message<"ichor.v1.HistoryEntry"> & {
  * Use `create(HistoryEntrySchema)` to create a new message.
  */
 export const HistoryEntrySchema: GenMessage<HistoryEntry> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_operation, 5);
+  messageDesc(file_ichor_v1_operation, 6);
 

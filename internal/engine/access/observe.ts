@@ -1,0 +1,37 @@
+import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { type AccessChanges, accessChanges } from '../../rotation/access/model.ts';
+import { printable } from '../../rotation/clients/printable.ts';
+import { readAccessBaseline } from '../../store/client-evidence.ts';
+import { hasLogs } from '../clients/capability.ts';
+import type { Observed, ObserveInput } from '../observe/observe.ts';
+import { messageOf } from '../unknown.ts';
+import { readAccess } from './inventory.ts';
+
+type Input = Pick<ObserveInput, 'ports' | 'session' | 'memory'>;
+
+/** Whether the operation checks the cluster's other access. */
+export function checksAccess({ ports }: Pick<Input, 'ports'>, { spec }: TalosOperation): boolean {
+  return hasLogs(ports.connections) && spec.rotation?.compromised === true;
+}
+
+/** Adds the access list to the observation of a rotation after a leak, until it starts. */
+export async function observeAccess(input: Input, observed: Observed): Promise<Observed> {
+  const { observation } = observed;
+  if (observation.operation.status.stage !== 'Pending' || !checksAccess(input, observation.operation)) return observed;
+  return { ...observed, observation: { ...observation, access: await accessOf(input) } };
+}
+
+/** Compares the access list with the one from the start. Never rejects. */
+export async function compareAccess(input: Input, { metadata }: TalosOperation): Promise<AccessChanges> {
+  try {
+    const start = await readAccessBaseline(input.ports.store, metadata.uid);
+    if (start === undefined) throw new Error('the list from the start was not stored');
+    return accessChanges(start, await accessOf(input));
+  } catch (error) {
+    return { added: [], removed: [], unchecked: [`Could not compare the access list: ${printable(messageOf(error))}`] };
+  }
+}
+
+function accessOf({ ports, session, memory }: Input): ReturnType<typeof readAccess> {
+  return readAccess({ store: ports.store, session, machines: memory.machines });
+}

@@ -1,0 +1,129 @@
+import {
+  isAtLeast,
+  type OperationStage,
+  type TalosOperation,
+  targetsOfOperation,
+} from '../../../api/v1alpha1/index.ts';
+import type { Activity } from '../../rotation/clients/model.ts';
+import { apisOf, summarize } from '../../rotation/clients/summary.ts';
+import { writeAccessBaseline } from '../../store/client-evidence.ts';
+import { checksAccess, compareAccess } from '../access/observe.ts';
+import type { Observed, ObserveInput } from '../observe/observe.ts';
+import { createSession, type Session } from '../session.ts';
+import { hasLogs } from './capability.ts';
+import { type ActivityReader, createActivityReader } from './reader.ts';
+
+/** A credential that is not seen in this time before a rotation may be reported as unknown. */
+export const LOOKBACK_MS = 3_600_000;
+
+/** The pause between two reads. Each transfers the current audit file again, compressed. */
+const PAUSE_MS = { usual: 60_000, waitingAtMost: 30_000, waitingAtLeast: 2_000 };
+
+/** How long the last read may delay the completion. */
+const LAST_READ_MS = { usual: 2_000, asked: 30_000 };
+
+type Input = Omit<ObserveInput, 'operation'>;
+
+/** The reading of one operation's logs. */
+interface Run {
+  readonly uid: string;
+  readonly session: Session;
+  readonly reader: ActivityReader;
+  readonly stop: AbortController;
+  activity?: Activity;
+  reading?: Promise<void> | undefined;
+  /** When the last read ended, by the monotonic clock. */
+  readAt: number;
+}
+
+/** Follows the clients of a rotation. It reads in the background, over connections of its own, and never fails. */
+export class ClientWatch {
+  #run: Run | undefined;
+
+  /** Adds what is known so far to an observation, and starts a read if one is due. */
+  observe(input: Input, observed: Observed): Observed {
+    const { operation } = observed.observation;
+    const run = this.#runOf(input, operation);
+    if (run === undefined) return observed;
+    if (input.ports.clock.monotonic() - run.readAt >= pauseMs(operation)) void read(run, input, observed);
+    return withClients(observed, run);
+  }
+
+  /** Takes the readings that the report needs at the start and at the end. */
+  async beforeStage(input: Input, observed: Observed, stage: OperationStage): Promise<Observed> {
+    const { operation, access } = observed.observation;
+    // Without it, the report says that the lists could not be compared.
+    if (access !== undefined)
+      await writeAccessBaseline(input.ports.store, operation.metadata.uid, access).catch(() => {});
+    if (stage !== 'Done') return observed;
+    const isAfterLeak = checksAccess(input, operation);
+    const run = this.#runOf(input, operation);
+    if (run !== undefined) {
+      const isAsked = isAfterLeak || Boolean(operation.spec.waitForClientsSeconds);
+      const timer = setTimeout(() => run.stop.abort(), LAST_READ_MS[isAsked ? 'asked' : 'usual']);
+      await run.reading;
+      await read(run, input, observed);
+      clearTimeout(timer);
+      this.close();
+    }
+    const { observation } = run === undefined ? observed : withClients(observed, run);
+    const accessChanges = isAfterLeak ? await compareAccess(input, operation) : undefined;
+    return { ...observed, observation: { ...observation, accessChanges } };
+  }
+
+  close(): void {
+    this.#run?.stop.abort();
+    this.#run?.session.close();
+    this.#run = undefined;
+  }
+
+  #runOf({ ports, memory }: Input, operation: TalosOperation): Run | undefined {
+    if (!hasLogs(ports.connections)) return undefined;
+    const { metadata, spec, status } = operation;
+    const apis = apisOf(targetsOfOperation(operation));
+    const isRunning = status.stage !== 'Pending' && status.stage !== 'Done';
+    if (!isRunning || this.#run?.uid !== metadata.uid) this.close();
+    if (!isRunning || apis.length === 0 || memory.machines.length === 0) return undefined;
+    if (this.#run !== undefined) return this.#run;
+    const session = createSession(ports);
+    const lookbackMs = Math.max(LOOKBACK_MS, (spec.waitForClientsSeconds ?? 0) * 1_000);
+    const since = Date.parse(metadata.creationTimestamp) - lookbackMs;
+    const reader = createActivityReader({ session, clock: ports.clock, apis, since });
+    this.#run = { uid: metadata.uid, session, reader, stop: new AbortController(), readAt: Number.NEGATIVE_INFINITY };
+    return this.#run;
+  }
+}
+
+function read(
+  run: Run,
+  { ports, identities, memory, session }: Input,
+  { state, observation }: Observed,
+): Promise<void> {
+  const { machines } = memory;
+  const work = async (): Promise<void> => {
+    run.session.network.nodes = session.network.nodes;
+    run.session.network.givenEndpoints = session.network.givenEndpoints;
+    run.session.use(await identities.talos(state, isAtLeast(observation.operation.status.stage, 'Issuing')));
+    run.activity = await run.reader.read(machines, run.stop.signal);
+    for (const machine of machines) run.session.forget(machine);
+  };
+  run.reading ??= work()
+    // Only issuing the identities can fail, and the rotation itself reports that.
+    .catch(() => undefined)
+    .finally(() => {
+      run.reading = undefined;
+      run.readAt = ports.clock.monotonic();
+    });
+  return run.reading;
+}
+
+function pauseMs({ spec, status }: TalosOperation): number {
+  if (!spec.waitForClientsSeconds || isAtLeast(status.stage, 'Dropping')) return PAUSE_MS.usual;
+  return Math.min(Math.max(spec.waitForClientsSeconds * 250, PAUSE_MS.waitingAtLeast), PAUSE_MS.waitingAtMost);
+}
+
+function withClients(observed: Observed, { activity }: Run): Observed {
+  const { observation } = observed;
+  if (activity === undefined) return observed;
+  return { ...observed, observation: { ...observation, clients: summarize(activity, observation.operation) } };
+}

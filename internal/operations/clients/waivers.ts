@@ -1,0 +1,16 @@
+import { CLIENT_SPEC_FIELDS } from '../../../api/v1alpha1/clients.ts';
+import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
+import { OperationError } from '../error.ts';
+
+type Lists = Pick<OperationSpec, 'waivedClients' | 'keepTrusted'>;
+
+/** Users waive clients and keep CAs one at a time, so a change adds to those lists. Errors: `usage` if one gets too long. */
+export function withEarlierWaivers<Change extends Lists>(change: Change, spec: Lists): Change {
+  const lists = (['waivedClients', 'keepTrusted'] as const).flatMap((field) => {
+    if (change[field] === undefined) return [];
+    const names = [...new Set([...(spec[field] ?? []), ...change[field]])];
+    if (CLIENT_SPEC_FIELDS[field].safeParse(names).success) return [[field, names]];
+    throw new OperationError('usage', `spec.${field} cannot hold ${names.length} entries`, 'Nothing was changed.');
+  });
+  return { ...change, ...Object.fromEntries(lists) };
+}
