@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { ClientsStatus } from '../../api/v1alpha1/clients.ts';
-import { ACCESS_KINDS, type AccessList } from '../rotation/access/model.ts';
+import type { AccessList } from '../rotation/access/model.ts';
+import { ACCESS_KINDS } from '../rotation/access/targets.ts';
 import type { DocumentStore } from './documents.ts';
 import { readTyped, writeTyped } from './typed-document.ts';
 

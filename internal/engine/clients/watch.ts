@@ -5,7 +5,8 @@ import {
   targetsOfOperation,
 } from '../../../api/v1alpha1/index.ts';
 import type { Activity } from '../../rotation/clients/model.ts';
-import { apisOf, summarize } from '../../rotation/clients/summary.ts';
+import { summarize } from '../../rotation/clients/summary.ts';
+import { apisOf } from '../../rotation/clients/targets.ts';
 import { writeAccessBaseline } from '../../store/client-evidence.ts';
 import { checksAccess, compareAccess } from '../access/observe.ts';
 import type { Observed, ObserveInput } from '../observe/observe.ts';

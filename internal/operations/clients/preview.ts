@@ -2,7 +2,7 @@ import { hasLogs } from '../../engine/clients/capability.ts';
 import type { Connections } from '../../engine/index.ts';
 import { messageOf } from '../../engine/unknown.ts';
 import { printable } from '../../rotation/clients/printable.ts';
-import { apisOf } from '../../rotation/clients/summary.ts';
+import { apisOf } from '../../rotation/clients/targets.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { type ClientList, listClients } from './list.ts';
 

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { disagreements, type Membership } from './membership.ts';
 import { accessChanges, itemText } from './model.ts';
-import { type NodeTrust, unknownTrust } from './trust.ts';
+import type { NodeTrust } from './targets.ts';
+import { unknownTrust } from './trust.ts';
 
 const at = (name: string, last: number) => ({ name, addresses: [`192.0.2.${last}`] });
 

@@ -1,14 +1,4 @@
-/** The kinds of access that a rotation leaves in place, in the order in which they are listed. */
-export const ACCESS_KINDS = [
-  'trusted-ca',
-  'service-account-key',
-  'bootstrap-token',
-  'token-secret',
-  'talos-service-account',
-  'certificate',
-  'cluster-admin',
-  'node',
-] as const;
+import type { ACCESS_KINDS } from './targets.ts';
 
 export type AccessKind = (typeof ACCESS_KINDS)[number];
 

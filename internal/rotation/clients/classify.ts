@@ -1,6 +1,7 @@
 import { type ClientState, ISSUED_ANNOTATION } from '../../../api/v1alpha1/clients.ts';
 import { isAtLeast, rolloutOf, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import { type Activity, certificateId, talosMark, UNKNOWN_ROLE, type Use } from './model.ts';
+import { clientTargets, MARKED_CA, targetOf } from './targets.ts';
 
 /** The facts about a rotation that tell old credentials from new ones. Times are milliseconds since the epoch. */
 export interface Timeline {
@@ -16,7 +17,7 @@ export interface Timeline {
 
 export function timelineOf(operation: TalosOperation): Timeline {
   const { metadata, status } = operation;
-  const talos = status.caRotation.certificates.find(({ name }) => name === 'talos');
+  const talos = status.caRotation.certificates.find(({ name }) => name === MARKED_CA);
   const certificates = metadata.annotations[ISSUED_ANNOTATION]?.split(',') ?? [];
   const signingAt = status.keyRotation?.signingSince;
   // If the time was not recorded, an earlier one turns "old" into "unknown", never into "new".
@@ -33,27 +34,17 @@ export function timelineOf(operation: TalosOperation): Timeline {
 /** What a rotation means for one caller; `undefined` if nothing. A log names a credential, but never its issuer. */
 export function stateOf(use: Use, credentials: Activity['credentials'], timeline: Timeline): ClientState | undefined {
   if (use.isOwn || use.credential === 'pod-token' || use.credential === 'rejected') return undefined;
-  const { targets } = timeline;
-  if (!targets.includes(targetOf(use))) {
-    return use.api === 'kubernetes' && targets.includes('kubernetes') ? 'needs-ca' : undefined;
+  const { targets, startedAt, issuingAt = Number.POSITIVE_INFINITY, signingAt = Number.POSITIVE_INFINITY } = timeline;
+  const target = targetOf(use, targets);
+  if (target === undefined) {
+    return clientTargets(targets).some(({ api, isServerCa }) => isServerCa && api === use.api) ? 'needs-ca' : undefined;
   }
   const { firstSeen = use.firstSeen, issuedAt } = credentials.get(use.credentialId) ?? {};
-  if (timeline.issued.has(use.credentialId)) return 'switched';
-  if (issuedAt !== undefined && issuedAt >= (timeline.signingAt ?? Number.POSITIVE_INFINITY)) return 'switched';
+  if (timeline.issued.has(use.credentialId) || (issuedAt !== undefined && issuedAt >= signingAt)) return 'switched';
+  if (target.isNamedByUser) return firstSeen < startedAt ? 'old' : 'unknown';
   // Without an ID, a later request may have used another credential than an earlier one.
-  const seenAt = use.credentialId === '' && use.credential !== 'bootstrap-token' ? use.lastSeen : firstSeen;
-  return seenAt < firstNewAt(use, timeline) ? 'old' : 'unknown';
-}
-
-/** The secret that a credential depends on. */
-function targetOf({ api, credential }: Use): string {
-  if (api === 'talos') return 'talos';
-  if (credential === 'token') return 'service-account';
-  return credential === 'certificate' || credential === 'unknown' ? 'kubernetes' : credential;
-}
-
-/** The earliest time at which this caller could have had a new credential that Ichor doesn't recognize. */
-function firstNewAt({ user, credential }: Use, { startedAt, issuingAt }: Timeline): number {
-  const isUnidentified = user === UNKNOWN_ROLE || credential === 'unknown' || credential === 'bootstrap-token';
-  return isUnidentified ? startedAt : (issuingAt ?? Number.POSITIVE_INFINITY);
+  const seenAt = use.credentialId === '' ? use.lastSeen : firstSeen;
+  // Older logs cannot show that a credential came from the hand-off.
+  const isUnidentified = use.user === UNKNOWN_ROLE || use.credential === 'unknown';
+  return seenAt < (isUnidentified ? startedAt : issuingAt) ? 'old' : 'unknown';
 }

@@ -1,4 +1,4 @@
-import type { ClientApi } from '../../../api/v1alpha1/clients.ts';
+import { ClientApi } from '../../../api/v1alpha1/clients.ts';
 import { type Activity, type Coverage, MAX_CALLERS } from './model.ts';
 
 const LOG_NAMES: Readonly<Record<ClientApi, string>> = { kubernetes: 'Kubernetes audit log', talos: 'apid log' };
@@ -23,7 +23,7 @@ export function commonSpan(coverage: readonly Coverage[]): Coverage['span'] {
 
 /** What the logs cover and what they may have missed, one sentence each. */
 export function limitsOf({ coverage, overflow }: Pick<Activity, 'coverage' | 'overflow'>): string[] {
-  const limits = (['kubernetes', 'talos'] as const).flatMap((api) =>
+  const limits = ClientApi.options.flatMap((api) =>
     limitsOfLog(
       api,
       coverage.filter((each) => each.api === api),

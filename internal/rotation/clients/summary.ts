@@ -1,20 +1,9 @@
-import {
-  type ClientApi,
-  type ClientStatus,
-  type ClientsStatus,
-  MAX_NAMED_CLIENTS,
-} from '../../../api/v1alpha1/clients.ts';
+import { type ClientStatus, type ClientsStatus, MAX_NAMED_CLIENTS } from '../../../api/v1alpha1/clients.ts';
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { timelineOf } from './classify.ts';
 import { clientsOf } from './clients.ts';
 import { commonSpan, limitsOf } from './limits.ts';
 import { type Activity, isWaived } from './model.ts';
-
-/** The APIs whose clients hold credentials of these targets. */
-export function apisOf(targets: readonly string[]): ClientApi[] {
-  const inKubernetes = ['kubernetes', 'service-account', 'bootstrap-token'].some((each) => targets.includes(each));
-  return [...(inKubernetes ? ['kubernetes' as const] : []), ...(targets.includes('talos') ? ['talos' as const] : [])];
-}
 
 /**
  * Every client that an operation affects. It keeps what the status already has, because apid's log is short and an

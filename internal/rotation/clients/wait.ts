@@ -3,7 +3,7 @@ import { type OperationStage, targetsOfOperation } from '../../../api/v1alpha1/i
 import { type Decision, SETTLE_RECHECK_MS, waitFor } from '../decision.ts';
 import type { Observation } from '../observation.ts';
 import { isWaived } from './model.ts';
-import { apisOf } from './summary.ts';
+import { clientTargets } from './targets.ts';
 
 /** Logs that were read longer ago say too little about the present. */
 const STALE_MS = 300_000;
@@ -19,11 +19,9 @@ type Input = Pick<Observation, 'operation' | 'clients' | 'now' | 'watchedSince'>
  */
 export function awaitClients(observation: Input, next: OperationStage): Decision | undefined {
   const { operation } = observation;
-  const targets: readonly string[] = targetsOfOperation(operation);
-  const isCutOff =
-    next === 'Issuing'
-      ? targets.includes('talos') || targets.includes('kubernetes')
-      : next === 'Dropping' && apisOf(targets).length > 0;
+  const isCutOff = clientTargets(targetsOfOperation(operation)).some(
+    ({ isServerCa }) => next === 'Dropping' || (next === 'Issuing' && isServerCa),
+  );
   if (!isCutOff || !operation.spec.waitForClientsSeconds) return undefined;
   const message = obstacle(observation, next, operation.spec.waitForClientsSeconds * 1_000);
   return message === undefined ? undefined : waitFor({ reason: 'AwaitingClients', message }, SETTLE_RECHECK_MS);

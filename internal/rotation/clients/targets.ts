@@ -1,0 +1,39 @@
+import type { ClientApi, CredentialKind } from '../../../api/v1alpha1/clients.ts';
+import type { Caller } from './model.ts';
+
+/** What replacing one secret means for the clients of an API. */
+interface ClientTarget {
+  readonly name: string;
+  readonly api: ClientApi;
+  /** The credentials that it ends. */
+  readonly credentials: readonly CredentialKind[];
+  /** It also signs the server certificates, so every client of the API must trust the new one by Issuing. */
+  readonly isServerCa?: true;
+  /** The ID is part of the user name, and the value changes at the start. */
+  readonly isNamedByUser?: true;
+}
+
+const TARGETS: readonly ClientTarget[] = [
+  { name: 'kubernetes', api: 'kubernetes', credentials: ['certificate', 'unknown'], isServerCa: true },
+  { name: 'service-account', api: 'kubernetes', credentials: ['token'] },
+  { name: 'bootstrap-token', api: 'kubernetes', credentials: ['bootstrap-token'], isNamedByUser: true },
+  { name: 'talos', api: 'talos', credentials: ['certificate'], isServerCa: true },
+];
+
+/** The CA whose mark a new Talos client certificate carries. */
+export const MARKED_CA = 'talos';
+
+/** Those of an operation's targets that concern clients. */
+export function clientTargets(targets: readonly string[]): ClientTarget[] {
+  return TARGETS.filter(({ name }) => targets.includes(name));
+}
+
+/** The APIs whose clients hold credentials of these targets. */
+export function apisOf(targets: readonly string[]): ClientApi[] {
+  return [...new Set(clientTargets(targets).map(({ api }) => api))];
+}
+
+/** The target among these that ends a caller's credential. */
+export function targetOf({ api, credential }: Caller, targets: readonly string[]): ClientTarget | undefined {
+  return clientTargets(targets).find((target) => target.api === api && target.credentials.includes(credential));
+}
