@@ -20,6 +20,8 @@ export interface RewriteProgress {
   readonly resource?: string | undefined;
   /** Opaque position within that resource. */
   readonly continue?: string | undefined;
+  /** How many of its objects to list at once. */
+  readonly pageSize?: number | undefined;
   /** When the StorageVersionMigration of that resource was created, in milliseconds since the epoch. */
   readonly migratingSince?: number | undefined;
   readonly rewritten: number;

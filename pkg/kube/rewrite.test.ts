@@ -119,6 +119,30 @@ describe('rewriteSlice', () => {
     });
   });
 
+  it('names an object that outlived its namespace, which Kubernetes 1.34 refuses to update', async () => {
+    const gone = refusal(404, { message: 'namespaces "a" not found', details: { name: 'a' } });
+    const { client, options } = aServer(1, ({ method }) => (method === 'PATCH' ? gone : undefined));
+
+    expect((await rewriteSlice(client, options)).failures).toMatchObject([
+      { name: 's0', message: expect.stringContaining('create the namespace a again') },
+    ]);
+  });
+
+  it('lists large objects in smaller pages, also in later slices', async () => {
+    const limits: unknown[] = [];
+    const items = [{ metadata: { namespace: 'a', name: 'large', uid: 'u' }, data: 'x'.repeat(1_000_000) }];
+    const { client, options } = aServer(1, ({ path, query }) =>
+      path === '/api/v1/secrets' && Number(query?.limit) > 1
+        ? [200, { items, metadata: { continue: `page-${limits.push(query?.limit)}` } }]
+        : undefined,
+    );
+
+    const progress = await rewriteSlice(client, { ...options, budgetBytes: 1 });
+    await rewriteSlice(client, { ...options, budgetBytes: 1, progress });
+
+    expect(limits).toEqual([500, 5]);
+  });
+
   it('stops when its objects exceed the byte budget', async () => {
     const { client, patched, options } = aServer(100);
 

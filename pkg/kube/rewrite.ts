@@ -55,6 +55,8 @@ interface Page {
 }
 
 const PAGE_SIZE = 500;
+/** Pages of large objects are shortened to about this size. */
+const PAGE_BYTES = 4 * 1024 * 1024;
 const ATTEMPTS = 5;
 const FIRST_BACKOFF_MS = 100;
 const LONGEST_BACKOFF_MS = 8_000;
@@ -92,7 +94,6 @@ export async function rewriteResources(
   for (const [index, resource] of resources.entries()) {
     if (resource.name !== progress.resource) continue;
     const target = await rewriteTargetOf(client, resource, { mutators, signal });
-    slice.pageSize = PAGE_SIZE;
     do {
       progress = await rewritePage(slice, target, progress);
       if (hasChanged(progress.failures)) return { ...moveTo(progress, undefined), total: progress.total };
@@ -115,6 +116,7 @@ async function rewritePage(slice: Slice, target: RewriteTarget, progress: Rewrit
     continue: undefined,
   });
   let page: Page;
+  slice.pageSize = progress.pageSize ?? PAGE_SIZE;
   try {
     page = await readPage(slice, target, token);
   } catch (error) {
@@ -133,9 +135,13 @@ async function rewritePage(slice: Slice, target: RewriteTarget, progress: Rewrit
     return skip([{ resource: target.name, kind: 'Unreadable', message }]);
   }
   const pending = items.slice(items.findIndex(({ metadata }) => metadata.uid === lastUid) + 1);
+  const bytesBefore = slice.bytes;
   const { count, failures } = await rewriteObjects(slice, target, pending);
   const position = count < pending.length ? `${token} ${pending[count - 1]?.metadata.uid}` : page.metadata?.continue;
-  return { ...tally(progress, count - failures.length, failures), continue: position || undefined };
+  // The size changes only between pages, so that a page that is read again still holds the last object done.
+  const fitting = Math.ceil((PAGE_BYTES * count) / (slice.bytes - bytesBefore)) || PAGE_SIZE;
+  const pageSize = count < pending.length ? slice.pageSize : Math.min(fitting, PAGE_SIZE);
+  return { ...tally(progress, count - failures.length, failures), continue: position || undefined, pageSize };
 }
 
 async function readPage(slice: Slice, resource: StoredResource, token: string): Promise<Page> {

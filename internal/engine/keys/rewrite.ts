@@ -42,14 +42,22 @@ export async function rewriteObjects(actor: KeyActor, step: KeyStep): Promise<Ef
       : rewriteSlice(client, options);
   });
   if (!progress.done && clock.monotonic() - startedAt < SLICE_MS / 2) await clock.sleep(COMMIT_MS);
-  const { resource, migratingSince } = progress;
+  const { resource, pageSize, migratingSince } = progress;
   const failed = failedOf(progress);
   const rewrite: Rewrite = {
     ...{ step, round, total: progress.total, done: progress.rewritten },
     failed: mostSerious([...(current?.failed ?? []), ...failed]),
     ...(progress.done
       ? { finishedAt: nowOf(actor), generation: observation.operation.metadata.generation }
-      : { cursor: JSON.stringify({ resource, continue: progress.continue, failed: progress.failed, migratingSince }) }),
+      : {
+          cursor: JSON.stringify({
+            resource,
+            continue: progress.continue,
+            pageSize,
+            failed: progress.failed,
+            migratingSince,
+          }),
+        }),
   };
   return {
     found: `rewrote ${rewrite.done} of ${rewrite.total} objects`,

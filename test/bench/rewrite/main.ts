@@ -33,7 +33,9 @@ const keys: ReturnType<typeof createEncryptionKey>[] = [];
 
 /** Restarts the API server with a new write key, which makes every stored Secret stale. */
 async function promoteNewKey(): Promise<void> {
-  keys.unshift(createEncryptionKey('secretbox', `key${keys.length}`));
+  const key = createEncryptionKey('secretbox', `key${keys.length}`);
+  keys.unshift(key);
+  await writeFile(join(plane.directory, 'key'), key.secret.expose(), { mode: 0o600 });
   await server.process.stop('SIGKILL');
   server = await plane.addApiServer(
     [await encryptionFlag(plane.directory, rulesWith(keys))],

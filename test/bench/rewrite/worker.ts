@@ -1,7 +1,7 @@
 // One measured client, in its own process so that its memory and CPU time are its own.
 import { readFile } from 'node:fs/promises';
 import { createSystemClock } from '../../../pkg/clock/index.ts';
-import { objectsUnder, takeCensus } from '../../../pkg/etcd/index.ts';
+import { takeCensus } from '../../../pkg/etcd/index.ts';
 import {
   createKubeClient,
   fromKubeconfig,
@@ -10,6 +10,7 @@ import {
   migrateSlice,
   rewriteSlice,
 } from '../../../pkg/kube/index.ts';
+import { parseEncryptionKey } from '../../../pkg/pki/index.ts';
 import { forEachIndex, snapshotOf, toTheEnd } from '../../real/data/encrypted-plane.ts';
 
 const [method = '', directory = '', etcdUrl = '', keyName = ''] = process.argv.slice(2);
@@ -38,8 +39,9 @@ const METHODS: Readonly<Record<string, () => Promise<unknown>>> = {
     });
   },
   async census() {
-    const census = await takeCensus({ snapshot: () => snapshotOf({ directory, etcdUrl }) });
-    return objectsUnder(census, { provider: 'secretbox', keyName }).count;
+    const key = parseEncryptionKey('secretbox', keyName, await readFile(`${directory}/key`, 'utf8'));
+    const { groups } = await takeCensus({ snapshot: () => snapshotOf({ directory, etcdUrl }), keys: [key] });
+    return groups.find(({ openedBy }) => openedBy === key)?.count ?? 0;
   },
 };
 

@@ -1,0 +1,64 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, it, vi } from 'vitest';
+import { reencryptUnreadable } from '../../../internal/engine/keys/reencrypt.ts';
+import { describeUnreadable, scan } from '../../../internal/engine/keys/scan.ts';
+import { layoutValues } from '../../../pkg/machineconfig/index.ts';
+import { createEncryptionKey } from '../../../pkg/pki/index.ts';
+import { describeReal } from '../../support/real.ts';
+import { DATA_TOOLS, post, serverWith } from './encrypted-plane.ts';
+import { startStorageSteps } from './storage-steps.ts';
+
+const PROVIDERS = ['secretbox', 'aescbc', 'aesgcm'] as const;
+const RESOURCES = ['secrets', 'configmaps', 'serviceaccounts'];
+
+/** A layout with one provider for each resource, and keys that are all named key2. */
+function newLayout() {
+  return PROVIDERS.map((provider, index) => ({
+    resources: [RESOURCES[index]],
+    ciphers: [createEncryptionKey(provider, 'key2')],
+  }));
+}
+
+describeReal('objects written under retired keys', { tools: DATA_TOOLS }, () => {
+  it('are named, and readable again after their repair, for every provider', async () => {
+    const [retired, current] = [newLayout(), newLayout()];
+    await using steps = await startStorageSteps([current, retired], 2 * 1024 ** 3);
+    const paths = RESOURCES.map((resource) => `/api/v1/namespaces/default/${resource}`);
+    const read = (path: string) => steps.client().request({ method: 'GET', path: `${path}/late`, doing: 'read' });
+    const written = [];
+    {
+      // It also reads the current keys, or it would never become ready.
+      const both = retired.map((rule, index) => ({ ...rule, ciphers: [...rule.ciphers, ...current[index].ciphers] }));
+      await using reverted = await serverWith(steps.plane, layoutValues(both));
+      for (const path of paths)
+        written.push(await post(reverted.client, path, { metadata: { name: 'late', labels: { a: 'b' } } }));
+    }
+    for (const path of paths) await expect(read(path)).rejects.toMatchObject({ status: 500 });
+    const actor = await steps.actor();
+    expect(describeUnreadable(await scan(actor))?.match(/a retired key \S+ [^;]*\/late/g)).toHaveLength(3);
+    // An API server that starts now stays unready until the repair.
+    let isReady = false;
+    const restarted = serverWith(steps.plane, layoutValues(current)).then(() => {
+      isReady = true;
+    });
+    const log = () => readFile(join(steps.plane.directory, 'logs', '3-kube-apiserver.log'), 'utf8');
+    await vi.waitFor(async () => expect(await log()).toMatch(/secrets\/default\/late/), {
+      timeout: 80_000,
+      interval: 500,
+    });
+    expect(isReady).toBe(false);
+
+    const results = await reencryptUnreadable(actor, false);
+
+    expect(results.map(({ to }) => to).sort()).toEqual(PROVIDERS.map((provider) => `${provider}:key2`).sort());
+    for (const [index, path] of paths.entries()) {
+      const { metadata } = written[index];
+      expect(await read(path)).toEqual({
+        ...written[index],
+        metadata: { ...metadata, resourceVersion: expect.any(String) },
+      });
+    }
+    await restarted;
+  });
+});
