@@ -17,6 +17,9 @@ import { timestamp } from './time.ts';
 
 type LastRun = PolicyClusterStatus['lastRuns'][number];
 
+/** The reasons with which an object holds a rewrite back. */
+const FAILED_MIGRATION: readonly string[] = ['MigrationFailed', 'ObjectUnreadable', 'ObjectChanged'];
+
 /** Brings a cluster's status up to date with its operations. A lost status is rebuilt from them. */
 export function track({ policy, now, settings }: PolicyObservation, cluster: ObservedCluster): Tracked {
   let status = policy.status?.clusters.find(({ name }) => name === cluster.name) ?? adopt(cluster.name, now);
@@ -125,7 +128,7 @@ function deployment(
       state: state === 'Unknown' ? 'Failed' : state,
       revision: step === 'Add' && state !== 'Success' ? before.revision : revision,
     })),
-    migration: { state: status.reason === 'MigrationFailed' ? 'Failed' : progress, revision, resources },
+    migration: { state: FAILED_MIGRATION.includes(status.reason) ? 'Failed' : progress, revision, resources },
   };
 }
 

@@ -8,6 +8,7 @@ import {
   rewriteSlice,
   type StoredResource,
 } from '../../../pkg/kube/index.ts';
+import { ciphersOf } from '../../rotation/keys/adopt.ts';
 import { compactionSecondsOf } from '../../rotation/keys/cleanup.ts';
 import type { KeyContext } from '../../rotation/keys/context.ts';
 import { keyedResources } from '../../rotation/keys/resources.ts';
@@ -44,14 +45,18 @@ const DRY_RUN_MS = 30_000;
 export async function inspectStorage(inspector: Inspector, route: Route, probe?: string): Promise<StorageFindings> {
   const { session, context, ports } = inspector;
   const prefix = prefixOf(context);
-  const census = await scan(inspector, probe === undefined ? [] : [probe]);
+  const accepted = ciphersOf(layoutAt(route, 'Add'));
+  const census = await scan(inspector, probe === undefined ? [] : [probe], accepted);
   const isFound =
     probe === undefined ? census.groups.some(({ directory }) => directory !== '') : probe in census.watched;
   if (!isFound) {
     const message = `the API servers' objects are not in etcd under ${prefix}, which is their --etcd-prefix`;
     return { problem: { reason: 'StorageUnsupported', message }, warnings: [] };
   }
-  const unreadable = describeUnreadable(census);
+  // A standby may already have received objects under a key that this rotation adds.
+  const unreadable = describeUnreadable({
+    unreadable: census.unreadable.filter((each) => !isReadWith(each, accepted)),
+  });
   if (unreadable !== undefined) return { problem: { reason: 'ObjectUnreadable', message: unreadable }, warnings: [] };
 
   const patterns = keyedResources(finalLayout(route));
@@ -63,7 +68,7 @@ export async function inspectStorage(inspector: Inspector, route: Route, probe?:
     }),
   }));
   const unlisted = failedOf(rehearsal).filter(({ kind }) => kind === 'Unreadable');
-  if (unlisted.length > 0)
+  if (unlisted.length > 0 && census.unreadable.length === 0)
     return { problem: { reason: 'ObjectUnreadable', message: causesOf(unlisted).join('; ') }, warnings: [] };
 
   const directories = new Set(resources.flatMap(directoriesOf));

@@ -59,9 +59,14 @@ export interface Scan extends Census {
   readonly unreadable: readonly CensusGroup[];
 }
 
-/** Counts the live objects by the key that opens them. */
-export async function scan(scanner: Scanner, watch: readonly string[] = []): Promise<Scan> {
-  const options = { keys: await knownKeys(scanner), prefix: prefixOf(scanner.context), watch };
+/** Counts the live objects by the key that opens them. `planned` keys are tried too. */
+export async function scan(
+  scanner: Scanner,
+  watch: readonly string[] = [],
+  planned: readonly Cipher[] = [],
+): Promise<Scan> {
+  const keys = [...(await knownKeys(scanner)), ...planned.filter(isLocalKey)];
+  const options = { keys, prefix: prefixOf(scanner.context), watch };
   const loaded = (await currentLayouts(scanner)).flatMap(ciphersOf);
   const census = await withSnapshot(scanner, (chunks) => takeCensus({ ...options, snapshot: () => chunks }));
   const unreadable = census.groups.filter(
@@ -80,7 +85,7 @@ export function isReadWith(stored: Storage, ciphers: readonly Cipher[]): boolean
 }
 
 /** Names the objects that the API servers cannot decrypt, and whether Ichor has their key. */
-export function describeUnreadable({ unreadable }: Scan): string | undefined {
+export function describeUnreadable({ unreadable }: Pick<Scan, 'unreadable'>): string | undefined {
   const causes = Map.groupBy(unreadable, ({ provider, keyName, openedBy }) => {
     const label = cipherLabel({ provider, name: keyName });
     return openedBy === undefined

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import type { KeyRotationSpec } from '../../../api/v1alpha1/index.ts';
+import { storageKeysOf } from '../../../internal/simulator/encryption.ts';
 import { etcdDiskOf } from '../../../internal/simulator/etcd-disk.ts';
 import {
   addSecrets,
@@ -227,6 +228,15 @@ describe('an object under a retired key with the name of the current one', () =>
 
     expect(states).toMatch(/Pending ObjectUnreadable: .*neither the API servers nor Ichor has: .*default\/secret-3/);
     expect(operation?.status.stage).toBe('Pending');
+  });
+
+  it('does not refuse a rotation that adds its key', async () => {
+    const scenario = keyRotation('1+0', { keyName: 'next' });
+    const [key] = storageKeysOf((await rotate(scenario)).world.planes()[0].config);
+
+    const result = await run(scenario, { mint, checkers: [], beside: async (world) => addSecrets(world, 1, key) });
+
+    expect([key.name, result.end]).toEqual(['next', 'done']);
   });
 
   it('blocks the last check of a rotation', async () => {
