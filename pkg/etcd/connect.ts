@@ -24,10 +24,15 @@ export function addressOf({ host, port = 2379 }: EtcdEndpoint): string {
   return `${isIP(host) === 6 ? `[${host}]` : host}:${port}`;
 }
 
+/** In the built program, a CommonJS module that is imported on demand has only a default export. */
+async function loadGrpc(): Promise<typeof import('@grpc/grpc-js')> {
+  return (await import('@grpc/grpc-js')).default;
+}
+
 /** The caller closes the client. */
 export async function connect(endpoint: EtcdEndpoint): Promise<KVClient> {
   const { host, verifyName = host, trust, credentials } = endpoint;
-  const { ChannelCredentials } = await import('@grpc/grpc-js');
+  const { ChannelCredentials } = await loadGrpc();
   const { KVClient } = await import('../../proto/generated/etcd/kv.ts');
   const tls = ChannelCredentials.createSsl(
     Buffer.from(writeCertificates(trust)),
@@ -51,7 +56,7 @@ type Start<Reply> = (
 
 /** One unary call as a promise. */
 export async function call<Reply>(start: Start<Reply>, deadlineMs: number, signal?: AbortSignal): Promise<Reply> {
-  const { Metadata } = await import('@grpc/grpc-js');
+  const { Metadata } = await loadGrpc();
   signal?.throwIfAborted();
   const { promise, resolve, reject } = Promise.withResolvers<Reply>();
   const started = start(new Metadata(), { deadline: Date.now() + deadlineMs }, (error, reply) =>

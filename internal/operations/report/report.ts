@@ -43,7 +43,8 @@ async function evidenceFor(store: ClusterStore, asked: string | undefined): Prom
       'The report is available once it completes.',
     );
   }
-  if (stored?.uid === operation.metadata.uid) return stored;
+  // A restored operation has another uid, and takes its completion time from the evidence.
+  if (stored?.uid === operation.metadata.uid || stored?.completedAt === completedAt) return stored;
   // Earlier releases stored no evidence.
   const gap = `No evidence was stored for this operation, so this report shows only its status: ${message}`;
   return { ...evidenceOf({ operation, now: Date.parse(completedAt), machines: [] }), gaps: [gap] };
