@@ -54,7 +54,7 @@ async function get(socket: Socket, probe: HttpsProbe, signal: AbortSignal): Prom
         port: probe.port,
         path: probe.path,
         method: 'GET',
-        headers: probe.headers,
+        headers: { 'user-agent': 'ichor', ...probe.headers },
         createConnection: () => tls,
         signal,
       },
