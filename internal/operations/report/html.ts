@@ -13,6 +13,7 @@ table { width: 100%; border-collapse: collapse; font-size: 0.92rem; }
 th, td { min-width: 4.5em; padding: 6px 10px; border-bottom: 1px solid #8884; text-align: left; vertical-align: top; }
 th { background: #8882; }
 td:first-child { min-width: min(12em, 22vw); }
+@media (width < 600px) { th, td, td:first-child { min-width: 0; padding: 6px 4px; } }
 ul { padding: 12px 16px 12px 32px; border-left: 4px solid #f0b429; background: #f0b42922; }
 `;
 

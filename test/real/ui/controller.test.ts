@@ -238,8 +238,7 @@ describeReal("the controller's web UI", { tools: MANAGEMENT_TOOLS, programs: ['c
       await tab.see('Invalid policy');
 
       await page.getByRole('link', { name: 'Policies' }).click();
-      for (const text of [INVALID, 'The Standby is prepared', 'abc123', 'you need the right approve'])
-        await tab.see(text);
+      for (const text of [INVALID, 'The Standby is prepared', 'abc123', 'you need approve']) await tab.see(text);
       expect(await page.locator('.figures dd').allTextContents()).toEqual(['2', '1', '2', '0']);
       expect(await controls()).toEqual([]);
       await tab.inspect('policies');

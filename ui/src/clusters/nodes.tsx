@@ -34,7 +34,7 @@ export function Nodes({ nodes, clusterProblem }: { nodes: readonly Node[]; clust
         ([problem, total]) =>
           total > 1 && (
             <div key={problem} className="padded">
-              <Notice tone="warning" title={`${count(total, 'node')} are not ready`}>
+              <Notice tone="warning" title={`${count(total, 'node')} have the same problem`}>
                 <p>{problem}</p>
               </Notice>
             </div>

@@ -48,7 +48,7 @@ export function Notice({
 export function MissingRight({ to, right }: { to: string; right: string }): ReactNode {
   return (
     <p className="muted">
-      <Icon name="lock" /> To {to}, you need the right {right}.
+      <Icon name="lock" /> To {to}, you need <code>{right}</code>.
     </p>
   );
 }

@@ -107,7 +107,7 @@ function Steps({ target }: { target: ClusterRef }): ReactNode {
             </Tab>
           ))}
         </TabList>
-        <TabPanel id={choice.kind}>
+        <TabPanel key={choice.kind} id={choice.kind}>
           <CheckboxGroup
             aria-label="Targets"
             className="targets"
