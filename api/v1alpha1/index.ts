@@ -43,7 +43,7 @@ export {
 export { adviceFor, REASONS, type Reason } from './reasons.ts';
 export {
   type ApidRestart,
-  type JoinRotationStatus,
+  JoinRotationStatus,
   RotationSpec,
   rotationTargetsOf,
   TARGETS,

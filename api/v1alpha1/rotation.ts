@@ -18,6 +18,7 @@ export const RotationSpec = z.strictObject({
   targets: z.array(z.enum(TARGETS)).max(TARGETS.length).optional(),
   compromised: z.boolean().optional(),
   nodes: z.array(ApprovedNode).max(5_000).optional(),
+  meshInterruptions: z.int().min(0).max(1_000).optional(),
 });
 
 /** See the schema of the same name. */
@@ -28,6 +29,11 @@ export const JoinRotationStatus = z.strictObject({
   secrets: z.array(z.strictObject({ name: z.enum(JOIN_TARGETS), old: Fingerprint, new: Fingerprint })),
   /** When Ichor first asked to delete the Secret of the old bootstrap token. */
   bootstrapTokenRevokedAt: Timestamp.optional(),
+  /** Before Talos 1.14: the last node that was rebooted for its token, and the boots in which that was staged. */
+  staged: z.strictObject({ machine: z.string(), bootIDs: z.array(z.string()) }).optional(),
+  /** With KubeSpan: how often the new identity was applied in try mode, and when that last happened. */
+  meshTrials: z.int().positive().optional(),
+  meshTrialStartedAt: Timestamp.optional(),
 });
 
 /** See the schema of the same name. */
@@ -61,6 +67,8 @@ export const ROTATION_DESCRIPTIONS = {
     'The old secrets have leaked. Ichor invalidates old tokens, restarts every workload, purges the history of etcd, keeps no old bundle, and changes only the nodes that it started with.',
   'spec.rotation.nodes':
     'With `compromised`, the nodes that may receive the new secrets. Defaults to the nodes at the start. Add one that joins later.',
+  'spec.rotation.meshInterruptions':
+    'With KubeSpan, how many trials of the new cluster identity you accept. Each stops the traffic between nodes for up to 3.5 minutes. Raise it to retry a trial that was rolled back.',
   'status.joinRotation': 'Fingerprints of the old and new join secrets.',
   'status.caRotation.apidRestarts': 'The restarts of apid that end connections opened under the old Talos CA.',
   'status.caRotation.approvedNodes': 'The nodes at the start of a `compromised` rotation whose spec lists none.',
@@ -69,7 +77,10 @@ export const ROTATION_DESCRIPTIONS = {
 /** Reasons that concern the join secrets and leaks, with their advice. */
 export const ROTATION_REASONS = {
   RevokingToken: 'Ichor deletes the Secret of the old bootstrap token. Running kubelets do not use it.',
-  JoinSecretUnsupported: 'This cluster cannot rotate the target that the message names. Leave it out with --only.',
+  JoinSecretUnsupported:
+    'This cluster cannot rotate the target now. Do what the message says, or leave the target out with --only.',
+  MeshDown:
+    'A KubeSpan tunnel is down. Before a trial of the cluster identity, fix it: see talosctl get kubespanpeerstatuses. During a trial, wait: unless the tunnels come back, Talos restores the old identity after three minutes.',
   RestartingApid:
     'Ichor restarts apid to end connections that were opened under the old Talos CA. The Talos API of the node is unavailable for a few seconds.',
   NodeNotApproved:

@@ -64,6 +64,8 @@ export interface EngineStore extends DocumentStore {
   endpoints(): Promise<readonly string[]>;
   /** Explicit addresses and proxies, if the user set any. */
   access?(): Promise<ClusterAccess>;
+  /** Whether the store is in the cluster that it describes. Known after `readState`. */
+  isInside?(): boolean;
   readState(): Promise<ClusterState>;
   /** Durable, read back and compared before it resolves; refuses where another operation's record stands. */
   writeRecord(record: RotationRecord): Promise<void>;

@@ -2,7 +2,7 @@ import type { KubeClient } from '../../pkg/kube/index.ts';
 import type { Ports, Reconciled } from '../engine/index.ts';
 import { viaAny } from '../engine/observe/kubernetes.ts';
 import { StoreError } from '../store/index.ts';
-import { readKeyRecordOwner } from '../store/key-record.ts';
+import { readRecordOwner } from '../store/key-record.ts';
 import type { Logger } from '../telemetry/index.ts';
 import { CLAIM, CLAIM_MS, DIRECTORY_OWNER, releaseClaim, takeClaim } from './claim.ts';
 import { createClusterView } from './cluster-view.ts';
@@ -34,7 +34,7 @@ export function createClaimGuard(ports: Ports, log: Logger, name: string, owner:
   async function take(): Promise<void> {
     const rotation =
       (await store.readState()).record?.operation ??
-      (await readKeyRecordOwner(store)) ??
+      (await readRecordOwner(store)) ??
       (await store.readOperation(name))?.metadata.uid ??
       name;
     refusal = await inCluster((client) => takeClaim(client, { owner, rotation }, clock.now()));

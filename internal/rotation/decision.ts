@@ -22,6 +22,8 @@ export interface ConfigChange {
   readonly position?: Position;
   /** The join secrets to replace. */
   readonly join?: readonly JoinTarget[];
+  /** Applies in try mode: Talos restores the previous config after this time. */
+  readonly tryMs?: number;
 }
 
 /** The effects that apply a machine config. */
@@ -66,7 +68,8 @@ export type Effect =
   | { readonly kind: 'cordon'; readonly machine: string }
   | { readonly kind: 'drain'; readonly machine: string }
   | { readonly kind: 'forfeit-leadership'; readonly machine: string }
-  | { readonly kind: 'reboot'; readonly machine: string }
+  /** `staged` is applied in staged mode first. */
+  | { readonly kind: 'reboot'; readonly machine: string; readonly staged?: ConfigChange }
   | { readonly kind: 'uncordon'; readonly machine: string }
   | { readonly kind: 'write-join-record'; readonly targets: readonly JoinTarget[] }
   | { readonly kind: 'delete-bootstrap-secret' }

@@ -23,6 +23,7 @@ const PASSES: ReadonlySet<Reason> = new Set<Reason>([
   'KubeletCertificatePending',
   'ResettingAuthentication',
   'ProvingRefusal',
+  'MeshDown',
 ]);
 
 /**

@@ -1,5 +1,5 @@
 import type { OperationStage, Reason, Target } from '../../api/v1alpha1/index.ts';
-import { type Context, type Gate, isKnown, type KnownMachine, type Step } from './context.ts';
+import { anyTarget, type Context, controlPlanes, type Gate, isKnown, type KnownMachine, type Step } from './context.ts';
 import type { Act, Blocker, ConfigChange, Decision, StatusPatch } from './decision.ts';
 
 /** What an apply does to a node. */
@@ -21,6 +21,17 @@ export interface Change extends Impact {
   readonly isLagging: boolean;
   /** Written before the apply. */
   readonly mark?: (nodes: readonly string[]) => StatusPatch;
+}
+
+/** A change that Talos loads only at boot. It is staged just before the node's reboot. */
+export interface BootChange {
+  readonly part: ConfigChange;
+  /** What the node loads, for messages. */
+  readonly what: string;
+  /** Why another reboot would not help. */
+  readonly blocker: Blocker | undefined;
+  /** Written before the reboot. */
+  readonly mark: StatusPatch;
 }
 
 /** The state of the record in which a track keeps its new secrets until the bundle has them. */
@@ -63,6 +74,8 @@ export interface Track {
   inspect?: Step;
   /** `undefined` if the node's config is current. */
   change(context: Context, node: KnownMachine): Change | undefined;
+  /** What the node gets with a reboot, after the rollout. */
+  bootChange?(context: Context, node: KnownMachine): BootChange | undefined;
   /** The part of the operation that workers get before the remaining control planes, if there is one now. */
   workersFirst?(context: Context): Context | undefined;
   /** Why a control plane that awaits a change may still have a restart ahead of it. */
@@ -126,6 +139,17 @@ export function isCutOff(context: Context, node: KnownMachine): boolean {
 export function withoutLeftBehind(context: Context): Context {
   const left = context.observation.machines.filter((each) => isKnown(each) && isCutOff(context, each));
   return { ...context, leftBehind: new Set(left.map((each) => each.name)) };
+}
+
+/** What the node's next reboot carries. */
+export function bootChangeFor(context: Context, node: KnownMachine): BootChange | undefined {
+  return askTracks(context, (track) => track.bootChange?.(context, node));
+}
+
+/** Whether the operation reboots control planes, for the etcd CA or for a change that needs it. */
+export function rebootsControlPlanes(context: Context): boolean {
+  const planes = controlPlanes(context).filter(isKnown);
+  return anyTarget(context, (target) => target.rolled) || planes.some((plane) => bootChangeFor(context, plane));
 }
 
 /** Whether any track replaces kube-apiserver. */

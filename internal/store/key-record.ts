@@ -12,7 +12,7 @@ import { layoutFrom, layoutValues } from '../../pkg/machineconfig/index.ts';
 import { parseEncryptionKey, Secret } from '../../pkg/pki/index.ts';
 import type { EncryptionPlan, KeyRecord } from '../rotation/keys/observation.ts';
 import { type NewKey, TALOS_KEY_NAME } from '../rotation/keys/route.ts';
-import { type DocumentStore, KEY_RECORD_DOCUMENT } from './documents.ts';
+import { type DocumentStore, JOIN_RECORD_DOCUMENT, KEY_RECORD_DOCUMENT } from './documents.ts';
 import { StoreError } from './error.ts';
 import { readTyped } from './typed-document.ts';
 
@@ -96,7 +96,8 @@ export async function readSuppliedKey(store: DocumentStore, name: string): Promi
   };
 }
 
-/** The uid of the operation that wrote the record. Works on a record that is otherwise damaged. */
-export async function readKeyRecordOwner(store: Pick<DocumentStore, 'readDocument'>): Promise<string | undefined> {
-  return (await store.readDocument(KEY_RECORD_DOCUMENT))?.match(/^operation: "?([\w-]+)/m)?.[1];
+/** The uid of the operation that wrote the key or the join record. Works on a record that is otherwise damaged. */
+export async function readRecordOwner(store: Pick<DocumentStore, 'readDocument'>): Promise<string | undefined> {
+  const text = (await store.readDocument(KEY_RECORD_DOCUMENT)) ?? (await store.readDocument(JOIN_RECORD_DOCUMENT));
+  return text?.match(/^operation: "?([\w-]+)/m)?.[1];
 }

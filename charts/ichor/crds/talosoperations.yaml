@@ -259,6 +259,11 @@ spec:
                           address:
                             type: string
                             maxLength: 253
+                    meshInterruptions:
+                      description: With KubeSpan, how many trials of the new cluster identity you accept. Each stops the traffic between nodes for up to 3.5 minutes. Raise it to retry a trial that was rolled back.
+                      type: integer
+                      minimum: 0
+                      maximum: 1000
                 paused:
                   description: Stops the rotation after the current step.
                   default: false
@@ -1185,6 +1190,25 @@ spec:
                             type: string
                             pattern: ^[0-9a-f]{64}$
                     bootstrapTokenRevokedAt:
+                      type: string
+                      format: date-time
+                    staged:
+                      type: object
+                      required:
+                        - machine
+                        - bootIDs
+                      properties:
+                        machine:
+                          type: string
+                        bootIDs:
+                          type: array
+                          items:
+                            type: string
+                    meshTrials:
+                      type: integer
+                      minimum: 0
+                      exclusiveMinimum: true
+                    meshTrialStartedAt:
                       type: string
                       format: date-time
                 clients:

@@ -53,6 +53,10 @@ Examples:
       summary: 'with --compromised, let a node that appeared later receive the new secrets',
       isList: true,
     },
+    {
+      flags: '--accept-mesh-interruption',
+      summary: 'with KubeSpan, allow one trial of the new cluster identity, which interrupts the traffic between nodes',
+    },
     ...SHARED,
   ],
   async run(invocation) {

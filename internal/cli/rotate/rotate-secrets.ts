@@ -57,7 +57,12 @@ export function rotateSecrets(invocation: Invocation): Promise<ExitName> {
     resumed: async (operation, view) => ({
       ...request.given,
       ...(operation.spec.keyRotation && { keyRotation: { ...operation.spec.keyRotation, ...keys } }),
-      ...(approved && { rotation: await withApprovedNodes(view, operation, approved) }),
+      ...((approved || asked.meshInterruptions) && {
+        rotation: {
+          ...(approved ? await withApprovedNodes(view, operation, approved) : operation.spec.rotation),
+          ...(asked.meshInterruptions && { meshInterruptions: (operation.status.joinRotation?.meshTrials ?? 0) + 1 }),
+        },
+      }),
     }),
     async summary({ operation, observation }, cluster) {
       const completion = completionOf(operation, observation);
@@ -84,6 +89,7 @@ function readRotation(options: OptionValues): RotationSpec {
   return RotationSpec.parse({
     ...(targets && { targets }),
     ...(flag(options, 'compromised') && { compromised: true }),
+    ...(flag(options, 'acceptMeshInterruption') && { meshInterruptions: 1 }),
   });
 }
 

@@ -1,6 +1,6 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { OperationResource } from '../../../api/v1alpha1/resources/index.ts';
-import { readKeyRecordOwner } from '../../store/key-record.ts';
+import { readRecordOwner } from '../../store/key-record.ts';
 import type { KubernetesStore } from '../../store/kubernetes/index.ts';
 import { isBundleProblem } from '../bundle-problem.ts';
 import type { ControllerContext } from '../context.ts';
@@ -15,7 +15,7 @@ export async function keyOwnerAmong(
   operations: readonly OperationResource[],
 ): Promise<string | undefined> {
   try {
-    return operations.some(isSetAside) ? await readKeyRecordOwner(store) : undefined;
+    return operations.some(isSetAside) ? await readRecordOwner(store) : undefined;
   } catch (error) {
     // No operation runs without the bundle, and the one that is tried reports why.
     if (isBundleProblem(error)) return undefined;
@@ -35,5 +35,5 @@ export async function shouldYield(
   const others = operations.ofCluster(store).filter(({ metadata }) => metadata.uid !== uid);
   const next = nextOperation(others, clusters.get(store), allowedHooks);
   if (next === undefined || (isSetAside(next) && elapsedMs < TURN_MS)) return false;
-  return operation.metadata.deletionTimestamp === undefined && (await readKeyRecordOwner(store)) !== uid;
+  return operation.metadata.deletionTimestamp === undefined && (await readRecordOwner(store)) !== uid;
 }

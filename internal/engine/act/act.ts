@@ -4,12 +4,12 @@ import { type ConfigChange, type Effect, machinesOf } from '../../rotation/decis
 import { joinTrack, revokeBootstrapToken, writeJoinRecord } from '../join/track.ts';
 import { actOnKeys } from '../keys/act.ts';
 import { keyActorOf } from '../keys/actor.ts';
-import type { EffectResult, Performed } from '../track.ts';
+import type { EffectResult, Performed, Renderer } from '../track.ts';
 import { engineTracks } from '../tracks.ts';
 import { restartOwner } from '../workloads/restart.ts';
 import { type Actor, machineOf } from './actor.ts';
 import { restartApid } from './apid.ts';
-import { changeConfig, refuseOtherKept, revertConfig } from './apply.ts';
+import { type ApplyHow, changeConfig, refuseOtherKept, revertConfig } from './apply.ts';
 import { outcomeOf } from './effect-error.ts';
 import { askHook } from './evacuation.ts';
 import { restartKubelet } from './kubelet.ts';
@@ -34,7 +34,12 @@ export async function act(
     case 'apply-config':
     case 'apply-keys':
     case 'apply-configs':
-      return applyAll(actor, machinesOf(effect), effect);
+      return applyAll(
+        actor,
+        machinesOf(effect),
+        effect,
+        effect.tryMs ? { mode: 'TRY', tryTimeoutMs: effect.tryMs } : undefined,
+      );
     case 'evacuate':
     case 'readmit': {
       const answer = await askHook(actor, machineOf(actor, effect.machine), effect.kind);
@@ -50,6 +55,7 @@ export async function act(
     case 'forfeit-leadership':
       return forfeitLeadership(actor, machineOf(actor, effect.machine));
     case 'reboot':
+      if (effect.staged) await applyAll(actor, [effect.machine], effect.staged, { mode: 'STAGED' });
       return reboot(actor, machineOf(actor, effect.machine));
     case 'uncordon':
       return uncordon(actor, machineOf(actor, effect.machine));
@@ -81,16 +87,16 @@ export async function act(
 }
 
 /** Sends each node one config with the changes of every track. */
-async function applyAll(actor: Actor, names: readonly string[], change: ConfigChange): Promise<void> {
+async function applyAll(actor: Actor, names: readonly string[], change: ConfigChange, how?: ApplyHow): Promise<void> {
   const tracks = engineTracks(actor.observed.observation.operation);
   const renderers = await Promise.all(tracks.map((track) => track.renderer(actor, change)));
   const results = await Promise.allSettled(
     names.map(async (name) => {
       const machine = machineOf(actor, name);
       refuseOtherKept(actor, machine);
-      await changeConfig(actor, machine, (config, options) =>
-        renderers.reduce((text, render) => render?.(text, options) ?? text, config),
-      );
+      const renderAll: Renderer = (config, options) =>
+        renderers.reduce((text, render) => render?.(text, options) ?? text, config);
+      await changeConfig(actor, machine, renderAll, how);
     }),
   );
   const failures = results.flatMap((result): unknown[] => (result.status === 'rejected' ? [result.reason] : []));

@@ -1,4 +1,5 @@
 import { Secret } from '../../../pkg/pki/index.ts';
+import type { ApplyRequest } from '../../../pkg/talos/index.ts';
 import { unsavedConfig } from '../../rotation/node-disk.ts';
 import type { ListedMachine } from '../machines.ts';
 import { changesOf } from '../material.ts';
@@ -6,6 +7,9 @@ import { digestOf } from '../observe/standing.ts';
 import { messageOf } from '../unknown.ts';
 import type { Actor, Render } from './actor.ts';
 import { EffectRefusedError } from './effect-error.ts';
+
+/** The mode of an apply. */
+export type ApplyHow = Pick<ApplyRequest, 'mode' | 'tryTimeoutMs'>;
 
 /**
  * A configuration that was staged, or the one to which a machine goes back after a trial, is the only
@@ -38,11 +42,12 @@ export async function changeConfig(
   actor: Actor,
   machine: ListedMachine,
   render: (before: string, options: RenderOptions) => string,
+  how: ApplyHow = { mode: 'NO_REBOOT' },
 ): Promise<void> {
   const seen = actor.observed.observation.machines.find((each) => each.name === machine.name);
   if (seen === undefined || !seen.talos.known)
     throw new EffectRefusedError(`${machine.name} was not observed; nothing was sent`);
-  const { version, configDigest, bootId, isSaving } = seen.talos.value;
+  const { version, configDigest, bootId, isSaving, keptDigest } = seen.talos.value;
   // A rollback must still reach a node whose disk is too full for our last apply.
   if (!isSaving) refuseOtherKept(actor, machine);
   await actor.session.talos(machine, async (client) => {
@@ -57,9 +62,15 @@ export async function changeConfig(
     const where = `the configuration of ${machine.name}`;
     const options = { talosVersion: version, where };
     const config = rendered(() => render(before, options));
-    const deadlineMs = timeLeft(actor, machine.name);
-    await client.apply({ config: Secret.of('machine-config', config), mode: 'NO_REBOOT' }, { deadlineMs });
-    const after = (await client.configuration('active')).config.expose();
+    const send = (text: string, mode: ApplyHow): Promise<unknown> =>
+      client.apply(
+        { config: Secret.of('machine-config', text), ...mode },
+        { deadlineMs: timeLeft(actor, machine.name) },
+      );
+    // A node that hides its STATE partition shows a trial only if a config was saved in this boot.
+    if (how.mode === 'TRY' && keptDigest === undefined) await send(before, { mode: 'NO_REBOOT' });
+    await send(config, how);
+    const after = (await client.configuration(how.mode === 'STAGED' ? 'persistent' : 'active')).config.expose();
     if (after !== config) {
       throw new EffectRefusedError(
         `the configuration of ${machine.name} is not what was sent; another client applied one at the same time`,

@@ -1,9 +1,11 @@
-import { joinSecretsOf } from '../../../pkg/bundle/index.ts';
+import { type JoinRotationRecord, joinSecretsOf } from '../../../pkg/bundle/index.ts';
 import { readBootstrapSecret } from '../../../pkg/kube/index.ts';
 import { joinFingerprints } from '../../../pkg/pki/index.ts';
-import { readLoadedJoinSecrets } from '../../../pkg/talos/index.ts';
+import { KUBESPAN_PEER, readLoadedJoinSecrets } from '../../../pkg/talos/index.ts';
 import { withoutSetAside } from '../../rotation/excluded.ts';
+import { delivered } from '../../rotation/join/delivery.ts';
 import type { JoinObservation, NodeJoin } from '../../rotation/join/observation.ts';
+import { joinTargets, nodeJoin } from '../../rotation/join/state.ts';
 import { needsProbes } from '../../rotation/join/verify.ts';
 import type { MachineObservation, Observation } from '../../rotation/observation.ts';
 import { readJoinRecord } from '../../store/join-record.ts';
@@ -13,6 +15,9 @@ import { digestOf } from '../observe/standing.ts';
 import { readingOf } from '../unknown.ts';
 import { probeTokens } from './probes.ts';
 import { JOIN_TOOLS } from './tools.ts';
+import { ownUnsaved } from './unsaved.ts';
+
+const PEERS_MS = 10_000;
 
 type ConfigCache = Map<string, { readonly digest: string; readonly value: Omit<NodeJoin, 'loaded'> }>;
 
@@ -25,7 +30,11 @@ export async function observeJoin(input: ObserveInput, base: Observed): Promise<
   const { state } = base;
   const stored = await readingOf(() => readJoinRecord(ports.store, state.bundle));
   const record = stored.known ? stored.value : undefined;
-  const machines = await Promise.all(base.observation.machines.map((machine) => withJoin(input, machine)));
+  const read = await Promise.all(base.observation.machines.map((machine) => withJoin(input, record, machine)));
+  const isRebooted = delivered({ observation: { operation, machines: read } }, 'reboot').length > 0;
+  const machines = isRebooted
+    ? await Promise.all(read.map((machine) => withRebootRisks(input, record, machine)))
+    : read;
   const value = record && {
     owner: record.operation,
     old: joinFingerprints(record.old),
@@ -34,6 +43,7 @@ export async function observeJoin(input: ObserveInput, base: Observed): Promise<
   let join: JoinObservation = {
     record: stored.known ? { known: true, value } : stored,
     bundle: joinFingerprints(joinSecretsOf(state.bundle)),
+    isInside: ports.store.isInside?.(),
   };
   const observation: Observation = { ...base.observation, machines, join };
   if (record !== undefined && needsProbes(withoutSetAside(observation))) {
@@ -51,13 +61,14 @@ export async function observeJoin(input: ObserveInput, base: Observed): Promise<
     observation: { ...observation, join, now: memory.time.now(operation) },
     async lookAgain(name) {
       const machine = await base.lookAgain(name);
-      return machine && withJoin(input, machine);
+      return machine && withJoin(input, record, machine);
     },
   };
 }
 
 async function withJoin(
-  { ports, session, memory }: ObserveInput,
+  { ports, session, memory, operation }: ObserveInput,
+  record: JoinRotationRecord | undefined,
   machine: MachineObservation,
 ): Promise<MachineObservation> {
   const { talos, name } = machine;
@@ -74,8 +85,31 @@ async function withJoin(
         known = { digest, value: (ports.joinTools ?? JOIN_TOOLS).readConfig(text, `the configuration of ${name}`) };
         cache.set(name, known);
       }
-      return { ...known.value, loaded: await readLoadedJoinSecrets(client) };
+      const { config, usesKubeSpan } = known.value;
+      const readsPeers = usesKubeSpan && joinTargets({ operation }).includes('cluster-identity');
+      return {
+        ...known.value,
+        loaded: await readLoadedJoinSecrets(client),
+        peers: readsPeers
+          ? (await client.list(KUBESPAN_PEER, { deadlineMs: PEERS_MS })).map(({ spec }) => spec)
+          : undefined,
+        unsaved: await ownUnsaved(operation, record, { client, talos: talos.value, config }),
+      };
     }),
   );
-  return { ...machine, join };
+  if (!join.known || join.value.unsaved === undefined) return { ...machine, join };
+  // The gates protect someone else's staged or trial config. Ours may be overwritten.
+  return { ...machine, join, talos: { ...talos, value: { ...talos.value, keptDigest: digest } } };
+}
+
+/** Adds the reboot risks of a node that has yet to get the new token, workers included. */
+async function withRebootRisks(
+  { session, memory }: ObserveInput,
+  record: JoinRotationRecord | undefined,
+  machine: MachineObservation,
+): Promise<MachineObservation> {
+  const token = nodeJoin(machine)?.config['talos-token'];
+  const isDue = token !== undefined && token !== joinFingerprints(record?.new ?? {})['talos-token'];
+  if (!isDue || machine.rebootRisks !== undefined) return machine;
+  return { ...machine, rebootRisks: await readingOf(() => session.talos(machine, memory.rebootRisks)) };
 }

@@ -1,4 +1,4 @@
-import type { JoinTarget } from '../../../api/v1alpha1/index.ts';
+import { JoinRotationStatus, type JoinTarget } from '../../../api/v1alpha1/index.ts';
 import {
   createJoinRotationRecord,
   type JoinRotationRecord,
@@ -13,7 +13,7 @@ import { JOIN_RECORD_DOCUMENT } from '../../store/index.ts';
 import { readJoinRecord } from '../../store/join-record.ts';
 import type { Actor } from '../act/actor.ts';
 import { EffectRefusedError } from '../act/effect-error.ts';
-import { type EngineTrack, patched } from '../track.ts';
+import { type EngineTrack, partOf, patched } from '../track.ts';
 import { observeJoin } from './observe.ts';
 import { JOIN_TOOLS } from './tools.ts';
 
@@ -48,9 +48,8 @@ export const joinTrack: EngineTrack = {
       const [old, next] = [record?.old[name], record?.new[name]];
       return old === undefined || next === undefined ? [] : [{ name, old, new: next }];
     });
-    const { bootstrapTokenRevokedAt = current.bootstrapTokenRevokedAt } = patch ?? {};
     return {
-      joinRotation: patched(current.secrets.length > 0 ? current : { secrets }, { bootstrapTokenRevokedAt }),
+      joinRotation: patched(current.secrets.length > 0 ? current : { secrets }, partOf(patch, JoinRotationStatus)),
     };
   },
 };

@@ -1,6 +1,7 @@
 import { renderJoinSecrets } from '../../../pkg/machineconfig/index.ts';
 import { newJoinSecrets, Secret } from '../../../pkg/pki/index.ts';
 import { withoutSetAside } from '../../rotation/excluded.ts';
+import { delivered } from '../../rotation/join/delivery.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { dryRunKeyRotation, type KeyDryRunResult } from '../keys/plan.ts';
 import { type DryRun, dryRunCaRotation } from '../plan/dry-run.ts';
@@ -25,12 +26,13 @@ export async function dryRunRotation(cluster: ClusterContext, plan: RotationPlan
 
 async function dryRunJoin({ view }: ClusterContext, plan: RotationPlan): Promise<RotationDryRun['join']> {
   const secrets = newJoinSecrets(plan.value.join);
+  const mode = delivered(plan, 'reboot').length > 0 ? 'STAGED' : 'NO_REBOOT';
   const results = [];
   for (const node of withoutSetAside(plan.observation).machines) {
     const { warnings } = await view.session.talos(node, async (client) => {
       const { config } = await client.configuration('active');
       const next = renderJoinSecrets(config.expose(), secrets, `the configuration of ${node.name}`);
-      return client.apply({ config: Secret.of('machine-config', next), mode: 'NO_REBOOT', dryRun: true });
+      return client.apply({ config: Secret.of('machine-config', next), mode, dryRun: true });
     });
     results.push({ machine: node.name, warnings });
   }

@@ -13,6 +13,7 @@ import {
 import type { Context, Settings } from '../../rotation/context.ts';
 import { setAsideWarnings } from '../../rotation/excluded.ts';
 import { passesByItself } from '../../rotation/hold.ts';
+import { joinPlan } from '../../rotation/join/plan.ts';
 import { joinTargets } from '../../rotation/join/state.ts';
 import { joinTrack } from '../../rotation/join/track.ts';
 import { type KeyPlan, RESTART_MS } from '../../rotation/keys/plan.ts';
@@ -144,6 +145,7 @@ function planValue(context: Context, { ca, keys, refused }: Parts): RotationPlan
   const joinRestarts = join.length > 0 && joinTrack.restartsApiServer(context) ? planes : 0;
   const apiServerRestarts = Math.max(caRestarts, joinRestarts, keys?.apiServerRestarts ?? 0);
   const stage = stages.find((each) => !abandonableAt(each, targets).abandonable) ?? 'Finalizing';
+  const joining = joinPlan(context);
   const compromised = operation.spec.rotation?.compromised === true;
   return {
     targets,
@@ -151,13 +153,17 @@ function planValue(context: Context, { ca, keys, refused }: Parts): RotationPlan
     nodes: machines.map(({ name, role, address }) => ({ name, role, address })),
     stages: stages.map((name) => ({ name, summary: stageSummary(operation.spec, name) })),
     apiServerRestarts,
-    reboots: ca?.reboots ?? { atLeast: 0, atMost: 0 },
-    aboutMs: (ca?.aboutMs ?? RESTART_MS) + (apiServerRestarts - caRestarts) * RESTART_MS,
+    reboots: {
+      atLeast: (ca?.reboots.atLeast ?? 0) + joining.reboots,
+      atMost: (ca?.reboots.atMost ?? 0) + joining.reboots,
+    },
+    aboutMs: (ca?.aboutMs ?? RESTART_MS) + (apiServerRestarts - caRestarts) * RESTART_MS + joining.aboutMs,
     warnings: [
       ...new Set([
         ...(compromised ? LEAK_WARNINGS : []),
         ...setAsideWarnings({ operation, machines: context.setAside ?? [] }),
         ...(join.length > 0 ? JOIN_WARNINGS : []),
+        ...joining.warnings,
         ...(ca?.warnings ?? []),
         ...(keys?.warnings ?? []),
       ]),

@@ -8,6 +8,7 @@ import { withoutLeftBehind } from '../track.ts';
 import { isBehind } from './behind.ts';
 import { drainsNodes } from './drain-policy.ts';
 import { readmit } from './evacuation.ts';
+import { rebootEffect } from './roll.ts';
 
 /** What the marker leaves when the machine is back. */
 const MARKER_GONE: StatusPatch = {
@@ -21,7 +22,7 @@ const MARKER_GONE: StatusPatch = {
 };
 
 /**
- * While a control plane reboots, nothing else is done: wait for another boot,
+ * While a node reboots, nothing else is done: wait for another boot,
  * then for the whole gate, then let storage and pods back and count it. A boot that does not
  * change is asked for again; a machine that does not come back stops the roll.
  */
@@ -98,7 +99,7 @@ function sameBoot(context: Context, machine: KnownMachine): Decision {
   if (isUncordoned && drainsNodes(context.observation)) return drainAgain(machine, message);
   return {
     kind: 'act',
-    effect: { kind: 'reboot', machine: machine.name },
+    effect: rebootEffect(context, machine),
     reason: 'RebootingEtcd',
     message: `${message}; requesting the reboot again`,
     mark: { etcdRestartedAt: timestamp(context) },
@@ -176,7 +177,9 @@ function back(context: Context, machine: KnownMachine): Decision {
       evacuation: undefined,
       // A slow boot must not use up the time that the other control plane pods get to become Ready.
       etcdRebootEndedAt: timestamp(context),
-      etcdRestarted: [...context.status.etcdRestarted.filter((each) => each !== machine.name), machine.name],
+      ...(machine.role === 'controlplane' && {
+        etcdRestarted: [...context.status.etcdRestarted.filter((each) => each !== machine.name), machine.name],
+      }),
     },
   };
 }

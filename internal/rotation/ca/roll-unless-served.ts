@@ -14,7 +14,7 @@ const PROBE_PATIENCE_MS = 30_000;
  * reboot is skipped; where it cannot be proved, it is done.
  */
 export function rollUnlessServed(context: Context): Decision | undefined {
-  if (!anyTarget(context, (target) => target.rolled)) return undefined;
+  if (!anyTarget(context, (target) => target.rolled)) return rollOf(context, []);
   const machines = controlPlanes(context);
   const first = machines.find((machine) => !servesNewLeaf(context, machine));
   if (

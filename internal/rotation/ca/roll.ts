@@ -8,12 +8,13 @@ import {
   type KnownMachine,
   timestamp,
 } from '../context.ts';
-import { BLOCKED_RECHECK_MS, type Blocker, blockedBy, type Decision, waitFor } from '../decision.ts';
+import { BLOCKED_RECHECK_MS, type Blocker, blockedBy, type Decision, type Effect, waitFor } from '../decision.ts';
 import { BEFORE_REBOOT } from '../gates/index.ts';
 import { hold } from '../hold.ts';
 import type { MachineObservation } from '../observation.ts';
 import { remember } from '../pass.ts';
 import { appliedTo, awaitsReboot } from '../proof.ts';
+import { bootChangeFor } from '../track.ts';
 import { caImpact } from './behind.ts';
 import { drainsNodes } from './drain-policy.ts';
 import { evacuate, readmit } from './evacuation.ts';
@@ -22,22 +23,25 @@ import { evacuate, readmit } from './evacuation.ts';
 const DRAIN_RETRY_MS = 5_000;
 
 /**
- * Reboots the control planes that have not started since they were given the
- * stage's etcd certificates, one at a time: evacuate, cordon, drain, give up
- * leadership, write the marker, reboot. A reboot is the only way: Talos does not restart
- * etcd for a CA change and its API refuses to.
+ * Reboots nodes one at a time: evacuate, cordon, drain, give up leadership, write the marker, reboot. Control planes need
+ * it to load the stage's etcd certificates, because Talos does not restart etcd for them. Any node may need it for a
+ * track's boot change, and one reboot serves both.
  */
 export function roll(context: Context): Decision | undefined {
   return rollOf(context, controlPlanes(context));
 }
 
-/** The same for some of the control planes only; one that is being drained and need not reboot any more is let go first. */
+/** The same, where only some control planes need it for etcd. A drained node that needs no reboot is released first. */
 export function rollOf(context: Context, among: readonly MachineObservation[]): Decision | undefined {
-  if (!anyTarget(context, (target) => target.rolled)) return undefined;
-  const machines = among.filter(isKnown);
+  const isRolled = anyTarget(context, (target) => target.rolled);
+  const machines = isRolled ? among.filter(isKnown) : [];
   const unmarked = machines.find((machine) => appliedTo(context, machine) === undefined);
   if (unmarked !== undefined) return markUnmarked(context, unmarked);
-  const waiting = machines.filter((machine) => awaitsReboot(context, machine));
+  const waiting = context.observation.machines
+    .filter(isKnown)
+    .filter(
+      (machine) => (machines.includes(machine) && awaitsReboot(context, machine)) || bootChangeFor(context, machine),
+    );
   const release = releaseDrained(context, waiting);
   if (release !== undefined) return release;
   const { etcdDraining } = context.status;
@@ -45,13 +49,16 @@ export function rollOf(context: Context, among: readonly MachineObservation[]): 
     // The one that is drained already goes on: two are never cordoned at a time.
     waiting.find((machine) => machine.name === etcdDraining) ??
     // Not all of the others can connect to its etcd: none of them goes while it counts.
-    waiting.find((machine) => startedTooEarly(context, machine)) ??
+    waiting.find((machine) => isRolled && machine.role === 'controlplane' && startedTooEarly(context, machine)) ??
     waiting.find((machine) => machine.name === context.status.evacuation?.machine) ??
+    // While the remaining control planes still accept their old token.
+    waiting.find((machine) => machine.role === 'worker') ??
     // The leader goes last, so that a roll costs one election.
     waiting.find((machine) => !leadsEtcd(machine)) ??
     waiting[0];
   if (next === undefined) return undefined;
-  const blocker = firstBlocker(BEFORE_REBOOT, { ...context, rebooted: next.name });
+  const blocker =
+    bootChangeFor(context, next)?.blocker ?? firstBlocker(BEFORE_REBOOT, { ...context, rebooted: next.name });
   if (blocker !== undefined) return hold(context, blocker);
   return prepare(context, next) ?? reboot(context, next);
 }
@@ -91,7 +98,7 @@ function releaseDrained(context: Context, waiting: readonly KnownMachine[]): Dec
   if (name === undefined || waiting.some((machine) => machine.name === name)) return undefined;
   const storage = readmit(context);
   if (storage !== undefined) return storage;
-  const machine = controlPlanes(context).find((each) => each.name === name);
+  const machine = context.observation.machines.find((each) => each.name === name);
   const isOurs = machine?.node.known === true && machine.node.value?.cordonedByUs === true;
   return {
     kind: 'act',
@@ -179,13 +186,24 @@ function forfeit(context: Context, machine: KnownMachine): Decision | undefined 
   };
 }
 
+/** The effect that reboots a node, with the change that it needs a reboot for. */
+export function rebootEffect(context: Context, machine: KnownMachine): Effect {
+  const staged = bootChangeFor(context, machine)?.part;
+  return { kind: 'reboot', machine: machine.name, ...(staged && { staged }) };
+}
+
 function reboot(context: Context, machine: KnownMachine): Decision {
+  const change = bootChangeFor(context, machine);
+  const why = change
+    ? `to load ${change.what}`
+    : `so that etcd and kube-apiserver load the certificates for ${context.stage}`;
   return {
     kind: 'act',
-    effect: { kind: 'reboot', machine: machine.name },
+    effect: rebootEffect(context, machine),
     reason: 'RebootingEtcd',
-    message: `${machine.name}: rebooting so that etcd and kube-apiserver load the certificates for ${context.stage}`,
+    message: `${machine.name}: rebooting ${why}`,
     mark: {
+      ...change?.mark,
       etcdRebooting: machine.name,
       etcdRebootBootID: machine.talos.value.bootId,
       etcdRestartedAt: timestamp(context),

@@ -1,5 +1,6 @@
-import { anyTarget, type Context, controlPlanes } from '../context.ts';
+import { type Context, controlPlanes } from '../context.ts';
 import type { Blocker } from '../decision.ts';
+import { rebootsControlPlanes } from '../track.ts';
 
 /**
  * While one control plane is down the others must keep quorum: two members
@@ -11,6 +12,6 @@ export function etcdKeepsQuorum(context: Context): Blocker | undefined {
   const count = controlPlanes(context).length;
   if (count === 0) return { reason: 'MachineListIncomplete', message: 'no control plane was found' };
   if (count % 2 === 1) return undefined;
-  if (!anyTarget(context, (target) => target.rolled)) return undefined;
+  if (!rebootsControlPlanes(context)) return undefined;
   return { reason: 'ClusterTransitioning', message: `there are ${count} control planes; expected an odd number` };
 }

@@ -1,5 +1,6 @@
-import { anyTarget, type Context, controlPlanes } from '../context.ts';
+import { type Context, controlPlanes } from '../context.ts';
 import type { Blocker } from '../decision.ts';
+import { rebootsControlPlanes } from '../track.ts';
 
 /**
  * No other control plane than the one to be rebooted is cordoned by anybody but us.
@@ -10,7 +11,7 @@ import type { Blocker } from '../decision.ts';
 export function nobodyCordoned(context: Context): Blocker | undefined {
   const planes = controlPlanes(context);
   // The only one is no other than the one that is to be rebooted.
-  if (planes.length === 1 || !anyTarget(context, (target) => target.rolled)) return undefined;
+  if (planes.length === 1 || !rebootsControlPlanes(context)) return undefined;
   for (const { name, node } of planes) {
     if (name === context.rebooted) continue;
     // Whose Node cannot be read is not asked here: `nodesReady` holds for it.

@@ -7,6 +7,12 @@ export interface NodeJoin {
   /** What trustd, the kubelet and discovery run with. */
   readonly loaded: JoinFingerprints;
   readonly usesKubeSpan: boolean;
+  /** Its KubeSpan peers, if it has KubeSpan. Times are by the node's clock. */
+  readonly peers?:
+    | readonly { readonly label: string; readonly state: string; readonly lastHandshakeAt: number | undefined }[]
+    | undefined;
+  /** Its saved config differs from the running one only by this operation's own trial or staged token. */
+  readonly unsaved?: 'trial' | 'staged' | undefined;
 }
 
 /** What `joinrotation.yaml` says. */
@@ -21,6 +27,8 @@ export interface JoinRecord {
 export interface JoinObservation {
   readonly record: Reading<JoinRecord | undefined>;
   readonly bundle: JoinFingerprints;
+  /** The operation is stored in the cluster that it rotates. */
+  readonly isInside?: boolean | undefined;
   /** Whether the old bootstrap token still has its Secret. Read together with the probes. */
   readonly hasOldSecret?: Reading<boolean> | undefined;
   /** The old and the new tokens, tried on every control plane. Read once every node has the new ones. */

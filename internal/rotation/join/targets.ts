@@ -2,6 +2,9 @@ import type { JoinTarget } from '../../../api/v1alpha1/index.ts';
 import type { KnownMachine } from '../context.ts';
 import type { NodeJoin } from './observation.ts';
 
+/** How a new value reaches the nodes: in the rollout's apply, staged for a reboot, or in a trial on all nodes at once. */
+export type Delivery = 'apply' | 'reboot' | 'mesh';
+
 /** What differs between the join secrets. */
 export interface JoinDescriptor {
   readonly title: string;
@@ -13,8 +16,8 @@ export interface JoinDescriptor {
   readonly pairsWithTrustd: boolean;
   /** Whether it has a Secret in kube-system, which Talos creates and never deletes. */
   readonly hasSecret: boolean;
-  /** Why it cannot be changed on this node. */
-  unsupported?(node: KnownMachine, join: NodeJoin): string | undefined;
+  /** Set if the rollout's apply cannot change it on this node. */
+  delivery?(node: KnownMachine, join: NodeJoin): Delivery | undefined;
 }
 
 /** Every join secret. */
@@ -25,10 +28,7 @@ export const JOIN_DESCRIPTORS: Readonly<Record<JoinTarget, JoinDescriptor>> = {
     restartsKubernetes: false,
     pairsWithTrustd: true,
     hasSecret: false,
-    unsupported: ({ talos: { value } }) =>
-      Number(/^1\.(\d+)/.exec(value.version)?.[1]) < 14
-        ? `it runs Talos ${value.version}, which changes machine.token only with a reboot`
-        : undefined,
+    delivery: ({ talos }) => (Number(/^1\.(\d+)/.exec(talos.value.version)?.[1]) < 14 ? 'reboot' : undefined),
   },
   'bootstrap-token': {
     title: 'Kubernetes bootstrap token',
@@ -43,7 +43,6 @@ export const JOIN_DESCRIPTORS: Readonly<Record<JoinTarget, JoinDescriptor>> = {
     restartsKubernetes: false,
     pairsWithTrustd: false,
     hasSecret: false,
-    unsupported: (_node, { usesKubeSpan }) =>
-      usesKubeSpan ? 'it uses KubeSpan, and a new identity would partition the mesh' : undefined,
+    delivery: (_node, { usesKubeSpan }) => (usesKubeSpan ? 'mesh' : undefined),
   },
 };

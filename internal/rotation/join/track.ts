@@ -1,5 +1,7 @@
 import { isAtLeast } from '../../../api/v1alpha1/index.ts';
+import { readmit } from '../ca/evacuation.ts';
 import { rebooting } from '../ca/rebooting.ts';
+import { roll } from '../ca/roll.ts';
 import { type Context, controlPlanes, isKnown, type KnownMachine } from '../context.ts';
 import type { Decision } from '../decision.ts';
 import { controlPlanePodsReady } from '../gates/control-plane-pods-ready.ts';
@@ -12,7 +14,10 @@ import { unproved } from '../proof.ts';
 import { adoption, quiescence } from '../quiescence.ts';
 import { unverifiedChecks } from '../refusals.ts';
 import { alone, type Change, type RecordState, type Track } from '../track.ts';
-import { everyNodeRead, noForeignSecrets, preflight } from './preflight.ts';
+import { bootChange, delivered, dueOn } from './delivery.ts';
+import { everyNodeRead, noForeignSecrets } from './gates.ts';
+import { startTrial, superviseTrial } from './mesh.ts';
+import { preflight } from './preflight.ts';
 import { anyOf, heldBy, joinOf, joinTargets, nodeJoin, recordOf } from './state.ts';
 import { JOIN_DESCRIPTORS } from './targets.ts';
 import { oldTokensRefused, revokeFirst } from './verify.ts';
@@ -37,12 +42,14 @@ export const joinTrack: Track = {
     const message = `storing new values for ${targets.join(', ')}`;
     return { kind: 'act', effect: { kind: 'write-join-record', targets }, reason: 'RecordWritten', message };
   },
-  alongside: revokeFirst,
+  urgent: (context) => (recordState(context).problem === undefined ? superviseTrial(context) : undefined),
+  alongside: (context) => startTrial(context) ?? revokeFirst(context),
   inspect(context) {
     const blocker = everyNodeRead(context) ?? noForeignSecrets(context);
     return blocker && hold(context, blocker);
   },
   change,
+  bootChange,
   workersFirst,
   unrendered(context, node) {
     const { config = {}, loaded = {} } = nodeJoin(node) ?? {};
@@ -89,11 +96,11 @@ function whyLost(context: Context): string | undefined {
 }
 
 function change(context: Context, node: KnownMachine): Change | undefined {
-  const targets = heldBy(context, node, 'old');
+  const targets = dueOn(context, node, 'apply');
   if (targets.length === 0 || context.stage === 'Pending') return undefined;
   const restarts = anyOf(targets, (each) => each.restartsKubernetes);
   return {
-    part: { join: joinTargets(context.observation) },
+    part: { join: delivered(context, 'apply') },
     reason: 'ApplyingConfiguration',
     message: (nodes) => `${nodes}: applying the new ${targets.join(', ')}`,
     restartsApiServer: restarts,
@@ -114,7 +121,8 @@ function workersFirst(context: Context): Context | undefined {
   const planes = controlPlanes(context).filter(isKnown);
   const isSplit = planes.some(holds('old')) && planes.some(holds('new'));
   const isVerified = (node: KnownMachine): boolean => unproved(context, node) === undefined;
-  return context.stage === 'Accepting' && isSplit && planes.filter(holds('new')).every(isVerified)
+  const isApplied = anyOf(delivered(context, 'apply'), (each) => each.pairsWithTrustd);
+  return context.stage === 'Accepting' && isApplied && isSplit && planes.filter(holds('new')).every(isVerified)
     ? context
     : undefined;
 }
@@ -125,15 +133,18 @@ function abort(whole: Context): Decision | undefined {
   const { machines, operation } = context.observation;
   const { exists, isSaved, adoptedFrom } = recordState(context);
   if (context.stage === 'Pending' || !exists || isSaved) return undefined;
-  const isRevoked = operation.status.joinRotation?.bootstrapTokenRevokedAt !== undefined;
-  if (!isRevoked && context.status.applied.length === 0 && adoptedFrom === undefined) return undefined;
+  const { bootstrapTokenRevokedAt, staged } = operation.status.joinRotation ?? {};
+  const isBegun = (bootstrapTokenRevokedAt ?? staged) !== undefined;
+  if (!isBegun && context.status.applied.length === 0 && adoptedFrom === undefined) return readmit(context);
   const late = quiescence(context) ?? rebooting(context);
   if (late !== undefined) return late;
   const unread = everyMachineKnown(context) ?? everyNodeRead(context);
   if (unread !== undefined) return hold(context, unread);
-  if (!isRevoked && machines.every((node) => heldBy(context, node, 'new').length === 0)) return undefined;
+  if (!isBegun && machines.every((node) => heldBy(context, node, 'new').length === 0)) return readmit(context);
   return (
+    startTrial(context) ??
     pass(context) ??
+    roll(context) ??
     joinTrack.settle(context) ?? {
       kind: 'act',
       effect: { kind: 'replace-bundle', only: 'join' },

@@ -25,6 +25,8 @@ export interface Management extends Disposable {
   readonly context: string;
   /** If the bundle is the management cluster's own, trusts both its old and its new Kubernetes CA. */
   followRotation(key: string, state: ClusterState): void;
+  /** Whether `followRotation` found the bundle to be the management cluster's own. */
+  isOwnBundle(key: string): boolean;
 }
 
 /** The kubelet replaces a pod's token and CA file while it runs, and the hand-off replaces a kubeconfig. */
@@ -87,6 +89,10 @@ class Connection implements Management {
     this.#learned.set(key, cas);
     if (this.#isClosed || [...this.#trust().keys()].join() === [...before.keys()].join()) return;
     this.#current = this.#open();
+  }
+
+  isOwnBundle(key: string): boolean {
+    return this.#learned.has(key);
   }
 
   [Symbol.dispose](): void {

@@ -40,13 +40,15 @@ export interface KubernetesStore extends ClusterStore, KeyCustody, ObjectName {
   readCluster(): Promise<TalosCluster>;
   listMachines(): Promise<readonly TalosMachine[]>;
   access(): Promise<ClusterAccess>;
+  /** Whether these resources are in the cluster that they describe. Known after `readState`. */
+  isInside(): boolean;
   /** The controller replica that the cluster's Lease names. */
   leaseHolder(): Promise<string | undefined>;
 }
 
 /** Makes no call before the first use. */
 export function openKubernetesStore(
-  management: Pick<Management, 'client'> & Partial<Pick<Management, 'followRotation'>>,
+  management: Pick<Management, 'client'> & Partial<Pick<Management, 'followRotation' | 'isOwnBundle'>>,
   options: KubernetesStoreOptions,
 ): KubernetesStore {
   const { namespace, name, lock, retry } = options;
@@ -102,6 +104,7 @@ export function openKubernetesStore(
 
     readArchive: () => openArchive(ageFilesOnly(archive), { ...documents, readBundle: () => secret(readBundleFile) }),
     readBundle: () => secret(readBundleFile),
+    isInside: () => management.isOwnBundle?.(where) === true,
     async readState() {
       const state = await secret(readClusterState);
       management.followRotation?.(where, state);

@@ -32,15 +32,39 @@ export async function aCluster(controlPlanes: number, more = {}) {
   );
   const faults = createFaultPlan(world, []);
   const sleep = (ms: number): Promise<void> => world.clock.run(world.clock.sleep(ms));
-  async function ichor(line: string): Promise<CliRun> {
-    const connections = createSimConnections(world, createProcess('cli'), faults);
-    const { environment, printed, questions } = aCliEnvironment({ directory: folder.path, connections });
+  const connect = () => createSimConnections(world, createProcess('cli'), faults);
+  async function ichor(
+    line: string,
+    connections = connect(),
+    interrupted = new AbortController().signal,
+  ): Promise<CliRun> {
+    const { environment, printed, questions } = aCliEnvironment({ directory: folder.path, connections, interrupted });
     const code = await runCli(line.split(' '), { ...environment, clock: { ...world.clock, sleep } });
     return { code, ...printed, questions };
+  }
+  /** Runs a command that loses one call, a reboot or an apply in the given mode, and is stopped at that moment. */
+  async function interrupted(line: string, isLost: (node: string, call: string) => boolean): Promise<void> {
+    const [connections, stop] = [connect(), new AbortController()];
+    const unlessLost = async <T>(node: string, call: string, send: () => Promise<T>): Promise<T> => {
+      if (!isLost(node, call)) return send();
+      stop.abort();
+      throw new Error('lost');
+    };
+    const talos: typeof connections.talos = (options) => {
+      const client = connections.talos(options);
+      return {
+        ...client,
+        apply: (request, call) => unlessLost(client.name, request.mode, () => client.apply(request, call)),
+        reboot: (mode, call) => unlessLost(client.name, 'reboot', () => client.reboot(mode, call)),
+      };
+    };
+    const { stderr } = await ichor(line, { ...connections, talos }, stop.signal);
+    expect(stop.signal.aborted, stderr).toBe(true);
   }
   return {
     world,
     ichor,
+    interrupted,
     sleep,
     path: folder.path,
     read: (name: string) => readFileSync(join(folder.path, name), 'utf8'),

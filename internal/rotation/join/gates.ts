@@ -1,0 +1,34 @@
+import type { Context } from '../context.ts';
+import type { Blocker } from '../decision.ts';
+import { joinOf, joinTargets, nodeJoin, recordOf } from './state.ts';
+import { JOIN_DESCRIPTORS } from './targets.ts';
+
+/** The join secrets of every node could be read. */
+export function everyNodeRead({ observation }: Context): Blocker | undefined {
+  for (const { name, join } of observation.machines) {
+    if (join?.known !== false) continue;
+    const message = `cannot read the join secrets of ${name}: ${join.message}`;
+    return { reason: 'MachineUnknown', message, machines: [name] };
+  }
+  return undefined;
+}
+
+/** Every node has the old or the new value. Someone else's change is reported, never overwritten. */
+export function noForeignSecrets(context: Context): Blocker | undefined {
+  const record = recordOf(context);
+  const known = record === undefined ? [joinOf(context).bundle] : [record.old, record.new];
+  for (const node of context.observation.machines) {
+    for (const target of joinTargets(context.observation)) {
+      const found = nodeJoin(node)?.config[target];
+      if (found === undefined || known.some((values) => values[target] === found)) continue;
+      const { title } = JOIN_DESCRIPTORS[target];
+      return record === undefined
+        ? { reason: 'BundleMismatch', message: `the ${title} of ${node.name} is not the one in secrets.yaml` }
+        : {
+            reason: 'ForeignConfiguration',
+            message: `the ${title} of ${node.name} is neither the old nor the new one`,
+          };
+    }
+  }
+  return undefined;
+}

@@ -1,0 +1,140 @@
+import { nodesApproved } from '../approved-nodes.ts';
+import { type Context, controlPlanes, elapsedSince, firstBlocker, isKnown, timestamp } from '../context.ts';
+import { type Blocker, blockedBy, type Decision, waitFor } from '../decision.ts';
+import { BEFORE_CHANGE } from '../gates/index.ts';
+import { nothingStaged } from '../gates/nothing-staged.ts';
+import { hold } from '../hold.ts';
+import { someNames } from '../names.ts';
+import type { MachineObservation } from '../observation.ts';
+import { remember } from '../pass.ts';
+import { CALL_DEADLINE_MS } from '../quiescence.ts';
+import { delivered, dueOn } from './delivery.ts';
+import { everyNodeRead, noForeignSecrets } from './gates.ts';
+import { heldBy, joinOf, nodeJoin } from './state.ts';
+
+// The cluster secret is KubeSpan's preshared key, so nodes with different identities cannot reach each other. All nodes
+// get the new one at once, in try mode. Unless Ichor commits it, Talos restores the old one by itself.
+
+/** How long Talos runs a trial. Peers behind NAT try each endpoint for 30 s. */
+const TRIAL_MS = 180_000;
+
+/** The worst case: a whole trial, and then the time that the old tunnels need. */
+export const MESH_INTERRUPTION = 'traffic between nodes, etcd included, stops for up to 3.5 minutes';
+
+/** A commit must arrive before the first node rolls back. */
+const COMMIT_WITHIN_MS = TRIAL_MS - CALL_DEADLINE_MS - 15_000;
+
+const NO_IMPACT = { restartsApiServer: false, restartsKubelet: false, changesCas: false, isCutOff: false };
+
+/** Why a trial of the new identity may not start. */
+export function meshBlocker(context: Context): Blocker | undefined {
+  if (due(context).length === 0) return undefined;
+  const why = whyUnsafe(context) ?? whyUnaccepted(context);
+  return why === undefined
+    ? undefined
+    : { reason: 'JoinSecretUnsupported', message: `the cluster identity cannot be rotated with KubeSpan: ${why}` };
+}
+
+function whyUnsafe(context: Context): string | undefined {
+  if (joinOf(context).isInside) return 'Ichor runs inside the mesh. Rotate it from a directory on a host outside';
+  const proxied = context.observation.machines.filter(({ via }) => via !== undefined).map(({ name }) => name);
+  if (proxied.length > 0) return `Ichor reaches ${someNames(proxied)} only through another node`;
+  const { length } = controlPlanes(context);
+  return length % 2 === 0 ? `a split of the ${length} control planes could leave neither half with quorum` : undefined;
+}
+
+function whyUnaccepted({ observation: { operation } }: Context): string | undefined {
+  const made = operation.status.joinRotation?.meshTrials ?? 0;
+  if (made < (operation.spec.rotation?.meshInterruptions ?? 0)) return undefined;
+  const how = 'with --accept-mesh-interruption or spec.rotation.meshInterruptions';
+  return made > 0
+    ? `trial ${made} was rolled back. Accept another interruption ${how}, or abort`
+    : `${MESH_INTERRUPTION}. Accept that ${how}`;
+}
+
+/** Every KubeSpan node has a tunnel to every other, with a handshake since the given time. */
+export function meshIsUp(context: Context, since = 0): Blocker | undefined {
+  const members = context.observation.machines.filter((node) => nodeJoin(node)?.usesKubeSpan);
+  for (const node of members) {
+    const peers = nodeJoin(node)?.peers ?? [];
+    const up = peers.filter(({ state, lastHandshakeAt = 0 }) => state === 'up' && lastHandshakeAt >= since);
+    const labels = new Set(up.map(({ label }) => label));
+    const down = members.filter((each) => each !== node && !labels.has(each.name)).map(({ name }) => name);
+    if (down.length > 0)
+      return { reason: 'MeshDown', message: `${node.name} has no KubeSpan tunnel to ${someNames(down)}` };
+  }
+  return undefined;
+}
+
+/** Starts the trial. It precedes every other join change, so that an abort after a failed trial has nothing to finish. */
+export function startTrial(context: Context): Decision | undefined {
+  const nodes = due(context).filter(isKnown);
+  if (nodes.length === 0) return undefined;
+  const gates = [
+    nodesApproved,
+    ...BEFORE_CHANGE,
+    everyNodeRead,
+    noForeignSecrets,
+    nothingStaged,
+    meshIsUp,
+    meshBlocker,
+  ];
+  const blocker = firstBlocker(gates, context);
+  if (blocker !== undefined) return hold(context, blocker);
+  const machines = nodes.map(({ name }) => name);
+  return {
+    kind: 'act',
+    effect: { kind: 'apply-configs', machines, join: delivered(context, 'mesh'), tryMs: TRIAL_MS },
+    reason: 'ApplyingConfiguration',
+    message: `${someNames(machines)}: trying the new cluster identity on all nodes at once`,
+    mark: {
+      meshTrials: (context.observation.operation.status.joinRotation?.meshTrials ?? 0) + 1,
+      meshTrialStartedAt: timestamp(context),
+      applied: nodes.reduce((applied, node) => remember(context, applied, node, NO_IMPACT), context.status.applied),
+    },
+  };
+}
+
+/** Commits a trial or waits for its rollback. Once any node has committed, the others follow without a gate. */
+export function superviseTrial(context: Context): Decision | undefined {
+  const [target] = delivered(context, 'mesh');
+  if (target === undefined || context.stage === 'Pending') return undefined;
+  const { machines } = context.observation;
+  const changed = machines.filter((node) => heldBy(context, node, 'new').includes(target));
+  const trying = changed.filter((node) => nodeJoin(node)?.unsaved === 'trial');
+  if (changed.length > trying.length) return commit(context, [...trying, ...due(context)]);
+  if (trying.length === 0) return undefined;
+  const startedAt = context.observation.operation.status.joinRotation?.meshTrialStartedAt;
+  const elapsedMs = elapsedSince(context, startedAt);
+  const missing = due(context).map(({ name }) => name);
+  const found =
+    missing.length > 0
+      ? `${someNames(missing)} did not get it`
+      : (firstBlocker([...BEFORE_CHANGE, everyNodeRead], context) ?? meshIsUp(context, Date.parse(startedAt ?? '')))
+          ?.message;
+  if (found === undefined && elapsedMs < COMMIT_WITHIN_MS) return commit(context, trying);
+  const doing = missing.length === 0 && elapsedMs < COMMIT_WITHIN_MS ? 'trying' : 'waiting for Talos to roll back';
+  const blocker: Blocker = {
+    reason: 'MeshDown',
+    message: `${doing} the new cluster identity: ${found ?? 'it is too late to commit it'}`,
+  };
+  return elapsedMs > TRIAL_MS + context.settings.graceMs ? blockedBy(blocker) : waitFor(blocker);
+}
+
+/** Calls in flight are no reason to wait: a commit is safe to repeat, and the trials that it ends have all arrived. */
+function commit(context: Context, nodes: readonly MachineObservation[]): Decision | undefined {
+  if (nodes.length === 0) return undefined;
+  const stranger = nodesApproved(context);
+  if (stranger !== undefined) return hold(context, stranger);
+  const machines = nodes.map(({ name }) => name);
+  return {
+    kind: 'act',
+    effect: { kind: 'apply-configs', machines, join: delivered(context, 'mesh') },
+    reason: 'ApplyingConfiguration',
+    message: `${someNames(machines)}: committing the new cluster identity`,
+  };
+}
+
+function due(context: Context): MachineObservation[] {
+  return context.observation.machines.filter((node) => dueOn(context, node, 'mesh').length > 0);
+}

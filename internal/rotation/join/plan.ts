@@ -1,0 +1,42 @@
+import { drainsNodes } from '../ca/drain-policy.ts';
+import { anyTarget, type Context, controlPlanes } from '../context.ts';
+import { delivered } from './delivery.ts';
+import { MESH_INTERRUPTION } from './mesh.ts';
+
+/** What the join secrets add to a plan on this cluster. */
+export interface JoinPlan {
+  /** Beyond those for the etcd CA. */
+  readonly reboots: number;
+  readonly aboutMs: number;
+  readonly warnings: readonly string[];
+}
+
+/** Rough times for a drain and a reboot, and for a trial that succeeds. */
+const REBOOT_MS = 60_000;
+const MESH_MS = 30_000;
+
+export function joinPlan(context: Context): JoinPlan {
+  const { observation } = context;
+  const [isRebooted, isMeshed] = [delivered(context, 'reboot').length > 0, delivered(context, 'mesh').length > 0];
+  const { length: planes } = controlPlanes(context);
+  const shared = anyTarget(context, (target) => target.rolled) ? planes : 0;
+  const reboots = isRebooted ? observation.machines.length - shared : 0;
+  const drain = drainsNodes(observation)
+    ? ' Each is drained first, which deletes emptyDir data and pods without a controller.'
+    : '';
+  const warnings = [
+    isRebooted &&
+      `Before Talos 1.14, machine.token changes only with a reboot. Every node reboots in Accepting: one control plane, then the workers, then the other control planes.${drain}`,
+    isRebooted &&
+      planes === 1 &&
+      observation.machines.length > 1 &&
+      'After the control plane has the new token, a worker that reboots before its turn has no Talos API and must be reset.',
+    isMeshed &&
+      `With KubeSpan, all nodes try the new cluster identity at once, and ${MESH_INTERRUPTION}. If the tunnels do not come back, Talos restores the old identity. Do not run Ichor on a node or through one. This procedure has been tested only in the simulator.`,
+  ];
+  return {
+    reboots,
+    aboutMs: reboots * REBOOT_MS + (isMeshed ? MESH_MS : 0),
+    warnings: warnings.filter((each) => each !== false),
+  };
+}
