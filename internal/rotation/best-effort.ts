@@ -29,7 +29,7 @@ export function withExcludedWorkers(observation: Observation, settings: Settings
   if (!endsStage(decision)) return namingAway(decision, excluded);
   if (leftOut.join() !== recorded.join()) return record(leftOut);
   const note = decision.effect.stage === 'Done' ? leftOutNote(operation) : undefined;
-  return note === undefined ? decision : { ...decision, message: `${decision.message}; but ${note}` };
+  return note === undefined ? decision : { ...decision, message: `${note}. On the other nodes: ${decision.message}` };
 }
 
 /** An abort cannot roll back a worker that is unreachable. */

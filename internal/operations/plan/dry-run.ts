@@ -2,11 +2,8 @@ import { caOf } from '../../../pkg/bundle/index.ts';
 import { type CaChange, renderStage } from '../../../pkg/machineconfig/index.ts';
 import { createCa, Secret } from '../../../pkg/pki/index.ts';
 import type { ListedMachine } from '../../engine/index.ts';
-import { isDispensable } from '../../rotation/excluded.ts';
 import type { ClusterContext, ClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
-import { draftOperation } from '../operations.ts';
-import { specOf } from '../request.ts';
 import { checkKubernetes, type KubeDryRunResult } from './dry-run-kubernetes.ts';
 import { mayCancelTry } from './pending-try.ts';
 import type { CaRotationPlan } from './plan.ts';
@@ -50,8 +47,8 @@ export async function dryRunCaRotation({ store, view, clock }: ClusterContext, p
   const results: DryRunResult[] = [];
   let kubernetes: KubeDryRunResult[] = [];
   if (plan.blocked === undefined && record === undefined) {
-    const operation = draftOperation(specOf(request), now);
-    const machines = (await view.machines()).filter((machine) => !isDispensable(operation, machine));
+    const planned = new Set([...plan.value.controlPlanes, ...plan.value.workers]);
+    const machines = (await view.machines()).filter(({ name }) => planned.has(name));
     for (const machine of machines) results.push(...(await checkMachine(view, machine, changes)));
     kubernetes = await checkKubernetes({ view, request, plan: plan.value, now });
   }

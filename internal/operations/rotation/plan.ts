@@ -117,7 +117,8 @@ function refusal(
   blocker: Pick<RefusedTarget, 'reason' | 'message'>,
 ): RotationPlan['blocked'] {
   const possible = targets.filter((target) => !refused.some((each) => each.target === target));
-  if (refused.length === 0 || possible.length === 0)
+  // A worker that is off stops only some targets, but it is no limit of the cluster.
+  if (refused.length === 0 || possible.length === 0 || blocker.reason === 'MachineUnknown')
     return { message: blocker.message, advice: adviceFor(blocker.reason) };
   const causes = [...Map.groupBy(refused, ({ message }) => message)].map(
     ([message, group]) => `${group.map(({ target }) => target).join(', ')}: ${message}`,

@@ -8,6 +8,7 @@ import { readEvidence } from '../../../internal/store/evidence.ts';
 import { run, type Scenario } from '../harness/index.ts';
 import { simulations } from '../one-world.ts';
 import { plain } from '../scenarios.ts';
+import { aCluster, exited } from './cli-cluster.ts';
 
 const simulate = simulations();
 const EXCLUDED = { spec: { excludeNodes: ['w1'] } };
@@ -131,4 +132,17 @@ describe('an excluded worker that is up', () => {
 
     expect(result).toMatchObject({ end: 'done', leftOut: ['w1'], current: ['cp1', 'w2'] });
   });
+});
+
+it('names an excluded worker in the plan, the summary, the status and the report after a leak', async () => {
+  const { world, ichor } = await aCluster(1, { workers: 2 });
+  powerOff(world, world.find('w1') as SimMachine, undefined);
+  const command = 'cluster rotate --only etcd-encryption,talos-token,bootstrap-token --compromised';
+  const steps = /w1 was left out.* at its console/;
+
+  expect((await ichor(`${command} --yes`)).stderr).toContain('--exclude-node');
+  expect(exited(await ichor(`${command} --exclude-node w1 --dry-run`))).toMatch(/Excluded: w1.*without a Talos API/s);
+  expect(exited(await ichor(`${command} --exclude-node w1 --yes --follow`))).toMatch(steps);
+  expect(exited(await ichor('cluster status'))).toMatch(steps);
+  expect(exited(await ichor('operation report'))).toMatch(steps);
 });
