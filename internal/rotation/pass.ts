@@ -1,4 +1,4 @@
-import type { CaRotationStatus } from '../../api/v1alpha1/index.ts';
+import { type CaRotationStatus, tracksOf } from '../../api/v1alpha1/index.ts';
 import { nodesApproved } from './approved-nodes.ts';
 import { workerBatchSize } from './batch-size.ts';
 import {
@@ -164,8 +164,10 @@ export function remember(
       ? { kubeletStartedAt: new Date(kubelet.startedAt).toISOString() }
       : {}),
     ...(impact.isCutOff ? { leftBehind: true } : {}),
-    // A CA change always completes. The key track may withdraw its change, and adds some after the stage's reboot.
-    ...(impact.changesCas ? {} : { configDigest, ...(hasRebooted && { rebooted: true }) }),
+    // An apply that did not happen is sent again for CAs. Other tracks may withdraw theirs, and verify the node as it is.
+    ...(impact.changesCas && tracksOf(context.observation.operation.spec).length === 1 ? {} : { configDigest }),
+    // The key track adds changes after the stage's reboot.
+    ...(!impact.changesCas && hasRebooted && { rebooted: true }),
     appliedAt: timestamp(context),
   };
   return [...applied.filter((each) => each.machine !== machine.name), entry];

@@ -4,6 +4,9 @@ import { configStageOf, type MachineObservation } from '../observation.ts';
 
 /** Every machine has a Node that is Ready with a fresh heartbeat, in the boot that the machine itself reports. */
 export function nodesReady(context: Context): Blocker | undefined {
+  // No Node can stay Ready while every control plane needs its next config to recover.
+  const planes = controlPlanes(context);
+  if (planes.length > 0 && planes.every(({ name }) => context.leftBehind?.has(name))) return undefined;
   for (const machine of context.observation.machines) {
     if (context.leftBehind?.has(machine.name) || isShutOut(context, machine)) continue;
     if (!machine.node.known)

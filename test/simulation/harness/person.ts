@@ -52,6 +52,8 @@ interface Remedy {
 function remedyFor(surroundings: Surroundings, operation: TalosOperation | undefined): Remedy | undefined {
   const { world } = surroundings;
   if (operation?.status.reason === 'ObjectUnreadable') return reencryption(surroundings, operation.status.message);
+  const byHand = lockedOutWorker(world, operation) ?? missedRestart(surroundings, operation);
+  if (byHand !== undefined) return byHand;
   const stranger = machineToRemove(world, operation);
   if (stranger !== undefined)
     return { what: `removes ${stranger.name}`, apply: () => leave(world, stranger, 'lost', 0) };
@@ -68,6 +70,33 @@ function remedyFor(surroundings: Surroundings, operation: TalosOperation | undef
   }
   const machine = machineToReboot(surroundings, operation);
   return machine && { what: `reboots ${machine.name}`, apply: () => beginReboot(world, machine) };
+}
+
+/** A worker booted while the only control plane refused its token. That node accepts the worker's token for ten seconds. */
+function lockedOutWorker(world: World, operation: TalosOperation | undefined): Remedy | undefined {
+  const [plane, ...others] = world.planes();
+  const worker = world.machines().find(({ apid }) => apid.state === 'no-certificate');
+  if (plane === undefined || others.length > 0 || !operation?.status.message.startsWith(`${worker?.name} `))
+    return undefined;
+  const { config, join } = plane;
+  const [own = '', theirs = ''] = [join, worker?.join].map((each) => each?.secrets.talosToken?.expose());
+  const apply = (): void => {
+    storeConfiguration(world, plane, config.replace(own, theirs), { staged: false });
+    world.clock.schedule(
+      10_000,
+      () => plane.config.includes(own) || storeConfiguration(world, plane, config, { staged: false }),
+    );
+  };
+  return { what: `lends ${plane.name} the token of ${worker?.name}`, apply };
+}
+
+/** Ichor undid a revert before Talos had acted on it, so the restart that it waits for never comes. */
+function missedRestart({ world, scenario }: Surroundings, operation: TalosOperation | undefined): Remedy | undefined {
+  const machine = world.find(/^(\S+): .* expected a new one$/.exec(operation?.status.message ?? '')?.[1] ?? '');
+  const wasReverted = scenario.happenings?.some((each) => each.what === 'revert' && each.machine === machine?.name);
+  return machine && wasReverted
+    ? { what: `reboots ${machine.name}`, apply: () => beginReboot(world, machine) }
+    : undefined;
 }
 
 /** What `ichor etcd reencrypt` does, for the Secrets that the message names and a retired key opens. */

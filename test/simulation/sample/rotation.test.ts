@@ -45,7 +45,28 @@ describe('a sample of the random search', () => {
   );
 });
 
+describe('the only control plane', () => {
+  it('gets the key back after a revert, although no Node is Ready without it', async () => {
+    const happenings = [
+      { at: 20_000, what: 'pause', forMs: 90_000 },
+      { at: 30_000, what: 'revert', machine: 'cp1', steps: 9 },
+    ];
+    const { helped, world } = await rotate({ ...rotation('1+1', ['etcd-encryption', 'service-account']), happenings });
+
+    expect(helped).toBeUndefined();
+    expect(world.lines.filter(({ what }) => /"position":"Add"/.test(what))).toHaveLength(2);
+  });
+});
+
 describe('an aborted combined rotation', () => {
+  it('does not wait for the restart after an apply that was never sent', async () => {
+    const scenario = rotation('3+0', ['kubernetes', 'etcd-encryption']);
+    const { calls } = await run({ ...scenario, happenings: [{ at: 30_000, what: 'delete' }] }, { mint, checkers: [] });
+    const faults = [{ at: calls.indexOf('ApplyConfiguration cp2'), outcome: 'crash-before' }];
+
+    expect((await rotate({ ...scenario, faults, happenings: [{ at: 30_000, what: 'delete' }] })).end).toBe('gone');
+  });
+
   it('keeps the new join secrets once one control plane has them, and restores the rest', async () => {
     const scenario = rotation('3+1', ['talos', 'etcd-encryption', ...JOIN_TARGETS], { compromised: true });
     const { end, store, world } = await rotate({ ...scenario, happenings: [{ at: 2_000, what: 'delete' }] });

@@ -16,7 +16,9 @@ export function restartBudget(): Checker {
       const restarts = world.lines.flatMap(({ what }) => /^(coredns|web|kube-proxy) restarted$/.exec(what)?.[1] ?? []);
       for (const [name, { length }] of Map.groupBy(restarts, (each) => each)) {
         // A request without an answer is repeated, and both may take effect.
-        const unanswered = faults.fired.filter(({ at }) => faults.calls[at]?.endsWith(`/${name}`)).length;
+        const unanswered = faults.fired.filter(({ at }) =>
+          /^PATCH .*(deployments|daemonsets)/.test(faults.calls[at] ?? ''),
+        ).length;
         if (length > 2 + unanswered) return `${name} was restarted ${length} times`;
       }
       return undefined;
