@@ -1,3 +1,4 @@
+import { type AccessList, itemText } from '../rotation/access/model.ts';
 import { timestampFromMs } from '@bufbuild/protobuf/wkt';
 import type { TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { PlanOperationResponse } from '../../proto/generated/ichor/v1/service_pb.ts';
@@ -26,10 +27,10 @@ export function clientFields({ spec, status }: TalosOperation) {
 export async function clientWarnings(
   context: ClusterContext,
   connections: Connections,
-  { caTargets, keyTargets }: Pick<PlanOperationResponse, 'caTargets' | 'keyTargets'>,
+  { targets, caTargets, keyTargets }: Pick<PlanOperationResponse, 'targets' | 'caTargets' | 'keyTargets'>,
 ): Promise<string[]> {
-  const targets = [...caTargets, ...keyTargets];
-  const list = await previewClients(context, { connections, targets, isThorough: false });
+  const all = [...targets, ...caTargets, ...keyTargets];
+  const list = await previewClients(context, { connections, targets: all, isThorough: false });
   if (list === undefined) return [];
   const { clients, complete, limits } = list;
   const names = clients.slice(0, NAMED_IN_PLAN).map(({ name }) => name);
@@ -37,4 +38,15 @@ export async function clientWarnings(
   const none = complete ? 'The logs show no client that this rotation cuts off.' : 'The affected clients are unknown.';
   const found = `These clients will be cut off unless they get new credentials or the new CA: ${names.join(', ')}${more}.`;
   return [[names.length === 0 ? none : found, ...limits].join(' ')];
+}
+
+/** The warnings that list the access which a rotation after a leak leaves in place. */
+export function accessWarnings(access: AccessList | undefined): string[] {
+  const { items = [], unread = [] } = access ?? {};
+  const more = items.length - NAMED_IN_PLAN;
+  return [
+    ...items.slice(0, NAMED_IN_PLAN).map((item) => `The rotation does not remove this access: ${itemText(item)}.`),
+    ...(more > 0 ? [`${more} more items remain. ichor cluster access lists them.`] : []),
+    ...unread.map(({ message }) => `Could not check ${message}`),
+  ];
 }

@@ -1,3 +1,4 @@
+import { accessWarnings } from './clients.ts';
 import { create } from '@bufbuild/protobuf';
 import { isCaTarget, KEY_TARGETS, type OperationSpec } from '../../api/v1alpha1/index.ts';
 import { PlanOperationResponseSchema } from '../../proto/generated/ichor/v1/service_pb.ts';
@@ -39,6 +40,7 @@ export async function planTogether(
       workloads: workloadsOf(plan),
       warnings: [
         ...value.warnings,
+        ...accessWarnings(plan.observation.access),
         ...(value.keys ? ['The expected duration excludes rewriting objects and waiting for tokens.'] : []),
       ],
       pointOfNoReturn: value.pointOfNoReturn,

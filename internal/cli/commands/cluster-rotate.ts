@@ -1,3 +1,4 @@
+import { KEEP_TRUSTED_OPTION } from '../clients/flags.ts';
 import type { Target } from '../../../api/v1alpha1/index.ts';
 import type { Command } from '../command.ts';
 import { clusterRotateCa } from './cluster-rotate-ca.ts';
@@ -57,6 +58,7 @@ Examples:
       flags: '--accept-mesh-interruption',
       summary: 'with KubeSpan, allow one trial of the new cluster identity, which interrupts the traffic between nodes',
     },
+    KEEP_TRUSTED_OPTION,
     ...SHARED,
   ],
   async run(invocation) {

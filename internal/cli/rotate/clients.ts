@@ -13,7 +13,7 @@ export async function withClients(
   { environment }: Pick<Invocation, 'environment'>,
   { view, rotation: { request } }: { readonly view: ClusterView; readonly rotation: Rotation },
 ): Promise<ShownPlan> {
-  const { targets = [], access } = plan;
+  const { targets, access } = plan;
   const isThorough = request.dryRun || Boolean(request.given.waitForClientsSeconds) || access !== undefined;
   const options = { connections: await environment.connections(), targets, isThorough };
   const clients = await previewClients({ view, clock: environment.clock }, options);

@@ -121,6 +121,8 @@ async function shownPlan(
   const plan = await planRotation(context, spec, settleMs === undefined ? {} : { settleMs });
   return {
     value: plan.value,
+    targets: plan.value.targets,
+    access: plan.observation.access,
     text: rotationPlanText(plan, verbose),
     blocked: plan.blocked,
     hasHandoff: plan.value.stages.some(({ name }) => name === 'AwaitingCredentials'),

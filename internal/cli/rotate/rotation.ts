@@ -15,7 +15,7 @@ export interface Shown {
 
 /** A plan, with the two things that a user can do with it. */
 export interface ShownPlan extends Shown {
-  readonly targets?: readonly string[];
+  readonly targets: readonly string[];
   /** After a leak: the access that the rotation leaves in place. */
   readonly access?: AccessList | undefined;
   /** Why the rotation cannot start now. */
