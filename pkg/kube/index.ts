@@ -89,7 +89,7 @@ export {
   type StalePods,
   type StaleQuery,
 } from './owners.ts';
-export { listPods, podsOnNode, unreadySince } from './pods.ts';
+export { controllerOf, listPods, podsOnNode, unreadySince } from './pods.ts';
 export { type RewriteOptions, rewriteSlice } from './rewrite.ts';
 export type { RewriteFailure, RewriteProgress } from './rewrite-progress.ts';
 export { listRootCas, type NamespaceRootCa, type RootCaWrite, writeRootCa } from './root-ca.ts';
@@ -112,13 +112,18 @@ export { restoreTokenFiles } from './token-files.ts';
 export { acceptsToken, listTokenSecrets, readTokenKeys, requestToken, tokenLifetimes } from './tokens.ts';
 export { createTurns, type Turns } from './turns.ts';
 export {
+  type CoveringBudget,
+  coveringBudgets,
   type ExhaustedBudget,
   exhaustedBudget,
+  listWorkloadPods,
   type RolloutState,
   readWorkload,
   restartAskedAt,
   restartWorkload,
   rolloutState,
+  scanWorkloads,
   type WorkloadName,
+  wantedPods,
   whyNotRestartable,
 } from './workloads.ts';

@@ -1,5 +1,6 @@
 import { type OperationSpec, TARGETS, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { Completion } from '../../operations/completion.ts';
+import { kubeDryRunText } from '../../operations/plan/dry-run-kubernetes.ts';
 import type { SecretRow } from '../../operations/report/secret-rows.ts';
 import type { RotationDryRun } from '../../operations/rotation/dry-run.ts';
 import type { RotationPlan, RotationPlanValue } from '../../operations/rotation/plan.ts';
@@ -75,7 +76,7 @@ function interruptions(value: RotationPlanValue, spec: OperationSpec): string[] 
 }
 
 /** The result of a dry run. */
-export function rotationDryRunText(plan: RotationPlan, { ca, keys, join }: RotationDryRun): string {
+export function rotationDryRunText(plan: RotationPlan, { ca, keys, restarts, join }: RotationDryRun): string {
   const { blocked } = plan;
   if (blocked !== undefined) return `The rotation cannot start: ${blocked.message}\n${blocked.advice}`;
   const accepted = (results: RotationDryRun['join'], what: string): string[] =>
@@ -86,6 +87,7 @@ export function rotationDryRunText(plan: RotationPlan, { ca, keys, join }: Rotat
   return [
     ...accepted(join, 'the new join secrets'),
     ...accepted(keys, 'the new keys'),
+    ...restarts.map(kubeDryRunText),
     plan.ca && ca ? dryRunText(plan.ca, ca) : 'Dry run: nothing was changed.',
   ].join('\n');
 }

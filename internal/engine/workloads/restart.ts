@@ -1,11 +1,12 @@
 import {
+  coveringBudgets,
   evictPod,
   type KubeClient,
+  listWorkloadPods,
   readWorkload,
   restartWorkload,
   whyNotRestartable,
 } from '../../../pkg/kube/index.ts';
-import { coveringBudgets, listWorkloadPods } from '../../../pkg/kube/workloads.ts';
 import type { PodToEvict, RestartEffect } from '../../rotation/workloads/model.ts';
 import type { Actor } from '../act/actor.ts';
 import { EffectRefusedError } from '../act/effect-error.ts';

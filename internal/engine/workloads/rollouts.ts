@@ -1,8 +1,11 @@
 import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
 import {
+  type CoveringBudget,
+  coveringBudgets,
   isKubeError,
   isRestartAfter,
   type KubeClient,
+  listWorkloadPods,
   readWorkload,
   restartAskedAt,
   rolloutState,
@@ -10,9 +13,9 @@ import {
   SYSTEM_ROLES,
   type WorkloadName,
   type WorkloadObject,
+  wantedPods,
   whyNotRestartable,
 } from '../../../pkg/kube/index.ts';
-import { type CoveringBudget, coveringBudgets, listWorkloadPods, wantedPods } from '../../../pkg/kube/workloads.ts';
 import { isRestartedBy, type StaleWorkload } from '../../rotation/workloads/model.ts';
 import { ownerText, parseOwner } from './owner.ts';
 import type { RestartRequest, RestartRequests } from './requests.ts';

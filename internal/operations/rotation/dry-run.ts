@@ -5,21 +5,27 @@ import { delivered } from '../../rotation/join/delivery.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { dryRunKeyRotation, type KeyDryRunResult } from '../keys/plan.ts';
 import { type DryRun, dryRunCaRotation } from '../plan/dry-run.ts';
+import { dryRunKeyRestarts } from '../workloads/keys.ts';
+import type { RestartDryRunResult } from '../workloads/plan.ts';
 import type { RotationPlan } from './plan.ts';
 
 /** What the nodes said about the configs of each family of secrets. */
 export interface RotationDryRun {
   readonly ca: DryRun | undefined;
   readonly keys: readonly KeyDryRunResult[];
+  /** The restarts for the service-account key, unless `ca` covers them. */
+  readonly restarts: readonly RestartDryRunResult[];
   readonly join: readonly { readonly machine: string; readonly warnings: readonly string[] }[];
 }
 
 /** Has every node validate each config, with throwaway secrets. Changes nothing. */
 export async function dryRunRotation(cluster: ClusterContext, plan: RotationPlan): Promise<RotationDryRun> {
-  if (plan.blocked !== undefined) return { ca: undefined, keys: [], join: [] };
+  if (plan.blocked !== undefined) return { ca: undefined, keys: [], restarts: [], join: [] };
   return {
     ca: plan.ca && (await dryRunCaRotation(cluster, plan.ca)),
     keys: plan.keys ? await dryRunKeyRotation(cluster, plan.keys) : [],
+    restarts:
+      plan.keys && !plan.value.targets.includes('kubernetes') ? await dryRunKeyRestarts(cluster, plan.keys) : [],
     join: plan.value.join.length > 0 ? await dryRunJoin(cluster, plan) : [],
   };
 }

@@ -22,6 +22,7 @@ import { type RefusedTarget, refusedTargets, startBlocker } from '../../rotation
 import { stagesFor } from '../../rotation/stages.ts';
 import { stageSummary } from '../../rotation/summaries.ts';
 import { contextOf } from '../../rotation/tracks.ts';
+import { idleOptionWarnings } from '../../rotation/workloads/plan.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { type KeyRotationPlan, planKeyRotation } from '../keys/plan.ts';
 import { draftOperation, type SpecChange } from '../operations.ts';
@@ -148,16 +149,23 @@ function planValue(context: Context, { ca, keys, refused }: Parts): RotationPlan
   const stage = stages.find((each) => !abandonableAt(each, targets).abandonable) ?? 'Finalizing';
   const joining = joinPlan(context);
   const compromised = operation.spec.rotation?.compromised === true;
+  const reboots = {
+    atLeast: (ca?.reboots.atLeast ?? 0) + joining.reboots,
+    atMost: (ca?.reboots.atMost ?? 0) + joining.reboots,
+  };
+  // An option that one part does not use may affect another.
+  const idleInParts = idleOptionWarnings(operation.spec, {
+    changesRootCa: false,
+    changesSigner: false,
+    reboots: false,
+  });
   return {
     targets,
     compromised,
     nodes: machines.map(({ name, role, address }) => ({ name, role, address })),
     stages: stages.map((name) => ({ name, summary: stageSummary(operation.spec, name) })),
     apiServerRestarts,
-    reboots: {
-      atLeast: (ca?.reboots.atLeast ?? 0) + joining.reboots,
-      atMost: (ca?.reboots.atMost ?? 0) + joining.reboots,
-    },
+    reboots,
     aboutMs: (ca?.aboutMs ?? RESTART_MS) + (apiServerRestarts - caRestarts) * RESTART_MS + joining.aboutMs,
     warnings: [
       ...new Set([
@@ -165,8 +173,14 @@ function planValue(context: Context, { ca, keys, refused }: Parts): RotationPlan
         ...setAsideWarnings({ operation, machines: context.setAside ?? [] }),
         ...(join.length > 0 ? JOIN_WARNINGS : []),
         ...joining.warnings,
-        ...(ca?.warnings ?? []),
-        ...(keys?.warnings ?? []),
+        ...(planes === 1 && machines.length > 1 && join.includes('talos-token') ? [ONE_TRUSTD] : []),
+        ...(compromised && ca?.publishesRootCaBundle ? [BUNDLE_AFTER_LEAK] : []),
+        ...[ca, keys].flatMap((part) => part?.warnings ?? []).filter((each) => !idleInParts.includes(each)),
+        ...idleOptionWarnings(operation.spec, {
+          changesRootCa: targets.includes('kubernetes'),
+          changesSigner: targets.includes('service-account'),
+          reboots: reboots.atMost > 0,
+        }),
       ]),
     ],
     pointOfNoReturn: { stage, why: abandonableAt(stage, targets).why },
@@ -180,6 +194,12 @@ function planValue(context: Context, { ca, keys, refused }: Parts): RotationPlan
 const LEAK_WARNINGS: readonly string[] = [
   'Someone who uses the old secrets during the rotation can read the new ones. Restrict ports 50000, 50001, 6443, 2379, 2380, 2383 and 10250 first.',
 ];
+
+const BUNDLE_AFTER_LEAK =
+  'After a leak, the root CA bundle is removed at the end of Issuing, and workloads restart again so that none trusts the old CA. If that CA signed the serving certificates of kubelets, clients that verify them (metrics-server) fail from then until Dropping.';
+
+const ONE_TRUSTD =
+  'Do not reboot a worker during Accepting. The only control plane changes its Talos token first, and a worker that boots with the other token has no Talos API.';
 
 const JOIN_WARNINGS: readonly string[] = [
   'From Accepting on, a machine config from the old bundle cannot join the cluster. Pause autoscalers, and regenerate saved configs afterwards.',

@@ -1,14 +1,14 @@
 import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
 import {
+  controllerOf,
   isKubeError,
   type KubeClient,
   restartWorkload,
   rolloutState,
+  scanWorkloads,
   whyNotRestartable,
   withDryRun,
 } from '../../../pkg/kube/index.ts';
-import { controllerOf } from '../../../pkg/kube/pods.ts';
-import { scanWorkloads } from '../../../pkg/kube/workloads.ts';
 import { messageOf } from '../../engine/unknown.ts';
 import { ownerText, parseOwner } from '../../engine/workloads/owner.ts';
 import { heldByBudget } from '../../engine/workloads/rollouts.ts';

@@ -90,8 +90,10 @@ describe('ichor cluster rotate', () => {
     const configs = () => cluster.world.machines().map(({ config }) => config);
     const before = configs();
 
-    const output = exited(await cluster.ichor('cluster rotate --all --dry-run'));
+    const output = exited(await cluster.ichor('cluster rotate --all --drain never --dry-run'));
 
+    expect(output).not.toContain('has no effect');
+    expect(output).toContain('Do not reboot a worker during Accepting');
     expect(output).toContain('w1 accepts the new join secrets.');
     expect(configs()).toEqual(before);
   });

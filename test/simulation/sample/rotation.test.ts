@@ -51,7 +51,10 @@ describe('the only control plane', () => {
       { at: 20_000, what: 'pause', forMs: 90_000 },
       { at: 30_000, what: 'revert', machine: 'cp1', steps: 9 },
     ];
-    const { helped, world } = await rotate({ ...rotation('1+1', ['etcd-encryption', 'service-account']), happenings });
+    const { helped, world } = await rotate({
+      ...rotation('1+1', ['etcd-encryption', 'service-account', 'talos-token']),
+      happenings,
+    });
 
     expect(helped).toBeUndefined();
     expect(world.lines.filter(({ what }) => /"position":"Add"/.test(what))).toHaveLength(2);
