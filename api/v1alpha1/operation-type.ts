@@ -68,8 +68,15 @@ export function targetsOfOperation({ spec, status }: Operation): readonly Target
 }
 
 /** Whether deleting an operation abandons it now, or is held until it is complete. */
-export function operationAbandonable(operation: Operation): Abandonable {
-  return abandonableAt(operation.status.stage, targetsOfOperation(operation));
+export function operationAbandonable(
+  operation: Operation,
+  targets: readonly Target[] = targetsOfOperation(operation),
+): Abandonable {
+  const { spec, status } = operation;
+  const usual = abandonableAt(status.stage, targets);
+  // A trial in a KubeSpan mesh may never succeed, and the user needs a way out.
+  if (usual.abandonable || status.stage !== 'Accepting' || !spec.rotation?.meshInterruptions) return usual;
+  return { abandonable: true, why: 'join secrets stay as they were unless a node has kept a new one' };
 }
 
 /** Whether a rotation of these targets can be abandoned in this stage. */

@@ -1,4 +1,4 @@
-import { abandonableAt } from '../../api/v1alpha1/index.ts';
+import { operationAbandonable } from '../../api/v1alpha1/index.ts';
 import { conditionOf } from './ca/stages/condition.ts';
 import type { Context } from './context.ts';
 import type { Decision } from './decision.ts';
@@ -12,7 +12,7 @@ export function aborted(context: Context): Decision | undefined {
   const { metadata, status } = context.observation.operation;
   if (metadata.deletionTimestamp === undefined) return undefined;
   const targets = context.tracks.flatMap((track) => track.targets(context));
-  const { abandonable, why } = abandonableAt(status.stage, targets);
+  const { abandonable, why } = operationAbandonable(context.observation.operation, targets);
   if (!abandonable) return held(context, `in ${status.stage} it is too late to roll back: ${why}`);
   // In reverse: only the key track can restore an API server that its change broke, and the CA track needs them all.
   const undoing = { ...context, tracks: context.tracks.toReversed() };

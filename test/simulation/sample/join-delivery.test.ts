@@ -1,0 +1,132 @@
+import { describe, expect, it } from 'vitest';
+import { JOIN_TARGETS } from '../../../api/v1alpha1/index.ts';
+import { joinSecretsOf, openBundle } from '../../../pkg/bundle/index.ts';
+import { joinFingerprints } from '../../../pkg/pki/index.ts';
+import { aCluster, exited, mint } from './cli-cluster.ts';
+
+type Cluster = Awaited<ReturnType<typeof aCluster>>;
+
+const OLD = joinFingerprints(joinSecretsOf(mint.bundle().bundle));
+const OLD_TALOS = { talosVersion: '1.13.9', shape: 'legacy' };
+
+/** Every node runs and has saved the bundle's values, and exactly these targets are new. */
+async function expectReplaced({ read, world }: Cluster, targets: readonly string[]) {
+  const { bundle } = await openBundle(Buffer.from(read('secrets.yaml')), { path: 'secrets.yaml' });
+  const now = joinFingerprints(joinSecretsOf(bundle));
+  expect(JOIN_TARGETS.filter((target) => now[target] !== OLD[target])).toEqual(targets);
+  for (const { name, join, config, persistent, apid, node } of world.machines()) {
+    expect([join.fingerprints, persistent === config, apid.state, node?.unschedulable], name).toEqual([
+      now,
+      true,
+      'serving',
+      false,
+    ]);
+  }
+}
+
+const traced = ({ world }: Cluster, pattern: RegExp) =>
+  world.lines.filter(({ what }) => pattern.test(what)).map(({ what }) => what.split(' ')[0]);
+
+describe('talos-token before Talos 1.14', () => {
+  const ROTATE = 'cluster rotate --only talos-token --yes';
+
+  it('shares the reboots for the etcd CA, and reboots the workers after the first control plane', async () => {
+    const cluster = await aCluster(3, { workers: 1, ...OLD_TALOS });
+    const rotate = 'cluster rotate --only etcd,talos-token,bootstrap-token --yes';
+    const plan = exited(await cluster.ichor(`${rotate} --dry-run`));
+    expect(plan).toMatch(
+      /7 to 10 reboots[\s\S]*machine\.token changes only with a reboot[\s\S]*w1 accepts the new join/,
+    );
+
+    // Stops at the first apply of Issuing.
+    await cluster.interrupted(rotate, () => traced(cluster, /up in boot/).length === 4);
+
+    expect(traced(cluster, /reboot begins/)).toEqual(['cp2', 'w1', 'cp3', 'cp1']);
+    const tokens = new Set(cluster.world.machines().map(({ join }) => join.fingerprints['talos-token']));
+    expect([tokens.size, tokens.has(OLD['talos-token'])]).toEqual([1, false]);
+  });
+
+  it('reboots every node if only one is old', async () => {
+    const cluster = await aCluster(1, { workers: 1, shape: 'legacy' });
+    Object.assign(cluster.world.find('w1') ?? {}, { version: '1.13.9' });
+
+    exited(await cluster.ichor(ROTATE));
+
+    expect(traced(cluster, /reboot begins/)).toEqual(['cp1', 'w1']);
+    await expectReplaced(cluster, ['talos-token']);
+  });
+
+  it('is finished by an abort that finds a token staged and no reboot', async () => {
+    const cluster = await aCluster(1, { workers: 1, ...OLD_TALOS });
+    const [cp1] = cluster.world.machines();
+    const rotate = 'cluster rotate --only etcd,talos-token --yes';
+    await cluster.interrupted(rotate, (_node, call) => call === 'reboot');
+    expect([cp1?.persistent === cp1?.config, cp1?.boot]).toEqual([false, 1]);
+
+    exited(await cluster.ichor('operation abort --yes'));
+
+    await expectReplaced(cluster, ['talos-token']);
+  });
+
+  it('refuses two control planes', async () => {
+    const run = await (await aCluster(2, OLD_TALOS)).ichor('cluster rotate --only talos-token,bootstrap-token --yes');
+
+    exited(run, 'refused');
+    expect(run.stderr).toMatch(/talos-token: there are 2 control planes[\s\S]*--only bootstrap-token/);
+  });
+});
+
+describe('cluster-identity with KubeSpan', () => {
+  const ROTATE = `cluster rotate --only ${JOIN_TARGETS.join()} --yes`;
+  const ACCEPTED = `${ROTATE} --accept-mesh-interruption`;
+  const aMesh = (more = {}) => aCluster(3, { workers: 1, kubeSpan: true, ...more });
+
+  it.each([
+    [ROTATE, {}, /stops for up to 3.5 minutes. Accept that with --accept-mesh-interruption/],
+    [ACCEPTED, { firewalled: ['w1'] }, /reaches w1 only through another node/],
+  ])('is refused: %s %j', async (command, more, why) => {
+    const run = await (await aMesh(more)).ichor(command);
+
+    exited(run, 'refused');
+    expect(run.stderr).toMatch(why);
+    expect(run.stderr).toContain('--only talos-token,bootstrap-token');
+  });
+
+  it.each([false, true])('is tried on all nodes at once and committed (hidden STATE: %s)', async (hidesState) => {
+    const cluster = await aMesh();
+    for (const machine of cluster.world.machines()) Object.assign(machine, { hardware: { hidesState }, boot: 2 });
+
+    expect(exited(await cluster.ichor(ACCEPTED))).toContain('tested only in the simulator');
+
+    await cluster.sleep(240_000);
+    expect(traced(cluster, /dropped its KubeSpan peers/).sort()).toEqual(['cp1', 'cp2', 'cp3', 'w1']);
+    await expectReplaced(cluster, JOIN_TARGETS);
+  });
+
+  it.each([
+    ['before one node gets the trial', 'TRY', 0, ACCEPTED],
+    ['before one node is committed', 'NO_REBOOT', 0, ROTATE],
+    ['before one node is committed, until that node has rolled back', 'NO_REBOOT', 240_000, ROTATE],
+  ])('is resumed after a stop %s', async (_name, mode, awayMs, command) => {
+    const cluster = await aMesh();
+    await cluster.interrupted(ACCEPTED, (node, call) => node === 'cp3' && call === mode);
+    await cluster.sleep(awayMs);
+
+    exited(await cluster.ichor(command));
+
+    await expectReplaced(cluster, JOIN_TARGETS);
+  });
+
+  it('is not tried again without consent, and an abort then leaves every old value', async () => {
+    const cluster = await aMesh();
+    await cluster.interrupted(ACCEPTED, (node, call) => node === 'cp3' && call === 'TRY');
+    await cluster.sleep(400_000);
+
+    const stop = new AbortController();
+    cluster.world.clock.schedule(60_000, () => stop.abort());
+    expect((await cluster.ichor(ROTATE, undefined, stop.signal)).stdout).toContain('trial 1 was rolled back');
+    exited(await cluster.ichor('operation abort --yes'));
+
+    await expectReplaced(cluster, []);
+  });
+});
