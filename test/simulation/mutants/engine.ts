@@ -62,7 +62,13 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
   {
     name: 'a call may take longer than was noted',
     row: 'A5 E3 N3 P45',
-    edits: [edit(APPLY, '{ deadlineMs });', '{ deadlineMs: 600_000 });')],
+    edits: [
+      edit(
+        APPLY,
+        '{ deadlineMs: timeLeft(actor, machine.name) }',
+        '{ deadlineMs: timeLeft(actor, machine.name) && 600_000 }',
+      ),
+    ],
     // A process that dies with the call under way; the next one believes the note. When it lands is drawn from the time that the call has.
     scenarios: Array.from({ length: 60 }, (_, index) =>
       brisk('1+0', ['talos'], {

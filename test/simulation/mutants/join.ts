@@ -17,7 +17,7 @@ export const JOIN_MUTANTS: readonly Mutant[] = [
     name: 'join: the old bootstrap token is revoked only at the end',
     row: 'S5',
     edits: [
-      edit(TRACK, '  alongside: revokeFirst,\n', ''),
+      edit(TRACK, ' ?? revokeFirst(context)', ''),
       edit(TRACK, "isAtLeast(context.stage, 'Issuing') ? undefined : oldTokensRefused(context)", 'undefined'),
     ],
     scenarios: [WITH_TALOS_CA],

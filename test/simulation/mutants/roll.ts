@@ -184,11 +184,7 @@ export const ROLL_MUTANTS: readonly Mutant[] = [
     row: 'S3 P11 E10',
     edits: [
       edit(REBOOTING, 'const blocker = firstBlocker(AFTER_REBOOT,', 'const blocker = firstBlocker([],'),
-      edit(
-        ROLL,
-        '  const blocker = firstBlocker(BEFORE_REBOOT, { ...context, rebooted: next.name });\n  if (blocker !== undefined) return hold(context, blocker);\n  return prepare',
-        '  return prepare',
-      ),
+      edit(ROLL, '  if (blocker !== undefined) return hold(context, blocker);\n  return prepare', '  return prepare'),
       edit(
         'internal/rotation/proof.ts',
         'if (apiServer?.known === true && apiServer.value.ready) return undefined;',
@@ -203,11 +199,7 @@ export const ROLL_MUTANTS: readonly Mutant[] = [
     edits: [
       edit('internal/rotation/decide.ts', 'quiescence, recorded, rebooting, paused', 'quiescence, recorded, paused'),
       edit('internal/rotation/proof.ts', 'applied.rebooted !== true', 'context.status.etcdRebooting !== machine.name'),
-      edit(
-        ROLL,
-        '  const blocker = firstBlocker(BEFORE_REBOOT, { ...context, rebooted: next.name });\n  if (blocker !== undefined) return hold(context, blocker);\n  return prepare',
-        '  return prepare',
-      ),
+      edit(ROLL, '  if (blocker !== undefined) return hold(context, blocker);\n  return prepare', '  return prepare'),
       // The pass waits for whoever is away as well.
       edit(
         'internal/rotation/pass.ts',
