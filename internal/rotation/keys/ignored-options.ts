@@ -1,14 +1,9 @@
-import type { KeyRotationSpec, KeyTarget } from '../../../api/v1alpha1/index.ts';
+import type { KeyRotationSpec } from '../../../api/v1alpha1/index.ts';
 import { type EncryptionLayout, isLocalKey } from '../../../pkg/machineconfig/index.ts';
 import { includesCipher } from './adopt.ts';
 import type { KeyContext } from './context.ts';
 import { ciphersFor } from './resources.ts';
-
-/** The fields of a spec that concern only one of the keys. */
-const FIELDS: Readonly<Record<KeyTarget, readonly (keyof KeyRotationSpec)[]>> = {
-  'etcd-encryption': ['provider', 'kms', 'resources', 'keyName', 'keyFrom', 'retainKeys', 'rewrite', 'purgeHistory'],
-  'service-account': ['tokenOverlapSeconds', 'oldTokens'],
-};
+import { TARGET_FIELDS } from './targets.ts';
 
 /** A warning for each option of the spec that will have no effect, or less than it says. */
 export function ignoredOptions(
@@ -18,7 +13,7 @@ export function ignoredOptions(
   // After a leak, `oldTokens` is set whether or not it was requested.
   const isRequested = (field: keyof KeyRotationSpec): boolean =>
     Boolean(spec[field]) && !(field === 'oldTokens' && observation.operation.spec.rotation?.compromised);
-  const unselected = Object.entries(FIELDS)
+  const unselected = Object.entries(TARGET_FIELDS)
     .filter(([target]) => !targets.some((each) => each === target))
     .map(([target, fields]) => ({ target, fields: fields.filter(isRequested) }))
     .filter(({ fields }) => fields.length > 0);

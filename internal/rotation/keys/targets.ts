@@ -1,4 +1,4 @@
-import type { KeyTarget } from '../../../api/v1alpha1/index.ts';
+import type { KeyRotationSpec, KeyTarget } from '../../../api/v1alpha1/index.ts';
 
 /** Whether these targets change how stored objects are encrypted. */
 export function changesEncryption(targets: readonly KeyTarget[]): boolean {
@@ -9,3 +9,9 @@ export function changesEncryption(targets: readonly KeyTarget[]): boolean {
 export function changesSigner(targets: readonly KeyTarget[]): boolean {
   return targets.includes('service-account');
 }
+
+/** The fields of a spec that concern only one of the keys. */
+export const TARGET_FIELDS: Readonly<Record<KeyTarget, readonly (keyof KeyRotationSpec)[]>> = {
+  'etcd-encryption': ['provider', 'kms', 'resources', 'keyName', 'keyFrom', 'retainKeys', 'rewrite', 'purgeHistory'],
+  'service-account': ['tokenOverlapSeconds', 'oldTokens'],
+};

@@ -1,5 +1,6 @@
 import type { Context } from '../../context.ts';
 import { type Decision, waitFor } from '../../decision.ts';
+import { changesSigner } from '../../keys/targets.ts';
 import { bundleInUse, rootCaBundleRemoved } from './root-ca-bundle.ts';
 
 /**
@@ -10,7 +11,7 @@ export function oldRootCaWithdrawn(context: Context): Decision | undefined {
   const { spec, status } = context.observation.operation;
   if (spec.rotation?.compromised !== true || bundleInUse(context.observation) === undefined) return undefined;
   const { targets = [], convergedAt } = status.keyRotation ?? {};
-  return targets.includes('service-account') && convergedAt === undefined
+  return changesSigner(targets) && convergedAt === undefined
     ? waitFor({ reason: 'RemovingRootCABundle', message: 'waiting until every API server signs with the new key' })
     : rootCaBundleRemoved(context);
 }
