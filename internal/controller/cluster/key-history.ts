@@ -17,7 +17,7 @@ export async function trackKeyChanges(
   const running = operations.filter(isRunning).map(({ metadata }) => metadata.name);
   const reported = operations.flatMap(({ status }) => status?.keyRotation?.history ?? []);
   const keyChanges = await Promise.all(
-    mergeKeyChanges([...reported, ...stored]).map((change) =>
+    mergeKeyChanges([...reported, ...stored]).map(async (change) =>
       change.endedAt !== undefined || running.includes(change.operation) ? change : close(store, change, now),
     ),
   );
