@@ -1,10 +1,10 @@
-import { type AccessList, itemText } from '../rotation/access/model.ts';
 import { timestampFromMs } from '@bufbuild/protobuf/wkt';
 import type { TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { PlanOperationResponse } from '../../proto/generated/ichor/v1/service_pb.ts';
 import type { Connections } from '../engine/index.ts';
 import { previewClients } from '../operations/clients/preview.ts';
 import type { ClusterContext } from '../operations/cluster-view.ts';
+import { type AccessList, itemText } from '../rotation/access/model.ts';
 import { isWaived } from '../rotation/clients/model.ts';
 
 const NAMED_IN_PLAN = 10;

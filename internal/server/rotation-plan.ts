@@ -1,4 +1,3 @@
-import { accessWarnings } from './clients.ts';
 import { create } from '@bufbuild/protobuf';
 import { isCaTarget, KEY_TARGETS, type OperationSpec } from '../../api/v1alpha1/index.ts';
 import { PlanOperationResponseSchema } from '../../proto/generated/ichor/v1/service_pb.ts';
@@ -7,6 +6,7 @@ import { OperationError } from '../operations/error.ts';
 import { planRotation, type RotationPlan, type RotationPlanValue } from '../operations/rotation/plan.ts';
 import { startOperation } from '../operations/start.ts';
 import { RESTART_MS } from '../rotation/keys/plan.ts';
+import { accessWarnings } from './clients.ts';
 import { type RequestedPlan, seconds } from './requested-plan.ts';
 
 /** Plans a rotation of any set of secrets. After a leak, it starts only with the nodes that the user has `reviewed`. */

@@ -51,6 +51,7 @@ export interface ApidCall {
   /** `null` for Talos before 1.14. */
   readonly organizations?: string | null;
   readonly peer?: string;
+  readonly authority?: string;
   readonly agent?: string;
   readonly forwarded?: boolean;
 }
@@ -61,7 +62,7 @@ export function anApidLine(call: ApidCall = {}): string {
   const stamp = new Date(time).toISOString().replaceAll('-', '/').replace('T', ' ').replace('Z', '000');
   const notes = ` {parsed peer's certificate orgs [${organizations}] as [${organizations}] (unknownRoles = [])}`;
   const metadata = [
-    ':authority=192.0.2.2:50000;content-type=application/grpc',
+    `:authority=${call.authority ?? '192.0.2.2:50000'};content-type=application/grpc`,
     ...(organizations === null ? [] : [`peer=${peer}`]),
     ...(call.forwarded ? ['proxyfrom=192.0.2.2:50000'] : []),
     `user-agent=${agent}`,

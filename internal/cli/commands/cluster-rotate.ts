@@ -1,5 +1,5 @@
-import { KEEP_TRUSTED_OPTION } from '../clients/flags.ts';
 import type { Target } from '../../../api/v1alpha1/index.ts';
+import { KEEP_TRUSTED_OPTION } from '../clients/flags.ts';
 import type { Command } from '../command.ts';
 import { clusterRotateCa } from './cluster-rotate-ca.ts';
 import { clusterRotateKey } from './cluster-rotate-key.ts';

@@ -13,6 +13,7 @@ export interface ApidLine {
 const TIME = /^(\d{4})\/(\d\d)\/(\d\d) (\d\d:\d\d:\d\d(?:\.\d+)?) /;
 const CALL = /^\S+ \S+ (?:\S+: )?\w+ \[\/\S+\] \S+ (?:unary|stream) /;
 const ORGANIZATIONS = / \{parsed peer's certificate orgs \[([^\]]{0,1000})\]/;
+const LOOPBACK = /^(127\.0\.0\.1|\[::1\]|localhost)(:\d+)?$/;
 const METADATA = ' (:authority=';
 
 /**
@@ -34,6 +35,8 @@ export function parseApidLine(line: string): ApidLine | undefined {
   const agent = printable(value('user-agent') ?? '');
   // The node that forwarded the call has logged the real client.
   const isForwarded = value('proxyfrom') !== undefined && (roles?.includes('os:impersonator') ?? true);
+  // For talosctl health, the node calls its own apid.
+  const isLocal = [value('peer'), value(':authority')].every((address) => LOOPBACK.test(address ?? ''));
   return {
     time,
     request: {
@@ -43,7 +46,7 @@ export function parseApidLine(line: string): ApidLine | undefined {
       credentialId: printable(organizations?.find((name) => name.startsWith(TALOS_MARK_PREFIX)) ?? '', 80),
       agent,
       address: printable((value('peer') ?? '').replace(/:\d+$/, '').replaceAll(/^\[|\]$/g, ''), 45),
-      isOwn: isForwarded || /^ichor( |$)/.test(agent),
+      isOwn: isForwarded || isLocal || /^ichor( |$)/.test(agent),
       time,
       isCounted: true,
     },

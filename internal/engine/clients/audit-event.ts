@@ -17,7 +17,7 @@ const POD_NAME = `${PREFIX}pod-name`;
 
 const COMPONENT_USER =
   /^(system:(node:.+|apiserver|kube-controller-manager|kube-scheduler|kube-proxy|anonymous)|talos:admin|apiserver-kubelet-client)$/;
-const COMPONENT_AGENT = /^(kubelet|kube-controller-manager|kube-scheduler|kube-proxy|kube-probe)\//;
+const COMPONENT_AGENT = /^(kubelet|kube-controller-manager|kube-scheduler|kube-proxy|kube-probe|Talos)[./]/;
 const HEALTH_CHECK = /^\/(healthz|livez|readyz)\b/;
 
 /** Parses one line of the audit log; `undefined` if it is not an event. */
@@ -34,6 +34,8 @@ export function parseAuditEvent(line: string): AuditEvent | undefined {
   const credential = kindOf(user, credentialId, pod !== undefined);
   const isComponent =
     COMPONENT_USER.test(user) ||
+    // Talos issues itself short-lived admin certificates.
+    (user === 'admin' && agent.startsWith('Talos/')) ||
     (user.startsWith('system:serviceaccount:kube-system:') &&
       (credential === 'pod-token' || agent.startsWith('kube-controller-manager/'))) ||
     ((credential === 'bootstrap-token' || credential === 'rejected') && COMPONENT_AGENT.test(agent)) ||

@@ -44,6 +44,7 @@ describe('parseAuditEvent', () => {
   it.each([
     [{ user: 'system:node:w1' }, 'certificate', true],
     [{ user: 'talos:admin' }, 'certificate', true],
+    [{ agent: 'Talos/v1.14.1 (Compatible; Go-http-client/1.1)' }, 'certificate', true],
     [{ agent: 'ichor' }, 'certificate', true],
     [{ agent: 'kubelet/v1.36.3' }, 'certificate', false],
     [{ user: account('ci'), id: 'JTI=1' }, 'token', false],
@@ -103,7 +104,9 @@ describe('parseApidLine', () => {
     [{ organizations: 'os:impersonator', forwarded: true }, true],
     [{ organizations: null, forwarded: true }, true],
     [{ forwarded: true }, false],
-  ])('knows whether %j is Ichor or a forwarding node', (call, isOwn) => {
+    [{ peer: '127.0.0.1:4000', authority: '127.0.0.1:50000' }, true],
+    [{ authority: '127.0.0.1:50000' }, false],
+  ])('knows whether %j is Ichor or a node', (call, isOwn) => {
     expect(parseApidLine(anApidLine(call))?.request?.isOwn).toBe(isOwn);
   });
 
