@@ -7,7 +7,7 @@ import type { MachineObservation, Observation } from './observation.ts';
 type Decide = (observation: Observation) => Decision;
 
 /**
- * Adds the excluded workers to a decision. For each one that is reachable, it asks what the operation would do if that
+ * Adds the excluded workers to a decision. For each one, it asks what the operation would do if that
  * worker were not excluded. A change to the worker is made and briefly waited for. Nothing else about it holds the
  * operation up. Before a stage ends, the status records the workers that have not kept up.
  */
@@ -20,11 +20,12 @@ export function withExcludedWorkers(observation: Observation, settings: Settings
 
   const leftOut: string[] = [];
   for (const worker of excluded) {
-    const own = worker.talos.known ? decide(including(observation, worker)) : undefined;
-    if (own !== undefined && isWorthTaking(own, worker, { observation, settings })) return own;
+    // Also for one that is unreachable: it may be restarting what Ichor has just changed.
+    const own = decide(including(observation, worker));
+    if (isWorthTaking(own, worker, { observation, settings })) return own;
     // With nothing left to do for the others, a status update can only be about this worker.
-    if (own?.kind === 'act' && own.effect.kind === 'update-status' && endsStage(decision)) return own;
-    if (own === undefined || !endsStage(own)) leftOut.push(worker.name);
+    if (own.kind === 'act' && own.effect.kind === 'update-status' && endsStage(decision)) return own;
+    if (!worker.talos.known || !endsStage(own)) leftOut.push(worker.name);
   }
   if (!endsStage(decision)) return namingAway(decision, excluded);
   if (leftOut.join() !== recorded.join()) return record(leftOut);

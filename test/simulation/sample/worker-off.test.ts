@@ -18,6 +18,7 @@ type Hooks = Partial<Record<OperationStage | 'start', Hook>>;
 
 const off: Hook = ({ world, w1 }) => powerOff(world, w1, undefined);
 const on: Hook = ({ world, w1 }) => powerOn(world, w1);
+const briefly: Hook = ({ world, w1 }) => powerOff(world, w1, [90_000, 90_000]);
 
 /** Rotates the Talos and Kubernetes CAs of a 1+2 cluster. Each hook runs once, when its stage begins. */
 async function rotate(overrides: Partial<Scenario>, hooks: Hooks, livenessMs = 1_200_000) {
@@ -115,6 +116,7 @@ describe('a worker that is off', () => {
     ['before the switch', { start: off, AwaitingCredentials: on }],
     ['after the switch, with both CAs', { AwaitingCredentials: off, Dropping: on }],
     ['at once', {}],
+    ['from a short outage just after its last change', { Finalizing: briefly }],
   ])('is brought up to date if it returns %s', async (_when, hooks) => {
     const result = await rotate(EXCLUDED, hooks);
 
