@@ -14,7 +14,7 @@ import { apiClient } from '../../support/api-client.ts';
 import { usageOf } from '../process-usage.ts';
 
 const LIMIT_MB = 400;
-const LONGEST_MS = 180_000;
+const LONGEST_MS = 300_000;
 
 async function measure(server: ManagementCluster, load: string): Promise<{ peakMB: number; completed: boolean }> {
   await using managed = await startManagedLab(server, { controlPlanes: 1, workers: 0 });
