@@ -31,6 +31,7 @@ export {
 export {
   abandonableAt,
   caTargetsOf,
+  isRepair,
   operationAbandonable,
   type RolloutStatus,
   rolloutOf,
@@ -41,6 +42,7 @@ export {
   withRotationDefaults,
 } from './operation-type.ts';
 export { adviceFor, REASONS, type Reason } from './reasons.ts';
+export type { RepairStatus } from './repair.ts';
 export {
   type ApidRestart,
   JoinRotationStatus,

@@ -7,8 +7,8 @@ import { CA_TARGETS, type CaTarget, DEFAULT_CA_TARGETS, isCaTarget, JOIN_TARGETS
 
 type Operation = Pick<TalosOperation, 'spec' | 'status'>;
 
-/** A family of secrets that are replaced in the same way. */
-export type TrackName = 'ca' | 'join' | 'keys';
+/** A family of secrets that are replaced in the same way, or drift repair. */
+export type TrackName = 'ca' | 'join' | 'keys' | 'repair';
 
 /** The order in which an operation asks its tracks, with the targets of each. */
 const TRACK_TARGETS: readonly (readonly [TrackName, readonly Target[]])[] = [
@@ -32,11 +32,18 @@ export function tracksOf(spec: OperationSpec): readonly TrackName[] {
       return ['ca'];
     case 'KeyRotation':
       return ['keys'];
+    case 'Repair':
+      return ['repair'];
     case 'Rotation': {
       const targets = rotationTargetsOf(spec.rotation);
       return TRACK_TARGETS.filter(([, own]) => own.some((each) => targets.includes(each))).map(([name]) => name);
     }
   }
+}
+
+/** Whether an operation restores the bundle's secrets on the nodes, and so replaces none. */
+export function isRepair(spec: OperationSpec): boolean {
+  return tracksOf(spec).includes('repair');
 }
 
 /** The stages of an operation's type, in order. */
@@ -48,6 +55,8 @@ export function stagesOf({ spec }: Pick<Operation, 'spec'>): readonly OperationS
       return KEY_STAGES;
     case 'Rotation':
       return OPERATION_STAGES;
+    case 'Repair':
+      return ['Pending', 'Accepting', 'Finalizing', 'Done'];
   }
 }
 
@@ -62,10 +71,19 @@ export function targetsOfOperation({ spec, status }: Operation): readonly Target
     ca: status.caRotation.targets.length > 0 ? status.caRotation.targets : caTargetsOf(spec),
     keys: status.keyRotation?.targets ?? keyTargetsOf(spec.keyRotation),
     join: JOIN_TARGETS.filter((target) => rotationTargetsOf(spec.rotation).includes(target)),
+    repair: [],
   };
   const all = tracksOf(spec).flatMap((track) => targets[track]);
-  return spec.type === 'Rotation' ? TARGETS.filter((target) => all.includes(target)) : all;
+  return IS_COMBINED[spec.type] ? TARGETS.filter((target) => all.includes(target)) : all;
 }
+
+/** Whether `spec.rotation` names the targets of a type. */
+const IS_COMBINED: Readonly<Record<OperationSpec['type'], boolean>> = {
+  CARotation: false,
+  KeyRotation: false,
+  Rotation: true,
+  Repair: false,
+};
 
 /** Whether deleting an operation abandons it now, or is held until it is complete. */
 export function operationAbandonable(
@@ -79,12 +97,13 @@ export function operationAbandonable(
   return { abandonable: true, why: 'join secrets stay as they were unless a node has kept a new one' };
 }
 
-/** Whether a rotation of these targets can be abandoned in this stage. */
+/** Whether an operation that replaces these targets can be aborted in this stage. A repair replaces none. */
 export function abandonableAt(stage: OperationStage, targets: readonly Target[]): Abandonable {
   const cas = targets.filter(isCaTarget);
   const hasKeys = KEY_TARGETS.some((key) => targets.includes(key));
   const forCas = rotationAbandonable(stage, cas);
   if (stage === 'Done') return forCas;
+  if (targets.length === 0) return { abandonable: true, why: 'nodes that were repaired stay repaired' };
   if (!hasKeys && cas.length === 0) {
     return stage === 'Pending'
       ? { abandonable: true, why: 'no node has changed yet' }
@@ -101,7 +120,7 @@ export function abandonableAt(stage: OperationStage, targets: readonly Target[])
  * through here on its way to the engine. Idempotent.
  */
 export function withRotationDefaults(spec: OperationSpec): OperationSpec {
-  if (spec.type !== 'Rotation') return spec;
+  if (!IS_COMBINED[spec.type]) return spec;
   const targets = rotationTargetsOf(spec.rotation);
   const [cas, keys] = [targets.filter(isCaTarget), KEY_TARGETS.filter((key) => targets.includes(key))];
   const isLeaked = spec.rotation?.compromised === true;

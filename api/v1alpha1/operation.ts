@@ -4,6 +4,7 @@ import { Applied, Fingerprint, InFlight, Stage, Timestamp } from './fields.ts';
 import { KeyRotationSpec, KeyRotationStatus } from './key-rotation.ts';
 import { NODE_SPEC_FIELDS } from './nodes.ts';
 import { REASONS, type Reason } from './reasons.ts';
+import { RepairSpec, RepairStatus } from './repair.ts';
 import { ApidRestart, ApprovedNode, JoinRotationStatus, RotationSpec } from './rotation.ts';
 import { CA_TARGETS } from './targets.ts';
 import { RootCaBundleStatus, StaleWorkloadsStatus } from './workloads.ts';
@@ -38,6 +39,7 @@ const Condition = z.strictObject({
     'KeyRotation',
     'EtcdDataEncryptionUpToDate',
     'Rotation',
+    'Repair',
   ]),
   status: z.enum(['True', 'False', 'Unknown']),
   reason: ReasonName,
@@ -114,11 +116,12 @@ export const TalosOperation = z.strictObject({
     annotations: z.record(z.string(), z.string()),
   }),
   spec: z.strictObject({
-    type: z.enum(['CARotation', 'KeyRotation', 'Rotation']),
+    type: z.enum(['CARotation', 'KeyRotation', 'Rotation', 'Repair']),
     /** Absent or empty means talos and kubernetes. */
     caRotation: z.strictObject({ targets: z.array(Target).optional() }).optional(),
     keyRotation: KeyRotationSpec.optional(),
     rotation: RotationSpec.optional(),
+    repair: RepairSpec.optional(),
     paused: z.boolean(),
     /**
      * Which workloads are restarted to load the new Kubernetes CA: `System` (kube-proxy, CNI, DNS and CSR approvers),
@@ -157,6 +160,7 @@ export const TalosOperation = z.strictObject({
     /** Present if the operation replaces a key. */
     keyRotation: KeyRotationStatus.optional(),
     joinRotation: JoinRotationStatus.optional(),
+    repair: RepairStatus.optional(),
     clients: ClientsStatus.optional(),
     /** Last changes of reason or message, oldest first, at most fifty. */
     history: z.array(HistoryEntry),

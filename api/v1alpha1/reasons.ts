@@ -2,6 +2,7 @@ import { CLIENT_REASONS } from './clients.ts';
 import { CONTROLLER_REASONS } from './controller-reasons.ts';
 import { KEY_REASONS } from './key-reasons.ts';
 import { NODE_REASONS } from './nodes.ts';
+import { REPAIR_REASONS } from './repair.ts';
 import { ROTATION_REASONS } from './rotation.ts';
 import { WORKLOAD_REASONS } from './workloads.ts';
 
@@ -102,6 +103,7 @@ export const REASONS = {
   ...CONTROLLER_REASONS,
   ...KEY_REASONS,
   ...ROTATION_REASONS,
+  ...REPAIR_REASONS,
   ...NODE_REASONS,
   ...CLIENT_REASONS,
   ...WORKLOAD_REASONS,

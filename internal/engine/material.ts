@@ -1,7 +1,8 @@
-import { CA_TARGETS, type CaTarget, type TalosOperation } from '../../api/v1alpha1/index.ts';
+import { CA_TARGETS, type CaTarget, isRepair, type TalosOperation } from '../../api/v1alpha1/index.ts';
 import { caOf } from '../../pkg/bundle/index.ts';
 import { type CertificateAndKey, lintRotation } from '../../pkg/pki/index.ts';
 import type { StoreObservation, TargetMaterial } from '../rotation/observation.ts';
+import { LEGACY_OWNER } from '../rotation/repair/model.ts';
 import type { ClusterState } from './ports.ts';
 
 /** One CA that is being replaced, with both keys. */
@@ -52,7 +53,11 @@ export function isBundleReplaced(state: ClusterState): boolean {
  * Whose cordons are this operation's to undo: its own, and those of the one that wrote the
  * record, where it goes on with that of one that was removed by force.
  */
-export function ownersOf({ record }: Pick<ClusterState, 'record'>, { metadata }: TalosOperation): readonly string[] {
+export function ownersOf(
+  { record }: Pick<ClusterState, 'record'>,
+  { metadata, spec }: TalosOperation,
+): readonly string[] {
+  if (isRepair(spec)) return [metadata.uid, LEGACY_OWNER];
   return [...new Set([metadata.uid, record?.operation ?? metadata.uid])];
 }
 
@@ -61,7 +66,7 @@ export function observeStore(
   state: ClusterState,
   options: { now: number; operation: TalosOperation; otherOperations: readonly string[] },
 ): StoreObservation {
-  const [, adoptedFrom] = ownersOf(state, options.operation);
+  const [, adoptedFrom] = state.record === undefined ? [] : ownersOf(state, options.operation);
   const changes = changesOf(state);
   const material: Partial<Record<CaTarget, TargetMaterial>> = {};
   for (const change of changes) material[change.target] = { old: change.old.certificate, new: change.new.certificate };

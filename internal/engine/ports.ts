@@ -1,5 +1,5 @@
 import type { EvacuationStatus, OperationSpec, OperationStatus, TalosOperation } from '../../api/v1alpha1/index.ts';
-import type { BundleReplacements, RotationRecord } from '../../pkg/bundle/index.ts';
+import type { BundleReplacements, RotationRecord, SecretsBundle } from '../../pkg/bundle/index.ts';
 import type { Clock } from '../../pkg/clock/index.ts';
 import type { EtcdClient, EtcdOptions } from '../../pkg/etcd/index.ts';
 import type { KubeClient, KubeClientOptions } from '../../pkg/kube/index.ts';
@@ -83,6 +83,8 @@ export interface EngineStore extends DocumentStore {
    */
   updateOperation(operation: TalosOperation, change: OperationChange): Promise<TalosOperation>;
   appendAudit(entry: AuditEntry): Promise<void>;
+  /** The bundles that rotations have replaced. */
+  readArchive?(): Promise<readonly SecretsBundle[]>;
 }
 
 /** What the engine may change of an operation. */
@@ -103,6 +105,11 @@ export interface Ports {
   /** Replaces the generators and renderers of a key rotation. */
   readonly keyTools?: KeyTools;
   readonly joinTools?: JoinTools;
+  /**
+   * Earlier bundles whose Talos CAs a repair trusts. Whoever holds such a CA can get the current keys, so only the CLI
+   * sets this, for a user who can read those keys anyway.
+   */
+  readonly retired?: readonly SecretsBundle[];
   /** Called before each effect and its marker. Throwing ends the run with neither. */
   readonly beforeEffect?: (observation: Observation, effect: string) => Promise<void>;
   /** Called after an effect's marker and audit entry are stored, just before the effect. Tests stop a process here. */

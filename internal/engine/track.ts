@@ -30,7 +30,8 @@ export interface StatusUpdate {
 }
 
 /** What a track adds to a status write. */
-export interface TrackStatus extends Partial<Pick<OperationStatus, 'caRotation' | 'joinRotation' | 'keyRotation'>> {
+export interface TrackStatus
+  extends Partial<Pick<OperationStatus, 'caRotation' | 'joinRotation' | 'keyRotation' | 'repair'>> {
   readonly conditions?: Act['conditions'];
 }
 
@@ -40,6 +41,8 @@ export type Renderer = (config: string, options: RenderOptions) => string;
 /** The half of a track that reads and writes. Its decisions are in `internal/rotation`. */
 export interface EngineTrack {
   readonly readsWorkers: boolean;
+  /** Replaces the common observation, for a track that always runs alone. */
+  observeNodes?(input: ObserveInput): Promise<Observed>;
   /** Adds the track's readings to the common observation. */
   observe?(input: ObserveInput, base: Observed): Promise<Observed>;
   /** `undefined` if the change has no part of this track. */

@@ -4,9 +4,15 @@ import { caTrack } from './ca-track.ts';
 import { joinTrack } from './join/track.ts';
 import { keyTrack } from './keys/track.ts';
 import { type Observed, type ObserveInput, observe } from './observe/observe.ts';
+import { repairTrack } from './repair/track.ts';
 import type { EngineTrack } from './track.ts';
 
-const TRACKS: Readonly<Record<TrackName, EngineTrack>> = { ca: caTrack, join: joinTrack, keys: keyTrack };
+const TRACKS: Readonly<Record<TrackName, EngineTrack>> = {
+  ca: caTrack,
+  join: joinTrack,
+  keys: keyTrack,
+  repair: repairTrack,
+};
 
 /** The engine's half of each track of an operation. */
 export function engineTracks({ spec }: Pick<TalosOperation, 'spec'>): EngineTrack[] {
@@ -16,7 +22,8 @@ export function engineTracks({ spec }: Pick<TalosOperation, 'spec'>): EngineTrac
 /** Reads the nodes that an operation concerns, and lets every track add its own readings. */
 export async function observeOperation(input: ObserveInput): Promise<Observed> {
   const tracks = engineTracks(input.operation);
-  let observed = await observe(input, tracks.some(({ readsWorkers }) => readsWorkers) ? {} : { role: 'controlplane' });
+  let observed = await (tracks[0]?.observeNodes?.(input) ??
+    observe(input, tracks.some(({ readsWorkers }) => readsWorkers) ? {} : { role: 'controlplane' }));
   for (const track of tracks) observed = (await track.observe?.(input, observed)) ?? observed;
   return observeAccess(input, observed);
 }

@@ -1,3 +1,4 @@
+import { isRepair } from '../../api/v1alpha1/index.ts';
 import type { KubeClient } from '../../pkg/kube/index.ts';
 import type { Ports, Reconciled } from '../engine/index.ts';
 import { viaAny } from '../engine/observe/kubernetes.ts';
@@ -64,11 +65,11 @@ export function createClaimGuard(ports: Ports, log: Logger, name: string, owner:
       check();
     },
     async beforeEffect(observation, effect) {
-      const { status } = observation.operation;
+      const { spec, status } = observation.operation;
       await ports.beforeEffect?.(observation, effect);
       if (effect === 'abandon' || effect === 'complete' || effect === 'update-status') return;
-      // A controller retries by itself, so it never starts without the claim.
-      if (status.stage === 'Pending') await (owner === DIRECTORY_OWNER ? renew() : take());
+      // A controller retries by itself, so it never starts a rotation without the claim.
+      if (status.stage === 'Pending') await (owner === DIRECTORY_OWNER || isRepair(spec) ? renew() : take());
       else if (clock.monotonic() - triedAt > CLAIM_MS - RENEW_MS) await renew();
       check();
     },

@@ -2,9 +2,11 @@ import { isDeepStrictEqual } from 'node:util';
 import {
   API_VERSION,
   type CaTarget,
+  isRepair,
   type OperationSpec,
   pendingStatus,
   type TalosOperation,
+  targetsOfOperation,
 } from '../../api/v1alpha1/index.ts';
 import { JOIN_RECORD_DOCUMENT, KEY_RECORD_DOCUMENT } from '../store/documents.ts';
 import {
@@ -111,14 +113,28 @@ export function draftOperation(spec: OperationSpec, now: number): TalosOperation
 
 /** The command that runs an operation of this type. */
 export function resumeCommand({ spec }: Pick<TalosOperation, 'spec'>): string {
-  return `ichor cluster ${COMMANDS[spec.type]}`;
+  return `ichor ${COMMANDS[spec.type]}`;
 }
 
-const COMMANDS: Readonly<Record<OperationSpec['type'], string>> = {
-  CARotation: 'rotate-ca',
-  KeyRotation: 'rotate-key',
-  Rotation: 'rotate',
-};
+/** Whether this command resumes the operation. */
+export function isResumedBy(
+  { spec }: Pick<TalosOperation, 'spec'>,
+  command: (typeof COMMANDS)[OperationSpec['type']],
+): boolean {
+  return COMMANDS[spec.type] === command;
+}
+
+const COMMANDS = {
+  CARotation: 'cluster rotate-ca',
+  KeyRotation: 'cluster rotate-key',
+  Rotation: 'cluster rotate',
+  Repair: 'config apply',
+} as const satisfies Record<OperationSpec['type'], string>;
+
+/** What an operation is doing, to follow "is already". */
+export function activityOf(operation: TalosOperation): string {
+  return isRepair(operation.spec) ? 'repairing drift' : `rotating ${targetsOfOperation(operation).join(', ')}`;
+}
 
 /** Who runs a cluster's operations: a process that locked its directory, or the controller replica that holds its Lease. */
 export type Runner = LockOwner | { readonly controller: string | null };

@@ -9,7 +9,7 @@ import {
 import { targetsOf } from '../rotation/ca/needs.ts';
 import type { ClusterStore } from '../store/index.ts';
 import { OperationError } from './error.ts';
-import { operationUnderWay, resumeCommand } from './operations.ts';
+import { isResumedBy, operationUnderWay, resumeCommand } from './operations.ts';
 import type { CaRotationPlan } from './plan/plan.ts';
 import { type CaRotationRequest, specOf } from './request.ts';
 
@@ -47,7 +47,7 @@ const NO_RECORD = { material: undefined, bundleReplaced: false, problems: [], ot
 /** Returns the targets of the operation to resume. Errors: `refused` if the request names different ones. */
 export function checkResumable(operation: TalosOperation, request: CaRotationRequest): readonly CaTarget[] {
   const { name } = operation.metadata;
-  if (operation.spec.type !== 'CARotation') {
+  if (!isResumedBy(operation, 'cluster rotate-ca')) {
     throw new OperationError(
       'refused',
       `operation ${name} is in progress and is not a CA rotation`,

@@ -7,9 +7,11 @@ import type {
   OperationCondition,
   OperationStage,
   Reason,
+  RepairStatus,
 } from '../../api/v1alpha1/index.ts';
 import type { KeyEffect } from './keys/effects.ts';
 import type { Position } from './keys/route.ts';
+import type { RepairRecord } from './repair/model.ts';
 import type { RestartEffect } from './workloads/model.ts';
 
 /** What one apply changes. Each track has its own fields, and a track whose fields are absent changes nothing. */
@@ -22,6 +24,8 @@ export interface ConfigChange {
   readonly position?: Position;
   /** The join secrets to replace. */
   readonly join?: readonly JoinTarget[];
+  /** The secrets to set to the bundle's, in a repair. */
+  readonly restore?: { readonly cas: readonly CaTarget[]; readonly join: readonly JoinTarget[] };
   /** Applies in try mode: Talos restores the previous config after this time. */
   readonly tryMs?: number;
 }
@@ -73,6 +77,8 @@ export type Effect =
   | { readonly kind: 'uncordon'; readonly machine: string }
   | { readonly kind: 'write-join-record'; readonly targets: readonly JoinTarget[] }
   | { readonly kind: 'delete-bootstrap-secret' }
+  | { readonly kind: 'write-repair-record'; readonly record: RepairRecord }
+  | { readonly kind: 'revoke-stale-tokens' }
   | { readonly kind: 'restart-apid'; readonly machines: readonly string[] }
   /** With `only`, during an abort, the other tracks keep their old secrets. */
   | { readonly kind: 'replace-bundle'; readonly only?: 'join' }
@@ -86,7 +92,7 @@ export type Effect =
   /** Remove the record, unless it is another operation's, and the finalizer; the old certificate authorities stay. */
   | { readonly kind: 'abandon'; readonly uncordon: readonly string[]; readonly keepsRecord?: true };
 
-type Progress = CaRotationStatus & JoinRotationStatus & Omit<KeyRotationStatus, keyof CaRotationStatus>;
+type Progress = CaRotationStatus & RepairStatus & JoinRotationStatus & Omit<KeyRotationStatus, keyof CaRotationStatus>;
 
 /** Changes to the status; `undefined` removes a field. */
 export type StatusPatch = { readonly [K in keyof Progress]?: Progress[K] | undefined };

@@ -1,5 +1,6 @@
 import {
   CONTROL_PLANE_TARGETS,
+  isRepair,
   TALOS_API_TARGETS,
   type TalosOperation,
   targetsOfOperation,
@@ -12,8 +13,9 @@ import type { MachineObservation, Observation } from './observation.ts';
 type Operation = Pick<TalosOperation, 'spec' | 'status'>;
 type Node = Pick<MachineObservation, 'name' | 'role'>;
 
-/** Whether workers hold any secret that the operation replaces. */
+/** Whether workers hold any secret that the operation changes. */
 export function concernsWorkers(operation: Operation): boolean {
+  if (isRepair(operation.spec)) return true;
   return targetsOfOperation(operation).some((target) => !CONTROL_PLANE_TARGETS.includes(target));
 }
 

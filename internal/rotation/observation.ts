@@ -3,6 +3,7 @@ import type { Certificate, Fingerprint } from '../../pkg/pki/index.ts';
 import type { ClientObservation } from './clients/observation.ts';
 import type { JoinObservation, NodeJoin } from './join/observation.ts';
 import type { RebootRisks, SavedConfigReading } from './node-disk.ts';
+import type { RepairObservation } from './repair/model.ts';
 import type { StaleWorkload } from './workloads/model.ts';
 
 /**
@@ -263,6 +264,7 @@ export interface Observation extends ClientObservation {
   readonly unlisted?: Reading<readonly UnlistedMachine[]>;
   readonly kubernetes: KubernetesObservation;
   readonly join?: JoinObservation;
+  readonly repair?: RepairObservation;
   /** Read in Finalizing only. */
   readonly refusals?: readonly RefusalProof[];
 }

@@ -106,7 +106,7 @@ function isAnyPlaneAlong(context: Context): boolean {
 }
 
 /** One apply for each node, with the changes of every track in `part`. */
-function apply(context: Context, machines: readonly KnownMachine[], part: Context = context): Decision {
+export function apply(context: Context, machines: readonly KnownMachine[], part: Context = context): Decision {
   const concerned = part.tracks.filter((track) => machines.some((machine) => track.change(part, machine)));
   const before = askTracks({ ...part, tracks: concerned }, (track) => track.beforeApply?.(part));
   if (before !== undefined) return before;

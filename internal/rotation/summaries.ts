@@ -1,4 +1,10 @@
-import { type OperationSpec, type OperationStage, type TrackName, tracksOf } from '../../api/v1alpha1/index.ts';
+import {
+  isRepair,
+  type OperationSpec,
+  type OperationStage,
+  type TrackName,
+  tracksOf,
+} from '../../api/v1alpha1/index.ts';
 import { descriptorsOf } from './ca/targets/index.ts';
 
 type Summaries = Readonly<Partial<Record<OperationStage, string>>>;
@@ -11,6 +17,7 @@ const SUMMARIES: Readonly<Record<TrackName, Summaries>> = {
     Issuing: 'issue with the new CAs',
     Dropping: 'stop trusting the old CAs',
   },
+  repair: { Accepting: 'bring the nodes back to the bundle', Finalizing: 'store the report' },
   join: { Accepting: 'replace the join secrets' },
   keys: {
     Accepting: 'add the new keys for reading',
@@ -30,7 +37,7 @@ export function stageSummary(spec: OperationSpec, stage: OperationStage): string
   const handsOff = descriptorsOf(spec.caRotation?.targets ?? []).some(({ handOff }) => handOff);
   if (stage === 'AwaitingCredentials' && !handsOff) return '';
   return (
-    COMMON[stage] ??
+    (isRepair(spec) ? undefined : COMMON[stage]) ??
     tracksOf(spec)
       .flatMap((track) => SUMMARIES[track][stage] ?? [])
       .join(', ')

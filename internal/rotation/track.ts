@@ -25,13 +25,16 @@ export interface Change extends Impact {
 
 /** A change that Talos loads only at boot. It is staged just before the node's reboot. */
 export interface BootChange {
-  readonly part: ConfigChange;
+  /** Absent if the node's config already has it. */
+  readonly part?: ConfigChange;
   /** What the node loads, for messages. */
   readonly what: string;
   /** Why another reboot would not help. */
   readonly blocker: Blocker | undefined;
   /** Written before the reboot. */
-  readonly mark: StatusPatch;
+  readonly mark?: StatusPatch;
+  /** The node does not work until it reboots, so it goes first and the gates check only the others. */
+  readonly isDown?: boolean;
 }
 
 /** The state of the record in which a track keeps its new secrets until the bundle has them. */
@@ -135,9 +138,11 @@ export function isCutOff(context: Context, node: KnownMachine): boolean {
   return context.tracks.some((track) => track.change(context, node)?.isCutOff === true);
 }
 
-/** The context for gates that must not wait for the nodes that are cut off. */
+/** The context for gates that must not wait for the nodes that are cut off, or down until they reboot. */
 export function withoutLeftBehind(context: Context): Context {
-  const left = context.observation.machines.filter((each) => isKnown(each) && isCutOff(context, each));
+  const left = context.observation.machines.filter(
+    (each) => isKnown(each) && (isCutOff(context, each) || bootChangeFor(context, each)?.isDown),
+  );
   return { ...context, leftBehind: new Set(left.map((each) => each.name)) };
 }
 

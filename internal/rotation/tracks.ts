@@ -8,9 +8,15 @@ import { joinTrack } from './join/track.ts';
 import { type KeyContext, keysOf } from './keys/context.ts';
 import { keyTrack } from './keys/track.ts';
 import type { Observation } from './observation.ts';
+import { repairTrack } from './repair/track.ts';
 import type { Track } from './track.ts';
 
-const TRACKS: Readonly<Record<TrackName, Track>> = { ca: caTrack, join: joinTrack, keys: keyTrack };
+const TRACKS: Readonly<Record<TrackName, Track>> = {
+  ca: caTrack,
+  join: joinTrack,
+  keys: keyTrack,
+  repair: repairTrack,
+};
 
 /** Derives what every decision is made from. */
 export function contextOf(observation: Observation, settings: Settings = DEFAULT_SETTINGS): Context {

@@ -1,7 +1,5 @@
 import { stringify } from 'yaml';
 import { z } from 'zod';
-import { CA_TARGETS } from '../../api/v1alpha1/index.ts';
-import { JOIN_TARGETS } from '../../pkg/pki/index.ts';
 import { parseYaml } from '../../pkg/yaml/index.ts';
 import type { RepairRecord } from '../rotation/repair/model.ts';
 import { readingFile } from './directory/text-file.ts';
@@ -16,32 +14,25 @@ const Strings = z.array(z.string());
 const Stored = z.object({
   abandoned: Strings,
   rebootRequired: Strings,
-  sent: z.record(
-    z.string(),
-    z.object({
-      at: z.number(),
-      targets: z.array(z.enum(CA_TARGETS)),
-      join: z.array(z.enum(JOIN_TARGETS)).optional(),
-      apiServers: Strings,
-      mayNeedReboot: z.boolean(),
-    }),
-  ),
-  staleTokenIds: Strings.optional(),
-  reboot: z
-    .object({ node: z.string(), bootId: z.string(), since: z.number(), sentAt: z.number().optional() })
-    .optional(),
+  rebootIfDown: Strings.default([]),
+  staleTokenIds: Strings.default([]),
+  /** Earlier releases kept a repair's progress in these two fields, and require `sent`. */
+  sent: z.record(z.string(), z.object({ apiServers: Strings, mayNeedReboot: z.boolean() })),
+  reboot: z.object({ node: z.string(), bootId: z.string(), sentAt: z.number().optional() }).optional(),
 });
 
-/** The state of `ichor config apply`; empty if none is stored. */
+/** What repairs must remember beyond one operation; empty if nothing is stored. */
 export async function readRepairRecord(store: DocumentStore): Promise<RepairRecord> {
   const text = await store.readDocument(REPAIR_DOCUMENT);
-  if (text === undefined) return { abandoned: [], rebootRequired: [], sent: {} };
+  if (text === undefined) return { abandoned: [], rebootRequired: [], rebootIfDown: [], staleTokenIds: [] };
   const parsed = Stored.safeParse(readingFile(REPAIR_DOCUMENT, () => parseYaml(text)));
-  if (parsed.success) return parsed.data;
-  throw new StoreError('malformed', REPAIR_DOCUMENT, `is damaged: ${z.prettifyError(parsed.error)}`);
+  if (!parsed.success)
+    throw new StoreError('malformed', REPAIR_DOCUMENT, `is damaged: ${z.prettifyError(parsed.error)}`);
+  const { sent, reboot, ...record } = parsed.data;
+  return Object.keys(sent).length === 0 && reboot === undefined ? record : { ...record, legacy: { sent, reboot } };
 }
 
 /** Stores it durably. */
-export function writeRepairRecord(store: DocumentStore, record: RepairRecord): Promise<void> {
-  return store.writeDocument(REPAIR_DOCUMENT, stringify(record));
+export function writeRepairRecord(store: DocumentStore, { legacy, ...record }: RepairRecord): Promise<void> {
+  return store.writeDocument(REPAIR_DOCUMENT, stringify({ ...record, sent: {}, ...legacy }));
 }

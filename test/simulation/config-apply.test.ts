@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { CA_TARGETS, type CaTarget } from '../../api/v1alpha1/index.ts';
 import { createMint } from '../../internal/simulator/index.ts';
+import { cordonNode, listNodes } from '../../pkg/kube/index.ts';
 import { RepairWorld } from './harness/repair-world.ts';
 
 const mint = await createMint(2);
@@ -109,4 +110,81 @@ describe('config apply after an abandoned rotation', () => {
       expect(cluster.fewestHealthyMembers()).toBe(2);
     },
   );
+});
+
+const cordoned = async (cluster: RepairWorld) =>
+  (await cluster.kube((client) => listNodes(client))).filter((node) => node.unschedulable).map(({ name }) => name);
+
+describe('a repair as an operation', () => {
+  it('calls the evacuation hook around a reboot, and does nothing while it is paused', async () => {
+    const cluster = new RepairWorld(mint);
+    await cluster.leaveRecord({ abandoned: [], rebootRequired: [await cluster.bootId('cp2')], sent: {} });
+    const boots = cluster.boots();
+    let pausedLooks = 0;
+
+    const blocked = await cluster.repair({
+      spec: { evacuationHook: '/bin/hook', paused: true },
+      onDecision({ reason }, name) {
+        if (reason !== 'PausedByUser' || ++pausedLooks < 3) return;
+        expect([cluster.hookCalls, cluster.boots()]).toEqual([[], boots]);
+        cluster.store.edit(name, (operation) => ({ ...operation, spec: { ...operation.spec, paused: false } }));
+      },
+    });
+
+    expect([blocked, pausedLooks]).toEqual([undefined, 3]);
+    expect(cluster.hookCalls).toEqual(['evacuate cp2', 'readmit cp2']);
+  });
+
+  it('uncordons the node when it is aborted, and leaves the reboot to the next repair', async () => {
+    const cluster = new RepairWorld(mint);
+    await cluster.leaveRecord({ abandoned: [], rebootRequired: [await cluster.bootId('cp2')], sent: {} });
+    const boots = cluster.boots();
+
+    await cluster.repair({
+      onDecision({ reason }, name) {
+        if (reason !== 'CordoningControlPlane') return;
+        const deletionTimestamp = new Date(0).toISOString();
+        cluster.store.edit(name, (each) => ({ ...each, metadata: { ...each.metadata, deletionTimestamp } }));
+      },
+    });
+    expect([await cordoned(cluster), cluster.boots(), cluster.store.operations.size]).toEqual([[], boots, 0]);
+
+    expect(await cluster.repair()).toBeUndefined();
+    expect(cluster.boots()).toEqual({ ...boots, cp2: (boots.cp2 ?? 0) + 1 });
+  });
+});
+
+describe('a config-apply.yaml that 049db94 left in mid-repair', () => {
+  it.each([
+    ['before the reboot', {}, false, 1],
+    ['after requesting the reboot', { sentAt: 1 }, false, 1],
+    ['before the reboot, resumed with --skip-reboots', {}, true, 0],
+  ])('%s', async (_name, sent, skipReboots, reboots) => {
+    const cluster = new RepairWorld(mint);
+    const [boots, bootId] = [cluster.boots(), await cluster.bootId('cp2')];
+    await cluster.kube((client) => cordonNode(client, { node: 'cp2', owner: 'config-apply' }));
+    const reboot = { node: 'cp2', bootId, since: 1, ...sent };
+    await cluster.leaveRecord({ abandoned: [], rebootRequired: [bootId], sent: {}, reboot });
+    expect(await cordoned(cluster)).toEqual(['cp2']);
+
+    expect(await cluster.repair({ spec: { repair: { skipReboots } } })).toBeUndefined();
+
+    expect(cluster.boots()).toEqual({ ...boots, cp2: (boots.cp2 ?? 0) + reboots });
+    expect(await cordoned(cluster)).toEqual([]);
+  });
+
+  it('after sending the config to a node whose etcd started with the retired CA', async () => {
+    const cluster = new RepairWorld(mint);
+    await cluster.rotate(['etcd']);
+    await cluster.applyStale(['cp2'], { reboot: true, thenRestore: true });
+    const [boots, reasons] = [cluster.boots(), [] as string[]];
+    const sent = { [await cluster.bootId('cp2')]: { at: 1, targets: ['etcd'], apiServers: [], mayNeedReboot: true } };
+    await cluster.leaveRecord({ abandoned: [], rebootRequired: [], sent });
+
+    expect(await cluster.repair({ onDecision: ({ reason }) => reasons.push(reason) })).toBeUndefined();
+
+    expect(reasons[0]).toBe('NotQuiescent');
+    expect(cluster.boots()).toEqual({ ...boots, cp2: (boots.cp2 ?? 0) + 1 });
+    expect(cluster.fewestHealthyMembers()).toBe(2);
+  });
 });

@@ -1,10 +1,11 @@
 import { CLIENT_DESCRIPTIONS } from '../clients.ts';
 import { NODE_DESCRIPTIONS } from '../nodes.ts';
+import { REPAIR_DESCRIPTIONS } from '../repair.ts';
 import { ROTATION_DESCRIPTIONS } from '../rotation.ts';
 
 /** What `kubectl explain` and the API reference say about the fields of a TalosOperation. */
 export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
-  'spec.type': 'What to rotate. Each type has two equivalent spellings.',
+  'spec.type': 'What to do. Each type has two equivalent spellings.',
   'spec.caRotation': 'Options of a CA rotation.',
   'spec.caRotation.targets': 'The CAs to replace. Absent or empty means `talos` and `kubernetes`.',
   'spec.keyRotation':
@@ -88,4 +89,5 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'status.history': 'The last 50 changes of reason or message, oldest first.',
   'status.completedAt': 'When the rotation completed.',
   ...ROTATION_DESCRIPTIONS,
+  ...REPAIR_DESCRIPTIONS,
 };

@@ -15,6 +15,7 @@ export const TYPE_ALIASES: Readonly<Record<string, string>> = {
   'ca-rotation': 'CARotation',
   'key-rotation': 'KeyRotation',
   rotation: 'Rotation',
+  repair: 'Repair',
 };
 
 /** The spelling of a type that the guides use, so that `kubectl get` shows one spelling. */
@@ -58,7 +59,7 @@ export const TALOS_OPERATION: ResourceDefinition = {
   kind: 'TalosOperation',
   plural: 'talosoperations',
   shortNames: ['top'],
-  description: 'One rotation of one cluster. It runs once, like a Job.',
+  description: 'One rotation or repair of one cluster. It runs once, like a Job.',
   spec: OperationResourceSpec,
   status: OperationResourceStatus,
   maxNameLength: 63,
@@ -85,6 +86,11 @@ export const TALOS_OPERATION: ResourceDefinition = {
       rule: "!has(self.rotation) || self.type in ['Rotation', 'rotation']",
       message: 'applies only to the type rotation',
       fieldPath: '.rotation',
+    },
+    {
+      rule: "!has(self.repair) || self.type in ['Repair', 'repair']",
+      message: 'applies only to the type repair',
+      fieldPath: '.repair',
     },
   ],
   selectableFields: ['.spec.clusterRef.name'],

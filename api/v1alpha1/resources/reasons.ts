@@ -11,6 +11,7 @@ export const RESOURCE_REASONS = {
   NodeNotReady: 'Kubernetes reports the Node as not Ready. See `kubectl describe node`.',
   CARotationInProgress: 'A CA rotation is running. Follow its TalosOperation.',
   KeyRotationInProgress: 'A key rotation is running. Follow its TalosOperation.',
+  RepairInProgress: 'A drift repair is running. Follow its TalosOperation.',
   RotationInProgress: 'A rotation of several secrets is running. Follow its TalosOperation.',
   RebootRequired:
     'etcd on this node still trusts the CA of an abandoned rotation. If the cluster is Drifted, run `ichor config apply`. Otherwise reboot these nodes one at a time.',

@@ -50,7 +50,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: One rotation of one cluster. It runs once, like a Job.
+          description: One rotation or repair of one cluster. It runs once, like a Job.
           required:
             - spec
           properties:
@@ -84,7 +84,7 @@ spec:
                       maxLength: 63
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                 type:
-                  description: What to rotate. Each type has two equivalent spellings.
+                  description: What to do. Each type has two equivalent spellings.
                   type: string
                   enum:
                     - ca-rotation
@@ -93,6 +93,8 @@ spec:
                     - KeyRotation
                     - rotation
                     - Rotation
+                    - repair
+                    - Repair
                 caRotation:
                   description: Options of a CA rotation.
                   type: object
@@ -264,6 +266,13 @@ spec:
                       type: integer
                       minimum: 0
                       maximum: 1000
+                repair:
+                  description: Settings for the type `repair`, which restores the CAs and join secrets of the bundle on the nodes.
+                  type: object
+                  properties:
+                    skipReboots:
+                      description: Name the control planes that need a reboot in the last message, and leave it to you.
+                      type: boolean
                 paused:
                   description: Stops the rotation after the current step.
                   default: false
@@ -375,6 +384,9 @@ spec:
                 - rule: "!has(self.rotation) || self.type in ['Rotation', 'rotation']"
                   message: applies only to the type rotation
                   fieldPath: .rotation
+                - rule: "!has(self.repair) || self.type in ['Repair', 'repair']"
+                  message: applies only to the type repair
+                  fieldPath: .repair
             status:
               description: What the controller last observed.
               type: object
@@ -1211,6 +1223,39 @@ spec:
                     meshTrialStartedAt:
                       type: string
                       format: date-time
+                repair:
+                  description: The secrets that were sent to each node.
+                  type: object
+                  required:
+                    - restored
+                  properties:
+                    restored:
+                      type: array
+                      items:
+                        type: object
+                        required:
+                          - machine
+                          - bootID
+                          - targets
+                        properties:
+                          machine:
+                            type: string
+                          bootID:
+                            type: string
+                          targets:
+                            type: array
+                            items:
+                              type: string
+                              enum:
+                                - talos
+                                - kubernetes
+                                - etcd
+                                - kubernetes-aggregator
+                                - etcd-encryption
+                                - service-account
+                                - talos-token
+                                - bootstrap-token
+                                - cluster-identity
                 clients:
                   description: The clients that the rotation affects (at most 50), from the audit log and the apid log, and the limits of those logs.
                   type: object

@@ -1,25 +1,39 @@
+import { tmpdir } from 'node:os';
+import { REQUESTED_BY_ANNOTATION } from '../../../api/v1alpha1/index.ts';
+import type { EvacuationHook } from '../../engine/index.ts';
 import { controllerOwner, DIRECTORY_OWNER } from '../../operations/claim.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
 import { type ApplyPlan, type ApplyRequest, applyConfigs, planConfigApply } from '../../operations/config/apply.ts';
+import { checkHook, createEvacuationHook } from '../../operations/hook/evacuation-hook.ts';
+import { operationName } from '../../operations/operations.ts';
 import { flag, type Invocation } from '../command.ts';
 import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { expectedName, openTarget } from '../open-target.ts';
+import { expectedName, openTarget, type Target } from '../open-target.ts';
+import { createStepPrinter, stepOf } from '../progress/steps.ts';
+import { requester } from '../rotate/flow.ts';
+import { evacuationHookOf } from '../rotate/request.ts';
 
 /** `ichor config apply` */
 export async function runConfigApply(invocation: Invocation): Promise<ExitName> {
   const { options, environment, output } = invocation;
   const { clock } = environment;
   const dryRun = flag(options, 'dryRun');
-  const request = { trustRetiredCa: flag(options, 'trustRetiredCa'), skipReboots: flag(options, 'skipReboots') };
+  const spec = {
+    repair: { skipReboots: flag(options, 'skipReboots') },
+    ...evacuationHookOf(options, environment.workingDirectory),
+  };
+  if (spec.evacuationHook !== undefined) await checkHook(spec.evacuationHook);
   await using cluster = await openTarget(invocation, { bundle: true, ...(!dryRun && { purpose: 'applying configs' }) });
   await using leased =
     cluster.kind === 'controller' && !dryRun
       ? await (await import('./lease.ts')).takeLease(cluster, environment)
       : undefined;
-  const ports = { store: (leased ?? cluster).store, connections: await environment.connections(), clock };
+  const evacuation = hookFor(invocation, cluster, spec.evacuationHook);
+  const ports = { store: (leased ?? cluster).store, connections: await environment.connections(), clock, evacuation };
   const owner = cluster.kind === 'controller' ? controllerOwner(await cluster.store.readCluster()) : DIRECTORY_OWNER;
-  const plan = await planConfigApply(ports, request, owner);
+  const request = { trustRetiredCa: flag(options, 'trustRetiredCa'), spec, owner };
+  const plan = await planConfigApply(ports, request);
   const { identity, blocked } = plan;
   if (identity !== undefined)
     checkClusterName(expectedName(cluster, invocation), [{ name: identity.name, by: 'its control planes' }]);
@@ -33,10 +47,19 @@ export async function runConfigApply(invocation: Invocation): Promise<ExitName> 
     return 'ok';
   }
   if (!(await confirm(invocation, heading, 'Bring the nodes back to the bundle?'))) return 'declined';
-  const skipped = await applyConfigs(ports, request, {
+  const printStep = createStepPrinter(output, clock);
+  const prefix = cluster.kind === 'controller' ? `${cluster.store.name.slice(0, 36)}-` : '';
+  const skipped = await applyConfigs(ports, request, plan, {
+    name: operationName(clock.now(), `${prefix}repair`),
+    annotations: { [REQUESTED_BY_ANNOTATION]: await requester(invocation, cluster) },
     signal: environment.interrupted,
-    say: (line) => output.say(line),
+    show: ({ operation, observation }) =>
+      printStep({ ...stepOf(operation.status), nodes: observation.machines.map(({ name }) => name) }),
   });
+  if (skipped === undefined) {
+    await output.result({ ...result, blocked: null }, 'The repair was aborted. Repaired nodes stay repaired.');
+    return 'abandoned';
+  }
   await output.result(
     { ...result, rebootRequired: skipped, applied: true, blocked: null },
     `Every node matches the bundle.${skipped.length === 0 ? '' : ` To finish, reboot one at a time: ${skipped.join(', ')}`}`,
@@ -44,11 +67,20 @@ export async function runConfigApply(invocation: Invocation): Promise<ExitName> 
   return 'ok';
 }
 
-function planLines({ drift, rebootRequired, next, blocked }: ApplyPlan, { skipReboots }: ApplyRequest): string[] {
+/** Someone else may have written the spec of a TalosOperation, so this host runs only the hook that its user named. */
+function hookFor({ environment }: Invocation, cluster: Target, named: string | undefined): EvacuationHook {
+  const isLocal = cluster.kind === 'directory';
+  const directory = isLocal ? cluster.directory : tmpdir();
+  const hook = createEvacuationHook({ env: environment.env, directory, signal: environment.interrupted });
+  const found = 'was not named with --evacuation-hook';
+  return { ask: async (call) => (isLocal || call.program === named ? hook.ask(call) : { outcome: 'Refused', found }) };
+}
+
+function planLines({ drift, rebootRequired, next, blocked }: ApplyPlan, { spec }: ApplyRequest): string[] {
   const lines = drift.length === 0 ? ['Found no drift.'] : ['Drift:', ...drift.map((line) => `  ${line}`)];
   if (rebootRequired.length > 0)
     lines.push(`Reboot required, so that etcd reloads its CAs: ${rebootRequired.join(', ')}`);
-  if (!skipReboots && (rebootRequired.length > 0 || drift.some((line) => line.includes(', etcd: ')))) {
+  if (!spec.repair?.skipReboots && (rebootRequired.length > 0 || drift.some((line) => line.includes(', etcd: ')))) {
     lines.push(
       'Ichor drains and reboots control planes where etcd needs it. A drain deletes emptyDir data and pods without a',
       'controller, and a single control plane is unavailable while it reboots. To reboot them yourself, use --skip-reboots.',

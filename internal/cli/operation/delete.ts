@@ -1,4 +1,4 @@
-import { tracksOf } from '../../../api/v1alpha1/index.ts';
+import { isRepair, tracksOf } from '../../../api/v1alpha1/index.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { checkDeletable, requestDeletion } from '../../operations/delete.ts';
 import { settleLeftovers } from '../../operations/handoff/finish.ts';
@@ -24,8 +24,9 @@ export async function deleteOperation(invocation: Invocation): Promise<ExitName>
   const operation = await findOperation(store, invocation.argument);
   const { name } = operation.metadata;
   checkDeletable(operation);
+  const undoing = isRepair(operation.spec) ? '' : ' and roll it back';
   const question = isUnderWay(operation)
-    ? `Abort ${name} (stage ${operation.status.stage}) and roll it back?`
+    ? `Abort ${name} (stage ${operation.status.stage})${undoing}?`
     : `Delete the completed operation ${name}?`;
   if (!(await confirm(invocation, await clusterHeading(cluster), question))) return 'declined';
   if ((await requestDeletion(store, name)) === 'deleted') {
@@ -83,6 +84,7 @@ async function rollBack(invocation: Invocation, cluster: Target, name: string): 
   }
   if (last?.status.joinRotation !== undefined && last.status.stage !== 'Pending')
     output.say('Join secrets are never rolled back. If any node had the new ones, the bundle now has them too.');
-  await output.result({ operation: name, deleted: true }, `${name} was aborted and rolled back`);
+  const undone = last !== undefined && isRepair(last.spec) ? '; repaired nodes stay repaired' : ' and rolled back';
+  await output.result({ operation: name, deleted: true }, `${name} was aborted${undone}`);
   return 'ok';
 }

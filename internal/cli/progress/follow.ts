@@ -7,7 +7,12 @@ import { renderPicture } from './render.ts';
 import { rotationPictureOf } from './rotation-picture.ts';
 import { briefly, createStepPrinter } from './steps.ts';
 
-const PICTURES = { CARotation: pictureOf, KeyRotation: keyPictureOf, Rotation: rotationPictureOf };
+const PICTURES = {
+  CARotation: pictureOf,
+  KeyRotation: keyPictureOf,
+  Rotation: rotationPictureOf,
+  Repair: rotationPictureOf,
+};
 
 /** Shows people how a rotation goes. */
 export interface Progress {

@@ -1,8 +1,8 @@
 import { isKubeError } from '../../../pkg/kube/index.ts';
 import { type EncryptionLayout, readLayout } from '../../../pkg/machineconfig/index.ts';
+import { secretDrift } from '../../engine/observe/secret-drift.ts';
 import { type ClusterView, createClusterView } from '../../operations/cluster-view.ts';
 import { draftOperation } from '../../operations/operations.ts';
-import { secretDrift } from '../../operations/status/secret-drift.ts';
 import { LOOK_AT_ALL } from '../../operations/status/status.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import type { ClusterStore } from '../../store/index.ts';

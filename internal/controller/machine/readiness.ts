@@ -1,5 +1,5 @@
+import type { SecretDriftReport } from '../../engine/observe/secret-drift.ts';
 import { driftOf } from '../../operations/status/drift.ts';
-import type { SecretDriftReport } from '../../operations/status/secret-drift.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { type Verdict, verdict } from '../conditions.ts';
 

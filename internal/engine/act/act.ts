@@ -1,9 +1,11 @@
 import type { OperationStatus } from '../../../api/v1alpha1/index.ts';
 import { type BundleReplacements, bundleFingerprint } from '../../../pkg/bundle/index.ts';
 import { type ConfigChange, type Effect, machinesOf } from '../../rotation/decision.ts';
+import { writeRepairRecord } from '../../store/index.ts';
 import { joinTrack, revokeBootstrapToken, writeJoinRecord } from '../join/track.ts';
 import { actOnKeys } from '../keys/act.ts';
 import { keyActorOf } from '../keys/actor.ts';
+import { revokeStaleTokens } from '../repair/track.ts';
 import type { EffectResult, Performed, Renderer } from '../track.ts';
 import { engineTracks } from '../tracks.ts';
 import { restartOwner } from '../workloads/restart.ts';
@@ -65,6 +67,10 @@ export async function act(
       return writeJoinRecord(actor, effect.targets);
     case 'delete-bootstrap-secret':
       return revokeBootstrapToken(actor);
+    case 'write-repair-record':
+      return writeRepairRecord(actor.ports.store, effect.record);
+    case 'revoke-stale-tokens':
+      return revokeStaleTokens(actor);
     case 'restart-apid':
       return restartApid(actor, effect.machines, marked.caRotation.apidRestarts);
     case 'reset-authentication':

@@ -165,9 +165,16 @@ function isSettled({ status }: TalosOperation, needs: { readonly authentication:
   );
 }
 
+/** A key rotation that fails its preflight has changed no node, and repeats the preflight before it does. */
+const YIELDS_IN_PREFLIGHT: Readonly<Record<TalosOperation['spec']['type'], boolean>> = {
+  CARotation: false,
+  KeyRotation: true,
+  Rotation: false,
+  Repair: false,
+};
+
 function isOther(each: TalosOperation, operation: TalosOperation): boolean {
-  // A key rotation that fails its preflight has changed no node, and repeats the preflight before it does.
-  if (each.spec.type === 'KeyRotation' && each.status.stage === 'Pending') return false;
+  if (YIELDS_IN_PREFLIGHT[each.spec.type] && each.status.stage === 'Pending') return false;
   return (
     each.metadata.uid !== operation.metadata.uid && each.status.phase !== 'Completed' && each.status.phase !== 'Pending'
   );

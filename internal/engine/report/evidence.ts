@@ -33,12 +33,21 @@ export function evidenceOf({
       kubernetes: node.known ? node.value?.kubeletVersion : undefined,
     })),
     probes: [...refusals, ...(join?.probes ?? []), ...identityProof(operation, machines.length)],
-    checks: status.keyRotation?.evidence ?? [],
+    checks: status.keyRotation?.evidence ?? repairsOf(operation, now),
     objectsRewritten: status.keyRotation?.rewrite?.done,
     oldCredentialUse: oldCredentialUse({ operation, clients }),
     accessChanges,
     gaps: [leftOutNote(operation) ?? [], gapsOf(operation)].flat(),
   };
+}
+
+function repairsOf({ status }: TalosOperation, now: number): Evidence['checks'] {
+  const time = new Date(now).toISOString();
+  return (status.repair?.restored ?? []).map(({ machine, targets }) => ({
+    check: `Repair of ${machine}`,
+    time,
+    message: `restored ${targets.join(', ')}`,
+  }));
 }
 
 /** No service refuses a discovery identity, so the evidence is what the nodes report. */

@@ -61,9 +61,16 @@ export function statusOf(input: StatusInput): OperationStatus {
 function rolloutAfter({ operation: { spec, status }, patch, stage, now }: StatusUpdate): CaRotationStatus {
   const entered = stage === status.stage ? {} : { stageStartedAt: now, etcdRestarted: [] };
   const fields = Object.entries(partOf({ ...entered, ...patch }, CA_STATUS) ?? {});
-  const own = spec.type === 'KeyRotation' ? fields.filter(([field]) => !(field in KeyRotationStatus.shape)) : fields;
+  const own = fields.filter(([field]) => !(field in KEPT_ELSEWHERE[spec.type]));
   return own.length === 0 ? status.caRotation : patched(status.caRotation, Object.fromEntries(own));
 }
+
+const KEPT_ELSEWHERE: Readonly<Record<TalosOperation['spec']['type'], object>> = {
+  CARotation: {},
+  KeyRotation: KeyRotationStatus.shape,
+  Rotation: {},
+  Repair: {},
+};
 
 const CA_STATUS = TalosOperation.shape.status.shape.caRotation;
 

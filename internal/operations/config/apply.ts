@@ -1,25 +1,33 @@
-import { KEY_TARGETS } from '../../../api/v1alpha1/index.ts';
-import { createRepairer } from '../../engine/repair/repairer.ts';
-import { type RepairRun, runRepair } from '../../engine/repair/run.ts';
-import { isKnown } from '../../rotation/context.ts';
-import { decideRepair } from '../../rotation/repair/decide.ts';
+import { isRepair, type OperationSpec, type Reason, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import type { Clock } from '../../../pkg/clock/index.ts';
+import type { Reconciled } from '../../engine/index.ts';
+import { DEFAULT_SETTINGS } from '../../rotation/context.ts';
 import { needingReboot } from '../../rotation/repair/drift.ts';
+import { repairOf } from '../../rotation/repair/model.ts';
+import { secretObjection } from '../../rotation/repair/objections.ts';
+import { firstStep, isUnfinished } from '../../rotation/repair/plan.ts';
+import { createSilentLogger } from '../../telemetry/index.ts';
 import { foreignClaim } from '../claim.ts';
 import { createClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
-import { hasUnfinishedRotation } from '../operations.ts';
-import { type ConfigPorts, type DriftReport, inspectDrift, repairOperation } from './inspect.ts';
-import { joinObjection } from './join-objection.ts';
+import { changeSpec, hasUnfinishedRotation, operationUnderWay } from '../operations.ts';
+import { driveOperation } from '../run.ts';
+import { startOperation } from '../start.ts';
+import { type ConfigPorts, type DriftReport, inspectDrift, REPAIR } from './inspect.ts';
 
 /** The user's choices for `ichor config apply`. */
 export interface ApplyRequest {
-  /** Allows sending the current keys to nodes that authenticate with a retired Talos CA. */
+  /** Allows sending the current keys to nodes that authenticate with a retired Talos CA. It is never stored. */
   readonly trustRetiredCa: boolean;
-  readonly skipReboots: boolean;
+  readonly spec: Pick<OperationSpec, 'repair' | 'evacuationHook'>;
+  /** Who claims the cluster. */
+  readonly owner: string;
 }
 
 /** What a repair would do. */
 export interface ApplyPlan extends DriftReport {
+  /** The repair to resume. */
+  readonly underWay: TalosOperation | undefined;
   /** The first step; absent if there is nothing to do. */
   readonly next: string | undefined;
   /** Why it cannot start. */
@@ -27,25 +35,22 @@ export interface ApplyPlan extends DriftReport {
 }
 
 /** Finds the drift and checks that it can be repaired. Changes nothing. Errors: `refused` during a rotation. */
-export async function planConfigApply(ports: ConfigPorts, request: ApplyRequest, owner: string): Promise<ApplyPlan> {
-  if (await hasUnfinishedRotation(ports.store)) {
-    throw new OperationError('refused', 'a rotation is in progress', 'Finish it or abandon it first.');
+export async function planConfigApply(ports: ConfigPorts, request: ApplyRequest): Promise<ApplyPlan> {
+  const underWay = await operationUnderWay(ports.store);
+  if (underWay === undefined ? await hasUnfinishedRotation(ports.store) : !isRepair(underWay.spec)) {
+    throw new OperationError('refused', 'a rotation is in progress', 'Finish it or abort it first.');
   }
-  const elsewhere = await rotationElsewhere(ports, owner);
-  if (elsewhere !== undefined) throw new OperationError('refused', elsewhere, 'Nothing was changed.');
-  const report = await inspectDrift(ports);
-  const { record, observation } = report.input;
-  const decision = decideRepair({ ...report.input, skipReboots: request.skipReboots });
-  const isResumed =
-    record.reboot !== undefined ||
-    observation.machines.filter(isKnown).some(({ talos }) => talos.value.bootId in record.sent);
-  const isBlocked = decision.kind === 'refuse' || (decision.kind === 'wait' && !isResumed);
+  const elsewhere = await rotationElsewhere(ports, request.owner);
+  if (elsewhere !== undefined) throw refused(elsewhere);
+  const report = await inspectDrift(ports, { ...REPAIR, ...request.spec });
+  const step = firstStep(report.observation);
+  const isResumed = underWay !== undefined || isUnfinished(report.observation);
+  const isBlocked = step !== undefined && (step.reason === 'RepairRefused' || (step.kind !== 'act' && !isResumed));
   return {
     ...report,
-    next: decision.kind === 'done' ? undefined : decision.message,
-    blocked: isBlocked
-      ? new OperationError('refused', decision.message, 'Nothing was changed.')
-      : (objection(report, request) ?? (await joinObjection(ports.store, observation.machines, report.secrets.drift))),
+    underWay,
+    next: isResumed ? `resuming ${underWay?.metadata.name ?? 'an earlier repair'}` : step?.message,
+    blocked: isBlocked ? refused(step.message) : objection(report, request),
   };
 }
 
@@ -61,45 +66,83 @@ async function rotationElsewhere(ports: ConfigPorts, owner: string): Promise<str
   }
 }
 
-function objection({ secrets, onRetiredCa }: DriftReport, request: ApplyRequest): OperationError | undefined {
-  const [unread] = secrets.unread;
-  if (unread !== undefined) return new OperationError('refused', unread.join(': '), 'Nothing was changed.');
-  const keys = secrets.drift.filter(({ target }) => KEY_TARGETS.some((key) => key === target));
-  if (keys.length > 0) {
-    return new OperationError(
-      'refused',
-      keys.map(({ line }) => line).join('; '),
-      'config apply does not restore these keys. Regenerate the config from the current bundle and apply it with talosctl. ' +
-        'Secrets that this node wrote with another encryption key still need that key.',
-    );
-  }
-  if (onRetiredCa.length === 0 || request.trustRetiredCa) return undefined;
-  return new OperationError(
-    'refused',
-    `only a retired Talos CA authenticates ${onRetiredCa.join(', ')}`,
+function objection(report: DriftReport, request: ApplyRequest): OperationError | undefined {
+  const [unread] = repairOf(report).unread;
+  if (unread !== undefined) return refused(unread.join(': '));
+  const found = secretObjection(report);
+  if (found !== undefined) return refused(found.problem, found.advice);
+  if (report.onRetiredCa.length === 0 || request.trustRetiredCa) return undefined;
+  return refused(
+    `only a retired Talos CA authenticates ${report.onRetiredCa.join(', ')}`,
     "Anyone with that CA's key could pose as such a node and receive the current keys. If the key leaked, reset the node. " +
-      'Otherwise use --trust-retired-ca. Nothing was changed.',
+      'Otherwise use --trust-retired-ca.',
   );
 }
 
+function refused(problem: string, advice: string = ''): OperationError {
+  return new OperationError('refused', problem, `${advice} Nothing was changed.`.trim());
+}
+
+/** How a repair is run. The name and annotations are for a new operation. */
+export interface RepairRun {
+  readonly name: string;
+  readonly annotations: Readonly<Record<string, string>>;
+  readonly signal: AbortSignal;
+  readonly show: (reconciled: Reconciled) => void;
+}
+
 /**
- * Brings the nodes back to the bundle. The caller holds the cluster's lock, and has a plan that is not blocked.
+ * Starts or resumes a repair, and runs it in this process. The caller holds the cluster's lock, and has a plan that is
+ * not blocked.
  *
- * @returns the control planes whose reboot was skipped
+ * @returns the control planes whose reboot was skipped, or `undefined` if the operation was aborted
  */
 export async function applyConfigs(
   ports: ConfigPorts,
-  request: ApplyRequest,
-  run: Omit<RepairRun, 'ports'>,
-): Promise<string[]> {
-  const retired = request.trustRetiredCa ? await ports.store.readArchive() : [];
-  const operation = repairOperation(ports.clock.now());
-  using repairer = createRepairer({ ports, operation, retired, skipReboots: request.skipReboots });
-  const { last, blocked } = await runRepair(repairer, { ...run, ports });
-  if (blocked === undefined) return needingReboot(last).map(({ name }) => name);
+  { trustRetiredCa, spec, owner }: ApplyRequest,
+  { underWay }: ApplyPlan,
+  { name: newName, annotations, signal, show }: RepairRun,
+): Promise<string[] | undefined> {
+  const { store, clock } = ports;
+  const retired = trustRetiredCa ? await store.readArchive() : [];
+  const { metadata } = await (underWay
+    ? changeSpec(store, underWay.metadata.name, spec)
+    : startOperation(store, { spec: { ...REPAIR, ...spec }, blocked: undefined }, newName, annotations));
+  const isStuck = watchProgress(clock);
+  function onLook(reconciled: Reconciled): boolean {
+    show(reconciled);
+    return reconciled.decision.reason === 'RepairRefused' || isStuck(reconciled);
+  }
+  const { end, operation, observation } = await driveOperation(
+    { ports: { ...ports, retired }, settings: DEFAULT_SETTINGS, log: createSilentLogger(), owner, signal, onLook },
+    metadata.name,
+  );
+  if (end === 'detached') signal.throwIfAborted();
+  if (end === 'gone' || operation === undefined || observation === undefined) return undefined;
+  if (end === 'done') return needingReboot({ observation }).map(({ name }) => name);
+  if (operation.status.stage === 'Pending') {
+    // The cluster has changed since the plan. No node was touched, so there is nothing to resume.
+    await store.updateOperation(operation, { finalizers: [] });
+    await store.deleteOperation(metadata.name);
+    throw refused(operation.status.message);
+  }
   throw new OperationError(
     'unreachable',
-    `cannot continue: ${blocked}`,
-    'Fix the cause, then run the same command to resume.',
+    `cannot continue: ${operation.status.message}`,
+    `Fix the cause, then run the same command to resume. To give up, run: ichor operation abort ${metadata.name}`,
   );
+}
+
+/** Waits whose length the user decides. */
+const OPEN_ENDED: readonly Reason[] = ['PausedByUser', 'EvacuatingStorage', 'ReadmittingStorage'];
+
+/** Tells when a repair has made no progress for as long as a reboot may take. Repeating a step is not progress. */
+function watchProgress(clock: Clock): (reconciled: Reconciled) => boolean {
+  const steps = new Set<string>();
+  let progressAt = clock.monotonic();
+  return ({ decision: { kind, reason, message } }) => {
+    if (OPEN_ENDED.includes(reason) || (kind === 'act' && !steps.has(message))) progressAt = clock.monotonic();
+    if (kind === 'act') steps.add(message);
+    return clock.monotonic() - progressAt > DEFAULT_SETTINGS.rebootDeadlineMs;
+  };
 }

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { isRepair } from '../../../api/v1alpha1/index.ts';
 import { type BundleDocument, bundleFromParts, openBundle } from '../../../pkg/bundle/index.ts';
 import { decodeText } from '../../../pkg/yaml/index.ts';
 import { documentsIn } from '../../store/documents.ts';
@@ -66,6 +67,7 @@ export async function isBundleBackupStale({ store, directory }: ClusterDirectory
 }
 
 async function lastChange(store: ClusterStore): Promise<string | undefined> {
-  const completed = (await store.listOperations()).flatMap(({ status }) => status.completedAt ?? []);
+  const rotations = (await store.listOperations()).filter(({ spec }) => !isRepair(spec));
+  const completed = rotations.flatMap(({ status }) => status.completedAt ?? []);
   return [...completed, ...(await readRetiredKeys(store)).map(({ retiredAt }) => retiredAt)].sort().at(-1);
 }

@@ -8,7 +8,7 @@ import {
 } from '../../../api/v1alpha1/index.ts';
 import { routeRequest } from '../../rotation/keys/route.ts';
 import { OperationError } from '../error.ts';
-import { resumeCommand } from '../operations.ts';
+import { activityOf, isResumedBy, resumeCommand } from '../operations.ts';
 
 /** The key spec of an active operation with the user's changes. Errors: `refused` for a change that it cannot take. */
 export function resumedKeySpec(
@@ -17,15 +17,12 @@ export function resumedKeySpec(
 ): KeyRotationSpec {
   const { metadata, spec, status } = operation;
   const active = targetsOfOperation(operation).join(', ');
-  if (spec.type !== 'KeyRotation' || (targets !== undefined && keyTargetsOf({ targets }).join(', ') !== active)) {
-    const command =
-      spec.type === 'KeyRotation'
-        ? 'rotate-key without --key or --all'
-        : resumeCommand(operation).replace('ichor cluster ', '');
+  const isOwn = isResumedBy(operation, 'cluster rotate-key');
+  if (!isOwn || (targets !== undefined && keyTargetsOf({ targets }).join(', ') !== active)) {
     throw new OperationError(
       'refused',
-      `operation ${metadata.name} is already rotating ${active}`,
-      `Finish it first: run ichor cluster ${command}.`,
+      `operation ${metadata.name} is already ${activityOf(operation)}`,
+      `Finish it first: run ${resumeCommand(operation)}${isOwn ? ' without --key or --all' : ''}.`,
     );
   }
   const current = spec.keyRotation ?? {};

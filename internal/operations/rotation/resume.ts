@@ -6,20 +6,20 @@ import {
 } from '../../../api/v1alpha1/index.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
-import { resumeCommand } from '../operations.ts';
+import { activityOf, isResumedBy, resumeCommand } from '../operations.ts';
 
 /** Errors: `refused` unless the active operation is the rotation that was asked for. */
 export function checkSameRotation(operation: TalosOperation, asked: RotationSpec): void {
   const { metadata, spec } = operation;
   const active = targetsOfOperation(operation).join(', ');
   const differs =
-    spec.type !== 'Rotation' ||
+    !isResumedBy(operation, 'cluster rotate') ||
     (asked.targets !== undefined && rotationTargetsOf(asked).join(', ') !== active) ||
     (asked.compromised === true && spec.rotation?.compromised !== true);
   if (!differs) return;
   throw new OperationError(
     'refused',
-    `operation ${metadata.name} is already rotating ${active}${asked.compromised && !spec.rotation?.compromised ? ', without --compromised' : ''}`,
+    `operation ${metadata.name} is already ${activityOf(operation)}${asked.compromised && !spec.rotation?.compromised ? ', without --compromised' : ''}`,
     `Finish it first with ${resumeCommand(operation)}, or abort it.`,
   );
 }

@@ -65,8 +65,8 @@ function passesThrough(operation: TalosOperation, stage: OperationStage): boolea
   const tracks = tracksOf(operation.spec);
   if (stage === 'AwaitingCredentials') return hasHandoff(operation);
   if (stage === 'Rewriting') return tracks.includes('keys');
-  // Join secrets are replaced in one step.
-  return (stage !== 'Issuing' && stage !== 'Dropping') || tracks.some((track) => track !== 'join');
+  // Join secrets are replaced in one step, and a repair has only that one.
+  return (stage !== 'Issuing' && stage !== 'Dropping') || tracks.includes('ca') || tracks.includes('keys');
 }
 
 /** The stages that this operation passes through. */
@@ -111,7 +111,8 @@ export function nodeProgressOf(
     role,
     cells: NODE_STAGES.map((column) => {
       if (trouble?.name === name && column === heldUp) return trouble.cell;
-      const joins = column === 'Accepting' && tracksOf(operation.spec).includes('join');
+      const joins =
+        column === 'Accepting' && tracksOf(operation.spec).some((track) => track === 'join' || track === 'repair');
       if (!passesThrough(operation, column) || (role === 'worker' && !affectsWorkers && !joins)) return 'unaffected';
       if (column === stage) return current.get(name) ?? 'pending';
       return isAtLeast(stage, column) ? 'done' : 'pending';

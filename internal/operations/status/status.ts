@@ -1,5 +1,6 @@
 import { CA_TARGETS, type CaTarget, type OperationSpec, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { caOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { secretDrift } from '../../engine/observe/secret-drift.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { type ClusterStore, RECORD_DOCUMENTS } from '../../store/index.ts';
 import type { ClusterContext } from '../cluster-view.ts';
@@ -8,7 +9,6 @@ import { draftOperation, operationUnderWay } from '../operations.ts';
 import { currentStaleWorkloads, type StaleWorkloads } from '../stale-workloads.ts';
 import { driftOf } from './drift.ts';
 import { type LeftOut, leftOutOf } from './left-out.ts';
-import { secretDrift } from './secret-drift.ts';
 
 /** The live state of a cluster. */
 export interface ClusterStatus {

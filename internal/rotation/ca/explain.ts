@@ -83,12 +83,21 @@ function sinceOf({ history, stage }: OperationStatus, reason: Reason): string | 
   return history[others + 1]?.time;
 }
 
-function nextOf({ spec, status: { stage, caRotation } }: TalosOperation): Explanation['next'] {
-  if (spec.type === 'KeyRotation') return keyStagesAfter(stage);
-  if (spec.type === 'Rotation') {
-    const later = OPERATION_STAGES.filter((name) => !isAtLeast(stage, name));
-    return later.map((name) => ({ stage: name, summary: stageSummary(spec, name) })).filter(({ summary }) => summary);
+function nextOf({ spec, status }: TalosOperation): Explanation['next'] {
+  switch (spec.type) {
+    case 'CARotation':
+      return caStagesAfter(status);
+    case 'KeyRotation':
+      return keyStagesAfter(status.stage);
+    case 'Rotation':
+    case 'Repair': {
+      const later = OPERATION_STAGES.filter((name) => !isAtLeast(status.stage, name));
+      return later.map((name) => ({ stage: name, summary: stageSummary(spec, name) })).filter(({ summary }) => summary);
+    }
   }
+}
+
+function caStagesAfter({ stage, caRotation }: OperationStatus): Explanation['next'] {
   const handOff = descriptorsOf(caRotation.targets).some((target) => target.handOff);
   return CA_STAGES.filter((name) => name !== 'Done')
     .filter((name) => name !== stage && isAtLeast(name, stage))
@@ -127,6 +136,10 @@ export function wordsFor(effect: Effect): string {
       return `uncordon ${effect.machine}`;
     case 'write-join-record':
       return `generate new values for ${effect.targets.join(', ')} and store them`;
+    case 'write-repair-record':
+      return 'update config-apply.yaml; no node is changed';
+    case 'revoke-stale-tokens':
+      return 'delete the Secrets of the stale bootstrap tokens';
     case 'delete-bootstrap-secret':
       return 'delete the Secret of the old bootstrap token';
     case 'restart-apid':

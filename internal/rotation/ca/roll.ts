@@ -14,7 +14,7 @@ import { hold } from '../hold.ts';
 import type { MachineObservation } from '../observation.ts';
 import { remember } from '../pass.ts';
 import { appliedTo, awaitsReboot } from '../proof.ts';
-import { bootChangeFor } from '../track.ts';
+import { bootChangeFor, withoutLeftBehind } from '../track.ts';
 import { caImpact } from './behind.ts';
 import { drainsNodes } from './drain-policy.ts';
 import { evacuate, readmit } from './evacuation.ts';
@@ -48,6 +48,7 @@ export function rollOf(context: Context, among: readonly MachineObservation[]): 
   const next =
     // The one that is drained already goes on: two are never cordoned at a time.
     waiting.find((machine) => machine.name === etcdDraining) ??
+    waiting.find((machine) => bootChangeFor(context, machine)?.isDown) ??
     // Not all of the others can connect to its etcd: none of them goes while it counts.
     waiting.find((machine) => isRolled && machine.role === 'controlplane' && startedTooEarly(context, machine)) ??
     waiting.find((machine) => machine.name === context.status.evacuation?.machine) ??
@@ -57,8 +58,9 @@ export function rollOf(context: Context, among: readonly MachineObservation[]): 
     waiting.find((machine) => !leadsEtcd(machine)) ??
     waiting[0];
   if (next === undefined) return undefined;
-  const blocker =
-    bootChangeFor(context, next)?.blocker ?? firstBlocker(BEFORE_REBOOT, { ...context, rebooted: next.name });
+  const change = bootChangeFor(context, next);
+  const gated = change?.isDown ? withoutLeftBehind(context) : context;
+  const blocker = change?.blocker ?? firstBlocker(BEFORE_REBOOT, { ...gated, rebooted: next.name });
   if (blocker !== undefined) return hold(context, blocker);
   return prepare(context, next) ?? reboot(context, next);
 }
@@ -141,7 +143,9 @@ function prepare(context: Context, machine: KnownMachine): Decision | undefined 
       mark: { etcdDraining: name, drainStartedAt: timestamp(context) },
     };
   }
-  return drain(context, name) ?? forfeit(context, machine);
+  // Pods never leave a node that is not Ready.
+  const isStranded = node?.ready !== true && bootChangeFor(context, machine)?.isDown === true;
+  return (isStranded ? undefined : drain(context, name)) ?? forfeit(context, machine);
 }
 
 function drain(context: Context, name: string): Decision | undefined {

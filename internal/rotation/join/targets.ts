@@ -17,7 +17,7 @@ export interface JoinDescriptor {
   /** Whether it has a Secret in kube-system, which Talos creates and never deletes. */
   readonly hasSecret: boolean;
   /** Set if the rollout's apply cannot change it on this node. */
-  delivery?(node: KnownMachine, join: NodeJoin): Delivery | undefined;
+  delivery?(node: KnownMachine, join: Pick<NodeJoin, 'usesKubeSpan'>): Delivery | undefined;
 }
 
 /** Every join secret. */

@@ -1,71 +1,68 @@
-import type { CaTarget } from '../../../api/v1alpha1/index.ts';
-import type { JoinTarget } from '../../../pkg/pki/index.ts';
+import type { CaTarget, JoinTarget, KeyTarget } from '../../../api/v1alpha1/index.ts';
+import type { JoinFingerprints } from '../../../pkg/pki/index.ts';
 import type { Observation } from '../observation.ts';
-import type { StaleJoin } from './join.ts';
 
-/** A config that was sent to a node and is not verified yet. */
-export interface SentConfig {
-  /** Milliseconds since the epoch. */
-  readonly at: number;
-  readonly targets: readonly CaTarget[];
-  readonly join?: readonly JoinTarget[] | undefined;
-  /** The kube-apiserver containers that must be replaced. */
-  readonly apiServers: readonly string[];
-  /** The node used a revoked etcd CA. If etcd started with that CA, only a reboot brings it back. */
-  readonly mayNeedReboot: boolean;
-}
+/** The owner of the cordons that `config apply` set before a repair was an operation. */
+export const LEGACY_OWNER = 'config-apply';
 
-/** The control plane that is being drained or rebooted. */
-export interface Reboot {
-  readonly node: string;
-  readonly bootId: string;
-  readonly since: number;
-  readonly sentAt?: number | undefined;
-}
-
-/**
- * What `ichor config apply` must remember across runs. Nodes are keyed by boot ID: it is known even while Kubernetes is
- * down, and any reboot makes the entry obsolete.
- */
+/** What outlives operations. Nodes are identified by boot ID, which is known even while Kubernetes is down. */
 export interface RepairRecord {
-  /** Fingerprints of the CAs of abandoned rotations. */
+  /** Fingerprints of the CAs of aborted rotations. */
   readonly abandoned: readonly string[];
   /** Boots whose etcd may have loaded a revoked CA. etcd reads its trusted CAs only when it starts. */
   readonly rebootRequired: readonly string[];
-  readonly sent: Readonly<Record<string, SentConfig>>;
-  readonly reboot?: Reboot | undefined;
+  /** Boots that used a revoked etcd CA. If etcd started with it, the node stays down with the right config. */
+  readonly rebootIfDown: readonly string[];
   /** IDs of replaced bootstrap tokens whose Secrets are still to be deleted. */
-  readonly staleTokenIds?: readonly string[] | undefined;
+  readonly staleTokenIds: readonly string[];
+  /** What an earlier release left in mid-repair. See legacy.ts. */
+  readonly legacy?: {
+    /** Unverified applies by boot ID, with the kube-apiservers that must be replaced. */
+    readonly sent: Readonly<
+      Record<string, { readonly apiServers: readonly string[]; readonly mayNeedReboot: boolean }>
+    >;
+    readonly reboot?:
+      | { readonly node: string; readonly bootId: string; readonly sentAt?: number | undefined }
+      | undefined;
+  };
 }
 
-/** Everything that a repair decision depends on. */
-export interface RepairInput {
-  readonly observation: Observation;
+/** A key or join secret on a node that is not the bundle's. */
+export interface SecretDrift {
+  readonly machine: string;
+  readonly target: KeyTarget | JoinTarget;
+  /** `NODE, TARGET: difference`, like the lines for CAs. */
+  readonly line: string;
+  /** The fingerprint of the node's value, for a join secret. */
+  readonly found: string | undefined;
+  /** For a bootstrap token, the ID of the node's. Talos has created a Secret for it. */
+  readonly bootstrapTokenId: string | undefined;
+  readonly hasKubeSpan: boolean;
+}
+
+/** What the repair track adds to an observation. */
+export interface RepairObservation {
   readonly record: RepairRecord;
   /** CAs that no node should trust, by fingerprint. */
   readonly revoked: ReadonlyMap<string, 'retired' | 'abandoned'>;
   /** The fingerprint of each CA in the bundle. */
   readonly current: Readonly<Record<CaTarget, string>>;
-  /** By node name. */
-  readonly join: ReadonlyMap<string, StaleJoin>;
-  /** Leaves reboots to the user. */
-  readonly skipReboots: boolean;
+  readonly secrets: readonly SecretDrift[];
+  /** By node, the join secrets whose loaded value is not the bundle's. */
+  readonly unloaded: ReadonlyMap<string, readonly JoinTarget[]>;
+  /** Nodes that answer, but whose secrets could not be read, with the reason. */
+  readonly unread: ReadonlyMap<string, string>;
+  /** The join secrets of archived bundles. Read before the start, if the bundle may be the stale copy. */
+  readonly archived: readonly JoinFingerprints[];
 }
 
-/** One change to the cluster. */
-export type RepairEffect =
-  | {
-      readonly kind: 'restore-config';
-      readonly machine: string;
-      readonly targets: readonly CaTarget[];
-      readonly join: readonly JoinTarget[];
-    }
-  | { readonly kind: 'revoke-bootstrap-tokens'; readonly ids: readonly string[]; readonly recordAfter: RepairRecord }
-  | { readonly kind: 'cordon' | 'drain' | 'reboot' | 'uncordon'; readonly machine: string }
-  | { readonly kind: 'reset-authentication'; readonly uid: string };
+/** A context, or anything else with an observation of a repair. */
+export interface Seen {
+  readonly observation: Observation;
+}
 
-/** The next step. A `record` is stored before its `effect` is sent. `refuse` will not pass by waiting. */
-export type RepairDecision =
-  | { readonly kind: 'act'; readonly message: string; readonly effect?: RepairEffect; readonly record?: RepairRecord }
-  | { readonly kind: 'wait' | 'refuse'; readonly message: string }
-  | { readonly kind: 'done' };
+/** The repair track's readings. */
+export function repairOf({ observation }: Seen): RepairObservation {
+  if (observation.repair === undefined) throw new Error('the observation is not that of a repair');
+  return observation.repair;
+}

@@ -1,8 +1,10 @@
-import type { CaTarget } from '../../../api/v1alpha1/index.ts';
-import { digestOf, type Ports } from '../../../internal/engine/index.ts';
-import { createRepairer } from '../../../internal/engine/repair/repairer.ts';
-import { runRepair } from '../../../internal/engine/repair/run.ts';
-import { repairOperation } from '../../../internal/operations/config/inspect.ts';
+import { stringify } from 'yaml';
+import type { CaTarget, OperationSpec } from '../../../api/v1alpha1/index.ts';
+import { createIdentities } from '../../../internal/engine/identities.ts';
+import { createEngine, digestOf, type Ports, type Reconciled, runOperation } from '../../../internal/engine/index.ts';
+import { createSession, type Session } from '../../../internal/engine/session.ts';
+import { REPAIR } from '../../../internal/operations/config/inspect.ts';
+import type { Decision } from '../../../internal/rotation/decision.ts';
 import { acknowledge, createSimEngine } from '../../../internal/simulator/engine.ts';
 import {
   beginReboot,
@@ -20,11 +22,14 @@ import {
   storeConfiguration,
   type World,
 } from '../../../internal/simulator/index.ts';
+import type { KubeClient } from '../../../pkg/kube/index.ts';
 import { renderJoinSecrets } from '../../../pkg/machineconfig/index.ts';
 import { JOIN_TARGETS, newJoinSecrets } from '../../../pkg/pki/index.ts';
 
 interface RepairOptions {
   readonly trustRetired?: boolean;
+  readonly spec?: Partial<OperationSpec>;
+  readonly onDecision?: (decision: Decision, operation: string) => void;
   /** Ends the process just before or just after each call that changes the cluster, once, and starts it again. */
   readonly kill?: 'before' | 'after' | undefined;
 }
@@ -34,6 +39,7 @@ class Killed extends Error {}
 /** A simulated 3+1 cluster to rotate, damage and repair. */
 export class RepairWorld {
   readonly store: SimStore;
+  readonly hookCalls: string[] = [];
   readonly #world: World<Mint>;
   readonly #original: ReadonlyMap<string, string>;
   #fewestHealthy = 3;
@@ -93,17 +99,20 @@ export class RepairWorld {
     return bundles.map(({ bootstrapToken }) => hasBootstrapSecret(this.#world, bootstrapToken.expose()));
   }
 
-  /** Applies the configs from before the rotation. */
-  async applyStale(names: readonly string[], { reboot = false }: { readonly reboot?: boolean } = {}): Promise<void> {
+  /** Applies the configs from before the rotation. `thenRestore` puts the current ones back afterwards. */
+  async applyStale(names: readonly string[], { reboot = false, thenRestore = false } = {}): Promise<void> {
+    const current = this.#named(names).map((machine) => [machine, machine.config] as const);
     for (const machine of this.#named(names)) {
       storeConfiguration(this.#world, machine, this.#original.get(machine.name) ?? '', { staged: false });
       if (reboot) beginReboot(this.#world, machine);
     }
     await this.#pass(180_000);
+    for (const [machine, config] of thenRestore ? current : [])
+      storeConfiguration(this.#world, machine, config, { staged: false });
   }
 
   /** Runs the repair to its end, and returns why it was blocked, if it was. */
-  async repair({ trustRetired = true, kill }: RepairOptions = {}): Promise<string | undefined> {
+  async repair({ trustRetired = true, kill, spec, onDecision }: RepairOptions = {}): Promise<string | undefined> {
     const world = this.#world;
     const { clock, mint } = world;
     clock.onEvent = () => {
@@ -112,21 +121,55 @@ export class RepairWorld {
         world.planes().filter((each) => world.etcd.isHealthy(each)).length,
       );
     };
-    const ports = this.#portsKilled(kill);
+    const name = `repair-${this.store.operations.size}`;
+    this.store.create(name, { ...REPAIR, ...spec });
+    const ports = { ...this.#portsKilled(kill), retired: trustRetired ? [mint.bundle().bundle] : [] };
+    const endsAt = clock.now() + 3_600_000;
     for (;;) {
-      using repairer = createRepairer({
-        ports,
-        operation: repairOperation(clock.now()),
-        retired: trustRetired ? [mint.bundle().bundle] : [],
-        issueLeaf: (ca, profile) => mint.issue(ca, profile, clock),
-      });
+      const engine = createEngine({ ports, issueLeaf: (ca, profile) => mint.issue(ca, profile, clock) });
+      let message = '';
+      const onLook = ({ decision }: Reconciled): boolean => {
+        message = decision.message;
+        world.trace(message);
+        onDecision?.(decision, name);
+        return decision.reason === 'RepairRefused' || clock.now() > endsAt;
+      };
       try {
-        return (await clock.run(runRepair(repairer, { ports, signal: new AbortController().signal, say: world.trace })))
-          .blocked;
+        return (await clock.run(runOperation({ engine, clock, name, onLook }))) === 'stopped' ? message : undefined;
       } catch (error) {
         if (!(error instanceof Killed)) throw error;
+      } finally {
+        engine.close();
       }
     }
+  }
+
+  /** Writes config-apply.yaml. */
+  leaveRecord(record: object): Promise<void> {
+    return this.#world.clock.run(
+      this.#portsKilled(undefined).store.writeDocument('config-apply.yaml', stringify(record)),
+    );
+  }
+
+  /** Runs `work` with a client of the first API server. */
+  async kube<T>(work: (client: KubeClient) => Promise<T>): Promise<T> {
+    return this.#withSession((session) => session.anyKube(this.#world.planes().slice(0, 1), work));
+  }
+
+  bootId(name: string): Promise<string> {
+    return this.#withSession((session) => session.talos(this.#world.find(name) as SimMachine, (it) => it.bootId()));
+  }
+
+  async #withSession<T>(work: (session: Session) => Promise<T>): Promise<T> {
+    const { clock, mint } = this.#world;
+    const ports = this.#portsKilled(undefined);
+    const session = createSession(ports);
+    const identities = createIdentities(clock, (ca, profile) => mint.issue(ca, profile, clock));
+    const run = async (): Promise<T> => {
+      session.use(await identities.talos(await ports.store.readState(), false));
+      return work(session);
+    };
+    return clock.run(run()).finally(() => session.close());
   }
 
   #portsKilled(kill: RepairOptions['kill']): Ports {
@@ -135,10 +178,17 @@ export class RepairWorld {
     return {
       clock: this.#world.clock,
       connections: createSimConnections(this.#world, process, faults),
+      evacuation: {
+        ask: async ({ call, machine }) => {
+          this.hookCalls.push(`${call} ${machine}`);
+          return { outcome: 'Done', found: 'exit 0' };
+        },
+      },
       store: {
         ...this.store.open(process, faults),
-        async appendAudit({ phase, message }) {
-          if (phase !== kill || killedAt.has(message)) return;
+        readArchive: async () => [this.#world.mint.bundle().bundle],
+        async appendAudit({ phase, message, effect }) {
+          if (phase !== kill || effect === 'update-status' || killedAt.has(message)) return;
           killedAt.add(message);
           throw new Killed();
         },

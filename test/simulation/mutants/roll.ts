@@ -14,9 +14,7 @@ export const ROLL_MUTANTS: readonly Mutant[] = [
   {
     name: 'a machine is not drained before its reboot',
     row: 'P16 S11',
-    edits: [
-      edit(ROLL, 'return drain(context, name) ?? forfeit(context, machine);', 'return forfeit(context, machine);'),
-    ],
+    edits: [edit(ROLL, '(isStranded ? undefined : drain(context, name)) ?? forfeit', 'forfeit')],
     scenarios: [plain],
   },
   {

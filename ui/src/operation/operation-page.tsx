@@ -56,7 +56,9 @@ function subtitleOf({ targets, compromised, createdAt, completedAt, requestedBy 
   return [
     compromised
       ? 'Rotation after a leak'
-      : { cas: 'CA rotation', keys: 'Key rotation', secrets: 'Rotation' }[kindOf(targets)],
+      : targets.length === 0
+        ? 'Drift repair'
+        : { cas: 'CA rotation', keys: 'Key rotation', secrets: 'Rotation' }[kindOf(targets)],
     `Started ${dateTime(createdAt)}${requestedBy && ` by ${requestedBy}`}`,
     ...(createdAt && completedAt ? [`Took ${span(timestampMs(completedAt) - timestampMs(createdAt))}`] : []),
   ].join(' · ');

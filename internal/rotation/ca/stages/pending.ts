@@ -1,3 +1,4 @@
+import type { OperationSpec } from '../../../../api/v1alpha1/index.ts';
 import { type Context, firstBlocker } from '../../context.ts';
 import { type Blocker, blockedBy, type Decision } from '../../decision.ts';
 import { certificatesPass } from '../../gates/certificates-pass.ts';
@@ -29,10 +30,18 @@ export function prepare(context: Context): Decision | undefined {
 }
 
 /** A rotation of chosen secrets does not silently continue with the CAs of an earlier one's record. */
+const NEEDS_SAME_TARGETS: Readonly<Record<OperationSpec['type'], boolean>> = {
+  CARotation: false,
+  KeyRotation: false,
+  Rotation: true,
+  Repair: false,
+};
+
+/** Why the record of an earlier rotation cannot be adopted. */
 export function sameTargets({ observation, targets }: Context): Blocker | undefined {
   const { type, caRotation } = observation.operation.spec;
   const held = targets.map(({ name }) => name).join(', ');
-  if (type !== 'Rotation' || caRotation?.targets?.join(', ') === held) return undefined;
+  if (!NEEDS_SAME_TARGETS[type] || caRotation?.targets?.join(', ') === held) return undefined;
   const message = `rotation.yaml belongs to an unfinished rotation of ${held}; finish it with rotate-ca`;
   return { reason: 'ForeignOperation', message };
 }

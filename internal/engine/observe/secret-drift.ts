@@ -8,23 +8,19 @@ import {
   readMachineConfig,
   usesKubeSpan,
 } from '../../../pkg/machineconfig/index.ts';
-import { JOIN_TARGETS, type JoinFingerprints, type JoinTarget, joinFingerprints } from '../../../pkg/pki/index.ts';
-import type { Session } from '../../engine/index.ts';
+import {
+  bootstrapTokenId,
+  JOIN_TARGETS,
+  type JoinFingerprints,
+  type JoinTarget,
+  joinFingerprints,
+} from '../../../pkg/pki/index.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
+import type { SecretDrift } from '../../rotation/repair/model.ts';
 import { type ClusterStore, type DocumentStore, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
 import { readJoinRecord } from '../../store/join-record.ts';
 import { readKeyRecord } from '../../store/key-record.ts';
-
-/** A key or join secret on a node that is not the bundle's. */
-export interface SecretDrift {
-  readonly machine: string;
-  readonly target: KeyTarget | JoinTarget;
-  /** `NODE, TARGET: difference`, like the lines for CAs. */
-  readonly line: string;
-  /** The fingerprint of the node's value, for a join secret. */
-  readonly found: string | undefined;
-  readonly hasKubeSpan: boolean;
-}
+import type { Session } from '../session.ts';
 
 /** How the nodes' two keys and three join secrets compare with the bundle. */
 export interface SecretDriftReport {
@@ -36,6 +32,7 @@ export interface SecretDriftReport {
 /** Digests of the secrets in one config. */
 interface ConfigSecrets {
   readonly join: JoinFingerprints;
+  readonly bootstrapTokenId: string | undefined;
   readonly hasKubeSpan: boolean;
   /** Absent on workers. */
   readonly keys?: { readonly signer: string | undefined; readonly encryption: readonly string[] };
@@ -75,6 +72,7 @@ export async function secretDrift(
             target,
             line: `${machine.name}, ${target}: ${why}`,
             found: secrets.join[target as JoinTarget],
+            bootstrapTokenId: target === 'bootstrap-token' ? secrets.bootstrapTokenId : undefined,
             hasKubeSpan: secrets.hasKubeSpan,
           }),
         );
@@ -116,9 +114,11 @@ async function readSecrets(session: Pick<Session, 'talos'>, machine: MachineObse
   const { role, serviceAccount } = readMachineConfig(text, where);
   const ciphers = role === 'worker' ? [] : readLayout(text, where).flatMap((rule) => rule.ciphers);
   const encryption = ciphers.filter(isLocalKey).map(({ secret }) => digestOf(secret.expose()));
+  const join = readJoinSecrets(text, where);
   const secrets = {
     hasKubeSpan: usesKubeSpan(text, where),
-    join: joinFingerprints(readJoinSecrets(text, where)),
+    join: joinFingerprints(join),
+    bootstrapTokenId: join.bootstrapToken && bootstrapTokenId(join.bootstrapToken),
     ...(role === 'controlplane' && { keys: { signer: serviceAccount?.issuer, encryption } }),
   };
   if (known.size >= REMEMBERED) known.clear();

@@ -1,0 +1,89 @@
+import { CA_TARGETS, type CaTarget, JOIN_TARGETS, type JoinTarget } from '../../../api/v1alpha1/index.ts';
+import { caOf, joinSecretsOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { joinFingerprints } from '../../../pkg/pki/index.ts';
+import { readLoadedJoinSecrets } from '../../../pkg/talos/index.ts';
+import { isKnown } from '../../rotation/context.ts';
+import { NO_NEEDS } from '../../rotation/observation.ts';
+import type { RepairObservation } from '../../rotation/repair/model.ts';
+import { readRepairRecord } from '../../store/index.ts';
+import type { Identities } from '../identities.ts';
+import { type Observed, type ObserveInput, observe } from '../observe/observe.ts';
+import { secretDrift } from '../observe/secret-drift.ts';
+import { replacedBy } from '../observe/standing.ts';
+import { readingOf } from '../unknown.ts';
+
+/** The common observation, of a cluster that a stale config may have taken down. */
+export async function observeNodes(given: ObserveInput): Promise<Observed> {
+  const { ports, memory, operation } = given;
+  const input = { ...given, identities: withRetired(given.identities, ports.retired ?? []) };
+  const draining = operation.status.caRotation.etcdDraining;
+  const scope = { needs: { ...NO_NEEDS, authentication: true, rebootRisks: true, draining } };
+  const observed = await observe(input, scope);
+  if (observed.machines.length > 0) return observed;
+  // No API server answers. The endpoints stand in for the list of Nodes.
+  const endpoints = await ports.store.endpoints();
+  memory.machines = endpoints.map((address) => ({ name: address, address, role: 'controlplane', node: undefined }));
+  return observe(input, scope);
+}
+
+/** Adds the revoked CAs, and how each node's other secrets differ from the bundle. */
+export async function observeDrift({ ports, session, operation }: ObserveInput, base: Observed): Promise<Observed> {
+  const { store, retired = [] } = ports;
+  const { observation, state } = base;
+  const record = await readRepairRecord(store);
+  const current = fingerprintsOf(state.bundle);
+  const isOld = (ca: string): boolean => !Object.values(current).includes(ca);
+  const replaced = [
+    ...retired.flatMap((bundle) => Object.values(fingerprintsOf(bundle))).filter(isOld),
+    ...replacedBy(await store.listOperations()).keys(),
+  ];
+  const revoked: RepairObservation['revoked'] = new Map([
+    ...record.abandoned.filter(isOld).map((ca) => [ca, 'abandoned'] as const),
+    ...replaced.map((ca) => [ca, 'retired'] as const),
+  ]);
+
+  const report = await secretDrift(store, session, observation.machines);
+  const [secrets, unread] = [report.drift, new Map(report.unread)];
+  const expected = joinFingerprints(joinSecretsOf(state.bundle));
+  const unloaded = new Map<string, JoinTarget[]>();
+  const known = observation.machines.filter(isKnown);
+  await Promise.all(
+    known.map(async (node) => {
+      const loaded = await readingOf(() => session.talos(node, readLoadedJoinSecrets));
+      if (!loaded.known) return unread.set(node.name, loaded.message);
+      const stale = JOIN_TARGETS.filter((target) => (loaded.value[target] ?? expected[target]) !== expected[target]);
+      return unloaded.set(node.name, stale);
+    }),
+  );
+
+  const planes = known.filter(({ role }) => role === 'controlplane');
+  const isOnNoPlane = (target: JoinTarget): boolean =>
+    planes.every(({ name }) => secrets.some((each) => each.machine === name && each.target === target));
+  const needsArchive = operation.status.stage === 'Pending' && JOIN_TARGETS.some(isOnNoPlane);
+  // An archive that cannot be opened proves nothing, so the repair is refused.
+  const archive = (needsArchive && (await store.readArchive?.().catch(() => []))) || [];
+  const archived = archive.map(joinSecretsOf).map(joinFingerprints);
+  const repair = { record, revoked, current, secrets, unloaded, unread, archived };
+  return { ...base, observation: { ...observation, repair } };
+}
+
+function withRetired(identities: Identities, retired: readonly SecretsBundle[]): Identities {
+  return {
+    ...identities,
+    async talos(state) {
+      const own = await identities.talos(state, false);
+      // A retired CA may have expired.
+      const older = await Promise.all(
+        retired.map((bundle) => identities.talos({ ...state, bundle }, false).catch(() => [])),
+      );
+      const all = [...own, ...older.flat()];
+      const trust = [...new Map(all.flatMap((each) => each.trust).map((ca) => [ca.fingerprint, ca])).values()];
+      return all.map((identity) => ({ ...identity, trust }));
+    },
+  };
+}
+
+function fingerprintsOf(bundle: SecretsBundle): Record<CaTarget, string> {
+  const entries = CA_TARGETS.map((target) => [target, caOf(bundle, target).certificate.fingerprint]);
+  return Object.fromEntries(entries) as Record<CaTarget, string>;
+}

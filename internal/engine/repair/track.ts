@@ -1,0 +1,41 @@
+import { caOf, joinSecretsOf } from '../../../pkg/bundle/index.ts';
+import { createBootstrapSecret, deleteBootstrapSecret } from '../../../pkg/kube/index.ts';
+import { renderJoinSecrets, restoreCas } from '../../../pkg/machineconfig/index.ts';
+import { bootstrapTokenId, pickJoinSecrets, Secret } from '../../../pkg/pki/index.ts';
+import { repairOf } from '../../rotation/repair/model.ts';
+import { writeRepairRecord } from '../../store/index.ts';
+import type { Actor } from '../act/actor.ts';
+import type { EngineTrack } from '../track.ts';
+import { observeDrift, observeNodes } from './observe.ts';
+
+/** Drift repair. The bundle is its goal, so it has no new secrets to store. */
+export const repairTrack: EngineTrack = {
+  readsWorkers: true,
+  observeNodes,
+  observe: observeDrift,
+  async renderer({ observed }, { restore }) {
+    if (restore === undefined) return undefined;
+    const { bundle } = observed.state;
+    const cas = restore.cas.map((target) => ({ target, ca: caOf(bundle, target) }));
+    const revoked = [...repairOf(observed).revoked.keys()];
+    const join = pickJoinSecrets(joinSecretsOf(bundle), restore.join);
+    return (config, options) => renderJoinSecrets(restoreCas(config, cas, revoked, options), join, options.where);
+  },
+  replacements: async () => ({}),
+  removeRecord: async () => undefined,
+  report: ({ patch }) => (patch?.restored ? { repair: { restored: patch.restored } } : {}),
+};
+
+/** Makes sure that the bundle's bootstrap token has its Secret, then deletes those of the stale ones. Safe to repeat. */
+export async function revokeStaleTokens({ ports, session, observed }: Actor): Promise<void> {
+  const { record } = repairOf(observed);
+  const current = observed.state.bundle.bootstrapToken;
+  const planes = observed.machines.filter(({ role }) => role === 'controlplane');
+  await session.anyKube(planes, async (client) => {
+    await createBootstrapSecret(client, current);
+    for (const id of record.staleTokenIds.filter((each) => each !== bootstrapTokenId(current))) {
+      await deleteBootstrapSecret(client, Secret.of('token', `${id}.`));
+    }
+  });
+  await writeRepairRecord(ports.store, { ...record, staleTokenIds: [] });
+}

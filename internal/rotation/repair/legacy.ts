@@ -1,0 +1,36 @@
+import { type Context, isKnown, timestamp } from '../context.ts';
+import type { Decision, StatusPatch } from '../decision.ts';
+import { adoption } from '../quiescence.ts';
+import { LEGACY_OWNER, repairOf } from './model.ts';
+import { LOAD_MS } from './restore.ts';
+
+/** Earlier releases kept a repair's progress in its record. The last call of such a repair may still land. */
+export function awaitLegacyCalls(context: Context): Decision | undefined {
+  return repairOf(context).record.legacy && adoption(context, LEGACY_OWNER, LOAD_MS);
+}
+
+/** That progress as the status of an operation, so that the rollout verifies its applies and finishes its reboot. */
+export function legacyStatus(context: Context): StatusPatch {
+  const { sent = {}, reboot } = repairOf(context).record.legacy ?? {};
+  const now = timestamp(context);
+  const applied = context.observation.machines
+    .filter(isKnown)
+    .map(({ name, talos }) => ({ machine: name, bootID: talos.value.bootId }))
+    .filter(({ bootID }) => bootID in sent)
+    .map((node) => ({
+      ...node,
+      stage: 'Accepting' as const,
+      apiServerInstance: sent[node.bootID]?.apiServers[0],
+      appliedAt: now,
+    }));
+  return {
+    applied,
+    ...(reboot && { etcdDraining: reboot.node }),
+    ...(reboot?.sentAt !== undefined && {
+      etcdRebooting: reboot.node,
+      etcdRebootBootID: reboot.bootId,
+      etcdRebootSince: now,
+      etcdRestartedAt: now,
+    }),
+  };
+}

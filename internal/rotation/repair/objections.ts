@@ -1,0 +1,104 @@
+import { CA_TARGETS, JOIN_TARGETS, KEY_TARGETS } from '../../../api/v1alpha1/index.ts';
+import { HELD_CAS, READ_AT_START } from '../ca/targets/repair.ts';
+import { type Context, isKnown, type KnownMachine } from '../context.ts';
+import { type Delivery, JOIN_DESCRIPTORS } from '../join/targets.ts';
+import type { MachineObservation } from '../observation.ts';
+import { revokedOn, usesRevoked } from './drift.ts';
+import { repairOf, type Seen } from './model.ts';
+import { isRecentlyApplied } from './restore.ts';
+
+/** Why a repair must not start, and what to do instead. */
+export interface Objection {
+  readonly problem: string;
+  readonly advice: string;
+}
+
+/** Why the cluster cannot safely be brought back to the bundle, if there is a reason. */
+export function whyUnrepairable(context: Context): string | undefined {
+  const { current, revoked } = repairOf(context);
+  const outdated = CA_TARGETS.find((target) => revoked.get(current[target]) === 'retired');
+  if (outdated !== undefined) return `the bundle's own ${outdated} CA is retired. Restore the current bundle`;
+  for (const machine of context.observation.machines.filter(isKnown)) {
+    const { standing, pki } = machine.talos.value;
+    if (isRecentlyApplied(context, machine)) continue;
+    const explained = revokedOn(context, machine).map(({ target }) => target);
+    const unknown = CA_TARGETS.find((target) => {
+      const [issuing = current[target]] = HELD_CAS[target](pki);
+      if (issuing !== current[target] && !revoked.has(issuing)) return true;
+      return standing[target].stage === 'Foreign' && !explained.includes(target);
+    });
+    if (unknown !== undefined) {
+      return `the ${unknown} CA of ${machine.name} is neither the bundle's nor a retired one. Check that the bundle is current`;
+    }
+    if (holdsRevokedQuorum(context, machine)) {
+      return `etcd on ${machine.name} has a working quorum on a revoked CA. Import the cluster into a new directory and rotate again`;
+    }
+  }
+  return undefined;
+}
+
+/**
+ * A member that a revoked CA has cut off sees no leader. If one does, and the members on the current CA are no majority,
+ * a direct swap would break the quorum that it belongs to.
+ */
+function holdsRevokedQuorum(context: Context, machine: KnownMachine): boolean {
+  const { etcd } = machine.talos.value;
+  if (!usesRevoked(context, machine, READ_AT_START) || etcd?.known !== true || etcd.value.leaderId === undefined)
+    return false;
+  const onCurrent = context.observation.machines
+    .filter(isKnown)
+    .filter(({ talos }) => talos.value.pki.etcdTrusted[0] === repairOf(context).current.etcd);
+  // Without a list of Nodes, two endpoints may be the same machine.
+  return new Set(onCurrent.map(({ talos }) => talos.value.bootId)).size * 2 <= etcd.value.members.length;
+}
+
+/** Why the keys and join secrets that have drifted must not be restored, if there is a reason. */
+export function secretObjection(seen: Seen): Objection | undefined {
+  const { machines } = seen.observation;
+  const { secrets, archived } = repairOf(seen);
+  const keys = secrets.filter(({ target }) => KEY_TARGETS.some((key) => key === target));
+  if (keys.length > 0) {
+    return refused(
+      keys.map(({ line }) => line).join('; '),
+      'A repair does not restore these keys. Regenerate the config from the current bundle and apply it with talosctl. ' +
+        'Secrets that this node wrote with another encryption key still need that key.',
+    );
+  }
+  const planes = machines.filter(({ role }) => role === 'controlplane');
+  for (const target of JOIN_TARGETS) {
+    const stale = secrets.filter((each) => each.target === target);
+    if (stale.length === 0) continue;
+    const isStale = ({ name }: MachineObservation): boolean => stale.some(({ machine }) => machine === name);
+    const current = planes.filter(isKnown).filter((plane) => !isStale(plane));
+    const isRetired = stale.every(({ found }) => archived.some((each) => each[target] === found));
+    if (current.length === 0 && !isRetired) {
+      return refused(
+        `no control plane has the bundle's ${target}, and the nodes' value is not in an archived bundle`,
+        'The bundle may be the stale copy. Check that it is current.',
+      );
+    }
+    const usesKubeSpan = stale.some(({ hasKubeSpan }) => hasKubeSpan);
+    const needing = (how: Delivery): KnownMachine | undefined =>
+      machines
+        .filter(isKnown)
+        .find((node) => isStale(node) && JOIN_DESCRIPTORS[target].delivery?.(node, { usesKubeSpan }) === how);
+    if (needing('mesh') !== undefined && current.length * 2 <= planes.length) {
+      return refused(
+        'restoring the cluster identity one node at a time would split the KubeSpan mesh and stop etcd',
+        'Import the cluster into a new directory and rotate cluster-identity again.',
+      );
+    }
+    const old = needing('reboot');
+    if (old !== undefined) {
+      return refused(
+        `${old.name} runs Talos ${old.talos.value.version}, which needs a reboot to change machine.token`,
+        'Apply a config generated from the current bundle with talosctl apply-config --mode reboot.',
+      );
+    }
+  }
+  return undefined;
+}
+
+function refused(problem: string, advice: string): Objection {
+  return { problem, advice };
+}

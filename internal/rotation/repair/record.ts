@@ -1,0 +1,46 @@
+import { READ_AT_START } from '../ca/targets/repair.ts';
+import { type Context, isKnown, type KnownMachine, waitedSince } from '../context.ts';
+import type { Decision } from '../decision.ts';
+import { isServing, needingReboot, usesRevoked } from './drift.ts';
+import { type RepairRecord, repairOf } from './model.ts';
+import { appliedInBoot, LOAD_MS } from './restore.ts';
+
+/** The record with what the nodes show now. A restored config no longer shows why its node needs a reboot. */
+export function updatedRecord(context: Context): RepairRecord {
+  const { record, secrets } = repairOf(context);
+  const known = context.observation.machines.filter(isKnown);
+  const sent = Object.entries(record.legacy?.sent ?? {}).filter(([, each]) => each.mayNeedReboot);
+  const suspects = known.filter((node) => usesRevoked(context, node, READ_AT_START));
+  const restored = known.filter((node) => record.rebootIfDown.includes(bootOf(node)) && !suspects.includes(node));
+  const down = restored.filter(
+    (node) => !isServing(node) && waitedSince(context, appliedInBoot(context, node)?.appliedAt) >= LOAD_MS,
+  );
+  const settled = [...down, ...restored.filter(isServing)].map(bootOf);
+  const tokenIds = secrets.flatMap((each) => each.bootstrapTokenId ?? []);
+  return {
+    abandoned: record.abandoned,
+    rebootRequired: union(record.rebootRequired, [...needingReboot(context), ...down].map(bootOf)),
+    rebootIfDown: union(record.rebootIfDown, [...suspects.map(bootOf), ...sent.map(([boot]) => boot)]).filter(
+      (boot) => !settled.includes(boot),
+    ),
+    staleTokenIds: union(record.staleTokenIds, tokenIds),
+  };
+}
+
+/** Stores the updated record, if it differs. */
+export function recordKept(context: Context): Decision | undefined {
+  const [stored, record] = [repairOf(context).record, updatedRecord(context)];
+  const lists = ['rebootRequired', 'rebootIfDown', 'staleTokenIds'] as const;
+  if (stored.legacy === undefined && lists.every((list) => stored[list].join() === record[list].join()))
+    return undefined;
+  const message = 'recording pending reboots and stale tokens';
+  return { kind: 'act', effect: { kind: 'write-repair-record', record }, reason: 'Repairing', message };
+}
+
+function bootOf({ talos }: KnownMachine): string {
+  return talos.value.bootId;
+}
+
+function union(a: readonly string[], b: readonly string[]): string[] {
+  return [...new Set([...a, ...b])];
+}

@@ -1,0 +1,77 @@
+import type { CaRotationStatus, Target } from '../../../api/v1alpha1/index.ts';
+import { descriptorsOf } from '../ca/targets/index.ts';
+import { CUTS_OFF, RESTARTS_NOTHING } from '../ca/targets/repair.ts';
+import { type Context, type KnownMachine, waitedSince } from '../context.ts';
+import { JOIN_DESCRIPTORS } from '../join/targets.ts';
+import type { Change } from '../track.ts';
+import { revokedOn, staleJoinOn, usesRevoked } from './drift.ts';
+import { repairOf } from './model.ts';
+
+/** How long a node gets to load a config. Also longer than a lost call can take to land, even through a proxy. */
+export const LOAD_MS = 100_000;
+
+/** The node's last apply in this boot. A node has another name while the endpoints stand in for the Node list. */
+export function appliedInBoot(
+  { status }: Context,
+  node: KnownMachine,
+): CaRotationStatus['applied'][number] | undefined {
+  return status.applied.findLast(({ bootID }) => bootID === node.talos.value.bootId);
+}
+
+/** Whether the node has got a config that it may still be loading. */
+export function isRecentlyApplied(context: Context, node: KnownMachine): boolean {
+  const applied = appliedInBoot(context, node);
+  if (applied === undefined || applied.configDigest === node.talos.value.configDigest) return false;
+  return waitedSince(context, applied.appliedAt) < LOAD_MS;
+}
+
+/** The CAs that the node was just sent and has not loaded yet. After LOAD_MS they count as drift again. */
+export function loadingOn(context: Context, node: KnownMachine): Target[] {
+  if (!isRecentlyApplied(context, node)) return [];
+  const { restored = [] } = context.observation.operation.status.repair ?? {};
+  const sent = restored.findLast(({ bootID }) => bootID === node.talos.value.bootId)?.targets ?? [];
+  return sent.filter((target) => revokedOn(context, node).some((each) => each.target === target));
+}
+
+/** What Talos still uses on a node whose config is the bundle's. */
+export function unrendered(context: Context, node: KnownMachine): string | undefined {
+  const stale = [...loadingOn(context, node), ...(repairOf(context).unloaded.get(node.name) ?? [])];
+  return stale.length === 0 ? undefined : `it has not loaded the bundle's ${stale.join(', ')} yet`;
+}
+
+/**
+ * Restores a node's revoked CAs and stale join secrets. A node that only uses a revoked Talos CA first gets what restarts
+ * nothing, which needs no healthy cluster.
+ */
+export function change(context: Context, node: KnownMachine): Change | undefined {
+  if (loadingOn(context, node).length > 0) return undefined;
+  const isCutOff = usesRevoked(context, node, CUTS_OFF);
+  const isPartial = !isCutOff && usesRevoked(context, node, RESTARTS_NOTHING);
+  const cas = isPartial ? RESTARTS_NOTHING : [...new Set(revokedOn(context, node).map(({ target }) => target))];
+  // A worker needs the current Talos token to get a certificate. The bootstrap token restarts the kubelet.
+  const join = staleJoinOn(context, node).filter(
+    (target) => !isPartial || !JOIN_DESCRIPTORS[target].restartsKubernetes,
+  );
+  const targets = [...cas, ...join];
+  if (targets.length === 0) return undefined;
+  // A kubelet that was cut off may never have replaced the kube-apiserver, which then already has the right files.
+  const restarts = (property: 'restartsApiServer' | 'restartsKubelet'): boolean =>
+    !isCutOff &&
+    (join.some((target) => JOIN_DESCRIPTORS[target].restartsKubernetes) ||
+      descriptorsOf(cas).some((each) => each[property]));
+  const entry = { machine: node.name, bootID: node.talos.value.bootId, targets };
+  const { restored = [] } = context.observation.operation.status.repair ?? {};
+  const others = restored.filter((each) => each.machine !== node.name || each.targets.join() !== targets.join());
+  return {
+    part: { restore: { cas, join } },
+    reason: 'ApplyingConfiguration',
+    message: (name) => `applying the config to ${name} (${targets.join(', ')})`,
+    restartsApiServer: restarts('restartsApiServer'),
+    restartsKubelet: restarts('restartsKubelet'),
+    // Reboots follow from the record, and the config digest shows whether the apply happened.
+    changesCas: false,
+    isLagging: false,
+    isCutOff,
+    mark: () => ({ restored: [...others, entry] }),
+  };
+}

@@ -1,0 +1,183 @@
+import { readmit } from '../ca/evacuation.ts';
+import { rebooting } from '../ca/rebooting.ts';
+import { roll } from '../ca/roll.ts';
+import { CUTS_OFF, RESTARTS_NOTHING } from '../ca/targets/repair.ts';
+import {
+  type Context,
+  controlPlanes,
+  firstBlocker,
+  firstDecision,
+  isKnown,
+  type KnownMachine,
+  waitedSince,
+} from '../context.ts';
+import { type Blocker, blockedBy, type Decision, waitFor } from '../decision.ts';
+import { apiServersReady } from '../gates/api-servers-ready.ts';
+import { etcdIsWhole } from '../gates/etcd-is-whole.ts';
+import { noOtherOperation } from '../gates/no-other-operation.ts';
+import { nothingStaged } from '../gates/nothing-staged.ts';
+import { hold, sinceLastChange } from '../hold.ts';
+import { apply } from '../pass.ts';
+import { unproved } from '../proof.ts';
+import { quiescence } from '../quiescence.ts';
+import type { BootChange, Track } from '../track.ts';
+import { isServing, needingReboot, usesRevoked } from './drift.ts';
+import { awaitLegacyCalls, legacyStatus } from './legacy.ts';
+import { repairOf } from './model.ts';
+import { secretObjection, whyUnrepairable } from './objections.ts';
+import { recordKept } from './record.ts';
+import { appliedInBoot, change, LOAD_MS, loadingOn, unrendered } from './restore.ts';
+
+/** Brings the nodes back to the bundle. It replaces no secret, and does all of its work in Accepting. */
+export const repairTrack: Track = {
+  targets: () => [],
+  record: () => ({ exists: false, isSaved: true }),
+  needs: () => false,
+  restartsApiServer: () => true,
+  preflight(context) {
+    const objection = secretObjection(context);
+    const problem = whyUnrepairable(context) ?? (objection && `${objection.problem}. ${objection.advice}`);
+    return noOtherOperation(context) ?? unread(context) ?? refusal(problem);
+  },
+  prepare: awaitLegacyCalls,
+  enter: (context, stage) =>
+    stage === 'Accepting'
+      ? { reason: 'StageProved', message: 'bringing the nodes back to the bundle', after: legacyStatus(context) }
+      : undefined,
+  alongside: (context) =>
+    firstDecision([repairable, recordKept, loaded, reconnect, rejoinKubelet, rebootDown], context),
+  change,
+  bootChange,
+  beforeApply(context) {
+    const blocker = nothingStaged(context);
+    // A node that was just reconnected may still be saving its config.
+    return (
+      blocker &&
+      (context.status.applied.length > 0 && sinceLastChange(context) < LOAD_MS ? waitFor : blockedBy)(blocker)
+    );
+  },
+  unrendered,
+  stageGates: [],
+  settle: (context) => revokeTokens(context) ?? resetAuthentication(context),
+  isVerified: () => true,
+  conclude: () => undefined,
+  outcome(context) {
+    const skipped = needingReboot(context).map(({ name }) => name);
+    return `every node matches the bundle${skipped.length === 0 ? '' : `; to finish, reboot one at a time: ${skipped.join(', ')}`}`;
+  },
+  abort(context) {
+    const late = quiescence(context) ?? rebooting(context);
+    // Nothing is undone, so a node that never comes back need not hold the abort.
+    return late === undefined || late.kind === 'blocked' ? readmit(context) : late;
+  },
+};
+
+function refusal(message: string | undefined): Blocker | undefined {
+  return message === undefined ? undefined : { reason: 'RepairRefused', message };
+}
+
+function unread(context: Context): Blocker | undefined {
+  const { unread: failures } = repairOf(context);
+  const node = context.observation.machines.find(({ name }) => failures.has(name));
+  return (
+    node && { reason: 'MachineUnknown', message: `cannot read the secrets of ${node.name}: ${failures.get(node.name)}` }
+  );
+}
+
+function repairable(context: Context): Decision | undefined {
+  const unfit = context.observation.machines
+    .filter(isKnown)
+    .find((node) => node.talos.value.unfit !== undefined && change(context, node) !== undefined);
+  const problem =
+    whyUnrepairable(context) ?? (unfit && `the config of ${unfit.name} cannot be changed: ${unfit.talos.value.unfit}`);
+  const blocker = refusal(problem) ?? unread(context);
+  return blocker && hold(context, blocker);
+}
+
+/** Nothing else is sent until the last config has taken effect. */
+function loaded(context: Context): Decision | undefined {
+  const node = context.observation.machines.filter(isKnown).find((each) => loadingOn(context, each).length > 0);
+  return node && waitFor({ reason: 'ProvingMachine', message: `${node.name} has not loaded the new config yet` });
+}
+
+/** Nodes that a revoked CA has cut off come first and with weaker gates: the cluster cannot be healthy without them. */
+function reconnect(context: Context): Decision | undefined {
+  const known = context.observation.machines.filter(isKnown);
+  const node = known.find((each) => usesRevoked(context, each, [...CUTS_OFF, ...RESTARTS_NOTHING]));
+  if (node === undefined) return undefined;
+  if (!usesRevoked(context, node, CUTS_OFF)) return apply(context, [node]);
+  const isAffected = (each: KnownMachine): boolean =>
+    usesRevoked(context, each, CUTS_OFF) ||
+    repairOf(context).record.rebootIfDown.includes(each.talos.value.bootId) ||
+    bootChange(context, each)?.isDown === true ||
+    (appliedInBoot(context, each) !== undefined && unproved(context, each) !== undefined);
+  const leftBehind = new Set(known.filter(isAffected).map(({ name }) => name));
+  const planes = controlPlanes(context);
+  // If the other control planes are no majority, they cannot become healthy before this repair.
+  const canBeHealthy = planes.filter(({ name }) => !leftBehind.has(name)).length * 2 > planes.length;
+  const gates =
+    canBeHealthy && context.observation.machinesIncomplete === undefined ? [etcdIsWhole, apiServersReady] : [];
+  const blocker = firstBlocker(gates, { ...context, leftBehind });
+  return blocker === undefined ? apply(context, [node]) : hold(context, blocker);
+}
+
+/**
+ * A restored kubelet may have had its certificate signed by a control plane that was still on the revoked CA. Talos
+ * discards such a certificate when the kubelet starts.
+ */
+function rejoinKubelet(context: Context): Decision | undefined {
+  for (const machine of context.observation.machines.filter(isKnown)) {
+    const { name, node } = machine;
+    const own = appliedInBoot(context, machine);
+    if (own?.leftBehind !== true || own.kubeletRestarted || !node.known || node.value?.ready !== false) continue;
+    if (waitedSince(context, context.status.applied.at(-1)?.appliedAt) < LOAD_MS) continue;
+    return {
+      kind: 'act',
+      effect: { kind: 'restart-kubelet', machine: name },
+      reason: 'RestartingKubelet',
+      message: `${name} is not Ready: restarting its kubelet to request a new certificate`,
+      mark: {
+        applied: context.status.applied.map((each) => (each === own ? { ...own, kubeletRestarted: true } : each)),
+      },
+    };
+  }
+  return undefined;
+}
+
+/** The rollout would wait for ever for a control plane that is down until it reboots. */
+function rebootDown(context: Context): Decision | undefined {
+  const planes = controlPlanes(context).filter(isKnown);
+  return planes.some((node) => bootChange(context, node)?.isDown) ? roll(context) : undefined;
+}
+
+function bootChange(context: Context, node: KnownMachine): BootChange | undefined {
+  if (node.role === 'worker' || context.observation.operation.spec.repair?.skipReboots) return undefined;
+  const due = needingReboot(context);
+  // A node whose config still has the CA would load it again.
+  if (!due.includes(node) || node.talos.value.standing.etcd.stage === 'Foreign') return undefined;
+  const down = due.filter((each) => !isServing(each));
+  const isMinority = down.length === 1 || down.length * 2 < controlPlanes(context).length;
+  return { what: "the bundle's etcd CA", blocker: nothingStaged(context), isDown: isMinority && down.includes(node) };
+}
+
+/** Talos never deletes the Secret of a bootstrap token, so a restored node's earlier token would stay valid. */
+function revokeTokens(context: Context): Decision | undefined {
+  const { staleTokenIds } = repairOf(context).record;
+  if (staleTokenIds.length === 0) return undefined;
+  const message = `deleting the Secrets of the stale bootstrap tokens (${staleTokenIds.join(', ')})`;
+  return { kind: 'act', effect: { kind: 'revoke-stale-tokens' }, reason: 'RevokingToken', message };
+}
+
+/** API servers add their CAs to this ConfigMap and never remove one. They recreate it after it is deleted. */
+function resetAuthentication(context: Context): Decision | undefined {
+  const { authentication } = context.observation.kubernetes;
+  const [reason, name] = [
+    'ResettingAuthentication',
+    'the ConfigMap kube-system/extension-apiserver-authentication',
+  ] as const;
+  if (authentication?.known !== true || !authentication.value.present)
+    return hold(context, { reason, message: `cannot read ${name}` });
+  const { uid, client, requestheader } = authentication.value;
+  if (![...client, ...requestheader].some((ca) => repairOf(context).revoked.has(ca))) return undefined;
+  return { kind: 'act', effect: { kind: 'reset-authentication', uid }, reason, message: `resetting ${name}` };
+}
