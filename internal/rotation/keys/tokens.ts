@@ -113,7 +113,7 @@ export function requestedTokensWarning({ observation }: KeyContext): string {
   const policy = operation.spec.restartWorkloads;
   const restarted = (tokens?.known ? tokens.value.holders : []).filter((each) => isRestartedBy(policy, each));
   const unseen =
-    'Ichor cannot see tokens that a workload requests itself, as Calico, Istio and Vault clients do. They stop working in Dropping';
+    'Only --wait-for-clients waits for tokens that a workload requests itself, as Calico, Istio and Vault clients do. They stop working in Dropping';
   if (policy === 'Rolling') return `${unseen}, unless the restart renews them.`;
   if (policy !== 'System')
     return `${unseen}. No workload is restarted: restart your CNI during Rewriting, or pods may fail to start for hours.`;
