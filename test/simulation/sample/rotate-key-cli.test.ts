@@ -73,7 +73,7 @@ describe('ichor cluster rotate-key', () => {
     for (const each of world.kubernetes.workloads.deployments) each.minAvailable = each.replicas;
 
     const plan = exited(await ichor('cluster rotate-key --key service-account --dry-run'));
-    expect(plan).toMatch(/cannot see tokens.*kube-proxy, kube-system\/Deployment\/coredns\)/);
+    expect(plan).toMatch(/tokens that a workload requests itself.*kube-proxy, kube-system\/Deployment\/coredns\)/);
     expect(plan).toMatch(/cannot be restarted now.*coredns \(PodDisruptionBudget coredns: it needs 2 healthy pods/);
     expect(plan).toContain('kube-system/DaemonSet/kube-proxy: can be restarted');
     expect(plan).toContain('kube-system/Deployment/coredns: restart-workload: PodDisruptionBudget coredns');
