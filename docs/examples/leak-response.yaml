@@ -1,5 +1,5 @@
 # Replaces all nine secrets of the TalosCluster "prod" after its secrets.yaml has leaked.
-# Each control plane reboots twice, and every workload restarts at most twice.
+# Each control plane normally reboots twice, and every workload restarts at most twice.
 apiVersion: ichor.maesh.dev/v1alpha1
 kind: TalosOperation
 metadata:
