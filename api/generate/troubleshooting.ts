@@ -15,7 +15,7 @@ const ALERTS = {
   IchorPolicyInvalid: '`kubectl describe rotationpolicy` names the field or Secret to fix.',
   IchorPolicyBlocked: 'Run `ichor policy status`, and look up the reason of the blocked cluster on this page.',
   IchorApprovalPending:
-    'Check that the Standby reports `Prepared`, then [approve the revision](guides/disaster-recovery.md) on the Active.',
+    'Check that the Standby reports `Prepared`, then [approve the revision](guides/pairs.md#approve-a-revision) on the Active.',
   IchorTimedApprovalSoon: 'To stop the timer, switch the policy to manual approval. Otherwise there is nothing to do.',
   IchorStandbyNotPrepared:
     'Check that the seed bundle reached the Standby, and that both sides use the same root Secret and replication group.',
@@ -34,7 +34,7 @@ const INTRODUCTION = `# Troubleshooting
 
 Start with \`ichor operation explain\`. It prints the reason, the node concerned and what to do. With the controller, \`kubectl describe\` shows the same reason.
 
-A blocked operation resumes when you fix the cause. Do not delete \`rotation.yaml\` or \`keyrotation.yaml\`: during a rotation they may hold the only copy of the new keys.
+A blocked operation resumes when you fix the cause. Do not delete \`rotation.yaml\`, \`keyrotation.yaml\` or \`joinrotation.yaml\`: during a rotation they may hold the only copy of the new keys.
 `;
 
 /** The troubleshooting page: one section for each reason code and alert. */

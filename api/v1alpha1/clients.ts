@@ -86,7 +86,7 @@ export const CLIENT_DESCRIPTIONS = {
 /** Reasons that concern clients and other access, with their advice. */
 export const CLIENT_REASONS = {
   AwaitingClients:
-    'Give the clients new credentials; ichor cluster clients shows who has switched. To proceed without one, run ichor operation continue --waive-client NAME. To stop waiting, use --wait-for-clients 0s.',
+    'Give the clients new credentials; ichor cluster clients shows who has switched. To proceed without one, run ichor operation resume --waive-client NAME. To stop waiting, use --wait-for-clients 0s.',
   UnknownTrust:
     'A node trusts a CA or key that is not in the bundle, and a rotation would leave it in place. Remove it from the machine configs. If it is yours, give its fingerprint with --keep-trusted. ichor cluster access lists them.',
 } as const;

@@ -74,7 +74,7 @@ export const REASONS = {
   ReadmittingStorage:
     'The evacuation hook is moving storage back to a control plane. If this persists, check your storage system.',
   EvacuationHookRefused:
-    'The evacuation hook failed. Fix the cause, and Ichor retries it. To replace it, run ichor operation continue --evacuation-hook PROGRAM. Use /usr/bin/true to skip it.',
+    'The evacuation hook failed. Fix the cause, and Ichor retries it. To replace it, run ichor operation resume --evacuation-hook PROGRAM. Use /usr/bin/true to skip it.',
   RebootingEtcd:
     'A control plane is rebooting so that etcd loads the new certificates. Ichor then waits for the cluster to be healthy. If this persists, fix the problem named in the message.',
   RebootOverdue:
@@ -87,12 +87,12 @@ export const REASONS = {
   RenewingTalosAccess:
     'Secrets of talos.dev ServiceAccounts still hold a certificate of the old Talos CA. Talos normally renews them. If it does not, delete the Secret named in the message and Talos recreates it.',
   RestartingWorkloads:
-    'Workloads that started with the old CA are being restarted, a few at a time. If one is blocked, fix its rollout or replace its pods. To proceed without it, run ichor operation continue --restart-policy never.',
+    'Workloads that started with the old CA are being restarted, a few at a time. If one is blocked, fix its rollout or replace its pods. To proceed without it, run ichor operation resume --restart-policy never.',
   ReplacingBundle: 'Ichor is atomically replacing the bundle.',
   ResettingAuthentication:
     'Ichor deletes extension-apiserver-authentication to remove the old CAs from it. If it is not recreated, check the kube-apiserver logs.',
   ProvingRefusal:
-    'Ichor checks that every service rejects the old credentials. Check the service in the message, or open its port to this host. To skip an unreachable port, run: ichor operation continue --unreachable-endpoints report.',
+    'Ichor checks that every service rejects the old credentials. Check the service in the message, or open its port to this host. To skip an unreachable port, run: ichor operation resume --unreachable-endpoints report.',
   OldCredentialAccepted: 'An endpoint still accepts a certificate of the old CA. The message names it.',
   PausedByUser: 'The operation is paused. Resume it with ichor operation resume.',
   PastPointOfNoReturn: 'It is too late to roll back. The operation will be deleted after it completes.',

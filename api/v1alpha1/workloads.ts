@@ -29,7 +29,7 @@ export const WORKLOAD_REASONS = {
   RemovingRootCABundle:
     'Ichor restores kube-root-ca.crt and deletes the admission policy ichor-root-ca-bundle. This needs a working Kubernetes API.',
   AwaitingWorkloadRestarts:
-    'Restart the workloads that ichor cluster status lists. To proceed without them, or to let Ichor restart them, run ichor operation continue --restart-policy with system, rolling or never.',
+    'Restart the workloads that ichor cluster status lists. To proceed without them, or to let Ichor restart them, run ichor operation resume --restart-policy with system, rolling or never.',
   WorkloadsListed: 'Ichor recorded which workloads still need a restart. ichor cluster status lists them.',
   KubeletCertificatePending:
     'A kubelet with serverTLSBootstrap has no serving certificate from the new CA. Check that the CSR approver is running, or review its newest request (kubectl get csr) and run kubectl certificate approve.',

@@ -13,8 +13,7 @@ export const EXIT_CODES = {
   },
   handoff: {
     code: 5,
-    meaning:
-      'the rotation is waiting for you to switch to the new credentials: ichor cluster credentials --acknowledge',
+    meaning: 'the rotation is waiting for you to switch to the new credentials, or to approve the new keys',
   },
   directory: { code: 6, meaning: 'a file, the cluster directory or the bundle Secret is missing or unusable' },
   unreachable: { code: 7, meaning: 'a node or an API server is unreachable or rejected a request' },
@@ -22,10 +21,10 @@ export const EXIT_CODES = {
   'not-found': { code: 9, meaning: 'operation or TalosCluster not found' },
   abandoned: {
     code: 10,
-    meaning: 'the operation was deleted while you followed it, and was rolled back',
+    meaning: 'the operation was aborted while you followed it',
   },
   'check-failed': { code: 11, meaning: 'a check found a problem with the cluster' },
-  incomplete: { code: 12, meaning: 'no check failed, but some verification steps were skipped' },
+  incomplete: { code: 12, meaning: 'no check failed, but a step was skipped or part of the answer is missing' },
   detached: { code: 130, meaning: 'interrupted (Ctrl-C); run the same command to resume' },
 } as const satisfies Record<string, { readonly code: number; readonly meaning: string }>;
 

@@ -52,7 +52,7 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'status.reason': 'Reason code for the current step or wait.',
   'status.message': 'What the operation is doing or waiting for.',
   'status.conditions':
-    '`Complete` is true once the rotation is verified. `DeletionHeld` is true if a delete came too late to abandon it. The others track single steps.',
+    '`Complete` is true once the rotation is verified. `DeletionHeld` is true if a delete came too late to abort it. The others track single steps.',
   'status.caRotation': 'Progress of a CA rotation.',
   'status.caRotation.targets': 'The CAs being replaced, fixed when the rotation starts.',
   'status.caRotation.certificates': 'Old and new SHA-256 fingerprint of each CA.',

@@ -431,7 +431,7 @@ spec:
                   description: What the operation is doing or waiting for.
                   type: string
                 conditions:
-                  description: "`Complete` is true once the rotation is verified. `DeletionHeld` is true if a delete came too late to abandon it. The others track single steps."
+                  description: "`Complete` is true once the rotation is verified. `DeletionHeld` is true if a delete came too late to abort it. The others track single steps."
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:

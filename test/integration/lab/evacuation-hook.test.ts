@@ -208,7 +208,7 @@ describe('the evacuation hook of a rotation, on a lab', () => {
       / readmit failed: exit code 1: no such volume; expected 0, or 75 while it is still working$/,
     );
     expect([failed.state, failed.needsSomebody]).toEqual(['blocked', true]);
-    expect(failed.advice).toContain('ichor operation continue --evacuation-hook PROGRAM');
+    expect(failed.advice).toContain('ichor operation resume --evacuation-hook PROGRAM');
     // Not on the command line of the second run: it was kept.
     expect(goesOn.printed()).toContain(`evacuation hook: ${hook}\n`);
     const name = failed.operation;
