@@ -9,7 +9,7 @@ export interface Abandonable {
 
 /**
  * Whether deleting a CA rotation in this stage abandons it (true) or is held
- * until it is done (false). The table of the design: up to the hand-off always;
+ * until it is done (false). An abort is always possible up to the hand-off, and
  * in Issuing only while neither the Kubernetes nor the etcd CA is a target,
  * because pods have been given the new Kubernetes CA alone by then, and a member
  * of etcd that went back would not trust its neighbours' new leaves.

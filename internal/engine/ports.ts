@@ -117,7 +117,7 @@ export interface Ports {
 }
 
 /**
- * The storage evacuation hook of the design, around the reboot of a control plane: `evacuate` before the cordon,
+ * The storage evacuation hook, called around the reboot of a control plane: `evacuate` before the cordon,
  * `readmit` when the machine is back and etcd whole, before pods are let back; also when the rotation is abandoned.
  * It may be asked the same again at any time, also while an earlier call of a process that was killed still runs.
  */

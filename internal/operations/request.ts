@@ -21,7 +21,7 @@ export interface CaRotationRequest {
   readonly evacuationHook?: OperationSpec['evacuationHook'];
   /** What of the above was given by name: an operation that is gone on with takes that, and keeps the rest. */
   readonly given: Omit<SpecChange, 'paused'>;
-  /** How long things are watched that must stay as they are; absent: the two minutes of the design. */
+  /** How long things are watched that must stay as they are; two minutes if absent. */
   readonly settleMs?: number;
 }
 
@@ -40,7 +40,7 @@ export function caRotationRequest(
   };
 }
 
-/** The settings of the engine for what was asked; the design's where nothing else was. */
+/** The engine's settings for a request, with defaults for what it leaves out. */
 export function settingsOf({ settleMs }: Pick<CaRotationRequest, 'settleMs'>): Settings {
   if (settleMs === undefined) return DEFAULT_SETTINGS;
   return {

@@ -141,7 +141,7 @@ export const RECHECK_MS = 1_500;
 
 /**
  * How soon to look again while one machine that was told restarts its processes:
- * that takes seconds (`measured`), nine times in a rotation, and the next machine waits for it.
+ * that takes seconds, nine times in a rotation, and the next machine waits for it.
  */
 export const PROVING_RECHECK_MS = 500;
 

@@ -2,7 +2,7 @@ import { type CallLog, createCallLog } from './call-log.ts';
 import type { Random } from './random.ts';
 import type { World } from './world.ts';
 
-/** How one mutating call ends (`reliability` 1.0), and where the process that makes it dies. */
+/** How one mutating call ends, and where the process that makes it dies. */
 export const OUTCOMES = [
   'ok',
   'refused',

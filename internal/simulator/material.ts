@@ -97,7 +97,7 @@ function caOf(issuing: Certificate | undefined, accepted: readonly Certificate[]
   return issuing === undefined ? undefined : { issuing, accepted: listed(issuing, accepted, 14) };
 }
 
-/** 1.14 lists the issuing CA first, older versions last (`talos-behaviour` 5). */
+/** 1.14 lists the issuing CA first, older versions last. */
 function listed(issuing: Certificate | undefined, accepted: readonly Certificate[], minor: number): Certificate[] {
   if (issuing === undefined) return [...accepted];
   const others = accepted.filter((each) => each.fingerprint !== issuing.fingerprint);

@@ -28,7 +28,7 @@ export interface Timing {
   readonly pace: number;
 }
 
-/** `measured.md` and `talos-behaviour.md` 7.1. */
+/** The pace of real Talos. */
 export const MEASURED: Timing = {
   controllers: [300, 1_500],
   signing: [200, 1_000],

@@ -10,7 +10,7 @@ import { startMember } from './membership.ts';
 import { draw, type Span } from './timing.ts';
 import type { World } from './world.ts';
 
-/** Everything that Talos does to one machine by itself, in the order and with the pace of `talos-behaviour` 7. */
+/** Everything that Talos does to one machine by itself, in the order and with the pace of real Talos. */
 
 /** Stores a configuration as ApplyConfiguration does; the controllers take it up a moment later. */
 export function storeConfiguration(
@@ -334,7 +334,7 @@ export function beginReboot(world: World, machine: SimMachine, usesKexec = true)
   machine.isRebooting = true;
   world.trace(`${machine.name} reboot begins`);
   later(world, machine, world.timing.shutdown, () => {
-    // etcd hands over by itself when it is stopped in order (`talos-behaviour` 4.1).
+    // etcd hands over by itself when it is stopped in order.
     world.etcd.forfeit(machine);
     endpointsChanged(world, machine);
     powerOff(world, machine, usesKexec && machine.hardware.hangsAfterKexec ? undefined : world.timing.boot);

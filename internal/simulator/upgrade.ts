@@ -3,7 +3,7 @@ import type { SimMachine } from './machine.ts';
 import { beginReboot, isApiServerReady } from './transitions.ts';
 import type { World } from './world.ts';
 
-/** Talos drains for so long at most (`talos-behaviour` 4). */
+/** Talos drains for so long at most. */
 const DRAIN_MS = 300_000;
 /** Shorter than any boot, so that the version changes while the machine is down. */
 const LOOK_MS = 500;

@@ -51,7 +51,7 @@ describe('rotation.yaml', () => {
     expect(writeRotationRecord(record)).toBe(text);
   });
 
-  it('names the aggregator target as the seed of this format does', async () => {
+  it('stores the aggregator target under the key aggregator', async () => {
     const aggregator = await aNewCa('kubernetes-aggregator');
 
     const written = writeRotationRecord(createRotationRecord(document.bundle, { 'kubernetes-aggregator': aggregator }));

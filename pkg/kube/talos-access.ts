@@ -8,7 +8,7 @@ import { mountedSecrets, scanPods } from './pods.ts';
 
 /**
  * Programs in the cluster that call the Talos API: a `talos.dev` ServiceAccount, the Secret of the same name that Talos
- * fills for it, and the pods that mount it. The Secret holds one CA only and changes during the switch (measured), so its
+ * fills for it, and the pods that mount it. The Secret holds one CA only and changes during the switch, so its
  * clients have no overlap and are listed in the plan.
  */
 export interface TalosAccess {

@@ -162,7 +162,7 @@ function checkAlgorithm({ certificate, fields, options }: Subject): string | und
 
 function checkSelfSigned({ certificate, fields }: Subject): string | undefined {
   if (Buffer.compare(fields.subject, fields.issuer) !== 0) {
-    // Go takes any certificate as a root; OpenSSL, Node and Python refuse one that another CA signed (measured).
+    // Go takes any certificate as a root; OpenSSL, Node and Python refuse one that another CA signed.
     return `is not a root: its issuer is ${certificate.issuer === '' ? 'an empty name' : certificate.issuer}`;
   }
   return isSelfSigned(certificate) ? undefined : 'is not signed by its own key';

@@ -39,7 +39,7 @@ export interface VerifyOptions {
  * only propose a root: every root of the issuer's name is tried, and the signature
  * alone decides. The order of the roots does not matter. Where the leaf's
  * authority key identifier contradicts the root that did sign it, Go accepts and
- * OpenSSL and Node refuse (measured): trusted, with a caution.
+ * OpenSSL and Node refuse: trusted, with a caution.
  */
 export function verifyChain(leaf: Certificate, roots: readonly Certificate[], options: VerifyOptions): VerifyResult {
   if (roots.length === 0) return refuse('no-roots', leaf, 'there is no CA to trust');

@@ -30,7 +30,7 @@ export type Outcome = (typeof OUTCOMES)[number];
 export interface WorldOptions extends ClusterShape {
   /** How the effect with this number ends, counted from 0; `ok` unless said otherwise. */
   readonly outcome?: (effect: number) => Outcome;
-  /** The durations of the design unless said otherwise. */
+  /** The default durations if absent. */
   readonly settings?: Settings;
   /** Called before every look. */
   readonly onLook?: (world: World) => void;

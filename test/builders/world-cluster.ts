@@ -49,7 +49,7 @@ export interface ClusterShape {
 const STAGES: readonly Stands[] = ['Before', 'Accepting', 'Issuing', 'Dropping'];
 
 /**
- * A cluster in memory that does to itself what `measured` saw on real Talos:
+ * A cluster in memory that behaves like real Talos:
  * resources follow a configuration in seconds, API servers restart, etcd and
  * kube-apiserver read their trust at start only and serve new leaves at once, a
  * boot takes 15 s and everything is well after 40. What must never happen to it
@@ -186,7 +186,7 @@ export class WorldCluster {
       this.inThisBoot(machine, 5_000, () => {
         machine.instance += 1;
         machine.serverPool = machine.runs;
-        // A start took up to 12 s under load (`measured`).
+        // A start took up to 12 s under load on real Talos.
         machine.serverFrom = this.now + 12_000;
       });
     });

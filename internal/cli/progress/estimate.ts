@@ -23,7 +23,7 @@ export interface Estimator {
 
 /** What is known before anything was measured in this run, in ms. */
 export interface KnownDurations {
-  /** How long each of the two settles is watched; the design's two minutes where it is absent. */
+  /** How long each of the two settles is watched; two minutes if absent. */
   readonly settleMs?: number | undefined;
   /** How long a control plane of this cluster took for its reboot before. */
   readonly rebootMs?: number | undefined;

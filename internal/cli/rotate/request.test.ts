@@ -72,7 +72,7 @@ describe('settingsOf', () => {
     assert.deepEqual(others, usual);
   });
 
-  it('keeps the two minutes of the design without the option', () => {
+  it('keeps the default of two minutes without the option', () => {
     const { aggregatorSettleMs, authenticationWatchMs } = settingsOf(readRequest({}, '/home/me'));
 
     assert.deepEqual([aggregatorSettleMs, authenticationWatchMs], [120_000, 120_000]);

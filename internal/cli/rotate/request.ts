@@ -66,7 +66,7 @@ export function evacuationHookOf(
   throw new CliError('usage', '--evacuation-hook: the path contains control characters', 'Nothing was changed.');
 }
 
-/** `2s`, `90s` or `2m`, and never longer than what the design waits. */
+/** `2s`, `90s` or `2m`, and never longer than the default. */
 function settleOf(given: string | undefined): { readonly settleMs?: number } {
   if (given === undefined) return {};
   const match = /^(\d+)(s|m)$/.exec(given);

@@ -24,7 +24,7 @@ export interface PlanOutage {
   readonly aboutMsEach: number;
 }
 
-/** Where nothing was measured on this cluster: what real Talos 1.14.1 showed on two cores (`measured`, docs/reference/talos-observed.md). */
+/** Where nothing was measured on this cluster: what real Talos 1.14.1 showed on two cores. */
 const SEEN: Durations = {
   rebootMs: 60_000,
   apiServerAwayMs: 40_000,

@@ -25,7 +25,7 @@ export interface SettleText {
 /** Four restarts of apid, one after the other. */
 const APID_MS = 30_000;
 
-/** Publication took 7 to 20 s after a restart of kube-controller-manager (`measured`). */
+/** On real Talos, publication took 7 to 20 s after a restart of kube-controller-manager. */
 const PUBLICATION_MS = 20_000;
 
 /** Whether a settle step waits for anything in this stage of this rotation. */

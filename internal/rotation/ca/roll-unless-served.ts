@@ -10,7 +10,7 @@ const PROBE_PATIENCE_MS = 30_000;
 /**
  * The roll after Issuing is needed only where a machine does not already serve a
  * leaf of the new CA on 2379 and 2380: a running etcd picks up a new leaf at the
- * next handshake (`measured`). Where a probe proves that a machine does, its
+ * next handshake (docs/reference/talos-observed.md). Where a probe proves that a machine does, its
  * reboot is skipped; where it cannot be proved, it is done.
  */
 export function rollUnlessServed(context: Context): Decision | undefined {

@@ -5,7 +5,7 @@ import type { EtcdReading, MachineObservation } from '../observation.ts';
 /**
  * etcd is whole: every control plane's etcd Running and healthy, a leader seen,
  * exactly one voting member per control plane, no alarm, asked on each machine
- * (a working API says nothing about etcd: `measured`). Each machine is asked for
+ * (a working API says nothing about etcd). Each machine is asked for
  * itself first, so that the message names the one that is unwell. Members are
  * compared by ID, because a name may be learned late. Of a machine that was left
  * behind only so much is asked as the others say of it.

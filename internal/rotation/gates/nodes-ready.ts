@@ -28,7 +28,7 @@ export function nodesReady(context: Context): Blocker | undefined {
 
 /**
  * A kubelet keeps its client certificate of the old CA until it is told to drop
- * that CA (`measured`), so API servers that have dropped it refuse the kubelets of
+ * that CA, so API servers that have dropped it refuse the kubelets of
  * machines that are still to be told. Their Nodes cannot stay Ready, and telling
  * them is what brings them back: waiting for them would be waiting for ever.
  */

@@ -2,7 +2,7 @@ import type { Random } from '../random.ts';
 import type { World } from '../world.ts';
 
 /**
- * What becomes of a reading of the Talos API (`reliability` 1, E). The first five are errors of that kind. `hung`: no
+ * What becomes of a reading of the Talos API. The first five are errors of that kind. `hung`: no
  * answer until the deadline. `slow`: the answer is nine tenths of the deadline old when it arrives. `throws`: an error
  * that is none of the client's. `hostile`: the configuration is a YAML alias bomb.
  */
@@ -19,7 +19,7 @@ export const TALOS_VIEWS = [
 ] as const;
 
 /**
- * What becomes of a request to an API server (`reliability` 1, B and D).
+ * What becomes of a request to an API server.
  *
  * - Reads: `throttled` (429 with Retry-After), `hung` and `slow` as above; `paged`: a page holds one object, which a
  *   server may do whatever the limit; `expired`: the same, and the last page is a 410; `cached`: whoever takes any

@@ -4,7 +4,8 @@ import { type ProofInput, proveIssuing, short, type TargetDescriptor } from './d
 /**
  * The etcd CA. Talos has one field for it, so both certificates stand in it, the
  * signing one first. etcd and kube-apiserver read their trust pool at start
- * only, so control planes reboot after a pass (`measured`: two rolls suffice).
+ * only, so control planes reboot after a pass. Two rounds of reboots suffice
+ * (docs/adr/0001-two-rolls-for-the-etcd-ca.md).
  */
 export const etcd: TargetDescriptor = {
   name: 'etcd',

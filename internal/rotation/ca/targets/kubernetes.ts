@@ -10,7 +10,7 @@ import { proveAccepted, proveIssuing, type TargetDescriptor } from './descriptor
 /**
  * The Kubernetes API CA: static pods and kubelets restart at every pass. A kubelet
  * asks for a client certificate of the new CA only when it is told to drop the old
- * one (`talos-behaviour` 3.6), so workers are told before an API server drops it.
+ * one (docs/reference/talos-observed.md), so workers are told before an API server drops it.
  */
 export const kubernetes: TargetDescriptor = {
   name: 'kubernetes',
