@@ -1,5 +1,5 @@
 image:
-  # Required. There is no default, because this image can read your clusters' keys.
+  # Required. Only a packaged release has a default, because this image can read your clusters' keys.
   repository: ""
   # Defaults to the chart's appVersion. A digest takes precedence.
   tag: ""
