@@ -20,12 +20,13 @@ COMP_WORDS=(ichor ${quoted}); COMP_CWORD=${words.length}; _ichor; printf '%s\\n'
 describe('completion in bash', () => {
   it('offers nouns, verbs and options', async () => {
     assert.deepEqual(await offered('cl'), ['cluster']);
-    assert.deepEqual(await offered('etcd', ''), ['backup']);
+    assert.deepEqual(await offered('etcd', ''), ['backup', 'reencrypt']);
     assert.deepEqual(await offered('etcd', 'backup', 'de'), ['decrypt', 'delete']);
     assert.deepEqual(await offered('operation', 'p'), ['pause']);
     assert.deepEqual(await offered('cluster', 'rotate-ca', '--re'), [
       '--restart-workloads',
       '--restart-policy',
+      '--reboot-mode',
       '--recipient',
     ]);
   });

@@ -26,11 +26,11 @@ export function quiescence(context: Context): Decision | undefined {
 }
 
 function settle(context: Context, call: InFlight): Decision | undefined {
-  const { machines } = context.observation;
+  const { machines, repair } = context.observation;
   // While Kubernetes is down, a repair knows a node only by its address.
   const machine =
     machines.find((each) => each.name === call.machine) ??
-    machines.filter(isKnown).find(({ talos }) => talos.value.bootId === call.bootID);
+    (repair && machines.filter(isKnown).find(({ talos }) => talos.value.bootId === call.bootID));
   const mayLand = mayStillLand(context, call);
   const known = machine !== undefined && isKnown(machine);
   const what = `the reply of ${call.machine} to ${call.call} was lost`;

@@ -1,8 +1,8 @@
 import type { Connections } from '../../internal/engine/index.ts';
-import { bundlePartsOf, type SecretsBundle } from '../../pkg/bundle/index.ts';
+import { bundlePartsOf, joinSecretsOf, type SecretsBundle } from '../../pkg/bundle/index.ts';
 import type { Clock } from '../../pkg/clock/index.ts';
 import { type KubeClientOptions, KubeError, toMicroTime } from '../../pkg/kube/index.ts';
-import { readMachineConfig } from '../../pkg/machineconfig/index.ts';
+import { readMachineConfig, renderJoinSecrets } from '../../pkg/machineconfig/index.ts';
 import { type Certificate, issueLeaf, parseEncryptionKey, Secret, verifyChain } from '../../pkg/pki/index.ts';
 import { type Identity, TalosError } from '../../pkg/talos/index.ts';
 import { aMeta, aNode } from './kube-objects.ts';
@@ -36,10 +36,7 @@ export const ONE_ADDRESS = '10.5.0.2';
 /** A machine that was configured from this bundle. */
 export function oneMachine(bundle: SecretsBundle, clock: Clock): OneMachine {
   const encryption = parseEncryptionKey('secretbox', 'key2', bundle.secretboxEncryptionSecret ?? '');
-  let config = aMachineConfig({ material: { ...bundle, encryption } }).replaceAll(
-    'c2VjcmV0',
-    `${'QUFB'.repeat(10)}QUE=`,
-  );
+  let config = renderJoinSecrets(aMachineConfig({ material: { ...bundle, encryption } }), joinSecretsOf(bundle));
   const applied: AppliedConfig[] = [];
   let failures = 0;
   let closed: readonly number[] = [];

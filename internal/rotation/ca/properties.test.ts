@@ -260,6 +260,7 @@ describe('whatever is observed', () => {
       'reboot',
       'replace-bundle',
       'reset-authentication',
+      'restart-apid',
       'restart-kubelet',
       'restart-workload',
       'revert-config',

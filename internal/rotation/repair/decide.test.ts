@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { CA_TARGETS } from '../../../api/v1alpha1/index.ts';
 import { aCluster, type MachineOptions } from '../../../test/builders/machine.ts';
-import { anObservation, NOW } from '../../../test/builders/rotation.ts';
+import { ago, anObservation, wasTold } from '../../../test/builders/rotation.ts';
 import { NEW, OLD, print } from '../../../test/builders/rotation-material.ts';
-import { decideRepair } from './decide.ts';
-import type { RepairDecision, RepairRecord } from './model.ts';
+import { decide as decideAny } from '../decide.ts';
+import { contextOf } from '../tracks.ts';
+import { updatedRecord } from './record.ts';
 
 /** The bundle holds the `OLD` CAs here, and the `NEW` ones are revoked. */
 const ACCEPTS: MachineOptions = { targets: ['kubernetes'], runs: 'Accepting' };
@@ -12,90 +13,125 @@ const STALE: MachineOptions = { targets: CA_TARGETS, runs: 'Dropping' };
 const NO_LEADER: MachineOptions = { etcd: { leaderId: undefined } };
 const CUT_OFF: MachineOptions = { ...STALE, ...NO_LEADER, apiServer: 'failing: etcd', node: { ready: false } };
 
-function decide(
-  nodes: Record<string, MachineOptions>,
-  record: Partial<RepairRecord> = {},
-  client = [OLD.kubernetes],
-): RepairDecision {
+function observe(nodes, { record = {}, status = {}, client = [OLD.kubernetes] } = {}) {
   const except = Object.fromEntries(['cp1', 'cp2', 'cp3', 'w1'].map((name) => [name, { boot: name, ...nodes[name] }]));
-  const kubernetes = {
-    authentication: { known: true, value: { present: true, uid: 'uid', client, requestheader: [] } },
-    draining: { known: true, value: [] },
-  } as const;
-  return decideRepair({
-    observation: anObservation({ stage: 'Pending', targets: CA_TARGETS, machines: aCluster({ except }), kubernetes }),
-    record: { abandoned: [], rebootRequired: [], sent: {}, ...record },
+  const observation = anObservation({
+    machines: aCluster({ except }),
+    spec: { type: 'Repair' },
+    status: { targets: [], certificates: [], applied: [], ...status },
+    store: { material: undefined },
+    kubernetes: { authentication: { known: true, value: { present: true, uid: 'uid', client, requestheader: [] } } },
+  });
+  const repair = {
+    record: { abandoned: [], rebootRequired: [], rebootIfDown: [], staleTokenIds: [], ...record },
     revoked: new Map(Object.values(NEW).map((ca) => [ca, 'retired'])),
     current: OLD,
-    join: new Map(Object.keys(except).map((name) => [name, { targets: [] }])),
-    skipReboots: false,
+    ...{ secrets: [], unloaded: new Map(), unread: new Map(), archived: [] },
+  };
+  const restored = (status.applied ?? []).map(({ bootID }) => ({ bootID, targets: ['kubernetes'] }));
+  const { operation } = observation;
+  return { ...observation, repair, operation: { ...operation, status: { ...operation.status, repair: { restored } } } };
+}
+
+/** The decision after the repair has brought its record up to date. */
+function decide(nodes, given = {}) {
+  const observation = observe(nodes, given);
+  return decideAny({
+    ...observation,
+    repair: { ...observation.repair, record: updatedRecord(contextOf(observation)) },
   });
 }
 
-const sent = (secondsAgo: number, apiServers: string[] = []): Partial<RepairRecord> => ({
-  sent: { cp1: { at: NOW - secondsAgo * 1_000, targets: ['kubernetes'], apiServers, mayNeedReboot: false } },
+const sent = (secondsAgo, apiServerInstance = undefined) => ({
+  status: {
+    applied: [
+      wasTold('cp1', 'Accepting', {
+        bootID: 'cp1',
+        configDigest: 'before',
+        apiServerInstance,
+        kubeletRestarted: true,
+        appliedAt: ago(secondsAgo),
+      }),
+    ],
+  },
 });
-const reboot = { node: 'cp1', bootId: 'cp1', since: NOW };
+const record = { rebootRequired: ['cp1'] };
+const drained = { etcdDraining: 'cp1', drainStartedAt: ago(5) };
+const rebooting = { ...drained, etcdRebooting: 'cp1', etcdRebootBootID: 'cp1', etcdRestartedAt: ago(1) };
 const cordoned: MachineOptions = { node: { cordoned: true, cordonedByUs: true } };
 
-describe('decideRepair', () => {
+describe('a repair', () => {
   it('leaves an accepted CA that the user added', () => {
-    expect(decide({ cp1: { pki: { talosRootAccepted: [OLD.talos, print('77')] } } })).toEqual({ kind: 'done' });
+    expect(decide({ cp1: { pki: { talosRootAccepted: [OLD.talos, print('77')] } } })).toMatchObject({
+      effect: { kind: 'enter-stage', stage: 'Finalizing' },
+    });
   });
 
-  it.each<[string, Record<string, MachineOptions>, Partial<RepairRecord>, string, string]>([
-    ['a cut-off node before any other', { cp1: ACCEPTS, cp3: CUT_OFF }, {}, 'restore-config', 'cp3'],
+  it.each([
+    ['a cut-off node before any other', { cp1: ACCEPTS, cp3: CUT_OFF }, {}, 'apply-config', 'cp3'],
     [
       'a cut-off majority, which cannot be healthy first',
       { cp1: NO_LEADER, cp2: CUT_OFF, cp3: CUT_OFF },
       {},
-      'restore-config',
+      'apply-config',
       'cp2',
     ],
-    ['control planes before workers', { w1: ACCEPTS, cp2: ACCEPTS }, {}, 'restore-config', 'cp2'],
-    ['a cordon before a reboot', {}, { reboot }, 'cordon', 'cp1'],
-    ['the reboot of a drained node', { cp1: cordoned }, { reboot }, 'reboot', 'cp1'],
-    ['the uncordon after a new boot', { cp1: { ...cordoned, boot: 'next' } }, { reboot }, 'uncordon', 'cp1'],
-  ])('chooses %s', (_name, nodes, record, kind, machine) => {
-    expect(decide(nodes, record)).toMatchObject({ effect: { kind, machine } });
+    ['control planes before workers', { w1: ACCEPTS, cp2: ACCEPTS }, {}, 'apply-config', 'cp2'],
+    ['a cordon before a reboot', {}, { record }, 'cordon', 'cp1'],
+    [
+      'the reboot of a drained node',
+      { cp1: cordoned },
+      { record, status: { ...drained, etcdForfeited: 'cp1' } },
+      'reboot',
+      'cp1',
+    ],
+    [
+      'the uncordon after a new boot',
+      { cp1: { ...cordoned, boot: 'next' } },
+      { record, status: rebooting },
+      'uncordon',
+      'cp1',
+    ],
+  ])('chooses %s', (_name, nodes, given, kind, machine) => {
+    expect(decide(nodes, given)).toMatchObject({ effect: { kind, machine } });
   });
 
-  it.each<[string, Record<string, MachineOptions>, Partial<RepairRecord>, string]>([
+  it.each([
     ['another API server is down', { cp1: ACCEPTS, cp2: { apiServer: 'failing' } }, {}, 'cp2'],
     ['a node is unreachable', { cp1: ACCEPTS, w1: { unknown: 'unreachable' } }, {}, 'w1'],
     ['a config is staged', { cp1: { ...ACCEPTS, talos: { keptDigest: 'other' } } }, {}, 'staged'],
-    ['a config may still arrive', { cp1: ACCEPTS, cp2: CUT_OFF }, sent(99), 'cp1 has not loaded'],
-    ['the old API server still runs', { cp1: { instance: 'old' }, cp2: ACCEPTS }, sent(500, ['old']), 'not restarted'],
+    ['a config is not loaded yet', { cp1: ACCEPTS, cp2: CUT_OFF }, sent(5), 'cp1 has not loaded'],
     [
-      'a reboot would cost quorum',
-      { cp1: cordoned, cp2: NO_LEADER },
-      { reboot, rebootRequired: ['cp1', 'cp2'] },
-      'cp2',
+      'the old API server still runs',
+      { cp1: { instance: 'old' }, cp2: ACCEPTS },
+      sent(500, 'old'),
+      'still container old',
     ],
-    ['a reboot may still arrive', { cp1: cordoned }, { reboot: { ...reboot, sentAt: NOW } }, 'shutting down'],
-  ])('waits while %s', (_name, nodes, record, message) => {
-    expect(decide(nodes, record)).toEqual({ kind: 'wait', message: expect.stringContaining(message) });
+    ['a reboot would cost quorum', { cp1: cordoned, cp2: NO_LEADER }, { record, status: drained }, 'cp2'],
+    ['a reboot may still arrive', { cp1: cordoned }, { record, status: rebooting }, 'still reports boot'],
+  ])('sends nothing while %s', (_name, nodes, given, message) => {
+    expect(decide(nodes, given)).toMatchObject({
+      kind: expect.stringMatching(/wait|blocked/),
+      message: expect.stringContaining(message),
+    });
   });
 
-  it.each<[string, Record<string, MachineOptions>]>([
+  it.each([
     ["neither the bundle's nor a retired one", { cp1: { ...ACCEPTS, pki: { kubernetesIssuing: print('77') } } }],
     ['working quorum on a revoked CA', { cp1: STALE, cp2: STALE }],
   ])('refuses: %s', (message, nodes) => {
-    expect(decide(nodes)).toEqual({ kind: 'refuse', message: expect.stringContaining(message) });
+    expect(decide(nodes)).toMatchObject({ reason: 'RepairRefused', message: expect.stringContaining(message) });
   });
 
   it('records the reboot before it removes a second etcd CA', () => {
-    const cp1: MachineOptions = {
-      targets: ['etcd'],
-      runs: 'Accepting',
-      standing: { etcd: { stage: 'Foreign', why: '' } },
-    };
+    const cp1 = { targets: ['etcd'], runs: 'Accepting', standing: { etcd: { stage: 'Foreign', why: '' } } };
 
-    expect(decide({ cp1 })).toMatchObject({ effect: { kind: 'restore-config' }, record: { rebootRequired: ['cp1'] } });
+    expect(decideAny(observe({ cp1 }))).toMatchObject({ effect: { record: { rebootRequired: ['cp1'] } } });
+    expect(decide({ cp1 })).toMatchObject({ effect: { kind: 'apply-config', machine: 'cp1' } });
   });
 
   it('removes a revoked CA from what extension API servers trust', () => {
-    expect(decide({}, {}, [OLD.kubernetes, NEW.kubernetes])).toMatchObject({
+    expect(decide({}, { client: [OLD.kubernetes, NEW.kubernetes] })).toMatchObject({
       effect: { kind: 'reset-authentication' },
     });
   });
