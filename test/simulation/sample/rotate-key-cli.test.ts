@@ -2,6 +2,7 @@ import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { powerOff } from '../../../internal/simulator/index.ts';
+import { runInProcess } from '../../builders/cli.ts';
 import { aCluster, exited } from './cli-cluster.ts';
 
 describe('ichor cluster status --check', () => {
