@@ -37,7 +37,10 @@ export function unrendered(context: Context, machine: KnownMachine): string | un
  * restarts the kubelet or kube-apiserver, a new one must be healthy.
  */
 export function unproved(context: Context, machine: KnownMachine): Blocker | undefined {
-  const { kubelet, configDigest, keptDigest } = machine.talos.value;
+  const { kubelet, configDigest } = machine.talos.value;
+  // A repair has no claim on what a node that it did not change has staged.
+  const isUntouched = context.observation.repair !== undefined && appliedTo(context, machine) === undefined;
+  const keptDigest = isUntouched ? undefined : machine.talos.value.keptDigest;
   if (keptDigest === UNKNOWN_DIGEST) return nothingStaged(context);
   // Talos confirms an apply before it saves the config. With STATE full, the next boot would go back.
   if (keptDigest !== undefined && keptDigest !== configDigest) {

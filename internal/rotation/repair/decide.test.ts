@@ -67,6 +67,12 @@ describe('a repair', () => {
     });
   });
 
+  it('has nothing to do for a staged config on a node without drift', () => {
+    expect(decide({ w1: { talos: { keptDigest: 'other' } } })).toMatchObject({
+      effect: { kind: 'enter-stage', stage: 'Finalizing' },
+    });
+  });
+
   it.each([
     ['a cut-off node before any other', { cp1: ACCEPTS, cp3: CUT_OFF }, {}, 'apply-config', 'cp3'],
     [
