@@ -23,6 +23,7 @@ describe('completion in bash', () => {
     assert.deepEqual(await offered('etcd', ''), ['backup', 'reencrypt']);
     assert.deepEqual(await offered('etcd', 'backup', 'de'), ['decrypt', 'delete']);
     assert.deepEqual(await offered('operation', 'p'), ['pause']);
+    assert.deepEqual((await offered('cluster', 'rotate')).sort(), ['rotate', 'rotate-ca', 'rotate-key']);
     assert.deepEqual(await offered('cluster', 'rotate-ca', '--re'), [
       '--restart-workloads',
       '--restart-policy',

@@ -41,7 +41,7 @@ function bashScript(commands: readonly Command[]): string {
   const options = commands.map(({ path, options: specs, argument }) => {
     const words = [...specs.flatMap(namesOf), '--help', ...wordsOf(argument)].join(' ');
     const folders = argument?.completes === undefined ? '' : ' _ichor_files -d;';
-    return `    "${path.join(' ')}"*) words="${words}";${folders} ;;`;
+    return `    "${path.join(' ')} "*) words="${words}";${folders} ;;`;
   });
   return `_ichor_files() {
   local IFS=$'\\n'
