@@ -1,5 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import { expect, it, onTestFailed } from 'vitest';
+import { parseAllDocuments } from 'yaml';
 import { type SimMachine, storeConfiguration } from '../../../internal/simulator/index.ts';
 import { readEvidence } from '../../../internal/store/evidence.ts';
 import { renderJoinSecrets } from '../../../pkg/machineconfig/index.ts';
@@ -8,6 +9,8 @@ import { describeReal } from '../../support/real.ts';
 import { startManagedLab } from './managed-lab.ts';
 import { MANAGEMENT_TOOLS, startManagementCluster } from './management.ts';
 import { startReplica } from './replica.ts';
+
+const documentsOf = (config) => parseAllDocuments(config).map((document) => document.toJS());
 
 describeReal('a TalosOperation of the type repair', { tools: MANAGEMENT_TOOLS }, () => {
   it('restores the cluster identity, but sends nothing to a node on a retired Talos CA', async () => {
@@ -24,7 +27,8 @@ describeReal('a TalosOperation of the type repair', { tools: MANAGEMENT_TOOLS },
     storeConfiguration(world, worker, drifted, { staged: false });
     await managed.apply('repair', repair);
     await managed.until('repair', { phase: 'Completed', message: 'every node matches the bundle' });
-    expect(worker.config).toBe(workerConfig);
+    // Some random IDs are written back in quotes.
+    expect(documentsOf(worker.config)).toEqual(documentsOf(workerConfig));
     expect(await readEvidence(managed.store, 'repair')).toMatchObject({
       replaced: [],
       checks: [{ check: 'Repair of w1', message: 'restored cluster-identity' }],
