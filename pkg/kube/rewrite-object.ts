@@ -17,9 +17,7 @@ const NAMED_FIELDS = 3;
 
 /**
  * Stores one object again, unless a dry run shows that this would change it. The response is always compared too.
- *
- * The update is an empty patch, which the API server stores only if the object is under another key. Unlike a PUT, it
- * cannot round a 64-bit integer.
+ * The API server stores an unchanged object only if it is under another key.
  *
  * @throws {KubeError} if the API server or etcd is unavailable.
  */
@@ -67,14 +65,19 @@ function suspects({ mutators }: RewriteTarget): string {
   return mutators.length === 0 ? '' : ` (mutating admission: ${mutators.join(', ')})`;
 }
 
-/** The resource version makes it fail if someone else wrote in between, so that their change is not taken for ours. */
-function update(send: Send, resource: StoredResource, { metadata }: KubeObject, dryRun: boolean): Promise<KubeObject> {
+/**
+ * An empty patch, because a PUT could round a 64-bit integer. Secrets hold none, and a PUT costs the API server less.
+ * The resource version makes either fail if someone else wrote in between, so that their change is not taken for ours.
+ */
+function update(send: Send, resource: StoredResource, object: KubeObject, dryRun: boolean): Promise<KubeObject> {
+  const { metadata } = object;
+  const emptyPatch = { metadata: { resourceVersion: metadata.resourceVersion } };
   return send({
-    method: 'PATCH',
+    ...(resource.name === 'secrets'
+      ? { method: 'PUT', body: object, contentType: 'application/json' }
+      : { method: 'PATCH', body: emptyPatch, contentType: 'application/merge-patch+json' }),
     path: resourcePath(resource, metadata),
     query: { fieldValidation: 'Ignore', ...(dryRun && { dryRun: 'All' }) },
-    body: { metadata: { resourceVersion: metadata.resourceVersion } },
-    contentType: 'application/merge-patch+json',
     doing: `rewrite ${resource.name} ${fullName(metadata)}`,
   });
 }

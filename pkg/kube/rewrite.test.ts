@@ -14,7 +14,7 @@ function refusal(code: number, fields: object = {}): Answer {
 
 /** An API server with `count` Secrets, and a clock that jumps over every sleep. */
 function aServer(count: number, intercept: (request: KubeRequest) => Answer | undefined = () => undefined) {
-  const patched: string[] = [];
+  const stored: string[] = [];
   let time = 0;
   const clock: Clock = {
     now: () => time,
@@ -27,7 +27,7 @@ function aServer(count: number, intercept: (request: KubeRequest) => Answer | un
     if (path === '/api/v1')
       return [200, { resources: [{ name: 'secrets', namespaced: true, verbs: ['list', 'patch'] }] }];
     if (path.startsWith('/apis')) return refusal(404);
-    if (method === 'PATCH') return [200, { number: patched.push(path.split('/').at(-1) ?? '') }];
+    if (method === 'PUT') return [200, { number: stored.push(path.split('/').at(-1) ?? '') }];
     const from = Number(query?.continue ?? 0);
     const to = Math.min(count, from + Number(query?.limit));
     const items = Array.from({ length: to - from }, (_, index) => ({
@@ -42,12 +42,12 @@ function aServer(count: number, intercept: (request: KubeRequest) => Answer | un
       return readReply('https://server', request, { status, headers: {}, body: Buffer.from(JSON.stringify(body)) });
     },
   } as KubeClient;
-  return { client, patched, clock, options: { resources: ['secrets'], clock } };
+  return { client, stored, clock, options: { resources: ['secrets'], clock } };
 }
 
 describe('rewriteSlice', () => {
   it('keeps to its rate and budget, and resumes within a page', async () => {
-    const { client, patched, options } = aServer(1_100);
+    const { client, stored, options } = aServer(1_100);
     const slow = { ...options, maxPerSecond: 100, budgetMs: 1_000 };
 
     let progress = await rewriteSlice(client, slow);
@@ -55,7 +55,7 @@ describe('rewriteSlice', () => {
     while (!progress.done) progress = await rewriteSlice(client, { ...slow, progress });
 
     expect(progress).toEqual({ done: true, rewritten: 1_100, total: 1_100, failed: 0, failures: [] });
-    expect([patched.length, new Set(patched).size]).toEqual([1_100, 1_100]);
+    expect([stored.length, new Set(stored).size]).toEqual([1_100, 1_100]);
   });
 
   it.each([
@@ -63,15 +63,15 @@ describe('rewriteSlice', () => {
     ['starts again after a 410 without a token', {}, 1_100],
   ])('%s', async (_name, fields, calls) => {
     const answers = [refusal(410, fields)];
-    const { client, patched, options } = aServer(600, ({ query }) => (query?.continue ? answers.pop() : undefined));
+    const { client, stored, options } = aServer(600, ({ query }) => (query?.continue ? answers.pop() : undefined));
 
     expect((await rewriteSlice(client, options)).done).toBe(true);
-    expect([patched.length, new Set(patched).size]).toEqual([calls, 600]);
+    expect([stored.length, new Set(stored).size]).toEqual([calls, 600]);
   });
 
   it('retries a conflict, and waits as long as a 429 asks', async () => {
     const answers = [refusal(409), refusal(429, { details: { retryAfterSeconds: 3 } })];
-    const { client, clock, options } = aServer(1, ({ method }) => (method === 'PATCH' ? answers.pop() : undefined));
+    const { client, clock, options } = aServer(1, ({ method }) => (method === 'PUT' ? answers.pop() : undefined));
 
     expect(await rewriteSlice(client, options)).toMatchObject({ done: true, rewritten: 1, failed: 0 });
     expect(clock.now()).toBeGreaterThanOrEqual(3_000);
@@ -81,7 +81,7 @@ describe('rewriteSlice', () => {
     [404, 0, 0],
     [403, 30, 20],
   ])('counts status %i as %i failures and names %i', async (status, failed, named) => {
-    const { client, options } = aServer(30, ({ method }) => (method === 'PATCH' ? refusal(status) : undefined));
+    const { client, options } = aServer(30, ({ method }) => (method === 'PUT' ? refusal(status) : undefined));
 
     const progress = await rewriteSlice(client, options);
 
@@ -99,7 +99,7 @@ describe('rewriteSlice', () => {
     const { client, options } = aServer(40, ({ method, path }) => {
       if (path.endsWith('/mutatingwebhookconfigurations'))
         return [200, { items: [{ metadata: { name: 'hook' }, webhooks: [{ rules }] }] }];
-      if (method !== 'PATCH') return undefined;
+      if (method !== 'PUT') return undefined;
       count += 1;
       const name = path.split('/').at(-1);
       return [200, { kind: 'Secret', metadata: { namespace: 'a', name, uid: name.replace('s', 'u') } }];
@@ -111,7 +111,7 @@ describe('rewriteSlice', () => {
 
   it('ends at the first object that comes back changed, and names fields but no values', async () => {
     const changed = { metadata: { namespace: 'a', name: 's0', uid: 'u0', resourceVersion: '2' }, data: 'hidden' };
-    const { client, options } = aServer(40, ({ method }) => (method === 'PATCH' ? [200, changed] : undefined));
+    const { client, options } = aServer(40, ({ method }) => (method === 'PUT' ? [200, changed] : undefined));
 
     expect(await rewriteSlice(client, options)).toMatchObject({
       ...{ done: true, rewritten: 0, total: 40 },
@@ -121,7 +121,7 @@ describe('rewriteSlice', () => {
 
   it('names an object that outlived its namespace, which Kubernetes 1.34 refuses to update', async () => {
     const gone = refusal(404, { message: 'namespaces "a" not found', details: { name: 'a' } });
-    const { client, options } = aServer(1, ({ method }) => (method === 'PATCH' ? gone : undefined));
+    const { client, options } = aServer(1, ({ method }) => (method === 'PUT' ? gone : undefined));
 
     expect((await rewriteSlice(client, options)).failures).toMatchObject([
       { name: 's0', message: expect.stringContaining('create the namespace a again') },
@@ -144,15 +144,15 @@ describe('rewriteSlice', () => {
   });
 
   it('stops when its objects exceed the byte budget', async () => {
-    const { client, patched, options } = aServer(100);
+    const { client, stored, options } = aServer(100);
 
     expect((await rewriteSlice(client, { ...options, budgetBytes: 5_000 })).done).toBe(false);
-    expect(patched).toHaveLength(9);
+    expect(stored).toHaveLength(9);
   });
 
   it('does not blame objects for an outage of etcd', async () => {
     const outage = refusal(500, { message: 'etcdserver: request timed out' });
-    const { client, options } = aServer(3, ({ method }) => (method === 'PATCH' ? outage : undefined));
+    const { client, options } = aServer(3, ({ method }) => (method === 'PUT' ? outage : undefined));
 
     await expect(rewriteSlice(client, options)).rejects.toMatchObject({ kind: 'server-error' });
   });

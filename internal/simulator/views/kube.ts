@@ -75,7 +75,7 @@ const KINDS: Readonly<Record<KubeView['is'], Kind>> = {
   invalid: { fits: isWrite, answer: refusing('invalid') },
   webhook: { fits: isWrite, answer: refusing('webhook') },
   mutated: {
-    fits: ({ method }) => method === 'PATCH',
+    fits: ({ method }) => method === 'PATCH' || method === 'PUT',
     answer: ({ client }, request) => client.request({ ...request, body: { ...(request.body as object), spec: {} } }),
   },
   'server-error': { fits: () => true, answer: refusing('server-error') },
