@@ -33,6 +33,10 @@ describe('beginWithSmallHeap', () => {
     ]);
   });
 
+  it.each(['cluster rotate', 'cluster clients', 'config apply'])('does so for %s', (command) => {
+    assert.ok(begunWith(command.split(' '))?.includes('--max-semi-space-size=4'));
+  });
+
   it('does so once', () => {
     assert.equal(begunWith(['cluster', 'rotate-ca'], { execArgv: ['--max-semi-space-size=4'] }), undefined);
   });

@@ -5,10 +5,13 @@ export type Host = Pick<NodeJS.Process, 'argv' | 'env' | 'execArgv' | 'execPath'
   readonly execve?: (file: string, args: readonly string[], env: NodeJS.ProcessEnv) => void;
 };
 
-/** Commands that run for as long as a rotation does. */
+/** Commands that roll a change out or read logs, and so produce far more garbage than they keep. */
 const LONG: ReadonlySet<string> = new Set([
+  'cluster clients',
+  'cluster rotate',
   'cluster rotate-ca',
   'cluster rotate-key',
+  'config apply',
   'operation delete',
   'operation abort',
 ]);
