@@ -1,5 +1,5 @@
 import { constants, createSecureServer, type Http2SecureServer, type ServerHttp2Stream } from 'node:http2';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { VersionResponse } from '../../../proto/generated/talos/machine.ts';
 import { aClient, aServerLeaf, aTalosCa } from '../../../test/builders/talos-server.ts';
 import { toPkcs8 } from '../../pki/index.ts';
@@ -161,5 +161,22 @@ describe('a reply', () => {
     });
 
     expect((await failureOf(machine)).message).toBe('invalid: Version on cp1: bäd');
+  });
+});
+
+describe('a call that stays silent', () => {
+  it('is joined by a second request before apid would close the connection for its pings', async () => {
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const streams: ServerHttp2Stream[] = [];
+    const machine = await aMachine((stream) => {
+      if (streams.push(stream) === 1) vi.advanceTimersByTime(29_000);
+      else for (const each of streams) reply(each, [framed(aReply)], { 'grpc-status': '0' });
+    });
+
+    await machine.version();
+
+    expect(new Set(streams.map(({ session }) => session?.socket.remotePort)).size).toBe(1);
+    expect([streams.length, vi.getTimerCount()]).toEqual([2, 0]);
   });
 });

@@ -1,4 +1,4 @@
-import { Metadata, type ServiceError, status } from '@grpc/grpc-js';
+import { connectivityState, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import type { Connection } from './connection.ts';
 import { errorText, TransportFailure } from './failure.ts';
 import { MAX_MESSAGE_BYTES } from './grpc-channel.ts';
@@ -43,15 +43,30 @@ export async function* exchange<Request, Reply>(
   // Cancelling emits an error after the loop has stopped listening.
   call.on('error', () => undefined);
   signal.addEventListener('abort', cancel, { once: true });
+  const heartbeat = setInterval(() => askVersion(client), HEARTBEAT_MS).unref();
   try {
     yield* call;
     isOver = true;
   } catch (error) {
     throw signal.aborted ? signal.reason : failureOf(error, { limit, node });
   } finally {
+    clearInterval(heartbeat);
     signal.removeEventListener('abort', cancel);
     if (!isOver) cancel();
   }
+}
+
+/**
+ * apid closes a connection after three keepalive pings during which it has sent no reply. That would end a quiet event
+ * stream or a long defragmentation after 30 to 40 seconds. Any reply resets its count.
+ */
+const HEARTBEAT_MS = 20_000;
+
+function askVersion(client: Connection['client']): void {
+  if (client.getChannel().getConnectivityState(false) !== connectivityState.READY) return;
+  const same = (bytes: Buffer): Buffer => bytes;
+  const options = { deadline: Date.now() + HEARTBEAT_MS };
+  client.makeUnaryRequest('/machine.MachineService/Version', same, same, Buffer.alloc(0), options, () => undefined);
 }
 
 /** grpc-js reports its own failures as statuses too. These must not pass for a rejection by the node. */
