@@ -21,15 +21,17 @@ export function startBlocker(observation: Observation, settings: Settings): Bloc
   );
 }
 
-/** The targets of a `Rotation` that could not start even on their own. */
+/** The targets to leave out of a `Rotation` so that it can start. Each is tried together with those that were accepted. */
 export function refusedTargets(observation: Observation, settings: Settings): RefusedTarget[] {
   const { operation } = observation;
-  return targetsOfOperation(operation).flatMap((target) => {
-    const spec = withRotationDefaults({
-      ...operation.spec,
-      rotation: { ...operation.spec.rotation, targets: [target] },
-    });
+  const accepted: Target[] = [];
+  const refused: RefusedTarget[] = [];
+  for (const target of targetsOfOperation(operation)) {
+    const rotation = { ...operation.spec.rotation, targets: [...accepted, target] };
+    const spec = withRotationDefaults({ ...operation.spec, rotation });
     const blocker = startBlocker({ ...observation, operation: { ...operation, spec } }, settings);
-    return blocker === undefined ? [] : [{ ...blocker, target }];
-  });
+    if (blocker === undefined) accepted.push(target);
+    else refused.push({ ...blocker, target });
+  }
+  return refused;
 }

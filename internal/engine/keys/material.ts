@@ -2,9 +2,9 @@ import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import type { RenderOptions } from '../../../pkg/machineconfig/index.ts';
 import type { ServiceAccountKey } from '../../../pkg/pki/index.ts';
 import type { KeyContext } from '../../rotation/keys/context.ts';
-import { SIGNER_STAGES } from '../../rotation/keys/position.ts';
 import { planEncryption } from '../../rotation/keys/preflight.ts';
 import { layoutAt, type Position } from '../../rotation/keys/route.ts';
+import { signerStage } from '../../rotation/keys/signer.ts';
 import type { KeyMaterial } from '../../store/key-record.ts';
 import { KEY_TOOLS, type KeyTools } from './tools.ts';
 
@@ -40,6 +40,7 @@ export async function createKeyMaterial(
 
 /** What a control plane's config is rendered with. */
 export interface KeyRendering extends RenderOptions {
+  readonly context: KeyContext;
   readonly material: KeyMaterial;
   /** The bundle before the rotation. */
   readonly bundle: SecretsBundle;
@@ -49,7 +50,7 @@ export interface KeyRendering extends RenderOptions {
 export function renderKeys(
   config: string,
   position: Position,
-  { material, bundle, ...options }: KeyRendering,
+  { context, material, bundle, ...options }: KeyRendering,
   { renderLayout, renderStage }: KeyTools = KEY_TOOLS,
 ): string {
   const { encryption, keys } = material;
@@ -60,7 +61,7 @@ export function renderKeys(
   const [old, next] = [bundle.serviceAccount, keys['service-account']];
   if (next === undefined) return text;
   const target = 'service-account';
-  const stage = SIGNER_STAGES[position];
+  const stage = signerStage(context, position);
   // Going back is the last stage of the opposite rotation.
   return stage === 'Before'
     ? renderStage(text, [{ target, old: next, new: old }], 'Dropping', options)

@@ -12,10 +12,11 @@ export const keyTrack: EngineTrack = {
   observe: observeKeys,
   async renderer(actor, { position }) {
     if (position === undefined) return undefined;
-    const material = await storedRecord(keyActorOf(actor));
+    const keyActor = keyActorOf(actor);
+    const rendering = { context: keyActor.context, material: await storedRecord(keyActor) };
     const { bundle, previous = bundle } = actor.observed.state;
     return (config, options) =>
-      renderKeys(config, position, { ...options, material, bundle: previous }, actor.ports.keyTools);
+      renderKeys(config, position, { ...options, ...rendering, bundle: previous }, actor.ports.keyTools);
   },
   replacements: (actor) => saveKeys(keyActorOf(actor)),
   async removeRecord(actor, end) {

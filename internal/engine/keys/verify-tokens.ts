@@ -1,7 +1,7 @@
 import type { KeyStep } from '../../../api/v1alpha1/index.ts';
 import { acceptsToken, type KubeClient, requestToken } from '../../../pkg/kube/index.ts';
 import { claimsOf, isTokenOf, type ServiceAccountKey, signToken } from '../../../pkg/pki/index.ts';
-import { SIGNER_STAGES } from '../../rotation/keys/position.ts';
+import { signerStage } from '../../rotation/keys/signer.ts';
 import type { EffectResult } from '../track.ts';
 import { type KeyActor, passed, storedRecord } from './actor.ts';
 import { onOwnServer } from './own-server.ts';
@@ -11,7 +11,7 @@ type Age = 'old' | 'new';
 interface Expected {
   readonly keys: Readonly<Record<Age, ServiceAccountKey>>;
   readonly signer: Age;
-  readonly acceptsOld: boolean;
+  readonly accepts: Readonly<Record<Age, boolean>>;
 }
 
 /** Verifies on every API server which key signs a fresh token, and the tokens of which keys it accepts. */
@@ -19,16 +19,18 @@ export async function verifyTokens(actor: KeyActor, step: KeyStep): Promise<Effe
   const { session, context, observed } = actor;
   const next = (await storedRecord(actor)).keys['service-account'];
   if (next === undefined) throw new Error('this rotation does not change the service-account key');
+  const stage = signerStage(context, step);
   const expected: Expected = {
     keys: { old: observed.state.bundle.serviceAccount, new: next },
     signer: step === 'Add' ? 'old' : 'new',
-    acceptsOld: SIGNER_STAGES[step] !== 'Dropping',
+    accepts: { old: stage !== 'Dropping', new: stage !== 'Before' },
   };
   const times: number[] = [];
   for (const node of context.nodes)
     times.push(await onOwnServer(session, node, (client) => check(client, node.name, expected)));
   const names = context.nodes.map(({ name }) => name).join(', ');
-  const message = `the API servers on ${names} sign with the ${expected.signer} key, accept tokens of the new key and ${expected.acceptsOld ? 'accept' : 'reject'} tokens of the old key`;
+  const answer = (age: Age): string => `${expected.accepts[age] ? 'accept' : 'reject'} tokens of the ${age} key`;
+  const message = `the API servers on ${names} sign with the ${expected.signer} key, ${answer('new')} and ${answer('old')}`;
   return passed(
     actor,
     `Tokens after ${step}`,
@@ -41,15 +43,15 @@ export async function verifyTokens(actor: KeyActor, step: KeyStep): Promise<Effe
  * The two test tokens repeat a fresh token's claims, so only the key can be the reason for a rejection. Returns the
  * API server's time, which is the clock that pods are created by.
  */
-async function check(client: KubeClient, node: string, { keys, signer, acceptsOld }: Expected): Promise<number> {
+async function check(client: KubeClient, node: string, { keys, signer, accepts }: Expected): Promise<number> {
   const fresh = await requestToken(client, 'default', 'default');
   if (!isTokenOf(fresh, keys[signer]))
     throw new Error(`the API server on ${node} does not sign with the ${signer} key`);
   const claims = claimsOf(fresh);
   const trials = [
     { what: 'its own fresh token', token: fresh, isValid: true },
-    { what: 'a token of the new key', token: signToken(claims, keys.new), isValid: true },
-    { what: 'a token of the old key', token: signToken(claims, keys.old), isValid: acceptsOld },
+    { what: 'a token of the new key', token: signToken(claims, keys.new), isValid: accepts.new },
+    { what: 'a token of the old key', token: signToken(claims, keys.old), isValid: accepts.old },
   ];
   for (const { what, token, isValid } of trials) {
     if ((await acceptsToken(client, token)) !== isValid)

@@ -81,6 +81,7 @@ export async function dryRunKeyRotation(
   const results: KeyDryRunResult[] = [];
   for (const node of context.nodes) {
     const options = {
+      context,
       material,
       bundle,
       talosVersion: node.talos.value.version,

@@ -87,7 +87,7 @@ export async function planRotation(
       )
     : undefined;
   const keys = plans('keys')
-    ? await planKeyRotation(cluster, { ...common, type: 'KeyRotation', paused: false, keyRotation }, settings)
+    ? await planKeyRotation(cluster, { ...common, type: 'KeyRotation', paused: false, keyRotation, rotation }, settings)
     : undefined;
   const nodes = context.observation.machines.map(({ name, address }) => ({ name, address }));
   const value = planValue(context, { ca: ca?.value, keys: keys?.value, refused });

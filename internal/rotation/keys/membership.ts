@@ -16,6 +16,11 @@ export function memberOf({ name, talos, keys }: KeyNode): Member {
   };
 }
 
+/** Whether a Talos or Kubernetes version is older than 1.`minor`. */
+export function isOlder(version: string, minor: number): boolean {
+  return Number(/^v?1\.(\d+)/.exec(version)?.[1]) < minor;
+}
+
 /** The control planes are those that the rotation started with, and no upgrade is half done. */
 export function membershipFixed({ status, spec, nodes }: KeyContext): Blocker | undefined {
   const expected = (status.members ?? []).filter(({ name }) => !spec.retiredNodes?.includes(name));

@@ -22,6 +22,7 @@ import { positionsOf } from './position.ts';
 import { PLACEHOLDER, planEncryption, preflight } from './preflight.ts';
 import { keyedResources, writerFor } from './resources.ts';
 import { finalLayout, keysLost, layoutAt, needsPatch, POSITIONS } from './route.ts';
+import { swapsSigner } from './signer.ts';
 import { STEP_STAGES, unpublishedIssuer } from './steps.ts';
 import { changesEncryption, changesSigner } from './targets.ts';
 import { requestedTokensWarning, tokenWaitMs } from './tokens.ts';
@@ -87,7 +88,7 @@ export function planKeys(context: KeyContext): KeyPlan {
   const encryption = canPlan ? (record?.encryption ?? planEncryption(context, PLACEHOLDER)) : undefined;
   const steps = KEY_STEPS.filter((step) => positionsOf({ encryption }).includes(step));
   const controlPlanes = observation.machines.map(({ name }) => name);
-  const restarts = steps.filter((step) => changesConfig(targets, encryption, step)).length * controlPlanes.length;
+  const restarts = steps.filter((step) => changesConfig(context, encryption, step)).length * controlPlanes.length;
   const holders = observation.tokens?.known && spec.oldTokens !== 'Invalidate' ? observation.tokens.value.holders : [];
   const overlapMs = changesSigner(targets) ? (spec.tokenOverlapSeconds ?? 0) * 1_000 : 0;
   return {
@@ -112,8 +113,9 @@ export function planKeys(context: KeyContext): KeyPlan {
 }
 
 /** Following a KMS plugin's new key ID changes no config. */
-function changesConfig(targets: readonly KeyTarget[], encryption: EncryptionPlan | undefined, step: KeyStep): boolean {
-  if (encryption === undefined || changesSigner(targets)) return true;
+function changesConfig(context: KeyContext, encryption: EncryptionPlan | undefined, step: KeyStep): boolean {
+  if (swapsSigner(context)) return step === 'Promote';
+  if (encryption === undefined || changesSigner(context.targets)) return true;
   const previous = encryption.route[POSITIONS.indexOf(step) - 1] ?? [];
   return layoutDigest(previous) !== layoutDigest(layoutAt(encryption.route, step));
 }
@@ -178,6 +180,8 @@ function tokenWarnings(context: KeyContext): Warning[] {
   const issuer = unpublishedIssuer(context);
   const invalidates = context.spec.oldTokens === 'Invalidate';
   return [
+    swapsSigner(context) &&
+      `Talos before 1.14 holds one service-account key, so there is an outage. Pods get 401 from the API from the start of Issuing until they are restarted: about ${(context.nodes.length * RESTART_MS) / 1_000} s for the API servers, plus the time to restart the workloads.`,
     !tokens.known && `Cannot estimate the wait for tokens: ${tokens.message}`,
     invalidates && 'Pods that are not restarted get 401 from the API until their kubelet renews their token.',
     context.shared.settings.tokenWaitLimitMs !== undefined &&
@@ -194,7 +198,7 @@ function tokenWarnings(context: KeyContext): Warning[] {
     !invalidates &&
       context.nodes.some(({ keys: { value } }) => value.server.known && value.server.value.staleTokens > 0) &&
       'Some clients do not reload their tokens (serviceaccount_stale_tokens_total is above 0). If they still run, they will block the rotation in Rewriting.',
-    requestedTokensWarning(context),
-    'Tokens that were copied out of the cluster stop working in Dropping.',
+    !swapsSigner(context) && requestedTokensWarning(context),
+    `Tokens that were copied out of the cluster stop working in ${swapsSigner(context) ? 'Issuing' : 'Dropping'}.`,
   ];
 }

@@ -1,26 +1,19 @@
-import { layoutDigest, type RenderStage } from '../../../pkg/machineconfig/index.ts';
+import { layoutDigest } from '../../../pkg/machineconfig/index.ts';
 import type { KeyContext, KeyNode } from './context.ts';
 import type { ConfigKeys, KeyRecord } from './observation.ts';
 import { layoutAt, POSITIONS, type Position } from './route.ts';
+import { type SignerStage, signerStage } from './signer.ts';
 
 /** The positions that this rotation passes through. */
 export function positionsOf(record: Pick<KeyRecord, 'encryption'> | undefined): readonly Position[] {
   return POSITIONS.slice(0, record?.encryption?.route.length ?? POSITIONS.indexOf('Remove') + 1);
 }
 
-/** The state of the service-account keys at each position. */
-export const SIGNER_STAGES: Readonly<Record<Position, RenderStage | 'Before'>> = {
-  Before: 'Before',
-  Add: 'Accepting',
-  Promote: 'Issuing',
-  Remove: 'Dropping',
-  PromoteFinalName: 'Dropping',
-  RemoveTemporaryName: 'Dropping',
-};
-
 /** Whether a node's config is that of a position. Positions can share a config, as when only a KMS key changes. */
-export function isAt({ record }: KeyContext, { keys }: KeyNode, position: Position): boolean {
-  return record !== undefined && hasLayout(record, keys.value, position) && hasSigner(record, keys.value, position);
+export function isAt(context: KeyContext, { keys }: KeyNode, position: Position): boolean {
+  const { record } = context;
+  if (record === undefined) return false;
+  return hasLayout(record, keys.value, position) && hasSigner(record, keys.value, signerStage(context, position));
 }
 
 function hasLayout({ encryption }: KeyRecord, keys: ConfigKeys, position: Position): boolean {
@@ -29,9 +22,8 @@ function hasLayout({ encryption }: KeyRecord, keys: ConfigKeys, position: Positi
   return layoutDigest(layoutAt(encryption.route, position)) === keys.layoutDigest;
 }
 
-function hasSigner({ serviceAccount: change }: KeyRecord, { serviceAccount }: ConfigKeys, position: Position): boolean {
+function hasSigner({ serviceAccount: change }: KeyRecord, { serviceAccount }: ConfigKeys, stage: SignerStage): boolean {
   if (change === undefined) return true;
-  const stage = SIGNER_STAGES[position];
   const [signer, other] =
     stage === 'Before' || stage === 'Accepting' ? [change.old, change.new] : [change.new, change.old];
   const overlaps = stage === 'Accepting' || stage === 'Issuing';

@@ -10,10 +10,11 @@ import { adoptLayouts, KeyConflictError } from './adopt.ts';
 import { firstOf, type KeyContext } from './context.ts';
 import { clusterHealthy, everyNodeRead, noForeignKeys, whyNotLoaded } from './gates.ts';
 import { kmsPluginRuns } from './kms.ts';
-import { memberOf } from './membership.ts';
+import { isOlder, memberOf } from './membership.ts';
 import type { EncryptionPlan } from './observation.ts';
 import { writerFor } from './resources.ts';
 import { finalLayout, layoutAt, type NewKey, planRoute, routeRequest } from './route.ts';
+import { talosSupportsKeys } from './signer.ts';
 import { changesEncryption, changesSigner } from './targets.ts';
 
 /** Stands in for the new key while a route is only checked or shown. */
@@ -25,7 +26,7 @@ export function preflight(context: KeyContext): Blocker | undefined {
     [
       ({ shared }) => noOtherOperation(shared),
       everyNodeRead,
-      talosOverlapsKeys,
+      talosSupportsKeys,
       ({ shared }) => firstBlocker([configurationsFit, nothingStaged, stateHealthy], shared),
       clusterHealthy,
       kubernetesSupported,
@@ -81,20 +82,6 @@ function oneEtcd({ nodes }: KeyContext, layout: EncryptionLayout): Blocker | und
     };
   }
   return undefined;
-}
-
-function isOlder(version: string, minor: number): boolean {
-  return Number(/^v?1\.(\d+)/.exec(version)?.[1]) < minor;
-}
-
-function talosOverlapsKeys({ nodes }: KeyContext): Blocker | undefined {
-  const old = nodes.map(memberOf).find(({ talos }) => isOlder(talos, 14));
-  return (
-    old && {
-      reason: 'KeyOverlapUnsupported',
-      message: `${old.name} runs Talos ${old.talos}; key rotation needs an upgrade to Talos 1.14 or later`,
-    }
-  );
 }
 
 function kubernetesSupported({ nodes }: KeyContext): Blocker | undefined {

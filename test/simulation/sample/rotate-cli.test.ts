@@ -111,3 +111,36 @@ describe('ichor cluster rotate', () => {
     expect(run.stderr).toContain(message);
   });
 });
+
+describe('the service-account key before Talos 1.14', () => {
+  const OLD_TALOS = { talosVersion: '1.13.9', shape: 'legacy' };
+
+  it.each(['--only service-account', '--all --compromised'])('is refused with %s', async (targets) => {
+    const cluster = await aCluster(1, OLD_TALOS);
+
+    const result = await cluster.ichor(`cluster rotate ${targets} --yes`);
+
+    exited(result, 'refused');
+    expect(result.stderr).toContain('--only service-account --compromised replaces that key with an outage');
+    expect(result.stderr).not.toMatch(/use --only \S*service-account/);
+  });
+
+  it('is swapped on its own after a leak, in one apply for each control plane', async () => {
+    const cluster = await aCluster(3, OLD_TALOS);
+    const rotate = 'cluster rotate --only service-account --compromised --yes';
+    expect(exited(await cluster.ichor(`${rotate} --dry-run`))).toMatch(/3 API server restarts[\s\S]*about 45 s/);
+
+    await cluster.interrupted(
+      rotate,
+      (_node, call) => call === 'NO_REBOOT' && effects(cluster, /^apply-/).length === 2,
+    );
+    const output = exited(await cluster.ichor(rotate));
+
+    expect(output).toMatch(/service-account +replaced; the old value is refused/);
+    expect(effects(cluster, /^apply-/)).toHaveLength(4);
+    const { bundle } = await openBundle(Buffer.from(cluster.read('secrets.yaml')), { path: 'secrets.yaml' });
+    expect(bundle.serviceAccount.fingerprint).not.toBe(mint.bundle().bundle.serviceAccount.fingerprint);
+    for (const { apiServer } of cluster.world.planes())
+      expect(apiServer.tokenKeys).toMatchObject({ issuer: bundle.serviceAccount.fingerprint, accepted: [] });
+  });
+});
