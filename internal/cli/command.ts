@@ -94,7 +94,7 @@ export const TARGET_OPTIONS: readonly OptionSpec[] = [
 /** The option that adds detail to the progress output. */
 export const VERBOSE_OPTION: OptionSpec = {
   flags: '-v, --verbose',
-  summary: 'print every status change, including connection errors',
+  summary: 'show every detail of the plan, and every status change',
 };
 
 /** The option that takes the lock from a process of which nobody here can tell whether it lives. */

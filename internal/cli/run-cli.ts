@@ -1,10 +1,11 @@
 import { styleText } from 'node:util';
 import { Argument, Command as CommanderCommand, CommanderError, Option } from 'commander';
 import { CliError, explain } from './cli-error.ts';
-import { type Command, flag, text } from './command.ts';
+import { type Command, flag, type OptionSpec, text } from './command.ts';
 import { COMMANDS, NOUNS } from './commands/index.ts';
 import type { CliEnvironment } from './environment.ts';
 import { type ExitName, exitCode } from './exit-codes.ts';
+import { optionGroups } from './option-groups.ts';
 import { createOutput, mayColor, type OutputFormat } from './output.ts';
 
 /**
@@ -40,10 +41,10 @@ function reportError(error: unknown, { stderr, env }: CliEnvironment): ExitName 
 
 /** What somebody who has never seen the program runs, in this order. */
 const FIRST_STEPS = `First steps:
-  ichor lab up DIR                             start a simulated cluster to rehearse on
-  ichor cluster import --dir DIR               create a cluster directory from your talosconfig
-  ichor cluster status --dir DIR               show CAs, nodes and drift
-  ichor cluster rotate-ca --dir DIR --dry-run  show the plan without changing anything
+  ichor lab up DIR                                start a simulated cluster to rehearse on
+  ichor cluster import --dir DIR                  create a cluster directory from your talosconfig
+  ichor cluster status --dir DIR                  show CAs, nodes and drift
+  ichor cluster rotate --dir DIR --all --dry-run  show the plan without changing anything
 
 Run ichor COMMAND --help for more. ichor exit-codes lists the exit codes.`;
 
@@ -70,7 +71,7 @@ function createProgram(
   ended: (exit: ExitName) => void,
 ): CommanderCommand {
   const program = new CommanderCommand('ichor')
-    .description('Rotates the CAs and keys of a running Talos Linux cluster.')
+    .description('Rotates the secrets of a running Talos Linux cluster.')
     .version(`ichor ${environment.version}`, '--version', 'show the version of ichor')
     .exitOverride()
     .enablePositionalOptions()
@@ -147,13 +148,8 @@ function addCommand(parent: CommanderCommand, command: Command, { environment, e
     const argument = new Argument(spec.name, spec.summary);
     added.addArgument(spec.choices === undefined ? argument : argument.choices(spec.choices));
   }
-  for (const spec of command.options) {
-    const option = new Option(spec.flags, spec.summary);
-    if (spec.choices !== undefined) option.choices(spec.choices);
-    if (spec.default !== undefined) option.default(spec.default);
-    if (spec.isList) option.argParser(joined);
-    else if (option.required) refuseRepeated(added, option);
-    added.addOption(option);
+  for (const [heading, specs] of optionGroups(command)) {
+    for (const spec of specs) addOption(added, spec, `${heading}:`);
   }
   added.action(async () => {
     refuseEmpty(added);
@@ -163,4 +159,13 @@ function addCommand(parent: CommanderCommand, command: Command, { environment, e
     const [argument, secondArgument] = added.args;
     ended(await command.run({ argument, secondArgument, options, environment, output }));
   });
+}
+
+function addOption(command: CommanderCommand, spec: OptionSpec, heading: string): void {
+  const option = new Option(spec.flags, spec.summary).helpGroup(heading);
+  if (spec.choices !== undefined) option.choices(spec.choices);
+  if (spec.default !== undefined) option.default(spec.default);
+  if (spec.isList) option.argParser(joined);
+  else if (option.required) refuseRepeated(command, option);
+  command.addOption(option);
 }

@@ -141,7 +141,7 @@ export type Runner = LockOwner | { readonly controller: string | null };
 
 /** Who takes an operation further that nothing else holds, in words. */
 export function nextOf({ metadata, spec }: TalosOperation, holder: Runner | undefined): string {
-  if (spec.paused) return `it is paused; resume it with ichor operation continue ${metadata.name}`;
+  if (spec.paused) return `it is paused; resume it with ichor operation resume ${metadata.name}`;
   if (holder !== undefined && 'controller' in holder) return 'the controller continues it';
   return holder === undefined
     ? `no process is running it, so run ${resumeCommand({ spec })}`

@@ -50,6 +50,6 @@ function release(context: Context, why: string): Decision {
     kind: 'act',
     effect: { kind: 'abandon', uncordon: [...names].filter((name) => name !== undefined).sort() },
     reason: 'Abandoning',
-    message: [`abandoned in ${context.stage}: ${why}`, ...leftovers].join('; '),
+    message: [`aborted in ${context.stage}: ${why}`, ...leftovers].join('; '),
   };
 }

@@ -21,6 +21,7 @@ import type {
   PolicyOverview,
 } from '../operations/fleet/fleet.ts';
 import { staleWorkloadsOf } from '../operations/stale-workloads.ts';
+import { briefHistory } from '../operations/status/briefly.ts';
 import { type Stop, stageProgressOf, standingOf } from '../operations/status/progress.ts';
 import { clientFields } from './clients.ts';
 import { nodeGrid } from './node-grid.ts';
@@ -105,7 +106,7 @@ export function operationMessage(
     abandonable: operationAbandonable(operation).abandonable,
     ...(nodes && {
       ...nodeGrid(operation, nodes),
-      history: status.history.map((entry) => ({ ...entry, time: timestampOf(entry.time) })),
+      history: briefHistory(status.history, nodes).map((entry) => ({ ...entry, time: timestampOf(entry.time) })),
     }),
   });
 }

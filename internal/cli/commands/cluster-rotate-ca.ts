@@ -28,7 +28,12 @@ Workers are not rebooted.
 
 Run the command again to resume an interrupted rotation with the same new CAs.
 The rotation keeps its options unless you set them again.
-Take an etcd snapshot first (ichor etcd backup now).`,
+Take an etcd snapshot first (ichor etcd backup now).
+
+Examples:
+  ichor cluster rotate-ca --dir prod --dry-run
+  ichor cluster rotate-ca --dir prod --all --restart-workloads
+  ichor cluster rotate-ca --dir prod --ca talos --exclude-node w3`,
   argument: { name: '[NAME]', summary: 'the TalosCluster, or the cluster name that the nodes must report' },
   options: [
     {

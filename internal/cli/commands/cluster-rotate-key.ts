@@ -23,8 +23,13 @@ export const clusterRotateKey: Command = {
   path: ['cluster', 'rotate-key'],
   summary: 'rotate the etcd encryption key or the service-account key',
   details: `Shows a plan, then restarts the API servers one at a time. No node is rebooted.
-Needs Talos 1.14 and Kubernetes 1.34 or later. Run the same command to resume.`,
-  argument: { name: '[NAME]', summary: 'cluster name' },
+Needs Talos 1.14 and Kubernetes 1.34 or later. Run the same command to resume.
+
+Examples:
+  ichor cluster rotate-key --dir prod --all --restart-workloads
+  ichor cluster rotate-key --dir prod --resources configmaps --purge-history
+  ichor cluster rotate-key --dir prod --if-older-than 2160h --yes`,
+  argument: { name: '[NAME]', summary: 'the TalosCluster, or the cluster name that the nodes must report' },
   options: [
     {
       flags: '--key <targets>',

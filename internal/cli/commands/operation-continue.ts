@@ -9,10 +9,10 @@ import {
 } from '../command.ts';
 import { WORKLOAD_OPTIONS } from '../workload-options.ts';
 
-/** `ichor operation continue` */
+/** `ichor operation resume` */
 export const operationContinue: Command = {
-  path: ['operation', 'continue'],
-  alias: 'resume',
+  path: ['operation', 'resume'],
+  alias: 'continue',
   summary: 'resume a paused or blocked operation',
   details:
     'The controller or the running ichor process picks it up. If neither is running, run the\nrotate command again.',

@@ -9,10 +9,10 @@ import {
   VERBOSE_OPTION,
 } from '../command.ts';
 
-/** `ichor operation delete` */
+/** `ichor operation abort` */
 export const operationDelete: Command = {
-  path: ['operation', 'delete'],
-  alias: 'abort',
+  path: ['operation', 'abort'],
+  alias: 'delete',
   summary: 'abort a rotation and roll it back, or delete a completed operation',
   details: `Aborting removes the new CAs or keys from every node, deletes the rotation record and
 uncordons a node that was being rebooted. Ichor waits five minutes for an unreachable node.

@@ -43,7 +43,7 @@ export function keyPlanText({ value: plan, spec }: KeyRotationPlan): string {
     '',
     `${plan.apiServerRestarts} API server restarts, one at a time, and no reboot: about ${duration(plan.aboutMs)}${encryption ? ', plus the rewriting' : ''}.`,
     plan.tokenWaitMs > 0 && `Old tokens add up to ${duration(plan.tokenWaitMs)}; ${shorter}.`,
-    'You can abandon the rotation until Issuing starts.',
+    'You can abort the rotation until Issuing starts.',
     '',
     ...plan.warnings.map((warning) => `Warning: ${warning}`),
   ]);

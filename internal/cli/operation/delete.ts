@@ -40,7 +40,7 @@ export async function deleteOperation(invocation: Invocation): Promise<ExitName>
     await output.result({ operation: name, deleted: false, abandonedBy: holder }, text);
     return 'ok';
   }
-  await lockCluster(cluster.store, invocation, `abandoning ${name}`);
+  await lockCluster(cluster.store, invocation, `aborting ${name}`);
   return await rollBack(invocation, cluster, name);
 }
 

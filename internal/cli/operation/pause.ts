@@ -9,7 +9,7 @@ import { checkRunOptions } from '../rotate/check-options.ts';
 import { evacuationHookOf, unreachableOf } from '../rotate/request.ts';
 import { workloadOptionsOf } from '../workload-options.ts';
 
-/** `ichor operation pause` and `ichor operation continue`: both may be said twice. */
+/** `ichor operation pause` and `ichor operation resume`: both may be said twice. */
 export async function setPaused(invocation: Invocation, paused: boolean): Promise<ExitName> {
   const { options, environment } = invocation;
   const hook = evacuationHookOf(options, environment.workingDirectory);
@@ -27,7 +27,7 @@ export async function setPaused(invocation: Invocation, paused: boolean): Promis
   const { name } = changed.metadata;
   const next = nextOf(changed, await runnerOf(cluster));
   const text = paused
-    ? `${name} is paused in stage ${changed.status.stage}; resume it with ichor operation continue ${name}`
+    ? `${name} is paused in stage ${changed.status.stage}; resume it with ichor operation resume ${name}`
     : `${name} resumed; ${next}`;
   await invocation.output.result(changed, text);
   return 'ok';

@@ -1,11 +1,12 @@
 import type { Clock } from '../../../pkg/clock/index.ts';
+import { briefly } from '../../operations/status/briefly.ts';
 import { keyPictureOf } from '../keys/picture.ts';
 import type { Output } from '../output.ts';
 import { createEstimator, type Estimator, type KnownDurations } from './estimate.ts';
 import { type Look, type Picture, pictureOf } from './picture.ts';
 import { renderPicture } from './render.ts';
 import { rotationPictureOf } from './rotation-picture.ts';
-import { briefly, createStepPrinter } from './steps.ts';
+import { createStepPrinter } from './steps.ts';
 
 const PICTURES = {
   CARotation: pictureOf,

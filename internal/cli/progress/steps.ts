@@ -1,14 +1,12 @@
-import { adviceFor, type OperationStatus, type Reason, rolloutOf } from '../../../api/v1alpha1/index.ts';
+import { adviceFor, type OperationStatus, rolloutOf } from '../../../api/v1alpha1/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { saysTheSame } from '../../engine/index.ts';
+import { briefly, type StepText } from '../../operations/status/briefly.ts';
 import type { Output } from '../output.ts';
 import { duration } from './render.ts';
 
 /** What an operation is doing at one moment. */
-export interface Step extends Pick<OperationStatus, 'stage' | 'reason' | 'message'> {
-  readonly isBlocked: boolean;
-  /** The node names that the message may mention. */
-  readonly nodes: readonly string[];
+export interface Step extends StepText, Pick<OperationStatus, 'stage'> {
   /** The estimated time to completion, if known. */
   readonly leftMs?: number | undefined;
 }
@@ -20,33 +18,6 @@ export function stepOf(status: OperationStatus): Step {
     isBlocked: status.phase === 'Paused',
     nodes: rolloutOf(status).applied.map(({ machine }) => machine),
   };
-}
-
-/** Waits that every healthy rotation goes through. Their details only matter if they block. */
-const EXPECTED: Readonly<Partial<Record<Reason, (node: string) => string>>> = {
-  ProvingMachine: (node) => `verifying ${node}`,
-  ApiServerNotReady: (node) => `waiting for kube-apiserver on ${node}`,
-  ControlPlanePodNotReady: (node) => `waiting for the control plane pods on ${node}`,
-  EtcdNotWhole: (node) => `waiting for etcd on ${node}`,
-  EtcdPkiNotLoaded: (node) => `waiting for etcd on ${node}`,
-  NodeNotReady: (node) => `waiting for ${node} to be Ready`,
-  MachineUnknown: (node) => `waiting for the Talos API on ${node}`,
-  MachineUntrusted: (node) => `waiting for the Talos API on ${node}`,
-  RebootingEtcd: (node) => `rebooting ${node}`,
-};
-
-/** The errors of the Talos and Kubernetes clients start with their kind. */
-const CONNECTION_ERROR = /[:;] (unreachable|timeout|interrupted|untrusted-\w+|unauthorized|server-error): .*/s;
-
-/** A step without the connection errors and container IDs of an expected wait. A blocked step keeps every detail. */
-export function briefly({ reason, message, nodes, isBlocked }: Omit<Step, 'stage'>): string {
-  if (isBlocked) return message;
-  if (reason === 'KubernetesUnknown') return 'waiting for the Kubernetes API';
-  if (reason === 'MachineListIncomplete') return 'waiting for a complete list of nodes';
-  const node = message.split(/[\s:;,()']+/).find((word) => nodes.includes(word));
-  const describe =
-    EXPECTED[reason === 'ProvingMachine' && message.includes('kube-apiserver') ? 'ApiServerNotReady' : reason];
-  return node !== undefined && describe !== undefined ? describe(node) : message.replace(CONNECTION_ERROR, '');
 }
 
 /** A step whose counter advances is printed again, but at most this often. */

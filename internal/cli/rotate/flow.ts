@@ -182,7 +182,7 @@ async function resume(
     throw new CliError(
       'refused',
       `the operation ${name} is paused in stage ${stage}`,
-      `Resume it with: ${storeCommandFor(invocation, cluster, `operation continue ${name}`)}`,
+      `Resume it with: ${storeCommandFor(invocation, cluster, `operation resume ${name}`)}`,
     );
   }
   const { clock, interrupted: signal } = environment;

@@ -13,8 +13,8 @@ function section(text: string, title: string): string[] {
   return lines.slice(from, to < 0 ? undefined : to);
 }
 
-function planFor(targets: Parameters<typeof anObservation>[0]): string {
-  return planText({ ...planOf(anObservation({ stage: 'Pending', ...targets })), podsToRestart: [] });
+function planFor(targets: Parameters<typeof anObservation>[0], verbose = true): string {
+  return planText({ ...planOf(anObservation({ stage: 'Pending', ...targets })), podsToRestart: [] }, verbose);
 }
 
 describe('planText', () => {
@@ -25,6 +25,13 @@ describe('planText', () => {
         .slice(0, 3),
       ['Plan: rotate the Talos API CA, the etcd CA', '  control planes  cp1, cp2, cp3', '  workers         w1'],
     );
+  });
+
+  it('shows the steps and the checks only with --verbose', () => {
+    const text = planFor({ targets: ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'] }, false);
+
+    assert.match(text, /Stages:[\s\S]*in total[\s\S]*Temporarily unavailable:[\s\S]*Point of no return/);
+    assert.doesNotMatch(text, /Safety checks:|apply the config to|wait until/);
   });
 
   it('says that the control planes of an etcd rotation reboot, and the workers do not', () => {
@@ -96,13 +103,16 @@ describe('planText', () => {
     const pods = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
     const plan = planOf(anObservation({ stage: 'Pending', targets: ['kubernetes'] }));
 
-    const text = planText({
-      ...plan,
-      podsToRestart: [
-        { owner: 'default/Deployment/web', pods, restartable: true },
-        { owner: 'default/Pod/alone', pods: ['alone'], restartable: false },
-      ],
-    });
+    const text = planText(
+      {
+        ...plan,
+        podsToRestart: [
+          { owner: 'default/Deployment/web', pods, restartable: true },
+          { owner: 'default/Pod/alone', pods: ['alone'], restartable: false },
+        ],
+      },
+      false,
+    );
 
     assert.deepEqual(section(text, 'Pods that have loaded the current Kubernetes CA and may need a restart:'), [
       '  - default/Deployment/web: a, b, c, d, e and 2 more',

@@ -2,8 +2,8 @@ import type { NamedPlan } from '../../operations/plan/plan.ts';
 import type { Plan, PlanStage } from '../../rotation/ca/plan.ts';
 import { duration } from '../progress/render.ts';
 
-/** A plan for people: what happens in which order, what will not answer, what is checked, until when one can go back. */
-export function planText(plan: NamedPlan): string {
+/** The plan of a CA rotation: what a person decides on, and with `verbose` every step and check. */
+export function planText(plan: NamedPlan, verbose: boolean): string {
   const { targets, controlPlanes, workers, stages, pointOfNoReturn } = plan;
   const hasHandoff = stages.some((stage) => stage.name === 'AwaitingCredentials');
   const without = [
@@ -16,7 +16,9 @@ export function planText(plan: NamedPlan): string {
     `  workers         ${workers.join(', ') || 'none'}`,
     '',
     'Stages:',
-    ...stages.filter((stage) => stage.name !== 'Pending').flatMap(stageLines),
+    ...stages
+      .filter((stage) => stage.name !== 'Pending')
+      .flatMap((stage) => [stageLine(stage), ...(verbose ? stepLines(stage) : [])]),
     `About ${duration(plan.aboutMs)} in total${without.length === 0 ? '' : `, plus ${without.join(' and ')}`}.`,
     rebootText(plan),
     ...section(
@@ -31,16 +33,19 @@ export function planText(plan: NamedPlan): string {
       'Pods that have loaded the current Kubernetes CA and may need a restart:',
       plan.podsToRestart.map(podsLine),
     ),
-    ...section('Safety checks:', checkLines(plan.checks)),
+    ...(verbose ? section('Safety checks:', checkLines(plan.checks)) : []),
     '',
     `Point of no return: ${pointOfNoReturn.stage} (${pointOfNoReturn.why}). Until then, ichor operation abort rolls the rotation back.`,
+    ...(verbose ? [] : ['--verbose shows every step and safety check.']),
   ].join('\n');
 }
 
-function stageLines(stage: PlanStage): string[] {
-  const about = stage.aboutMs === undefined ? 'no time limit' : `about ${duration(stage.aboutMs)}`;
+function stageLine({ name, summary, aboutMs }: PlanStage): string {
+  return `  ${name}: ${summary} (${aboutMs === undefined ? 'no time limit' : `about ${duration(aboutMs)}`})`;
+}
+
+function stepLines(stage: PlanStage): string[] {
   return [
-    `  ${stage.name}: ${stage.summary} (${about})`,
     ...(stage.toldFirst === undefined
       ? []
       : [

@@ -145,7 +145,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     await paste(await run([...rotate, '--yes']), 'cluster bundle-export');
     await run(['operation', 'pause']);
     await paste(await run([...rotate, '--dry-run']), 'operation explain');
-    await paste(await run([...rotate, '--yes']), 'operation continue');
+    await paste(await run([...rotate, '--yes']), 'operation resume');
   });
 
   it('warns in the plan that secrets.yaml takes precedence over a talhelper bundle', async () => {
@@ -199,7 +199,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.deepEqual(offered, ['kubeconfig.new', 'talosconfig.new']);
     assert.equal(early.code, 4);
     assert.match(early.stderr, /^error: the operation rotate-ca-.* --merge would merge the old ones\n/);
-    assert.match(paused.stdout, /^acknowledged: it is paused; resume it with ichor operation continue rotate-ca-/m);
+    assert.match(paused.stdout, /^acknowledged: it is paused; resume it with ichor operation resume rotate-ca-/m);
     assert.equal(taken.code, 0, taken.stderr);
     assert.match(taken.stdout, /^acknowledged: no process is running it, so run ichor cluster rotate-ca; /m);
     assert.match(taken.stdout, /talosconfig: valid until /);

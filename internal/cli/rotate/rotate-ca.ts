@@ -23,7 +23,7 @@ export function rotateCa(invocation: Invocation): Promise<ExitName> {
     purpose: 'rotating certificate authorities',
     request,
     settings: settingsOf(request),
-    plan: (context) => shownPlan(context, request),
+    plan: (context) => shownPlan(context, request, invocation.output.verbose),
     checkResumable: (operation) => checkResumable(operation, request),
     summary({ operation, observation }, cluster) {
       const value = completionOf(operation, observation);
@@ -35,12 +35,12 @@ export function rotateCa(invocation: Invocation): Promise<ExitName> {
   });
 }
 
-async function shownPlan(context: ClusterContext, request: RotateRequest): Promise<ShownPlan> {
+async function shownPlan(context: ClusterContext, request: RotateRequest, verbose: boolean): Promise<ShownPlan> {
   const plan = await planCaRotation(context, request);
   return {
     value: plan.value,
     targets: plan.request.targets,
-    text: planText(plan.value),
+    text: planText(plan.value, verbose),
     blocked: plan.blocked,
     hasHandoff: plan.value.stages.some(({ name }) => name === 'AwaitingCredentials'),
     start: (name, annotations) => startCaRotation(context.store, plan, name, annotations),

@@ -28,7 +28,7 @@ export function rotationPlanText(plan: RotationPlan, verbose: boolean): string {
     timeLine(value),
     ...section('Interruptions:', interruptions(value, spec)),
     ...section('Warnings:', value.warnings),
-    ...(verbose && value.ca ? ['', planText(value.ca)] : []),
+    ...(verbose && value.ca ? ['', planText(value.ca, true)] : []),
     ...(verbose && plan.keys ? ['', keyPlanText(plan.keys)] : []),
     '',
     `Point of no return: ${pointOfNoReturn.stage} (${pointOfNoReturn.why}).`,

@@ -17,7 +17,7 @@ export function machineReadiness(
   const drift = [...driftOf({ machines: [machine] }), ...own.map(({ line }) => line)];
   if (drift.length > 0) return verdict('False', 'ConfigurationDrift', drift.join('; '));
   if (staleBoots.includes(talos.value.bootId)) {
-    return verdict('False', 'RebootRequired', 'etcd trusts the CA of an abandoned rotation until this node reboots');
+    return verdict('False', 'RebootRequired', 'etcd trusts the CA of an aborted rotation until this node reboots');
   }
   const unread = secrets?.unread.get(machine.name);
   if (unread !== undefined) return verdict('False', 'Unreachable', unread);

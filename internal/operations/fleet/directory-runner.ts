@@ -67,7 +67,7 @@ export function createDirectoryRunner(options: DirectoryOptions): DirectoryRunne
   return {
     async start(create) {
       if (running !== undefined)
-        throw new OperationError('refused', 'an operation is already in progress', 'Wait for it, or abandon it.');
+        throw new OperationError('refused', 'an operation is already in progress', 'Wait for it, or abort it.');
       const prepare = (): Promise<TalosOperation> => settleLeftovers({ store, files }, clock.now()).then(create);
       return launch(prepare, ({ metadata }) => metadata.name);
     },

@@ -207,7 +207,7 @@ describe('settleLeftovers', () => {
 
     const said = await settleLeftovers(await open(folder.path), MADE_AT);
 
-    assert.match(said ?? '', /^restored the credentials from before the abandoned rotation\. .* with --merge again$/);
+    assert.match(said ?? '', /^restored the credentials from before the aborted rotation\. .* with --merge again$/);
     assert.equal((await files.read()).talosconfig, before);
   });
 

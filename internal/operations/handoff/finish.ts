@@ -93,7 +93,7 @@ export async function settleLeftovers(
   const current = await files.read();
   if (wasAbandoned(bundle, { current, old }, now)) {
     await files.restore();
-    return 'restored the credentials from before the abandoned rotation. If you merged the new ones, run ichor cluster credentials with --merge again';
+    return 'restored the credentials from before the aborted rotation. If you merged the new ones, run ichor cluster credentials with --merge again';
   }
   await files.settle();
   return 'moved the previous credentials to *.backup-*';

@@ -69,7 +69,7 @@ describe('a machine whose configuration is back', () => {
   it('that is a worker is not asked what only control planes hold', () => {
     expect(deleted({ targets: ['etcd'], ...back })).toMatchObject({
       effect: UNCORDON_NOBODY,
-      message: 'abandoned in Accepting: the old CAs still issue all certificates',
+      message: 'aborted in Accepting: the old CAs still issue all certificates',
     });
   });
 
@@ -149,7 +149,7 @@ describe('letting a rotation go', () => {
   it('names who holds a new CA, and who cannot be asked, where the record is gone', () => {
     expect(deleted({ ...gone, except: { w1: { unknown: 'unreachable' } } })).toMatchObject({
       message:
-        'abandoned in Accepting: the old CAs still issue all certificates; the record is gone, ' +
+        'aborted in Accepting: the old CAs still issue all certificates; the record is gone, ' +
         'so the new ones may stay on cp1, cp2, cp3, w1: restore it and rotate again, or remove them manually',
     });
   });

@@ -222,7 +222,7 @@ describe('a machine that cannot be asked, or asked yet, while the new CAs are ta
     expect(later(unlisted)).toMatchObject({
       effect: { kind: 'abandon' },
       message:
-        'abandoned in Accepting: the old CAs still issue all certificates; nodes that could not be listed may still trust the new ones',
+        'aborted in Accepting: the old CAs still issue all certificates; nodes that could not be listed may still trust the new ones',
     });
   });
 
@@ -232,7 +232,7 @@ describe('a machine that cannot be asked, or asked yet, while the new CAs are ta
     expect(deleted({ stands: 'Before', except })).toMatchObject({ kind: 'wait', reason: 'MachineUnknown' });
     expect(later({ stands: 'Before', except })).toMatchObject({
       effect: { kind: 'abandon' },
-      message: 'abandoned in Accepting: the old CAs still issue all certificates; w1 may still trust the new ones',
+      message: 'aborted in Accepting: the old CAs still issue all certificates; w1 may still trust the new ones',
     });
   });
 
@@ -330,7 +330,7 @@ describe('a machine that cannot be asked, or asked yet, while the new CAs are ta
     expect(at(299.999)).toMatchObject({ kind: 'wait', reason: 'MachineUnknown' });
     expect(at(300)).toMatchObject({
       effect: { kind: 'abandon' },
-      message: 'abandoned in Accepting: the old CAs still issue all certificates; w1, w3 may still trust the new ones',
+      message: 'aborted in Accepting: the old CAs still issue all certificates; w1, w3 may still trust the new ones',
     });
   });
 

@@ -234,7 +234,7 @@ describe('deleting an operation', () => {
       kind: 'act',
       effect: { kind: 'abandon', uncordon: [] },
       reason: 'Abandoning',
-      message: `abandoned in ${stage}: the old CAs still issue all certificates`,
+      message: `aborted in ${stage}: the old CAs still issue all certificates`,
     });
   });
 
@@ -250,7 +250,7 @@ describe('deleting an operation', () => {
       ),
     ).toMatchObject({
       effect: { kind: 'abandon' },
-      message: 'abandoned in Issuing: every node still trusts the old CAs',
+      message: 'aborted in Issuing: every node still trusts the old CAs',
     });
   });
 

@@ -23,7 +23,7 @@ export async function planAndStart(tab: Tab): Promise<void> {
   await tab.inspect('start');
   await page.getByRole('button', { name: 'Review plan' }).press('Enter');
   await tab.see('Your credentials will be replaced');
-  await tab.see('You can abandon the rotation until Issuing starts');
+  await tab.see('You can abort the rotation until Issuing starts');
   const [warnings, start] = await Promise.all(
     [page.getByText(/^\d+ warnings?$/), page.getByRole('button', { name: 'Start rotation' })].map((each) =>
       each.boundingBox(),
@@ -52,7 +52,7 @@ export async function finish(
   lab.break('power-loss', 'w1');
   await page.getByRole('row', { name: /w1.*Unreachable/ }).waitFor();
   expect(await page.getByRole('status').first().textContent()).toMatch(/w1[\s\S]*(power|running)/i);
-  await tab.confirm('Abandon');
+  await tab.confirm('Abort');
   await page
     .getByRole('alert')
     .getByText(/Issuing|Dropping/)

@@ -86,7 +86,7 @@ export function lookOf(state: string): Look {
 }
 
 export function StateBadge({ state }: { state: string }): ReactNode {
-  return <Badge {...lookOf(state)}>{words(state)}</Badge>;
+  return <Badge {...lookOf(state)}>{state === 'Abandoning' ? 'Aborting' : words(state)}</Badge>;
 }
 
 export function Lines({ lines }: { lines: readonly string[] }): ReactNode {

@@ -51,7 +51,7 @@ export function Actions({ operation, action, may }: { operation: Operation; acti
             </ActionButton>
           )}
       {may('DeleteOperation') && (
-        <ConfirmButton label="Abandon" variant="destructive" question="Abandon this rotation?" work={remove}>
+        <ConfirmButton label="Abort" variant="destructive" question="Abort this rotation?" work={remove}>
           {abandonable
             ? `The cluster keeps its current CAs and keys, and the new ones are discarded.${hasJoinSecrets ? ' The join secrets are still replaced.' : ''}`
             : 'This rotation has passed the point of no return, so Ichor will refuse. You can pause it instead.'}

@@ -68,7 +68,7 @@ export function Credentials({ operation, may }: { operation: Operation; may: May
               >
                 Everyone who uses a talosconfig or kubeconfig from the old CAs will lose access.
                 {operation.stages.some((stage) => stage.name === 'Issuing' && stage.pointOfNoReturn) &&
-                  ' After this step you cannot abandon the rotation.'}
+                  ' After this step you cannot abort the rotation.'}
               </ConfirmButton>
             )}
         </div>

@@ -43,7 +43,7 @@ export function OperationPage({ target }: { target: OperationRef }): ReactNode {
       <Failure error={action.error} />
       {error?.code === Code.NotFound ? (
         <Empty title="This operation does not exist">
-          Abandoned and deleted operations are removed. <Link href={clusterPath(target)}>Go to the cluster</Link>
+          Aborted and deleted operations are removed. <Link href={clusterPath(target)}>Go to the cluster</Link>
         </Empty>
       ) : (
         <Loaded remote={remote}>{(operation) => <Progress operation={operation} may={may} />}</Loaded>

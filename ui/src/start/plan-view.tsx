@@ -45,7 +45,7 @@ export function PlanView({ plan }: { plan: Plan }): ReactNode {
       </ol>
       {pointOfNoReturn && (
         <p>
-          You can abandon the rotation until {pointOfNoReturn.stage} starts. After that, {pointOfNoReturn.why}.
+          You can abort the rotation until {pointOfNoReturn.stage} starts. After that, {pointOfNoReturn.why}.
         </p>
       )}
       {hasHandoff(plan.stages) && (

@@ -1,0 +1,14 @@
+import { expect, it } from 'vitest';
+import { COMMANDS } from './commands/index.ts';
+import { optionGroups, UNGROUPED } from './option-groups.ts';
+
+it.each(COMMANDS.map((command) => [command.path.join(' '), command]))(
+  'lists each option of %s once',
+  (name, command) => {
+    const groups = optionGroups(command);
+
+    const flags = (options) => options.map((option) => option.flags).sort();
+    expect(flags(groups.flatMap(([, options]) => options))).toEqual(flags(command.options));
+    if (name.startsWith('cluster rotate')) expect(groups.map(([heading]) => heading)).not.toContain(UNGROUPED);
+  },
+);
