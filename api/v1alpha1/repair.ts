@@ -14,7 +14,7 @@ export type RepairStatus = z.infer<typeof RepairStatus>;
 
 /** Descriptions of these fields in the CRD. */
 export const REPAIR_DESCRIPTIONS = {
-  'spec.repair': 'Settings for the type `repair`, which restores the CAs and join secrets of the bundle on the nodes.',
+  'spec.repair': 'Settings for the type `repair`, which restores the secrets of the bundle on the nodes.',
   'spec.repair.skipReboots': 'Name the control planes that need a reboot in the last message, and leave it to you.',
   'status.repair': 'The secrets that were sent to each node.',
 };

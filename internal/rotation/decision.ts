@@ -4,6 +4,7 @@ import type {
   JoinRotationStatus,
   JoinTarget,
   KeyRotationStatus,
+  KeyTarget,
   OperationCondition,
   OperationStage,
   Reason,
@@ -25,7 +26,11 @@ export interface ConfigChange {
   /** The join secrets to replace. */
   readonly join?: readonly JoinTarget[];
   /** The secrets to set to the bundle's, in a repair. */
-  readonly restore?: { readonly cas: readonly CaTarget[]; readonly join: readonly JoinTarget[] };
+  readonly restore?: {
+    readonly cas: readonly CaTarget[];
+    readonly keys: readonly KeyTarget[];
+    readonly join: readonly JoinTarget[];
+  };
   /** Applies in try mode: Talos restores the previous config after this time. */
   readonly tryMs?: number;
 }

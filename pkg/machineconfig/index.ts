@@ -42,7 +42,7 @@ export { isOmniEndpoint } from './omni.ts';
 export type { ConfigProblem } from './problems.ts';
 export type { RenderOptions } from './render.ts';
 export { layoutPatch, readLayout, renderLayout } from './render-layout.ts';
-export { restoreCas } from './restore.ts';
+export { restoreCas, setSigner } from './restore.ts';
 export type { Role } from './role.ts';
 export { otherCredentials, usesKubeSpan } from './survey.ts';
 export { TARGETS } from './targets/index.ts';

@@ -1,13 +1,16 @@
-import { type CertificateAndKey, writeCertificates } from '../pki/index.ts';
+import { type CertificateAndKey, type ServiceAccountKey, writeCertificates } from '../pki/index.ts';
 import { type Access, accessOf } from './access.ts';
 import { blockOf, type CaHome } from './ca-home.ts';
 import { MachineConfigError } from './error.ts';
 import type { CaTargetName } from './model.ts';
 import { refuseProblems } from './problems.ts';
 import type { RenderOptions } from './render.ts';
+import { legacyShape } from './shapes/legacy.ts';
+import { typedShape } from './shapes/typed.ts';
 import { etcdCa } from './targets/etcd.ts';
 import { kubernetesHome } from './targets/kubernetes.ts';
 import { aggregatorHome } from './targets/kubernetes-aggregator.ts';
+import { serviceAccountHome } from './targets/service-account.ts';
 import { talosHome } from './targets/talos.ts';
 import { holds } from './trust-list.ts';
 import { parseTalosVersion } from './version.ts';
@@ -50,6 +53,25 @@ export function restoreCas(
   const restored = applyEdits(terminated, edits);
   if (editsFor(restored).length > 0) throw new Error('a revoked CA is still in the config; this is a bug in Ichor');
   return restored;
+}
+
+/**
+ * Makes `key` the one that signs a control plane's tokens, in either config shape and with no overlap. Accepted public
+ * keys stay.
+ *
+ * @throws {MachineConfigError} if the config has no service-account key.
+ */
+export function setSigner(config: string, key: ServiceAccountKey, { talosVersion, where }: RenderOptions): string {
+  const terminated = config.endsWith('\n') ? config : `${config}\n`;
+  const access = accessOf(terminated, where);
+  refuseProblems(access, parseTalosVersion(talosVersion, where));
+  const home = serviceAccountHome(access);
+  if (home === undefined) throw new MachineConfigError('missing-value', 'no service-account key is set', { where });
+  if (home.issuer === key.fingerprint) return config;
+  const value = (home.shape === 'typed' ? typedShape : legacyShape).write(key.privateKey.expose());
+  const written = applyEdits(terminated, access.changes.setScalar(home.scalar, value));
+  if (serviceAccountHome(accessOf(written, where))?.issuer === key.fingerprint) return written;
+  throw new Error('the service-account key is not in the config; this is a bug in Ichor');
 }
 
 function restoreOne(access: Access, { target, ca }: CurrentCa, revoked: readonly string[]): Edit[] {

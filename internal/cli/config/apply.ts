@@ -86,6 +86,12 @@ function planLines({ drift, rebootRequired, next, blocked }: ApplyPlan, { spec }
       'controller, and a single control plane is unavailable while it reboots. To reboot them yourself, use --skip-reboots.',
     );
   }
+  if (drift.some((line) => line.includes(', etcd-encryption: '))) {
+    lines.push(
+      'Secrets that were written with the retired key keep a restarted API server from becoming ready. If that happens,',
+      'run ichor etcd reencrypt while this command waits.',
+    );
+  }
   if (next !== undefined && blocked === undefined) lines.push(`First step: ${next}`);
   return lines;
 }

@@ -1,10 +1,10 @@
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
-import type { RenderOptions } from '../../../pkg/machineconfig/index.ts';
+import { type RenderOptions, setSigner } from '../../../pkg/machineconfig/index.ts';
 import type { ServiceAccountKey } from '../../../pkg/pki/index.ts';
 import type { KeyContext } from '../../rotation/keys/context.ts';
 import { planEncryption } from '../../rotation/keys/preflight.ts';
 import { layoutAt, type Position } from '../../rotation/keys/route.ts';
-import { signerStage } from '../../rotation/keys/signer.ts';
+import { signerStage, swapsSigner } from '../../rotation/keys/signer.ts';
 import type { KeyMaterial } from '../../store/key-record.ts';
 import { KEY_TOOLS, type KeyTools } from './tools.ts';
 
@@ -62,6 +62,7 @@ export function renderKeys(
   if (next === undefined) return text;
   const target = 'service-account';
   const stage = signerStage(context, position);
+  if (swapsSigner(context)) return setSigner(text, stage === 'Before' ? old : next, options);
   // Going back is the last stage of the opposite rotation.
   return stage === 'Before'
     ? renderStage(text, [{ target, old: next, new: old }], 'Dropping', options)

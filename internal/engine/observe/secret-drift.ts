@@ -2,19 +2,14 @@ import { hash } from 'node:crypto';
 import { KEY_TARGETS } from '../../../api/v1alpha1/index.ts';
 import { joinSecretsOf, type KeyTarget, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import {
+  cipherFingerprint,
   isLocalKey,
   readJoinSecrets,
   readLayout,
   readMachineConfig,
   usesKubeSpan,
 } from '../../../pkg/machineconfig/index.ts';
-import {
-  bootstrapTokenId,
-  JOIN_TARGETS,
-  type JoinFingerprints,
-  type JoinTarget,
-  joinFingerprints,
-} from '../../../pkg/pki/index.ts';
+import { bootstrapTokenId, JOIN_TARGETS, type JoinFingerprints, joinFingerprints } from '../../../pkg/pki/index.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import type { SecretDrift } from '../../rotation/repair/model.ts';
 import { type ClusterStore, type DocumentStore, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
@@ -35,7 +30,12 @@ interface ConfigSecrets {
   readonly bootstrapTokenId: string | undefined;
   readonly hasKubeSpan: boolean;
   /** Absent on workers. */
-  readonly keys?: { readonly signer: string | undefined; readonly encryption: readonly string[] };
+  readonly keys?: {
+    readonly signer: string | undefined;
+    readonly encryption: readonly string[];
+    /** The fingerprints of its encryption keys and KMS providers. */
+    readonly ciphers: readonly string[];
+  };
 }
 
 interface Expected {
@@ -71,7 +71,7 @@ export async function secretDrift(
             machine: machine.name,
             target,
             line: `${machine.name}, ${target}: ${why}`,
-            found: secrets.join[target as JoinTarget],
+            found: valuesOf(secrets, target),
             bootstrapTokenId: target === 'bootstrap-token' ? secrets.bootstrapTokenId : undefined,
             hasKubeSpan: secrets.hasKubeSpan,
           }),
@@ -83,6 +83,11 @@ export async function secretDrift(
     }),
   );
   return { drift: found.flat(), unread };
+}
+
+function valuesOf({ join, keys }: ConfigSecrets, target: SecretDrift['target']): readonly string[] {
+  if (target === 'etcd-encryption') return keys?.ciphers ?? [];
+  return [target === 'service-account' ? keys?.signer : join[target]].filter((each) => each !== undefined);
 }
 
 async function expectedOf(store: Store): Promise<Expected> {
@@ -114,12 +119,17 @@ async function readSecrets(session: Pick<Session, 'talos'>, machine: MachineObse
   const { role, serviceAccount } = readMachineConfig(text, where);
   const ciphers = role === 'worker' ? [] : readLayout(text, where).flatMap((rule) => rule.ciphers);
   const encryption = ciphers.filter(isLocalKey).map(({ secret }) => digestOf(secret.expose()));
+  const keys = {
+    signer: serviceAccount?.issuer,
+    encryption,
+    ciphers: ciphers.filter(({ provider }) => provider !== 'identity').map(cipherFingerprint),
+  };
   const join = readJoinSecrets(text, where);
   const secrets = {
     hasKubeSpan: usesKubeSpan(text, where),
     join: joinFingerprints(join),
     bootstrapTokenId: join.bootstrapToken && bootstrapTokenId(join.bootstrapToken),
-    ...(role === 'controlplane' && { keys: { signer: serviceAccount?.issuer, encryption } }),
+    ...(role === 'controlplane' && { keys }),
   };
   if (known.size >= REMEMBERED) known.clear();
   known.set(digestOf(text), secrets);

@@ -1,11 +1,21 @@
-import { CA_TARGETS, type CaTarget, JOIN_TARGETS, type JoinTarget } from '../../../api/v1alpha1/index.ts';
+import {
+  CA_TARGETS,
+  type CaTarget,
+  JOIN_TARGETS,
+  type JoinTarget,
+  KEY_TARGETS,
+  type TalosOperation,
+} from '../../../api/v1alpha1/index.ts';
 import { caOf, joinSecretsOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { cipherFingerprint } from '../../../pkg/machineconfig/index.ts';
 import { joinFingerprints } from '../../../pkg/pki/index.ts';
 import { readLoadedJoinSecrets } from '../../../pkg/talos/index.ts';
 import { isKnown } from '../../rotation/context.ts';
+import { ciphersOf } from '../../rotation/keys/adopt.ts';
 import { NO_NEEDS } from '../../rotation/observation.ts';
 import type { RepairObservation } from '../../rotation/repair/model.ts';
-import { readRepairRecord } from '../../store/index.ts';
+import { type DocumentStore, readRepairRecord } from '../../store/index.ts';
+import { readCurrentLayout, readRetiredKeys } from '../../store/retired-keys.ts';
 import type { Identities } from '../identities.ts';
 import { type Observed, type ObserveInput, observe } from '../observe/observe.ts';
 import { secretDrift } from '../observe/secret-drift.ts';
@@ -33,9 +43,10 @@ export async function observeDrift({ ports, session, operation }: ObserveInput, 
   const record = await readRepairRecord(store);
   const current = fingerprintsOf(state.bundle);
   const isOld = (ca: string): boolean => !Object.values(current).includes(ca);
+  const operations = await store.listOperations();
   const replaced = [
     ...retired.flatMap((bundle) => Object.values(fingerprintsOf(bundle))).filter(isOld),
-    ...replacedBy(await store.listOperations()).keys(),
+    ...replacedBy(operations).keys(),
   ];
   const revoked: RepairObservation['revoked'] = new Map([
     ...record.abandoned.filter(isOld).map((ca) => [ca, 'abandoned'] as const),
@@ -63,8 +74,22 @@ export async function observeDrift({ ports, session, operation }: ObserveInput, 
   // An archive that cannot be opened proves nothing, so the repair is refused.
   const archive = (needsArchive && (await store.readArchive?.().catch(() => []))) || [];
   const archived = archive.map(joinSecretsOf).map(joinFingerprints);
-  const repair = { record, revoked, current, secrets, unloaded, unread, archived };
+  const hasStaleKeys = secrets.some(({ target }) => KEY_TARGETS.some((key) => key === target));
+  const expendableKeys = new Set(hasStaleKeys ? await expendableKeysOf(store, state.bundle, operations) : []);
+  const repair = { record, revoked, current, secrets, expendableKeys, unloaded, unread, archived };
   return { ...base, observation: { ...observation, repair } };
+}
+
+async function expendableKeysOf(
+  store: DocumentStore,
+  bundle: SecretsBundle,
+  operations: readonly TalosOperation[],
+): Promise<string[]> {
+  const ciphers = [...ciphersOf(await readCurrentLayout(store, bundle)), ...(await readRetiredKeys(store))];
+  const signers = operations
+    .filter(({ status }) => status.stage === 'Done')
+    .flatMap(({ status }) => status.keyRotation?.serviceAccount?.old ?? []);
+  return [...ciphers.map(cipherFingerprint), ...signers];
 }
 
 function withRetired(identities: Identities, retired: readonly SecretsBundle[]): Identities {

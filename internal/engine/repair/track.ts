@@ -1,9 +1,10 @@
 import { caOf, joinSecretsOf } from '../../../pkg/bundle/index.ts';
 import { createBootstrapSecret, deleteBootstrapSecret } from '../../../pkg/kube/index.ts';
-import { renderJoinSecrets, restoreCas } from '../../../pkg/machineconfig/index.ts';
+import { renderJoinSecrets, renderLayout, restoreCas, setSigner } from '../../../pkg/machineconfig/index.ts';
 import { bootstrapTokenId, pickJoinSecrets, Secret } from '../../../pkg/pki/index.ts';
 import { repairOf } from '../../rotation/repair/model.ts';
 import { writeRepairRecord } from '../../store/index.ts';
+import { readCurrentLayout } from '../../store/retired-keys.ts';
 import type { Actor } from '../act/actor.ts';
 import type { EngineTrack } from '../track.ts';
 import { observeDrift, observeNodes } from './observe.ts';
@@ -13,13 +14,18 @@ export const repairTrack: EngineTrack = {
   readsWorkers: true,
   observeNodes,
   observe: observeDrift,
-  async renderer({ observed }, { restore }) {
+  async renderer({ observed, ports }, { restore }) {
     if (restore === undefined) return undefined;
     const { bundle } = observed.state;
     const cas = restore.cas.map((target) => ({ target, ca: caOf(bundle, target) }));
     const revoked = [...repairOf(observed).revoked.keys()];
     const join = pickJoinSecrets(joinSecretsOf(bundle), restore.join);
-    return (config, options) => renderJoinSecrets(restoreCas(config, cas, revoked, options), join, options.where);
+    const layout = restore.keys.includes('etcd-encryption') ? await readCurrentLayout(ports.store, bundle) : undefined;
+    return (config, options) => {
+      let text = renderJoinSecrets(restoreCas(config, cas, revoked, options), join, options.where);
+      if (restore.keys.includes('service-account')) text = setSigner(text, bundle.serviceAccount, options);
+      return layout === undefined ? text : renderLayout(text, layout, options.where ?? 'the config');
+    };
   },
   replacements: async () => ({}),
   removeRecord: async () => undefined,

@@ -1,4 +1,4 @@
-import { CA_TARGETS, type CaTarget, JOIN_TARGETS, type JoinTarget } from '../../../api/v1alpha1/index.ts';
+import { CA_TARGETS, type CaTarget, type Target } from '../../../api/v1alpha1/index.ts';
 import { HELD_CAS } from '../ca/targets/repair.ts';
 import { isKnown, type KnownMachine } from '../context.ts';
 import { repairOf, type Seen } from './model.ts';
@@ -54,10 +54,10 @@ export function needingReboot(seen: Seen): KnownMachine[] {
   });
 }
 
-/** The join secrets in a node's config that are not the bundle's. */
-export function staleJoinOn(seen: Seen, { name }: KnownMachine): JoinTarget[] {
+/** Those of these keys or join secrets that are not the bundle's in a node's config. */
+export function staleOn<T extends Target>(seen: Seen, { name }: KnownMachine, targets: readonly T[]): T[] {
   const stale = repairOf(seen).secrets.filter(({ machine }) => machine === name);
-  return JOIN_TARGETS.filter((target) => stale.some((each) => each.target === target));
+  return targets.filter((target) => stale.some((each) => each.target === target));
 }
 
 /** Whether a control plane's etcd and kube-apiserver both work. */

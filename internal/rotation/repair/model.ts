@@ -33,8 +33,8 @@ export interface SecretDrift {
   readonly target: KeyTarget | JoinTarget;
   /** `NODE, TARGET: difference`, like the lines for CAs. */
   readonly line: string;
-  /** The fingerprint of the node's value, for a join secret. */
-  readonly found: string | undefined;
+  /** The fingerprint of the node's value, or of each of its encryption keys. */
+  readonly found: readonly string[];
   /** For a bootstrap token, the ID of the node's. Talos has created a Secret for it. */
   readonly bootstrapTokenId: string | undefined;
   readonly hasKubeSpan: boolean;
@@ -48,6 +48,8 @@ export interface RepairObservation {
   /** The fingerprint of each CA in the bundle. */
   readonly current: Readonly<Record<CaTarget, string>>;
   readonly secrets: readonly SecretDrift[];
+  /** Fingerprints of the keys that may leave a node: replaced service-account keys, and stored encryption keys. */
+  readonly expendableKeys: ReadonlySet<string>;
   /** By node, the join secrets whose loaded value is not the bundle's. */
   readonly unloaded: ReadonlyMap<string, readonly JoinTarget[]>;
   /** Nodes that answer, but whose secrets could not be read, with the reason. */

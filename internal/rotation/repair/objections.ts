@@ -56,21 +56,15 @@ function holdsRevokedQuorum(context: Context, machine: KnownMachine): boolean {
 export function secretObjection(seen: Seen): Objection | undefined {
   const { machines } = seen.observation;
   const { secrets, archived } = repairOf(seen);
-  const keys = secrets.filter(({ target }) => KEY_TARGETS.some((key) => key === target));
-  if (keys.length > 0) {
-    return refused(
-      keys.map(({ line }) => line).join('; '),
-      'A repair does not restore these keys. Regenerate the config from the current bundle and apply it with talosctl. ' +
-        'Secrets that this node wrote with another encryption key still need that key.',
-    );
-  }
   const planes = machines.filter(({ role }) => role === 'controlplane');
+  const key = keyObjection(seen);
+  if (key !== undefined) return key;
   for (const target of JOIN_TARGETS) {
     const stale = secrets.filter((each) => each.target === target);
     if (stale.length === 0) continue;
     const isStale = ({ name }: MachineObservation): boolean => stale.some(({ machine }) => machine === name);
     const current = planes.filter(isKnown).filter((plane) => !isStale(plane));
-    const isRetired = stale.every(({ found }) => archived.some((each) => each[target] === found));
+    const isRetired = stale.every(({ found }) => archived.some((each) => each[target] === found[0]));
     if (current.length === 0 && !isRetired) {
       return refused(
         `no control plane has the bundle's ${target}, and the nodes' value is not in an archived bundle`,
@@ -93,6 +87,29 @@ export function secretObjection(seen: Seen): Objection | undefined {
       return refused(
         `${old.name} runs Talos ${old.talos.value.version}, which needs a reboot to change machine.token`,
         'Apply a config generated from the current bundle with talosctl apply-config --mode reboot.',
+      );
+    }
+  }
+  return undefined;
+}
+
+/** A key leaves a node only if nothing is lost with it, and another control plane shows that the bundle's is in use. */
+function keyObjection(seen: Seen): Objection | undefined {
+  const { secrets, expendableKeys } = repairOf(seen);
+  const planes = seen.observation.machines.filter(isKnown).filter(({ role }) => role === 'controlplane');
+  for (const target of KEY_TARGETS) {
+    const stale = secrets.filter((each) => each.target === target);
+    const unknown = stale.find(({ found }) => !found.every((key) => expendableKeys.has(key)));
+    if (unknown !== undefined) {
+      return refused(
+        `${unknown.line}, and has one that is not a retired key of this cluster`,
+        'Check that the bundle is current. Save that key before you apply a regenerated config with talosctl.',
+      );
+    }
+    if (stale.length > 0 && planes.every(({ name }) => stale.some(({ machine }) => machine === name))) {
+      return refused(
+        `no control plane has the bundle's ${target} key`,
+        'If etcd was restored from an older backup, run ichor cluster rotate-key. Otherwise apply a regenerated config to one control plane with talosctl.',
       );
     }
   }

@@ -1,10 +1,10 @@
-import type { CaRotationStatus, Target } from '../../../api/v1alpha1/index.ts';
+import { type CaRotationStatus, JOIN_TARGETS, KEY_TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
 import { descriptorsOf } from '../ca/targets/index.ts';
 import { CUTS_OFF, RESTARTS_NOTHING } from '../ca/targets/repair.ts';
 import { type Context, type KnownMachine, waitedSince } from '../context.ts';
 import { JOIN_DESCRIPTORS } from '../join/targets.ts';
 import type { Change } from '../track.ts';
-import { revokedOn, staleJoinOn, usesRevoked } from './drift.ts';
+import { isServing, revokedOn, staleOn, usesRevoked } from './drift.ts';
 import { repairOf } from './model.ts';
 
 /** How long a node gets to load a config. Also longer than a lost call can take to land, even through a proxy. */
@@ -40,7 +40,7 @@ export function unrendered(context: Context, node: KnownMachine): string | undef
 }
 
 /**
- * Restores a node's revoked CAs and stale join secrets. A node that only uses a revoked Talos CA first gets what restarts
+ * Restores a node's revoked CAs, stale keys and join secrets. A node that only uses a revoked Talos CA first gets what restarts
  * nothing, which needs no healthy cluster.
  */
 export function change(context: Context, node: KnownMachine): Change | undefined {
@@ -49,10 +49,11 @@ export function change(context: Context, node: KnownMachine): Change | undefined
   const isPartial = !isCutOff && usesRevoked(context, node, RESTARTS_NOTHING);
   const cas = isPartial ? RESTARTS_NOTHING : [...new Set(revokedOn(context, node).map(({ target }) => target))];
   // A worker needs the current Talos token to get a certificate. The bootstrap token restarts the kubelet.
-  const join = staleJoinOn(context, node).filter(
+  const join = staleOn(context, node, JOIN_TARGETS).filter(
     (target) => !isPartial || !JOIN_DESCRIPTORS[target].restartsKubernetes,
   );
-  const targets = [...cas, ...join];
+  const keys = isPartial ? [] : staleOn(context, node, KEY_TARGETS);
+  const targets = [...cas, ...keys, ...join];
   if (targets.length === 0) return undefined;
   // A kubelet that was cut off may never have replaced the kube-apiserver, which then already has the right files.
   const restarts = (property: 'restartsApiServer' | 'restartsKubelet'): boolean =>
@@ -63,15 +64,16 @@ export function change(context: Context, node: KnownMachine): Change | undefined
   const { restored = [] } = context.observation.operation.status.repair ?? {};
   const others = restored.filter((each) => each.machine !== node.name || each.targets.join() !== targets.join());
   return {
-    part: { restore: { cas, join } },
+    part: { restore: { cas, keys, join } },
     reason: 'ApplyingConfiguration',
     message: (name) => `applying the config to ${name} (${targets.join(', ')})`,
-    restartsApiServer: restarts('restartsApiServer'),
+    restartsApiServer: restarts('restartsApiServer') || (!isCutOff && keys.length > 0),
     restartsKubelet: restarts('restartsKubelet'),
     // Reboots follow from the record, and the config digest shows whether the apply happened.
     changesCas: false,
     isLagging: false,
-    isCutOff,
+    // An API server that cannot decrypt the stored Secrets never becomes ready.
+    isCutOff: isCutOff || (keys.includes('etcd-encryption') && !isServing(node)),
     mark: () => ({ restored: [...others, entry] }),
   };
 }

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { JOIN_TARGETS, TARGETS } from '../../../api/v1alpha1/index.ts';
 import { hasBootstrapSecret } from '../../../internal/simulator/bootstrap-tokens.ts';
+import { storeConfiguration } from '../../../internal/simulator/index.ts';
 import { joinSecretsOf, openBundle } from '../../../pkg/bundle/index.ts';
 import { joinFingerprints } from '../../../pkg/pki/index.ts';
 import { aCluster, exited, mint } from './cli-cluster.ts';
@@ -140,7 +141,45 @@ describe('the service-account key before Talos 1.14', () => {
     expect(effects(cluster, /^apply-/)).toHaveLength(4);
     const { bundle } = await openBundle(Buffer.from(cluster.read('secrets.yaml')), { path: 'secrets.yaml' });
     expect(bundle.serviceAccount.fingerprint).not.toBe(mint.bundle().bundle.serviceAccount.fingerprint);
-    for (const { apiServer } of cluster.world.planes())
-      expect(apiServer.tokenKeys).toMatchObject({ issuer: bundle.serviceAccount.fingerprint, accepted: [] });
+    for (const { plane } of cluster.world.planes())
+      expect(plane.apiServer.tokenKeys).toMatchObject({ issuer: bundle.serviceAccount.fingerprint, accepted: [] });
+  });
+});
+
+describe('config apply after a rotation of both keys', () => {
+  async function rotatedThenStale(controlPlanes, edit = (config) => config) {
+    const cluster = await aCluster(controlPlanes);
+    const [node] = cluster.world.planes();
+    const stale = edit(node.config);
+    exited(await cluster.ichor('cluster rotate-key --all --yes --settle 1s'));
+    const rotated = node.config;
+    storeConfiguration(cluster.world, node, stale, { staged: false });
+    await cluster.sleep(120_000);
+    return { cluster, node, stale, rotated };
+  }
+
+  it('restores them on a control plane that got a stale config', async () => {
+    const { cluster, node, rotated } = await rotatedThenStale(3);
+
+    exited(await cluster.ichor('config apply --yes'));
+
+    expect(node.config).toBe(rotated);
+    exited(await cluster.ichor('cluster status --check --expiry-days 0'));
+  });
+
+  const withUnknownKey = (config) =>
+    config.replace(mint.bundle().bundle.secretboxEncryptionSecret.expose(), btoa('k'.repeat(32)));
+
+  it.each([
+    ["no control plane has the bundle's etcd-encryption key", undefined],
+    ['has one that is not a retired key of this cluster', withUnknownKey],
+  ])('changes nothing if %s', async (problem, edit) => {
+    const { cluster, node, stale } = await rotatedThenStale(1, edit);
+
+    const result = await cluster.ichor('config apply --yes');
+
+    exited(result, 'refused');
+    expect(result.stderr).toContain(problem);
+    expect(node.config).toBe(stale);
   });
 });
