@@ -25,6 +25,7 @@ describe('beginWithSmallHeap', () => {
       '--max-semi-space-size=4',
       '--initial-old-space-size=16',
       '--heap-growing-percent=25',
+      '--expose-gc',
       '--no-warnings',
       '/ichor.js',
       'cluster',

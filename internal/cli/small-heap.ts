@@ -17,15 +17,16 @@ const LONG: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * The young generation of V8 grows to 67 MB under a rotation's garbage, more than
- * all that a rotation holds, and the old one to twice what lives before it is
- * collected for the first time. Measured over rotations of all four CAs of a real
- * 3+1: 129 MB at most with these flags, 153 with the first alone, 305 from sources
- * without any. V8
- * reads these limits when it starts and ignores them later, and `#!` lines cannot
- * carry them everywhere.
+ * By default V8's young generation grows to 67 MB, more than all that a rotation keeps, and its old one to twice the
+ * live data. `--expose-gc` lets the reader of etcd snapshots free its buffers. V8 reads these flags only when it starts,
+ * and a `#!` line cannot carry them everywhere.
  */
-export const SMALL_HEAP_FLAGS = ['--max-semi-space-size=4', '--initial-old-space-size=16', '--heap-growing-percent=25'];
+export const SMALL_HEAP_FLAGS = [
+  '--max-semi-space-size=4',
+  '--initial-old-space-size=16',
+  '--heap-growing-percent=25',
+  '--expose-gc',
+];
 
 /**
  * Lets a long command begin anew, in the same process, with a small heap. Returns

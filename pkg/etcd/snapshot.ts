@@ -10,8 +10,8 @@ const CHECKSUM_BYTES = 32;
 const KEY_VALUE = { key: 1, value: 5 };
 /** A record's key is its revision. That of a deletion has one more byte. */
 const REVISION_BYTES = 17;
-/** Timers, such as the renewal of a lock, get a turn after this many bytes. */
-const TURN_BYTES = 4 * 1024 * 1024;
+/** Timers and the garbage collector get a turn after this many bytes. */
+const TURN_BYTES = 1024 * 1024;
 
 /** Passes a snapshot through, and throws at its end unless the SHA-256 that etcd appends matches. */
 export async function* verifySnapshot(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
@@ -46,7 +46,12 @@ type Revisions = 'live' | 'superseded';
 async function* readRevisions(chunks: AsyncIterable<Uint8Array>, wanted: Revisions): AsyncGenerator<EtcdEntry> {
   const spool = new Spool();
   try {
-    for await (const chunk of verifySnapshot(chunks)) spool.append(chunk);
+    let bytes = 0;
+    for await (const chunk of verifySnapshot(chunks)) {
+      spool.append(chunk);
+      bytes += chunk.length;
+      if (bytes > TURN_BYTES) bytes = await takeTurn();
+    }
     yield* entriesOf(spool, wanted);
   } catch (error) {
     throw error instanceof RangeError ? badSnapshot(error.message) : error;
@@ -67,6 +72,15 @@ async function* entriesOf(spool: Spool, wanted: Revisions): AsyncGenerator<EtcdE
     if (seen.has(entry.key) === (wanted === 'superseded') && record.key.length === REVISION_BYTES) yield entry;
     seen.add(entry.key);
     bytes += record.value.length;
-    if (bytes > TURN_BYTES) bytes = await setImmediate(0);
+    if (bytes > TURN_BYTES) bytes = await takeTurn();
   }
+}
+
+/**
+ * Lets timers run, such as the renewal of a lock. Under `--expose-gc` it also frees the buffers that were just read:
+ * they hardly fill V8's heap, so V8 would let about 70 MB of them pile up.
+ */
+function takeTurn(): Promise<0> {
+  globalThis.gc?.({ type: 'minor' });
+  return setImmediate(0);
 }
