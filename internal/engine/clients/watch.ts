@@ -20,6 +20,9 @@ export const LOOKBACK_MS = 3_600_000;
 /** The pause between two reads. Each transfers the current audit file again, compressed. */
 const PAUSE_MS = { usual: 60_000, waitingAtMost: 30_000, waitingAtLeast: 2_000 };
 
+/** Unless somebody needs a recent list, a slow read is followed by a longer pause: this many times its duration. */
+const SLOW_READ = { factor: 30, atMostMs: 600_000 };
+
 /** How long the last read may delay the completion. */
 const LAST_READ_MS = { usual: 2_000, asked: 30_000 };
 
@@ -35,6 +38,8 @@ interface Run {
   reading?: Promise<void> | undefined;
   /** When the last read ended, by the monotonic clock. */
   readAt: number;
+  /** How long it took. */
+  tookMs: number;
 }
 
 /** Follows the clients of a rotation. It reads in the background, over connections of its own, and never fails. */
@@ -46,7 +51,7 @@ export class ClientWatch {
     const { operation } = observed.observation;
     const run = this.#runOf(input, operation);
     if (run === undefined) return observed;
-    if (input.ports.clock.monotonic() - run.readAt >= pauseMs(operation)) void read(run, input, observed);
+    if (input.ports.clock.monotonic() - run.readAt >= pauseMs(operation, run)) void read(run, input, observed);
     return withClients(observed, run);
   }
 
@@ -90,7 +95,14 @@ export class ClientWatch {
     const lookbackMs = Math.max(LOOKBACK_MS, (spec.waitForClientsSeconds ?? 0) * 1_000);
     const since = Date.parse(metadata.creationTimestamp) - lookbackMs;
     const reader = createActivityReader({ session, clock: ports.clock, apis, since });
-    this.#run = { uid: metadata.uid, session, reader, stop: new AbortController(), readAt: Number.NEGATIVE_INFINITY };
+    this.#run = {
+      uid: metadata.uid,
+      session,
+      reader,
+      stop: new AbortController(),
+      readAt: Number.NEGATIVE_INFINITY,
+      tookMs: 0,
+    };
     return this.#run;
   }
 }
@@ -101,6 +113,7 @@ function read(
   { state, observation }: Observed,
 ): Promise<void> {
   const { machines } = memory;
+  const startedAt = ports.clock.monotonic();
   const work = async (): Promise<void> => {
     run.session.network.nodes = session.network.nodes;
     run.session.network.givenEndpoints = session.network.givenEndpoints;
@@ -114,11 +127,14 @@ function read(
     .finally(() => {
       run.reading = undefined;
       run.readAt = ports.clock.monotonic();
+      run.tookMs = run.readAt - startedAt;
     });
   return run.reading;
 }
 
-function pauseMs({ spec, status }: TalosOperation): number {
+function pauseMs({ spec, status }: TalosOperation, { tookMs }: Run): number {
+  const isNeeded = spec.waitForClientsSeconds || spec.rotation?.compromised || status.stage === 'AwaitingCredentials';
+  if (!isNeeded) return Math.max(PAUSE_MS.usual, Math.min(tookMs * SLOW_READ.factor, SLOW_READ.atMostMs));
   if (!spec.waitForClientsSeconds || isAtLeast(status.stage, 'Dropping')) return PAUSE_MS.usual;
   return Math.min(Math.max(spec.waitForClientsSeconds * 250, PAUSE_MS.waitingAtLeast), PAUSE_MS.waitingAtMost);
 }

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { readServerMetrics, readTokenKeys } from '../../../pkg/kube/index.ts';
 import { layoutDigest, parseEncryptionFile } from '../../../pkg/machineconfig/index.ts';
@@ -16,8 +17,11 @@ import type { KeyTools } from './tools.ts';
 const ENCRYPTION_FILE = '/system/secrets/kubernetes/kube-apiserver/encryptionconfig.yaml';
 const FILE_DEADLINE_MS = 10_000;
 
-/** `/metrics` is megabytes long, and what it says of keys changes only with the process or its file. */
-const SERVER_REUSE_MS = 15_000;
+/**
+ * `/metrics` is megabytes long. The keys that it reports change only with the process or its file, and its counters
+ * matter only after a rollout.
+ */
+const SERVER_REUSE_MS = { usual: 15_000, loadedInRollout: 120_000 };
 
 /** The last costly readings of one node, each with what it depends on. */
 export interface NodeCache {
@@ -34,6 +38,7 @@ export interface NodeInput {
   readonly tools: KeyTools;
   readonly cache: NodeCache;
   readonly withTokenKeys: boolean;
+  readonly isRollingOut: boolean;
 }
 
 /** Adds the keys to the observation of a control plane. */
@@ -56,11 +61,19 @@ async function readKeys(input: NodeInput, machine: MachineObservation, talos: Ta
   const config = cache.config.value;
   const file = await readingOf(() => session.talos(machine, (client) => readFile(client, cache)));
   const process = [talos.bootId, talos.apiServers, file.known && file.value.hash, input.withTokenKeys].join();
-  const server = await readingOf(() => readServer(input, machine, process));
+  const isLoaded = file.known && hasLoaded(cache.server?.value, file.value.hash, input.withTokenKeys && config);
+  const reuseMs = SERVER_REUSE_MS[input.isRollingOut && isLoaded ? 'loadedInRollout' : 'usual'];
+  const server = await readingOf(() => readServer(input, machine, process, reuseMs));
   const database = await readingOf(() =>
     session.talos(machine, (client) => readDatabase(client, talos, config, cache)),
   );
   return { ...config, file, server, database };
+}
+
+function hasLoaded(server: ServerKeys | undefined, fileHash: string, config: ConfigKeys | false): boolean {
+  const { issuer = '', accepted = [] } = (config && config.serviceAccount) || {};
+  const hasTokenKeys = !config || isDeepStrictEqual(new Set([issuer, ...accepted]), new Set(server?.tokenKeys));
+  return server?.configHash === fileHash && hasTokenKeys;
 }
 
 /** A quota that was raised in the config takes effect only after a reboot, so the smaller one counts. */
@@ -98,11 +111,12 @@ async function readServer(
   { session, clock, cache, withTokenKeys }: NodeInput,
   machine: MachineObservation,
   process: string,
+  reuseMs: number,
 ): Promise<ServerKeys> {
   const { apiServer } = machine;
   if (apiServer?.known !== true || !apiServer.value.ready) throw new Error('it is not ready');
   const at = clock.monotonic();
-  if (cache.server?.of === process && at - cache.server.at < SERVER_REUSE_MS) return cache.server.value;
+  if (cache.server?.of === process && at - cache.server.at < reuseMs) return cache.server.value;
   const value = await onOwnServer(session, machine, async (client) => ({
     ...(await readServerMetrics(client)),
     tokenKeys: withTokenKeys ? await readTokenKeys(client) : [],

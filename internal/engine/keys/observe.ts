@@ -24,8 +24,12 @@ export async function observeKeys(input: ObserveInput, base: Observed): Promise<
   const { bundle } = base.state;
   const record = await readingOf(() => readKeyRecord(store, bundle));
   const withTokenKeys = ((record.known && record.value?.targets) || status.targets).includes('service-account');
+  const isRollingOut = stage !== 'Pending' && status.convergedAt === undefined;
   const withKeys = (machine: MachineObservation): Promise<KeyMachine> =>
-    observeNodeKeys({ session, clock, tools, cache: cacheOf(memory, machine.name), withTokenKeys }, machine);
+    observeNodeKeys(
+      { session, clock, tools, cache: cacheOf(memory, machine.name), withTokenKeys, isRollingOut },
+      machine,
+    );
   const all = await Promise.all(base.observation.machines.map(withKeys));
   const machines = all.filter(({ role }) => role === 'controlplane');
 
