@@ -28,6 +28,9 @@ export const SMALL_HEAP_FLAGS = [
   '--expose-gc',
 ];
 
+/** Without these, glibc keeps the memory of freed buffers, in one pool for each thread. Other C libraries ignore them. */
+const SMALL_MALLOC = { MALLOC_ARENA_MAX: '1', MALLOC_MMAP_THRESHOLD_: '65536' };
+
 /**
  * Lets a long command begin anew, in the same process, with a small heap. Returns
  * where that is done already, not needed, or not possible (Windows): the command
@@ -39,5 +42,8 @@ export function beginWithSmallHeap(host: Host): void {
   // A node that was replaced under us could not be started again, and that ends the process.
   if (!isLong || isSet || host.execve === undefined || !existsSync(host.execPath)) return;
   const [, ...args] = host.argv;
-  host.execve(host.execPath, [host.execPath, ...SMALL_HEAP_FLAGS, ...host.execArgv, ...args], host.env);
+  host.execve(host.execPath, [host.execPath, ...SMALL_HEAP_FLAGS, ...host.execArgv, ...args], {
+    ...SMALL_MALLOC,
+    ...host.env,
+  });
 }
