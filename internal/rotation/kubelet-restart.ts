@@ -1,6 +1,6 @@
 import { anyTarget, type Context, elapsedSince, type KnownMachine } from './context.ts';
 import type { Decision } from './decision.ts';
-import { lastApply, unrendered } from './proof.ts';
+import { appliedTo, lastApply, unrendered } from './proof.ts';
 
 /** Time for Talos to render the static pods. A kubelet that restarts sooner sees them only at its next poll. */
 const RENDER_MS = 1_500;
@@ -21,13 +21,28 @@ export function kubeletRestart(context: Context, machine: KnownMachine): Decisio
     return undefined;
   if (elapsedSince(context, applied.appliedAt) < RENDER_MS) return undefined;
   if (unrendered(context, machine) !== undefined) return undefined;
+  return restart(context, applied);
+}
+
+/** A kubelet that starts this soon after etcd finds no static pods: Talos renders them only once etcd is healthy. */
+const ETCD_START_MS = 3_000;
+
+/** The same after a reboot, when the kubelet would otherwise start kube-apiserver only at its next poll. */
+export function kubeletRestartAfterBoot(context: Context, machine: KnownMachine): Decision | undefined {
+  const applied = appliedTo(context, machine);
+  const { apiServers, kubelet, etcdService } = machine.talos.value;
+  if (applied === undefined || applied.kubeletRestarted === true || apiServers?.length !== 0) return undefined;
+  if (!kubelet.healthy || etcdService?.healthy !== true) return undefined;
+  if (kubelet.startedAt === undefined || etcdService.startedAt === undefined) return undefined;
+  return kubelet.startedAt < etcdService.startedAt + ETCD_START_MS ? restart(context, applied) : undefined;
+}
+
+function restart({ status }: Context, applied: Context['status']['applied'][number]): Decision {
   return {
     kind: 'act',
-    effect: { kind: 'restart-kubelet', machine: machine.name },
+    effect: { kind: 'restart-kubelet', machine: applied.machine },
     reason: 'RestartingKubelet',
-    message: `${machine.name}: restarting the kubelet to start the new kube-apiserver sooner`,
-    mark: {
-      applied: context.status.applied.map((each) => (each === applied ? { ...each, kubeletRestarted: true } : each)),
-    },
+    message: `${applied.machine}: restarting the kubelet to start the new kube-apiserver sooner`,
+    mark: { applied: status.applied.map((each) => (each === applied ? { ...each, kubeletRestarted: true } : each)) },
   };
 }

@@ -61,7 +61,8 @@ async function readKeys(input: NodeInput, machine: MachineObservation, talos: Ta
   const config = cache.config.value;
   const file = await readingOf(() => session.talos(machine, (client) => readFile(client, cache)));
   const process = [talos.bootId, talos.apiServers, file.known && file.value.hash, input.withTokenKeys].join();
-  const isLoaded = file.known && hasLoaded(cache.server?.value, file.value.hash, input.withTokenKeys && config);
+  const isLoaded =
+    file.known && hasLoaded(cache.server?.value, file.value.hash, input.withTokenKeys ? config : undefined);
   const reuseMs = SERVER_REUSE_MS[input.isRollingOut && isLoaded ? 'loadedInRollout' : 'usual'];
   const server = await readingOf(() => readServer(input, machine, process, reuseMs));
   const database = await readingOf(() =>
@@ -70,8 +71,8 @@ async function readKeys(input: NodeInput, machine: MachineObservation, talos: Ta
   return { ...config, file, server, database };
 }
 
-function hasLoaded(server: ServerKeys | undefined, fileHash: string, config: ConfigKeys | false): boolean {
-  const { issuer = '', accepted = [] } = (config && config.serviceAccount) || {};
+function hasLoaded(server: ServerKeys | undefined, fileHash: string, config: ConfigKeys | undefined): boolean {
+  const { issuer = '', accepted = [] } = config?.serviceAccount ?? {};
   const hasTokenKeys = !config || isDeepStrictEqual(new Set([issuer, ...accepted]), new Set(server?.tokenKeys));
   return server?.configHash === fileHash && hasTokenKeys;
 }

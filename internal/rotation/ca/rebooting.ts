@@ -3,6 +3,7 @@ import { type Blocker, blockedBy, type Decision, type StatusPatch, waitFor } fro
 import { whyUnknown } from '../gates/every-machine-known.ts';
 import { AFTER_REBOOT, BEFORE_REBOOT } from '../gates/index.ts';
 import { hold, passesByItself } from '../hold.ts';
+import { kubeletRestartAfterBoot } from '../kubelet-restart.ts';
 import type { MachineObservation } from '../observation.ts';
 import { withoutLeftBehind } from '../track.ts';
 import { isBehind } from './behind.ts';
@@ -156,6 +157,8 @@ function back(context: Context, machine: KnownMachine): Decision {
       }
     );
   }
+  const hurry = context.observation.operation.spec.paused ? undefined : kubeletRestartAfterBoot(context, machine);
+  if (hurry !== undefined) return hurry;
   // A machine that was left behind is told by the pass, which comes after the marker: waiting for it here would be waiting for ever.
   const blocker = firstBlocker(AFTER_REBOOT, withoutLeftBehind(context));
   if (blocker !== undefined) {
