@@ -29,7 +29,7 @@ export const SMALL_HEAP_FLAGS = [
 ];
 
 /** Without these, glibc keeps the memory of freed buffers, in one pool for each thread. Other C libraries ignore them. */
-const SMALL_MALLOC = { MALLOC_ARENA_MAX: '1', MALLOC_MMAP_THRESHOLD_: '65536' };
+const SMALL_MALLOC = { MALLOC_ARENA_MAX: '1', MALLOC_MMAP_THRESHOLD_: '131072' };
 
 /**
  * Lets a long command begin anew, in the same process, with a small heap. Returns
