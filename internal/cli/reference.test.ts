@@ -10,6 +10,6 @@ it('matches docs/reference/cli.md; run "npm run generate" if this fails', () => 
 it('lists aliases, choices and defaults', () => {
   const text = referenceText(COMMANDS);
 
-  expect(text).toContain('Alias: `ichor operation abort`.');
+  expect(text).toContain('Alias: `ichor operation delete`.');
   expect(text).toContain('| `-o, --output <format>` | output format; one of `text`, `json`, `yaml`; default `text` |');
 });

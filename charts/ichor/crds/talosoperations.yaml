@@ -267,7 +267,7 @@ spec:
                       minimum: 0
                       maximum: 1000
                 repair:
-                  description: Settings for the type `repair`, which restores the CAs and join secrets of the bundle on the nodes.
+                  description: Settings for the type `repair`, which restores the secrets of the bundle on the nodes.
                   type: object
                   properties:
                     skipReboots:

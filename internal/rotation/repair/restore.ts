@@ -3,6 +3,7 @@ import { descriptorsOf } from '../ca/targets/index.ts';
 import { CUTS_OFF, RESTARTS_NOTHING } from '../ca/targets/repair.ts';
 import { type Context, type KnownMachine, waitedSince } from '../context.ts';
 import { JOIN_DESCRIPTORS } from '../join/targets.ts';
+import { changesEncryption } from '../keys/targets.ts';
 import type { Change } from '../track.ts';
 import { isServing, revokedOn, staleOn, usesRevoked } from './drift.ts';
 import { repairOf } from './model.ts';
@@ -73,7 +74,7 @@ export function change(context: Context, node: KnownMachine): Change | undefined
     changesCas: false,
     isLagging: false,
     // An API server that cannot decrypt the stored Secrets never becomes ready.
-    isCutOff: isCutOff || (keys.includes('etcd-encryption') && !isServing(node)),
+    isCutOff: isCutOff || (changesEncryption(keys) && !isServing(node)),
     mark: () => ({ restored: [...others, entry] }),
   };
 }

@@ -169,14 +169,21 @@ describe('a call that stays silent', () => {
     vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     onTestFinished(() => void vi.useRealTimers());
     const streams: ServerHttp2Stream[] = [];
+    const ports = new Set();
     const machine = await aMachine((stream) => {
+      ports.add(stream.session?.socket.remotePort);
       if (streams.push(stream) === 1) vi.advanceTimersByTime(29_000);
-      else for (const each of streams) reply(each, [framed(aReply)], { 'grpc-status': '0' });
+      else
+        for (const each of streams.filter(({ headersSent }) => !headersSent))
+          reply(each, [framed(aReply)], { 'grpc-status': '0' });
     });
 
     await machine.version();
 
-    expect(new Set(streams.map(({ session }) => session?.socket.remotePort)).size).toBe(1);
-    expect([streams.length, vi.getTimerCount()]).toEqual([2, 0]);
+    expect(streams).toHaveLength(2);
+    vi.advanceTimersByTime(60_000);
+    await machine.version();
+    expect(streams).toHaveLength(3);
+    expect(ports.size).toBe(1);
   });
 });
