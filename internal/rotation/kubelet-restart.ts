@@ -1,3 +1,4 @@
+import type { OperationSpec } from '../../api/v1alpha1/index.ts';
 import { anyTarget, type Context, elapsedSince, type KnownMachine } from './context.ts';
 import type { Decision } from './decision.ts';
 import { appliedTo, lastApply, unrendered } from './proof.ts';
@@ -27,8 +28,18 @@ export function kubeletRestart(context: Context, machine: KnownMachine): Decisio
 /** A kubelet that starts this soon after etcd finds no static pods: Talos renders them only once etcd is healthy. */
 const ETCD_START_MS = 3_000;
 
+/** A CA rotation keeps the sequence that was recorded on real Talos, and a repair restarts as little as it can. */
+const RESTARTS_AFTER_BOOT: Readonly<Record<OperationSpec['type'], boolean>> = {
+  CARotation: false,
+  KeyRotation: false,
+  Rotation: true,
+  Repair: false,
+};
+
 /** The same after a reboot, when the kubelet would otherwise start kube-apiserver only at its next poll. */
 export function kubeletRestartAfterBoot(context: Context, machine: KnownMachine): Decision | undefined {
+  const { type, paused } = context.observation.operation.spec;
+  if (paused || !RESTARTS_AFTER_BOOT[type]) return undefined;
   const applied = appliedTo(context, machine);
   const { apiServers, kubelet, etcdService } = machine.talos.value;
   if (applied === undefined || applied.kubeletRestarted === true || apiServers?.length !== 0) return undefined;

@@ -157,8 +157,8 @@ function back(context: Context, machine: KnownMachine): Decision {
       }
     );
   }
-  const hurry = context.observation.operation.spec.paused ? undefined : kubeletRestartAfterBoot(context, machine);
-  if (hurry !== undefined) return hurry;
+  const restart = kubeletRestartAfterBoot(context, machine);
+  if (restart !== undefined) return restart;
   // A machine that was left behind is told by the pass, which comes after the marker: waiting for it here would be waiting for ever.
   const blocker = firstBlocker(AFTER_REBOOT, withoutLeftBehind(context));
   if (blocker !== undefined) {

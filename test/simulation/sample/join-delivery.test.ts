@@ -42,6 +42,7 @@ describe('talos-token before Talos 1.14', () => {
     await cluster.interrupted(rotate, () => traced(cluster, /up in boot/).length === 4);
 
     expect(traced(cluster, /reboot begins/)).toEqual(['cp2', 'w1', 'cp3', 'cp1']);
+    expect(cluster.read('audit.jsonl')).toMatch(/"reboot".*\n.*"restart-kubelet"/);
     const tokens = new Set(cluster.world.machines().map(({ join }) => join.fingerprints['talos-token']));
     expect([tokens.size, tokens.has(OLD['talos-token'])]).toEqual([1, false]);
   });
