@@ -1,7 +1,17 @@
 import { caOf, joinSecretsOf } from '../../../pkg/bundle/index.ts';
 import { createBootstrapSecret, deleteBootstrapSecret } from '../../../pkg/kube/index.ts';
-import { renderJoinSecrets, renderLayout, restoreCas, setSigner } from '../../../pkg/machineconfig/index.ts';
+import {
+  type EncryptionLayout,
+  isLocalKey,
+  readLayout,
+  renderJoinSecrets,
+  renderLayout,
+  restoreCas,
+  setSigner,
+} from '../../../pkg/machineconfig/index.ts';
 import { bootstrapTokenId, pickJoinSecrets, Secret } from '../../../pkg/pki/index.ts';
+import { ciphersOf } from '../../rotation/keys/adopt.ts';
+import { needsPatch } from '../../rotation/keys/route.ts';
 import { repairOf } from '../../rotation/repair/model.ts';
 import { writeRepairRecord } from '../../store/index.ts';
 import { readCurrentLayout } from '../../store/retired-keys.ts';
@@ -24,13 +34,21 @@ export const repairTrack: EngineTrack = {
     return (config, options) => {
       let text = renderJoinSecrets(restoreCas(config, cas, revoked, options), join, options.where);
       if (restore.keys.includes('service-account')) text = setSigner(text, bundle.serviceAccount, options);
-      return layout === undefined ? text : renderLayout(text, layout, options.where ?? 'the config');
+      return layout === undefined ? text : restoreLayout(text, layout, options.where ?? 'the config');
     };
   },
   replacements: async () => ({}),
   removeRecord: async () => undefined,
   report: ({ patch }) => (patch?.restored ? { repair: { restored: patch.restored } } : {}),
 };
+
+/** The bundle does not say whether plain objects are readable: that depends on the shape that a config was generated in. */
+function restoreLayout(config: string, layout: EncryptionLayout, where: string): string {
+  const readsPlain = ciphersOf(readLayout(config, where)).some(({ provider }) => provider === 'identity');
+  if (readsPlain || needsPatch(layout)) return renderLayout(config, layout, where);
+  const keysOnly = layout.map((rule) => ({ ...rule, ciphers: rule.ciphers.filter(isLocalKey) }));
+  return renderLayout(config, keysOnly, where);
+}
 
 /** Makes sure that the bundle's bootstrap token has its Secret, then deletes those of the stale ones. Safe to repeat. */
 export async function revokeStaleTokens({ ports, session, observed }: Actor): Promise<void> {

@@ -159,12 +159,19 @@ describe('config apply after a rotation of both keys', () => {
   }
 
   it('restores them on a control plane that got a stale config', async () => {
-    const { cluster, node, rotated } = await rotatedThenStale(3);
+    const { cluster, node, stale, rotated } = await rotatedThenStale(3);
 
     exited(await cluster.ichor('config apply --yes'));
 
     expect(node.config).toBe(rotated);
     exited(await cluster.ichor('cluster status --check --expiry-days 0'));
+
+    // talosctl 1.14 generates no identity provider, and a repair must not add one.
+    const withoutIdentity = (config) => config.replace(/ +- identity: \{\}\n/, '');
+    storeConfiguration(cluster.world, node, withoutIdentity(stale), { staged: false });
+    await cluster.sleep(120_000);
+    exited(await cluster.ichor('config apply --yes'));
+    expect(node.config).toBe(withoutIdentity(rotated));
   });
 
   const withUnknownKey = (config) =>
