@@ -15,8 +15,9 @@ export async function startReplica(
   kubeconfig: string,
   flags: readonly string[] = [],
   env: Readonly<Record<string, string>> = {},
+  otherProgram?: string,
 ): Promise<Replica> {
-  const program = await builtIchor({ withUi: flags.some((flag) => flag.startsWith('--ui-')) });
+  const program = otherProgram ?? (await builtIchor({ withUi: flags.some((flag) => flag.startsWith('--ui-')) }));
   const args = [program, 'controller', '--kubeconfig', kubeconfig, '--listen', '127.0.0.1:0', ...flags];
   const child = spawn(process.execPath, args, { env: { ...process.env, ...env }, stdio: ['ignore', 'ignore', 'pipe'] });
   const kill = (): boolean => child.kill('SIGKILL');
