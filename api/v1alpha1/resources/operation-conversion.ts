@@ -1,4 +1,11 @@
-import { API_VERSION, type OperationStatus, pendingStatus, ROTATION_FINALIZER, TalosOperation } from '../operation.ts';
+import {
+  API_VERSION,
+  type OperationSpec,
+  type OperationStatus,
+  pendingStatus,
+  ROTATION_FINALIZER,
+  TalosOperation,
+} from '../operation.ts';
 import { withRotationDefaults } from '../operation-type.ts';
 import { type OperationResource, type OperationResourceStatus, TYPE_ALIASES } from './operation.ts';
 
@@ -22,6 +29,14 @@ export function operationFromResource(resource: OperationResource): TalosOperati
     status: resource.status ? withoutDerived(resource.status) : pendingStatus(),
   });
   return { ...operation, spec: withRotationDefaults(operation.spec) };
+}
+
+/** A spec as the resource holds it. A rotation lists its targets once, so the lists that are derived from them go. */
+export function specForResource(spec: OperationSpec): OperationSpec {
+  if (spec.type !== 'Rotation') return spec;
+  const { caRotation: _caRotation, keyRotation, ...rest } = spec;
+  const { targets: _targets, ...keyOptions } = keyRotation ?? {};
+  return { ...rest, ...(Object.keys(keyOptions).length > 0 && { keyRotation: keyOptions }) };
 }
 
 function withoutDerived(status: OperationResourceStatus): unknown {

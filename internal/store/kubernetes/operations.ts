@@ -14,6 +14,7 @@ import {
   operationFromResource,
   POLICY_LABEL,
   RUN_ANNOTATIONS,
+  specForResource,
   statusForResource,
   TALOS_OPERATION,
 } from '../../../api/v1alpha1/resources/index.ts';
@@ -54,7 +55,7 @@ export function operationStore(client: KubeClient, cluster: ObjectName): Operati
         return parseOperation(
           await objects.create(name, {
             metadata,
-            spec: { ...spec, type: manifestType(spec.type), clusterRef: { name: cluster.name } },
+            spec: { ...specForResource(spec), type: manifestType(spec.type), clusterRef: { name: cluster.name } },
           }),
         );
       } catch (error) {

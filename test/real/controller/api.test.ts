@@ -9,6 +9,7 @@ import {
   TALOS_OPERATION,
 } from '../../../api/v1alpha1/resources/index.ts';
 import { changeSpec } from '../../../internal/operations/operations.ts';
+import { rotationSpec } from '../../../internal/operations/rotation/plan.ts';
 import {
   connectManagement,
   type Objects,
@@ -38,6 +39,17 @@ describeReal("Ichor's API on a real API server", { tools: MANAGEMENT_TOOLS }, ()
   afterAll(() => server?.[Symbol.asyncDispose]());
   const minimal = { clusterRef: { name: 'prod' }, type: 'ca-rotation' };
   const newCluster = async () => ({ namespace: await server.newNamespace(), name: 'prod', endpoints: ['127.0.0.1:1'] });
+
+  it('takes a rotation of all secrets from the CLI or the UI, and returns it unchanged', async () => {
+    const cluster = await newCluster();
+    await registerCluster(server.client, { ...cluster, bundle: await (await aBundleDocument()).write() });
+    const spec = rotationSpec({ compromised: true }, { keyRotation: { provider: 'aescbc' } });
+    const store = openKubernetesStore(server, cluster);
+
+    const created = await store.createOperation({ name: 'all', spec, finalizers: [], annotations: {} });
+
+    expect(created.spec).toMatchObject(spec);
+  });
 
   describe('store contract', () => {
     storeContract(async (bundle) => {
