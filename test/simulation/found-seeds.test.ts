@@ -45,6 +45,37 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
     }),
   ],
   [
+    'a control plane gets its old config while an abort rolls the CAs back',
+    'gone',
+    {
+      seed: 27,
+      controlPlanes: 1,
+      workers: 0,
+      targets: ['talos', 'kubernetes'],
+      spec: {
+        type: 'Rotation',
+        rotation: {
+          targets: ['talos', 'kubernetes', 'talos-token', 'bootstrap-token', 'cluster-identity'],
+          compromised: true,
+        },
+        restartWorkloads: 'Never',
+        paused: false,
+        previousBundle: 'Remove',
+        caRotation: { targets: ['talos', 'kubernetes'] },
+      },
+      settings: { tokenWaitLimitMs: 60000 },
+      shape: 'legacy',
+      happenings: [
+        { at: 132217, what: 'revert', machine: 'cp1', steps: 1, writes: false },
+        { at: 64786, what: 'delete' },
+      ],
+      faults: [
+        { at: 26, outcome: 'crash-before' },
+        { at: 35, outcome: 'pause' },
+      ],
+    },
+  ],
+  [
     'a worker joins during a slow look',
     'done',
     brisk('3+1', ['talos'], {

@@ -7,7 +7,7 @@ import type { Decision } from '../decision.ts';
 import { controlPlanePodsReady } from '../gates/control-plane-pods-ready.ts';
 import { everyMachineKnown } from '../gates/every-machine-known.ts';
 import { everyMachineListed } from '../gates/every-machine-listed.ts';
-import { hold } from '../hold.ts';
+import { hold, sinceLastChange } from '../hold.ts';
 import { indirectChecks } from '../indirect.ts';
 import { pass } from '../pass.ts';
 import { unproved } from '../proof.ts';
@@ -132,7 +132,8 @@ function abort(whole: Context): Decision | undefined {
   const context = alone(whole, joinTrack);
   const { machines, operation } = context.observation;
   const { exists, isSaved, adoptedFrom } = recordState(context);
-  if (context.stage === 'Pending' || !exists || isSaved) return undefined;
+  if (context.stage === 'Pending' || !exists) return undefined;
+  if (isSaved) return staysReplaced(context);
   const { bootstrapTokenRevokedAt, staged } = operation.status.joinRotation ?? {};
   const isBegun = (bootstrapTokenRevokedAt ?? staged) !== undefined;
   if (!isBegun && context.status.applied.length === 0 && adoptedFrom === undefined) return readmit(context);
@@ -152,4 +153,18 @@ function abort(whole: Context): Decision | undefined {
       message: `keeping the new ${joinTargets(context.observation).join(', ')} in the bundle`,
     }
   );
+}
+
+/** While the other tracks roll back, a node may get an old config. One that cannot be read no longer holds the abort. */
+function staysReplaced(context: Context): Decision | undefined {
+  if ((everyMachineKnown(context) ?? everyNodeRead(context)) !== undefined) return undefined;
+  const isReverted = context.observation.machines.some((node) => isKnown(node) && change(context, node) !== undefined);
+  if (isReverted) return quiescence(context) ?? rebooting(context) ?? pass(context);
+  // Such a node recreates the old token's Secret, which shows only once its API server is back.
+  const { probes, hasOldSecret } = joinOf(context);
+  const isDue =
+    probes === undefined
+      ? sinceLastChange(context) < context.settings.graceMs && context.status.etcdRebooting === undefined
+      : hasOldSecret?.known === true && hasOldSecret.value;
+  return isDue ? oldTokensRefused(context) : undefined;
 }
