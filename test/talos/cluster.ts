@@ -14,6 +14,7 @@ import { clusterDirectory, machineNames } from './layout.ts';
 import { openMachine, type RigMachine } from './machine.ts';
 import { type PreparedParts, prepareParts } from './parts.ts';
 import { type ClusterRecord, type Contract, RUN, readRecord, recordedClusters, writeRecord } from './record.ts';
+import type { TalosVersion } from './release.ts';
 import { startServices } from './services.ts';
 import { describeOwner, lockCluster, lockHost, removeCluster, removeLeftovers } from './teardown.ts';
 
@@ -23,7 +24,9 @@ export interface ClusterOptions {
   readonly controlPlanes: number;
   /** 0 to 3. */
   readonly workers: number;
-  /** Shape of the machine configuration; up to `v1.13` it is one document. Default `v1.14`. */
+  /** Default 1.14. */
+  readonly talos?: TalosVersion;
+  /** Shape of the machine configuration; up to `v1.13` it is one document. Default: that of `talos`. */
   readonly contract?: Contract;
   readonly patches?: ConfigPatches;
   /** More directories for the image registry to serve. */
@@ -92,7 +95,7 @@ export async function talosCluster(options: ClusterOptions): Promise<TalosCluste
   using _claim = claim(name);
   // What a killed start left under this name.
   await removeCluster(name, cgroups);
-  const parts = await prepareParts(say);
+  const parts = await prepareParts(say, options.talos);
   options.signal?.throwIfAborted();
   const lack = lackOf(size, readHost(clusterDirectory(name)));
   if (lack !== undefined) throw new Error(lack);
@@ -217,7 +220,8 @@ async function makeNetwork(
     directory,
     controlPlanes: options.controlPlanes,
     workers: options.workers,
-    contract: options.contract ?? 'v1.14',
+    contract: options.contract ?? `v${options.talos ?? '1.14'}`,
+    kubernetes: parts.kubernetes,
     endpoint:
       options.endpoint?.(index) ?? `${(options.virtualIp ? virtualIpOf : gatewayOf)(network)}:${PORTS.kubernetes}`,
     hidesState: options.hidesState ?? false,

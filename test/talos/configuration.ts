@@ -1,12 +1,9 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { run, tail } from '../support/run.ts';
-import { pinnedVersion } from '../tools/pins.ts';
 import { toolPath } from '../tools/tools.ts';
 import { addressOf, gatewayOf, PORTS, virtualIpOf } from './host/network.ts';
 import type { ClusterRecord, Contract } from './record.ts';
-
-const ROOT = join(import.meta.dirname, '..', '..');
 
 /** Machine configuration patches in YAML, as `talosctl gen config` takes them. */
 export interface ConfigPatches {
@@ -38,7 +35,7 @@ export async function writeConfiguration(
     ...['gen', 'config', record.name, `https://${record.endpoint}`],
     ...['--with-secrets', secretsFile, '--with-docs=false', '--with-examples=false'],
     ...['--talos-version', contract],
-    ...['--kubernetes-version', pinnedVersion(ROOT, 'test/tools/kubernetes', 'k8s.io/kubernetes').slice(1)],
+    ...['--kubernetes-version', record.kubernetes],
     ...['--install-disk', '/dev/null', '--registry-mirror', `*=http://${gatewayOf(network)}:${PORTS.registry}`],
     ...(await patchOptions(record, patches)),
   ];

@@ -13,6 +13,7 @@ const USAGE = `usage: npm run talos -- COMMAND [--name NAME] [OPTIONS]
 
   build                     build all that a cluster needs (also done by up)
   up CP W                   make a cluster of CP (1-5) control planes and W (0-3) workers
+      --talos-1.13              run Talos 1.13 instead of 1.14; needs micromamba
       --contract vX.Y           shape of the machine configuration; up to v1.13 one document
       --endpoint IP:PORT        the Kubernetes endpoint, in the cluster's network
       --virtual-ip              make the endpoint a Talos virtual IP
@@ -41,6 +42,7 @@ const { values, positionals } = readOptions(USAGE, {
   allowPositionals: true,
   options: {
     name: { type: 'string', default: 'main' },
+    'talos-1.13': { type: 'boolean', default: false },
     contract: { type: 'string' },
     endpoint: { type: 'string' },
     'virtual-ip': { type: 'boolean', default: false },
@@ -91,6 +93,7 @@ async function up(): Promise<void> {
     owner: 'nobody',
     controlPlanes: Number(first || 1),
     workers: Number(second || 0),
+    talos: values['talos-1.13'] ? '1.13' : '1.14',
     virtualIp: values['virtual-ip'],
     hidesState: values['hide-state'],
     patches: {

@@ -4,6 +4,7 @@ import { ensureTools } from '../tools/tools.ts';
 import { ensureDebian } from './build/debian.ts';
 import { ensureSystemImages, ensureWorkloadImages } from './build/images.ts';
 import { ensureRootfs } from './build/rootfs.ts';
+import { ensureRelease, type TalosVersion } from './release.ts';
 
 /** Programs that a cluster does not need. */
 const NOT_NEEDED = ['etcdutl', 'configjudge'];
@@ -18,16 +19,19 @@ const WORKLOADS = PARTS.map(({ name }) => name)
 
 /** What every cluster is made of, all of it read-only and shared. */
 export interface PreparedParts {
+  readonly kubernetes: string;
   readonly rootfs: string;
   readonly images: readonly string[];
 }
 
 /** Builds what is missing of the programs, the root file system and the images; seconds when nothing is. */
-export async function prepareParts(say: Say = sayOnStderr): Promise<PreparedParts> {
+export async function prepareParts(say: Say = sayOnStderr, talos: TalosVersion = '1.14'): Promise<PreparedParts> {
   await ensureTools({ required: true, only: RIG_TOOLS, say });
   const debian = await ensureDebian();
+  const release = await ensureRelease(talos, say);
   return {
-    rootfs: await ensureRootfs(debian),
-    images: [await ensureSystemImages(debian), await ensureWorkloadImages(WORKLOADS)],
+    kubernetes: release.kubernetes,
+    rootfs: await ensureRootfs(debian, release),
+    images: [await ensureSystemImages(debian, release), await ensureWorkloadImages(WORKLOADS)],
   };
 }

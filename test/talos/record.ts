@@ -15,6 +15,8 @@ export interface ClusterRecord {
   readonly controlPlanes: number;
   readonly workers: number;
   readonly contract: Contract;
+  /** The version of Kubernetes, such as 1.37.2. */
+  readonly kubernetes: string;
   /** Where its files are. */
   readonly directory: string;
   /** IP:PORT of the Kubernetes endpoint. */

@@ -9,6 +9,8 @@ export interface ClientTotals {
   readonly requests: number;
   readonly failures: number;
   readonly certificateErrors: number;
+  /** The longest time for which one process had no successful request. */
+  readonly longestStallMs: number;
   /** How many processes were seen: 2 after one restart. */
   readonly processes: number;
   /** Whether the last request succeeded. */
@@ -56,6 +58,7 @@ function totalsOf(all: readonly ClientStats[], before: ClientStats): ClientTotal
     requests: sum('requests'),
     failures: sum('failures'),
     certificateErrors: sum('certificateErrors'),
+    longestStallMs: Math.max(...processes.map((each) => each.longestStallMs)),
     processes: processes.length,
     isWorking: processes.at(-1)?.failuresInARow === 0,
   };

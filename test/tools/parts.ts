@@ -59,6 +59,13 @@ function cni(name: string, path: string): Part {
   };
 }
 
+const MACHINED = talos('machined', 'internal/app/machined', {
+  // Talos sets the socket directory at link time too: its root is read-only.
+  ldflags: '-X golang.zx2c4.com/wireguard/ipc.socketDirectory=/system/wireguard-sock',
+  tags: 'tcell_minimal,grpcnotrace',
+  linuxOnly: true,
+});
+
 /** Every program, in the order in which they are built: what most suites need comes first. */
 export const PARTS: readonly Part[] = [
   talos('talosctl', 'cmd/talosctl', { tags: 'grpcnotrace' }),
@@ -71,12 +78,7 @@ export const PARTS: readonly Part[] = [
   kubernetes('kubectl'),
   kubernetes('kube-scheduler'),
   kubernetes('kubelet', { linuxOnly: true }),
-  talos('machined', 'internal/app/machined', {
-    // Talos sets the socket directory at link time too: its root is read-only.
-    ldflags: '-X golang.zx2c4.com/wireguard/ipc.socketDirectory=/system/wireguard-sock',
-    tags: 'tcell_minimal,grpcnotrace',
-    linuxOnly: true,
-  }),
+  MACHINED,
   {
     name: 'discovery-service',
     module: 'test/tools/discovery',
@@ -112,9 +114,22 @@ export const PARTS: readonly Part[] = [
   { ...kubernetes('kube-proxy', { linuxOnly: true }), module: 'test/tools/kube-proxy' },
 ];
 
+/** Programs that only some nightly suites need. Each suite builds its own. */
+const NIGHTLY_PARTS: readonly Part[] = [
+  { name: 'coredns', module: 'test/tools/coredns', package: '.', linuxOnly: true },
+  {
+    name: 'metrics-server',
+    module: 'test/tools/metrics-server',
+    package: 'sigs.k8s.io/metrics-server/cmd/metrics-server',
+    linuxOnly: true,
+  },
+  { ...MACHINED, name: 'machined-1.13', module: 'test/tools/talos-1.13' },
+  { ...etcd('etcd-3.6', 'server'), module: 'test/tools/etcd-3.6' },
+];
+
 /** The part of that name; a name that nobody knows is a mistake in the test. */
 export function partNamed(name: string): Part {
-  const part = PARTS.find((candidate) => candidate.name === name);
+  const part = [...PARTS, ...NIGHTLY_PARTS].find((candidate) => candidate.name === name);
   if (part === undefined)
     throw new Error(`no part is called ${name}; there are: ${PARTS.map((p) => p.name).join(', ')}`);
   return part;

@@ -12,6 +12,8 @@ describe('the pins', () => {
   it.each([
     ['test/tools/talos', 'github.com/siderolabs/talos', 'v1.14.1'],
     ['test/tools/talos-source', 'github.com/siderolabs/talos', 'v1.14.1'],
+    ['test/tools/talos-1.13', 'github.com/siderolabs/talos', 'v1.13.9'],
+    ['test/tools/talos-1.13-source', 'github.com/siderolabs/talos', 'v1.13.9'],
     ['test/tools/kubernetes', 'k8s.io/kubernetes', 'v1.37.2'],
     ['test/tools/kube-proxy', 'k8s.io/kubernetes', 'v1.37.2'],
     ['test/tools/etcd', 'go.etcd.io/etcd/server/v3', 'v3.7.3'],

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import type { Part } from './parts.ts';
-import { EDITS, GO_ENV } from './talos-source.ts';
+import { editsFor, GO_ENV } from './talos-source.ts';
 
 /** The linker flags of a part, the pinned version filled in. */
 export function ldflagsOf(root: string, part: Part): string {
@@ -30,14 +30,14 @@ export function pinnedVersion(root: string, folder: string, module: string): str
 
 /** The key under which a part is kept: it changes with Go's version, the platform, every pin and every flag. */
 export function partKey(root: string, part: Part, goVersion: string): string {
-  const source = part.fromTalosSource ? talosSourceKey(root) : hashTree(join(root, part.module));
+  const source = part.fromTalosSource ? talosSourceKey(root, part.module) : hashTree(join(root, part.module));
   return hash(goVersion, process.platform, process.arch, source, part.package, ldflagsOf(root, part), part.tags ?? '');
 }
 
 /** The key of the edited Talos source. */
-export function talosSourceKey(root: string): string {
-  const tools = join(root, 'test/tools');
-  return hash(hashTree(join(tools, 'talos')), hashTree(join(tools, 'talos-source')), JSON.stringify(EDITS));
+export function talosSourceKey(root: string, module: string): string {
+  const pins = join(root, module);
+  return hash(hashTree(pins), hashTree(`${pins}-source`), JSON.stringify(editsFor(module)));
 }
 
 /** Go does not change while we run, and asking it takes longer than all the rest. */

@@ -37,20 +37,26 @@ export const EDITS: readonly Edit[] = [
   },
 ];
 
+/** The edits for a folder of pins. Talos 1.13 has no boot ID controller. */
+export function editsFor(pins: string): readonly Edit[] {
+  return EDITS.filter(({ file }) => !(pins.endsWith('1.13') && file.endsWith('boot_id.go')));
+}
+
 /** The environment in which Go works on our pins: nothing above the folder and no change of go.mod counts. */
 export const GO_ENV = { CGO_ENABLED: '0', GOWORK: 'off', GOFLAGS: '-buildvcs=false -mod=readonly' };
 
-/** Fills `out` with the module folder `talos` of our pins and, below it, the edited copy of the Talos source. */
-export async function copyTalosSource(toolsFolder: string, out: string): Promise<void> {
-  const pins = join(toolsFolder, 'talos-source');
+/** Fills `out` with a folder of pins and, below it in `talos`, the edited copy of the source that they name. */
+export async function copyTalosSource(folder: string, out: string): Promise<void> {
+  const pins = `${folder}-source`;
   const module = 'github.com/siderolabs/talos';
   // Checked against go.sum by the go command.
   await output('go', ['mod', 'download', module], { cwd: pins, env: GO_ENV });
   const source = (await output('go', ['list', '-m', '-f', '{{.Dir}}', module], { cwd: pins, env: GO_ENV })).trim();
-  await cp(join(toolsFolder, 'talos'), out, { recursive: true });
+  await cp(folder, out, { recursive: true });
+  await cp(join(folder, '../talos/ethtool'), join(out, 'ethtool'), { recursive: true });
   await cp(source, join(out, 'talos'), { recursive: true });
   await makeWritable(join(out, 'talos'));
-  for (const edit of EDITS) await applyEdit(join(out, 'talos'), edit);
+  for (const edit of editsFor(folder)) await applyEdit(join(out, 'talos'), edit);
 }
 
 /** Makes one edit; a text that is not there exactly once stops the build, so no version is built half edited. */

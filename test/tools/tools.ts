@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
-import { delimiter, dirname, join } from 'node:path';
+import { basename, delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { artefactPath, cacheDirectory, ensureArtefact } from '../support/artefact.ts';
 import { duration, keepSaying, type Say, sayOnStderr } from '../support/clock-lines.ts';
@@ -97,7 +97,7 @@ async function buildPart(part: Part, say: Say): Promise<void> {
   rmSync(failure, { force: true });
   const begin = Date.now();
   try {
-    const folder = part.fromTalosSource ? await ensureTalosSource(say) : join(ROOT, part.module);
+    const folder = part.fromTalosSource ? await ensureTalosSource(part.module, say) : join(ROOT, part.module);
     await ensureArtefact(
       cache,
       {
@@ -126,13 +126,13 @@ function failureFile(part: Part, key: string): string {
 }
 
 /** The folder in which Talos is built: our pins, and below it in `talos` the edited copy of its source. */
-export function ensureTalosSource(say: Say = sayOnStderr): Promise<string> {
+export function ensureTalosSource(module: string, say: Say = sayOnStderr): Promise<string> {
   return ensureArtefact(
     cacheDirectory(),
     {
-      name: 'source/talos',
-      key: talosSourceKey(ROOT),
-      make: (out) => copyTalosSource(join(ROOT, 'test/tools'), out),
+      name: `source/${basename(module)}`,
+      key: talosSourceKey(ROOT, module),
+      make: (out) => copyTalosSource(join(ROOT, module), out),
     },
     (owner) => say(`waiting for process ${owner.pid}, which is ${owner.purpose}`),
   );

@@ -5,6 +5,7 @@ import { cacheDirectory, ensureArtefact } from '../../support/artefact.ts';
 import { output } from '../../support/run.ts';
 import { hash, hashTree } from '../../tools/pins.ts';
 import { toolPath } from '../../tools/tools.ts';
+import type { Release } from '../release.ts';
 import { findFile, placeProgram } from './files.ts';
 
 const CONFIG = join(import.meta.dirname, '..', 'config');
@@ -25,33 +26,42 @@ const BUSYBOX_LINKS =
   'sh mount umount mkdir ls cat cp rm nsenter sleep find echo id nc wget httpd env true false'.split(' ');
 
 /** The images of Kubernetes and etcd, and `busybox` for workloads. Answers the registry's directory. */
-export async function ensureSystemImages(debian: string): Promise<string> {
+export async function ensureSystemImages(debian: string, release: Release): Promise<string> {
   const busybox = ['bin/busybox', 'usr/bin/busybox'].map((path) => join(debian, path)).find(existsSync);
   if (busybox === undefined) throw new Error(`no busybox in ${debian}`);
-  return ensureImages('talos/images', [...systemImages(busybox), await kubeProxyImage(debian)], busybox);
+  // The packaged programs need the loader, and the kubelet the C library too.
+  const libraries = release.talos === '1.13' ? await librariesOf(debian, 'c dl pthread resolv') : {};
+  const images = [...systemImages(busybox, release, libraries), await kubeProxyImage(debian, release)];
+  return ensureImages('talos/images', images, busybox);
 }
 
-async function kubeProxyImage(debian: string): Promise<Image> {
+/** The loader and these shared libraries, by their paths in an image. */
+async function librariesOf(debian: string, names: string): Promise<Record<string, string>> {
   const loader = await findFile(debian, /^ld-linux-.*\.so\.\d$/);
-  const files: Record<string, string> = {
-    'usr/local/bin/kube-proxy': toolPath('kube-proxy'),
-    'usr/sbin/nft': join(debian, 'usr/sbin/nft'),
-    // Without it nft lists protocols by number, and a restarted kube-proxy deletes its own rules as unknown.
-    'etc/protocols': join(CONFIG, 'protocols'),
-    [`lib64/${basename(loader)}`]: loader,
-  };
-  for (const name of 'c nftables nftnl mnl xtables jansson gmp edit tinfo bsd md'.split(' ')) {
+  const files = { [`lib64/${basename(loader)}`]: loader };
+  for (const name of names.split(' ')) {
     const library = await findFile(debian, new RegExp(`^lib${name}\\.so\\.\\d+$`));
     files[`usr/lib/${basename(library)}`] = library;
   }
+  return files;
+}
+
+async function kubeProxyImage(debian: string, { program }: Release): Promise<Image> {
+  const files = {
+    'usr/local/bin/kube-proxy': program('kube-proxy'),
+    'usr/sbin/nft': join(debian, 'usr/sbin/nft'),
+    // Without it nft lists protocols by number, and a restarted kube-proxy deletes its own rules as unknown.
+    'etc/protocols': join(CONFIG, 'protocols'),
+    ...(await librariesOf(debian, 'c nftables nftnl mnl xtables jansson gmp edit tinfo bsd md')),
+  };
   return { repository: 'kube-proxy', entrypoint: '/usr/local/bin/kube-proxy', files };
 }
 
-function systemImages(busybox: string): Image[] {
+function systemImages(busybox: string, { program }: Release, libraries: Image['files']): Image[] {
   const kubernetes = ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler'].map((name) => ({
     repository: name,
     entrypoint: `/usr/local/bin/${name}`,
-    files: { [`usr/local/bin/${name}`]: toolPath(name) },
+    files: { [`usr/local/bin/${name}`]: program(name), ...libraries },
   }));
   return [
     ...kubernetes,
@@ -59,14 +69,15 @@ function systemImages(busybox: string): Image[] {
     {
       repository: 'etcd',
       entrypoint: '/usr/local/bin/etcd',
-      files: { 'usr/local/bin/etcd': toolPath('etcd'), 'usr/local/bin/etcdctl': toolPath('etcdctl') },
+      files: { 'usr/local/bin/etcd': program('etcd'), 'usr/local/bin/etcdctl': toolPath('etcdctl') },
     },
     {
       repository: 'siderolabs/kubelet',
       entrypoint: '/usr/local/bin/kubelet',
       files: {
         'usr/local/bin/kubelet': join(CONFIG, 'kubelet.sh'),
-        'usr/local/bin/kubelet.real': toolPath('kubelet'),
+        'usr/local/bin/kubelet.real': program('kubelet'),
+        ...libraries,
         'bin/busybox': busybox,
       },
       busybox: true,
@@ -95,6 +106,16 @@ export function ensureWorkloadImages(names: readonly string[]): Promise<string> 
     files: { [name]: toolPath(`workload-${name}`) },
   }));
   return ensureImages('talos/workloads', images);
+}
+
+/** The images of add-ons such as CoreDNS: one program each, under `NAME/NAME`. Answers the registry's directory. */
+export function ensureAddOnImages(names: readonly string[]): Promise<string> {
+  const images = names.map((name) => ({
+    repository: `${name}/${name}`,
+    entrypoint: `/${name}`,
+    files: { [name]: toolPath(name) },
+  }));
+  return ensureImages('talos/add-ons', images);
 }
 
 async function buildImage(store: string, image: Image): Promise<void> {

@@ -1,10 +1,11 @@
 import { copyFile, cp, mkdir, readdir, symlink, writeFile } from 'node:fs/promises';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { cacheDirectory, ensureArtefact } from '../../support/artefact.ts';
 import { output } from '../../support/run.ts';
 import { hash, hashTree } from '../../tools/pins.ts';
 import { GO_ENV } from '../../tools/talos-source.ts';
-import { ensureTalosSource, toolPath } from '../../tools/tools.ts';
+import { ensureTalosSource } from '../../tools/tools.ts';
+import type { Release } from '../release.ts';
 import { findFile } from './files.ts';
 
 const CONFIG = join(import.meta.dirname, '..', 'config');
@@ -39,6 +40,10 @@ const EMPTY_FILES = ['extensions.yaml', 'resolv.conf', 'hosts', 'hostname', 'mac
   'selinux/targeted/contexts/files/file_contexts',
 );
 
+const EMPTY_FILES_1_13 = ['cri.toml', '01-registries.part', '20-customization.part', 'base-spec.json']
+  .map((name) => `cri/conf.d/${name}`)
+  .concat('ssl/certs/ca-certificates.crt', 'iscsi/initiatorname.iscsi', 'nvme/hostid', 'nvme/hostnqn');
+
 const LINKS: readonly (readonly [path: string, target: string])[] = [
   ['bin', 'usr/bin'],
   ['sbin', 'usr/bin'],
@@ -59,21 +64,28 @@ const LINKS: readonly (readonly [path: string, target: string])[] = [
  * less what container mode never calls. All machines share it as the lower
  * directory of an overlay; configuration that belongs to Talos comes from its module.
  */
-export async function ensureRootfs(debian: string): Promise<string> {
+export async function ensureRootfs(debian: string, release: Release): Promise<string> {
   // Before the root file system, because one artefact is made at a time.
-  const source = await ensureTalosSource();
-  const programs = Object.values(PROGRAMS).map(toolPath);
-  const key = hash(LAYOUT, debian, hashTree(CONFIG), ...programs);
-  return ensureArtefact(cacheDirectory(), { name: 'talos/rootfs', key, make: (out) => assemble(out, debian, source) });
+  const source = await ensureTalosSource(release.pins);
+  const key = hash(LAYOUT, debian, hashTree(CONFIG), ...Object.values(PROGRAMS).map(release.program));
+
+  return ensureArtefact(cacheDirectory(), {
+    name: 'talos/rootfs',
+    key,
+    make: (out) => assemble(out, debian, source, release),
+  });
 }
 
-async function assemble(root: string, debian: string, source: string): Promise<void> {
+async function assemble(root: string, debian: string, source: string, release: Release): Promise<void> {
   for (const directory of DIRECTORIES) await mkdir(join(root, directory), { recursive: true });
   for (const [path, target] of LINKS) await symlink(target, join(root, path));
-  for (const path of EMPTY_FILES) await writeFile(join(root, 'etc', path), '');
+  for (const path of [...EMPTY_FILES, ...(release.talos === '1.13' ? EMPTY_FILES_1_13 : [])]) {
+    await mkdir(dirname(join(root, 'etc', path)), { recursive: true });
+    await writeFile(join(root, 'etc', path), '');
+  }
   // Talos knows by this file that it was built for a container.
   await writeFile(join(root, 'usr/etc/in-container'), 'true\n');
-  for (const [path, name] of Object.entries(PROGRAMS)) await copyFile(toolPath(name), join(root, path));
+  for (const [path, name] of Object.entries(PROGRAMS)) await copyFile(release.program(name), join(root, path));
   await copyTalosFiles(root, source);
   // Pods get a bridge inside their machine. Talos keeps /etc/cni on a tmpfs,
   // empty at boot, so the runtime is pointed at a directory of ours.

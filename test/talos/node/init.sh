@@ -54,6 +54,15 @@ mount --bind "$MACHINE_DIR/volumes/var" "$root/var"
 mount --bind "$MACHINE_DIR/volumes/state" "$root/system/state"
 mount --bind "$MACHINE_DIR/volumes/opt" "$root/opt"
 
+# Talos 1.13 expects a container to have volumes here. Only its root file system has this file.
+if [ -e "$root/etc/cri/conf.d/01-registries.part" ]; then
+  for path in etc/cni etc/kubernetes usr/libexec/kubernetes; do
+    mkdir -p "$MACHINE_DIR/volumes/$path"
+    cp -a "$root/$path/." "$MACHINE_DIR/volumes/$path"
+    mount --bind "$MACHINE_DIR/volumes/$path" "$root/$path"
+  done
+fi
+
 # The kernel's boot ID is the host's; each boot of the machine has its own.
 mount --bind "$MACHINE_DIR/boot_id" "$root/proc/sys/kernel/random/boot_id"
 

@@ -1,0 +1,86 @@
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { sayOnStderr } from '../support/clock-lines.ts';
+import { folderOf } from '../support/folder.ts';
+import { describeReal } from '../support/real.ts';
+import { clusterWithAddOns, hasNodeMetrics, resolvesService } from '../talos/add-ons.ts';
+import { succeeded } from '../talos/clients.ts';
+import type { TalosCluster } from '../talos/cluster.ts';
+import { RIG_TOOLS } from '../talos/parts.ts';
+import { lockThreeControlPlanes } from '../talos/teardown.ts';
+import { waitFor } from '../talos/wait.ts';
+import { type OperatorDirectory, operatorDirectory } from './cluster-directory.ts';
+import { expectHealthy } from './end-state.ts';
+import { readAudit, startIchor } from './ichor-process.ts';
+import { leak } from './leak.ts';
+
+const NEEDS = { tools: RIG_TOOLS, root: true, linux: true };
+
+describeReal('a 3+1 cluster with a virtual IP, CoreDNS, metrics-server and a hidden STATE', NEEDS, () => {
+  const stack = new AsyncDisposableStack();
+  let cluster: TalosCluster;
+  let directory: OperatorDirectory;
+  let staleConfig: string;
+
+  const start = (line) => startIchor([...line.split(' '), '--dir', directory.path], { home: directory.path });
+  const onCp2 = async (line) =>
+    succeeded(line, await cluster.talosctl(line.split(' '), { node: cluster.machine('cp2').address }));
+  const configOfCp2 = async () => `${(await onCp2('get machineconfig v1alpha1 -o jsonpath={.spec}')).trimEnd()}\n`;
+
+  beforeAll(async () => {
+    stack.use(await lockThreeControlPlanes('rotating with add-ons'));
+    const options = { controlPlanes: 3, workers: 1, name: 'addons', virtualIp: true, hidesState: true };
+    cluster = stack.use(await clusterWithAddOns(options));
+    directory = stack.use(await operatorDirectory(cluster));
+    staleConfig = await configOfCp2();
+  });
+
+  afterAll(() => stack.disposeAsync());
+
+  it('serves DNS throughout a rotation of all secrets, and node metrics in every stage', async () => {
+    const leaked = await leak(cluster);
+    const kubeconfig = join(directory.path, 'kubeconfig');
+
+    const ichor = start('cluster rotate --all --yes --follow --restart-workloads --purge-history');
+    async function sample(works) {
+      const samples = [];
+      while (ichor.child.exitCode === null && ichor.child.signalCode === null) {
+        samples.push({ stage: readAudit(directory.path).at(-1)?.stage, works: await works() });
+        await sleep(2_000);
+      }
+      return samples;
+    }
+    const [dns, metrics] = await Promise.all([
+      sample(() => resolvesService(cluster)),
+      sample(() => hasNodeMetrics(cluster, kubeconfig)),
+    ]);
+
+    const failed = metrics.filter(({ works }) => !works).map(({ stage }) => stage);
+    sayOnStderr(`${ichor.output()}\n${dns.length} DNS queries; ${metrics.length} kubectl top, failed in [${failed}]`);
+    expect(await ichor.ended).toBe(0);
+    await directory.handBack();
+    expect(dns.filter(({ works }) => !works)).toEqual([]);
+    // The virtual IP points to one API server, so some requests fail while that one restarts.
+    expect(metrics.filter(({ works }) => works).map(({ stage }) => stage)).toEqual(
+      expect.arrayContaining(['Accepting', 'Issuing', 'Rewriting', 'Dropping', 'Finalizing']),
+    );
+    await waitFor('node metrics', 60_000, () => hasNodeMetrics(cluster), 2_000);
+    await expectHealthy(cluster);
+    await leaked.expectWorthless();
+  }, 3_600_000);
+
+  it('repairs a control plane that gets its config from before the rotation', async () => {
+    const rotated = await configOfCp2();
+    await using files = await folderOf({ staleConfig });
+    await onCp2(`apply-config --mode no-reboot -f ${files.path}/staleConfig`);
+    await sleep(30_000);
+
+    const ichor = start('config apply --yes --trust-retired-ca');
+
+    expect(await ichor.ended, ichor.output()).toBe(0);
+    expect(ichor.output()).toMatch(/cp2, service-account: [\s\S]*cp2, etcd-encryption: /);
+    expect(await configOfCp2()).toBe(rotated);
+    await expectHealthy(cluster);
+  }, 1_500_000);
+});

@@ -1,0 +1,5 @@
+module ichor/tools/talos-source
+
+go 1.26.0
+
+require github.com/siderolabs/talos v1.13.9
