@@ -1,0 +1,11 @@
+# A Talos config patch for every node. Only these sources can open a connection to Talos, Kubernetes or etcd.
+apiVersion: v1alpha1
+kind: NetworkRuleConfig
+name: leak-response
+portSelector:
+  protocol: tcp
+  ports: [2379, 2380, 2383, 6443, 10250, 50000, 50001]
+ingress:
+  - subnet: 192.0.2.0/24 # the nodes
+  - subnet: 10.244.0.0/16 # their pods
+  - subnet: 198.51.100.7/32 # the host that runs Ichor
