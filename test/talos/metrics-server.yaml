@@ -7,7 +7,11 @@ kind: ClusterRole
 metadata: { name: metrics-server }
 rules:
   - { apiGroups: [""], resources: [nodes, pods, nodes/metrics, configmaps], verbs: [get, list, watch] }
-  - { apiGroups: [authentication.k8s.io, authorization.k8s.io], resources: [tokenreviews, subjectaccessreviews], verbs: [create] }
+  - {
+      apiGroups: [authentication.k8s.io, authorization.k8s.io],
+      resources: [tokenreviews, subjectaccessreviews],
+      verbs: [create],
+    }
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
