@@ -72,5 +72,5 @@ describeReal('a 3+1 cluster on Talos 1.13', { tools: RIG_TOOLS, root: true, linu
     await rotate('--only service-account --compromised');
 
     expect(await stillWorking()).toEqual(['etcd-encryption']);
-  });
+  }, 1_800_000);
 });

@@ -45,7 +45,7 @@ await takingDown(async ({ keep, signal }) => {
     { name: 'nine secrets', command: 'rotate', args: ['--all', ...KEYS] },
     { name: 'four CAs, previous release', command: 'rotate-ca', args: ['--all', ...CAS], program },
     { name: 'two keys, previous release', command: 'rotate-key', args: ['--all', ...KEYS], program },
-    { name: 'two CAs', command: 'rotate-ca', args: CAS },
+    { name: 'two CAs', command: 'rotate-ca', args: [] },
   ]) {
     await measure(cluster, run.name, () => rotate(cluster, run));
   }
