@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Scenario } from './harness/index.ts';
+import { checkersFor, run, type Scenario } from './harness/index.ts';
 import { brisk } from './mutants/mutant.ts';
 import { simulations } from './one-world.ts';
 import { plain } from './scenarios.ts';
@@ -106,10 +106,10 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
 ];
 
 describe('what the swarm found', () => {
-  const simulate = simulations();
+  const { mint } = simulations();
 
   it.each(FOUND)('%s: %s', async (_story, end, scenario) => {
-    const result = await simulate(scenario);
+    const result = await run(scenario, { mint: mint(), checkers: checkersFor(scenario) });
 
     expect(failuresOf(scenario, result)).toEqual([]);
     expect(result.end).toBe(end);
