@@ -27,7 +27,8 @@ const KEY_STOPS = [
 /** Prints everything in a source tree that programs can depend on, one item a line. */
 const PRINT_INTERFACE = `
   const { COMMANDS } = await import('./internal/cli/commands/index.ts');
-  for (const { path, options } of COMMANDS) {
+  const aliased = COMMANDS.flatMap((each) => (each.alias ? { ...each, path: each.path.with(-1, each.alias) } : []));
+  for (const { path, options } of [...COMMANDS, ...aliased]) {
     console.log(...path);
     for (const { flags, choices = [] } of options)
       for (const flag of flags.match(/(?<![\\w<[-])-[\\w-]+/g))
