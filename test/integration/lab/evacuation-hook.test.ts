@@ -161,6 +161,7 @@ describe('the evacuation hook of a rotation, on a lab', () => {
       '--drain',
       'always',
       '--dry-run',
+      '--verbose',
       '--evacuation-hook',
       hook,
     );
