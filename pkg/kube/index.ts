@@ -89,7 +89,7 @@ export {
   type StalePods,
   type StaleQuery,
 } from './owners.ts';
-export { controllerOf, listPods, podsOnNode, unreadySince } from './pods.ts';
+export { controllerOf, latestPodCreation, listPods, podsOnNode, unreadySince } from './pods.ts';
 export { type RewriteOptions, rewriteSlice } from './rewrite.ts';
 export type { RewriteFailure, RewriteProgress } from './rewrite-progress.ts';
 export { listRootCas, type NamespaceRootCa, type RootCaWrite, writeRootCa } from './root-ca.ts';

@@ -32,6 +32,12 @@ export async function listPods(client: KubeClient, options: PodQuery = {}): Prom
   return await scanPods(client, options, (pod) => pod);
 }
 
+/** The latest creation time of any pod, in ms since the epoch; 0 without pods. */
+export async function latestPodCreation(client: KubeClient): Promise<number> {
+  const times = await scanPods(client, {}, (pod) => parseTime(pod.metadata.creationTimestamp));
+  return times.reduce((latest, time) => Math.max(latest, time), 0);
+}
+
 /** Lists pods and keeps only what `pick` returns for each. Use it for a whole cluster: pod objects are large. */
 export async function scanPods<Kept>(
   client: KubeClient,

@@ -76,6 +76,45 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
     },
   ],
   [
+    'the clock is set back between a restart of the workloads and the switch of the service-account key',
+    'done',
+    {
+      seed: 114,
+      controlPlanes: 3,
+      workers: 2,
+      targets: ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'],
+      spec: {
+        type: 'Rotation',
+        rotation: {
+          targets: [
+            'talos',
+            'kubernetes',
+            'etcd',
+            'kubernetes-aggregator',
+            'etcd-encryption',
+            'service-account',
+            'talos-token',
+            'bootstrap-token',
+            'cluster-identity',
+          ],
+          compromised: false,
+        },
+        restartWorkloads: 'Rolling',
+        paused: false,
+        previousBundle: 'Remove',
+        caRotation: { targets: ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'] },
+        keyRotation: { targets: ['etcd-encryption', 'service-account'] },
+      },
+      settings: { tokenWaitLimitMs: 60_000 },
+      happenings: [
+        { at: 383_336, what: 'clock', byMs: -300_000 },
+        { at: 16_307, what: 'kube-view', is: 'slow', call: 'configmaps', forMs: 107_307, share: 0.5 },
+        { at: 248_693, what: 'pause', forMs: 60_000 },
+      ],
+      faults: [],
+    },
+  ],
+  [
     'a worker joins during a slow look',
     'done',
     brisk('3+1', ['talos'], {

@@ -1,5 +1,5 @@
 import type { KeyStep } from '../../../api/v1alpha1/index.ts';
-import { acceptsToken, type KubeClient, requestToken } from '../../../pkg/kube/index.ts';
+import { acceptsToken, type KubeClient, latestPodCreation, requestToken } from '../../../pkg/kube/index.ts';
 import { claimsOf, isTokenOf, type ServiceAccountKey, signToken } from '../../../pkg/pki/index.ts';
 import { signerStage } from '../../rotation/keys/signer.ts';
 import type { EffectResult } from '../track.ts';
@@ -31,12 +31,17 @@ export async function verifyTokens(actor: KeyActor, step: KeyStep): Promise<Effe
   const names = context.nodes.map(({ name }) => name).join(', ');
   const answer = (age: Age): string => `${expected.accepts[age] ? 'accept' : 'reject'} tokens of the ${age} key`;
   const message = `the API servers on ${names} sign with the ${expected.signer} key, ${answer('new')} and ${answer('old')}`;
-  return passed(
-    actor,
-    `Tokens after ${step}`,
-    message,
-    step === 'Promote' ? { signingSince: new Date(Math.max(...times)).toISOString() } : {},
-  );
+  const patch = step === 'Promote' ? { signingSince: await switchTime(actor, times) } : {};
+  return passed(actor, `Tokens after ${step}`, message, patch);
+}
+
+/**
+ * Pods that are created after this time have a token of the new key. If a clock was set back, existing pods can be
+ * dated later than any API server's current time.
+ */
+async function switchTime({ session, context }: KeyActor, serverTimes: readonly number[]): Promise<string> {
+  const latestPod = await session.anyKube(context.nodes, latestPodCreation);
+  return new Date(Math.max(...serverTimes, latestPod)).toISOString();
 }
 
 /**
