@@ -28,3 +28,19 @@ it('counts the pods that have not been ready since before the operation', async 
 
   expect(holders.map(({ unready }) => unready)).toEqual([undefined, { pods: 1, since: startedAt - 1_000 }, undefined]);
 });
+
+it("recognizes Ichor's controller by its label, whatever the release is called", async () => {
+  const spec = { volumes: [{ name: 'token', projected: { sources: [{ serviceAccountToken: {} }] } }] };
+  const pods = [
+    aPod('ichor-dashboard', { spec }),
+    aPod('rotator', { spec, metadata: { labels: { 'app.kubernetes.io/name': 'ichor' } } }),
+  ];
+  await using server = await startKubeServer({
+    answer: ({ path }) => ({ json: { items: path.endsWith('/pods') ? pods : [] } }),
+  });
+
+  const key = await createServiceAccountKey({ algorithm: 'ecdsa-p256' });
+  const { holders } = await readOldTokens(server.client(), anObservation({}).operation, key);
+
+  expect(holders.map(({ isIchor }) => isIchor)).toEqual([undefined, true]);
+});

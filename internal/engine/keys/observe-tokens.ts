@@ -40,8 +40,10 @@ export async function readOldTokens(
 async function listHolders(client: KubeClient, createdUntil: number, startedAt: number): Promise<Entry[]> {
   const lifetimes = new Map<string, number[]>();
   const unreadyTimes = new Map<string, number>();
+  const ichorPods = new Set<string>();
   const owners = await groupPodOwners(client, {}, (pod) => {
-    const { namespace, name, creationTimestamp } = pod.metadata;
+    const { namespace, name, creationTimestamp, labels } = pod.metadata;
+    if (labels?.['app.kubernetes.io/name'] === 'ichor') ichorPods.add(`${namespace}/${name}`);
     const own = (parseTime(creationTimestamp) ?? 0) <= createdUntil ? tokenLifetimes(pod) : [];
     lifetimes.set(`${namespace}/${name}`, own);
     const since = unreadySince(pod);
@@ -55,6 +57,7 @@ async function listHolders(client: KubeClient, createdUntil: number, startedAt: 
       ...workload,
       lifetimes: [...new Set(each.pods.flatMap((pod) => lifetimes.get(`${each.namespace}/${pod}`) ?? []))],
       ...(times.length > 0 && { unready: { pods: times.length, since: Math.max(...times) } }),
+      ...(each.pods.some((pod) => ichorPods.has(`${each.namespace}/${pod}`)) && { isIchor: true }),
     };
     return { namespace, workload: holder };
   });

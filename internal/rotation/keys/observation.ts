@@ -74,6 +74,8 @@ export interface TokenHolder extends StaleWorkload {
   readonly lifetimes: readonly number[];
   /** How many of its pods have not been ready since before the operation, and since when that is true of them all. */
   readonly unready?: { readonly pods: number; readonly since: number };
+  /** Whether its pods have the label of Ichor's chart. */
+  readonly isIchor?: boolean;
 }
 
 /** Where tokens of the old service-account key may be. */

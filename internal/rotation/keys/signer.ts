@@ -50,7 +50,7 @@ function whyNoSwap({ targets, observation: { operation, tokens } }: KeyContext):
   // With other targets, nodes would be drained and rebooted while no pod has a valid token.
   if (operation.spec.rotation?.compromised !== true || targetsOfOperation(operation).length > 1)
     return `${upgrade}. After a leak, ichor cluster rotate --only service-account --compromised replaces that key with an outage`;
-  const controller = tokens?.known && tokens.value.holders.find(({ owner }) => /\/Deployment\/.*ichor/.test(owner));
+  const controller = tokens?.known && tokens.value.holders.find(({ isIchor }) => isIchor);
   return controller
     ? `replacing the key at once would lock out Ichor's controller (${controller.owner}). Scale it to zero and rotate from a cluster directory`
     : undefined;
