@@ -13,6 +13,7 @@ import { dryRunText } from './dry-run-text.ts';
 import { rotate } from './flow.ts';
 import { planText } from './plan-text.ts';
 import { type RotateRequest, readRequest } from './request.ts';
+import { rollingOffer } from './rolling-offer.ts';
 import type { ShownPlan } from './rotation.ts';
 
 /** `ichor cluster rotate-ca` */
@@ -37,6 +38,7 @@ export function rotateCa(invocation: Invocation): Promise<ExitName> {
 
 async function shownPlan(context: ClusterContext, request: RotateRequest, verbose: boolean): Promise<ShownPlan> {
   const plan = await planCaRotation(context, request);
+  const rolling: CaRotationPlan = { ...plan, request: { ...plan.request, restartWorkloads: 'Rolling' } };
   return {
     value: plan.value,
     targets: plan.request.targets,
@@ -44,7 +46,9 @@ async function shownPlan(context: ClusterContext, request: RotateRequest, verbos
     blocked: plan.blocked,
     hasHandoff: plan.value.stages.some(({ name }) => name === 'AwaitingCredentials'),
     start: (name, annotations) => startCaRotation(context.store, plan, name, annotations),
-    recommendation: rollingRestart(context, request, plan),
+    recommendation: rollingOffer(request, plan.value.podsToRestart, (...args) =>
+      startCaRotation(context.store, rolling, ...args),
+    ),
     async dryRun() {
       const found = await dryRunCaRotation(context, plan);
       return {
@@ -52,20 +56,5 @@ async function shownPlan(context: ClusterContext, request: RotateRequest, verbos
         text: dryRunText(plan, found),
       };
     },
-  };
-}
-
-/** Offers `Rolling` if the user chose no policy and the default would leave workloads on the old CA. */
-function rollingRestart(
-  context: ClusterContext,
-  request: RotateRequest,
-  plan: CaRotationPlan,
-): ShownPlan['recommendation'] {
-  const others = plan.value.podsToRestart.filter(({ restartable, system }) => restartable && system === undefined);
-  if (request.given.restartWorkloads !== undefined || others.length === 0) return undefined;
-  const rolling: CaRotationPlan = { ...plan, request: { ...plan.request, restartWorkloads: 'Rolling' } };
-  return {
-    question: `Also restart the other workloads (${others.length}), so that none loses API access? Recommended.`,
-    start: (...args) => startCaRotation(context.store, rolling, ...args),
   };
 }

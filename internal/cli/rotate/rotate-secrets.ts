@@ -11,7 +11,7 @@ import { completionOf } from '../../operations/completion.ts';
 import { secretRows } from '../../operations/report/secret-rows.ts';
 import { settingsOf } from '../../operations/request.ts';
 import { dryRunRotation } from '../../operations/rotation/dry-run.ts';
-import { planRotation, rotationSpec } from '../../operations/rotation/plan.ts';
+import { planRotation, type RotationPlan, rotationSpec } from '../../operations/rotation/plan.ts';
 import { checkSameRotation, withApprovedNodes } from '../../operations/rotation/resume.ts';
 import { startOperation } from '../../operations/start.ts';
 import { readEvidence } from '../../store/evidence.ts';
@@ -22,6 +22,7 @@ import { checkNewRotation, readKeySpec } from '../keys/request.ts';
 import { commandFor } from '../open-target.ts';
 import { rotate } from './flow.ts';
 import { type RotateRequest, readRequest } from './request.ts';
+import { rollingOffer } from './rolling-offer.ts';
 import type { ShownPlan } from './rotation.ts';
 import { rotationDryRunText, rotationPlanText, rotationSummaryText } from './rotation-text.ts';
 
@@ -119,6 +120,9 @@ async function shownPlan(
 ): Promise<ShownPlan> {
   const { settleMs } = request;
   const plan = await planRotation(context, spec, settleMs === undefined ? {} : { settleMs });
+  const rolling: RotationPlan = { ...plan, spec: { ...plan.spec, restartWorkloads: 'Rolling' } };
+  // After a leak, Rolling is the default.
+  const leftRunning = spec.restartWorkloads === 'Rolling' ? [] : (plan.value.ca?.podsToRestart ?? []);
   return {
     value: plan.value,
     targets: plan.value.targets,
@@ -127,6 +131,7 @@ async function shownPlan(
     blocked: plan.blocked,
     hasHandoff: plan.value.stages.some(({ name }) => name === 'AwaitingCredentials'),
     start: (name, annotations) => startOperation(context.store, plan, name, annotations),
+    recommendation: rollingOffer(request, leftRunning, (...args) => startOperation(context.store, rolling, ...args)),
     async dryRun() {
       const found = await dryRunRotation(context, plan);
       return { value: { dryRun: found }, text: rotationDryRunText(plan, found) };

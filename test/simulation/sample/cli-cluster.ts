@@ -12,13 +12,13 @@ import {
   createSimConnections,
   createWorld,
 } from '../../../internal/simulator/index.ts';
-import { aCliEnvironment, aFolder, type CliRun } from '../../builders/cli.ts';
+import { aCliEnvironment, aFolder, type CliOptions, type CliRun } from '../../builders/cli.ts';
 import { aTalosconfig } from '../../builders/talosconfig.ts';
 
 export const mint = await createMint(2);
 
 /** A simulated cluster with a real directory. Time passes only while a command sleeps. */
-export async function aCluster(controlPlanes: number, more = {}) {
+export async function aCluster(controlPlanes: number, more = {}, terminal: Pick<CliOptions, 'answers'> = {}) {
   const folder = aFolder();
   onTestFinished(() => folder[Symbol.dispose]());
   const world = createWorld({ seed: 1, controlPlanes, workers: 0, mint, timing: BRISK, ...more });
@@ -38,7 +38,12 @@ export async function aCluster(controlPlanes: number, more = {}) {
     connections = connect(),
     interrupted = new AbortController().signal,
   ): Promise<CliRun> {
-    const { environment, printed, questions } = aCliEnvironment({ directory: folder.path, connections, interrupted });
+    const { environment, printed, questions } = aCliEnvironment({
+      directory: folder.path,
+      connections,
+      interrupted,
+      ...terminal,
+    });
     const code = await runCli(line.split(' '), { ...environment, clock: { ...world.clock, sleep } });
     return { code, ...printed, questions };
   }

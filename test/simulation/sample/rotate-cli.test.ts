@@ -46,6 +46,20 @@ describe('ichor cluster rotate', () => {
     await expectNewJoinSecrets(cluster);
   });
 
+  it.each([
+    ['rotate --only kubernetes', true, 'Rolling'],
+    ['rotate --only kubernetes', false, 'System'],
+    ['rotate-ca --ca kubernetes', true, 'Rolling'],
+  ])('%s offers to restart all workloads, and the answer %s selects %s', async (line, answer, policy) => {
+    const cluster = await aCluster(1, { workers: 1 }, { answers: [true, answer] });
+
+    const { questions } = await cluster.ichor(`cluster ${line} --settle 1s`);
+
+    expect(questions[1]).toContain('Also restart the other workloads');
+    const [file] = readdirSync(join(cluster.path, 'operations')).filter((name) => name.endsWith('.yaml'));
+    expect(cluster.read(`operations/${file}`)).toContain(`restartWorkloads: ${policy}`);
+  });
+
   it('keeps the new join secrets, and rolls the keys back, when it is aborted', async () => {
     const cluster = await aCluster(1, { workers: 1 });
     const keys = (text) => text.match(/^\s*(crt|key|secretboxencryptionsecret): .*/gm);
