@@ -99,7 +99,7 @@ export const REASONS = {
   Abandoning: 'The rotation is being aborted. The cluster keeps its old CAs and keys.',
   Reverting: 'Ichor is rolling back the nodes, one at a time.',
   CallFailed: 'A request failed and will be retried. The message has the cause.',
-  Completed: 'The rotation is complete. Restart any workloads that the message names.',
+  Completed: 'The operation is complete. Restart any workloads that the message names.',
   ...CONTROLLER_REASONS,
   ...KEY_REASONS,
   ...ROTATION_REASONS,

@@ -70,7 +70,7 @@ function sinkOf(stream: NodeJS.WriteStream, name: string): TextSink {
       return stream.isTTY === true && process.env.TERM !== 'dumb';
     },
     get columns() {
-      return stream.columns ?? 80;
+      return stream.columns || 80;
     },
     get rows() {
       return stream.rows;

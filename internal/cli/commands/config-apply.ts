@@ -11,9 +11,9 @@ import {
 /** `ichor config apply` */
 export const configApply: Command = {
   path: ['config', 'apply'],
-  summary: 'restore the CAs and join secrets of the bundle on the nodes',
+  summary: 'restore the secrets of the bundle on the nodes',
   details: `Use it after a stale machine config was applied, or after a rotation was aborted.
-It changes only CAs, tokens and the cluster identity, one node at a time. If etcd has loaded a
+It changes only the nine secrets of the bundle, one node at a time. If etcd has loaded a
 revoked CA, it also drains and reboots the control planes one at a time. Run the same command again to resume.`,
   argument: { name: '[NAME]', summary: 'cluster name' },
   options: [

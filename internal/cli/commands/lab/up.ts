@@ -23,7 +23,7 @@ export async function labUp(invocation: Invocation): Promise<ExitName> {
   const rehearsal = await rehearsalOf(invocation);
   const options = optionsOf(invocation, directory, rehearsal);
   checkLabOptions(options);
-  if (rehearsal !== undefined) output.say(topologyLine(rehearsal, options));
+  if (rehearsal !== undefined) output.say(topologyLine(rehearsal, options, invocation));
   if (flag(invocation.options, 'foreground')) return serveHere(invocation, options);
   const { status, cleaned } = await launchLab({
     program: environment.program,
@@ -82,9 +82,14 @@ function forwarded({ options, environment }: Invocation, lab: LabOptions): strin
   return [...values, ...paths, ...(flag(options, 'replaceKeys') ? ['--replace-keys'] : [])];
 }
 
-function topologyLine({ topology, controlPlanes, workers }: Rehearsal, lab: LabOptions): string {
+function topologyLine(
+  { topology, controlPlanes, workers }: Rehearsal,
+  lab: LabOptions,
+  { options }: Invocation,
+): string {
   const size = `The lab has ${lab.controlPlanes} control plane and ${lab.workers} worker nodes.`;
   if (topology === 'assumed') {
+    if (options.controlPlanes !== undefined && options.workers !== undefined) return size;
     return `warning: the real topology is unknown. ${size} Set them with --control-planes and --workers.`;
   }
   const source = topology === 'cluster' ? 'the running cluster' : 'the machine configs';
