@@ -37,18 +37,18 @@ export function otherInputs(config: string): OtherInputs {
   const endpoint = document('KubeClusterConfig')?.endpoint ?? asFields(cluster.controlPlane).endpoint;
   const { ca: _ca, ...etcd } = asFields(cluster.etcd);
   const encryption = encryptionRules(configuration);
-  const kubelet = JSON.stringify([cluster.token, kubePrismPort(configuration)]);
+  const kubelet = textOf([cluster.token, kubePrismPort(configuration)]);
   return {
-    talos: JSON.stringify([machine.token, names.machine]),
-    machineNames: JSON.stringify(names.machine),
-    kubernetes: JSON.stringify([
+    talos: textOf([machine.token, names.machine]),
+    machineNames: textOf(names.machine),
+    kubernetes: textOf([
       ...[kubelet, names.apiServer, endpoint, encryption],
       document('KubeServiceAccountConfig') ?? cluster.serviceAccount,
     ]),
-    apiServerNames: JSON.stringify([names.apiServer, endpoint]),
+    apiServerNames: textOf([names.apiServer, endpoint]),
     kubelet,
-    etcd: JSON.stringify(etcd),
-    encryption: encryption.every(isWritable) ? JSON.stringify(encryption) : undefined,
+    etcd: textOf(etcd),
+    encryption: encryption.every(isWritable) ? textOf(encryption) : undefined,
   };
 }
 
@@ -61,5 +61,14 @@ function encryptionRules({ document, cluster }: FullConfiguration): readonly unk
 function isWritable(rule: unknown): boolean {
   return asList(asFields(rule).providers).every((provider) =>
     Object.keys(asFields(provider)).every((name) => PROVIDERS.has(name)),
+  );
+}
+
+/** JSON with sorted keys. `talosctl patch` reorders the fields of a config, and Talos restarts nothing for that. */
+function textOf(value: unknown): string {
+  return JSON.stringify(value, (_key, each: unknown) =>
+    typeof each === 'object' && each !== null && !Array.isArray(each)
+      ? Object.fromEntries(Object.entries(each).sort(([a], [b]) => (a < b ? -1 : 1)))
+      : each,
   );
 }

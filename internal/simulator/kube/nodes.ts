@@ -8,6 +8,9 @@ import { invalid, type Resource, type Write } from './resource.ts';
 import { once, sharedByAll } from './shared.ts';
 import { uidOf } from './storage.ts';
 
+/** kube-controller-manager deletes the pods of a Node that has been gone for 40 s, and checks every 20 s. */
+const POD_GC_MS = 60_000;
+
 /** Kubernetes of every simulated machine. */
 export const KUBERNETES_VERSION = 'v1.36.3';
 
@@ -224,7 +227,11 @@ export const NODES: Resource = {
   update,
   remove(world, { object }) {
     const machine = world.find(object.metadata.name);
-    if (machine !== undefined) machine.node = undefined;
+    if (machine === undefined) return undefined;
+    machine.node = undefined;
+    world.clock.schedule(POD_GC_MS, () => {
+      if (machine.node === undefined && !machine.isUp) machine.podsReady = {};
+    });
     return undefined;
   },
 };

@@ -67,6 +67,7 @@ describe('ichor cluster rotate-key', () => {
     exited(await ichor('operation retire-node --node cp3 --yes'));
     expect(exited(await ichor('cluster rotate-key --approve'))).toContain('Not rotated: the Talos join token');
     expect(world.etcd.members).toHaveLength(2);
+    exited(await ichor('cluster rotate-ca --ca kubernetes-aggregator --yes --settle 1s'));
   });
 
   it('plans and checks the restarts, and says which option has no effect', async () => {
