@@ -81,6 +81,11 @@ export function selectionOf({ options }: Pick<Invocation, 'options'>, target: Ta
   return [...selection, ...repeated];
 }
 
+/** What a suggested command needs at its end to find the same directory. Empty for a controller. */
+export function directoryOption(target: Target): string {
+  return target.kind === 'directory' ? ` --dir ${shellQuote(target.directory)}` : '';
+}
+
 /** A command to suggest for this cluster, safe to paste. */
 export function commandFor(invocation: Pick<Invocation, 'options'>, target: Target, words: string): string {
   return `ichor ${words} ${selectionOf(invocation, target).map(shellQuote).join(' ')}`;

@@ -140,10 +140,10 @@ export function activityOf(operation: TalosOperation): string {
 export type Runner = LockOwner | { readonly controller: string | null };
 
 /** Who takes an operation further that nothing else holds, in words. */
-export function nextOf({ metadata, spec }: TalosOperation, holder: Runner | undefined): string {
-  if (spec.paused) return `it is paused; resume it with ichor operation resume ${metadata.name}`;
+export function nextOf({ metadata, spec }: TalosOperation, holder: Runner | undefined, options: string): string {
+  if (spec.paused) return `it is paused; resume it with ichor operation resume ${metadata.name}${options}`;
   if (holder !== undefined && 'controller' in holder) return 'the controller continues it';
   return holder === undefined
-    ? `no process is running it, so run ${resumeCommand({ spec })}`
+    ? `no process is running it, so run ${resumeCommand({ spec })}${options}`
     : `process ${holder.pid} on ${holder.host} continues it`;
 }

@@ -12,7 +12,7 @@ import { CliError } from '../cli-error.ts';
 import { clientLines } from '../clients/text.ts';
 import { flag, type Invocation, list } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { commandFor, expectedName, openTarget, runnerOf, type Target } from '../open-target.ts';
+import { commandFor, directoryOption, expectedName, openTarget, runnerOf, type Target } from '../open-target.ts';
 import { workloadLines } from '../workloads-text.ts';
 import { switchedLines } from './switched.ts';
 
@@ -106,7 +106,7 @@ async function handOver(
   const lines = await switchedLines(cluster);
   const operation = await acknowledge(cluster.store, cluster.files, acknowledged);
   for (const line of lines) say(line);
-  const next = nextOf(operation, await runnerOf(cluster));
+  const next = nextOf(operation, await runnerOf(cluster), directoryOption(cluster));
   say(`acknowledged: ${next}; the old files are kept as *.old until it completes`);
 }
 

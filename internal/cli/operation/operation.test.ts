@@ -175,10 +175,16 @@ describe('ichor operation pause and continue', () => {
     const on = await runInProcess(['operation', 'resume', '--dir', folder.path]);
 
     assert.deepEqual([first.code, again.code, on.code], [0, 0, 0]);
-    assert.equal(first.stdout, 'rotate-1 is paused in stage Issuing; resume it with ichor operation resume rotate-1\n');
+    assert.equal(
+      first.stdout,
+      `rotate-1 is paused in stage Issuing; resume it with ichor operation resume rotate-1 --dir ${folder.path}\n`,
+    );
     assert.deepEqual([paused?.spec.paused, paused?.metadata.generation], [true, 2]);
     assert.equal((await opened.readOperation('rotate-1'))?.spec.paused, false);
-    assert.equal(on.stdout, 'rotate-1 resumed; no process is running it, so run ichor cluster rotate-ca\n');
+    assert.equal(
+      on.stdout,
+      `rotate-1 resumed; no process is running it, so run ichor cluster rotate-ca --dir ${folder.path}\n`,
+    );
   });
 
   it('lets go of endpoints that nobody here can reach, and says so in the spec alone', async () => {

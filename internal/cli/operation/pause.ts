@@ -4,7 +4,7 @@ import { newExclusionWarning } from '../../rotation/excluded.ts';
 import { clientOptionsOf } from '../clients/options.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { openTarget, runnerOf } from '../open-target.ts';
+import { directoryOption, openTarget, runnerOf } from '../open-target.ts';
 import { checkRunOptions } from '../rotate/check-options.ts';
 import { evacuationHookOf, unreachableOf } from '../rotate/request.ts';
 import { workloadOptionsOf } from '../workload-options.ts';
@@ -25,9 +25,9 @@ export async function setPaused(invocation: Invocation, paused: boolean): Promis
   const warning = newExclusionWarning(changed, workloadOptionsOf(options).excludeNodes);
   if (warning !== undefined) invocation.output.say(warning);
   const { name } = changed.metadata;
-  const next = nextOf(changed, await runnerOf(cluster));
+  const next = nextOf(changed, await runnerOf(cluster), directoryOption(cluster));
   const text = paused
-    ? `${name} is paused in stage ${changed.status.stage}; resume it with ichor operation resume ${name}`
+    ? `${name} is paused in stage ${changed.status.stage}; resume it with ichor operation resume ${name}${directoryOption(cluster)}`
     : `${name} resumed; ${next}`;
   await invocation.output.result(changed, text);
   return 'ok';

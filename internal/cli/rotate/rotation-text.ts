@@ -68,8 +68,9 @@ function interruptions(value: RotationPlanValue, spec: OperationSpec): string[] 
   const how = isAlone ? 'the Kubernetes API is down during each' : 'one at a time';
   const count = reboots.atLeast === reboots.atMost ? reboots.atMost : `${reboots.atLeast} to ${reboots.atMost}`;
   return [
-    apiServerRestarts > 0 && `${apiServerRestarts} API server restarts, ${how}`,
-    reboots.atMost > 0 && `${count} reboots, ${how}`,
+    apiServerRestarts > 0 && `${apiServerRestarts} API server restart${apiServerRestarts === 1 ? '' : 's'}, ${how}`,
+    reboots.atMost > 0 &&
+      `${count} reboot${reboots.atMost === 1 ? '' : 's'}, ${isAlone ? 'the Kubernetes API is down while the control plane reboots' : how}`,
     targets.includes('talos') && 'open Talos API connections are closed at the end',
     (targets.includes('kubernetes') || targets.includes('service-account')) && RESTARTS[spec.restartWorkloads],
   ].filter((line) => typeof line === 'string');

@@ -30,7 +30,8 @@ const LIMITS: Readonly<Record<string, string>> = {
   kubernetes: 'Clients outside the cluster may still trust the old Kubernetes CA.',
   'kubernetes-aggregator':
     'Extension API servers were not tested. One that reads its CA only at start trusts the old aggregator CA until it restarts.',
-  'etcd-encryption': 'etcd snapshots, old revisions and free disk pages may still hold data that the old key decrypts.',
+  'etcd-encryption':
+    'Earlier etcd snapshots and freed disk blocks may still hold data that the old key decrypts. Without a purge, so may old revisions in etcd.',
   'service-account': 'External systems that cache the JWKS may still accept tokens signed with the old key.',
   'cluster-identity': 'The discovery service keeps the records under the old identity for up to 30 minutes.',
 };

@@ -159,11 +159,17 @@ function planValue(context: Context, { ca, keys, refused }: Parts): RotationPlan
     changesSigner: false,
     reboots: false,
   });
+  // After a leak, Rolling is the default and no choice of the user's.
+  const isDefault = compromised && operation.spec.restartWorkloads === 'Rolling';
+  const chosen: OperationSpec = isDefault ? { ...operation.spec, restartWorkloads: 'System' } : operation.spec;
   return {
     targets,
     compromised,
     nodes: machines.map(({ name, role, address }) => ({ name, role, address })),
-    stages: stages.map((name) => ({ name, summary: stageSummary(operation.spec, name) })),
+    stages: stages.map((name) => ({
+      name,
+      summary: (keys?.swapsSigner && SWAP_SUMMARIES[name]) ?? stageSummary(operation.spec, name),
+    })),
     apiServerRestarts,
     reboots,
     aboutMs: (ca?.aboutMs ?? RESTART_MS) + (apiServerRestarts - caRestarts) * RESTART_MS + joining.aboutMs,
@@ -176,7 +182,7 @@ function planValue(context: Context, { ca, keys, refused }: Parts): RotationPlan
         ...(planes === 1 && machines.length > 1 && join.includes('talos-token') ? [ONE_TRUSTD] : []),
         ...(compromised && ca?.publishesRootCaBundle ? [BUNDLE_AFTER_LEAK] : []),
         ...[ca, keys].flatMap((part) => part?.warnings ?? []).filter((each) => !idleInParts.includes(each)),
-        ...idleOptionWarnings(operation.spec, {
+        ...idleOptionWarnings(chosen, {
           changesRootCa: targets.includes('kubernetes'),
           changesSigner: targets.includes('service-account'),
           reboots: reboots.atMost > 0,
@@ -190,6 +196,13 @@ function planValue(context: Context, { ca, keys, refused }: Parts): RotationPlan
     join,
   };
 }
+
+const SWAP_SUMMARIES: Readonly<Partial<Record<OperationStage, string>>> = {
+  Accepting: 'verify the current key',
+  Issuing: 'replace the key, which invalidates every token',
+  Rewriting: 'restart the workloads',
+  Dropping: 'verify the new key',
+};
 
 const LEAK_WARNINGS: readonly string[] = [
   'Someone who uses the old secrets during the rotation can read the new ones. Restrict ports 50000, 50001, 6443, 2379, 2380, 2383 and 10250 first.',

@@ -67,6 +67,8 @@ export interface KeyPlan {
     readonly rewrites: number;
     readonly needsPatch: boolean;
   };
+  /** Set if the new service-account key replaces the old one without an overlap. */
+  readonly swapsSigner?: true;
   readonly apiServerRestarts: number;
   /** Without the rewrites and the wait for tokens. */
   readonly aboutMs: number;
@@ -100,6 +102,7 @@ export function planKeys(context: KeyContext): KeyPlan {
       steps: steps.filter((step) => STEP_STAGES[step] === name),
     })),
     ...(encryption && { encryption: encryptionOf(encryption, steps) }),
+    ...(swapsSigner(context) && { swapsSigner: true }),
     apiServerRestarts: restarts,
     aboutMs: restarts * RESTART_MS,
     tokenWaitMs: overlapMs + Math.max(overlapMs, tokenWaitMs(holders, shared.settings)),
@@ -166,7 +169,7 @@ function clusterWarnings(context: KeyContext, encryption: EncryptionPlan | undef
       'Keep the current KMS plugin and its key until the rotation is complete. Older etcd snapshots need that key, and Ichor cannot save it.',
     ciphersOf(final).some(({ provider }) => provider === 'aesgcm') &&
       'An aesgcm key is safe for about 200,000 writes. Rotate it on a schedule.',
-    rollbackWarning(context, final),
+    !swapsSigner(context) && rollbackWarning(context, final),
     pruningWarning(context),
     'Do not apply generated machine configs, add control planes or upgrade until the rotation is complete.',
   ];

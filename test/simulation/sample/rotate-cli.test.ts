@@ -143,7 +143,9 @@ describe('the service-account key before Talos 1.14', () => {
   it('is swapped on its own after a leak, in one apply for each control plane', async () => {
     const cluster = await aCluster(3, OLD_TALOS);
     const rotate = 'cluster rotate --only service-account --compromised --yes';
-    expect(exited(await cluster.ichor(`${rotate} --dry-run`))).toMatch(/3 API server restarts[\s\S]*about 45 s/);
+    const plan = exited(await cluster.ichor(`${rotate} --dry-run`));
+    expect(plan).toMatch(/invalidates every token[\s\S]*3 API server restarts[\s\S]*about 45 s/);
+    expect(plan).not.toMatch(/Do not roll back|for reading/);
 
     await cluster.interrupted(
       rotate,
