@@ -17,6 +17,7 @@ import { type ClusterRecord, type Contract, RUN, readRecord, recordedClusters, w
 import type { TalosVersion } from './release.ts';
 import { startServices } from './services.ts';
 import { describeOwner, lockCluster, lockHost, removeCluster, removeLeftovers } from './teardown.ts';
+import { ensureVmParts, type VmParts } from './vm/image.ts';
 
 /** What kind of cluster is wanted. */
 export interface ClusterOptions {
@@ -39,6 +40,8 @@ export interface ClusterOptions {
   readonly virtualIp?: boolean;
   /** Hides the config file on STATE from the Talos API, as an installed Talos does from 1.12. */
   readonly hidesState?: boolean;
+  /** Runs the only node as a QEMU guest, with Talos 1.14 in metal mode. */
+  readonly vm?: boolean;
   /** Text of a `secrets.yaml` to use instead of a new one. */
   readonly secrets?: string;
   /** Who the cluster lives and dies with; default: this process. `nobody`: it stays until it is taken down. */
@@ -96,11 +99,12 @@ export async function talosCluster(options: ClusterOptions): Promise<TalosCluste
   // What a killed start left under this name.
   await removeCluster(name, cgroups);
   const parts = await prepareParts(say, options.talos);
+  const vm = options.vm ? await ensureVmParts(parts.rootfs, say) : undefined;
   options.signal?.throwIfAborted();
   const lack = lackOf(size, readHost(clusterDirectory(name)));
   if (lack !== undefined) throw new Error(lack);
   try {
-    const record = await makeNetwork(name, { options, parts, owner });
+    const record = await makeNetwork(name, { options, parts, vm, owner });
     await startServices(record, cgroups);
     await writeConfiguration(record, options.patches ?? {}, options.secrets);
     const milestones = await bootCluster(record, cgroups, { say, signal: options.signal });
@@ -161,7 +165,10 @@ function openRecord(record: ClusterRecord, cgroups: CgroupVersion, milestones: M
   return cluster;
 }
 
-function readSize({ controlPlanes, workers }: ClusterOptions): { controlPlanes: number; workers: number } {
+function readSize({ controlPlanes, workers, vm, talos }: ClusterOptions): { controlPlanes: number; workers: number } {
+  if (vm && (controlPlanes !== 1 || workers !== 0 || talos === '1.13')) {
+    throw new Error('the VM is one control plane with Talos 1.14, and no workers');
+  }
   if (!(Number.isInteger(controlPlanes) && controlPlanes >= 1 && controlPlanes <= 5)) {
     throw new Error(`a cluster has 1 to 5 control planes, not ${controlPlanes}`);
   }
@@ -205,7 +212,12 @@ function claim(name: string): Disposable {
 
 async function makeNetwork(
   name: string,
-  { options, parts, owner }: { options: ClusterOptions; parts: PreparedParts; owner: LockOwner | undefined },
+  {
+    options,
+    parts,
+    vm,
+    owner,
+  }: { options: ClusterOptions; parts: PreparedParts; vm: VmParts | undefined; owner: LockOwner | undefined },
 ): Promise<ClusterRecord> {
   using _host = await lockHost(`making the network of ${name}`);
   saveSysctls(RUN);
@@ -228,6 +240,7 @@ async function makeNetwork(
     virtualIp: options.virtualIp ?? false,
     rootfs: parts.rootfs,
     images: [...parts.images, ...(options.images ?? [])],
+    ...(vm && { vm }),
     ...(owner && { owner }),
   };
   writeRecord(record);

@@ -69,8 +69,9 @@ async function patchOptions(record: ClusterRecord, patches: ConfigPatches): Prom
       .replaceAll('DISCOVERY_PORT', String(PORTS.discovery));
   const options = (flag: string, texts: readonly string[]) => texts.flatMap((text) => [flag, text]);
   const virtualIp = `apiVersion: v1alpha1\nkind: Layer2VIPConfig\nname: ${virtualIpOf(network)}\nlink: eth0\n`;
+  const ntp = `apiVersion: v1alpha1\nkind: TimeSyncConfig\nenabled: true\nntp: {servers: [${gatewayOf(network)}]}\n`;
   return [
-    ...options('--config-patch', [await ours('all.yaml'), ...(patches.all ?? [])]),
+    ...options('--config-patch', [await ours('all.yaml'), ...(record.vm ? [ntp] : []), ...(patches.all ?? [])]),
     ...options('--config-patch-control-plane', [await ours('controlplane.yaml'), ...(patches.controlPlane ?? [])]),
     ...options('--config-patch-control-plane', record.virtualIp ? [virtualIp] : []),
     ...options('--config-patch-worker', patches.worker ?? []),

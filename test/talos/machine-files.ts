@@ -22,6 +22,8 @@ export async function createMachine(record: ClusterRecord, name: string, number:
   const network = { cluster: record.name, index: record.index };
   const role = roleOf(name);
   await mkdir(join(directory, 'etc'), { recursive: true });
+  // A VM gets its disk at its first power-on.
+  if (record.vm !== undefined) return;
   await writeFile(join(directory, 'etc/hostname'), `${name}\n`);
   await writeFile(join(directory, 'etc/resolv.conf'), `nameserver ${gatewayOf(network)}\n`);
   await writeFile(join(directory, 'etc/hosts'), `127.0.0.1 localhost\n${addressOf(network, number)} ${name}\n`);

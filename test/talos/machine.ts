@@ -17,6 +17,7 @@ import {
 } from './machine-files.ts';
 import { programsOf } from './machine-programs.ts';
 import type { ClusterRecord } from './record.ts';
+import { asVm } from './vm/machine.ts';
 import { waitFor } from './wait.ts';
 
 export type { MachineRole } from './machine-files.ts';
@@ -125,7 +126,7 @@ export function openMachine(record: ClusterRecord, name: string, number: number,
       if (!machine.isOn()) await machine.powerOn();
     },
   };
-  return machine;
+  return record.vm === undefined ? machine : asVm(machine, record, record.vm, cgroups);
 }
 
 function launchSupervisor(record: ClusterRecord, name: string, cgroups: CgroupVersion): void {

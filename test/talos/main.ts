@@ -14,6 +14,7 @@ const USAGE = `usage: npm run talos -- COMMAND [--name NAME] [OPTIONS]
   build                     build all that a cluster needs (also done by up)
   up CP W                   make a cluster of CP (1-5) control planes and W (0-3) workers
       --talos-1.13              run Talos 1.13 instead of 1.14; needs micromamba
+      --vm                      run Talos in metal mode under QEMU; only with 1 0
       --contract vX.Y           shape of the machine configuration; up to v1.13 one document
       --endpoint IP:PORT        the Kubernetes endpoint, in the cluster's network
       --virtual-ip              make the endpoint a Talos virtual IP
@@ -43,6 +44,7 @@ const { values, positionals } = readOptions(USAGE, {
   options: {
     name: { type: 'string', default: 'main' },
     'talos-1.13': { type: 'boolean', default: false },
+    vm: { type: 'boolean', default: false },
     contract: { type: 'string' },
     endpoint: { type: 'string' },
     'virtual-ip': { type: 'boolean', default: false },
@@ -94,6 +96,7 @@ async function up(): Promise<void> {
     controlPlanes: Number(first || 1),
     workers: Number(second || 0),
     talos: values['talos-1.13'] ? '1.13' : '1.14',
+    vm: values.vm,
     virtualIp: values['virtual-ip'],
     hidesState: values['hide-state'],
     patches: {

@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { LockOwner } from '../support/lock.ts';
+import type { VmParts } from './vm/image.ts';
 
 /** What is on the machine because of clusters is noted here; like the clusters, it does not outlive a restart. */
 export const RUN = '/run/ichor-talos';
@@ -27,6 +28,8 @@ export interface ClusterRecord {
   readonly virtualIp?: boolean;
   /** The shared root file system that its machines boot from. */
   readonly rootfs: string;
+  /** Set if the machine is a VM. */
+  readonly vm?: VmParts;
   /** Directories that the image registry serves. */
   readonly images: readonly string[];
   /** The process that the cluster lives and dies with; none if it was made by hand. */

@@ -8,6 +8,7 @@ import { addressOf, gatewayOf, PORTS } from './host/network.ts';
 import { launch } from './launch.ts';
 import { cgroupOf, SERVICES } from './layout.ts';
 import type { ClusterRecord } from './record.ts';
+import { timeServer } from './vm/time-server.ts';
 import { waitFor } from './wait.ts';
 
 /** Starts the servers on the gateway address: image registry, discovery service, load balancer of the Kubernetes API. */
@@ -36,6 +37,7 @@ export async function startServices(record: ClusterRecord, cgroups: CgroupVersio
     ...[toolPath('discovery-service'), '-addr', `${gateway}:${PORTS.discovery}`],
     ...['-landing-addr', '', '-metrics-addr', '', '-snapshots-enabled=false'],
   ]);
+  if (record.vm !== undefined) start('time', timeServer(record.vm.packages, gateway, join(record.directory, 'rig')));
   if (balanced) {
     start('load-balancer', [
       ...[toolPath('rig-lb'), record.endpoint],

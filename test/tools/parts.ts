@@ -123,6 +123,7 @@ const NIGHTLY_PARTS: readonly Part[] = [
     package: 'sigs.k8s.io/metrics-server/cmd/metrics-server',
     linuxOnly: true,
   },
+  talos('talos-init', 'internal/app/init', { tags: 'tcell_minimal,grpcnotrace', linuxOnly: true }),
   { ...MACHINED, name: 'machined-1.13', module: 'test/tools/talos-1.13' },
   { ...etcd('etcd-3.6', 'server'), module: 'test/tools/etcd-3.6' },
 ];

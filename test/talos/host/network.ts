@@ -95,6 +95,16 @@ export async function attachMachine(network: ClusterNetwork, machine: string, nu
   }
 }
 
+/** Gives a VM its tap device on the bridge, unless it has one. Returns the name. */
+export async function attachTap(network: ClusterNetwork, number: number): Promise<string> {
+  const tap = vethOf(network, number);
+  if (!existsSync(`/sys/class/net/${tap}`)) {
+    await output('ip', ['tuntap', 'add', tap, 'mode', 'tap']);
+    await output('ip', ['link', 'set', tap, 'master', bridgeOf(network), 'up']);
+  }
+  return tap;
+}
+
 /** Takes a machine off the bridge or puts it back. Its own link stays up: packets go nowhere, as behind a dead switch. */
 export async function plugMachine(network: ClusterNetwork, number: number, plugged: boolean): Promise<void> {
   const veth = vethOf(network, number);
