@@ -69,8 +69,11 @@ describeReal('a 3+1 cluster on Talos 1.13', { tools: RIG_TOOLS, root: true, linu
   }, 3_000_000);
 
   it('swaps the service-account key after a leak', async () => {
+    const before = await stillWorking();
+
     await rotate('--only service-account --compromised');
 
-    expect(await stillWorking()).toEqual(['etcd-encryption']);
+    expect(before).toContain('service-account');
+    expect(await stillWorking()).toEqual(before.filter((name) => name !== 'service-account'));
   }, 1_800_000);
 });
