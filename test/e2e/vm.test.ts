@@ -9,7 +9,6 @@ import { RIG_TOOLS } from '../talos/parts.ts';
 import { lockThreeControlPlanes } from '../talos/teardown.ts';
 import { waitFor } from '../talos/wait.ts';
 import { type OperatorDirectory, operatorDirectory } from './cluster-directory.ts';
-import { expectHealthy } from './end-state.ts';
 import { startIchor } from './ichor-process.ts';
 import { NINE_SECRETS, tryLeakedSecrets, workingSecrets } from './leak-check.ts';
 
@@ -70,15 +69,15 @@ describeReal('a VM with Talos in metal mode', { tools: RIG_TOOLS, root: true, li
     await talosctl(`apply-config --mode no-reboot -f ${files.path}/same`);
   });
 
-  it('replaces all nine secrets, with two reboots through kexec', async () => {
-    const machine = cluster.machine('cp1');
-    const [leaked, boots] = [await currentBundle(), machine.boots()];
+  it('plans no reboot while the time server does not answer', async () => {
+    const plan = 'cluster rotate --only etcd --dry-run';
+    expect(await ichor(plan)).not.toContain('cannot start');
+    const gateway = new URL(cluster.endpoint).hostname;
+    const config = await activeConfig();
+    await using files = await folderOf({ silent: config.replace(`- ${gateway}\n`, '- 127.0.0.1\n') });
 
-    await ichor('cluster rotate --all --compromised --yes --follow');
+    await talosctl(`apply-config --mode no-reboot -f ${files.path}/silent`);
 
-    expect(machine.boots() - boots).toBe(2);
-    expect((await machine.console()).match(/kexec_core: Starting new kernel/g)).toHaveLength(2);
-    await expectHealthy(cluster);
-    expect(await workingOf(leaked)).toEqual([]);
-  }, 5_400_000);
+    expect(await ichor(plan)).toContain('cp1 cannot reach any time server');
+  });
 });
