@@ -19,6 +19,8 @@ export const SeedBundle = z.object({
   seed: z.string().regex(/^[0-9a-f]{64}$/),
   provider: z.enum(LOCAL_PROVIDERS),
   resources: z.array(EncryptedResource).max(64),
+  /** What the Active encrypts although its policy does not list it. The new key covers these too. */
+  otherResources: z.array(EncryptedResource).max(64).optional(),
   checkValue: CheckValue,
 });
 export type SeedBundle = z.infer<typeof SeedBundle>;

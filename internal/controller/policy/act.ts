@@ -10,18 +10,21 @@ import {
   SeedBundle,
   TALOS_OPERATION,
 } from '../../../api/v1alpha1/resources/index.ts';
+import type { EncryptionLayout } from '../../../pkg/machineconfig/index.ts';
+import { createClusterView } from '../../operations/cluster-view.ts';
 import { createSeedBundle, writeReport } from '../../operations/policy/pair-objects.ts';
 import { derivedRevision, type PolicyAction, type RunTarget, runAnnotations } from '../../policy/index.ts';
 import type { DocumentStore } from '../../store/index.ts';
 import { objectsOf, openKubernetesStore } from '../../store/kubernetes/index.ts';
 import { writeTyped } from '../../store/typed-document.ts';
 import type { ControllerContext } from '../context.ts';
+import { liveLayout, unlistedResources } from './live.ts';
 import { deriveFor } from './material.ts';
 import type { Observed } from './observe.ts';
 
 /** Carries out one action. A change to an operation applies only to the version that was observed. */
 export async function act(
-  { client, management, events }: ControllerContext,
+  { client, management, events, connections, clock }: ControllerContext,
   observed: Observed,
   action: PolicyAction,
 ): Promise<void> {
@@ -31,8 +34,14 @@ export async function act(
   const operations = objectsOf(client, TALOS_OPERATION, namespace);
   const announce = (reason: string, note: string): void => events.record(policy, { type: 'Normal', reason, note });
   switch (action.kind) {
-    case 'create-seed':
-      return createSeedBundle(client, policy.metadata, newSeed(observed, action.revision));
+    case 'create-seed': {
+      using view = createClusterView({ store, connections, clock });
+      return await createSeedBundle(
+        client,
+        policy.metadata,
+        newSeed(observed, action.revision, await liveLayout(view)),
+      );
+    }
     case 'create': {
       const { target, cluster } = action;
       // No owner reference: deleting a policy must not abort a rotation.
@@ -68,14 +77,16 @@ export async function act(
   }
 }
 
-function newSeed({ policy, material }: Observed, revision: number): SeedBundle {
+function newSeed({ policy, material }: Observed, revision: number, layout: EncryptionLayout): SeedBundle {
   const { provider = 'secretbox', resources = [], deterministic } = policy.spec.etcdEncryption ?? {};
   const inputs = { revision, provider, seed: randomBytes(32).toString('hex') };
   const { checkValue } = deriveFor(policy, material, inputs);
+  const otherResources = unlistedResources(layout, resources);
   return SeedBundle.parse({
     ...deterministic,
     ...inputs,
     resources,
+    ...(otherResources.length > 0 && { otherResources }),
     checkValue,
     derivationAlgorithm: DERIVATION_ALGORITHM,
   });
@@ -117,7 +128,7 @@ async function encryptionSpec(
   await writeTyped(store, document, { secret: secret.expose(), readKeys });
   const pair = seed && {
     provider: seed.provider,
-    resources: seed.resources,
+    resources: [...seed.resources, ...(seed.otherResources ?? [])],
     keyName: derived?.name,
     retainKeys: retainKeys - 1,
     awaitApproval: true,

@@ -1,8 +1,9 @@
 import { hash } from 'node:crypto';
 import { expect, it } from 'vitest';
 import type { EncryptionPolicy } from '../../../api/v1alpha1/resources/index.ts';
+import { IDENTITY } from '../../../pkg/machineconfig/index.ts';
 import { createEncryptionKey } from '../../../pkg/pki/index.ts';
-import { kmsKeyChanged, matchesSettings } from './live.ts';
+import { kmsKeyChanged, matchesSettings, unlistedResources } from './live.ts';
 import { type Material, settingsDigest } from './material.ts';
 
 const DEFAULTS: EncryptionPolicy = { interval: '168h', retainKeys: 8 };
@@ -48,4 +49,14 @@ it('compares with the key ID that the same KMS provider reported last', () => {
     kmsKeyChanged(metrics, 'vault', 'v2'),
     kmsKeyChanged('', 'vault', 'v1'),
   ]).toEqual([true, false, false]);
+});
+
+it('finds the resources that a cluster encrypts and its policy does not list', () => {
+  const layout = [
+    { resources: ['events'], ciphers: [IDENTITY] },
+    { resources: ['leases.coordination.k8s.io'], ciphers: [IDENTITY, other] },
+    { resources: ['secrets', 'configmaps', '*.apps'], ciphers: [current] },
+  ];
+
+  expect(unlistedResources(layout, ['*.apps'])).toEqual(['configmaps']);
 });

@@ -2,9 +2,9 @@ import { hash } from 'node:crypto';
 import type { DeterministicSpec, EncryptionPolicy } from '../../../api/v1alpha1/resources/index.ts';
 import type { KubeClient } from '../../../pkg/kube/index.ts';
 import { type EncryptionLayout, isLocalKey, readLayout } from '../../../pkg/machineconfig/index.ts';
-import { type ClusterContext, firstAnswer } from '../../operations/cluster-view.ts';
+import { type ClusterContext, type ClusterView, firstAnswer } from '../../operations/cluster-view.ts';
 import type { ObservedCluster } from '../../policy/index.ts';
-import { writerFor } from '../../rotation/keys/resources.ts';
+import { keyedResources, writerFor } from '../../rotation/keys/resources.ts';
 import { readClusterIdDigests } from '../../store/backup-keys.ts';
 import { objectsOf } from '../../store/kubernetes/index.ts';
 import type { Material } from './material.ts';
@@ -40,12 +40,23 @@ export async function compareSettings(
   spec: EncryptionPolicy,
   material: Material,
 ): Promise<LiveFacts> {
-  const layout = await firstAnswer(await view.controlPlanes(), (machine) =>
+  return { matchesSettings: matchesSettings(await liveLayout(view), spec, material) };
+}
+
+/** The encryption rules of the first control plane that answers. */
+export async function liveLayout(view: ClusterView): Promise<EncryptionLayout> {
+  return firstAnswer(await view.controlPlanes(), (machine) =>
     view.session.talos(machine, async (client) =>
       readLayout((await client.configuration('active')).config.expose(), machine.name),
     ),
   );
-  return { matchesSettings: matchesSettings(layout, spec, material) };
+}
+
+/** The resources that a cluster encrypts besides Secrets and the `listed` ones. */
+export function unlistedResources(layout: EncryptionLayout, listed: readonly string[]): string[] {
+  return keyedResources(layout).filter(
+    (each) => each !== 'secrets' && !listed.includes(each) && writerFor(layout, each).provider !== 'identity',
+  );
 }
 
 /** With a backup key or a KMS, only a rewrite establishes which key the objects are under. */
