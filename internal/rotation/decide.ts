@@ -1,11 +1,11 @@
 import { ROTATION_FINALIZER } from '../../api/v1alpha1/index.ts';
 import { aborted } from './abort.ts';
 import { withExcludedWorkers } from './best-effort.ts';
-import { rebooting } from './ca/rebooting.ts';
 import { type Context, DEFAULT_SETTINGS, firstDecision, type Settings, type Step } from './context.ts';
 import { blockedBy, type Decision, SETTLE_RECHECK_MS, waitFor } from './decision.ts';
 import type { Observation } from './observation.ts';
 import { quiescence } from './quiescence.ts';
+import { rebooting } from './reboot/rebooting.ts';
 import { replaceBundle, runStage } from './stages.ts';
 import { askTracks } from './track.ts';
 import { contextOf } from './tracks.ts';

@@ -1,8 +1,6 @@
 import { isAtLeast, OPERATION_STAGES, type OperationStage } from '../../api/v1alpha1/index.ts';
 import { trustIsKnown } from './access/gate.ts';
 import { approveNodes } from './approved-nodes.ts';
-import { roll } from './ca/roll.ts';
-import { rollUnlessServed } from './ca/roll-unless-served.ts';
 import { acknowledged, repaired } from './ca/stages/awaiting-credentials.ts';
 import { awaitClients } from './clients/wait.ts';
 import { type Context, firstBlocker, firstDecision, type Step } from './context.ts';
@@ -11,6 +9,8 @@ import { BEFORE_CHANGE } from './gates/index.ts';
 import { hold } from './hold.ts';
 import { merged } from './merged.ts';
 import { pass } from './pass.ts';
+import { roll } from './reboot/roll.ts';
+import { rollUnlessServed } from './reboot/roll-unless-served.ts';
 import { askTracks } from './track.ts';
 
 type OpenStage = Exclude<OperationStage, 'Done'>;

@@ -110,7 +110,7 @@ export const WRONG_WORLDS: readonly WrongWorld[] = [
     name: 'the engine reboots a control plane after Issuing although it serves the new certificate',
     edits: [
       edit(
-        'internal/rotation/ca/roll-unless-served.ts',
+        'internal/rotation/reboot/roll-unless-served.ts',
         'machines.filter((machine) => !servesNewLeaf(context, machine) || trustsTooLittle(context, machine)),',
         'machines,',
       ),

@@ -1,7 +1,7 @@
 import { readDrainRisks } from '../../../pkg/kube/index.ts';
 import { viaAny } from '../../engine/observe/kubernetes.ts';
-import { drainsNodes } from '../../rotation/ca/drain-policy.ts';
 import type { Observation } from '../../rotation/observation.ts';
+import { drainsNodes } from '../../rotation/reboot/drain-policy.ts';
 import type { ClusterView } from '../cluster-view.ts';
 
 /** Names what draining the control planes destroys, and the budgets that it cannot satisfy. */

@@ -8,8 +8,8 @@ import { CONFIG_STAGES, configStageOf, type MachineObservation } from '../observ
 import { remember } from '../pass.ts';
 import { apiServerUnclear } from '../proof.ts';
 import { mayStillLand } from '../quiescence.ts';
+import { readmit } from '../reboot/evacuation.ts';
 import { caImpact } from './behind.ts';
-import { readmit } from './evacuation.ts';
 import { mayHoldBundle, rootCaBundleRemoved } from './stages/root-ca-bundle.ts';
 
 /** Removes the new CAs from the nodes and from the pods. An adopted record's CAs are not this operation's to remove yet. */

@@ -1,6 +1,6 @@
 import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
 import { anyTarget, type Context } from '../context.ts';
-import { drainsNodes } from './drain-policy.ts';
+import { drainsNodes } from '../reboot/drain-policy.ts';
 
 const RESTARTS: Readonly<Record<OperationSpec['restartWorkloads'], string>> = {
   System:

@@ -1,6 +1,6 @@
 import type { Fingerprint } from '../../../pkg/pki/index.ts';
 import { anyTarget, type Context, controlPlanes, isKnown } from '../context.ts';
-import { drainsNodes } from './drain-policy.ts';
+import { drainsNodes } from '../reboot/drain-policy.ts';
 import { nodeWarnings } from './plan-nodes.ts';
 import { podWarnings } from './plan-pods.ts';
 import { short, type TargetDescriptor } from './targets/descriptor.ts';

@@ -20,9 +20,9 @@ import {
 } from '../context.ts';
 import { BEFORE_CHANGE, BEFORE_REBOOT, GATE_TEXTS, gatesOfStart, STAGE_PROVED } from '../gates/index.ts';
 import type { Observation } from '../observation.ts';
+import { drainsNodes } from '../reboot/drain-policy.ts';
 import { contextOf } from '../tracks.ts';
 import { droppedFirstByWorkers } from './behind.ts';
-import { drainsNodes } from './drain-policy.ts';
 import { type Durations, durationsOf, outagesOf, type PlanOutage, tellMs } from './plan-durations.ts';
 import { isPlanned, settleText } from './plan-settles.ts';
 import { warningsOf } from './plan-warnings.ts';

@@ -1,5 +1,5 @@
-import { drainsNodes } from '../ca/drain-policy.ts';
 import { anyTarget, type Context, controlPlanes } from '../context.ts';
+import { drainsNodes } from '../reboot/drain-policy.ts';
 import { delivered } from './delivery.ts';
 import { MESH_INTERRUPTION } from './mesh.ts';
 

@@ -1,7 +1,4 @@
 import { isAtLeast } from '../../../api/v1alpha1/index.ts';
-import { readmit } from '../ca/evacuation.ts';
-import { rebooting } from '../ca/rebooting.ts';
-import { roll } from '../ca/roll.ts';
 import { type Context, controlPlanes, isKnown, type KnownMachine } from '../context.ts';
 import type { Decision } from '../decision.ts';
 import { controlPlanePodsReady } from '../gates/control-plane-pods-ready.ts';
@@ -12,6 +9,9 @@ import { indirectChecks } from '../indirect.ts';
 import { pass } from '../pass.ts';
 import { unproved } from '../proof.ts';
 import { adoption, quiescence } from '../quiescence.ts';
+import { readmit } from '../reboot/evacuation.ts';
+import { rebooting } from '../reboot/rebooting.ts';
+import { roll } from '../reboot/roll.ts';
 import { unverifiedChecks } from '../refusals.ts';
 import { alone, type Change, type RecordState, type Track } from '../track.ts';
 import { bootChange, delivered, dueOn } from './delivery.ts';

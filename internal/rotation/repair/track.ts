@@ -1,6 +1,3 @@
-import { readmit } from '../ca/evacuation.ts';
-import { rebooting } from '../ca/rebooting.ts';
-import { roll } from '../ca/roll.ts';
 import { CUTS_OFF, RESTARTS_NOTHING } from '../ca/targets/repair.ts';
 import {
   type Context,
@@ -20,6 +17,9 @@ import { hold, sinceLastChange } from '../hold.ts';
 import { apply } from '../pass.ts';
 import { unproved } from '../proof.ts';
 import { quiescence } from '../quiescence.ts';
+import { readmit } from '../reboot/evacuation.ts';
+import { rebooting } from '../reboot/rebooting.ts';
+import { roll } from '../reboot/roll.ts';
 import type { BootChange, Track } from '../track.ts';
 import { isServing, needingReboot, usesRevoked } from './drift.ts';
 import { awaitLegacyCalls, legacyStatus } from './legacy.ts';

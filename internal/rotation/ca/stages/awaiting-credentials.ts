@@ -2,8 +2,8 @@ import { HANDOFF_ANNOTATION, handoffToken } from '../../../../api/v1alpha1/index
 import { type Context, isKnown } from '../../context.ts';
 import { type Decision, waitFor } from '../../decision.ts';
 import { pass } from '../../pass.ts';
+import { roll } from '../../reboot/roll.ts';
 import { isPending } from '../../track.ts';
-import { roll } from '../roll.ts';
 
 /** A node that falls behind is repaired without waiting for the operator. Other trouble does not delay the hand-off. */
 export function repaired(context: Context): Decision | undefined {

@@ -1,3 +1,4 @@
+import { isBehind } from '../ca/behind.ts';
 import { type Context, elapsedSince, firstBlocker, isKnown, type KnownMachine, timestamp } from '../context.ts';
 import { type Blocker, blockedBy, type Decision, type StatusPatch, waitFor } from '../decision.ts';
 import { whyUnknown } from '../gates/every-machine-known.ts';
@@ -6,7 +7,6 @@ import { hold, passesByItself } from '../hold.ts';
 import { kubeletRestartAfterBoot } from '../kubelet-restart.ts';
 import type { MachineObservation } from '../observation.ts';
 import { withoutLeftBehind } from '../track.ts';
-import { isBehind } from './behind.ts';
 import { drainsNodes } from './drain-policy.ts';
 import { readmit } from './evacuation.ts';
 import { rebootEffect } from './roll.ts';

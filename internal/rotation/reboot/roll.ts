@@ -1,3 +1,4 @@
+import { caImpact } from '../ca/behind.ts';
 import {
   anyTarget,
   type Context,
@@ -15,7 +16,6 @@ import type { MachineObservation } from '../observation.ts';
 import { remember } from '../pass.ts';
 import { appliedTo, awaitsReboot } from '../proof.ts';
 import { bootChangeFor, withoutLeftBehind } from '../track.ts';
-import { caImpact } from './behind.ts';
 import { drainsNodes } from './drain-policy.ts';
 import { evacuate, readmit } from './evacuation.ts';
 
