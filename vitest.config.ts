@@ -23,7 +23,6 @@ const THOROUGH = [
 const SEARCH_SAMPLE = [
   'test/simulation/sample/**/*.test.ts',
   'test/simulation/{fault-free,found-seeds,recordings,world}.test.ts',
-  'test/simulation/mutants/mutants.test.ts',
 ];
 
 /** Runs beside the other nightly projects at the lowest priority, and is awaited last. */
