@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { KEY_FLAWS } from '../../internal/simulator/index.ts';
 import type { Scenario } from './harness/index.ts';
-import { brisk } from './mutants/mutant.ts';
 import { simulations } from './one-world.ts';
+import { brisk } from './scenarios.ts';
 import { DATES } from './swarm-circumstances.ts';
 
 describe('a rotation in unusual circumstances', () => {

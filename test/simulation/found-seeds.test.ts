@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { checkersFor, run, type Scenario } from './harness/index.ts';
-import { brisk } from './mutants/mutant.ts';
 import { simulations } from './one-world.ts';
-import { plain } from './scenarios.ts';
+import { brisk, plain } from './scenarios.ts';
 import { failuresOf } from './verdict.ts';
 
 /** Runs of the swarm that failed once, shrunk, and how each must end; written out, because what a seed draws changes. */

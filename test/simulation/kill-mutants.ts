@@ -1,21 +1,24 @@
-import { killMutants, rowsOf, soundness } from './kill.ts';
+import { parseArgs } from 'node:util';
+import { violationBy } from './kill.ts';
 import { MUTANTS } from './mutants/index.ts';
 
-const [pattern = '', ...flags] = process.argv.slice(2);
-const chosen = MUTANTS.filter(({ name, row }) => new RegExp(pattern).test(`${name} ${row}`));
-if (chosen.length === 0) throw new Error(`no mutant matches "${pattern}"`);
-if (flags.includes('--sound')) {
-  process.stdout.write(`without a mutant: ${(await soundness(chosen)) ?? 'every run ends well'}\n`);
-}
-const verdicts = await killMutants(chosen, ({ name, row, by, killedBy }) => {
-  process.stdout.write(`${killedBy === undefined ? 'LIVES ' : 'killed'} [${row}] ${name}: ${by}: ${killedBy ?? ''}\n`);
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  /** Also runs each mutant's scenarios on the unchanged code. A run that fails anyway proves nothing. */
+  options: { sound: { type: 'boolean', default: false } },
 });
-const killed = verdicts.filter(({ killedBy }) => killedBy !== undefined);
-const searched = killed.filter(({ by }) => by === 'search');
-const [rows, ofSearch] = [rowsOf(killed), rowsOf(searched)];
-process.stdout.write(
-  `${killed.length} of ${verdicts.length} mutants killed, ${searched.length} by the search; ` +
-    `${rows.catalogue} of 141 rows of the catalogue, ${ofSearch.catalogue} by the search; ` +
-    `${rows.reports} of 52 bug reports, ${ofSearch.reports} by the search\n`,
-);
-process.exitCode = killed.length === verdicts.length ? 0 : 1;
+const [pattern = ''] = positionals;
+const chosen = MUTANTS.filter(({ invariant, name }) => new RegExp(pattern).test(`${invariant} ${name}`));
+if (chosen.length === 0) throw new Error(`no mutant matches "${pattern}"`);
+
+let killed = 0;
+for (const mutant of chosen) {
+  const anyway = values.sound ? await violationBy({ ...mutant, edits: [] }) : undefined;
+  const violation = anyway ?? (await violationBy(mutant));
+  let verdict = violation === undefined ? 'SURVIVES' : 'killed';
+  if (anyway !== undefined) verdict = 'FAILS UNCHANGED';
+  if (verdict === 'killed') killed += 1;
+  process.stdout.write(`${verdict} [${mutant.invariant}] ${mutant.name}: ${violation?.slice(0, 160) ?? ''}\n`);
+}
+process.stdout.write(`${killed} of ${chosen.length} mutants killed\n`);
+process.exitCode = killed === chosen.length ? 0 : 1;

@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { RunResult, Scenario } from './harness/index.ts';
-import { brisk } from './mutants/mutant.ts';
 import { simulations } from './one-world.ts';
-import { swarm } from './scenarios.ts';
+import { brisk, swarm } from './scenarios.ts';
 import { failuresOf } from './verdict.ts';
 
 describe('a rotation beside other work on the cluster', () => {

@@ -147,3 +147,9 @@ function happeningsOf(random: Random, base: Scenario): Happening[] {
     return random.pick(makers)();
   });
 }
+
+/** A CA rotation with short boots and settle times. It takes a fifth of the reconciles. */
+export function brisk(topology: string, targets: Scenario['targets'], more: Partial<Scenario> = {}): Scenario {
+  const settings = { aggregatorSettleMs: 20_000, authenticationWatchMs: 20_000, ...more.settings };
+  return { ...plain(topology, targets), timing: BRISK, ...more, settings };
+}

@@ -36,6 +36,8 @@ const { values } = parseArgs({
     free: { type: 'boolean', default: false },
     /** Only every so many plans of an enumeration. */
     every: { type: 'string', default: '1' },
+    /** Checks only the invariant with this label, so that no other one ends the run first. */
+    invariant: { type: 'string' },
     lines: { type: 'string', default: '60' },
     stop: { type: 'string', default: '1' },
     verbose: { type: 'boolean', default: false },
@@ -97,7 +99,7 @@ async function judge(scenario: Scenario): Promise<void> {
   totals.helped += result.helped === undefined ? 0 : 1;
   if (values.free)
     say(`${scenario.controlPlanes}+${scenario.workers} ${scenario.targets.join(',')}: ${briefly(result)}`);
-  const failures = failuresOf(scenario, result);
+  const failures = failuresOf(scenario, result).filter(isSelected);
   if (failures.length === 0) return;
   totals.failed += 1;
   const small =
@@ -108,7 +110,13 @@ async function judge(scenario: Scenario): Promise<void> {
 }
 
 function attempt(scenario: Scenario): Promise<RunResult> {
-  return run(scenario, { mint, checkers: checkersFor(scenario) });
+  const checkers = checkersFor(scenario).filter((make) => isSelected(make().property));
+  return run(scenario, { mint, checkers });
+}
+
+/** A property starts with its labels, and a failure with its property. */
+function isSelected(text: string): boolean {
+  return values.invariant === undefined || text.split(' ', 2).includes(values.invariant);
 }
 
 function briefly({ end, looks, calls, took, hash, helped }: RunResult): string {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { KUBE_VIEWS, TALOS_VIEWS } from '../../internal/simulator/index.ts';
 import type { Happening, Scenario } from './harness/index.ts';
-import { brisk } from './mutants/mutant.ts';
 import { simulations } from './one-world.ts';
+import { brisk } from './scenarios.ts';
 import { failuresOf } from './verdict.ts';
 
 const simulate = simulations();

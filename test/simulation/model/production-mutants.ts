@@ -1,8 +1,8 @@
 import { BRISK } from '../../../internal/simulator/index.ts';
 import type { Scenario } from '../harness/index.ts';
 import { MUTANTS } from '../mutants/index.ts';
-import { brisk, edit, type Mutant } from '../mutants/mutant.ts';
-import { plain } from '../scenarios.ts';
+import { edit, type Mutant } from '../mutants/mutant.ts';
+import { brisk, plain } from '../scenarios.ts';
 
 /** A fault in product code, and a run of it that the model must not allow. */
 export interface Followed {
@@ -10,21 +10,8 @@ export interface Followed {
   readonly scenarios: readonly Scenario[];
 }
 
-const THREE = brisk('3+0', ['etcd']);
-
-/** Mutants of the search that a plain rotation of etcd meets. */
-const PLAIN: readonly string[] = [
-  'the reboot is asked for without its marker',
-  'no roll after Accepting',
-  'no roll after Dropping',
-  'a control plane stays cordoned',
-  'a machine is not drained before its reboot',
-  'a machine is not cordoned before its reboot',
-  'the boot of the machine is not remembered when it is told',
-  'the marker goes when the call is made, not when the machine is back',
-  'what comes back is not proved before the next goes',
-  'a reboot of two at a time',
-];
+/** The invariants whose mutants break the reboot protocol. */
+const OF_REBOOTS: readonly string[] = ['S3', 'S11'];
 
 const SLOW = { ...plain('3+0', ['etcd']), timing: { ...BRISK, shutdown: [420_000, 420_000] as const } };
 
@@ -61,11 +48,10 @@ const FOUND: readonly Followed[] = [
 
 /** Every one of them. */
 export const FOLLOWED: readonly Followed[] = [
-  ...PLAIN.map((name) => {
-    const mutant = MUTANTS.find((each) => each.name === name);
-    if (mutant === undefined) throw new Error(`there is no mutant "${name}" any more`);
-    return { mutant, scenarios: [THREE] };
-  }),
+  ...MUTANTS.filter(({ invariant }) => OF_REBOOTS.includes(invariant)).map((mutant) => ({
+    mutant,
+    scenarios: mutant.scenarios,
+  })),
   ...FOUND,
 ];
 

@@ -1,30 +1,19 @@
-import { existsSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { checkersFor } from '../harness/index.ts';
+import { violationBy } from '../kill.ts';
+import { rotation } from '../rotation-scenarios.ts';
+import { plain } from '../scenarios.ts';
 import { MUTANTS } from './index.ts';
 
-describe('the mutants', () => {
-  it('fit the code as it is: what each takes the place of is there', () => {
-    const misfits = MUTANTS.flatMap(({ name, edits }) =>
-      edits
-        .filter(({ file, find }) => !readFileSync(file, 'utf8').includes(find))
-        .map(({ file }) => `${name}: ${file}`),
-    );
+describe('mutants', () => {
+  it('cover each invariant that has a checker', () => {
+    const checkers = [plain('3+1', ['etcd']), rotation('3+1')].flatMap(checkersFor);
+    const labels = new Set(checkers.map((make) => make().property.split(' ')[0]));
 
-    expect(misfits).toEqual([]);
+    expect(MUTANTS.map(({ invariant }) => invariant)).toEqual(expect.arrayContaining([...labels]));
   });
 
-  it('change something', () => {
-    expect(MUTANTS.filter(({ edits }) => edits.some(({ find, replace }) => find === replace))).toEqual([]);
-  });
-
-  it('have runs or tests that are to notice them, and tests that exist', () => {
-    expect(MUTANTS.filter(({ scenarios = [], tests = [] }) => scenarios.length + tests.length === 0)).toEqual([]);
-    expect(MUTANTS.flatMap(({ tests = [] }) => tests).filter((path) => !existsSync(path))).toEqual([]);
-  });
-
-  it('have names of their own, by which one of them is run', () => {
-    const names = MUTANTS.map(({ name }) => name);
-
-    expect(names.filter((name, index) => names.indexOf(name) !== index)).toEqual([]);
+  it.each(MUTANTS)('$invariant notices that $name', async (mutant) => {
+    expect(await violationBy(mutant)).toContain(mutant.invariant);
   });
 });

@@ -1,0 +1,101 @@
+import { brisk, plain } from '../scenarios.ts';
+import { edit, type Mutant } from './mutant.ts';
+
+const REBOOTING = 'internal/rotation/reboot/rebooting.ts';
+
+const TALOS = brisk('1+0', ['talos']);
+const ETCD = brisk('3+0', ['etcd']);
+
+/** One mutant for each liveness invariant. */
+export const LIVENESS_MUTANTS: readonly Mutant[] = [
+  {
+    invariant: 'L1',
+    name: 'a single control plane is refused',
+    edits: [
+      edit(
+        'internal/rotation/gates/etcd-keeps-quorum.ts',
+        'if (count % 2 === 1) return undefined;',
+        'if (count % 2 === 1 && count > 1) return undefined;',
+      ),
+    ],
+    scenarios: [brisk('1+0', ['etcd'])],
+  },
+  {
+    invariant: 'L3',
+    name: 'a lost reply is awaited for ten minutes',
+    edits: [edit('internal/rotation/context.ts', 'quiescenceMarginMs: 10_000', 'quiescenceMarginMs: 600_000')],
+    scenarios: [4, 5, 6, 7, 8, 9, 10, 11, 12].map((at) => ({
+      ...plain('1+0', ['talos']),
+      faults: [{ at, outcome: 'crash-late', delayMs: 5_000 }],
+    })),
+  },
+  {
+    invariant: 'L4',
+    name: 'a wait polls without a pause',
+    edits: [edit('internal/rotation/decision.ts', 'export const RECHECK_MS = 1_500;', 'export const RECHECK_MS = 0;')],
+    scenarios: [TALOS],
+  },
+  {
+    invariant: 'L5',
+    name: 'a node that never returns is awaited silently',
+    edits: [edit(REBOOTING, '> context.settings.rebootDeadlineMs;', '> 1_000 * context.settings.rebootDeadlineMs;')],
+    scenarios: [
+      {
+        ...ETCD,
+        expect: 'blocked',
+        happenings: [{ at: 16_000, what: 'power-loss', machine: 'cp2', forMs: 86_400_000 }],
+      },
+    ],
+  },
+  {
+    invariant: 'L6',
+    name: 'an abort that comes too late is not reported',
+    edits: [
+      edit('internal/rotation/abort.ts', "conditionOf(context, 'DeletionHeld')?.status === 'True'", "message !== ''"),
+    ],
+    scenarios: [{ ...ETCD, happenings: [{ at: 60_000, what: 'delete' }] }],
+  },
+  {
+    invariant: 'L7',
+    name: 'a completed operation is written again',
+    edits: [
+      edit(
+        'internal/engine/report/report.ts',
+        'return !tellsTheSame(before, after);',
+        "return after.phase === 'Completed' || !tellsTheSame(before, after);",
+      ),
+    ],
+    scenarios: [TALOS],
+  },
+  {
+    invariant: 'L8',
+    name: 'a rebooted node waits for a node that is changed only after it',
+    edits: [
+      edit(REBOOTING, 'firstBlocker(AFTER_REBOOT, withoutLeftBehind(context))', 'firstBlocker(AFTER_REBOOT, context)'),
+    ],
+    scenarios: [40_000, 44_000, 48_000, 52_000, 56_000, 60_000, 64_000].map((at) => ({
+      ...ETCD,
+      happenings: [{ at, what: 'replace', machine: 'cp3', with: 'born', forMs: 4_000 }],
+    })),
+  },
+  {
+    invariant: 'L9',
+    name: 'the next rotation starts although a node has reverted',
+    edits: [
+      edit(
+        'internal/rotation/gates/bundle-is-this-clusters.ts',
+        "if (standing.stage === 'Before' || standing.stage === 'NotConcerned') continue;",
+        "if (standing.stage !== 'Accepting') continue;",
+      ),
+    ],
+    scenarios: [
+      brisk('3+0', ['kubernetes-aggregator'], { afterwards: [{ at: 1_000, what: 'restore', machine: 'cp2' }] }),
+    ],
+  },
+  {
+    invariant: 'L11',
+    name: 'the hand-off is not awaited',
+    edits: [edit('internal/rotation/stages.ts', 'repaired, acknowledged,', 'repaired,')],
+    scenarios: [TALOS],
+  },
+];
