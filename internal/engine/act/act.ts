@@ -5,6 +5,7 @@ import { writeRepairRecord } from '../../store/index.ts';
 import { joinTrack, revokeBootstrapToken, writeJoinRecord } from '../join/track.ts';
 import { actOnKeys } from '../keys/act.ts';
 import { keyActorOf } from '../keys/actor.ts';
+import { rememberLeaks, revokeReplacedJoinSecrets } from '../leaks/remember.ts';
 import { revokeStaleTokens } from '../repair/track.ts';
 import type { EffectResult, Performed, Renderer } from '../track.ts';
 import { engineTracks } from '../tracks.ts';
@@ -28,9 +29,10 @@ export async function act(
 ): Promise<Performed> {
   switch (effect.kind) {
     case 'update-status':
-    case 'enter-stage':
       // The status write is the whole effect.
       return;
+    case 'enter-stage':
+      return rememberLeaks(actor, effect.stage);
     case 'write-record':
       return writeRecord(actor, effect.targets);
     case 'apply-config':
@@ -117,6 +119,7 @@ async function replaceBundle(actor: Actor, only: 'join' | undefined): Promise<Ef
   let replacements: BundleReplacements = {};
   for (const track of only ? [joinTrack] : engineTracks(observation.operation))
     replacements = { ...replacements, ...(await track.replacements(actor)) };
+  if (only) await revokeReplacedJoinSecrets(actor);
   if (Object.keys(replacements).length > 0)
     await actor.ports.store.replaceBundle(bundleFingerprint(state.bundle), replacements);
   return only ? {} : { patch: { saved: true } };

@@ -1,6 +1,7 @@
 import { Secret } from '../../../pkg/pki/index.ts';
 import type { ApplyRequest } from '../../../pkg/talos/index.ts';
 import { unsavedConfig } from '../../rotation/node-disk.ts';
+import { leakGuard } from '../leaks/guard.ts';
 import type { ListedMachine } from '../machines.ts';
 import { changesOf } from '../material.ts';
 import { digestOf } from '../observe/standing.ts';
@@ -50,6 +51,7 @@ export async function changeConfig(
   const { version, configDigest, bootId, isSaving, keptDigest } = seen.talos.value;
   // A rollback must still reach a node whose disk is too full for our last apply.
   if (!isSaving) refuseOtherKept(actor, machine);
+  const refuseLeaked = await leakGuard(actor);
   await actor.session.talos(machine, async (client) => {
     const before = (await client.configuration('active')).config.expose();
     if (digestOf(before) !== configDigest) {
@@ -62,6 +64,7 @@ export async function changeConfig(
     const where = `the configuration of ${machine.name}`;
     const options = { talosVersion: version, where };
     const config = rendered(() => render(before, options));
+    refuseLeaked(before, config, where);
     const send = (text: string, mode: ApplyHow): Promise<unknown> =>
       client.apply(
         { config: Secret.of('machine-config', text), ...mode },

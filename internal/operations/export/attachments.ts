@@ -4,6 +4,7 @@ import { decodeText } from '../../../pkg/yaml/index.ts';
 import { BACKUPS_DOCUMENT } from '../../store/backup-catalog.ts';
 import { BACKUP_KEYS_DOCUMENT } from '../../store/backup-keys.ts';
 import { type DocumentStore, ENCRYPTION_PATCH_DOCUMENT, RECORD_DOCUMENTS } from '../../store/documents.ts';
+import { LEAKED_SECRETS_DOCUMENT } from '../../store/leaked-secrets.ts';
 import { RETIRED_KEYS_DOCUMENT } from '../../store/retired-keys.ts';
 import { OperationError } from '../error.ts';
 
@@ -17,7 +18,13 @@ const BEGIN = '# -----BEGIN ICHOR PRIVATE KEY ATTACHMENTS-----';
 const END = '# -----END ICHOR PRIVATE KEY ATTACHMENTS-----';
 
 const RECORDS = ['rotation.yaml', ...RECORD_DOCUMENTS];
-const KEY_DOCUMENTS = [RETIRED_KEYS_DOCUMENT, BACKUP_KEYS_DOCUMENT, ENCRYPTION_PATCH_DOCUMENT, BACKUPS_DOCUMENT];
+const KEY_DOCUMENTS = [
+  RETIRED_KEYS_DOCUMENT,
+  BACKUP_KEYS_DOCUMENT,
+  ENCRYPTION_PATCH_DOCUMENT,
+  BACKUPS_DOCUMENT,
+  LEAKED_SECRETS_DOCUMENT,
+];
 
 /** Whether a file of this name travels with an export. An import writes no other name. */
 export function isAttachmentName(name: string): boolean {

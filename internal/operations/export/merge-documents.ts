@@ -1,6 +1,7 @@
 import { addBackups, readBackups } from '../../store/backup-catalog.ts';
 import { copyBackupKeys } from '../../store/backup-keys.ts';
 import { type DocumentStore, documentsIn, ENCRYPTION_PATCH_DOCUMENT } from '../../store/documents.ts';
+import { addLeaks, readLeaks } from '../../store/leaked-secrets.ts';
 import { addRetiredKeys, readRetiredKeys } from '../../store/retired-keys.ts';
 import type { Attachments } from './attachments.ts';
 
@@ -15,4 +16,5 @@ export async function mergeDocuments(store: DocumentStore, documents: Attachment
   await addRetiredKeys(store, await readRetiredKeys(source));
   await copyBackupKeys(source, store);
   await addBackups(store, await readBackups(source));
+  await addLeaks(store, await readLeaks(source));
 }

@@ -1,0 +1,26 @@
+import { isDeepStrictEqual } from 'node:util';
+import { z } from 'zod';
+import { type LeakedSecret, LeakedSecrets } from '../../api/v1alpha1/leaked-secrets.ts';
+import { mergeLeaks } from '../rotation/leaks.ts';
+import type { DocumentStore } from './documents.ts';
+import { readTyped, updateTyped } from './typed-document.ts';
+
+/** The fingerprints of the secrets that have leaked. The list only grows. */
+export const LEAKED_SECRETS_DOCUMENT = 'leaked-secrets.yaml';
+
+const Document = z.object({ secrets: LeakedSecrets });
+
+/** Oldest first. Errors: `malformed`. */
+export async function readLeaks(store: Pick<DocumentStore, 'readDocument'>): Promise<LeakedSecret[]> {
+  return (await readTyped(store, LEAKED_SECRETS_DOCUMENT, Document))?.secrets ?? [];
+}
+
+/** Merges entries into the stored list. Idempotent, and needs no lock. */
+export async function addLeaks(store: DocumentStore, entries: readonly LeakedSecret[]): Promise<void> {
+  if (entries.length === 0) return;
+  await updateTyped(store, LEAKED_SECRETS_DOCUMENT, Document, (present) => {
+    const secrets = present?.secrets ?? [];
+    const merged = mergeLeaks(secrets, entries);
+    return isDeepStrictEqual(merged, secrets) ? undefined : Document.parse({ secrets: merged });
+  });
+}

@@ -1,0 +1,93 @@
+import { describe, expect, it } from 'vitest';
+import { TARGETS } from '../../../api/v1alpha1/index.ts';
+import { secretsInBundle, secretsInConfig } from '../../../internal/engine/leaks/held.ts';
+import { leakedAmong } from '../../../internal/rotation/leaks.ts';
+import { createSimEngine } from '../../../internal/simulator/engine.ts';
+import {
+  createFaultPlan,
+  createMint,
+  createProcess,
+  createSimStore,
+  createWorld,
+} from '../../../internal/simulator/index.ts';
+import { documentsIn } from '../../../internal/store/index.ts';
+import { addLeaks, readLeaks } from '../../../internal/store/leaked-secrets.ts';
+import { run } from '../harness/index.ts';
+import { rotation } from '../rotation-scenarios.ts';
+
+const mint = await createMint(2);
+
+async function afterLeak(targets, more = {}) {
+  const scenario = { ...rotation('1+1', targets, { compromised: true }), ...more };
+  const result = await run(scenario, { mint, checkers: [] });
+  const leaks = await readLeaks(documentsIn(result.store.texts));
+  const onNodes = result.world.machines().flatMap(({ name, config }) => secretsInConfig(config, name));
+  const names = (entries) => entries.map(({ target }) => target).sort();
+  return {
+    ...result,
+    leaks,
+    listed: names(leaks),
+    revoked: names(leaks.filter(({ revoked }) => revoked)),
+    exposed: names(leakedAmong(leaks, onNodes)),
+  };
+}
+
+describe('a rotation after a leak', () => {
+  it('lists and revokes all nine old secrets, and none of the new ones', async () => {
+    const { leaks, revoked, exposed, world } = await afterLeak(TARGETS);
+
+    expect(leakedAmong(leaks, secretsInBundle(world.bundle))).toEqual(leaks);
+    expect([revoked, exposed]).toEqual([TARGETS.toSorted(), []]);
+  });
+
+  it('lists the whole bundle when it replaces one key, and the rest stays exposed', async () => {
+    const { listed, revoked, exposed } = await afterLeak(['etcd-encryption']);
+
+    expect([listed, revoked]).toEqual([TARGETS.toSorted(), ['etcd-encryption']]);
+    expect(exposed).toEqual(listed.filter((target) => target !== 'etcd-encryption'));
+  });
+
+  it("lists a worker's config when it replaces only a join secret", async () => {
+    const { revoked, exposed } = await afterLeak(['bootstrap-token']);
+
+    expect([revoked, exposed]).toEqual([['bootstrap-token'], ['cluster-identity', 'talos-token']]);
+  });
+
+  it('revokes only the join secrets if it is aborted', async () => {
+    const { end, listed, revoked } = await afterLeak(['talos', 'talos-token'], {
+      happenings: [{ at: 2_000, what: 'delete' }],
+    });
+
+    expect([end, listed, revoked]).toEqual(['gone', TARGETS.toSorted(), ['talos-token']]);
+  });
+});
+
+describe('a CA on the list', () => {
+  const entry = {
+    target: 'talos',
+    fingerprint: mint.ca('talos', 1).certificate.publicKeyFingerprint,
+    operation: 'leak',
+    listedAt: '2026-01-01T00:00:00.000Z',
+    revoked: true,
+  };
+
+  it.each([
+    ['before the rotation starts', 'Pending', 'a new secret of this rotation has leaked: talos'],
+    ['after it has started', 'Accepting', 'would make a leaked secret valid again: talos'],
+  ])('reaches no node if it is listed %s', async (_when, stage, message) => {
+    const world = createWorld({ seed: 1, controlPlanes: 1, workers: 0, mint });
+    const store = createSimStore(world);
+    const engine = createSimEngine({ world, store, faults: createFaultPlan(world, []), process: createProcess('p') });
+    const configs = () => world.machines().map(({ config }) => config);
+    const before = configs();
+    store.create('rotate', { caRotation: { targets: ['talos'] } });
+
+    for (let step = 0; step < 12; step += 1) {
+      if (store.operations.get('rotate').status.stage === stage) await addLeaks(documentsIn(store.texts), [entry]);
+      await world.clock.run(engine.reconcile('rotate'));
+    }
+
+    expect(store.operations.get('rotate').status).toMatchObject({ stage, message: expect.stringContaining(message) });
+    expect(configs()).toEqual(before);
+  });
+});
