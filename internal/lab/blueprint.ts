@@ -85,7 +85,7 @@ export async function newBundle(now: number): Promise<BundleDocument> {
     return found;
   };
   const parts = {
-    clusterId: randomBytes(32).toString('base64url'),
+    clusterId: `${randomBytes(32).toString('base64url')}=`,
     clusterSecret: Secret.of('cluster-secret', randomBytes(32).toString('base64')),
     bootstrapToken: Secret.of('token', newToken()),
     trustdToken: Secret.of('token', newToken()),

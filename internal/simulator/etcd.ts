@@ -184,6 +184,8 @@ export function createEtcd(options: {
       // Talos removes a member of the same name before it adds itself: its data directory is empty.
       const namesake = etcd.members.find((member) => member.name === machine.name);
       if (namesake !== undefined && !etcd.remove(namesake.id)) return false;
+      // etcd refuses a second member with the same peer URL.
+      if (etcd.members.some((member) => member.address === machine.address)) return false;
       // One learner at a time (`--max-learners`).
       if (etcd.members.some((member) => member.learner)) return false;
       const asked = planes().find((each) => etcd.isHealthy(each) && knows(machine, each) && isWholeAround(each));

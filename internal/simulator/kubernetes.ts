@@ -6,6 +6,7 @@ import type { History } from './kube/history.ts';
 import { BORN_NAMESPACES, type NamespaceState } from './kube/namespaces.ts';
 import { createStorage, type Storage } from './kube/storage.ts';
 import { type NodeState, newNode, type SimMachine } from './machine.ts';
+import { followNodes } from './node-pods.ts';
 import { isApiServerReady, servingIssuer } from './transitions.ts';
 import { createWorkloads, type Workloads } from './workloads.ts';
 import type { World } from './world.ts';
@@ -161,6 +162,7 @@ export function createKubernetes(): SimKubernetes {
       for (const { node } of world.machines()) {
         if (node !== undefined && world.clock.now() - node.leaseAt > NODE_GRACE_MS) tellReady(world, node, 'Unknown');
       }
+      followNodes(world);
       kubernetes.workloads.control(world);
     },
     publish(world, servers) {

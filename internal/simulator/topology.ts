@@ -1,24 +1,99 @@
-import type { SimMachine } from './machine.ts';
+import { newNode, type SimMachine } from './machine.ts';
 import { leaveEtcd, loseMember } from './membership.ts';
 import { powerOff, powerOn } from './transitions.ts';
 import type { World } from './world.ts';
 
-/** Machines that come and go: what people do to the list of them, and what the cluster makes of it. */
-
-/** How a machine leaves: `reset` in order, as `talosctl reset` does it; `lost` without a word. */
+/** How a machine leaves: `reset` in order, as `talosctl reset` does it; `lost` without warning. */
 export type Departure = 'reset' | 'lost';
 
-/** A machine joins under a name that is new, with the configuration that another one of its role has now. */
-export function join(world: World, role: SimMachine['role'], name: string): void {
-  const model = world.machines().find((each) => each.role === role && each.isUp);
-  if (model !== undefined) switchOn(world, world.add({ name, role, config: model.persistent }));
+/** The name and address of a machine. What is absent stays as it was. */
+export interface Place {
+  readonly name?: string | undefined;
+  readonly address?: string | undefined;
+}
+
+/** Boots a new machine with an empty disk. It gets a Node, and an etcd member, once its config lets it join. */
+export function addNode(world: World, options: Parameters<World['add']>[0]): SimMachine {
+  const machine = world.add(options);
+  powerOff(world, machine, undefined);
+  powerOn(world, machine);
+  return machine;
 }
 
 /**
- * A machine goes for good. One that is reset leaves etcd first; of one that is lost
- * the member stays, and holds up everybody else's reconfiguration, until a person
- * removes it. Either way its Node stays until that person deletes it, `tidyMs`
- * after the machine is gone. Where etcd would be lost with it, it stays.
+ * Destroys a machine and its disk. Its Node and its etcd member stay until someone removes them. Returns false, and does
+ * nothing, if etcd would lose its quorum for good.
+ */
+export function loseNode(world: World, machine: SimMachine): boolean {
+  return world.lost.has(machine) || lose(world, machine) !== undefined;
+}
+
+/**
+ * Loses a machine, if it is not lost yet, and boots an empty one in its place. Under the same name, the new kubelet takes
+ * over the Node. Under another name, the Node is left behind. `undefined` if etcd cannot lose the machine.
+ */
+export function replaceNode(
+  world: World,
+  machine: SimMachine,
+  { config, name = machine.name, address = machine.address }: Place & { readonly config: string },
+): SimMachine | undefined {
+  if (!loseNode(world, machine)) return undefined;
+  const keepsName = name === machine.name;
+  if (keepsName || address === machine.address) {
+    if (!keepsName) leaveNodeBehind(world, machine);
+    if (world.find(machine.name) === machine) world.remove(machine.name);
+  }
+  const next = world.add({ name, role: machine.role, address, config });
+  if (keepsName) next.node = machine.node;
+  powerOff(world, next, undefined);
+  powerOn(world, next);
+  return next;
+}
+
+/** Reboots a machine under another address or hostname. It keeps its disk. A new hostname leaves its Node behind. */
+export function moveNode(
+  world: World,
+  machine: SimMachine,
+  { name = machine.name, address = machine.address }: Place,
+): SimMachine {
+  powerOff(world, machine, undefined);
+  const moved: SimMachine = { ...machine, name, address };
+  if (name !== machine.name) {
+    leaveNodeBehind(world, machine);
+    moved.node = undefined;
+    // Its client certificate names the old Node.
+    moved.kubelet.clientIssuer = undefined;
+  } else if (moved.node !== undefined) moved.node.resourceVersion += 1;
+  world.exchange(machine, moved);
+  // etcd publishes its name when it starts, and Talos updates its peer URL.
+  const member = world.etcd.memberOf(moved);
+  world.etcd.members = world.etcd.members.map((each) => (each === member ? { ...each, name, address } : each));
+  world.trace(`${name} moves from ${machine.name} (${machine.address}) to ${address}`);
+  powerOff(world, moved, world.timing.boot);
+  return moved;
+}
+
+/** Adds a Ready Node that has no machine and no address, as a virtual kubelet does. */
+export function addVirtualNode(world: World, name: string): void {
+  const [now, elapsed] = [world.clock.now(), world.clock.monotonic()];
+  const node = newNode({ uid: `node-${name}`, bootId: '', ready: 'True', now, elapsed });
+  world.strayNodes.set(name, { name, address: '', role: 'worker', version: '', node });
+}
+
+function leaveNodeBehind(world: World, { name, address, role, version, node }: SimMachine): void {
+  if (node === undefined) return;
+  world.strayNodes.set(name, { name, address, role, version, node: { ...node, ready: 'Unknown' } });
+}
+
+/** A machine joins under a new name, with the current config of another machine of its role. */
+export function join(world: World, role: SimMachine['role'], name: string): void {
+  const model = world.machines().find((each) => each.role === role && each.isUp);
+  if (model !== undefined) addNode(world, { name, role, config: model.persistent });
+}
+
+/**
+ * A machine goes for good, and `tidyMs` later someone removes its etcd member and its Node. One that is reset leaves etcd
+ * first. Nothing happens if etcd would be lost with it.
  */
 export function leave(world: World, machine: SimMachine, how: Departure, tidyMs: number): void {
   const remove = (): void => {
@@ -36,12 +111,7 @@ export function leave(world: World, machine: SimMachine, how: Departure, tidyMs:
   if (removeMember !== undefined) world.clock.schedule(tidyMs, () => removeMember(remove));
 }
 
-/**
- * A machine is lost, and `emptyMs` later another one with an empty disk boots under
- * its name and address, with the configuration of the one before: as that was at
- * the beginning, or as it was at last. Its kubelet finds the Node of before and
- * takes it over.
- */
+/** A machine is lost, and `emptyMs` later an empty one boots under its name and address, with its first or last config. */
 export function replace(
   world: World,
   machine: SimMachine,
@@ -50,27 +120,17 @@ export function replace(
   if (lose(world, machine) === undefined) return;
   world.clock.schedule(emptyMs, () => {
     if (world.find(machine.name) !== machine) return;
-    const { name, role, address, node } = machine;
-    world.remove(name);
-    const config = which === 'born' ? machine.born : machine.persistent;
-    const next = world.add({ name, role, address, config });
-    next.node = node;
-    switchOn(world, next);
+    replaceNode(world, machine, { config: which === 'born' ? machine.born : machine.persistent });
   });
 }
 
-/** A machine and its disk are gone, without a word. Undefined where etcd would be lost with them: nothing survives that, and it is not done. */
 function lose(world: World, machine: SimMachine): ReturnType<typeof loseMember> | undefined {
   if (machine.role === 'controlplane' && !world.etcd.canLose(machine)) {
     world.trace(`${machine.name} stays: etcd would be lost with it`);
     return undefined;
   }
-  // Whatever was about to bring it back is off with its boot.
+  // This also cancels a pending boot.
   powerOff(world, machine, undefined);
+  world.lost.add(machine);
   return loseMember(world, machine);
-}
-
-function switchOn(world: World, machine: SimMachine): void {
-  powerOff(world, machine, undefined);
-  powerOn(world, machine);
 }

@@ -69,6 +69,9 @@ export interface TraceLine {
   readonly what: string;
 }
 
+/** A Node without a machine. Its address is empty if it has none. */
+export type StrayNode = Pick<SimMachine, 'name' | 'address' | 'role' | 'version' | 'node'>;
+
 /** A cluster in memory: machines, etcd, Kubernetes, one clock, one seed. */
 export interface World<M extends Issuer = Issuer> {
   readonly clock: VirtualClock;
@@ -88,6 +91,11 @@ export interface World<M extends Issuer = Issuer> {
   /** A new machine with an empty disk and this configuration, still to be switched on; its Node appears with its first heartbeat. */
   add(options: Omit<Placement, 'address'> & { readonly address?: string }): SimMachine;
   remove(name: string): void;
+  /** Puts `next` in the place of `machine`. */
+  exchange(machine: SimMachine, next: SimMachine): void;
+  /** Machines that are destroyed. Each stays among `machines` until its Node is deleted or it is replaced. */
+  readonly lost: WeakSet<SimMachine>;
+  readonly strayNodes: Map<string, StrayNode>;
   /** A stream of random numbers of its own. */
   random(stream: string): Random;
   trace(what: string): void;
@@ -167,12 +175,12 @@ export function foundWorld<M extends Issuer>(foundation: Foundation<M>): World<M
     machine.others = mint.otherInputs?.(config);
     if (machine.plane !== undefined) machine.plane.etcd.startedWith = machine.others?.etcd;
     machines.push(machine);
-    machines.sort((a, b) => (a.role === b.role ? (a.name < b.name ? -1 : 1) : a.role === 'controlplane' ? -1 : 1));
     index();
     return machine;
   }
 
   function index(): void {
+    machines.sort((a, b) => (a.role === b.role ? (a.name < b.name ? -1 : 1) : a.role === 'controlplane' ? -1 : 1));
     controlPlanes = machines.filter((machine) => machine.role === 'controlplane');
     byName = new Map(machines.map((machine) => [machine.name, machine]));
     byAddress = new Map(machines.map((machine) => [machine.address, machine]));
@@ -201,6 +209,12 @@ export function foundWorld<M extends Issuer>(foundation: Foundation<M>): World<M
       machines.splice(at, 1);
       index();
     },
+    exchange(machine, next) {
+      machines.splice(machines.indexOf(machine), 1, next);
+      index();
+    },
+    lost: new WeakSet(),
+    strayNodes: new Map(),
     random,
     trace(what) {
       const line = { at: clock.monotonic(), what };

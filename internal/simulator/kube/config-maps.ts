@@ -1,5 +1,5 @@
 import { type ConfigMapObject, type KubeObject, ROOT_CA_BUNDLE_ANNOTATION, toTime } from '../../../pkg/kube/index.ts';
-import { writeCertificates } from '../../../pkg/pki/index.ts';
+import { scanCertificates, writeCertificates } from '../../../pkg/pki/index.ts';
 import type { AuthenticationMap } from '../kubernetes.ts';
 import type { World } from '../world.ts';
 import { AGE_COLUMN, column, NAME_COLUMN } from './columns.ts';
@@ -89,6 +89,11 @@ export const CONFIG_MAPS = stored({
   columns: [NAME_COLUMN, column('Data', sizeOf), AGE_COLUMN],
   own,
   updateOwn({ kubernetes }, { metadata: { name, namespace = '', annotations }, data }: ConfigMapObject) {
+    if (name === AUTHENTICATION && kubernetes.authentication !== undefined) {
+      const certificatesIn = (key: string) => scanCertificates(data?.[key] ?? '').certificates;
+      kubernetes.authentication.client = certificatesIn('client-ca-file');
+      kubernetes.authentication.requestheader = certificatesIn('requestheader-client-ca-file');
+    }
     if (name !== 'kube-root-ca.crt') return;
     kubernetes.rootCas.set(namespace, data?.['ca.crt'] ?? '');
     const bundledAt = annotations?.[ROOT_CA_BUNDLE_ANNOTATION];

@@ -1,6 +1,6 @@
 import { CORDONED_BY, type KubeObject, type NodeObject, toTime } from '../../../pkg/kube/index.ts';
 import type { NodeState, SimMachine } from '../machine.ts';
-import type { World } from '../world.ts';
+import type { StrayNode, World } from '../world.ts';
 import { AGE_COLUMN, column, NAME_COLUMN, wide } from './columns.ts';
 import { fieldOf, listOf, textOf } from './fields.ts';
 import type { ApiReply } from './request.ts';
@@ -22,7 +22,7 @@ type NodeFacts = Pick<SimMachine, 'name' | 'address' | 'role' | 'version'> &
   Omit<NodeState, 'leaseAt' | 'beatAt' | 'isCordonForeign'>;
 
 /** The Node of a machine as the API shows it. */
-export function nodeObject(machine: SimMachine): NodeObject | undefined {
+export function nodeObject(machine: StrayNode): NodeObject | undefined {
   const { name, address, role, version, node } = machine;
   if (node === undefined) return undefined;
   const { uid, bootId, ready, unschedulable, annotations, labels, taints } = node;
@@ -109,7 +109,7 @@ function statusOf(facts: NodeFacts): NonNullable<NodeObject['status']> & object 
       },
     ],
     addresses: [
-      { type: 'InternalIP', address: facts.address },
+      ...(facts.address === '' ? [] : [{ type: 'InternalIP', address: facts.address }]),
       { type: 'Hostname', address: facts.name },
     ],
     ...{ daemonEndpoints: { kubeletEndpoint: { Port: 10_250 } } },
@@ -148,7 +148,7 @@ const identityOf = once((uid) => {
  */
 function update(world: World, { before, after }: Write): ApiReply | undefined {
   const { name } = before.metadata;
-  const machine = world.find(name);
+  const machine = world.strayNodes.get(name) ?? world.find(name);
   if (machine?.node === undefined) return undefined;
   const other = Object.keys(Object(fieldOf(after, 'spec'))).find((field) => !WRITABLE.includes(field));
   if (other !== undefined)
@@ -214,23 +214,24 @@ export const NODES: Resource = {
   ],
   list(world) {
     const nodes: NodeObject[] = [];
-    for (const machine of world.machines()) {
+    for (const machine of [...world.machines(), ...world.strayNodes.values()]) {
       const node = nodeObject(machine);
       if (node !== undefined) nodes.push(node);
     }
     return nodes;
   },
   find: (world, name) => {
-    const machine = world.find(name);
+    const machine = world.strayNodes.get(name) ?? world.find(name);
     return machine === undefined ? undefined : nodeObject(machine);
   },
   update,
   remove(world, { object }) {
     const machine = world.find(object.metadata.name);
-    if (machine === undefined) return undefined;
+    if (world.strayNodes.delete(object.metadata.name) || machine === undefined) return undefined;
     machine.node = undefined;
     world.clock.schedule(POD_GC_MS, () => {
       if (machine.node === undefined && !machine.isUp) machine.podsReady = {};
+      if (world.lost.has(machine) && world.find(machine.name) === machine) world.remove(machine.name);
     });
     return undefined;
   },
