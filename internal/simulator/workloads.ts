@@ -17,6 +17,8 @@ export interface SimPod {
   leaving: boolean;
   /** When its end began; milliseconds since the epoch. */
   leavingAt?: number;
+  /** Since when it has been in a crash loop. */
+  failedAt?: number;
 }
 
 /** The PodDisruptionBudget of a Deployment as an object; it is there while `minAvailable` is. */
@@ -36,6 +38,8 @@ export interface SimDeployment {
   /** Pods that must stay up; undefined without a budget. */
   minAvailable: number | undefined;
   budget: BudgetState;
+  /** Whether its pods exit once no API server accepts the token that they started with. */
+  exitsOn401?: boolean;
   readonly on: 'controlplane' | 'worker' | 'any';
   generation: number;
   restartedAt: number | undefined;
@@ -209,6 +213,7 @@ export function createWorkloads(): Workloads {
       for (const deployment of workloads.deployments) {
         const pods = workloads.pods.filter((pod) => pod.app === deployment.name && !pod.leaving);
         for (const pod of pods.filter((each) => each.node === undefined)) remove(pod);
+        failWithoutToken(world, deployment, pods);
         const placed = pods.filter((pod) => pod.node !== undefined);
         if (placed.length < deployment.replicas) place(world, deployment);
         else if (deployment.restartedAt !== undefined) {
@@ -240,6 +245,7 @@ export function createWorkloads(): Workloads {
       const machine = world.find(pod.node ?? '');
       return (
         !pod.leaving &&
+        pod.failedAt === undefined &&
         machine?.isUp === true &&
         machine.kubelet.isRunning &&
         world.clock.now() - pod.startedAt >= 3_000
@@ -247,6 +253,20 @@ export function createWorkloads(): Workloads {
     },
   };
   return workloads;
+}
+
+/** The service-account key that signed each pod's token. The kubelet's renewal, after 48 minutes, is not modelled. */
+const signers = new WeakMap<SimPod, string | undefined>();
+
+function failWithoutToken(world: World, { exitsOn401 }: SimDeployment, pods: readonly SimPod[]): void {
+  if (!exitsOn401) return;
+  const keys = world.planes().flatMap(({ plane }) => plane?.apiServer.tokenKeys ?? []);
+  for (const pod of pods) {
+    if (!signers.has(pod)) signers.set(pod, keys[0]?.issuer);
+    const signer = signers.get(pod);
+    if (!keys.some(({ issuer, accepted }) => [issuer, ...accepted].some((key) => key === signer)))
+      pod.failedAt ??= world.clock.now();
+  }
 }
 
 function fitsOn(machine: SimMachine, deployment: SimDeployment): boolean {

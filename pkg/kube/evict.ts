@@ -50,6 +50,21 @@ export async function evictPod(client: KubeClient, pod: PodName, options: CallOp
   }
 }
 
+/** Deletes that very pod within its grace period, without asking any budget. Idempotent. */
+export async function deletePod(client: KubeClient, pod: PodName): Promise<void> {
+  try {
+    await client.request({
+      method: 'DELETE',
+      path: pathOf('api', 'v1', 'namespaces', pod.namespace, 'pods', pod.name),
+      body: { apiVersion: 'v1', kind: 'DeleteOptions', preconditions: { uid: pod.uid } },
+      contentType: 'application/json',
+      doing: `delete the pod ${pod.namespace}/${pod.name}`,
+    });
+  } catch (error) {
+    if (!isKubeError(error, 'not-found', 'conflict')) throw error;
+  }
+}
+
 /** A refusal by a budget is a 429 with the cause DisruptionBudget; two budgets for one pod are a 500 that waits for people. */
 function heldBy(error: KubeError): EvictionResult | undefined {
   const cause = error.causes.find(({ reason }) => reason === 'DisruptionBudget');

@@ -41,7 +41,7 @@ export {
   type StatusCause,
 } from './errors.ts';
 export { createEvent, type KubeEvent } from './events.ts';
-export { type EvictionResult, evictPod, type PodName } from './evict.ts';
+export { deletePod, type EvictionResult, evictPod, type PodName } from './evict.ts';
 export { type ApiServerHealth, readApiServerHealth } from './health.ts';
 export { fromKubeconfig, KubeconfigError, type KubeconfigOptions, serverOfKubeconfig } from './kubeconfig.ts';
 export {

@@ -1,7 +1,7 @@
 import type { KeyIdentity, KeyRotationStatus, KeyTarget } from '../../../api/v1alpha1/index.ts';
 import { cipherLabel } from '../../../pkg/machineconfig/index.ts';
 import type { KeyDryRunResult, KeyRotationPlan } from '../../operations/keys/plan.ts';
-import { BROKEN_WORKLOADS_CHECK } from '../../rotation/keys/broken-workloads.ts';
+import { workloadsLeft } from '../../rotation/keys/broken-workloads.ts';
 import { PRUNED_KEYS_CHECK } from '../../rotation/keys/key-files.ts';
 import { type KeyPlan, NOT_ROTATED } from '../../rotation/keys/plan.ts';
 import { HISTORY_REMAINS, PURGE_CHECK } from '../../rotation/keys/purged.ts';
@@ -114,12 +114,13 @@ export function keySummaryText(status: KeyRotationStatus): string {
 
 /** What a completed key rotation skipped or discarded. */
 export function keyWarnings({ evidence }: KeyRotationStatus): string[] {
-  const skipped = evidence?.find(({ check }) => check === BROKEN_WORKLOADS_CHECK);
   const pruned = evidence?.find(({ check }) => check === PRUNED_KEYS_CHECK);
   const changed = evidence?.find(({ check }) => check === CHANGED_OBJECTS_CHECK);
   return [
     changed && `Warning: admission changed objects during the rewrite. ${changed.message}`,
-    skipped && `Warning: ${skipped.message}. Their pods get 401 until they are replaced or their token is renewed.`,
+    ...workloadsLeft({ evidence }).map(
+      (left) => `Warning: ${left}. Their pods get 401 until they are replaced or their token is renewed.`,
+    ),
     pruned && `Warning: ${pruned.message}. Snapshots that need them can only be restored with an earlier export.`,
   ].filter((line) => line !== undefined);
 }

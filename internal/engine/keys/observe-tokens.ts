@@ -3,12 +3,15 @@ import {
   groupPodOwners,
   type KubeClient,
   listTokenSecrets,
+  type PodObject,
   parseTime,
   tokenLifetimes,
   unreadySince,
 } from '../../../pkg/kube/index.ts';
 import { isTokenOf, type ServiceAccountKey } from '../../../pkg/pki/index.ts';
+import { CLOCKS_APART_MS } from '../../rotation/gates/clocks-agree.ts';
 import type { OldTokens, TokenHolder } from '../../rotation/keys/observation.ts';
+import type { PodToEvict } from '../../rotation/workloads/model.ts';
 import type { RestartRequests } from '../workloads/requests.ts';
 import { type Entry, entryOf, readRollouts } from '../workloads/rollouts.ts';
 
@@ -40,25 +43,36 @@ export async function readOldTokens(
 async function listHolders(client: KubeClient, createdUntil: number, startedAt: number): Promise<Entry[]> {
   const lifetimes = new Map<string, number[]>();
   const unreadyTimes = new Map<string, number>();
+  const failedPods = new Map<string, PodToEvict>();
   const ichorPods = new Set<string>();
   const owners = await groupPodOwners(client, {}, (pod) => {
-    const { namespace, name, creationTimestamp, labels } = pod.metadata;
+    const { namespace, name, uid, creationTimestamp, labels } = pod.metadata;
     if (labels?.['app.kubernetes.io/name'] === 'ichor') ichorPods.add(`${namespace}/${name}`);
     const own = (parseTime(creationTimestamp) ?? 0) <= createdUntil ? tokenLifetimes(pod) : [];
     lifetimes.set(`${namespace}/${name}`, own);
     const since = unreadySince(pod);
     if (since !== undefined && since <= startedAt) unreadyTimes.set(`${namespace}/${name}`, since);
+    else if (since !== undefined && !mayBeStarting(pod, createdUntil))
+      failedPods.set(`${namespace}/${name}`, { name, uid });
     return own.length > 0;
   });
   return owners.map((each) => {
     const times = each.pods.flatMap((pod) => unreadyTimes.get(`${each.namespace}/${pod}`) ?? []);
+    const failed = each.pods.flatMap((pod) => failedPods.get(`${each.namespace}/${pod}`) ?? []);
     const { namespace, workload } = entryOf(each);
     const holder: TokenHolder = {
       ...workload,
       lifetimes: [...new Set(each.pods.flatMap((pod) => lifetimes.get(`${each.namespace}/${pod}`) ?? []))],
       ...(times.length > 0 && { unready: { pods: times.length, since: Math.max(...times) } }),
+      ...(failed.length > 0 && { failed }),
       ...(each.pods.some((pod) => ichorPods.has(`${each.namespace}/${pod}`)) && { isIchor: true }),
     };
     return { namespace, workload: holder };
   });
+}
+
+/** If the API server's clock is behind, the replacement of a failed pod looks older than the switch too. */
+function mayBeStarting({ metadata, status }: PodObject, switchedAt: number): boolean {
+  const hasExited = status?.containerStatuses?.some(({ restartCount = 0 }) => restartCount > 0) === true;
+  return !hasExited && (parseTime(metadata.creationTimestamp) ?? 0) > switchedAt - CLOCKS_APART_MS;
 }

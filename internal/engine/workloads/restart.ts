@@ -1,5 +1,6 @@
 import {
   coveringBudgets,
+  deletePod,
   evictPod,
   type KubeClient,
   listWorkloadPods,
@@ -15,8 +16,13 @@ import { parseOwner } from './owner.ts';
 import type { RestartRequest } from './requests.ts';
 import { heldByBudget } from './rollouts.ts';
 
-/** Starts one rollout or evicts one pod, if the workload's PodDisruptionBudgets allow a disruption now. */
-export async function restartOwner(actor: Actor, { owner, evict }: RestartEffect): Promise<void> {
+/** Starts one rollout or evicts one pod, if the workload's PodDisruptionBudgets allow a disruption now, or deletes failed pods. */
+export async function restartOwner(actor: Actor, { owner, evict, failed }: RestartEffect): Promise<void> {
+  if (failed !== undefined) {
+    const { namespace } = parseOwner(owner);
+    for (const pod of failed) await viaPlanes(actor, (client) => deletePod(client, { ...pod, namespace }));
+    return;
+  }
   const { restarts } = actor.session;
   // One time for all API servers that may be asked: the same annotation twice starts one rollout.
   const at = actor.time.now(actor.observed.observation.operation);

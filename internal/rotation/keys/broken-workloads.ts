@@ -1,11 +1,21 @@
+import type { KeyRotationStatus } from '../../../api/v1alpha1/index.ts';
 import { timestamp } from '../context.ts';
 import type { Decision } from '../decision.ts';
 import { someNames } from '../names.ts';
+import { isRestartedBy, type StaleWorkload } from '../workloads/model.ts';
+import { heldText } from '../workloads/restart.ts';
 import { acting, type KeyContext } from './context.ts';
 import type { TokenHolder } from './observation.ts';
+import { swapsSigner } from './signer.ts';
 
 /** The entry of `status.keyRotation.evidence` that names the workloads that the rotation did not wait for. */
-export const BROKEN_WORKLOADS_CHECK = 'Workloads that were not ready';
+const BROKEN_WORKLOADS_CHECK = 'Workloads that were not ready';
+
+/** The entry that names the other workloads whose pods still ran when the old key stopped working. */
+const NOT_RESTARTED_CHECK = 'Workloads that were not restarted';
+
+/** The most pods that one effect deletes. */
+const MAX_DELETED_PODS = 20;
 
 /** A pod that has been unready for less than this may still be starting. */
 const STARTUP_MS = 300_000;
@@ -22,18 +32,58 @@ export function unreadyWorkloads({ observation }: KeyContext, holders: readonly 
   return holders.filter(({ pods, unready, system }) => unready?.pods === pods && system !== 'network');
 }
 
+/**
+ * A swap invalidates every token at once, and the kubelet keeps a dead one for up to 48 minutes. A pod that fails on 401
+ * would stall its workload's rollout and exhaust its budget, so it is deleted. The ready pods are restarted as usual.
+ */
+export function replaceFailedPods(context: KeyContext, holders: readonly TokenHolder[]): Decision | undefined {
+  const policy = context.observation.operation.spec.restartWorkloads;
+  // A workload that is paused or uses OnDelete has no `restart`: a new pod could run a revision that its owner holds back.
+  const holder = holders.find((each) => each.failed && each.restart && isRestartedBy(policy, each));
+  if (holder?.failed === undefined || !swapsSigner(context)) return undefined;
+  const failed = holder.failed.slice(0, MAX_DELETED_PODS);
+  const message = `${holder.owner}: deleting pods that failed with the old service-account key: ${someNames(failed.map(({ name }) => name))}`;
+  return acting({ kind: 'restart-workload', owner: holder.owner, failed }, 'AwaitingTokens', message);
+}
+
 /** Keeps the status's list of skipped workloads current, for the summary and the report. */
-export function nameSkipped({ status, shared }: KeyContext, skipped: readonly TokenHolder[]): Decision | undefined {
-  const { evidence = [] } = status;
-  const owners = skipped.map(({ owner }) => owner);
-  const message =
-    owners.length === 0
-      ? undefined
-      : `skipped workloads whose pods have not been ready since before the rotation: ${someNames(owners, 20)}`;
-  if (evidence.find(({ check }) => check === BROKEN_WORKLOADS_CHECK)?.message === message) return undefined;
-  const others = evidence.filter(({ check }) => check !== BROKEN_WORKLOADS_CHECK);
-  const entry = message === undefined ? [] : [{ check: BROKEN_WORKLOADS_CHECK, time: timestamp(shared), message }];
-  return acting({ kind: 'update-status' }, 'AwaitingTokens', message ?? 'no workload is skipped any more', {
-    evidence: [...others, ...entry],
+export function nameSkipped(context: KeyContext, skipped: readonly TokenHolder[]): Decision | undefined {
+  const text = 'skipped workloads whose pods have not been ready since before the rotation';
+  return listed(
+    context,
+    BROKEN_WORKLOADS_CHECK,
+    text,
+    skipped.map(({ owner }) => ({ owner })),
+  );
+}
+
+/** Records the workloads that Ichor leaves running, each with the cause. */
+export function nameNotRestarted(context: KeyContext, left: readonly StaleWorkload[]): Decision | undefined {
+  return listed(
+    context,
+    NOT_RESTARTED_CHECK,
+    'workloads that were not restarted with the new service-account key',
+    left,
+  );
+}
+
+/** What a rotation has recorded about workloads that may still use an old token, one clause for each list. */
+export function workloadsLeft({ evidence = [] }: Pick<KeyRotationStatus, 'evidence'>): string[] {
+  return evidence
+    .filter(({ check }) => check === BROKEN_WORKLOADS_CHECK || check === NOT_RESTARTED_CHECK)
+    .map(({ message }) => message);
+}
+
+function listed(
+  { status: { evidence = [] }, shared }: KeyContext,
+  check: string,
+  text: string,
+  workloads: readonly Pick<StaleWorkload, 'owner' | 'heldBy'>[],
+): Decision | undefined {
+  const message = workloads.length === 0 ? undefined : `${text}: ${heldText(workloads)}`;
+  if (evidence.find((each) => each.check === check)?.message === message) return undefined;
+  const entry = message === undefined ? [] : [{ check, time: timestamp(shared), message }];
+  return acting({ kind: 'update-status' }, 'AwaitingTokens', message ?? `${text}: none`, {
+    evidence: [...evidence.filter((each) => each.check !== check), ...entry],
   });
 }

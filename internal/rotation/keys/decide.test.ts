@@ -188,7 +188,7 @@ describe('decide', () => {
     [5, 300, {}, 'act RemovingKeys'],
     [6, 100, {}, 'blocked OldTokensInUse'],
     [6, 300, {}, 'act AwaitingTokens'],
-    [6, 100, { oldTokens: 'Invalidate' }, 'act RemovingKeys'],
+    [6, 100, { oldTokens: 'Invalidate' }, 'not restarted with the new service-account key: default/Pod/web'],
   ])('with %i stale token uses, %i s after counting 5, and %j: %s', (staleTokens, seconds, spec, expected) => {
     const status = {
       step: 'Promote',

@@ -1,6 +1,7 @@
 import type { KeyRotationStatus, KeyTarget } from '../../../api/v1alpha1/index.ts';
 import type { EncryptionLayout, ServiceAccountView } from '../../../pkg/machineconfig/index.ts';
 import type { MachineObservation, Observation, Reading, StaleWorkload } from '../observation.ts';
+import type { PodToEvict } from '../workloads/model.ts';
 import type { Database } from './room.ts';
 import type { NewKey, Route } from './route.ts';
 import type { ServerFlags } from './server-flags.ts';
@@ -74,6 +75,8 @@ export interface TokenHolder extends StaleWorkload {
   readonly lifetimes: readonly number[];
   /** How many of its pods have not been ready since before the operation, and since when that is true of them all. */
   readonly unready?: { readonly pods: number; readonly since: number };
+  /** Its pods that have stopped being ready during the operation. */
+  readonly failed?: readonly PodToEvict[];
   /** Whether its pods have the label of Ichor's chart. */
   readonly isIchor?: boolean;
 }

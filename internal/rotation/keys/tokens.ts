@@ -4,7 +4,13 @@ import { hold } from '../hold.ts';
 import { someNames } from '../names.ts';
 import { isRestartedBy, type StaleWorkload } from '../workloads/model.ts';
 import { heldText, type RestartProgress, restartStale } from '../workloads/restart.ts';
-import { hasBrokenPods, nameSkipped, unreadyWorkloads } from './broken-workloads.ts';
+import {
+  hasBrokenPods,
+  nameNotRestarted,
+  nameSkipped,
+  replaceFailedPods,
+  unreadyWorkloads,
+} from './broken-workloads.ts';
 import { acting, type KeyContext } from './context.ts';
 import type { TokenHolder } from './observation.ts';
 
@@ -68,7 +74,11 @@ export function oldTokensGone(context: KeyContext): Decision | undefined {
   const holders = all.filter((holder) => !skipped.includes(holder));
   const left = renewalMs(holders, shared.settings) - elapsedSince(shared, status.convergedAt);
   const { decision, held } = restartHolders(context, all);
-  const restarting = nameSkipped(context, skipped) ?? decision;
+  const restarting =
+    replaceFailedPods(context, all) ??
+    nameSkipped(context, skipped) ??
+    decision ??
+    nameNotRestarted(context, notRestarted(context, holders, held));
   if (restarting !== undefined || spec.oldTokens === 'Invalidate') return restarting;
   const network = networkRestarted(context, held);
   if (network !== undefined) return network;
@@ -80,6 +90,19 @@ export function oldTokensGone(context: KeyContext): Decision | undefined {
   }
   if (left > 0) return waitMore(left, `for the kubelets to renew the tokens of ${ownersOf(holders)}`);
   return watchesStaleUse(holders, shared.settings) ? noStaleUse(context, holders) : undefined;
+}
+
+/** Without a wait for the kubelets, every pod that is left loses its token. With it, only the restarts that were asked for count. */
+function notRestarted(
+  { spec, observation }: KeyContext,
+  holders: readonly TokenHolder[],
+  held: readonly StaleWorkload[],
+): StaleWorkload[] {
+  const policy = observation.operation.spec.restartWorkloads;
+  return holders
+    .filter((each) => spec.oldTokens === 'Invalidate' || isRestartedBy(policy, { ...each, restartable: true }))
+    .map((each) => held.find(({ owner }) => owner === each.owner) ?? each)
+    .filter(({ pods }) => pods > 0);
 }
 
 /** The rollout of a workload with broken pods never finishes, so Ichor does not wait for it. */

@@ -7,6 +7,7 @@ import { hold } from '../hold.ts';
 import { pass } from '../pass.ts';
 import { adoption, quiescence } from '../quiescence.ts';
 import { alone, type RecordState, type Track } from '../track.ts';
+import { workloadsLeft } from './broken-workloads.ts';
 import { firstOf, type KeyContext, type KeyRule, keysOf, perform } from './context.ts';
 import { clusterHealthy, everyNodeRead, noForeignKeys } from './gates.ts';
 import { kmsPluginRuns } from './kms.ts';
@@ -38,7 +39,10 @@ export const keyTrack: Track = {
   settle: asStep(settleStep),
   isVerified: (context) => keysOf(context).status.verifiedAt !== undefined,
   conclude: asStep((keys) => removeFixture(keys, 'ReplacingBundle')),
-  outcome: (context) => `rotated ${keysOf(context).status.targets.join(' and ')}`,
+  outcome(context) {
+    const { status } = keysOf(context);
+    return [`rotated ${status.targets.join(' and ')}`, ...workloadsLeft(status)].join('; ');
+  },
   abort: asStep((keys) => revert(keys) ?? removeFixture(keys, 'Abandoning')),
 };
 

@@ -34,11 +34,13 @@ export interface RolloutReading {
   readonly since?: number;
 }
 
-/** Starts a rollout of a workload, or evicts one of its pods. */
+/** Starts a rollout of a workload, evicts one of its pods, or deletes those that have failed. */
 export interface RestartEffect {
   readonly kind: 'restart-workload';
   readonly owner: string;
   readonly evict?: PodToEvict;
+  /** Pods that are not ready. They serve nothing, so no budget is asked. */
+  readonly failed?: readonly PodToEvict[];
 }
 
 /** Whether Ichor restarts this workload under the given policy. */

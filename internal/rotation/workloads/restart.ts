@@ -31,7 +31,7 @@ export function restartStale(context: Context, round: RestartRound): RestartProg
   const held = left.filter(({ heldBy }) => heldBy !== undefined);
   const rolling = left.filter(({ restart }) => restart !== undefined);
   const next = left.find(({ restart, heldBy }) => restart === undefined && heldBy === undefined);
-  if (next !== undefined && mayStartBeside(context, next, rolling)) {
+  if (next !== undefined && !waitsForSystem(left, next) && mayStartBeside(context, next, rolling)) {
     const { owner, evict } = next;
     const action = evict ? `its rollout was undone or has stalled, so Ichor evicts ${evict.name}` : 'restarting it';
     const message = `${owner}: ${counted(next.pods, 'pod')} ${symptom}; ${action}`;
@@ -43,9 +43,14 @@ export function restartStale(context: Context, round: RestartRound): RestartProg
   return { held, decision: waitFor({ reason, message }) };
 }
 
+/** Each system role finishes before the next begins: new pods need the network and DNS. */
+function waitsForSystem(inOrder: readonly StaleWorkload[], next: StaleWorkload): boolean {
+  return inOrder
+    .slice(0, inOrder.indexOf(next))
+    .some(({ restart, system }) => restart !== undefined && system !== undefined && system !== next.system);
+}
+
 function mayStartBeside({ settings }: Context, next: StaleWorkload, rolling: readonly StaleWorkload[]): boolean {
-  // Each system role finishes before the next begins: new pods need the network and DNS.
-  if (rolling.some(({ system }) => system !== undefined && system !== next.system)) return false;
   // A budget's status lags behind its pods, so it cannot protect them from two rollouts that start together.
   if (rolling.some(({ budgets }) => budgets?.some((name) => next.budgets?.includes(name)))) return false;
   // A rollout with another cause may never finish, and must not delay the others.

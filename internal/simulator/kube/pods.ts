@@ -126,13 +126,15 @@ function podObject(world: World, pod: SimPod): PodObject {
     startedAt,
     leavingAt,
     template: pod.template,
+    failedAt: pod.failedAt,
     ready: world.kubernetes.workloads.isHealthy(world, pod),
     network: machine === undefined ? 0 : world.machines().indexOf(machine),
     hostIP: machine?.address,
   });
 }
 
-interface PodFacts extends Omit<SimPod, 'leaving' | 'leavingAt'> {
+interface PodFacts extends Omit<SimPod, 'leaving' | 'leavingAt' | 'failedAt'> {
+  readonly failedAt: number | undefined;
   readonly leavingAt: number | undefined;
   readonly ready: boolean;
   /** Number of its machine's pod network. */
@@ -170,6 +172,13 @@ function podStatus(pod: PodFacts): NonNullable<PodObject['status']> & object {
     return { phase: 'Pending', conditions: [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable' }] };
   }
   const startedAt = toTime(pod.startedAt);
+  if (pod.failedAt !== undefined) {
+    return {
+      phase: 'Running',
+      conditions: [{ type: 'Ready', status: 'False', lastTransitionTime: toTime(pod.failedAt) }],
+      containerStatuses: [{ name: pod.app, restartCount: 1, state: waiting('CrashLoopBackOff') }],
+    };
+  }
   return {
     phase: 'Running',
     conditions: conditionsOf(ready),

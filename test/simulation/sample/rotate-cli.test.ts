@@ -160,6 +160,33 @@ describe('the service-account key before Talos 1.14', () => {
     for (const { plane } of cluster.world.planes())
       expect(plane.apiServer.tokenKeys).toMatchObject({ issuer: bundle.serviceAccount.fingerprint, accepted: [] });
   });
+
+  const SWAP = 'cluster rotate --only service-account --compromised --yes';
+
+  it('replaces pods that exit on 401, although they exhaust their budget, and holds nothing up for them', async () => {
+    const cluster = await aCluster(1, { ...OLD_TALOS, workers: 1 });
+    const { clock, kubernetes } = cluster.world;
+    for (const each of kubernetes.workloads.deployments) each.exitsOn401 = true;
+    const startedAt = clock.now();
+
+    const output = exited(await cluster.ichor(SWAP));
+
+    expect(clock.now() - startedAt).toBeLessThan(300_000);
+    expect(effects(cluster, /^restart-workload/)).toHaveLength(3);
+    expect(output).not.toContain('were not restarted');
+    await cluster.sleep(30_000);
+    expect(kubernetes.workloads.pods.filter((pod) => pod.failedAt || pod.startedAt < startedAt)).toEqual([]);
+  });
+
+  it.each([
+    ['', /not restarted with the new service-account key: default\/Deployment\/web \(PodDisruptionBudget web/],
+    [' --restart-policy never', /not restarted with the new service-account key: .*kube-proxy.*coredns.*web/],
+  ])('names what it leaves running%s', async (flags, named) => {
+    const cluster = await aCluster(1, { ...OLD_TALOS, workers: 1 });
+    cluster.world.kubernetes.workloads.deployments.find(({ name }) => name === 'web').minAvailable = 2;
+
+    expect(exited(await cluster.ichor(SWAP + flags))).toMatch(named);
+  });
 });
 
 describe('config apply after a rotation of both keys', () => {
