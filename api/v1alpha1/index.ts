@@ -42,7 +42,9 @@ export {
   withRotationDefaults,
 } from './operation-type.ts';
 export { adviceFor, REASONS, type Reason } from './reasons.ts';
+export { adviceText, type CommandText, type Remedies, Remedy, remedyCommand } from './remedy.ts';
 export type { RepairStatus } from './repair.ts';
+export { RESUME_COMMANDS, resumeArgs } from './resume-command.ts';
 export {
   type ApidRestart,
   JoinRotationStatus,

@@ -4,6 +4,7 @@ import { Applied, Fingerprint, InFlight, Stage, Timestamp } from './fields.ts';
 import { KeyRotationSpec, KeyRotationStatus } from './key-rotation.ts';
 import { NODE_SPEC_FIELDS } from './nodes.ts';
 import { REASONS, type Reason } from './reasons.ts';
+import { Remedy } from './remedy.ts';
 import { RepairSpec, RepairStatus } from './repair.ts';
 import { ApidRestart, ApprovedNode, JoinRotationStatus, RotationSpec } from './rotation.ts';
 import { CA_TARGETS } from './targets.ts';
@@ -155,6 +156,8 @@ export const TalosOperation = z.strictObject({
     stage: Stage,
     reason: ReasonName,
     message: z.string(),
+    /** The ways out, best first. Present while the operation needs the user. */
+    remedies: z.array(Remedy).optional(),
     conditions: z.array(Condition),
     caRotation: CaRotationStatus,
     /** Present if the operation replaces a key. */

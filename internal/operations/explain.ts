@@ -2,6 +2,7 @@ import type { TalosOperation } from '../../api/v1alpha1/index.ts';
 import { type Explanation, explain } from '../rotation/ca/explain.ts';
 import { DEFAULT_SETTINGS } from '../rotation/context.ts';
 import { decide } from '../rotation/decide.ts';
+import { remediesOf } from '../rotation/remedies/index.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { isUnderWay } from './operations.ts';
 
@@ -21,8 +22,9 @@ export async function diagnoseOperation(operation: TalosOperation, view?: Cluste
   if (view === undefined || !isUnderWay(operation))
     return { explanation: explain(operation), source: { looked: 'stored' } };
   try {
-    const decision = decide(await view.observe(operation), DEFAULT_SETTINGS);
-    return { explanation: explain(operation, decision), source: { looked: 'now' } };
+    const observation = await view.observe(operation);
+    const decision = decide(observation, DEFAULT_SETTINGS);
+    return { explanation: explain(operation, decision, remediesOf(decision, observation)), source: { looked: 'now' } };
   } catch (error) {
     const problem = error instanceof Error ? error.message : String(error);
     return { explanation: explain(operation), source: { looked: 'stored', problem } };

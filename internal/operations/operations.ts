@@ -5,9 +5,11 @@ import {
   isRepair,
   type OperationSpec,
   pendingStatus,
+  RESUME_COMMANDS,
   type TalosOperation,
   targetsOfOperation,
 } from '../../api/v1alpha1/index.ts';
+import { DRAFT_UID } from '../rotation/remedies/remedy.ts';
 import { JOIN_RECORD_DOCUMENT, KEY_RECORD_DOCUMENT } from '../store/documents.ts';
 import {
   type ClusterStore,
@@ -99,7 +101,7 @@ export function draftOperation(spec: OperationSpec, now: number): TalosOperation
     kind: 'TalosOperation',
     metadata: {
       name: 'plan',
-      uid: 'plan',
+      uid: DRAFT_UID,
       generation: 1,
       resourceVersion: '0',
       creationTimestamp: new Date(now).toISOString(),
@@ -113,23 +115,16 @@ export function draftOperation(spec: OperationSpec, now: number): TalosOperation
 
 /** The command that runs an operation of this type. */
 export function resumeCommand({ spec }: Pick<TalosOperation, 'spec'>): string {
-  return `ichor ${COMMANDS[spec.type]}`;
+  return `ichor ${RESUME_COMMANDS[spec.type]}`;
 }
 
 /** Whether this command resumes the operation. */
 export function isResumedBy(
   { spec }: Pick<TalosOperation, 'spec'>,
-  command: (typeof COMMANDS)[OperationSpec['type']],
+  command: (typeof RESUME_COMMANDS)[OperationSpec['type']],
 ): boolean {
-  return COMMANDS[spec.type] === command;
+  return RESUME_COMMANDS[spec.type] === command;
 }
-
-const COMMANDS = {
-  CARotation: 'cluster rotate-ca',
-  KeyRotation: 'cluster rotate-key',
-  Rotation: 'cluster rotate',
-  Repair: 'config apply',
-} as const satisfies Record<OperationSpec['type'], string>;
 
 /** What an operation is doing, to follow "is already". */
 export function activityOf(operation: TalosOperation): string {

@@ -430,6 +430,41 @@ spec:
                 message:
                   description: What the operation is doing or waiting for.
                   type: string
+                remedies:
+                  type: array
+                  items:
+                    type: object
+                    required:
+                      - action
+                      - description
+                    properties:
+                      action:
+                        type: string
+                        enum:
+                          - wait
+                          - run
+                          - rerun
+                          - fix
+                          - power-on
+                          - reboot
+                          - uncordon
+                          - remove
+                          - replace
+                          - add-control-plane
+                          - copy-secrets
+                          - lend-token
+                      description:
+                        type: string
+                      node:
+                        type: string
+                      controlPlane:
+                        type: string
+                      args:
+                        type: array
+                        items:
+                          type: string
+                      field:
+                        type: string
                 conditions:
                   description: "`Complete` is true once the rotation is verified. `DeletionHeld` is true if a delete came too late to abort it. The others track single steps."
                   type: array

@@ -1,4 +1,4 @@
-import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { adviceText, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { type Diagnosis, diagnoseOperation } from '../../operations/explain.ts';
 import { findOperation, isUnderWay, type Runner, resumeCommand } from '../../operations/operations.ts';
@@ -7,6 +7,7 @@ import { clientLines } from '../clients/text.ts';
 import { flag, type Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { openTarget, runnerOf } from '../open-target.ts';
+import { remedyCommands } from '../remedy-commands.ts';
 import { textTable } from '../text-table.ts';
 import { factsOf } from './get.ts';
 
@@ -29,7 +30,7 @@ export async function explainOperation(invocation: Invocation): Promise<ExitName
   const value = { ...explanation, uid, phase, conditions, clients, runner: holder, ...source };
   const text = [
     ...factsOf(operation),
-    ...whyText(explanation, source),
+    ...whyText({ ...explanation, advice: adviceText(explanation, remedyCommands(invocation, cluster)) }, source),
     runnerText(holder, operation),
     '',
     ...(clients === undefined ? [] : [...clientLines(operation), '']),
@@ -45,7 +46,7 @@ function whyText(explanation: Explanation, source: Diagnosis['source']): string[
     `state       ${state}${needsSomebody ? ', action required' : ''}${since === undefined ? '' : `, since ${since}`}`,
     `reason      ${reason}`,
     `message     ${message}`,
-    `what to do  ${advice}`,
+    `what to do  ${advice.replaceAll('\n', `\n${' '.repeat(12)}`)}`,
     ...(effect === undefined ? [] : [`next step   ${effect}`]),
     ...next.map(({ stage, summary }) => `next stage  ${stage}: ${summary}`),
     `source      ${source.looked === 'now' ? 'live cluster' : 'stored status'}${source.problem === undefined ? '' : `; cannot read the cluster: ${source.problem}`}`,

@@ -79,7 +79,8 @@ function plainLines(output: Output, clock: Clock, estimator: Estimator): Progres
     look(look) {
       const picture = PICTURES[look.operation.spec.type](look);
       const leftMs = estimator.look(picture, clock.monotonic());
-      printStep({ ...picture, nodes: nodesIn(picture), stage: look.operation.status.stage, leftMs });
+      const { stage, remedies } = look.operation.status;
+      printStep({ ...picture, nodes: nodesIn(picture), stage, remedies, leftMs });
     },
     say: (line) => output.say(line),
     end: () => undefined,

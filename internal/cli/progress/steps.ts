@@ -1,4 +1,4 @@
-import { adviceFor, type OperationStatus, rolloutOf } from '../../../api/v1alpha1/index.ts';
+import { adviceText, type CommandText, type OperationStatus, rolloutOf } from '../../../api/v1alpha1/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { saysTheSame } from '../../engine/index.ts';
 import { briefly, type StepText } from '../../operations/status/briefly.ts';
@@ -6,7 +6,7 @@ import type { Output } from '../output.ts';
 import { duration } from './render.ts';
 
 /** What an operation is doing at one moment. */
-export interface Step extends StepText, Pick<OperationStatus, 'stage'> {
+export interface Step extends StepText, Pick<OperationStatus, 'stage' | 'remedies'> {
   /** The estimated time to completion, if known. */
   readonly leftMs?: number | undefined;
 }
@@ -26,20 +26,21 @@ const COUNTER_INTERVAL_MS = 30_000;
 const COUNTER = /(?<=^|[\s(/])\d[\d,]*(?=$|[\s/%)])/g;
 
 /** Returns a function that prints each step of a stage once, or every status change with `--verbose`. */
-export function createStepPrinter(output: Output, clock: Clock): (step: Step) => void {
+export function createStepPrinter(output: Output, clock: Clock, commandText?: CommandText): (step: Step) => void {
   const printed = new Map<string, { readonly line: string; readonly at: number }>();
   let lastLine = '';
   let stage: Step['stage'] | undefined;
   const print = (line: string): void => output.say(`${new Date(clock.now()).toISOString().slice(11, 19)} ${line}`);
 
-  function printInFull({ isBlocked, reason, message }: Step): void {
+  function printInFull({ isBlocked, reason, message, remedies }: Step): void {
     const line = `${isBlocked ? 'blocked, ' : ''}${reason}: ${message}`;
     if (saysTheSame(line, lastLine)) return;
     lastLine = line;
     // The step after a block is news, even if it was printed before.
     printed.clear();
     print(`  ${line}`);
-    if (isBlocked) print(`    ${adviceFor(reason)}`);
+    if (!isBlocked) return;
+    for (const advice of adviceText({ reason, remedies }, commandText).split('\n')) print(`    ${advice}`);
   }
 
   function printOnce(line: string): void {

@@ -1,4 +1,4 @@
-import { pendingStatus } from '../../../api/v1alpha1/index.ts';
+import { adviceFor, pendingStatus } from '../../../api/v1alpha1/index.ts';
 import {
   type OperationResource,
   stampConditions,
@@ -27,6 +27,7 @@ export async function reportObstacle(
     phase: status.phase === 'Pending' ? 'Pending' : 'Paused',
     reason,
     message,
+    remedies: [{ action: 'fix', description: adviceFor(reason) }],
     conditions: stampConditions(status.conditions, [...others, ...blocked], clock.now()),
   });
   events.record(operation, { type: 'Warning', reason, note: message });

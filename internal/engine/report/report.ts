@@ -11,6 +11,7 @@ import { bounded } from '../../rotation/clients/summary.ts';
 import type { Decision, StatusPatch } from '../../rotation/decision.ts';
 import { merged } from '../../rotation/merged.ts';
 import type { Observation } from '../../rotation/observation.ts';
+import { remediesOf } from '../../rotation/remedies/index.ts';
 import type { OperationChange } from '../ports.ts';
 import { partOf, patched, type StatusUpdate, type TrackStatus } from '../track.ts';
 import { engineTracks } from '../tracks.ts';
@@ -31,7 +32,8 @@ export interface StatusInput {
 /** Renders a decision as status: the one place in which people's words for it are made. */
 export function statusOf(input: StatusInput): OperationStatus {
   const { operation, decision, observation, patch } = input;
-  const { status } = operation;
+  const { remedies: _previous, ...status } = operation.status;
+  const remedies = remediesOf(decision, observation);
   const now = new Date(observation.now).toISOString();
   const stage = input.stage ?? status.stage;
   const update = { operation, decision, observation, patch, stage, now };
@@ -45,6 +47,7 @@ export function statusOf(input: StatusInput): OperationStatus {
     stage,
     reason: decision.reason,
     message: decision.message,
+    ...(remedies && { remedies: [...remedies] }),
     caRotation,
     ...merged(reports),
     ...(observation.clients && { clients: bounded(observation.clients) }),

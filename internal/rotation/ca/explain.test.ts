@@ -31,6 +31,7 @@ describe('explain', () => {
         'etcd is unhealthy. Fix the member named in the message; Ichor restarts nothing until then. If its disk was restored, reboot it after the config is applied, because etcd loads trusted CAs only at startup.',
       needsSomebody: true,
       since: '2026-11-05T11:55:00.000Z',
+      remedies: [],
       recheckAfterMs: 30_000,
       next: [
         {

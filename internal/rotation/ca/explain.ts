@@ -1,16 +1,18 @@
 import {
-  adviceFor,
+  adviceText,
   CA_STAGES,
   isAtLeast,
   OPERATION_STAGES,
   type OperationStage,
   type OperationStatus,
   type Reason,
+  type Remedy,
   type TalosOperation,
 } from '../../../api/v1alpha1/index.ts';
 import { type ConfigChange, type Decision, type Effect, machinesOf } from '../decision.ts';
 import { STEP_WORDS, wordsForKeyEffect } from '../keys/effects.ts';
 import { keyStagesAfter } from '../keys/plan.ts';
+import { USERS_TURN } from '../remedies/index.ts';
 import { stageSummary } from '../summaries.ts';
 import { STAGE_SUMMARIES } from './stages/summaries.ts';
 import { descriptorsOf } from './targets/index.ts';
@@ -24,6 +26,8 @@ export interface Explanation {
   readonly message: string;
   /** What a person can do about it. */
   readonly advice: string;
+  /** The same as data, best first. Empty unless the operation needs the user. */
+  readonly remedies: readonly Remedy[];
   /** Whether nothing goes on before somebody does something. */
   readonly needsSomebody: boolean;
   /** Since when the operation has given this reason in this stage; absent where it is new. */
@@ -38,13 +42,11 @@ export interface Explanation {
   readonly history: OperationStatus['history'];
 }
 
-/** Reasons that wait for a person although nothing is wrong. */
-const FOR_SOMEBODY: ReadonlySet<Reason> = new Set<Reason>(['AwaitingCredentials', 'WaitingApproval', 'PausedByUser']);
-
 /** Explains an operation by what was decided about it, or by its status alone where nobody looked just now. */
-export function explain(operation: TalosOperation, decision?: Decision): Explanation {
+export function explain(operation: TalosOperation, decision?: Decision, found: readonly Remedy[] = []): Explanation {
   const { metadata, status } = operation;
   const { reason, message } = decision ?? said(operation);
+  const remedies = decision === undefined && reason === status.reason ? (status.remedies ?? []) : found;
   const state = decision === undefined ? stateOfStatus(status) : STATES[decision.kind];
   const since = sinceOf(status, reason);
   return {
@@ -53,8 +55,9 @@ export function explain(operation: TalosOperation, decision?: Decision): Explana
     state,
     reason,
     message,
-    advice: adviceFor(reason),
-    needsSomebody: state === 'blocked' || FOR_SOMEBODY.has(reason),
+    advice: adviceText({ reason, remedies }),
+    remedies,
+    needsSomebody: state === 'blocked' || USERS_TURN.has(reason),
     ...(since === undefined ? {} : { since }),
     ...(decision?.kind === 'act' ? { effect: wordsFor(decision.effect) } : {}),
     ...(decision !== undefined && 'recheckAfterMs' in decision ? { recheckAfterMs: decision.recheckAfterMs } : {}),

@@ -1,0 +1,68 @@
+import { z } from 'zod';
+import { adviceFor, type Reason } from './reasons.ts';
+
+/** One way out of a block. It is complete by itself: the remedies of a block are alternatives, best first. */
+export const Remedy = z.strictObject({
+  /**
+   * `run` is an ichor command, and `rerun` is the refused command with more options. `fix` has only its description.
+   * The others, except for `wait`, are done to `node`.
+   */
+  action: z.enum([
+    'wait',
+    'run',
+    'rerun',
+    'fix',
+    'power-on',
+    'reboot',
+    'uncordon',
+    'remove',
+    'replace',
+    'add-control-plane',
+    'copy-secrets',
+    'lend-token',
+  ]),
+  /** When and how to do it, in full sentences. It does not repeat the command. */
+  description: z.string(),
+  node: z.string().optional(),
+  /** The control plane whose secrets are copied, or that accepts the node's token. */
+  controlPlane: z.string().optional(),
+  /** The arguments after `ichor`, without those that select the cluster. */
+  args: z.array(z.string()).optional(),
+  /** The field of the operation that the command sets. */
+  field: z.string().optional(),
+});
+
+/** See the schema of the same name. */
+export type Remedy = z.infer<typeof Remedy>;
+
+/** Every block has a way out. */
+export type Remedies = readonly [Remedy, ...Remedy[]];
+
+/** Turns a remedy's arguments into a command line. */
+export type CommandText = (args: readonly string[]) => string;
+
+/** The command of a remedy, if it has one. */
+export function remedyCommand({ action, args }: Remedy, commandText: CommandText = plainCommand): string | undefined {
+  return action === 'run' && args !== undefined ? commandText(args) : undefined;
+}
+
+function plainCommand(args: readonly string[]): string {
+  return `ichor ${args.join(' ')}`;
+}
+
+/** What to do, as text: the remedies, or the general advice for the reason if there are none. */
+export function adviceText(
+  { reason, remedies = [] }: { readonly reason: Reason; readonly remedies?: readonly Remedy[] | undefined },
+  commandText?: CommandText,
+): string {
+  const texts = remedies.map((remedy) => remedyText(remedy, commandText));
+  if (texts.length <= 1) return texts[0] ?? adviceFor(reason);
+  return ['Do one of these:', ...texts.map((text, index) => `${index + 1}. ${text}`)].join('\n');
+}
+
+function remedyText(remedy: Remedy, commandText: CommandText | undefined): string {
+  const { action, description, args = [] } = remedy;
+  if (action === 'rerun') return `${description} Repeat the command with ${args.join(' ')}`;
+  const command = remedyCommand(remedy, commandText);
+  return command === undefined ? description : `${description} Run: ${command}`;
+}

@@ -1,0 +1,14 @@
+import type { OperationSpec } from './operation.ts';
+
+/** The ichor command that runs each type of operation. */
+export const RESUME_COMMANDS = {
+  CARotation: 'cluster rotate-ca',
+  KeyRotation: 'cluster rotate-key',
+  Rotation: 'cluster rotate',
+  Repair: 'config apply',
+} as const satisfies Record<OperationSpec['type'], string>;
+
+/** The same as arguments. */
+export function resumeArgs({ type }: Pick<OperationSpec, 'type'>): string[] {
+  return RESUME_COMMANDS[type].split(' ');
+}

@@ -1,0 +1,43 @@
+import {
+  adviceFor,
+  operationAbandonable,
+  type Reason,
+  type Remedies,
+  type Remedy,
+} from '../../../api/v1alpha1/index.ts';
+import type { Context } from '../context.ts';
+import type { Blocker, Decision } from '../decision.ts';
+import type { Observation } from '../observation.ts';
+import { contextOf } from '../tracks.ts';
+import { fix, isDraft, orElse, run } from './remedy.ts';
+import { ADVISERS } from './table.ts';
+
+/** Waits that only the user can end, although nothing is wrong. */
+export const USERS_TURN: ReadonlySet<Reason> = new Set<Reason>([
+  'AwaitingCredentials',
+  'WaitingApproval',
+  'PausedByUser',
+]);
+
+/** The ways out of a block or a refusal, best first. An abort is the last one, while it is possible. */
+export function remediesFor(blocker: Blocker, observation: Observation): Remedies {
+  const context = contextOf(observation);
+  const own = ADVISERS[blocker.reason](context, blocker);
+  const remedies = orElse(own, fix(adviceFor(blocker.reason)));
+  return USERS_TURN.has(blocker.reason) ? remedies : [...remedies, ...abort(context, remedies)];
+}
+
+/** The remedies of a decision that needs the user. */
+export function remediesOf(decision: Decision, observation: Observation): Remedies | undefined {
+  const isUsersTurn =
+    decision.kind === 'wait' && (USERS_TURN.has(decision.reason) || decision.reason === 'AwaitingClients');
+  return decision.kind === 'blocked' || isUsersTurn ? remediesFor(decision, observation) : undefined;
+}
+
+function abort(context: Context, others: readonly Remedy[]): Remedy[] {
+  const { operation } = context.observation;
+  const isOffered = others.some(({ args }) => args?.[1] === 'abort');
+  if (isOffered || isDraft(context) || operation.metadata.deletionTimestamp !== undefined) return [];
+  if (!operationAbandonable(operation).abandonable) return [];
+  return [run('Abort the operation.', ['operation', 'abort', operation.metadata.name])];
+}

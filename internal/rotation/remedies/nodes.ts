@@ -1,0 +1,149 @@
+import { adviceFor, type Remedy } from '../../../api/v1alpha1/index.ts';
+import { isBehind, isLeftBehind } from '../ca/behind.ts';
+import { type Context, controlPlanes, isKnown } from '../context.ts';
+import type { Blocker } from '../decision.ts';
+import type { MachineObservation } from '../observation.ts';
+import { unproved } from '../proof.ts';
+import { fix, resumeWith, run } from './remedy.ts';
+
+/**
+ * The remedies for an unhealthy node or cluster. Gates report the first symptom, which may be on another node than the
+ * cause, so this looks for the cause in the whole observation.
+ */
+export function forHealth(context: Context, blocker: Blocker): Remedy[] {
+  const unreadable = context.observation.machines.find((machine) => !isKnown(machine));
+  if (unreadable !== undefined) return forUnreadable(context, unreadable);
+  return [
+    ...forLeftBehind(context),
+    ...forStrayMembers(context),
+    fix(adviceFor(blocker.reason)),
+    ...suspects(context).flatMap((machine) => reboot(context, machine)),
+  ];
+}
+
+function forUnreadable(context: Context, machine: MachineObservation): Remedy[] {
+  const { name: node, role, talos } = machine;
+  const why = talos.known ? undefined : talos.why;
+  const without = role === 'worker' ? withoutWorker(context, node) : withoutControlPlane(context, node);
+  if (why === 'maintenance') {
+    return [
+      fix(`${node} is in maintenance mode. Apply a config with the secrets that its peers have now.`),
+      ...without,
+    ];
+  }
+  if (why === 'untrusted') {
+    const compare = `${node} and Ichor do not trust each other's certificates. Compare the fingerprints with ichor cluster status.`;
+    const wipe = `If ${node} has returned with old secrets, reset it at its console and apply a config with the secrets that its peers have now.`;
+    return [fix(compare), { action: 'replace', node, description: wipe }, ...without];
+  }
+  const description = `Power on ${node}, or open its TCP port 50000 to this host or to a control plane. If it has another address, pass --node-address.`;
+  return [{ action: 'power-on', node, description }, ...lendToken(context, machine), ...without];
+}
+
+function withoutWorker(context: Context, node: string): Remedy[] {
+  const names = [...(context.observation.operation.spec.excludeNodes ?? []), node];
+  return [
+    resumeWith(context, `Continue without ${node}. If it misses the rotation, it may need a reset to rejoin.`, {
+      flags: ['--exclude-node', names.join(',')],
+      field: 'spec.excludeNodes',
+    }),
+    { action: 'remove', node, description: `If ${node} is gone for good, run kubectl delete node ${node}.` },
+  ];
+}
+
+function withoutControlPlane(context: Context, node: string): Remedy[] {
+  const planes = controlPlanes(context);
+  if (planes.filter(isKnown).length <= planes.length / 2) {
+    return [
+      fix(
+        'If most control planes are lost for good, recover etcd from a snapshot with talosctl bootstrap --recover-from.',
+      ),
+    ];
+  }
+  if (context.stage === 'Pending') return [removeControlPlane(node, `If ${node} is lost for good`)];
+  const description = `If ${node} is lost for good, remove it from etcd and Kubernetes.`;
+  return [run(description, ['operation', 'retire-node', '--node', node])];
+}
+
+function removeControlPlane(node: string, condition: string): Remedy {
+  const description = `${condition}, remove its member with talosctl etcd remove-member, and delete its Node if it has one.`;
+  return { action: 'remove', node, description };
+}
+
+/** A worker that boots while the only control plane has another Talos token gets no certificate for its Talos API. */
+function lendToken(context: Context, { name: node, role }: MachineObservation): Remedy[] {
+  const [plane, ...others] = controlPlanes(context);
+  const changesToken = context.observation.operation.spec.rotation?.targets?.includes('talos-token') ?? true;
+  const isPossible = context.observation.join !== undefined && changesToken && context.stage === 'Accepting';
+  if (role !== 'worker' || plane === undefined || others.length > 0 || !isPossible) return [];
+  const description = `If ${node} has rebooted and runs without a Talos API, set its machine.token on ${plane.name} until it answers, then restore the token of ${plane.name}.`;
+  return [{ action: 'lend-token', node, controlPlane: plane.name, description }];
+}
+
+/** A control plane that is two stages behind can make the others unhealthy, and then no gate lets Ichor update it. */
+function forLeftBehind(context: Context): Remedy[] {
+  const planes = controlPlanes(context).filter(isKnown);
+  const model = planes.find((machine) => !isLeftBehind(context, machine));
+  if (model === undefined) return [];
+  return planes
+    .filter((machine) => isLeftBehind(context, machine))
+    .map(({ name: node }) => ({
+      action: 'copy-secrets',
+      node,
+      controlPlane: model.name,
+      description: `${node} is back on old CAs. Copy the secrets from the config of ${model.name} into its config, and reboot it. etcd may lack quorum until it is back.`,
+    }));
+}
+
+/** Members of etcd that run on no known control plane. */
+function forStrayMembers(context: Context): Remedy[] {
+  const planes = controlPlanes(context).filter(isKnown);
+  const readings = planes.flatMap(({ talos: { value } }) => (value.etcd?.known ? [value.etcd.value] : []));
+  if (readings.length < planes.length || context.observation.machinesIncomplete !== undefined) return [];
+  return (readings[0]?.members ?? [])
+    .filter(({ id }) => !readings.some(({ memberId }) => memberId === id))
+    .map(({ id, name }) => removeControlPlane(name || id, `If ${name || id} is not about to finish joining`));
+}
+
+/** The nodes that a reboot might fix, most likely first. */
+function suspects(context: Context): MachineObservation[] {
+  const { machines, operation } = context.observation;
+  const isVerifying = context.stage !== 'Pending' && operation.metadata.deletionTimestamp === undefined;
+  const found = [
+    ...controlPlanes(context).filter((machine) => !hasHealthyEtcd(machine)),
+    ...machines.filter(({ name }) => name === context.status.etcdRebooting),
+    ...controlPlanes(context).filter(({ apiServer }) => apiServer?.known !== true || !apiServer.value.ready),
+    ...machines.filter(isKnown).filter((each) => isVerifying && !isBehind(context, each) && unproved(context, each)),
+    ...machines.filter(({ node }) => node.known && node.value?.ready === false),
+  ];
+  return [...new Set(found)].slice(0, MOST_SUSPECTS);
+}
+
+const MOST_SUSPECTS = 3;
+
+function hasHealthyEtcd({ talos }: MachineObservation): boolean {
+  return talos.known && talos.value.etcdService?.running === true && talos.value.etcdService.healthy;
+}
+
+/** Never advises a reboot that would cost etcd a quorum that it has, unless there is only one control plane. */
+function reboot(context: Context, machine: MachineObservation): Remedy[] {
+  const { name: node, role } = machine;
+  const planes = controlPlanes(context);
+  const keepsQuorum = planes.filter(hasHealthyEtcd).length - 1 > planes.length / 2;
+  const stopsApi = role === 'controlplane' && hasHealthyEtcd(machine) && !keepsQuorum;
+  if (stopsApi && planes.length > 2) return [];
+  const cost = stopsApi ? ' The Kubernetes API is unavailable until it is back.' : '';
+  const description = `Reboot ${node} with talosctl reboot, so that its services load their current certificates and keys.${cost}`;
+  return [{ action: 'reboot', node, description }];
+}
+
+/** The remedies for a control plane that someone else has cordoned. */
+export function forCordon(context: Context): Remedy[] {
+  return controlPlanes(context)
+    .filter(({ node }) => node.known && node.value?.cordoned === true && !node.value.cordonedByUs)
+    .map(({ name: node }) => ({
+      action: 'uncordon',
+      node,
+      description: `When the maintenance of ${node} is done, run kubectl uncordon ${node}.`,
+    }));
+}

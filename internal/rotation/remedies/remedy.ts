@@ -1,0 +1,52 @@
+import { type OperationSpec, type Remedies, type Remedy, resumeArgs } from '../../../api/v1alpha1/index.ts';
+import type { Context } from '../context.ts';
+import type { Blocker } from '../decision.ts';
+
+/** Finds the remedies for a blocker. If it finds none, the general advice for the reason is the remedy. */
+export type Adviser = (context: Context, blocker: Blocker) => readonly Remedy[];
+
+/** The uid of an operation that is only being planned. */
+export const DRAFT_UID = 'plan';
+
+/** Whether the operation exists only as a plan, so that no `ichor operation` command can find it. */
+export function isDraft({ observation }: Context): boolean {
+  return observation.operation.metadata.uid === DRAFT_UID;
+}
+
+/** Something that only a person can work out. */
+export function fix(description: string): Remedy {
+  return { action: 'fix', description };
+}
+
+/** An ichor command. */
+export function run(description: string, args: readonly string[], field?: string): Remedy {
+  return { action: 'run', description, args: [...args], ...(field && { field }) };
+}
+
+/** A change of the operation's options, as flags and as the field that they set. */
+export interface Change {
+  readonly flags: readonly string[];
+  readonly field: `spec.${keyof OperationSpec}${string}`;
+}
+
+/** Changes an option that `ichor operation resume` accepts. */
+export function resumeWith(context: Context, description: string, change: Change): Remedy {
+  return withOptions(context, ['operation', 'resume'], description, change);
+}
+
+/** Changes an option that only the operation's own command accepts. */
+export function rotateWith(context: Context, description: string, change: Change): Remedy {
+  return withOptions(context, resumeArgs(context.observation.operation.spec), description, change);
+}
+
+function withOptions(context: Context, command: readonly string[], description: string, change: Change): Remedy {
+  const { flags, field } = change;
+  if (isDraft(context)) return { action: 'rerun', description, args: [...flags], field };
+  return run(description, [...command, ...flags], field);
+}
+
+/** The list, or the fallback if it is empty. */
+export function orElse(remedies: readonly Remedy[], fallback: Remedy): Remedies {
+  const [first = fallback, ...others] = remedies;
+  return [first, ...others];
+}

@@ -1,0 +1,204 @@
+import { adviceFor, type Reason, type Remedy } from '../../../api/v1alpha1/index.ts';
+import { nodesApproved } from '../approved-nodes.ts';
+import type { Context } from '../context.ts';
+import { forCordon, forHealth } from './nodes.ts';
+import { type Adviser, type Change, fix, resumeWith, rotateWith, run } from './remedy.ts';
+
+/** The reason reports progress, or a wait that ends by itself. */
+const progress: Adviser = (_, { reason }) => [{ action: 'wait', description: adviceFor(reason) }];
+
+/** The message names a cause outside Ichor, and the reason's advice says how to fix it. */
+const manual: Adviser = (_, { reason }) => [fix(adviceFor(reason))];
+
+/** The user can fix the cause, or change an option to continue despite it. */
+function fixOr(how: string, otherwise: string, change: Change, command: typeof resumeWith = resumeWith): Adviser {
+  return (context) => [fix(how), command(context, otherwise, change)];
+}
+
+const NO_RESTARTS: Change = { flags: ['--restart-policy', 'never'], field: 'spec.restartWorkloads' };
+const NO_PURGE: Change = { flags: ['--no-purge-history'], field: 'spec.keyRotation.purgeHistory' };
+const INVALIDATE: Change = { flags: ['--old-tokens', 'invalidate'], field: 'spec.keyRotation.oldTokens' };
+
+function forUnapproved(context: Context): Remedy[] {
+  const { observation } = context;
+  const strangers = observation.machines.filter((machine) =>
+    nodesApproved({ ...context, observation: { ...observation, machines: [machine] } }),
+  );
+  return strangers.slice(0, 1).flatMap(({ name: node }) => [
+    rotateWith(context, `If ${node} is yours, let it receive the new secrets.`, {
+      flags: ['--approve-node', node],
+      field: 'spec.rotation.nodes',
+    }),
+    { action: 'remove', node, description: `If you do not know ${node}, run kubectl delete node ${node}.` },
+  ]);
+}
+
+/** How to find the remedies for each reason. A blocker that knows better carries its own. */
+export const ADVISERS: Readonly<Record<Reason, Adviser>> = {
+  // Unhealthy nodes.
+  ApiServerNotReady: forHealth,
+  ControlPlanePodNotReady: forHealth,
+  EtcdNotWhole: forHealth,
+  EtcdPkiNotLoaded: forHealth,
+  KubernetesUnknown: forHealth,
+  MachineInMaintenance: forHealth,
+  MachineListIncomplete: forHealth,
+  MachineUnknown: forHealth,
+  MachineUntrusted: forHealth,
+  NodeNotReady: forHealth,
+  ProvingMachine: forHealth,
+  RebootingEtcd: forHealth,
+  Reverting: forHealth,
+  RebootOverdue: forHealth,
+  ControlPlaneCordoned: forCordon,
+  NodeNotApproved: forUnapproved,
+  ClusterTransitioning: () => [
+    { action: 'add-control-plane', description: 'Add a control plane, so that their number is odd.' },
+  ],
+
+  // The user's turn.
+  AwaitingCredentials: () => [
+    run('Switch to the new talosconfig and kubeconfig.', ['cluster', 'credentials', '--acknowledge']),
+  ],
+  PausedByUser: () => [run('Resume the operation.', ['operation', 'resume'], 'spec.paused')],
+  WaitingApproval: (context) => [
+    rotateWith(
+      context,
+      'Let the API servers use the new keys. If a policy created the operation, approve it there instead.',
+      {
+        flags: ['--approve'],
+        field: 'spec.keyRotation.awaitApproval',
+      },
+    ),
+  ],
+
+  // A cause to fix, or an option that skips it.
+  AwaitingClients: fixOr(
+    'Give the clients new credentials; ichor cluster clients shows who has switched. To continue without one, run ichor operation resume --waive-client NAME.',
+    'Stop waiting for clients. Those with old credentials will lose access.',
+    { flags: ['--wait-for-clients', '0s'], field: 'spec.waitForClientsSeconds' },
+  ),
+  AwaitingWorkloadRestarts: fixOr('Restart the workloads that ichor cluster status lists.', 'Let Ichor restart them.', {
+    flags: ['--restart-policy', 'rolling'],
+    field: 'spec.restartWorkloads',
+  }),
+  DrainingControlPlane: fixOr(
+    'Move the pods that the message names, or change the PodDisruptionBudget that blocks them.',
+    'Reboot without a drain. The pods on the node stop until it is back.',
+    { flags: ['--drain', 'never'], field: 'spec.drain' },
+  ),
+  EvacuationHookRefused: fixOr(
+    'Fix the cause, and Ichor retries the hook. To replace it, run ichor operation resume --evacuation-hook PROGRAM.',
+    'Skip the hook. Storage then stays where it is.',
+    { flags: ['--evacuation-hook', '/usr/bin/true'], field: 'spec.evacuationHook' },
+  ),
+  ObjectUnreadable: () => [
+    run('If a retired key opens the objects, store them under the current key.', ['etcd', 'reencrypt']),
+    fix(
+      'Otherwise fix the cause that the message gives. An API server that restarts before then may never become ready.',
+    ),
+  ],
+  OldTokensInUse: fixOr(
+    'Recreate the token Secrets or restart the clients that the message names.',
+    'Remove the old key anyway. Clients with old tokens will lose access.',
+    INVALIDATE,
+    rotateWith,
+  ),
+  ProvingRefusal: fixOr(
+    'Check the service that the message names, or open its port to this host.',
+    'If the port is unreachable, skip its check and list it in the report.',
+    { flags: ['--unreachable-endpoints', 'report'], field: 'spec.unreachableEndpoints' },
+  ),
+  PublishingRootCABundle: fixOr(
+    'Exempt the ConfigMap kube-root-ca.crt from the webhook or controller that rejects or reverts the change.',
+    'Continue without publishing both CAs. Pods then get the new CA only after it is in use.',
+    { flags: ['--root-ca-bundle', 'skip'], field: 'spec.rootCaBundle' },
+  ),
+  PurgeIncomplete: fixOr(
+    'Find what writes the objects that the message names, stop it, and resume.',
+    'Finish without the purge. etcd snapshots may still hold the old values.',
+    NO_PURGE,
+    rotateWith,
+  ),
+  RestartingWorkloads: fixOr(
+    'Fix the rollout that the message names, or replace its pods.',
+    'Continue without restarting workloads.',
+    NO_RESTARTS,
+  ),
+
+  // A cause to fix.
+  AggregatorUnsupported: manual,
+  BundleMismatch: manual,
+  BundleUnavailable: manual,
+  CallFailed: manual,
+  CertificateRefused: manual,
+  ClocksDisagree: manual,
+  ClusterNotFound: manual,
+  CompactingEtcd: manual,
+  CompletionUnverified: manual,
+  ConfigurationRefused: manual,
+  EtcdAlarm: manual,
+  EtcdSpaceLow: manual,
+  EvacuatingStorage: manual,
+  ForeignConfiguration: manual,
+  ForeignOperation: manual,
+  InvalidExclusion: manual,
+  InvalidSpec: manual,
+  JoinSecretUnsupported: manual,
+  KeyConflict: manual,
+  KeyOverlapUnsupported: manual,
+  KmsPluginMissing: manual,
+  KubeletCertificatePending: manual,
+  KubernetesUnsupported: manual,
+  MembershipChanged: manual,
+  MeshDown: manual,
+  MigrationFailed: manual,
+  NameReused: manual,
+  ObjectChanged: manual,
+  OldCredentialAccepted: manual,
+  PublishingRootCA: manual,
+  ReadmittingStorage: manual,
+  RecordLost: manual,
+  RemovingRootCABundle: manual,
+  RenewingTalosAccess: manual,
+  RepairRefused: manual,
+  ResettingAuthentication: manual,
+  RetireRefused: manual,
+  RotationInterrupted: manual,
+  SettlingAggregator: manual,
+  StateUnhealthy: manual,
+  StorageUnsupported: manual,
+  TimeServerUnreachable: manual,
+  UnknownTrust: manual,
+  UpgradeStaged: manual,
+  VerifyingKeys: manual,
+  VersionUnsupported: manual,
+
+  // Nothing to do.
+  Abandoning: progress,
+  ApplyingConfiguration: progress,
+  AwaitingTokens: progress,
+  Completed: progress,
+  CordoningControlPlane: progress,
+  DefragmentingEtcd: progress,
+  KeysStored: progress,
+  Migrating: progress,
+  NodesLeftOut: progress,
+  NotQuiescent: progress,
+  PastPointOfNoReturn: progress,
+  ProjectingRootCABundle: progress,
+  ReadOnlyDeploy: progress,
+  RecordWritten: progress,
+  RemovingKeys: progress,
+  Repairing: progress,
+  ReplacingBundle: progress,
+  RestartingApid: progress,
+  RestartingKubelet: progress,
+  RetiringNode: progress,
+  RevokingToken: progress,
+  RollingControlPlanes: progress,
+  StageProved: progress,
+  Starting: progress,
+  WorkloadsListed: progress,
+  WritePromote: progress,
+};
