@@ -1,8 +1,11 @@
 import { z } from 'zod';
-import { TARGETS } from './rotation.ts';
+import { ApprovedNode, TARGETS } from './rotation.ts';
 
 /** The part of the spec for the type `Repair`. It has no field to trust a retired Talos CA: only the CLI may do that. */
-export const RepairSpec = z.strictObject({ skipReboots: z.boolean().optional() });
+export const RepairSpec = z.strictObject({
+  skipReboots: z.boolean().optional(),
+  nodes: z.array(ApprovedNode).max(5_000).optional(),
+});
 
 /** The repair track's part of an operation's status. */
 export const RepairStatus = z.strictObject({
@@ -16,6 +19,8 @@ export type RepairStatus = z.infer<typeof RepairStatus>;
 export const REPAIR_DESCRIPTIONS = {
   'spec.repair': 'Settings for the type `repair`, which restores the secrets of the bundle on the nodes.',
   'spec.repair.skipReboots': 'Name the control planes that need a reboot in the last message, and leave it to you.',
+  'spec.repair.nodes':
+    'Nodes that may receive the current secrets although the last `compromised` rotation did not confirm them.',
   'status.repair': 'The secrets that were sent to each node.',
 };
 

@@ -84,5 +84,5 @@ export const ROTATION_REASONS = {
   RestartingApid:
     'Ichor restarts apid to end connections that were opened under the old Talos CA. The Talos API of the node is unavailable for a few seconds.',
   NodeNotApproved:
-    'A node appeared or changed its address after a leak, and Ichor sends it no new secret. If it is yours, run ichor cluster rotate --approve-node NAME. Otherwise delete its Node.',
+    'A node appeared, changed its address or was left out after a leak, and Ichor sends it no new secret. If it is yours, run ichor cluster rotate --approve-node NAME during a rotation, or else ichor config apply --approve-node NAME. Otherwise delete its Node.',
 } as const satisfies Record<string, string>;

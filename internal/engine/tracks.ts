@@ -1,4 +1,5 @@
 import { type TalosOperation, type TrackName, tracksOf } from '../../api/v1alpha1/index.ts';
+import { observeUnconfirmed } from './access/confirmed-nodes.ts';
 import { observeAccess } from './access/observe.ts';
 import { caTrack } from './ca-track.ts';
 import { joinTrack } from './join/track.ts';
@@ -24,6 +25,7 @@ export async function observeOperation(input: ObserveInput): Promise<Observed> {
   const tracks = engineTracks(input.operation);
   let observed = await (tracks[0]?.observeNodes?.(input) ??
     observe(input, tracks.some(({ readsWorkers }) => readsWorkers) ? {} : { role: 'controlplane' }));
+  observed = await observeUnconfirmed(input, observed);
   for (const track of tracks) observed = (await track.observe?.(input, observed)) ?? observed;
   return observeAccess(input, observed);
 }

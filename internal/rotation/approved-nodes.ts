@@ -1,23 +1,45 @@
+import type { TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { Context } from './context.ts';
 import type { Blocker, StatusPatch } from './decision.ts';
 import { someNames } from './names.ts';
-import type { MachineObservation } from './observation.ts';
+import type { MachineObservation, Observation } from './observation.ts';
+
+/** A node that may receive secrets after a leak. Without an address, any address will do. */
+export interface ConfirmedNode {
+  readonly name: string;
+  readonly address?: string | undefined;
+}
+
+type Node = Pick<MachineObservation, 'name' | 'address'>;
+type Seen = Pick<Observation, 'operation' | 'unconfirmed'>;
+
+/** Whether the list has this node at its current address. */
+export function isAmong(nodes: readonly ConfirmedNode[] | undefined, { name, address }: Node): boolean {
+  return nodes?.some((each) => each.name === name && (each.address || address) === address) === true;
+}
 
 /**
- * After a leak, anyone may have added a Node or changed the address of one. New secrets go only to the nodes that the
- * user confirmed, or that were there at the start.
+ * Whether Ichor may send a secret to this node, in a config or in a probe. After a leak, anyone may have added a Node or
+ * changed the address of one. So secrets go only to the nodes that the user confirmed, or that were there at the start.
  */
-export function nodesApproved({ observation, status }: Context): Blocker | undefined {
-  const { compromised, nodes = [] } = observation.operation.spec.rotation ?? {};
-  if (compromised !== true) return undefined;
-  const approved = [...nodes, ...(status.approvedNodes ?? [])];
-  const places = new Set(approved.map(({ name, address = '' }) => `${name} ${address}`));
-  const isApproved = ({ name, address }: MachineObservation): boolean =>
-    places.has(`${name} ${address}`) || places.has(`${name} `);
-  const strangers = observation.machines.filter((machine) => !isApproved(machine));
+export function isApproved({ operation: { spec, status }, unconfirmed }: Seen, node: Node): boolean {
+  if (isAmong(spec.rotation?.nodes, node) || isAmong(spec.repair?.nodes, node)) return true;
+  if (unconfirmed?.includes(node.name)) return false;
+  if (spec.rotation?.compromised !== true) return true;
+  return status.stage === 'Pending'
+    ? spec.rotation.nodes === undefined
+    : isAmong(status.caRotation.approvedNodes, node);
+}
+
+/** Every node that the operation waits for is approved. */
+export function nodesApproved({ observation }: Pick<Context, 'observation'>): Blocker | undefined {
+  const strangers = observation.machines.filter((machine) => !isApproved(observation, machine));
   if (strangers.length === 0) return undefined;
   const names = someNames(strangers.map(({ name, address }) => `${name} (${address})`));
-  return { reason: 'NodeNotApproved', message: `not among the nodes that this rotation started with: ${names}` };
+  const why = strangers.some(({ name }) => observation.unconfirmed?.includes(name))
+    ? 'not confirmed in the rotation after a leak, and without the current secrets'
+    : 'not among the nodes that this rotation started with';
+  return { reason: 'NodeNotApproved', message: `${why}: ${names}` };
 }
 
 /** Fixes the list of nodes at the start, if the spec has none. */
@@ -25,4 +47,11 @@ export function approveNodes({ observation }: Context): StatusPatch | undefined 
   const { compromised, nodes } = observation.operation.spec.rotation ?? {};
   if (compromised !== true || nodes !== undefined) return undefined;
   return { approvedNodes: observation.machines.map(({ name, address }) => ({ name, address })) };
+}
+
+/** The nodes that a rotation after a leak has confirmed and not left out. `undefined` for any other operation. */
+export function confirmedBy({ spec, status }: TalosOperation): ConfirmedNode[] | undefined {
+  if (spec.rotation?.compromised !== true || status.stage === 'Pending') return undefined;
+  const { approvedNodes = [], leftOutNodes = [] } = status.caRotation;
+  return [...(spec.rotation.nodes ?? []), ...approvedNodes].filter(({ name }) => !leftOutNodes.includes(name));
 }

@@ -1,5 +1,6 @@
 import type { OperationStage } from '../../api/v1alpha1/index.ts';
 import type { Certificate, Fingerprint } from '../../pkg/pki/index.ts';
+import type { Transmission } from './wire.ts';
 
 /** A configuration that was sent, and to whom. */
 export interface Sent {
@@ -56,6 +57,8 @@ export interface CallLog {
   callsAtDone: number | undefined;
   /** How many reconciles have begun. */
   reconciles: number;
+  /** Called for everything that a process sends. */
+  onSend?: (transmission: Transmission) => void;
   askToReboot(request: Omit<AskedReboot, 'begunAt'>): AskedReboot;
   /** The reads of one machine, to be noted in. */
   readsOf(machine: string): Map<string, Read>;

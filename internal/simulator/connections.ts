@@ -10,11 +10,12 @@ import type { SimMachine } from './machine.ts';
 import type { Mint } from './mint.ts';
 import { createSimTalos } from './talos-client.ts';
 import { isListening, servingIssuer } from './transitions.ts';
+import { tapped } from './wire.ts';
 import type { World } from './world.ts';
 
 /** The connections of one process of ours into a simulated world. */
 export function createSimConnections(world: World<Mint>, process: SimProcess, faults: FaultPlan): Connections {
-  return {
+  const connections: Connections = {
     talos: ({ trust, credentials, ...route }) =>
       createSimTalos({ world, process, faults, ...route, identity: { trust, credentials } }),
     kube: (options) => createSimKube({ world, process, faults, options }),
@@ -23,6 +24,7 @@ export function createSimConnections(world: World<Mint>, process: SimProcess, fa
     probeHttps: async (probe) => (process.isDead ? never() : probeHttps(world, probe)),
     probeTrustd: async (options) => (process.isDead ? never() : probeTrustd(world, options)),
   };
+  return tapped(connections, faults.log);
 }
 
 /** etcd's client port, behind the same handshake as a probe. */

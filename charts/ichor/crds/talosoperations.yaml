@@ -273,6 +273,21 @@ spec:
                     skipReboots:
                       description: Name the control planes that need a reboot in the last message, and leave it to you.
                       type: boolean
+                    nodes:
+                      description: Nodes that may receive the current secrets although the last `compromised` rotation did not confirm them.
+                      maxItems: 5000
+                      type: array
+                      items:
+                        type: object
+                        required:
+                          - name
+                        properties:
+                          name:
+                            type: string
+                            maxLength: 253
+                          address:
+                            type: string
+                            maxLength: 253
                 paused:
                   description: Stops the rotation after the current step.
                   default: false

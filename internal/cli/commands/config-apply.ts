@@ -21,6 +21,10 @@ revoked CA, it also drains and reboots the control planes one at a time. Run the
     { flags: '--dry-run', summary: 'show the plan and change nothing' },
     { flags: '--yes', summary: 'do not ask for confirmation' },
     { flags: '--trust-retired-ca', summary: 'also repair nodes that authenticate with a retired Talos CA' },
+    {
+      flags: '--approve-node <names>',
+      summary: 'also repair these nodes, which the rotation after a leak did not confirm',
+    },
     { flags: '--skip-reboots', summary: 'list the nodes that need a reboot, and leave it to you' },
     EVACUATION_HOOK_OPTION,
     ...ACCESS_OPTIONS,

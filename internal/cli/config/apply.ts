@@ -4,9 +4,10 @@ import type { EvacuationHook } from '../../engine/index.ts';
 import { controllerOwner, DIRECTORY_OWNER } from '../../operations/claim.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
 import { type ApplyPlan, type ApplyRequest, applyConfigs, planConfigApply } from '../../operations/config/apply.ts';
+import { approvalAdvice, unapprovedText } from '../../operations/config/approval.ts';
 import { checkHook, createEvacuationHook } from '../../operations/hook/evacuation-hook.ts';
 import { operationName } from '../../operations/operations.ts';
-import { flag, type Invocation } from '../command.ts';
+import { flag, type Invocation, list } from '../command.ts';
 import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { expectedName, openTarget, type Target } from '../open-target.ts';
@@ -32,14 +33,20 @@ export async function runConfigApply(invocation: Invocation): Promise<ExitName> 
   const evacuation = hookFor(invocation, cluster, spec.evacuationHook);
   const ports = { store: (leased ?? cluster).store, connections: await environment.connections(), clock, evacuation };
   const owner = cluster.kind === 'controller' ? controllerOwner(await cluster.store.readCluster()) : DIRECTORY_OWNER;
-  const request = { trustRetiredCa: flag(options, 'trustRetiredCa'), spec, owner };
+  const request = {
+    trustRetiredCa: flag(options, 'trustRetiredCa'),
+    spec,
+    owner,
+    approved: list(options, 'approveNode'),
+  };
   const plan = await planConfigApply(ports, request);
   const { identity, blocked } = plan;
   if (identity !== undefined)
     checkClusterName(expectedName(cluster, invocation), [{ name: identity.name, by: 'its control planes' }]);
   const heading = identity ? `Cluster ${identity.name} (${identity.endpoint})` : await clusterHeading(cluster);
   output.say([heading, ...planLines(plan, request)].join('\n'));
-  const result = { drift: plan.drift, rebootRequired: plan.rebootRequired, applied: false };
+  const unapproved = plan.unapproved.map(({ name }) => name);
+  const result = { drift: plan.drift, rebootRequired: plan.rebootRequired, unapproved, applied: false };
   if (blocked !== undefined && !dryRun) throw blocked;
   if (dryRun || plan.next === undefined) {
     const text = blocked === undefined ? 'Nothing was changed.' : `Blocked: ${blocked.message}\n${blocked.advice}`;
@@ -62,9 +69,9 @@ export async function runConfigApply(invocation: Invocation): Promise<ExitName> 
   }
   await output.result(
     { ...result, rebootRequired: skipped, applied: true, blocked: null },
-    `Every node matches the bundle.${skipped.length === 0 ? '' : ` To finish, reboot one at a time: ${skipped.join(', ')}`}`,
+    summaryLines(plan, skipped).join('\n'),
   );
-  return 'ok';
+  return unapproved.length === 0 ? 'ok' : 'check-failed';
 }
 
 /** Someone else may have written the spec of a TalosOperation, so this host runs only the hook that its user named. */
@@ -76,7 +83,19 @@ function hookFor({ environment }: Invocation, cluster: Target, named: string | u
   return { ask: async (call) => (isLocal || call.program === named ? hook.ask(call) : { outcome: 'Refused', found }) };
 }
 
-function planLines({ drift, rebootRequired, next, blocked }: ApplyPlan, { spec }: ApplyRequest): string[] {
+function summaryLines(plan: ApplyPlan, rebootRequired: readonly string[]): string[] {
+  const others = plan.unapproved.length === 0 ? '' : ` but ${plan.unapproved.map(({ name }) => name).join(', ')}`;
+  const reboots = rebootRequired.length === 0 ? '' : ` To finish, reboot one at a time: ${rebootRequired.join(', ')}`;
+  return [`Every node${others} matches the bundle.${reboots}`, ...skippedLines(plan)];
+}
+
+function skippedLines({ unapproved }: ApplyPlan): string[] {
+  if (unapproved.length === 0) return [];
+  return [`Skipped: ${unapprovedText(unapproved)}.`, approvalAdvice(unapproved.map(({ name }) => name))];
+}
+
+function planLines(plan: ApplyPlan, { spec }: ApplyRequest): string[] {
+  const { drift, rebootRequired, next, blocked } = plan;
   const lines = drift.length === 0 ? ['Found no drift.'] : ['Drift:', ...drift.map((line) => `  ${line}`)];
   if (rebootRequired.length > 0)
     lines.push(`Reboot required, so that etcd reloads its CAs: ${rebootRequired.join(', ')}`);
@@ -92,6 +111,6 @@ function planLines({ drift, rebootRequired, next, blocked }: ApplyPlan, { spec }
       'run ichor etcd reencrypt while this command waits.',
     );
   }
-  if (next !== undefined && blocked === undefined) lines.push(`First step: ${next}`);
+  if (next !== undefined && blocked === undefined) lines.push(...skippedLines(plan), `First step: ${next}`);
   return lines;
 }

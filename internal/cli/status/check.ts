@@ -21,12 +21,12 @@ export function expiryLimit(options: OptionValues, now: number): number | undefi
 export async function driftWithHistory(
   ports: ConfigPorts,
   live: ClusterStatus,
-): Promise<Pick<CheckedStatus, 'drift' | 'rebootRequired'>> {
+): Promise<Pick<CheckedStatus, 'drift' | 'rebootRequired'> & { readonly unapproved?: readonly string[] }> {
   const { store } = ports;
   const hasHistory = (await store.listOperations()).length > 0 || (await readRepairRecord(store)).abandoned.length > 0;
   // A node can accept an archived CA even if no operation is stored.
   const isWorthReading = live.cluster !== null || hasHistory || live.drift.length > 0;
   if ((await hasUnfinishedRotation(store)) || !isWorthReading) return { drift: live.drift, rebootRequired: [] };
-  const { drift, rebootRequired } = await inspectDrift(ports);
-  return { drift, rebootRequired };
+  const { drift, rebootRequired, observation } = await inspectDrift(ports);
+  return { drift, rebootRequired, ...(observation.unconfirmed?.length && { unapproved: observation.unconfirmed }) };
 }

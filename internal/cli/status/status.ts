@@ -1,6 +1,7 @@
 import type { ResourceCondition } from '../../../api/v1alpha1/resources/index.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
+import { approvalAdvice } from '../../operations/config/approval.ts';
 import { isBundleBackupStale } from '../../operations/export/directory.ts';
 import { credentialStanding } from '../../operations/handoff/standing.ts';
 import { failedChecks } from '../../operations/status/check.ts';
@@ -50,6 +51,8 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
       `Otherwise, bring the nodes back to this bundle: ${commandFor(invocation, cluster, 'config apply')}`,
     );
   }
+  if (status.unapproved !== undefined)
+    lines.push(`Not confirmed after a leak: ${status.unapproved.join(', ')}. ${approvalAdvice(status.unapproved)}`);
   lines.push(...(failed ?? []).map((line) => `Check failed: ${line}`));
   await output.result({ ...status, failedChecks: failed }, lines.join('\n'));
   if (failed?.length) return 'check-failed';

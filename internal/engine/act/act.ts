@@ -1,7 +1,9 @@
 import type { OperationStatus } from '../../../api/v1alpha1/index.ts';
 import { type BundleReplacements, bundleFingerprint } from '../../../pkg/bundle/index.ts';
+import { isApproved } from '../../rotation/approved-nodes.ts';
 import { type ConfigChange, type Effect, machinesOf } from '../../rotation/decision.ts';
 import { writeRepairRecord } from '../../store/index.ts';
+import { rememberConfirmed } from '../access/confirmed-nodes.ts';
 import { joinTrack, revokeBootstrapToken, writeJoinRecord } from '../join/track.ts';
 import { actOnKeys } from '../keys/act.ts';
 import { keyActorOf } from '../keys/actor.ts';
@@ -13,7 +15,7 @@ import { restartOwner } from '../workloads/restart.ts';
 import { type Actor, machineOf } from './actor.ts';
 import { restartApid } from './apid.ts';
 import { type ApplyHow, changeConfig, refuseOtherKept, revertConfig } from './apply.ts';
-import { outcomeOf } from './effect-error.ts';
+import { EffectRefusedError, outcomeOf } from './effect-error.ts';
 import { askHook } from './evacuation.ts';
 import { restartKubelet } from './kubelet.ts';
 import { resetAuthentication } from './kubernetes.ts';
@@ -32,6 +34,7 @@ export async function act(
       // The status write is the whole effect.
       return;
     case 'enter-stage':
+      await rememberConfirmed(actor);
       return rememberLeaks(actor, effect.stage);
     case 'write-record':
       return writeRecord(actor, effect.targets);
@@ -101,6 +104,8 @@ async function applyAll(actor: Actor, names: readonly string[], change: ConfigCh
   const results = await Promise.allSettled(
     names.map(async (name) => {
       const machine = machineOf(actor, name);
+      if (!isApproved(actor.observed.observation, machine))
+        throw new EffectRefusedError(`${name} is not approved; nothing was sent`);
       refuseOtherKept(actor, machine);
       const renderAll: Renderer = (config, options) =>
         renderers.reduce((text, render) => render?.(text, options) ?? text, config);

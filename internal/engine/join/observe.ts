@@ -2,6 +2,7 @@ import { type JoinRotationRecord, joinSecretsOf } from '../../../pkg/bundle/inde
 import { readBootstrapSecret } from '../../../pkg/kube/index.ts';
 import { joinFingerprints } from '../../../pkg/pki/index.ts';
 import { KUBESPAN_PEER, readLoadedJoinSecrets } from '../../../pkg/talos/index.ts';
+import { isApproved } from '../../rotation/approved-nodes.ts';
 import { withoutSetAside } from '../../rotation/excluded.ts';
 import { delivered } from '../../rotation/join/delivery.ts';
 import type { JoinObservation, NodeJoin } from '../../rotation/join/observation.ts';
@@ -47,10 +48,17 @@ export async function observeJoin(input: ObserveInput, base: Observed): Promise<
   };
   const observation: Observation = { ...base.observation, machines, join };
   if (record !== undefined && needsProbes(withoutSetAside(observation))) {
-    const ask = machines.filter(({ role }) => role === 'controlplane');
+    // A probe presents the new token.
+    const ask = machines.filter((node) => node.role === 'controlplane' && isApproved(observation, node));
     const { bootstrapToken } = record.old;
     const [probes, hasOldSecret] = await Promise.all([
-      probeTokens({ session, state, record, machines, allowIndirect: operation.spec.unreachableEndpoints !== 'Hold' }),
+      probeTokens({
+        session,
+        state,
+        record,
+        planes: ask,
+        allowIndirect: operation.spec.unreachableEndpoints !== 'Hold',
+      }),
       bootstrapToken &&
         viaAny({ session, ask }, async (client) => (await readBootstrapSecret(client, bootstrapToken)) === 'present'),
     ]);

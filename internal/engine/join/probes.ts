@@ -14,7 +14,8 @@ export interface ProbeInput {
   readonly session: Session;
   readonly state: ClusterState;
   readonly record: JoinRotationRecord;
-  readonly machines: readonly MachineObservation[];
+  /** The control planes that may be shown the new tokens. */
+  readonly planes: readonly MachineObservation[];
   /** Whether what a node reports may stand in for a port that this host cannot reach. */
   readonly allowIndirect: boolean;
 }
@@ -50,9 +51,9 @@ const TRIALS: readonly Trial[] = [
   },
 ];
 
-/** Tries the old and the new value of each token on every control plane. */
+/** Tries the old and the new value of each token on each control plane. */
 export async function probeTokens(input: ProbeInput): Promise<RefusalProof[]> {
-  const planes = input.machines.filter(({ role }) => role === 'controlplane');
+  const { planes } = input;
   const proofs = await Promise.all(TRIALS.flatMap((trial) => planes.map((node) => tryToken(input, trial, node))));
   return proofs.filter((proof) => proof !== undefined);
 }

@@ -1,11 +1,13 @@
 import { isRepair, type OperationSpec, type Reason, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import type { Reconciled } from '../../engine/index.ts';
+import { isApproved } from '../../rotation/approved-nodes.ts';
 import { DEFAULT_SETTINGS } from '../../rotation/context.ts';
 import { needingReboot } from '../../rotation/repair/drift.ts';
 import { repairOf } from '../../rotation/repair/model.ts';
 import { secretObjection } from '../../rotation/repair/objections.ts';
 import { firstStep, isUnfinished } from '../../rotation/repair/plan.ts';
+import { contextOf } from '../../rotation/tracks.ts';
 import { createSilentLogger } from '../../telemetry/index.ts';
 import { foreignClaim } from '../claim.ts';
 import { createClusterView } from '../cluster-view.ts';
@@ -13,6 +15,7 @@ import { OperationError } from '../error.ts';
 import { changeSpec, hasUnfinishedRotation, operationUnderWay } from '../operations.ts';
 import { driveOperation } from '../run.ts';
 import { startOperation } from '../start.ts';
+import { type Approval, approvalAdvice, unapprovedText, withApprovals } from './approval.ts';
 import { type ConfigPorts, type DriftReport, inspectDrift, REPAIR } from './inspect.ts';
 
 /** The user's choices for `ichor config apply`. */
@@ -20,12 +23,14 @@ export interface ApplyRequest {
   /** Allows sending the current keys to nodes that authenticate with a retired Talos CA. It is never stored. */
   readonly trustRetiredCa: boolean;
   readonly spec: Pick<OperationSpec, 'repair' | 'evacuationHook'>;
+  /** The nodes that `--approve-node` names. */
+  readonly approved?: readonly string[] | undefined;
   /** Who claims the cluster. */
   readonly owner: string;
 }
 
 /** What a repair would do. */
-export interface ApplyPlan extends DriftReport {
+export interface ApplyPlan extends DriftReport, Approval {
   /** The repair to resume. */
   readonly underWay: TalosOperation | undefined;
   /** The first step; absent if there is nothing to do. */
@@ -42,15 +47,27 @@ export async function planConfigApply(ports: ConfigPorts, request: ApplyRequest)
   }
   const elsewhere = await rotationElsewhere(ports, request.owner);
   if (elsewhere !== undefined) throw refused(elsewhere);
-  const report = await inspectDrift(ports, { ...REPAIR, ...request.spec });
+  const found = await inspectDrift(ports, { ...REPAIR, ...request.spec });
+  const { spec, unapproved } = withApprovals(found.observation, request.approved ?? [], underWay?.spec);
+  const report = {
+    ...found,
+    observation: { ...found.observation, operation: { ...found.observation.operation, spec } },
+  };
   const step = firstStep(report.observation);
   const isResumed = underWay !== undefined || isUnfinished(report.observation);
   const isBlocked = step !== undefined && (step.reason === 'RepairRefused' || (step.kind !== 'act' && !isResumed));
+  const strangers = report.observation.machines.filter((node) => !isApproved(report.observation, node));
+  // An unapproved worker is skipped, as long as there is something else to do.
+  const needsApproval = strangers.length > (step === undefined && !isResumed ? 0 : unapproved.length);
   return {
     ...report,
-    underWay,
+    ...{ spec, unapproved, underWay },
     next: isResumed ? `resuming ${underWay?.metadata.name ?? 'an earlier repair'}` : step?.message,
-    blocked: isBlocked ? refused(step.message) : objection(report, request),
+    blocked: needsApproval
+      ? refused(unapprovedText(strangers), approvalAdvice(strangers.map(({ name }) => name)))
+      : isBlocked
+        ? refused(step.message)
+        : objection(report, request),
   };
 }
 
@@ -69,11 +86,14 @@ async function rotationElsewhere(ports: ConfigPorts, owner: string): Promise<str
 function objection(report: DriftReport, request: ApplyRequest): OperationError | undefined {
   const [unread] = repairOf(report).unread;
   if (unread !== undefined) return refused(unread.join(': '));
-  const found = secretObjection(report);
+  const found = secretObjection(contextOf(report.observation));
   if (found !== undefined) return refused(found.problem, found.advice);
-  if (report.onRetiredCa.length === 0 || request.trustRetiredCa) return undefined;
+  const onRetiredCa = report.observation.machines
+    .filter((node) => report.onRetiredCa.includes(node.name) && isApproved(report.observation, node))
+    .map(({ name }) => name);
+  if (onRetiredCa.length === 0 || request.trustRetiredCa) return undefined;
   return refused(
-    `only a retired Talos CA authenticates ${report.onRetiredCa.join(', ')}`,
+    `only a retired Talos CA authenticates ${onRetiredCa.join(', ')}`,
     "Anyone with that CA's key could pose as such a node and receive the current keys. If the key leaked, reset the node. " +
       'Otherwise use --trust-retired-ca.',
   );
@@ -99,15 +119,19 @@ export interface RepairRun {
  */
 export async function applyConfigs(
   ports: ConfigPorts,
-  { trustRetiredCa, spec, owner }: ApplyRequest,
-  { underWay }: ApplyPlan,
+  { trustRetiredCa, spec: asked, owner }: ApplyRequest,
+  { underWay, spec }: ApplyPlan,
   { name: newName, annotations, signal, show }: RepairRun,
 ): Promise<string[] | undefined> {
   const { store, clock } = ports;
   const retired = trustRetiredCa ? await store.readArchive() : [];
   const { metadata } = await (underWay
-    ? changeSpec(store, underWay.metadata.name, spec)
-    : startOperation(store, { spec: { ...REPAIR, ...spec }, blocked: undefined }, newName, annotations));
+    ? changeSpec(store, underWay.metadata.name, {
+        ...asked,
+        repair: spec.repair,
+        ...(spec.excludeNodes && { excludeNodes: spec.excludeNodes }),
+      })
+    : startOperation(store, { spec, blocked: undefined }, newName, annotations));
   const isStuck = watchProgress(clock);
   function onLook(reconciled: Reconciled): boolean {
     show(reconciled);

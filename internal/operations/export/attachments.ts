@@ -3,6 +3,7 @@ import type { BundleDocument } from '../../../pkg/bundle/index.ts';
 import { decodeText } from '../../../pkg/yaml/index.ts';
 import { BACKUPS_DOCUMENT } from '../../store/backup-catalog.ts';
 import { BACKUP_KEYS_DOCUMENT } from '../../store/backup-keys.ts';
+import { CONFIRMED_NODES_DOCUMENT } from '../../store/confirmed-nodes.ts';
 import { type DocumentStore, ENCRYPTION_PATCH_DOCUMENT, RECORD_DOCUMENTS } from '../../store/documents.ts';
 import { LEAKED_SECRETS_DOCUMENT } from '../../store/leaked-secrets.ts';
 import { RETIRED_KEYS_DOCUMENT } from '../../store/retired-keys.ts';
@@ -24,6 +25,7 @@ const KEY_DOCUMENTS = [
   ENCRYPTION_PATCH_DOCUMENT,
   BACKUPS_DOCUMENT,
   LEAKED_SECRETS_DOCUMENT,
+  CONFIRMED_NODES_DOCUMENT,
 ];
 
 /** Whether a file of this name travels with an export. An import writes no other name. */

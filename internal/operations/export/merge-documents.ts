@@ -1,5 +1,6 @@
 import { addBackups, readBackups } from '../../store/backup-catalog.ts';
 import { copyBackupKeys } from '../../store/backup-keys.ts';
+import { readConfirmedNodes, saveConfirmedNodes } from '../../store/confirmed-nodes.ts';
 import { type DocumentStore, documentsIn, ENCRYPTION_PATCH_DOCUMENT } from '../../store/documents.ts';
 import { addLeaks, readLeaks } from '../../store/leaked-secrets.ts';
 import { addRetiredKeys, readRetiredKeys } from '../../store/retired-keys.ts';
@@ -17,4 +18,5 @@ export async function mergeDocuments(store: DocumentStore, documents: Attachment
   await copyBackupKeys(source, store);
   await addBackups(store, await readBackups(source));
   await addLeaks(store, await readLeaks(source));
+  await saveConfirmedNodes(store, await readConfirmedNodes(source));
 }

@@ -9,4 +9,6 @@ export interface ClientObservation {
   readonly access?: AccessList | undefined;
   /** Read when such a rotation ends. */
   readonly accessChanges?: AccessChanges | undefined;
+  /** Nodes that an earlier rotation after a leak did not confirm, and that lack a current secret. */
+  readonly unconfirmed?: readonly string[] | undefined;
 }

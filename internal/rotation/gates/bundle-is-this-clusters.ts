@@ -1,3 +1,4 @@
+import { nodesApproved } from '../approved-nodes.ts';
 import { type Context, isKnown } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 
@@ -15,5 +16,5 @@ export function bundleIsThisClusters(context: Context): Blocker | undefined {
       };
     }
   }
-  return undefined;
+  return nodesApproved(context);
 }

@@ -68,3 +68,9 @@ export function repairOf({ observation }: Seen): RepairObservation {
   if (observation.repair === undefined) throw new Error('the observation is not that of a repair');
   return observation.repair;
 }
+
+/** The drift of the nodes that the repair works on, which leaves out excluded workers. */
+export function secretsOf(seen: Seen): SecretDrift[] {
+  const names = new Set(seen.observation.machines.map(({ name }) => name));
+  return repairOf(seen).secrets.filter(({ machine }) => names.has(machine));
+}

@@ -4,7 +4,7 @@ import { type Context, isKnown, type KnownMachine } from '../context.ts';
 import { type Delivery, JOIN_DESCRIPTORS } from '../join/targets.ts';
 import type { MachineObservation } from '../observation.ts';
 import { revokedOn, usesRevoked } from './drift.ts';
-import { repairOf, type Seen } from './model.ts';
+import { repairOf, type Seen, secretsOf } from './model.ts';
 import { isRecentlyApplied } from './restore.ts';
 
 /** Why a repair must not start, and what to do instead. */
@@ -55,7 +55,8 @@ function holdsRevokedQuorum(context: Context, machine: KnownMachine): boolean {
 /** Why the keys and join secrets that have drifted must not be restored, if there is a reason. */
 export function secretObjection(seen: Seen): Objection | undefined {
   const { machines } = seen.observation;
-  const { secrets, archived } = repairOf(seen);
+  const { archived } = repairOf(seen);
+  const secrets = secretsOf(seen);
   const planes = machines.filter(({ role }) => role === 'controlplane');
   const key = keyObjection(seen);
   if (key !== undefined) return key;

@@ -14,7 +14,9 @@ export function firstStep(observation: Observation): Decision | undefined {
     operation: { ...operation, status: { ...operation.status, stage: 'Accepting' } },
     repair: { ...repairOf({ observation }), record: updatedRecord(contextOf(observation)) },
   });
-  return decision.kind === 'act' && decision.effect.kind === 'enter-stage' ? undefined : decision;
+  const isOver =
+    decision.reason === 'NodesLeftOut' || (decision.kind === 'act' && decision.effect.kind === 'enter-stage');
+  return isOver ? undefined : decision;
 }
 
 /** Whether an earlier repair has left work behind, in which case the cluster may be unhealthy because of it. */

@@ -2,12 +2,12 @@ import { READ_AT_START } from '../ca/targets/repair.ts';
 import { type Context, isKnown, type KnownMachine, waitedSince } from '../context.ts';
 import type { Decision } from '../decision.ts';
 import { isServing, needingReboot, usesRevoked } from './drift.ts';
-import { type RepairRecord, repairOf } from './model.ts';
+import { type RepairRecord, repairOf, secretsOf } from './model.ts';
 import { appliedInBoot, LOAD_MS } from './restore.ts';
 
 /** The record with what the nodes show now. A restored config no longer shows why its node needs a reboot. */
 export function updatedRecord(context: Context): RepairRecord {
-  const { record, secrets } = repairOf(context);
+  const { record } = repairOf(context);
   const known = context.observation.machines.filter(isKnown);
   const sent = Object.entries(record.legacy?.sent ?? {}).filter(([, each]) => each.mayNeedReboot);
   const suspects = known.filter((node) => usesRevoked(context, node, READ_AT_START));
@@ -16,7 +16,7 @@ export function updatedRecord(context: Context): RepairRecord {
     (node) => !isServing(node) && waitedSince(context, appliedInBoot(context, node)?.appliedAt) >= LOAD_MS,
   );
   const settled = [...down, ...restored.filter(isServing)].map(bootOf);
-  const tokenIds = secrets.flatMap((each) => each.bootstrapTokenId ?? []);
+  const tokenIds = secretsOf(context).flatMap((each) => each.bootstrapTokenId ?? []);
   return {
     abandoned: record.abandoned,
     rebootRequired: union(record.rebootRequired, [...needingReboot(context), ...down].map(bootOf)),

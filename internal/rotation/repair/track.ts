@@ -1,3 +1,4 @@
+import { nodesApproved } from '../approved-nodes.ts';
 import { CUTS_OFF, RESTARTS_NOTHING } from '../ca/targets/repair.ts';
 import {
   type Context,
@@ -37,7 +38,7 @@ export const repairTrack: Track = {
   preflight(context) {
     const objection = secretObjection(context);
     const problem = whyUnrepairable(context) ?? (objection && `${objection.problem}. ${objection.advice}`);
-    return noOtherOperation(context) ?? unread(context) ?? refusal(problem);
+    return noOtherOperation(context) ?? unread(context) ?? nodesApproved(context) ?? refusal(problem);
   },
   prepare: awaitLegacyCalls,
   enter: (context, stage) =>
@@ -90,7 +91,7 @@ function repairable(context: Context): Decision | undefined {
     .find((node) => node.talos.value.unfit !== undefined && change(context, node) !== undefined);
   const problem =
     whyUnrepairable(context) ?? (unfit && `the config of ${unfit.name} cannot be changed: ${unfit.talos.value.unfit}`);
-  const blocker = refusal(problem) ?? unread(context);
+  const blocker = unread(context) ?? nodesApproved(context) ?? refusal(problem);
   return blocker && hold(context, blocker);
 }
 

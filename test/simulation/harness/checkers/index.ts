@@ -3,6 +3,7 @@ import type { Checker, Scenario } from '../run.ts';
 import { abort } from './abort.ts';
 import { apiAvailable } from './api-available.ts';
 import { authenticatedPeer } from './authenticated-peer.ts';
+import { confirmedOnly } from './confirmed-only.ts';
 import { declaredRequests } from './declared-requests.ts';
 import { deletionSafe } from './deletion-safe.ts';
 import { effectBudget } from './effect-budget.ts';
@@ -90,6 +91,7 @@ export function checkersFor({ spec, targets: cas }: Scenario): readonly (() => C
     ...(cas.length > 0 ? CHECKERS.filter((each) => !FOR_CAS_ALONE.includes(each)) : ROLLOUT_CHECKERS),
     ...(KEY_TARGETS.some((each) => targets.includes(each)) ? KEY_TRACK_CHECKERS : [tokensAccepted]),
     ...(JOIN_TARGETS.some((each) => targets.includes(each)) ? JOIN_CHECKERS : []),
+    confirmedOnly,
     restartBudget,
     oldCaDistrusted,
   ];

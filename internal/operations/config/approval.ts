@@ -1,0 +1,47 @@
+import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
+import { isApproved } from '../../rotation/approved-nodes.ts';
+import type { MachineObservation, Observation } from '../../rotation/observation.ts';
+import { OperationError } from '../error.ts';
+
+/** A repair's spec with the user's approvals, and the workers that it skips for lack of one. */
+export interface Approval {
+  readonly spec: OperationSpec;
+  readonly unapproved: readonly MachineObservation[];
+}
+
+/**
+ * Approves the named nodes at their current addresses. Any other worker that needs approval is excluded, so that it does
+ * not block the repair of the rest. Errors: `refused` for an unknown name.
+ */
+export function withApprovals(
+  observation: Observation,
+  names: readonly string[],
+  earlier: OperationSpec | undefined,
+): Approval {
+  const { operation, machines } = observation;
+  const added = names.map((name) => {
+    const node = machines.find((each) => each.name === name);
+    if (node === undefined) throw new OperationError('refused', `--approve-node: the cluster has no node ${name}`);
+    return { name, address: node.address };
+  });
+  const nodes = [...(earlier?.repair?.nodes ?? []).filter(({ name }) => !names.includes(name)), ...added];
+  const spec = { ...operation.spec, repair: { ...operation.spec.repair, ...(nodes.length > 0 && { nodes }) } };
+  const seen = { ...observation, operation: { ...operation, spec } };
+  const unapproved = machines.filter((node) => node.role === 'worker' && !isApproved(seen, node));
+  const excluded = [...(spec.excludeNodes ?? earlier?.excludeNodes ?? []), ...unapproved.map(({ name }) => name)];
+  return { spec: { ...spec, ...(excluded.length > 0 && { excludeNodes: [...new Set(excluded)] }) }, unapproved };
+}
+
+/** What to do about nodes that need approval. */
+export function approvalAdvice(names: readonly string[]): string {
+  return (
+    'Whoever has the leaked secrets could be running such a node, so Ichor sends it nothing. If it is yours and you ' +
+    `trust it, run ichor config apply --approve-node ${names.join(',')}. Otherwise delete its Node.`
+  );
+}
+
+/** Names the nodes that need approval, with their addresses. */
+export function unapprovedText(nodes: readonly Pick<MachineObservation, 'name' | 'address'>[]): string {
+  const names = nodes.map(({ name, address }) => `${name} (${address})`).join(', ');
+  return `the rotation after a leak left out or did not confirm ${names}`;
+}

@@ -1,0 +1,26 @@
+import { isDeepStrictEqual } from 'node:util';
+import { z } from 'zod';
+import { ApprovedNode } from '../../api/v1alpha1/rotation.ts';
+import type { DocumentStore } from './documents.ts';
+import { readTyped, updateTyped } from './typed-document.ts';
+
+/** The nodes that the last rotation after a leak confirmed. It outlives that operation, and holds no secret. */
+export const CONFIRMED_NODES_DOCUMENT = 'confirmed-nodes.yaml';
+
+const ConfirmedNodes = z.object({ uid: z.string(), startedAt: z.string(), nodes: z.array(ApprovedNode) });
+
+/** `uid` and `startedAt` are those of the operation. */
+export type ConfirmedNodes = z.infer<typeof ConfirmedNodes>;
+
+/** `undefined` if the cluster has had no rotation after a leak. */
+export function readConfirmedNodes(store: Pick<DocumentStore, 'readDocument'>): Promise<ConfirmedNodes | undefined> {
+  return readTyped(store, CONFIRMED_NODES_DOCUMENT, ConfirmedNodes);
+}
+
+/** Stores the list, unless the store has that of a later rotation. Idempotent. */
+export async function saveConfirmedNodes(store: DocumentStore, list: ConfirmedNodes | undefined): Promise<void> {
+  if (list === undefined) return;
+  await updateTyped(store, CONFIRMED_NODES_DOCUMENT, ConfirmedNodes, (stored) =>
+    isDeepStrictEqual(stored, list) || (stored !== undefined && stored.startedAt > list.startedAt) ? undefined : list,
+  );
+}
