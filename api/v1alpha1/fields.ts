@@ -18,6 +18,8 @@ export const Applied = z.strictObject({
   bootID: z.string(),
   /** Container of kube-apiserver, absent on workers. */
   apiServerInstance: z.string().optional(),
+  /** UID of its static pod. A new container in this pod is not the new kube-apiserver. */
+  apiServerPod: z.string().optional(),
   /** When its kubelet had started, by the machine's clock; only where it restarts for what it was given. */
   kubeletStartedAt: Timestamp.optional(),
   /** Ichor requested a kubelet restart after this apply. */

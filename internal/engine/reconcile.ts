@@ -11,6 +11,7 @@ import { DEFAULT_SETTINGS, type Settings } from '../rotation/context.ts';
 import { decide } from '../rotation/decide.ts';
 import {
   type Act,
+  type ApiServerStop,
   BLOCKED_RECHECK_MS,
   type Decision,
   type Effect,
@@ -23,6 +24,7 @@ import { CALL_DEADLINE_MS } from '../rotation/quiescence.ts';
 import { writeEvidence } from '../store/evidence.ts';
 import { act } from './act/act.ts';
 import type { Actor, Render } from './act/actor.ts';
+import { type Stopping, stopApiServer } from './act/api-server.ts';
 import { type EffectOutcome, outcomeOf } from './act/effect-error.ts';
 import { newCa } from './act/store.ts';
 import { ClientWatch } from './clients/watch.ts';
@@ -161,9 +163,12 @@ async function perform(shell: Shell, observed: Observed, decision: Act): Promise
   };
   let operation = observation.operation;
   if (Object.keys(mark).length > 0) operation = await write(shell, observation, operation, { decision, patch: mark });
+  const actor: Actor = { ...shell, observed, owner: operation.metadata.uid, deadline, time };
+  // An effect that keeps failing must not cost an API server restart on every retry.
+  const stopping =
+    shell.failures.count === 0 && decision.stop ? await stopFirst(shell, actor, decision.stop) : undefined;
   await audit(shell, decision, operation, { phase: 'before' });
   await shell.ports.afterMark?.(effect.kind);
-  const actor: Actor = { ...shell, observed, owner: operation.metadata.uid, deadline, time };
   let failure: unknown;
   let outcome: EffectOutcome = 'ok';
   let answer: EffectResult | undefined;
@@ -181,7 +186,15 @@ async function perform(shell: Shell, observed: Observed, decision: Act): Promise
     outcome,
     message: failure === undefined ? (answer?.found ?? decision.message) : messageOf(failure),
   });
-  if (outcome !== 'ok') return failed(shell, observation, operation, { decision, outcome, failure, calls });
+  if (outcome !== 'ok') {
+    const mayLand = outcome === 'unknown' || (await stopping?.reply) === 'unknown';
+    return failed(shell, observation, operation, {
+      decision,
+      outcome,
+      failure,
+      clearsCalls: calls.length > 0 && !mayLand,
+    });
+  }
   shell.failures.count = 0;
   const after: StatusPatch = {
     ...decision.after,
@@ -193,11 +206,22 @@ async function perform(shell: Shell, observed: Observed, decision: Act): Promise
   return { decision, observation, operation, recheckAfterMs: AFTER_EFFECT_MS };
 }
 
+/** The record of the effect that follows covers the stop too: it names the same node and has the same deadline. */
+async function stopFirst(shell: Shell, actor: Actor, effect: ApiServerStop): Promise<Stopping> {
+  const { operation } = actor.observed.observation;
+  const step = { effect, message: `${effect.machine}: stopping kube-apiserver so that it leaves the Service` };
+  await audit(shell, step, operation, { phase: 'before' });
+  const stopping = await stopApiServer(actor, effect);
+  await audit(shell, step, operation, { phase: 'after', outcome: stopping.outcome, message: stopping.message });
+  return stopping;
+}
+
 interface Failure {
   readonly decision: Act;
   readonly outcome: EffectOutcome;
   readonly failure: unknown;
-  readonly calls: RolloutStatus['inFlight'];
+  /** Whether the calls that were recorded as in flight certainly have no further effect. */
+  readonly clearsCalls: boolean;
 }
 
 /** A reboot that was refused is requested again, behind every gate. */
@@ -217,7 +241,7 @@ async function failed(
   const { effect } = what.decision;
   const refused = what.outcome === 'refused';
   const patch: StatusPatch = {
-    ...(refused && what.calls.length > 0 ? { inFlight: rolloutOf(observation.operation.status).inFlight } : {}),
+    ...(what.clearsCalls ? { inFlight: rolloutOf(observation.operation.status).inFlight } : {}),
     // A refused repetition says nothing about the first request, which may have arrived.
     ...(refused && what.decision.mark?.etcdRebooting !== undefined ? REBOOT_MARKER_GONE : {}),
   };
@@ -269,7 +293,7 @@ function callsOf(observation: Observation, effect: Effect, until: number): Rollo
 
 async function audit(
   shell: Shell,
-  decision: Act,
+  decision: { readonly effect: Effect | ApiServerStop; readonly message: string },
   operation: TalosOperation,
   entry: { phase: 'before' } | { phase: 'after'; outcome: EffectOutcome; message: string },
 ): Promise<void> {
@@ -286,6 +310,6 @@ async function audit(
   });
 }
 
-function machineNameOf(effect: Effect): string | undefined {
+function machineNameOf(effect: Effect | ApiServerStop): string | undefined {
   return 'machine' in effect ? effect.machine : undefined;
 }

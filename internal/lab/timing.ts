@@ -21,6 +21,7 @@ export function labTiming(bootSeconds: number): Timing {
     signing: scaled(MEASURED.signing),
     staticPodPoll: scaled(MEASURED.staticPodPoll),
     podStop: scaled(MEASURED.podStop),
+    apiServerExit: scaled(MEASURED.apiServerExit),
     podStart: scaled(MEASURED.podStart),
     kubeletStart: scaled(MEASURED.kubeletStart),
     kubeletHealthy: scaled(MEASURED.kubeletHealthy),

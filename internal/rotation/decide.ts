@@ -7,6 +7,7 @@ import type { Observation } from './observation.ts';
 import { quiescence } from './quiescence.ts';
 import { rebooting } from './reboot/rebooting.ts';
 import { replaceBundle, runStage } from './stages.ts';
+import { withStopFirst } from './stop-first.ts';
 import { askTracks } from './track.ts';
 import { contextOf } from './tracks.ts';
 
@@ -22,7 +23,7 @@ function decideForOthers(observation: Observation, settings: Settings): Decision
   const context = contextOf(observation, settings);
   const { stage } = observation.operation.status;
   if (stage === 'Done') return over(context);
-  const decision = firstDecision(RULES, context) ?? runStage(context, stage);
+  const decision = withStopFirst(context, firstDecision(RULES, context) ?? runStage(context, stage));
   return askTracks(context, (track) => track.explain?.(context, decision)) ?? decision;
 }
 

@@ -97,6 +97,15 @@ export type Effect =
   /** Remove the record, unless it is another operation's, and the finalizer; the old certificate authorities stay. */
   | { readonly kind: 'abandon'; readonly uncordon: readonly string[]; readonly keepsRecord?: true };
 
+/** Takes a kube-apiserver out of the `kubernetes` Service. The effect that ends it follows in the same reconcile. */
+export interface ApiServerStop {
+  readonly kind: 'stop-api-server';
+  readonly machine: string;
+  readonly container: string;
+  /** How long it goes on serving after SIGTERM. */
+  readonly delayMs: number;
+}
+
 type Progress = CaRotationStatus & RepairStatus & JoinRotationStatus & Omit<KeyRotationStatus, keyof CaRotationStatus>;
 
 /** Changes to the status; `undefined` removes a field. */
@@ -109,6 +118,8 @@ export type Decision =
       readonly effect: Effect;
       readonly reason: Reason;
       readonly message: string;
+      /** Sent after `mark` is written, and before the effect. */
+      readonly stop?: ApiServerStop;
       /** Written durably before the effect. */
       readonly mark?: StatusPatch;
       /** Written after the effect succeeded. */

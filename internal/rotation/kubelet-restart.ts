@@ -1,7 +1,7 @@
-import type { OperationSpec } from '../../api/v1alpha1/index.ts';
 import { anyTarget, type Context, elapsedSince, type KnownMachine } from './context.ts';
 import type { Decision } from './decision.ts';
-import { appliedTo, lastApply, unrendered } from './proof.ts';
+import { appliedTo, hasPreviousApiServer, lastApply, unrendered } from './proof.ts';
+import { hasLongShutdownDelay } from './stop-first.ts';
 
 /** Time for Talos to render the static pods. A kubelet that restarts sooner sees them only at its next poll. */
 const RENDER_MS = 1_500;
@@ -17,9 +17,8 @@ export function kubeletRestart(context: Context, machine: KnownMachine): Decisio
   const changedCas = applied.configDigest === undefined;
   if (applied.kubeletStartedAt !== undefined || (changedCas && anyTarget(context, (ca) => ca.restartsKubelet)))
     return undefined;
-  const { bootId, apiServers = [], kubelet } = machine.talos.value;
-  if (applied.bootID !== bootId || !apiServers.includes(applied.apiServerInstance) || !kubelet.healthy)
-    return undefined;
+  if (!hasPreviousApiServer(machine, applied) || !machine.talos.value.kubelet.healthy) return undefined;
+  if (hasLongShutdownDelay(machine)) return undefined;
   if (elapsedSince(context, applied.appliedAt) < RENDER_MS) return undefined;
   if (unrendered(context, machine) !== undefined) return undefined;
   return restart(context, applied);
@@ -28,18 +27,9 @@ export function kubeletRestart(context: Context, machine: KnownMachine): Decisio
 /** A kubelet that starts this soon after etcd finds no static pods: Talos renders them only once etcd is healthy. */
 const ETCD_START_MS = 3_000;
 
-/** A CA rotation keeps the sequence that was recorded on real Talos, and a repair restarts as little as it can. */
-const RESTARTS_AFTER_BOOT: Readonly<Record<OperationSpec['type'], boolean>> = {
-  CARotation: false,
-  KeyRotation: false,
-  Rotation: true,
-  Repair: false,
-};
-
 /** The same after a reboot, when the kubelet would otherwise start kube-apiserver only at its next poll. */
 export function kubeletRestartAfterBoot(context: Context, machine: KnownMachine): Decision | undefined {
-  const { type, paused } = context.observation.operation.spec;
-  if (paused || !RESTARTS_AFTER_BOOT[type]) return undefined;
+  if (context.observation.operation.spec.paused) return undefined;
   const applied = appliedTo(context, machine);
   const { apiServers, kubelet, etcdService } = machine.talos.value;
   if (applied === undefined || applied.kubeletRestarted === true || apiServers?.length !== 0) return undefined;

@@ -99,6 +99,10 @@ export interface TalosReading extends SavedConfigReading {
    * starts in vain (`talos-observed`).
    */
   readonly apiServers?: readonly string[];
+  /** UIDs of the kube-apiserver pods that have a sandbox, if Talos reports them. */
+  readonly apiServerPods?: readonly string[];
+  /** The `shutdown-delay-duration` of kube-apiserver, if the config sets one. */
+  readonly shutdownDelayMs?: number;
 }
 
 /** The Node object of a machine. */

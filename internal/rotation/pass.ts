@@ -153,13 +153,22 @@ export function remember(
   machine: KnownMachine,
   impact: Impact,
 ): CaRotationStatus['applied'] {
-  const { bootId, configDigest, kubelet, apiServers: [apiServerInstance] = [] } = machine.talos.value;
+  const {
+    bootId,
+    configDigest,
+    kubelet,
+    apiServers: [apiServerInstance] = [],
+    apiServerPods = [],
+  } = machine.talos.value;
+  const apiServerPod = apiServerPods.length === 1 ? apiServerPods[0] : undefined;
   const hasRebooted = appliedTo(context, machine) !== undefined && !awaitsReboot(context, machine);
   const entry = {
     machine: machine.name,
     stage: context.stage,
     bootID: bootId,
-    ...(apiServerInstance !== undefined && impact.restartsApiServer ? { apiServerInstance } : {}),
+    ...(apiServerInstance !== undefined && impact.restartsApiServer
+      ? { apiServerInstance, ...(apiServerPod !== undefined && { apiServerPod }) }
+      : {}),
     ...(kubelet.startedAt !== undefined && impact.restartsKubelet
       ? { kubeletStartedAt: new Date(kubelet.startedAt).toISOString() }
       : {}),

@@ -117,6 +117,17 @@ export function apiServerUnclear(context: Context, machine: KnownMachine): Block
   };
 }
 
+/** Whether the node still has the kube-apiserver from before an apply: that container, or another one in its pod. */
+export function hasPreviousApiServer(
+  machine: KnownMachine,
+  { apiServerInstance, apiServerPod, bootID }: Applied,
+): boolean {
+  const { apiServers = [], apiServerPods = [], bootId } = machine.talos.value;
+  return (
+    bootID === bootId && [...apiServers, ...apiServerPods].some((id) => id === apiServerInstance || id === apiServerPod)
+  );
+}
+
 function apiServerUnproved(context: Context, machine: KnownMachine): Blocker | undefined {
   const { apiServers = [], bootId } = machine.talos.value;
   const before = lastApply(context, machine);
@@ -133,6 +144,8 @@ function apiServerUnproved(context: Context, machine: KnownMachine): Blocker | u
           : `its previous kube-apiserver (container ${old}) is still running beside the new one`,
       );
     }
+    if (hasPreviousApiServer(machine, before))
+      return proving(machine, 'its kube-apiserver restarted in the previous pod; expected a new pod');
   }
   const { apiServer } = machine;
   if (apiServer?.known === true && apiServer.value.ready) return undefined;

@@ -130,7 +130,7 @@ export interface FaultPlan {
  * time of one call. Machines get nothing at all any more.
  */
 function isTrespass(call: string, sinceMs: number): boolean {
-  return /^(ApplyConfiguration|Reboot)/.test(call) || sinceMs > EFFECT_MS;
+  return /^(ApplyConfiguration|Reboot|Restart kube-apiserver)/.test(call) || sinceMs > EFFECT_MS;
 }
 
 const EFFECT_MS = 30_000;

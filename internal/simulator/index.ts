@@ -1,5 +1,6 @@
 // Public: the simulated world.
 
+export { stopApiServer } from './api-server-stop.ts';
 export { bootstrapUser, hasBootstrapSecret } from './bootstrap-tokens.ts';
 export { type ConfigurationOptions, writeConfiguration } from './configuration.ts';
 export { createSimConnections } from './connections.ts';

@@ -28,6 +28,8 @@ export interface Kubelet extends Running {
 
 /** kube-apiserver: its etcd pool, keys and port are read at start, everything else is read again when its file changes. */
 export interface ApiServer extends Running {
+  /** The instance with which its pod began; `undefined` while there is no pod. */
+  pod: number | undefined;
   etcdPool: readonly Fingerprint[];
   /** Instance of the etcd that it has a connection to; such a connection is never verified again. */
   etcdLink: number | undefined;
@@ -235,6 +237,7 @@ export function createMachine(seed: MachineSeed): SimMachine {
         : {
             apiServer: {
               ...running(),
+              pod: 1,
               etcdPool,
               etcdLink: 1,
               storageKeys: storageKeysOf(config),

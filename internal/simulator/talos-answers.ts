@@ -268,6 +268,7 @@ export function containersOf({ name, plane }: SimMachine): readonly ContainerSta
   const instanceOf = ({ isRunning, instance }: Running): number | undefined => (isRunning ? instance : undefined);
   return podContainersOf(plane, {
     machine: name,
+    apiServerPod: plane.apiServer.pod,
     apiServer: instanceOf(plane.apiServer),
     controllerManager: instanceOf(plane.controllerManager),
     scheduler: instanceOf(plane.scheduler),
@@ -277,22 +278,33 @@ export function containersOf({ name, plane }: SimMachine): readonly ContainerSta
 /** Instances of the static pods; undefined for one that does not run. */
 interface PodsFacts {
   readonly machine: string;
+  readonly apiServerPod: number | undefined;
   readonly apiServer: number | undefined;
   readonly controllerManager: number | undefined;
   readonly scheduler: number | undefined;
 }
 
 const podContainersOf = sharedByAll((facts: PodsFacts): readonly ContainerStatus[] => {
-  const { machine, apiServer, controllerManager, scheduler } = facts;
+  const { machine, apiServerPod, apiServer, controllerManager, scheduler } = facts;
   const instances = {
     'kube-apiserver': apiServer,
     'kube-controller-manager': controllerManager,
     'kube-scheduler': scheduler,
   };
-  return Object.entries(instances).flatMap(([container, instance]) =>
-    instance === undefined ? [] : [containerOf(machine, container, instance)],
-  );
+  return Object.entries(instances).flatMap(([container, instance]) => {
+    const pod = container === 'kube-apiserver' ? apiServerPod : instance;
+    return [
+      ...(pod === undefined ? [] : [sandboxOf(machine, container, pod)]),
+      ...(instance === undefined ? [] : [containerOf(machine, container, instance)]),
+    ];
+  });
 });
+
+function sandboxOf(machine: string, container: string, pod: number): ContainerStatus {
+  const name = `${container}-${machine}`;
+  const [id, podUid] = [`kube-system/${name}`, containerId(pod).padStart(32, 'f')];
+  return { id, podId: id, name, image: container, pid: 0, status: 'SANDBOX_READY', sandbox: true, podUid };
+}
 
 function containerOf(machine: string, container: string, instance: number): ContainerStatus {
   const podId = `kube-system/${container}-${machine}`;

@@ -12,6 +12,7 @@ import {
   type TalosErrorKind,
   type TalosMachine,
 } from '../../pkg/talos/index.ts';
+import { stopApiServer } from './api-server-stop.ts';
 import type { Read } from './call-log.ts';
 import { etcdSnapshot } from './etcd-contents.ts';
 import { etcdCommandLine } from './etcd-disk.ts';
@@ -235,6 +236,7 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
         checkApidRestart(machine);
         restartApid(world, machine);
       }),
+    stopContainer: (id, call) => change('Restart kube-apiserver', call, (machine) => stopApiServer(world, machine, id)),
     commandLines: (call) => read('Processes', call, ({ plane }) => (plane ? [etcdCommandLine(world)] : [])),
     etcd: {
       defragment: (call) => change('EtcdDefragment', call, (machine) => defragmentEtcd(world, machine)),

@@ -12,6 +12,8 @@ export interface Timing {
   /** Until a kubelet sees that a static pod's file has changed. */
   readonly staticPodPoll: Span;
   readonly podStop: Span;
+  /** From SIGTERM until kube-apiserver exits. With open watches it lasts until it is killed. */
+  readonly apiServerExit: Span;
   readonly podStart: Span;
   readonly kubeletStart: Span;
   readonly kubeletHealthy: Span;
@@ -34,6 +36,7 @@ export const MEASURED: Timing = {
   signing: [200, 1_000],
   staticPodPoll: [500, 20_000],
   podStop: [500, 2_500],
+  apiServerExit: [2_000, 10_000],
   podStart: [2_700, 6_000],
   kubeletStart: [500, 1_500],
   kubeletHealthy: [1_500, 3_000],
@@ -52,6 +55,7 @@ export const MEASURED: Timing = {
 export const BRISK: Partial<Timing> = {
   staticPodPoll: [500, 3_000],
   podStop: [500, 1_000],
+  apiServerExit: [500, 2_500],
   podStart: [1_000, 2_000],
   shutdown: [500, 1_500],
   boot: [2_000, 4_000],

@@ -4,9 +4,10 @@ import { hasSyncedSecrets, storageKeysOf, storageRulesOf, writeSecret } from './
 import { hasTime } from './hardware.ts';
 import { isRefusedByTrustd, isRouted, loadJoin, shares } from './join.ts';
 import { later } from './later.ts';
-import { bootIdOf, bump, minorOf, type SimMachine, viewOf } from './machine.ts';
+import { bootIdOf, bump, minorOf, type Running, type SimMachine, viewOf } from './machine.ts';
 import { materialOf, type OtherInputs, prints } from './material.ts';
 import { startMember } from './membership.ts';
+import type { Random } from './random.ts';
 import { draw, type Span } from './timing.ts';
 import type { World } from './world.ts';
 
@@ -254,6 +255,7 @@ function stopPods({ plane, podsReady }: SimMachine): void {
     process.isRunning = false;
     process.readyAt = Number.POSITIVE_INFINITY;
   }
+  if (plane !== undefined) plane.apiServer.pod = undefined;
   for (const name of Object.keys(podsReady)) podsReady[name] = false;
 }
 
@@ -265,12 +267,25 @@ function startPods(world: World, machine: SimMachine): void {
     return;
   }
   const random = world.random(`${machine.name}/pods/${machine.boot}/${plane.apiServer.instance}`);
-  for (const process of [plane.apiServer, plane.controllerManager, plane.scheduler]) {
-    process.instance += 1;
-    process.startedAt = world.clock.now();
-    process.isRunning = true;
-    process.readyAt = world.clock.monotonic() + draw(random, world.timing.podStart);
-  }
+  startApiServer(world, machine, random);
+  plane.apiServer.pod = plane.apiServer.instance;
+  for (const process of [plane.controllerManager, plane.scheduler]) startProcess(world, process, random);
+  plane.controllerManager.rootCa = machine.taken.kubernetes?.issuing;
+  world.trace(`${machine.name} static pods started`);
+}
+
+function startProcess(world: World, process: Running, random: Random): void {
+  process.instance += 1;
+  process.startedAt = world.clock.now();
+  process.isRunning = true;
+  process.readyAt = world.clock.monotonic() + draw(random, world.timing.podStart);
+}
+
+/** Starts a kube-apiserver container. It reads the files that Talos has rendered by now. */
+export function startApiServer(world: World, machine: SimMachine, random: Random): void {
+  const { plane } = machine;
+  if (plane === undefined) return;
+  startProcess(world, plane.apiServer, random);
   plane.apiServer.etcdPool = prints(machine.taken.etcd?.bundle ?? []);
   plane.apiServer.etcdLink = undefined;
   plane.apiServer.port = machine.taken.apiServerPort ?? 0;
@@ -284,8 +299,6 @@ function startPods(world: World, machine: SimMachine): void {
   plane.apiServer.tokenKeys = (
     staleKeyFiles === undefined ? machine.view : viewOf(config, machine.name)
   ).serviceAccount;
-  plane.controllerManager.rootCa = machine.taken.kubernetes?.issuing;
-  world.trace(`${machine.name} static pods started`);
   const readyMs = plane.apiServer.readyAt - world.clock.monotonic();
   later(world, machine, [readyMs, readyMs], () => {
     endpointsChanged(world, machine);
@@ -298,7 +311,7 @@ function startPods(world: World, machine: SimMachine): void {
  * ready. A worker learns that from another one, and has its certificate made anew by some trustd: it may be
  * issued, and told whom to accept, as that control plane is by then (docs/reference/talos-observed.md).
  */
-function endpointsChanged(world: World, ofPlane: SimMachine): void {
+export function endpointsChanged(world: World, ofPlane: SimMachine): void {
   if (!world.planes().some((plane) => plane !== ofPlane && isListening(world, plane))) return;
   for (const machine of world.machines()) {
     if (machine.role !== 'worker' || !machine.isUp || machine.isCutOff) continue;

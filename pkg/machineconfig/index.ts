@@ -44,6 +44,7 @@ export type { RenderOptions } from './render.ts';
 export { layoutPatch, readLayout, renderLayout } from './render-layout.ts';
 export { restoreCas, setSigner } from './restore.ts';
 export type { Role } from './role.ts';
+export { readShutdownDelayMs } from './shutdown-delay.ts';
 export { otherCredentials, usesKubeSpan } from './survey.ts';
 export { TARGETS } from './targets/index.ts';
 export { hasTimeSyncTimeout } from './time-sync.ts';

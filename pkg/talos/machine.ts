@@ -156,6 +156,8 @@ export interface ContainerStatus {
   readonly pid: number;
   readonly status: string;
   readonly sandbox: boolean;
+  /** The pod's UID, for a sandbox. That of a static pod changes with its manifest. */
+  readonly podUid?: string;
 }
 
 /** Clock of the machine: `remote` in ms since the epoch, as the machine had it between `sentAt` and `receivedAt` of ours. */
@@ -216,6 +218,8 @@ export interface TalosMachine {
   restartService(id: string, options?: CallOptions): Promise<void>;
   /** Sends SIGTERM to apid, which closes every connection within 10 s. Talos starts it again 5 s after it exits. */
   restartApid(options?: CallOptions): Promise<void>;
+  /** Sends SIGTERM to a container of `containers`, and SIGKILL after 10 s. Resolves when it has exited. */
+  stopContainer(id: string, options?: CallOptions): Promise<void>;
   /** The command line of every process. Those of pods may hold secrets. */
   commandLines(options?: CallOptions): Promise<readonly string[]>;
   readonly etcd: TalosEtcd;

@@ -19,6 +19,7 @@ import type { Facts, RecordedEnd, RecordedStep, Recording, WatchedRecording } fr
  * - whether and how often a control plane is drained: it depends on the pods on it, which no recording holds;
  * - whether it is asked to give up etcd's leadership: who leads is chance. Both come, where they come, after the cordon
  *   and before the reboot of their machine;
+ * - whether the kubelet is restarted: it may have found the new static pods by then;
  * - the order of the reboots within one stage: the etcd leader goes last;
  * - how often the root CA bundle is written and which workloads restart: that depends on namespaces and pods;
  * - whether extension-apiserver-authentication is reset before the last reboots or after them;
@@ -86,10 +87,11 @@ function clusterOf({ talosVersion, shape, machines, options }: Recording): Facts
 /** Effects that depend on what no recording holds. */
 const BY_CHANCE: readonly string[] = ['drain', 'forfeit-leadership', 'update-status'];
 const BY_WORKLOADS: readonly string[] = ['publish-root-ca-bundle', 'restart-workload'];
+const BY_TIMING: readonly string[] = ['restart-kubelet'];
 
 function isCompared({ effect, outcome }: RecordedStep): boolean {
   // A refused effect was not done.
-  return !BY_CHANCE.includes(effect) && !BY_WORKLOADS.includes(effect) && outcome !== 'refused';
+  return ![...BY_CHANCE, ...BY_WORKLOADS, ...BY_TIMING].includes(effect) && outcome !== 'refused';
 }
 
 function nameOf({ stage, effect, machine }: RecordedStep): string {

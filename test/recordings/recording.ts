@@ -15,6 +15,8 @@ const Step = z.strictObject({
   outcome: z.enum(['ok', 'refused', 'unknown']),
   /** How often it was tried in a row; absent where once. */
   tries: z.int().optional(),
+  /** kube-apiserver was stopped just before. */
+  stopsFirst: z.literal(true).optional(),
   /**
    * Resources whose version moved, static pods whose container is another one, services that were started, until the
    * next effect of this kind on the same machine. A boot is `boot` alone: everything starts anew with it.

@@ -36,7 +36,18 @@ export function stepsOf(entries: readonly AuditEntry[], operation: string): Trai
     if (isSame && last.outcome !== 'ok') steps[steps.length - 1] = { ...last, tries: (last.tries ?? 1) + 1 };
     else steps.push(begun(entry, Date.parse(first.time)));
   }
-  return steps.flatMap(({ machines, ...step }) => machines?.map((machine) => ({ ...step, machine })) ?? [step]);
+  return withStopsFolded(steps).flatMap(
+    ({ machines, ...step }) => machines?.map((machine) => ({ ...step, machine })) ?? [step],
+  );
+}
+
+/** A stop of kube-apiserver is the beginning of the step that follows it. */
+function withStopsFolded(steps: readonly Tried[]): Tried[] {
+  return steps.flatMap((step, at) => {
+    const before = steps[at - 1];
+    if (step.effect === 'stop-api-server') return [];
+    return before?.effect === 'stop-api-server' ? { ...step, begunAt: before.begunAt, stopsFirst: true } : step;
+  });
 }
 
 type Tried = TrailStep & Pick<AuditEntry, 'machines'>;

@@ -585,6 +585,8 @@ spec:
                             type: string
                           apiServerInstance:
                             type: string
+                          apiServerPod:
+                            type: string
                           kubeletStartedAt:
                             type: string
                             format: date-time
@@ -836,6 +838,8 @@ spec:
                           bootID:
                             type: string
                           apiServerInstance:
+                            type: string
+                          apiServerPod:
                             type: string
                           kubeletStartedAt:
                             type: string

@@ -50,7 +50,8 @@ async function isReportedReady({ session, machine, running, now }: ApiServerInpu
   return (listed.length === 0 && serving.length > 0) || listed.some(({ name }) => name === machine.name);
 }
 
-async function readServiceAddresses(client: KubeClient): Promise<readonly string[]> {
+/** The addresses to which the `kubernetes` Service sends requests. */
+export async function readServiceAddresses(client: KubeClient): Promise<readonly string[]> {
   const slice = await client.request<{ endpoints?: readonly { addresses: readonly string[] }[] | null }>({
     method: 'GET',
     path: '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes',

@@ -5,6 +5,7 @@ import { type Certificate, type Fingerprint, verifyChain } from '../../../pkg/pk
 import {
   API_CERTIFICATES,
   type CertificatesOfKey,
+  type ContainerStatus,
   ETCD_CERTIFICATES,
   ETCD_ROOT,
   KUBELET_SECRETS,
@@ -111,7 +112,7 @@ async function readTalos(
   const text = active.config.expose();
   const apidStartedAt = toService(services.find((service) => service.id === 'apid')).startedAt;
   const read = configs.read(text, { state, replaced }, `the configuration of ${machine.name}`);
-  const { digest, standing, unfit, apiServerPort } = read;
+  const { digest, standing, unfit, apiServerPort, shutdownDelayMs } = read;
   const newCa = standing.kubernetes.stage === 'Dropping' ? state.record?.targets.kubernetes?.certificate : undefined;
   const lacksCertificate =
     newCa !== undefined && (await lacksServingCertificate(client, text, (leaf) => signedBy(leaf, newCa)));
@@ -123,6 +124,7 @@ async function readTalos(
     standing,
     ...(unfit === undefined ? {} : { unfit }),
     ...(apiServerPort === undefined ? {} : { apiServerPort }),
+    ...(shutdownDelayMs > 0 && { shutdownDelayMs }),
     ...(lacksCertificate && { lacksServingCertificate: true }),
     pki,
     ...(apidStartedAt !== undefined && { apidStartedAt }),
@@ -152,9 +154,10 @@ function startOf(events: ServiceStatus['events']): number | undefined {
   return events.findLast(({ state }, at) => state === 'Running' && isStart(at))?.at;
 }
 
-async function readPlane(client: TalosMachine): Promise<Required<Pick<TalosReading, 'etcd' | 'apiServers'>>> {
-  const [etcd, apiServers] = await Promise.all([readingOf(() => readEtcd(client)), runningApiServers(client)]);
-  return { etcd, apiServers };
+async function readPlane(client: TalosMachine): Promise<Pick<TalosReading, 'etcd' | 'apiServers' | 'apiServerPods'>> {
+  const [etcd, containers] = await Promise.all([readingOf(() => readEtcd(client)), client.containers()]);
+  const apiServerPods = containers.flatMap(({ podId, podUid }) => (podId.startsWith(API_SERVER_POD) && podUid) || []);
+  return { etcd, apiServers: apiServersAmong(containers), ...(apiServerPods.length > 0 && { apiServerPods }) };
 }
 
 /** Name of the static pod before the name of the Node; clusters that are hosted on this one have containers of the same name. */
@@ -162,7 +165,11 @@ const API_SERVER_POD = 'kube-system/kube-apiserver-';
 
 /** Container ids of the kube-apiservers that run on a control plane; two while the one of before is still ending. */
 export async function runningApiServers(client: TalosMachine): Promise<string[]> {
-  return (await client.containers())
+  return apiServersAmong(await client.containers());
+}
+
+function apiServersAmong(containers: readonly ContainerStatus[]): string[] {
+  return containers
     .filter(({ podId, name }) => podId.startsWith(API_SERVER_POD) && name === 'kube-apiserver')
     .filter(({ sandbox, status }) => !sandbox && status === 'CONTAINER_RUNNING')
     .map(({ id }) => id.split(':').at(-1) ?? id);

@@ -7,6 +7,7 @@ import {
   type MachineConfigView,
   type OpenMachineConfig,
   openMachineConfig,
+  readShutdownDelayMs,
 } from '../../../pkg/machineconfig/index.ts';
 import type { Certificate, Fingerprint } from '../../../pkg/pki/index.ts';
 import type { ConfigStanding } from '../../rotation/observation.ts';
@@ -22,6 +23,7 @@ export interface ReadConfig {
   readonly unfit?: string;
   /** Where kube-apiserver listens; control planes only. */
   readonly apiServerPort?: number;
+  readonly shutdownDelayMs: number;
 }
 
 /** What configurations are compared with. */
@@ -64,7 +66,11 @@ export function createConfigReader(limit = REMEMBERED, digestOfText = digestOf):
       if (before !== undefined && known.size <= limit / 2) return before;
       // A Map keeps the order of insertion: what is used again moves to its end.
       known.delete(key);
-      const read = before ?? { digest, ...readOf(openMachineConfig(config, where), expected) };
+      const read = before ?? {
+        digest,
+        ...readOf(openMachineConfig(config, where), expected),
+        shutdownDelayMs: readShutdownDelayMs(config),
+      };
       known.set(key, read);
       const [oldest] = known.keys();
       if (known.size > limit && oldest !== undefined) known.delete(oldest);
@@ -73,7 +79,7 @@ export function createConfigReader(limit = REMEMBERED, digestOfText = digestOf):
   };
 }
 
-function readOf(config: OpenMachineConfig, expected: Expected): Omit<ReadConfig, 'digest'> {
+function readOf(config: OpenMachineConfig, expected: Expected): Omit<ReadConfig, 'digest' | 'shutdownDelayMs'> {
   const { problems, apiServerPort, endpoint } = config.view();
   const [problem] = problems;
   return {

@@ -217,13 +217,14 @@ function beforeChanges(client: TalosMachine, hook: () => void): TalosMachine {
       hook();
       return call(...args);
     };
-  const { apply, reboot, restartService, restartApid } = client;
+  const { apply, reboot, restartService, restartApid, stopContainer } = client;
   return {
     ...client,
     apply: hooked(apply),
     reboot: hooked(reboot),
     restartService: hooked(restartService),
     restartApid: hooked(restartApid),
+    stopContainer: hooked(stopContainer),
   };
 }
 

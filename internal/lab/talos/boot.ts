@@ -91,7 +91,7 @@ export function createBoot(lab: LabWorld, machine: SimMachine, firstEndpoint: st
   }
 
   function observePods(): void {
-    for (const { name, pid } of containersOf(machine)) {
+    for (const { name, pid } of containersOf(machine).filter(({ sandbox }) => !sandbox)) {
       if (pods.get(name)?.pid !== pid) pods.set(name, { pid, at: now() });
     }
   }

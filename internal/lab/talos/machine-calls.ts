@@ -17,6 +17,7 @@ import {
   containersOf,
   restartApid,
   restartKubelet,
+  stopApiServer,
 } from '../../simulator/index.ts';
 import type { Boot } from './boot.ts';
 import { differenceOf } from './difference.ts';
@@ -79,6 +80,11 @@ export const MACHINE_ROUTES: readonly Route<Session>[] = [
     return { messages: [{ metadata: undefined, resp: `Service "${id}" restarted` }] };
   }),
   unary(MachineServiceService.restart, ({ boot }: Session, { namespace, id }, call) => {
+    if (namespace === 'k8s.io') {
+      answering(() => stopApiServer(boot.lab.world, boot.machine, id));
+      boot.lab.changed();
+      return { messages: [{ metadata: undefined }] };
+    }
     if (namespace !== 'system' || id !== 'apid') throw new GrpcError(CODE.unknown, `container "${id}" not found`);
     answering(() => checkApidRestart(boot.machine));
     // apid finishes the calls in progress before it exits.
@@ -195,11 +201,7 @@ function serviceInfo(record: ServiceRecord): ServiceInfo {
 }
 
 function containers({ machine }: Session['boot']) {
-  return containersOf(machine).flatMap(({ id, podId, name, image, pid, status }) => {
-    const shared = { namespace: 'k8s.io', image, podId, networkNamespace: '', internalId: '', uid: '' };
-    return [
-      { ...shared, id: podId, pid: 0, status: 'SANDBOX_READY', name: podId.split('/')[1] ?? '' },
-      { ...shared, id, pid, status, name },
-    ];
+  return containersOf(machine).map(({ id, podId, name, image, pid, status, podUid: uid = '' }) => {
+    return { namespace: 'k8s.io', id, podId, name, image, pid, status, networkNamespace: '', internalId: '', uid };
   });
 }

@@ -154,6 +154,7 @@ describe('a boot that does not change', () => {
   it('is asked for again after five minutes', () => {
     expect(decide(asked(300))).toEqual({
       kind: 'act',
+      stop: expect.objectContaining({ kind: 'stop-api-server', machine: 'cp2' }),
       effect: { kind: 'reboot', machine: 'cp2' },
       reason: 'RebootingEtcd',
       message: 'cp2 still reports boot boot-1; requesting the reboot again',

@@ -63,6 +63,7 @@ describe('the roll of a control plane, step by step', () => {
   it('writes the marker with the boot that it leaves, and reboots it', () => {
     expect(decide(draining(10))).toEqual({
       kind: 'act',
+      stop: expect.objectContaining({ kind: 'stop-api-server', machine: 'cp1' }),
       effect: { kind: 'reboot', machine: 'cp1' },
       reason: 'RebootingEtcd',
       message: 'cp1: rebooting so that etcd and kube-apiserver load the certificates for Accepting',

@@ -21,7 +21,7 @@ const LISTINGS = 3;
 export function createServiceCalls({
   invoker,
   deadlines,
-}: CallContext): Pick<TalosMachine, 'services' | 'restartService' | 'restartApid' | 'containers'> {
+}: CallContext): Pick<TalosMachine, 'services' | 'restartService' | 'restartApid' | 'stopContainer' | 'containers'> {
   return {
     async services(options) {
       const kind = { call: 'ServiceList', deadlineMs: deadlines.readMs };
@@ -39,6 +39,13 @@ export function createServiceCalls({
     async restartApid(options) {
       const kind = { call: 'Restart apid', deadlineMs: deadlines.changeMs, change: true };
       const request = { namespace: 'system', id: 'apid', driver: ContainerDriver.CONTAINERD };
+      const reply = await invoker.unary(MachineServiceService.restart, request, kind, options);
+      only(invoker, kind, reply.messages);
+    },
+
+    async stopContainer(id, options) {
+      const kind = { call: `Restart ${id}`, deadlineMs: deadlines.changeMs, change: true };
+      const request = { namespace: 'k8s.io', id, driver: ContainerDriver.CRI };
       const reply = await invoker.unary(MachineServiceService.restart, request, kind, options);
       only(invoker, kind, reply.messages);
     },
@@ -74,6 +81,6 @@ function readService(service: ServiceInfo): ServiceStatus {
 }
 
 function readContainer(container: ContainerInfo): ContainerStatus {
-  const { id, podId, name, image, pid, status } = container;
-  return { id, podId, name, image, pid, status, sandbox: id === podId };
+  const { id, podId, name, image, pid, status, uid } = container;
+  return { id, podId, name, image, pid, status, sandbox: id === podId, ...(uid !== '' && { podUid: uid }) };
 }

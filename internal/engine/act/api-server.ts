@@ -1,0 +1,68 @@
+import type { ApiServerStop } from '../../rotation/decision.ts';
+import { readServiceAddresses } from '../observe/api-server.ts';
+import { messageOf } from '../unknown.ts';
+import { type Actor, machineOf } from './actor.ts';
+import { timeLeft } from './apply.ts';
+import { type EffectOutcome, outcomeOf } from './effect-error.ts';
+
+/** An API server leaves the Service within a second, unless its endpoint reconciler is not the default one. */
+const LEAVE_DEADLINE_MS = 3_000;
+
+const POLL_MS = 250;
+
+/** What is known about a stop when the next effect may follow. */
+export interface Stopping {
+  readonly outcome: EffectOutcome;
+  readonly message: string;
+  /** The outcome of the call itself. Talos replies only when the process has exited, up to 10 s later. */
+  readonly reply: Promise<EffectOutcome>;
+}
+
+/**
+ * Sends SIGTERM to a kube-apiserver, and waits until it has left the `kubernetes` Service and its shutdown delay is over.
+ * It never throws: the effect that follows is safe without it.
+ */
+export async function stopApiServer(actor: Actor, stop: ApiServerStop): Promise<Stopping> {
+  const { clock } = actor.ports;
+  const before = await readEndpoints(actor, stop.machine);
+  const sentAt = clock.monotonic();
+  const call: { outcome?: EffectOutcome; error?: unknown } = {};
+  const reply = send(actor, stop)
+    .then(
+      () => ({ outcome: 'ok' as const }),
+      (error: unknown) => ({ outcome: outcomeOf(error), error }),
+    )
+    .then((result) => Object.assign(call, result).outcome);
+  let hasLeft = false;
+  while (!hasLeft && clock.monotonic() - sentAt < LEAVE_DEADLINE_MS) {
+    await clock.sleep(POLL_MS);
+    if (call.outcome === 'refused') return { outcome: 'refused', message: messageOf(call.error), reply };
+    const now = await readEndpoints(actor, stop.machine);
+    // With --advertise-address, the Service does not list the node's own address.
+    hasLeft = now !== undefined && before?.some((address) => !now.includes(address)) === true;
+  }
+  await clock.sleep(stop.delayMs - (clock.monotonic() - sentAt));
+  if (hasLeft) return { outcome: 'ok', message: `${stop.machine}: kube-apiserver has left the Service`, reply };
+  const message = `${stop.machine}: kube-apiserver was not seen to leave the Service; continuing`;
+  return { outcome: call.outcome ?? 'unknown', message, reply };
+}
+
+async function send(actor: Actor, { machine, container }: ApiServerStop): Promise<void> {
+  await actor.session.talos(machineOf(actor, machine), async (client) => {
+    const found = (await client.containers()).find(({ id }) => id.endsWith(`:${container}`));
+    // The ID makes a late or repeated call harmless to the next API server.
+    if (found !== undefined) await client.stopContainer(found.id, { deadlineMs: timeLeft(actor, machine) });
+  });
+}
+
+/** Asks the other API servers. `undefined` if none answers in time. */
+async function readEndpoints(actor: Actor, stopped: string): Promise<readonly string[] | undefined> {
+  const others = actor.observed.machines.filter(({ name, role }) => role === 'controlplane' && name !== stopped);
+  const read = actor.session.anyKube(others, readServiceAddresses).catch(() => undefined);
+  const timer = new AbortController();
+  const late = actor.ports.clock.sleep(LEAVE_DEADLINE_MS, timer.signal).then(
+    () => undefined,
+    () => undefined,
+  );
+  return Promise.race([read, late]).finally(() => timer.abort());
+}

@@ -1,0 +1,37 @@
+import { later } from './later.ts';
+import type { SimMachine } from './machine.ts';
+import { containerId, Refusal } from './talos-answers.ts';
+import { endpointsChanged, startApiServer } from './transitions.ts';
+import type { World } from './world.ts';
+
+/**
+ * `Restart` of a kube-apiserver container. The process leaves the Service at once and exits when its watches end, or is
+ * killed. The kubelet then starts another container in the same pod, unless it has replaced the pod by then.
+ */
+export function stopApiServer(world: World, machine: SimMachine, id: string): void {
+  const server = machine.plane?.apiServer;
+  if (server?.isRunning !== true || !id.endsWith(`:kube-apiserver:${containerId(server.instance)}`))
+    throw new Refusal('refused', `container "${id}" not found`);
+  const { instance } = server;
+  const isSamePod = (): boolean => server.instance === instance && server.pod !== undefined;
+  server.readyAt = Number.POSITIVE_INFINITY;
+  machine.podsReady['kube-apiserver'] = false;
+  endpointsChanged(world, machine);
+  world.trace(`${machine.name} kube-apiserver stopping`);
+  const restart = (): void => {
+    if (!isSamePod()) return;
+    if (!machine.kubelet.isRunning) {
+      later(world, machine, [1_000, 1_000], restart);
+      return;
+    }
+    // Talos compares the next config with what it rendered last, whichever container runs.
+    const rendered = server.dueKeys ?? server.storageKeys;
+    startApiServer(world, machine, world.random(`${machine.name}/restart/${instance}`));
+    server.dueKeys = rendered;
+  };
+  later(world, machine, world.timing.apiServerExit, () => {
+    if (!isSamePod()) return;
+    server.isRunning = false;
+    later(world, machine, [500, 1_500], restart);
+  });
+}

@@ -1,0 +1,81 @@
+import { describe, expect, it } from 'vitest';
+import { OUTCOMES } from '../../../internal/simulator/faults.ts';
+import { BRISK } from '../../../internal/simulator/timing.ts';
+import { isApiServerReady } from '../../../internal/simulator/transitions.ts';
+import { checkersFor, run, type Scenario } from '../harness/index.ts';
+import { simulations } from '../one-world.ts';
+import { failuresOf } from '../verdict.ts';
+
+const simulate = simulations();
+
+function oneAtATime() {
+  return {
+    property: 'one API server at a time',
+    check({ world }) {
+      const down = world.planes().filter((each) => world.etcd.isHealthy(each) && !isApiServerReady(world, each));
+      return down.length > 1 ? `${down.map(({ name }) => name)} are down` : undefined;
+    },
+  };
+}
+
+async function rotate(overrides: Partial<Scenario>) {
+  const scenario: Scenario = {
+    seed: 1,
+    controlPlanes: 3,
+    workers: 0,
+    targets: ['kubernetes-aggregator'],
+    timing: BRISK,
+    settings: { aggregatorSettleMs: 1_000, authenticationWatchMs: 1_000 },
+    ...overrides,
+  };
+  const result = await run(scenario, { mint: simulate.mint(), checkers: [...checkersFor(scenario), oneAtATime] });
+  expect(failuresOf(scenario, result)).toEqual([]);
+  const effects = result.store.audit.filter(({ phase }) => phase === 'before');
+  /** The effects that directly follow a stop on the same node. */
+  const stoppedFor = effects
+    .filter(({ machine }, at) => effects[at - 1]?.effect === 'stop-api-server' && effects[at - 1].machine === machine)
+    .map(({ effect }) => effect);
+  return { ...result, effects, stoppedFor };
+}
+
+describe('kube-apiserver is stopped first', () => {
+  it('before every apply that replaces it, and leaves the Service each time', async () => {
+    const { stoppedFor, store } = await rotate({});
+
+    expect(stoppedFor.filter((effect) => effect === 'apply-config')).toHaveLength(9);
+    const stops = store.audit.filter(({ effect, phase }) => effect === 'stop-api-server' && phase === 'after');
+    expect(stops.filter(({ message }) => !message.endsWith('has left the Service'))).toEqual([]);
+  });
+
+  it('before every reboot, and not before an apply that restarts nothing', async () => {
+    expect((await rotate({ targets: ['etcd'] })).stoppedFor).toEqual(Array(6).fill('reboot'));
+  });
+
+  it('in an abort', async () => {
+    const { stoppedFor, effects, end } = await rotate({ happenings: [{ at: 8_000, what: 'delete' }] });
+
+    const reverts = effects.filter(({ effect }) => effect === 'revert-config');
+    expect([end, reverts.length > 0]).toEqual(['gone', true]);
+    expect(stoppedFor.filter((effect) => effect === 'revert-config')).toHaveLength(reverts.length);
+  });
+
+  it('but not on a single control plane', async () => {
+    expect((await rotate({ controlPlanes: 1, targets: ['etcd', 'kubernetes-aggregator'] })).stoppedFor).toEqual([]);
+  });
+
+  it('and a container that the kubelet starts again in the old pod does not pass for the new one', async () => {
+    // The next node would otherwise be stopped just as this one's pod is replaced.
+    const timing = { ...BRISK, apiServerExit: [500, 500], staticPodPoll: [8_000, 8_000] } as const;
+
+    expect((await rotate({ timing })).end).toBe('done');
+  });
+
+  it('whatever becomes of that call', async () => {
+    const at = (await rotate({})).calls.findIndex((call) => call.startsWith('Restart kube-apiserver'));
+
+    for (const outcome of OUTCOMES.filter((each) => each !== 'ok' && each !== 'conflict')) {
+      const { end, fired } = await rotate({ faults: [{ at, outcome }] });
+      expect([outcome, end, fired.length]).toEqual([outcome, 'done', 1]);
+    }
+  });
+});
