@@ -21,6 +21,8 @@ const { values } = parseArgs({
   options: {
     seed: { type: 'string', default: '1' },
     seconds: { type: 'string', default: '30' },
+    /** Ends after this many runs, if the time is not over first. */
+    runs: { type: 'string', default: 'Infinity' },
     /** One run, as a failed one printed it. */
     scenario: { type: 'string' },
     /** A file with a list of them. */
@@ -54,7 +56,7 @@ for await (const scenario of scenarios(mint)) {
     break;
   }
   await judge(scenario);
-  if (totals.failed >= Number(values.stop)) break;
+  if (totals.failed >= Number(values.stop) || totals.runs >= Number(values.runs)) break;
 }
 say(
   `${totals.runs} runs, ${totals.fired} faults fired, ${totals.looks} looks, ${totals.helped} with a person's help, ${totals.failed} failed, ${Math.round(process.cpuUsage().user / 1_000)} ms of processor time`,
