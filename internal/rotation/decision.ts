@@ -8,6 +8,7 @@ import type {
   OperationCondition,
   OperationStage,
   Reason,
+  Remedies,
   RepairStatus,
 } from '../../api/v1alpha1/index.ts';
 import type { KeyEffect } from './keys/effects.ts';
@@ -137,7 +138,7 @@ export type Decision =
        */
       readonly watch?: readonly string[];
     }
-  | { readonly kind: 'blocked'; readonly reason: Reason; readonly message: string; readonly recheckAfterMs: number }
+  | (Omit<Blocker, 'machines'> & { readonly kind: 'blocked'; readonly recheckAfterMs: number })
   | { readonly kind: 'done'; readonly reason: 'Completed' | 'Abandoning'; readonly message: string };
 
 /** The decision to perform an effect. */
@@ -150,6 +151,8 @@ export interface Blocker {
   readonly message: string;
   /** The machines whose own readings it follows from; absent where it follows from more than those. */
   readonly machines?: readonly string[];
+  /** Replaces the remedies that `remedies/table.ts` has for the reason. */
+  readonly remedies?: Remedies;
 }
 
 /** How soon to look again while something that we started is under way. */
@@ -182,6 +185,6 @@ export function waitOut(blocker: Blocker, leftMs: number): Decision {
 }
 
 /** A stop that needs a person, or at least more time than anybody should watch. */
-export function blockedBy(blocker: Blocker): Decision {
-  return { kind: 'blocked', reason: blocker.reason, message: blocker.message, recheckAfterMs: BLOCKED_RECHECK_MS };
+export function blockedBy({ reason, message, remedies }: Blocker): Decision {
+  return { kind: 'blocked', reason, message, ...(remedies && { remedies }), recheckAfterMs: BLOCKED_RECHECK_MS };
 }
