@@ -8,7 +8,7 @@ import { run as simulation } from './simulation.ts';
 const USAGE = `usage: npm run bench -- [NAME...] [-o table|json]
 
 Benchmarks that need nothing but this machine, run when none is named: pki, machineconfig, cli, simulation.
-On real machines, about half an hour, only by name (needs Linux, root and Go): rotation.
+On real machines, about 80 minutes, only by name (needs Linux, root and Go): rotation.
 `;
 
 /** Every benchmark that needs no cluster, by name. */
@@ -42,10 +42,10 @@ async function small(): Promise<string> {
 }
 
 async function rotation(): Promise<string> {
-  const { run } = await import('./rotation/run.ts');
-  const { tableOf } = await import('./rotation/table.ts');
-  const result = await run();
-  return isJson ? toJson(result) : tableOf(result);
+  const { DEFAULT_ROWS, measureRow } = await import('./leak/rows.ts');
+  const rows: object[] = [];
+  for (const name of DEFAULT_ROWS) rows.push(await measureRow(name));
+  return isJson ? toJson(rows) : rows.map((row) => `${JSON.stringify(row)}\n`).join('');
 }
 
 function toJson(value: unknown): string {

@@ -10,7 +10,7 @@ export const RELEASES = ['fa625ab', '049db94'] as const;
 
 /** Checks out and builds a release in a temporary folder. Needs the git history. */
 export async function checkOutRelease(
-  release: (typeof RELEASES)[number],
+  release: (typeof RELEASES)[number] | 'HEAD',
 ): Promise<{ readonly path: string } & AsyncDisposable> {
   const folder = await folderOf({});
   await output('git', ['archive', '--output', join(folder.path, 'release.tar'), release], { cwd: ROOT });

@@ -13,6 +13,8 @@ export interface ClientStats {
   readonly failures: number;
   /** Failures in which the client did not trust the API server's certificate. */
   readonly certificateErrors: number;
+  /** Failures by cause: an HTTP status, `refused`, `reset`, `timeout`, `certificate` or `other`. */
+  readonly causes: Readonly<Record<string, number>>;
   /** When this process started, ms since the epoch. A restart resets the counters. */
   readonly startedAt: number;
   readonly failuresInARow: number;
@@ -38,13 +40,20 @@ export interface AggregatedStats {
 }
 
 const NAMESPACE = 'ichor-workloads';
+const NAMESPACE_MANIFEST = {
+  apiVersion: 'v1',
+  kind: 'Namespace',
+  // Talos enforces "baseline" by default, which forbids the host network.
+  metadata: { name: NAMESPACE, labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } },
+};
 const PORTS = { client: { reload: 9181, once: 9182 }, aggregated: { reload: 6444, once: 6445 } } as const;
 const READINGS: readonly TrustReading[] = ['reload', 'once'];
 
-/** The port on the worker at which an in-cluster client reports its counters. */
-export function clientPort(reading: TrustReading): number {
-  return PORTS.client[reading];
-}
+/** The ports on the worker at which the in-cluster clients report their counters. */
+export const CLIENT_PORTS: Readonly<Record<TrustReading, number>> = PORTS.client;
+
+/** The same for the clients of `deployRouteClients`. */
+export const ROUTE_PORTS = { service: 9183, kubePrism: 9184 } as const;
 
 /** The API group that an aggregated API server serves. */
 export function aggregatedGroup(reading: TrustReading): string {
@@ -59,11 +68,7 @@ export function aggregatedGroup(reading: TrustReading): string {
 export async function deployWorkloads(cluster: TalosCluster): Promise<Workloads> {
   const worker = cluster.workers[0];
   if (worker === undefined) throw new Error('the test workloads need a cluster with a worker');
-  const manifest = JSON.stringify({ apiVersion: 'v1', kind: 'List', items: manifests() });
-  succeeded('apply the workloads', await cluster.kubectl(['apply', '-f', '-'], { input: manifest }));
-  const ready = ['-n', NAMESPACE, 'wait', 'deployment', '--all', '--for=condition=Available', '--timeout=300s'];
-  const result = await cluster.kubectl(['--request-timeout=0', ...ready], { timeoutMs: 310_000 });
-  succeeded('the workloads to be ready', result);
+  await deploy(cluster, manifests());
   const workloads = createWorkloads(cluster, worker.address);
   for (const reading of READINGS) {
     await waitFor(`the aggregated API ${aggregatedGroup(reading)}`, 300_000, () => workloads.pings(reading), 500);
@@ -71,7 +76,29 @@ export async function deployWorkloads(cluster: TalosCluster): Promise<Workloads>
   return workloads;
 }
 
-/** Removes them again, so that the cluster is as it was. */
+/** Deploys one client for each route to the API, with the time between its requests. The Service needs kube-proxy. */
+export function deployRouteClients(
+  cluster: TalosCluster,
+  intervalsMs: Readonly<Record<keyof typeof ROUTE_PORTS, number>>,
+): Promise<void> {
+  const container = (route: keyof typeof ROUTE_PORTS): object =>
+    clientContainer(ROUTE_PORTS[route], ['reload', `${intervalsMs[route]}ms`]);
+  return deploy(cluster, [
+    NAMESPACE_MANIFEST,
+    deployment('client-service', { replicas: 1, pod: { hostNetwork: true, containers: [container('service')] } }),
+    deployment('client-kubeprism', { replicas: 1, pod: onWorker(container('kubePrism')) }),
+  ]);
+}
+
+async function deploy(cluster: TalosCluster, items: readonly object[]): Promise<void> {
+  const manifest = JSON.stringify({ apiVersion: 'v1', kind: 'List', items });
+  succeeded('apply the workloads', await cluster.kubectl(['apply', '-f', '-'], { input: manifest }));
+  const ready = ['-n', NAMESPACE, 'wait', 'deployment', '--all', '--for=condition=Available', '--timeout=300s'];
+  const result = await cluster.kubectl(['--request-timeout=0', ...ready], { timeoutMs: 310_000 });
+  succeeded('the workloads to be ready', result);
+}
+
+/** Removes the workloads again, so that the cluster is as it was. */
 export async function removeWorkloads(cluster: TalosCluster): Promise<void> {
   const names = READINGS.map((reading) => `v1.${aggregatedGroup(reading)}`);
   const clusterWide = [...names.map((name) => `apiservice/${name}`), `namespace/${NAMESPACE}`];
@@ -134,12 +161,7 @@ function getJson(host: string, port: number, path: string): Promise<unknown> {
 
 function manifests(): object[] {
   return [
-    {
-      apiVersion: 'v1',
-      kind: 'Namespace',
-      // Talos enforces "baseline" by default, which forbids the host network.
-      metadata: { name: NAMESPACE, labels: { 'pod-security.kubernetes.io/enforce': 'privileged' } },
-    },
+    NAMESPACE_MANIFEST,
     web(),
     {
       apiVersion: 'policy/v1',
@@ -189,16 +211,17 @@ function web(): object {
 }
 
 function client(reading: TrustReading): object {
-  const port = PORTS.client[reading];
-  return deployment(`client-${reading}`, {
-    replicas: 1,
-    pod: onWorker({
-      name: 'client',
-      image: 'ichor/client:1',
-      args: [String(port), reading],
-      readinessProbe: { httpGet: { path: '/stats', port }, periodSeconds: 1 },
-    }),
-  });
+  const pod = onWorker(clientContainer(PORTS.client[reading], [reading]));
+  return deployment(`client-${reading}`, { replicas: 1, pod });
+}
+
+function clientContainer(port: number, args: readonly string[]): object {
+  return {
+    name: 'client',
+    image: 'ichor/client:1',
+    args: [String(port), ...args],
+    readinessProbe: { httpGet: { path: '/stats', port }, periodSeconds: 1 },
+  };
 }
 
 function aggregated(reading: TrustReading): object[] {

@@ -6,7 +6,7 @@ import { takingDown } from '../../support/leaving.ts';
 import { countOption, readOptions } from '../../support/options.ts';
 import { tail } from '../../support/run.ts';
 import { type TalosCluster, talosCluster } from '../../talos/cluster.ts';
-import { untilHealthy } from '../rotation/healthy.ts';
+import { untilHealthy } from '../leak/healthy.ts';
 
 const USAGE = `usage: node test/bench/rotation-time/main.ts [--control-planes 1] [--workers 0] [--baseline ICHOR_JS]
 

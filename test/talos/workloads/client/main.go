@@ -1,4 +1,4 @@
-// client PORT reload|once: a pod that uses the Kubernetes API all the time,
+// client PORT reload|once [INTERVAL]: a pod that uses the Kubernetes API all the time,
 // with its projected token and kube-root-ca.crt. With "reload" it reads the CA
 // bundle before every request, with "once" at its start only, as many programs
 // do. What happened is told on http://:PORT/stats.
@@ -11,9 +11,12 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"net"
 	"net/http"
 	"os"
+	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"ichor/workloads/incluster"
@@ -30,16 +33,28 @@ type stats struct {
 	LastError    string   `json:"lastError"`
 	StallMs      int64    `json:"longestStallMs"`
 	Fingerprints []string `json:"caFingerprints"`
+
+	// Failures by cause.
+	Causes map[string]int `json:"causes"`
 }
 
 func main() {
-	if len(os.Args) != 3 || (os.Args[2] != "reload" && os.Args[2] != "once") {
-		log.Fatal("usage: client PORT reload|once")
+	if len(os.Args) < 3 || (os.Args[2] != "reload" && os.Args[2] != "once") {
+		log.Fatal("usage: client PORT reload|once [INTERVAL]")
+	}
+
+	interval := 200 * time.Millisecond
+
+	if len(os.Args) > 3 {
+		var err error
+		if interval, err = time.ParseDuration(os.Args[3]); err != nil {
+			log.Fatal(err)
+		}
 	}
 
 	var (
 		mutex sync.Mutex
-		now   = stats{Mode: os.Args[2], StartedAt: time.Now().UnixMilli(), Fingerprints: []string{}}
+		now   = stats{Mode: os.Args[2], StartedAt: time.Now().UnixMilli(), Fingerprints: []string{}, Causes: map[string]int{}}
 	)
 
 	http.HandleFunc("/stats", func(w http.ResponseWriter, _ *http.Request) {
@@ -56,7 +71,7 @@ func main() {
 		good   = time.Now()
 	)
 
-	for ; ; time.Sleep(200 * time.Millisecond) {
+	for ticks := time.Tick(interval); ; <-ticks {
 		if bundle == nil || now.Mode == "reload" {
 			if read, err := incluster.Bundle(); err == nil {
 				bundle = read
@@ -78,6 +93,7 @@ func main() {
 
 		if err != nil {
 			now.Failures++
+			now.Causes[causeOf(err)]++
 			now.InARow++
 			now.LastError = err.Error()
 			log.Print(err)
@@ -87,6 +103,40 @@ func main() {
 		}
 
 		mutex.Unlock()
+	}
+}
+
+// statusError is an answer other than 200.
+type statusError struct {
+	code int
+	body []byte
+}
+
+func (e statusError) Error() string {
+	return fmt.Sprintf("%d %s: %.200s", e.code, http.StatusText(e.code), e.body)
+}
+
+// causeOf classifies a failed request.
+func causeOf(err error) string {
+	var (
+		status    statusError
+		untrusted *tls.CertificateVerificationError
+		network   net.Error
+	)
+
+	switch {
+	case errors.As(err, &status):
+		return fmt.Sprint(status.code)
+	case errors.As(err, &untrusted):
+		return "certificate"
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return "refused"
+	case errors.Is(err, syscall.ECONNRESET), strings.HasSuffix(err.Error(), "EOF"):
+		return "reset"
+	case errors.As(err, &network) && network.Timeout():
+		return "timeout"
+	default:
+		return "other"
 	}
 }
 
@@ -109,7 +159,7 @@ func ask(bundle []byte) error {
 	}
 
 	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: %.200s", response.Status, body)
+		return statusError{response.StatusCode, body}
 	}
 
 	return nil

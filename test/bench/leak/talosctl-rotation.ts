@@ -45,7 +45,7 @@ export async function rotateWithTalosctl(cluster: TalosCluster, signal: AbortSig
     traffic.use(withTrust(credentialsIn(cluster.kubeconfigFile), credentials));
     await untilHealthy(cluster);
     const healthyMs = performance.now() - begin;
-    return { name: 'talosctl rotate-ca', wallMs, healthyMs, clients: clientFigures(await traffic.stop()) };
+    return { wallMs, healthyMs, clients: clientFigures(await traffic.stop()) };
   } finally {
     await rm(work, { recursive: true, force: true });
   }

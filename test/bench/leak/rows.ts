@@ -1,0 +1,79 @@
+import { readFileSync } from 'node:fs';
+import { loadavg } from 'node:os';
+import { join } from 'node:path';
+import { operatorDirectory } from '../../e2e/cluster-directory.ts';
+import { observeRotation } from '../../e2e/observed-rotation.ts';
+import { sayOnStderr } from '../../support/clock-lines.ts';
+import { takingDown } from '../../support/leaving.ts';
+import { checkOutRelease } from '../../support/released-ichor.ts';
+import { tail } from '../../support/run.ts';
+import { type TalosCluster, talosCluster } from '../../talos/cluster.ts';
+import { KUBE_PROXY_PATCH } from '../../talos/kube-proxy.ts';
+import { createSecrets, deployRouteClients, ROUTE_PORTS } from '../../talos/workloads.ts';
+import { countClients } from '../../talos/workloads-clients.ts';
+import { untilHealthy } from './healthy.ts';
+import { clientFigures, type RotationFigures } from './result.ts';
+import { rotateWithTalosctl } from './talosctl-rotation.ts';
+
+interface Row {
+  /** The arguments of `ichor cluster rotate`. Without them, talosctl rotates. */
+  readonly args?: readonly string[];
+  readonly commit?: 'ef8b4d6';
+  /** 50 requests a second through the Service, and the example patch. */
+  readonly isBusy?: boolean;
+}
+
+const LEAK = ['--all', '--compromised'];
+
+export const ROWS: Readonly<Record<string, Row>> = {
+  leak: { args: LEAK },
+  'leak-released': { args: LEAK, commit: 'ef8b4d6' },
+  'leak-busy': { args: LEAK, isBusy: true },
+  'two-cas': { args: ['--only', 'talos,kubernetes'] },
+  talosctl: {},
+};
+
+/** The comparison with talosctl is noisy, so it runs three times. */
+export const DEFAULT_ROWS: readonly string[] = [
+  ...['leak', 'leak-released', 'leak-busy'],
+  ...['two-cas', 'talosctl', 'two-cas', 'talosctl', 'two-cas', 'talosctl'],
+];
+
+const EXAMPLE_PATCH = join(import.meta.dirname, '../../../docs/examples/graceful-api-server.yaml');
+
+/** Measures one row on a fresh cluster. */
+export function measureRow(name: string): Promise<object> {
+  const row = ROWS[name];
+  if (row === undefined) throw new Error(`no row is called ${name}; expected one of ${Object.keys(ROWS).join(', ')}`);
+  return takingDown(async ({ keep, signal }) => {
+    sayOnStderr(`bench: ${name}`);
+    const patches = { controlPlane: [KUBE_PROXY_PATCH, ...(row.isBusy ? [readFileSync(EXAMPLE_PATCH, 'utf8')] : [])] };
+    await using build = await checkOutRelease(row.commit ?? 'HEAD');
+    const cluster = await keep(talosCluster({ controlPlanes: 3, workers: 1, name: 'bench31', patches, signal }));
+    await deployRouteClients(cluster, { service: row.isBusy ? 20 : 250, kubePrism: 250 });
+    await createSecrets(cluster, 50);
+    await untilHealthy(cluster);
+    const { result, clients: pods } = await countClients(cluster, ROUTE_PORTS, () =>
+      row.args ? rotate(cluster, row.args, join(build.path, 'dist', 'ichor.js')) : rotateWithTalosctl(cluster, signal),
+    );
+    const reboots = cluster.machines.reduce((sum, machine) => sum + machine.boots() - 1, 0);
+    return { name, ...result, reboots, pods, hostLoad: loadavg()[2] };
+  });
+}
+
+async function rotate(cluster: TalosCluster, args: readonly string[], program: string): Promise<RotationFigures> {
+  await using directory = await operatorDirectory(cluster);
+  const afterwards = (): Promise<void> => directory.handBack().then(() => untilHealthy(cluster));
+  const seen = await observeRotation({
+    cluster,
+    directory: directory.path,
+    command: 'rotate',
+    args,
+    program,
+    afterwards,
+  });
+  if (seen.exitCode !== 0) throw new Error(`ichor exited with ${seen.exitCode}:\n${tail(seen.output, 20)}`);
+  sayOnStderr(seen.output);
+  const { wallMs, afterwardsMs, peakRssBytes, cpuMs, stages } = seen;
+  return { wallMs, healthyMs: afterwardsMs, clients: clientFigures(seen.traffic), ...{ peakRssBytes, cpuMs, stages } };
+}
