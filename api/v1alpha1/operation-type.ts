@@ -92,6 +92,9 @@ export function operationAbandonable(
 ): Abandonable {
   const { spec, status } = operation;
   const usual = abandonableAt(status.stage, targets);
+  // The nodes were found to be further along than the stored stage.
+  if (usual.abandonable && status.conditions.some((each) => each.type === 'DeletionHeld' && each.status === 'True'))
+    return { abandonable: false, why: 'a control plane already uses the new secrets' };
   // A trial in a KubeSpan mesh may never succeed, and the user needs a way out.
   if (usual.abandonable || status.stage !== 'Accepting' || !spec.rotation?.meshInterruptions) return usual;
   return { abandonable: true, why: 'join secrets stay as they were unless a node has kept a new one' };

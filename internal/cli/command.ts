@@ -37,6 +37,8 @@ export interface Invocation {
   readonly argument: string | undefined;
   readonly secondArgument?: string | undefined;
   readonly options: OptionValues;
+  /** Whether the command was called by its alias. */
+  readonly usedAlias?: boolean;
   readonly environment: CliEnvironment;
   readonly output: Output;
 }

@@ -157,7 +157,8 @@ function addCommand(parent: CommanderCommand, command: Command, { environment, e
     const format = (text(options, 'output') ?? 'text') as OutputFormat;
     const output = createOutput(environment, format, flag(options, 'verbose'));
     const [argument, secondArgument] = added.args;
-    ended(await command.run({ argument, secondArgument, options, environment, output }));
+    const usedAlias = parent.args[0] === command.alias;
+    ended(await command.run({ argument, secondArgument, usedAlias, options, environment, output }));
   });
 }
 

@@ -1,5 +1,8 @@
-import { operationAbandonable, type TalosOperation } from '../../api/v1alpha1/index.ts';
+import { isRepair, operationAbandonable, type TalosOperation } from '../../api/v1alpha1/index.ts';
+import { abandonableNow } from '../rotation/position.ts';
+import { contextOf } from '../rotation/tracks.ts';
 import type { ClusterStore } from '../store/index.ts';
+import type { ClusterView } from './cluster-view.ts';
 import { OperationError } from './error.ts';
 import { findOperation, isUnderWay } from './operations.ts';
 
@@ -12,6 +15,28 @@ export function checkDeletable(operation: TalosOperation): void {
     'refused',
     `${metadata.name} is in stage ${status.stage}, past its point of no return: ${why}`,
     'Finish the rotation. You can delete the operation after it completes.',
+  );
+}
+
+/**
+ * The same by the nodes, which are ahead of a store that was copied or restored. If they cannot be read, the engine
+ * decides later. `resume` is the command that continues the operation.
+ */
+export async function checkNodesAllowAbort(
+  operation: TalosOperation,
+  view: ClusterView,
+  resume: string,
+): Promise<void> {
+  const { metadata, spec, status } = operation;
+  if (status.stage === 'Done' || isRepair(spec)) return;
+  const observation = await view.observe(operation).catch(() => undefined);
+  if (observation === undefined) return;
+  const { abandonable, why, stage } = abandonableNow(contextOf(observation));
+  if (abandonable) return;
+  throw new OperationError(
+    'refused',
+    `${metadata.name} is stored in stage ${status.stage}, but the nodes have reached ${stage}, past the point of no return: ${why}`,
+    `This copy of the directory is out of date. Use the current one, or bring this one up to date with: ${resume}\nNothing was changed.`,
   );
 }
 

@@ -1,7 +1,8 @@
-import { operationAbandonable } from '../../api/v1alpha1/index.ts';
 import { conditionOf } from './ca/stages/condition.ts';
 import type { Context } from './context.ts';
 import type { Decision } from './decision.ts';
+import { abandonableNow } from './position.ts';
+import { start } from './stages.ts';
 import { askTracks } from './track.ts';
 
 /**
@@ -11,9 +12,10 @@ import { askTracks } from './track.ts';
 export function aborted(context: Context): Decision | undefined {
   const { metadata, status } = context.observation.operation;
   if (metadata.deletionTimestamp === undefined) return undefined;
-  const targets = context.tracks.flatMap((track) => track.targets(context));
-  const { abandonable, why } = operationAbandonable(context.observation.operation, targets);
-  if (!abandonable) return held(context, `in ${status.stage} it is too late to roll back: ${why}`);
+  const { abandonable, why, stage } = abandonableNow(context);
+  if (!abandonable) return held(context, `in ${stage} it is too late to roll back: ${why}`);
+  // Tracks undo nothing in Pending, so a status that was copied before the first apply has to start first.
+  if (status.stage === 'Pending' && stage !== 'Pending') return start(context);
   // In reverse: only the key track can restore an API server that its change broke, and the CA track needs them all.
   const undoing = { ...context, tracks: context.tracks.toReversed() };
   return askTracks(undoing, (track) => track.abort(context)) ?? release(context, why);

@@ -32,8 +32,6 @@ export interface Settings {
   readonly restartsAtOnce: number;
   /** The longest wait for projected tokens to be renewed. Only a rehearsal sets it. */
   readonly tokenWaitLimitMs?: number;
-  /** The operation is stored apart from the secrets, as in a controller, so its status may be older than they are. */
-  readonly statusMayBeRestored?: boolean;
 }
 
 /** The settings for real clusters. */

@@ -53,7 +53,7 @@ function leave(context: Context, current: OpenStage): Decision {
 }
 
 /** Starts where the nodes are, which is past Accepting if an earlier operation left its records. */
-function start(context: Context): Decision {
+export function start(context: Context): Decision {
   const reached = context.tracks.flatMap((track) => track.reached?.(context) ?? []);
   const first = OPERATION_STAGES.find((stage) => reached.includes(stage)) ?? 'Accepting';
   if (isAtLeast(first, 'Issuing') || !reached.some((stage) => isAtLeast(stage, 'Issuing')))

@@ -20,7 +20,10 @@ If that node may already issue certificates from a new CA, Ichor waits until it 
 reachable or removed from the cluster.
 You cannot abort past the point of no return. That is Issuing for keys, the Kubernetes CA
 and the etcd CA, and Dropping for the other CAs.`,
-  argument: { name: '[NAME]', summary: 'the operation (default: the one in progress, or else the newest)' },
+  argument: {
+    name: '[NAME]',
+    summary: 'the operation (default: the one in progress; for delete, otherwise the newest)',
+  },
   options: [
     ...TARGET_OPTIONS,
     VERBOSE_OPTION,

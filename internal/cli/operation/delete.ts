@@ -1,6 +1,6 @@
-import { isRepair, tracksOf } from '../../../api/v1alpha1/index.ts';
+import { isRepair, type TalosOperation, tracksOf } from '../../../api/v1alpha1/index.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
-import { checkDeletable, requestDeletion } from '../../operations/delete.ts';
+import { checkDeletable, checkNodesAllowAbort, requestDeletion } from '../../operations/delete.ts';
 import { settleLeftovers } from '../../operations/handoff/finish.ts';
 import { findOperation, isUnderWay, resumeCommand } from '../../operations/operations.ts';
 import { DEFAULT_SETTINGS } from '../../rotation/context.ts';
@@ -21,9 +21,15 @@ export async function deleteOperation(invocation: Invocation): Promise<ExitName>
   await using cluster = await openTarget(invocation, { names: 'operation', bundle: true });
   const { store } = cluster;
   await checkRunOptions(invocation, cluster);
-  const operation = await findOperation(store, invocation.argument);
+  const operation = await operationFor(invocation, cluster);
   const { name } = operation.metadata;
   checkDeletable(operation);
+  if (cluster.kind === 'directory') {
+    const { connections, clock } = invocation.environment;
+    using view = createClusterView({ store, connections: await connections(), clock });
+    const resume = commandFor(invocation, cluster, resumeCommand(operation).replace('ichor ', ''));
+    await checkNodesAllowAbort(operation, view, resume);
+  }
   const undoing = isRepair(operation.spec) ? '' : ' and roll it back';
   const question = isUnderWay(operation)
     ? `Abort ${name} (stage ${operation.status.stage})${undoing}?`
@@ -42,6 +48,18 @@ export async function deleteOperation(invocation: Invocation): Promise<ExitName>
   }
   await lockCluster(cluster.store, invocation, `aborting ${name}`);
   return await rollBack(invocation, cluster, name);
+}
+
+/** Without a name, only `delete` falls back to the newest completed operation. */
+async function operationFor(invocation: Invocation, cluster: Target): Promise<TalosOperation> {
+  const operation = await findOperation(cluster.store, invocation.argument);
+  if (isUnderWay(operation) || invocation.argument !== undefined || invocation.usedAlias === true) return operation;
+  const { name } = operation.metadata;
+  throw new CliError(
+    'not-found',
+    `no operation is in progress; the newest, ${name}, has completed and cannot be rolled back`,
+    `Nothing was changed. To delete it and its report, run: ${commandFor(invocation, cluster, `operation delete ${name}`)}`,
+  );
 }
 
 async function rollBack(invocation: Invocation, cluster: Target, name: string): Promise<ExitName> {

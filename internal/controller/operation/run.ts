@@ -4,8 +4,6 @@ import { type EngineStore, type EvacuationHook, type Reconciled, saysTheSame } f
 import { controllerOwner } from '../../operations/claim.ts';
 import { createEvacuationHook } from '../../operations/hook/evacuation-hook.ts';
 import { driveOperation } from '../../operations/run.ts';
-import { nodesAheadOfStatus } from '../../rotation/ca/catch-up.ts';
-import type { Observation } from '../../rotation/observation.ts';
 import { StoreError } from '../../store/index.ts';
 import type { KubernetesStore } from '../../store/kubernetes/index.ts';
 import type { ControllerContext } from '../context.ts';
@@ -46,18 +44,10 @@ export async function runEngine(
       context.beforeFirstReboot();
   }
 
-  /** An outdated stage would allow a rollback past the point of no return. */
-  async function beforeEffect(observation: Observation): Promise<void> {
-    if (nodesAheadOfStatus(observation) !== 'some') return;
-    const problem =
-      'some nodes are further along than this operation. Finish the rotation from an export of the bundle';
-    throw new StoreError('locked', `TalosOperation ${name}`, problem);
-  }
-
   await driveOperation(
     {
-      ports: { clock, connections, store: engineStore, evacuation: allowedHooksOnly(context), beforeEffect, afterMark },
-      settings: { ...settings, statusMayBeRestored: true },
+      ports: { clock, connections, store: engineStore, evacuation: allowedHooksOnly(context), afterMark },
+      settings,
       signal,
       owner: controllerOwner(await store.readCluster()),
       // The engine logs every reconcile. The reporter logs only changes.

@@ -75,7 +75,9 @@ export function stageProgressOf(operation: TalosOperation): StageProgress[] {
   const stages = stagesOf(operation)
     .filter((name) => name !== 'Pending' && name !== 'Done')
     .filter((name) => passesThrough(operation, name));
-  const final = stages.find((stage) => !operationAbandonable({ spec, status: { ...status, stage } }).abandonable);
+  const final = stages.find(
+    (stage) => !operationAbandonable({ spec, status: { ...status, stage, conditions: [] } }).abandonable,
+  );
   return stages.map((name) => ({
     name,
     state: name === status.stage ? 'current' : isAtLeast(status.stage, name) ? 'done' : 'todo',

@@ -172,7 +172,9 @@ describe('taking the new certificate authorities back', () => {
     }));
     const gone = { store: { material: undefined }, status: { certificates }, stands: 'Before' } as const;
 
-    expect(deleted({ ...gone, except: { cp1: { stands: 'Accepting' }, cp3: { stands: 'Issuing' } } }).message).toMatch(
+    expect(
+      deleted({ ...gone, except: { cp1: { stands: 'Accepting' }, cp3: { stands: 'Accepting' } } }).message,
+    ).toMatch(
       /; the record is gone, so the new ones may stay on cp1, cp3: restore it and rotate again, or remove them manually$/,
     );
     expect(deleted(gone).message).not.toContain('the record is gone');
@@ -220,9 +222,8 @@ describe('a machine that cannot be asked, or asked yet, while the new CAs are ta
       message: 'no API server listed the Nodes',
     });
     expect(later(unlisted)).toMatchObject({
-      effect: { kind: 'abandon' },
-      message:
-        'aborted in Accepting: the old CAs still issue all certificates; nodes that could not be listed may still trust the new ones',
+      kind: 'blocked',
+      message: expect.stringContaining('the new keys are kept, because no control plane answers'),
     });
   });
 
@@ -286,11 +287,11 @@ describe('a machine that cannot be asked, or asked yet, while the new CAs are ta
   });
 
   it('keeps them whatever the status says where one still shows a certificate of a new CA', () => {
-    expect(later({ stage: 'Accepting', stands: 'Before', except: { w1: { runs: 'Issuing' } } })).toMatchObject({
+    expect(later({ stage: 'Accepting', stands: 'Before', except: { cp2: { runs: 'Issuing' } } })).toMatchObject({
       kind: 'blocked',
       reason: 'Reverting',
       message: expect.stringMatching(
-        /^w1: .*; the new keys are kept, because a node may still issue certificates with them$/,
+        /^cp2: .*; the new keys are kept, because a node may still issue certificates with them$/,
       ),
     });
   });

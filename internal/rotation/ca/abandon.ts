@@ -1,5 +1,14 @@
 import { isAtLeast } from '../../../api/v1alpha1/index.ts';
-import { anyTarget, type Context, firstBlocker, isKnown, type KnownMachine, waitedSince } from '../context.ts';
+import {
+  anyTarget,
+  type Context,
+  controlPlanes,
+  firstBlocker,
+  isKnown,
+  type KnownMachine,
+  waitedSince,
+  workers,
+} from '../context.ts';
 import { type Blocker, blockedBy, type Decision, waitFor } from '../decision.ts';
 import { everyMachineKnown } from '../gates/every-machine-known.ts';
 import { TAKING_BACK } from '../gates/index.ts';
@@ -50,7 +59,7 @@ function takeBack(context: Context): Decision | undefined {
     const message = `${restarting.name}: waiting for its kube-apiserver to restart with the old CAs`;
     return patiently(context, { reason: 'Reverting', message, machines: [restarting.name] });
   }
-  const machine = furthest(context);
+  const machine = furthest(context) ?? strandedWorker(context);
   if (machine === undefined) {
     // Whoever is not seen may stand anywhere; an empty list is no cluster without machines.
     const left = stillTrusting(context)?.blocker ?? everyMachineKnown(context);
@@ -62,6 +71,7 @@ function takeBack(context: Context): Decision | undefined {
     firstBlocker(TAKING_BACK, context) ??
     (to === 'Before' ? stillIssuing(context) : undefined) ??
     (to === 'Before' && machine.role === 'worker' ? planeStillTrusting(context) : undefined) ??
+    (to === 'Before' ? stillLoading(context, machine) : undefined) ??
     apiServerUnclear(context, machine);
   if (blocker !== undefined) {
     return patiently(context, { ...blocker, message: `rolling back: ${blocker.message}` });
@@ -71,7 +81,10 @@ function takeBack(context: Context): Decision | undefined {
     kind: 'act',
     effect: { kind: 'revert-config', machine: machine.name, to },
     reason: 'Reverting',
-    message: `${machine.name}: rolling back to the old CAs`,
+    message:
+      standsAt(context, machine) === 'Before'
+        ? `${machine.name}: its apid copied the new CA from a control plane; adding and removing it to refresh apid`
+        : `${machine.name}: rolling back to the old CAs`,
     mark: { applied: remember(back, context.status.applied, machine, caImpact(back, machine)) },
   };
 }
@@ -92,6 +105,8 @@ function patiently(context: Context, blocker: Blocker): Decision | undefined {
 /** Why the new keys may not go. Without them nobody who holds the old CA reaches a machine that issues with a new one. */
 function whyKept(context: Context): string | undefined {
   if (mayIssue(context)) return 'a node may still issue certificates with them';
+  if (context.stage !== 'Pending' && !controlPlanes(context).some(isKnown))
+    return 'no control plane answers, and they may be further along than the stored status';
   const trusting = furthest(context) ?? stillTrusting(context)?.machine;
   return trusting === undefined ? undefined : `${trusting.name} still trusts their CA`;
 }
@@ -166,6 +181,30 @@ function stillTrusting(context: Context): { readonly machine: KnownMachine; read
 function planeStillTrusting(context: Context): Blocker | undefined {
   const found = stillTrusting(context);
   return found?.machine.role === 'controlplane' ? found.blocker : undefined;
+}
+
+/**
+ * A worker whose apid copied the new CA although its own config never had it, as happens after a new token or a reboot.
+ * Only a change of its config makes it ask again, so it goes through Accepting once.
+ */
+function strandedWorker(context: Context): KnownMachine | undefined {
+  if (planeStillTrusting(context) !== undefined) return undefined;
+  const issuer = context.material.talos?.new.fingerprint;
+  return workers(context)
+    .filter(isKnown)
+    .filter(({ talos }) => talos.value.standing.talos.stage === 'Before')
+    .filter(({ talos }) => talos.value.pki.talosAccepted.some((ca) => ca === issuer))
+    .find(({ name }) => !context.status.applied.some((each) => each.machine === name && each.stage === 'Pending'));
+}
+
+/** Talos merges configs that arrive in quick succession, and a stranded worker would then see no change. */
+function stillLoading({ material }: Context, { name, role, talos }: KnownMachine): Blocker | undefined {
+  const issuer = material.talos?.new.fingerprint;
+  const { talosAccepted, talosRootAccepted } = talos.value.pki;
+  if (role !== 'worker' || issuer === undefined) return undefined;
+  return talosAccepted.includes(issuer) && !talosRootAccepted.includes(issuer)
+    ? { reason: 'Reverting', message: `${name} has not loaded its config yet`, machines: [name] }
+    : undefined;
 }
 
 /** The machine that stands furthest on; control planes first among equals. */

@@ -10,7 +10,6 @@ import { foundInstead } from '../proof.ts';
 import type { Change, Track } from '../track.ts';
 import { leftovers, rollBack } from './abandon.ts';
 import { caImpact, droppedFirstByWorkers, isBehind } from './behind.ts';
-import { caughtUp } from './catch-up.ts';
 import { alongside } from './stages/alongside.ts';
 import { oldCredentialsRefused, outcome, quiet } from './stages/finalizing.ts';
 import { preflight, prepare, sameTargets } from './stages/pending.ts';
@@ -29,7 +28,6 @@ export const caTrack: Track = {
   preflight: (context) => sameTargets(context) ?? preflight(context),
   prepare,
   reached,
-  urgent: caughtUp,
   alongside,
   inspect(context) {
     const blocker = noForeignConfiguration(context);

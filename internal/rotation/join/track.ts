@@ -135,13 +135,15 @@ function abort(whole: Context): Decision | undefined {
   if (context.stage === 'Pending' || !exists) return undefined;
   if (isSaved) return staysReplaced(context);
   const { bootstrapTokenRevokedAt, staged } = operation.status.joinRotation ?? {};
-  const isBegun = (bootstrapTokenRevokedAt ?? staged) !== undefined;
+  const isBegun =
+    (bootstrapTokenRevokedAt ?? staged) !== undefined ||
+    machines.some((node) => heldBy(context, node, 'new').length > 0);
   if (!isBegun && context.status.applied.length === 0 && adoptedFrom === undefined) return readmit(context);
   const late = quiescence(context) ?? rebooting(context);
   if (late !== undefined) return late;
   const unread = everyMachineKnown(context) ?? everyNodeRead(context);
   if (unread !== undefined) return hold(context, unread);
-  if (!isBegun && machines.every((node) => heldBy(context, node, 'new').length === 0)) return readmit(context);
+  if (!isBegun) return readmit(context);
   return (
     startTrial(context) ??
     pass(context) ??

@@ -15,7 +15,7 @@ import {
 import { aCliEnvironment, aFolder, type CliOptions, type CliRun } from '../../builders/cli.ts';
 import { aTalosconfig } from '../../builders/talosconfig.ts';
 
-export const mint = await createMint(2);
+export const mint = await createMint(4);
 
 /** A simulated cluster with a real directory. Time passes only while a command sleeps. */
 export async function aCluster(controlPlanes: number, more = {}, terminal: Pick<CliOptions, 'answers'> = {}) {

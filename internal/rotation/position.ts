@@ -1,0 +1,87 @@
+import {
+  type Abandonable,
+  isAtLeast,
+  OPERATION_STAGES,
+  type OperationStage,
+  operationAbandonable,
+  type TrackName,
+  tracksOf,
+} from '../../api/v1alpha1/index.ts';
+import { type Context, controlPlanes, isKnown, type KnownMachine } from './context.ts';
+import type { Decision } from './decision.ts';
+import { heldBy } from './join/state.ts';
+import { keysOf } from './keys/context.ts';
+import { indexesOf } from './keys/position.ts';
+import { POSITIONS } from './keys/route.ts';
+import { STEP_STAGES } from './keys/steps.ts';
+
+/** The stages that one node's config shows for the secrets of a track. Pending stands for an unchanged secret. */
+const STAGES_ON: Readonly<Record<TrackName, (context: Context, node: KnownMachine) => OperationStage[]>> = {
+  ca: ({ targets }, { talos }) =>
+    targets.map(({ name }) => OPERATION_STAGES.find((each) => each === talos.value.standing[name].stage) ?? 'Pending'),
+  keys(context, { name }) {
+    const keys = keysOf(context);
+    const node = keys.nodes.find((each) => each.name === name);
+    const position = (node && POSITIONS[Math.min(...indexesOf(keys, node))]) ?? 'Before';
+    return [position === 'Before' ? 'Pending' : STEP_STAGES[position]];
+  },
+  join: (context, node) => [heldBy(context, node, 'new').length > 0 ? 'Accepting' : 'Pending'],
+  repair: () => [],
+};
+
+function latest(stages: readonly OperationStage[]): OperationStage {
+  return OPERATION_STAGES.findLast((stage) => stages.includes(stage)) ?? 'Pending';
+}
+
+function earliest(stages: readonly OperationStage[]): OperationStage {
+  return OPERATION_STAGES.find((stage) => stages.includes(stage)) ?? 'Pending';
+}
+
+/** The stage of each control plane that answers. Workers follow the control planes, so they are not asked. */
+function stagesOfPlanes(context: Context): OperationStage[] {
+  const tracks = tracksOf(context.observation.operation.spec);
+  return controlPlanes(context)
+    .filter(isKnown)
+    .map((node) => latest(tracks.flatMap((track) => STAGES_ON[track](context, node))));
+}
+
+/**
+ * The later of the stored stage and that of the control plane which is furthest ahead. The stored stage is only a
+ * lower bound, because stores are copied and restored.
+ */
+export function furthestStage(context: Context): OperationStage {
+  const { stage } = context.observation.operation.status;
+  // An operation that has found another one's record has changed nothing itself.
+  const isAdopting = stage === 'Pending' && context.tracks.some((track) => track.record(context).adoptedFrom);
+  return isAdopting ? stage : latest([stage, ...stagesOfPlanes(context)]);
+}
+
+/** Whether the operation can still be aborted, judged by the nodes. */
+export function abandonableNow(context: Context): Abandonable & { readonly stage: OperationStage } {
+  const { spec, status } = context.observation.operation;
+  const stage = furthestStage(context);
+  const targets = context.tracks.flatMap((track) => track.targets(context));
+  return { ...operationAbandonable({ spec, status: { ...status, stage } }, targets), stage };
+}
+
+/**
+ * Moves an outdated status to the stage that most control planes have reached. If only a minority is ahead, it may
+ * have been edited by hand, so the stored stage is verified again. No rollout moves such a node back.
+ */
+export function caughtUp(context: Context): Decision | undefined {
+  const stored = context.observation.operation.status.stage;
+  if (stored === 'Pending' || context.tracks.some((track) => track.record(context).problem)) return undefined;
+  const stages = stagesOfPlanes(context);
+  const isMajority = (stage: OperationStage): boolean =>
+    stages.filter((each) => isAtLeast(each, stage)).length * 2 > controlPlanes(context).length;
+  const shown = latest(OPERATION_STAGES.filter(isMajority));
+  if (isAtLeast(stored, shown)) return undefined;
+  const stage = earliest([shown, ...context.tracks.flatMap((track) => track.reached?.(context) ?? [])]);
+  if (isAtLeast(stored, stage)) return undefined;
+  return {
+    kind: 'act',
+    effect: { kind: 'enter-stage', stage },
+    reason: 'StageProved',
+    message: `the stored status says ${stored}, but the control planes have reached ${stage}; continuing from there`,
+  };
+}

@@ -1,0 +1,56 @@
+import { cpSync } from 'node:fs';
+import { join } from 'node:path';
+import { onTestFinished, vi } from 'vitest';
+import { aFolder } from '../../builders/cli.ts';
+import { aCluster, mint } from './cli-cluster.ts';
+
+const stock = vi.hoisted(() => ({ take: undefined }));
+
+// Simulated nodes know only the CAs of the mint. A test file must import this module before any other of Ichor's.
+vi.mock('../../../pkg/pki/ca.ts', async (importOriginal) => {
+  const original = await importOriginal();
+  return {
+    ...original,
+    createCa: async (target, options) => stock.take?.(target) ?? original.createCa(target, options),
+  };
+});
+
+// The simulated API server has no access reviews. The lab's tests cover this check.
+vi.mock('../../../internal/operations/handoff/verify.ts', async (importOriginal) => ({
+  ...(await importOriginal()),
+  verifyCredentials: async () => [],
+}));
+
+/** A simulated cluster on which the CLI can rotate each CA three times. */
+export async function aCaCluster(controlPlanes: number, more = {}) {
+  const generations = new Map();
+  stock.take = (target) => mint.ca(target, generations.set(target, (generations.get(target) ?? 0) + 1).get(target));
+  const cluster = await aCluster(controlPlanes, more);
+  return {
+    ...cluster,
+    /** Runs a command until `stopsAt` is true. A blocked command waits for ever, so it also stops after three hours. */
+    async run(line: string, stopsAt = () => false) {
+      const stop = new AbortController();
+      const deadline = cluster.world.clock.now() + 3 * 3_600_000;
+      const check = () => {
+        if (stopsAt() || cluster.world.clock.now() > deadline) stop.abort();
+        if (!stop.signal.aborted) cluster.world.clock.schedule(250, check);
+      };
+      check();
+      return cluster.ichor(line, undefined, stop.signal).finally(() => stop.abort());
+    },
+    configs: () => cluster.world.machines().map(({ config }) => config),
+    /** Copies the directory, as a backup would. */
+    copy(): string {
+      const path = anEmptyFolder();
+      cpSync(cluster.path, path, { recursive: true, filter: (source) => source !== join(cluster.path, 'lock') });
+      return path;
+    },
+  };
+}
+
+export function anEmptyFolder(): string {
+  const folder = aFolder();
+  onTestFinished(() => folder[Symbol.dispose]());
+  return folder.path;
+}
