@@ -1,12 +1,5 @@
-import {
-  type CaTarget,
-  type OperationStage,
-  type RolloutStatus,
-  rolloutOf,
-  type TalosOperation,
-} from '../../api/v1alpha1/index.ts';
+import { type OperationStage, type RolloutStatus, rolloutOf, type TalosOperation } from '../../api/v1alpha1/index.ts';
 import { renderStage } from '../../pkg/machineconfig/index.ts';
-import type { CertificateAndKey } from '../../pkg/pki/index.ts';
 import { DEFAULT_SETTINGS, type Settings } from '../rotation/context.ts';
 import { decide } from '../rotation/decide.ts';
 import {
@@ -47,7 +40,7 @@ export interface EngineOptions {
   readonly ports: Ports;
   readonly settings?: Settings;
   /** Makes a new certificate authority; Talos's profile unless given. */
-  readonly newCa?: (target: CaTarget, now: number) => Promise<CertificateAndKey>;
+  readonly newCa?: typeof newCa;
   /** Makes our own client certificates; signed on the spot unless given. */
   readonly issueLeaf?: IssueLeaf;
   /** Reads machine configurations; one reader can be shared by many engines. */
@@ -116,7 +109,7 @@ interface Shell {
   readonly identities: Identities;
   readonly memory: Memory;
   readonly settings: Settings;
-  readonly newCa: (target: CaTarget, now: number) => Promise<CertificateAndKey>;
+  readonly newCa: typeof newCa;
   readonly render: Render;
   readonly failures: Failures;
   readonly clients: ClientWatch;

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { checkServerIdentity } from 'node:tls';
+import { checkServerIdentity, createSecureContext } from 'node:tls';
 import type { CallOptions, ClientUnaryCall, Metadata, ServiceError } from '@grpc/grpc-js';
 import type { KVClient } from '../../proto/generated/etcd/kv.ts';
 import { type Certificate, type CertificateAndKey, toPkcs8, writeCertificates } from '../pki/index.ts';
@@ -34,12 +34,16 @@ export async function connect(endpoint: EtcdEndpoint): Promise<KVClient> {
   const { host, verifyName = host, trust, credentials } = endpoint;
   const { ChannelCredentials } = await loadGrpc();
   const { KVClient } = await import('../../proto/generated/etcd/kv.ts');
-  const tls = ChannelCredentials.createSsl(
-    Buffer.from(writeCertificates(trust)),
-    Buffer.from(toPkcs8(credentials.key).expose()),
-    Buffer.from(credentials.certificate.pem),
-    { checkServerIdentity: (_name, served) => checkServerIdentity(verifyName, served) },
-  );
+  const context = createSecureContext({
+    ca: writeCertificates(trust),
+    // As in Go, a trusted CA need not be a root.
+    allowPartialTrustChain: true,
+    key: toPkcs8(credentials.key).expose(),
+    cert: credentials.certificate.pem,
+  });
+  const tls = ChannelCredentials.createFromSecureContext(context, {
+    checkServerIdentity: (_name, served) => checkServerIdentity(verifyName, served),
+  });
   return new KVClient(addressOf(endpoint), tls, {
     'grpc.max_receive_message_length': MAX_MESSAGE_BYTES,
     'grpc.enable_http_proxy': 0,

@@ -142,6 +142,8 @@ function contextOf(identity: ClientIdentity, trust: readonly Certificate[]): Sec
   if (known !== undefined && known.certificatePem === certificatePem && known.key === key) return known.context;
   const context = createSecureContext({
     ca: trust.map((ca) => ca.pem),
+    // As in Go, a trusted CA need not be a root.
+    allowPartialTrustChain: true,
     minVersion: 'TLSv1.2',
     ...(certificatePem === undefined ? {} : { cert: certificatePem }),
     // OpenSSL does not know Talos's label for Ed25519 keys; PKCS#8 suits every algorithm.

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import type { CertificateAndKey, KeyAlgorithm } from './certificate.ts';
+import type { Certificate, CertificateAndKey, KeyAlgorithm } from './certificate.ts';
 import { generatePrivateKey, writePrivateKey } from './private-key.ts';
 import { confirmRsa } from './rsa-second-reader.ts';
 import { type NameParts, signCertificate } from './sign.ts';
@@ -63,6 +63,12 @@ export async function createCa(target: CaTarget, options: CreateCaOptions): Prom
   const ca = { certificate, key: writePrivateKey(key) };
   await confirmRsa(ca);
   return ca;
+}
+
+/** The algorithm for the successor of a CA: its own, or the nearest that Ichor generates. */
+export function successorAlgorithm({ algorithm }: Certificate): KeyAlgorithm {
+  if (!algorithm.startsWith('other:')) return algorithm as KeyAlgorithm;
+  return algorithm.startsWith('other:rsa') ? 'rsa-4096' : 'ecdsa-p256';
 }
 
 function digestFor(algorithm: KeyAlgorithm): 'SHA-256' | 'SHA-384' | 'SHA-512' {

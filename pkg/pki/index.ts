@@ -1,5 +1,5 @@
 // Public: what other parts of Ichor build on.
-export { type CaTarget, type CreateCaOptions, createCa } from './ca.ts';
+export { type CaTarget, type CreateCaOptions, createCa, successorAlgorithm } from './ca.ts';
 export {
   type BundleProblem,
   type BundleScan,
@@ -47,7 +47,15 @@ export {
   signRequest,
   talosAdminProfile,
 } from './leaf.ts';
-export { type LintCaOptions, type LintProblem, type LintRule, lintCa } from './lint.ts';
+export {
+  hasNameConstraints,
+  isIntermediate,
+  keyFamily,
+  type LintCaOptions,
+  type LintProblem,
+  type LintRule,
+  lintCa,
+} from './lint.ts';
 export { type CaChange, type LintRotationOptions, lintRotation } from './lint-rotation.ts';
 // Internal: for readers and writers of whole files, and for tests.
 export { type PemBlock, type PemProblem, type PemScan, parsePem, scanPem, writePemBlock } from './pem.ts';

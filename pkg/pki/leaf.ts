@@ -1,7 +1,7 @@
 import { type KeyObject, randomBytes } from 'node:crypto';
 import type { Certificate, CertificateAndKey, KeyAlgorithm } from './certificate.ts';
 import { PkiError } from './errors.ts';
-import { lintCa } from './lint.ts';
+import { type LintRule, lintCa } from './lint.ts';
 import { generatePrivateKey, keyAlgorithm, keyObjectOf, writePrivateKey } from './private-key.ts';
 import { readRequest } from './request.ts';
 import { type NameParts, signCertificate } from './sign.ts';
@@ -38,8 +38,7 @@ const HOUR_MS = 3_600_000;
  * ECDSA CA), the authority key identifier copied from the CA, no subject key
  * identifier, no basic constraints.
  *
- * @throws {PkiError} `refused` when {@link lintCa} finds anything wrong with the CA, unless any may sign; nothing is
- *   signed then.
+ * @throws {PkiError} `refused` if the CA cannot issue a valid certificate, unless `anySigner` is set.
  */
 export async function issueLeaf(ca: CertificateAndKey, profile: LeafProfile): Promise<CertificateAndKey> {
   if (profile.anySigner !== true) checkSigner(ca, profile.now);
@@ -65,8 +64,11 @@ export async function signRequest(
   return certify(ca, { ...options, subject: { cn: commonName }, usages: ['server'], dns, ips }, publicKey);
 }
 
+/** A cluster may already run on an intermediate with name constraints, and Ichor must be able to connect to it. */
+const IGNORED_FOR_SIGNER: readonly LintRule[] = ['self-signed', 'critical-extension'];
+
 function checkSigner(ca: CertificateAndKey, now: number): void {
-  const problems = lintCa(ca, { now, name: 'the signing CA' });
+  const problems = lintCa(ca, { now, name: 'the signing CA' }).filter(({ rule }) => !IGNORED_FOR_SIGNER.includes(rule));
   if (problems.length === 0) return;
   const messages = problems.map((problem) => problem.message);
   if (now < ca.certificate.notBefore) messages.push('the clock of this host is probably behind');

@@ -49,7 +49,7 @@ export function lintRotation(changes: readonly CaChange[], options: LintRotation
   return [
     ...changes.flatMap(({ target, old }) => lintOld(`the old ${target} CA`, old)),
     ...changes.flatMap((change) =>
-      lintCa(change.new, { now: options.now, name: `the new ${change.target} CA`, ...skew }),
+      lintCa(change.new, { now: options.now, name: `the new ${change.target} CA`, allowIntermediate: true, ...skew }),
     ),
     ...named.flatMap((ca, index) => (ca.fresh ? named.slice(0, index).flatMap((other) => lintPair(ca, other)) : [])),
     ...changes.flatMap(lintIdentifiers),

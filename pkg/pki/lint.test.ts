@@ -128,6 +128,13 @@ describe('the lint of a CA', () => {
     ]);
   });
 
+  it('issues leaves under an intermediate, even one with name constraints', async () => {
+    const extra = [new Extension('2.5.29.30', true, new Uint8Array([0x30, 0]))];
+    const ca = await anOddCertificate({ issuer: 'CN=Corporate Root', signer: await oddKeys(), extra });
+
+    expect((await aLeaf(ca)).certificate.issuer).toBe('O=etcd');
+  });
+
   it('names an issuer that has no name', async () => {
     expect(await problemsOf({ issuer: '' })).toEqual([
       'self-signed: the new etcd CA is not a root: its issuer is an empty name',

@@ -40,6 +40,8 @@ export interface LintCaOptions {
   readonly clockSkewMs?: number;
   /** All of ours unless given. */
   readonly algorithms?: readonly KeyAlgorithm[];
+  /** Accepts a CA that another CA issued, if Talos can issue certificates with it. */
+  readonly allowIntermediate?: boolean;
 }
 
 /** The signature algorithms after which Talos can issue leaves (siderolabs/crypto, x509/keypair.go). */
@@ -160,8 +162,33 @@ function checkAlgorithm({ certificate, fields, options }: Subject): string | und
   return `is signed with algorithm ${fields.signatureAlgorithm}, which Talos cannot issue certificates with; allowed: ${known}`;
 }
 
-function checkSelfSigned({ certificate, fields }: Subject): string | undefined {
-  if (Buffer.compare(fields.subject, fields.issuer) !== 0) {
+/** Whether another CA issued this one. */
+export function isIntermediate(certificate: Certificate): boolean {
+  const { subject, issuer } = fieldsOf(certificate);
+  return Buffer.compare(subject, issuer) !== 0;
+}
+
+/** Whether a CA limits the names that it may issue certificates for. */
+export function hasNameConstraints(certificate: Certificate): boolean {
+  return fieldsOf(certificate).extensions.some(({ oid }) => oid === '2.5.29.30');
+}
+
+/** `ed25519`, `ecdsa` or `rsa`. */
+export function keyFamily({ algorithm }: Certificate): string {
+  return algorithm.replace(/^other:/, '').replace(/-.*/, '');
+}
+
+/** Talos signs with the algorithm of the signature on the CA, which the CA's key must support. */
+function checkIssuerAlgorithm({ certificate, fields }: Subject): string | undefined {
+  const signature = SIGNATURES[fields.signatureAlgorithm];
+  if (signature === undefined || signature.toLowerCase().startsWith(keyFamily(certificate))) return undefined;
+  return `has an ${certificate.algorithm} key and is signed with ${signature}; Talos needs an intermediate and its issuer to have the same key type`;
+}
+
+function checkSelfSigned(subject: Subject): string | undefined {
+  const { certificate, options } = subject;
+  if (isIntermediate(certificate)) {
+    if (options.allowIntermediate) return checkIssuerAlgorithm(subject);
     // Go takes any certificate as a root; OpenSSL, Node and Python refuse one that another CA signed.
     return `is not a root: its issuer is ${certificate.issuer === '' ? 'an empty name' : certificate.issuer}`;
   }

@@ -91,3 +91,16 @@ export async function anOddCertificate(options: OddOptions = {}): Promise<Certif
   const pem = `-----BEGIN PRIVATE KEY-----\n${pkcs8.toString('base64')}\n-----END PRIVATE KEY-----\n`;
   return { certificate: parseCertificate(`${made.toString('pem')}\n`), key: parsePrivateKey(pem) };
 }
+
+/** A P-256 CA under a root that is thrown away. */
+export async function anIntermediate(name: string, options: OddOptions = {}): Promise<CertificateAndKey> {
+  return anOddCertificate({
+    subject: `O=Example, CN=${name}`,
+    issuer: 'O=Example, CN=Root',
+    signer: await oddKeys(),
+    subjectKeyId: randomBytes(20).toString('hex'),
+    authorityKeyId: '22'.repeat(20),
+    pathLength: 0,
+    ...options,
+  });
+}

@@ -109,6 +109,7 @@ function dial(address: string, port: number, { trust, credentials }: ProxyIdenti
     host: address,
     port,
     ca: trust.map(({ pem }) => pem),
+    allowPartialTrustChain: true,
     cert: credentials.certificate.pem,
     key: toPkcs8(credentials.key).expose(),
     ALPNProtocols: ['h2'],

@@ -48,6 +48,8 @@ const contexts = new WeakMap<
 function createContext(trust: readonly Certificate[], credentials: CertificateAndKey | undefined): SecureContext {
   return createSecureContext({
     ca: trust.map((certificate) => certificate.pem),
+    // As in Go, a trusted CA need not be a root.
+    allowPartialTrustChain: true,
     minVersion: 'TLSv1.2',
     ...(credentials && { cert: credentials.certificate.pem, key: toPkcs8(credentials.key).expose() }),
   });
