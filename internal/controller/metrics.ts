@@ -1,4 +1,5 @@
 import { Counter } from 'prom-client';
+import { adminExpiries } from '../../api/v1alpha1/resources/admin-credentials.ts';
 import type { OperationResource, OperationResourceStatus, Resource } from '../../api/v1alpha1/resources/index.ts';
 import { TYPE_ALIASES } from '../../api/v1alpha1/resources/index.ts';
 import { keyMetricsOf } from '../rotation/keys/metrics.ts';
@@ -38,6 +39,19 @@ export function registerMetrics(
         .flatMap((cluster) =>
           (cluster.status?.certificates ?? []).map(
             ({ name, notAfter }): Sample => [{ ...labelsOf(cluster), ca: name }, seconds(notAfter)],
+          ),
+        ),
+  );
+  gauge(
+    'ichor_cluster_admin_credential_expiry_timestamp_seconds',
+    'When the newest admin certificate that Ichor has seen expires.',
+    [...CLUSTER, 'credential'],
+    () =>
+      clusters
+        .list()
+        .flatMap((cluster) =>
+          adminExpiries(cluster).map(
+            ({ file, expires }): Sample => [{ ...labelsOf(cluster), credential: file }, seconds(expires)],
           ),
         ),
   );

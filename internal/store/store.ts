@@ -1,4 +1,5 @@
 import type { OperationSpec, OperationStatus, TalosOperation } from '../../api/v1alpha1/index.ts';
+import type { AdminExpiry } from '../../api/v1alpha1/resources/admin-credentials.ts';
 import type { BundleDocument, BundleReplacements, RotationRecord, SecretsBundle } from '../../pkg/bundle/index.ts';
 import type { DocumentStore } from './documents.ts';
 
@@ -99,4 +100,6 @@ export interface ClusterStore extends DocumentStore {
   readCredential(name: CredentialName): Promise<string | undefined>;
   /** Errors: `missing`. */
   readTalosconfig(): Promise<string>;
+  /** For a store whose users keep their credentials elsewhere: records when those expire. */
+  noteAdminExpiry?(seen: readonly AdminExpiry[]): Promise<void>;
 }

@@ -1,9 +1,10 @@
 import type { BundleDocument } from '../../../pkg/bundle/index.ts';
 import { parseTalosconfig, selectContext } from '../../../pkg/talos/index.ts';
+import { noteExpiry } from '../../operations/handoff/note-expiry.ts';
 import { type VerifiedBundle, verifyBundle } from '../../operations/import/read-cluster.ts';
 import { checkIdle, registerWithController } from '../../operations/register.ts';
 import { findBundle } from '../../store/index.ts';
-import { connectManagement, listClusters } from '../../store/kubernetes/index.ts';
+import { connectManagement, listClusters, openKubernetesStore } from '../../store/kubernetes/index.ts';
 import { flag, type Invocation, list, text } from '../command.ts';
 import { confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
@@ -47,6 +48,8 @@ export async function register(invocation: Invocation): Promise<ExitName> {
     document,
     from: directory?.store,
   });
+  const store = openKubernetesStore({ client }, resource.metadata);
+  for (const warning of await noteExpiry(store, { talosconfig, kubeconfig: undefined })) output.say(warning);
   await output.result(
     resource,
     [

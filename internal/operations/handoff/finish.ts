@@ -8,6 +8,7 @@ import { adminsOf, readEntries } from './kubeconfig-entries.ts';
 import { issuedAccess, updateKubeconfig } from './kubeconfig-text.ts';
 import { newContext } from './new-context.ts';
 import { withUserRoute } from './new-kubeconfig.ts';
+import { noteExpiry } from './note-expiry.ts';
 import { refreshTalosconfig, whyRenewKubeconfig } from './refresh.ts';
 import { type RetryOptions, retryHandoff } from './retry.ts';
 import { adminContextOf } from './talosconfig-text.ts';
@@ -44,7 +45,7 @@ export async function finishCredentials(options: FinishOptions): Promise<string[
   const kubeconfig = await refreshKubeconfig(options, held);
   if (kubeconfig !== undefined) said.push(kubeconfig);
   await files.settle();
-  return said;
+  return [...said, ...(await noteExpiry(store, await files.read()))];
 }
 
 interface Held {

@@ -15,6 +15,7 @@ import { makeCredentials } from './credentials.ts';
 import { issuedAccess, updateKubeconfig } from './kubeconfig-text.ts';
 import { newContext } from './new-context.ts';
 import { withUserRoute } from './new-kubeconfig.ts';
+import { noteExpiry } from './note-expiry.ts';
 import { recordIssued } from './record-issued.ts';
 import { retryHandoff } from './retry.ts';
 import { adminContextOf, updateTalosconfig } from './talosconfig-text.ts';
@@ -96,6 +97,7 @@ export async function issueCredentials(
     talosconfig: updateTalosconfig(talosconfig, { ...context, ...credentials.talos }).text,
     kubeconfig: updateKubeconfig(kubeconfig, withUserRoute(issuedAccess(credentials.kubeconfig), route)).text,
   };
+  for (const warning of await noteExpiry(store, texts)) options.say(warning);
   return { texts, tried };
 }
 

@@ -1,3 +1,4 @@
+import { ADMIN_CREDENTIALS } from '../../../api/v1alpha1/resources/admin-credentials.ts';
 import type { Certificate } from '../../../pkg/pki/index.ts';
 import { type ClusterState, currentCas } from '../../store/index.ts';
 import type { CredentialFiles } from './credential-files.ts';
@@ -22,31 +23,39 @@ export async function credentialStanding(
   state: ClusterState,
   now: number,
 ): Promise<FileStanding[]> {
-  const { talosconfig, kubeconfig } = await files.read();
-  const knownCas = currentCas(state);
-  // A file without this cluster's CAs is reported by its selected context, which is probably out of date.
-  return [
-    await standingOf('talosconfig', authoritiesFor(state, 'talos').trust, now, async () => {
-      const file = { text: talosconfig, path: files.path('talosconfig'), knownCas };
-      const { context, contexts } = contextsOf(file);
-      return (adminContextOf(file) ?? contexts[context])?.credentials?.certificate;
-    }),
-    await standingOf('kubeconfig', authoritiesFor(state, 'kubernetes').trust, now, async () => {
-      const entries = readEntries(kubeconfig, files.path('kubeconfig'));
-      const anyCa = entries.clusters.flatMap(trustOf).map(({ fingerprint }) => fingerprint);
-      return (adminsOf(entries, knownCas)[0] ?? adminsOf(entries, anyCa)[0])?.certificate;
-    }),
-  ];
+  const texts = await files.read();
+  return (['talosconfig', 'kubeconfig'] as const).map((file) =>
+    standingOf(file, authoritiesFor(state, ADMIN_CREDENTIALS[file]).trust, now, () =>
+      adminCertificateIn(file, { text: texts[file], path: files.path(file) }, state),
+    ),
+  );
 }
 
-async function standingOf(
+/** A file without this cluster's CAs is judged by its selected context, which is probably out of date. */
+export function adminCertificateIn(
+  kind: FileStanding['file'],
+  { text, path }: { readonly text: string | undefined; readonly path: string },
+  state: ClusterState,
+): Certificate | undefined {
+  const knownCas = currentCas(state);
+  if (kind === 'talosconfig') {
+    const file = { text, path, knownCas };
+    const { context, contexts } = contextsOf(file);
+    return (adminContextOf(file) ?? contexts[context])?.credentials?.certificate;
+  }
+  const entries = readEntries(text, path);
+  const anyCa = entries.clusters.flatMap(trustOf).map(({ fingerprint }) => fingerprint);
+  return (adminsOf(entries, knownCas)[0] ?? adminsOf(entries, anyCa)[0])?.certificate;
+}
+
+function standingOf(
   file: FileStanding['file'],
   authorities: readonly Certificate[],
   now: number,
-  read: () => Promise<Certificate | undefined>,
-): Promise<FileStanding> {
+  read: () => Certificate | undefined,
+): FileStanding {
   try {
-    const certificate = await read();
+    const certificate = read();
     if (certificate === undefined)
       return { file, standing: 'not there; ichor cluster credentials makes it', expires: null };
     const why = whyRenew(certificate, authorities, now);

@@ -1,0 +1,37 @@
+import type { TalosCluster } from './cluster.ts';
+
+/** The CA that issues the admin certificate of each file. */
+export const ADMIN_CREDENTIALS = { talosconfig: 'talos', kubeconfig: 'kubernetes' } as const;
+
+export type AdminCredential = keyof typeof ADMIN_CREDENTIALS;
+
+/** When an admin certificate expires. */
+export interface AdminExpiry {
+  readonly file: AdminCredential;
+  /** ISO 8601. */
+  readonly expires: string;
+  /** The fingerprint of its CA, or the start of it. */
+  readonly ca: string;
+}
+
+/** On a TalosCluster: the expiry of the newest admin certificate that Ichor has seen, a space, and its CA. */
+export function expiryAnnotation(file: AdminCredential): string {
+  return `ichor.maesh.dev/${file}-expires`;
+}
+
+/** What the annotations of a TalosCluster say. A value that is no time is ignored. */
+export function notedExpiries({ metadata }: Pick<TalosCluster, 'metadata'>): AdminExpiry[] {
+  return (Object.keys(ADMIN_CREDENTIALS) as AdminCredential[]).flatMap((file) => {
+    const [time = '', ca = ''] = (metadata.annotations?.[expiryAnnotation(file)] ?? '').split(' ');
+    return Number.isNaN(Date.parse(time)) ? [] : { file, expires: new Date(time).toISOString(), ca };
+  });
+}
+
+/** The noted certificates whose CA is still in the bundle. */
+export function adminExpiries(cluster: Pick<TalosCluster, 'metadata' | 'status'>): AdminExpiry[] {
+  return notedExpiries(cluster).filter(({ file, ca }) =>
+    cluster.status?.certificates.some(
+      ({ name, fingerprint }) => name === ADMIN_CREDENTIALS[file] && fingerprint.startsWith(ca),
+    ),
+  );
+}
