@@ -53,6 +53,7 @@ export {
   TARGETS,
   type Target,
 } from './rotation.ts';
+export { RotationSource, sourceName } from './source.ts';
 export {
   CA_STAGES,
   type CaStage,

@@ -6,7 +6,7 @@ import { NODE_SPEC_FIELDS } from './nodes.ts';
 import { REASONS, type Reason } from './reasons.ts';
 import { Remedy } from './remedy.ts';
 import { RepairSpec, RepairStatus } from './repair.ts';
-import { ApidRestart, ApprovedNode, JoinRotationStatus, RotationSpec } from './rotation.ts';
+import { ApidRestart, ApprovedNode, JoinRotationStatus, RotationSpec, SourceStatus } from './rotation.ts';
 import { CA_TARGETS } from './targets.ts';
 import { RootCaBundleStatus, StaleWorkloadsStatus } from './workloads.ts';
 
@@ -163,6 +163,7 @@ export const TalosOperation = z.strictObject({
     /** Present if the operation replaces a key. */
     keyRotation: KeyRotationStatus.optional(),
     joinRotation: JoinRotationStatus.optional(),
+    source: SourceStatus.optional(),
     repair: RepairStatus.optional(),
     clients: ClientsStatus.optional(),
     /** Last changes of reason or message, oldest first, at most fifty. */

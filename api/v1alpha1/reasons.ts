@@ -54,6 +54,8 @@ export const REASONS = {
     'A Node is not Ready. Check it with kubectl describe node. If it is Ready there, compare its clock with the clock of this host.',
   ControlPlaneCordoned:
     'Someone else cordoned a control plane, so Ichor will not reboot another one. Uncordon it when that maintenance is done.',
+  UpgradeInProgress:
+    'Another controller is upgrading the cluster, and Ichor changes no node until it has finished. If that upgrade is stuck, suspend it. With tuppr, also remove the label tuppr.home-operations.com/upgrading from the Node once its Job has ended.',
   ControlPlanePodNotReady: 'A control plane pod is not ready. Check it with kubectl -n kube-system get pods.',
   ForeignConfiguration:
     'A machine config was changed outside Ichor. Undo the change named in the message, or finish it on every node. For a staged or trial config, apply the config that you want to keep.',

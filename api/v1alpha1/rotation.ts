@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { Fingerprint, Timestamp } from './fields.ts';
 import { KEY_TARGETS } from './key-rotation.ts';
+import { RotationSource } from './source.ts';
 import { CA_TARGETS, JOIN_TARGETS } from './targets.ts';
 
 /** Every secret of a Talos cluster. */
@@ -19,7 +20,11 @@ export const RotationSpec = z.strictObject({
   compromised: z.boolean().optional(),
   nodes: z.array(ApprovedNode).max(5_000).optional(),
   meshInterruptions: z.int().min(0).max(1_000).optional(),
+  to: RotationSource.optional(),
 });
+
+/** What the controller found in the source bundle when the operation started. */
+export const SourceStatus = z.strictObject({ fingerprint: Fingerprint, targets: z.array(z.enum(TARGETS)) });
 
 /** See the schema of the same name. */
 export type RotationSpec = z.infer<typeof RotationSpec>;
@@ -62,13 +67,22 @@ export function rotationTargetsOf(spec: RotationSpec | undefined): readonly Targ
 /** Descriptions of these fields in the CRD. */
 export const ROTATION_DESCRIPTIONS = {
   'spec.rotation': 'Settings for the type `rotation`, which replaces CAs, keys and join secrets together.',
-  'spec.rotation.targets': 'The secrets to replace. Absent or empty means all nine.',
+  'spec.rotation.targets':
+    'The secrets to replace. Absent or empty means all nine. With `to`, those that do not differ are skipped.',
   'spec.rotation.compromised':
     'The old secrets have leaked. Ichor invalidates old tokens, restarts every workload, purges the history of etcd, keeps no old bundle, and changes only the nodes that it started with.',
   'spec.rotation.nodes':
     'With `compromised`, the nodes that may receive the new secrets. Defaults to the nodes at the start. Add one that joins later.',
   'spec.rotation.meshInterruptions':
     'With KubeSpan, how many trials of the new cluster identity you accept. Each stops the traffic between nodes for up to 3.5 minutes. Raise it to retry a trial that was rolled back.',
+  'spec.rotation.to':
+    'A bundle that supplies the new secrets. Ichor copies it when the operation starts, and never writes to it. Setting it requires get on secrets in this namespace.',
+  'spec.rotation.to.secretRef': 'The Secret in this namespace that holds the bundle, unencrypted.',
+  'spec.rotation.to.secretRef.key': 'Defaults to `secrets.yaml`, `bundle`, or the only key of the Secret.',
+  'spec.rotation.to.fingerprint':
+    'The fingerprint that the plan showed. A Secret with other contents is refused. Without `secretRef`, it names the copy that `ichor cluster rotate --to` stored.',
+  'spec.rotation.to.name': 'The file that the bundle was read from, for messages.',
+  'status.source': 'The fingerprint of the bundle in `spec.rotation.to`, and the secrets that the operation replaces.',
   'status.joinRotation': 'Fingerprints of the old and new join secrets.',
   'status.caRotation.apidRestarts': 'The restarts of apid that end connections opened under the old Talos CA.',
   'status.caRotation.approvedNodes': 'The nodes at the start of a `compromised` rotation whose spec lists none.',
@@ -76,6 +90,8 @@ export const ROTATION_DESCRIPTIONS = {
 
 /** Reasons that concern the join secrets and leaks, with their advice. */
 export const ROTATION_REASONS = {
+  SourceRefused:
+    'The bundle to rotate to cannot be used, and no node was changed. Fix what the message names. If an operation exists, abort it and start again.',
   RevokingToken: 'Ichor deletes the Secret of the old bootstrap token. Running kubelets do not use it.',
   JoinSecretUnsupported:
     'This cluster cannot rotate the target now. Do what the message says, or leave the target out with --only.',

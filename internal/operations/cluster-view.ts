@@ -1,4 +1,5 @@
 import type { CaTarget, TalosOperation } from '../../api/v1alpha1/index.ts';
+import type { SecretsBundle } from '../../pkg/bundle/index.ts';
 import type { Clock } from '../../pkg/clock/index.ts';
 import { listNodes } from '../../pkg/kube/index.ts';
 import { readMachineConfig } from '../../pkg/machineconfig/index.ts';
@@ -48,7 +49,7 @@ export interface ClusterView extends Disposable {
   /** Those of these machines whose kubelet serves a certificate of the Kubernetes CA in the bundle; for the plan. */
   kubeletsOfCa(machines: readonly Pick<ListedMachine, 'name' | 'address'>[]): Promise<readonly string[]>;
   /** The picture on which the engine would decide about this operation, which need not be stored. */
-  observe(operation: TalosOperation): Promise<Observation>;
+  observe(operation: TalosOperation, source?: SecretsBundle): Promise<Observation>;
 }
 
 /** What a use case needs to inspect a live cluster. */
@@ -134,8 +135,8 @@ export function createClusterView({ store, connections, clock, endpoints: given 
       const { bundle } = await store.readState();
       return kubeletsSignedBy(bundle.kubernetes.certificate, { connections: session.connections, machines });
     },
-    async observe(operation) {
-      return (await observeOperation({ ports, session, identities, memory, operation })).observation;
+    async observe(operation, source) {
+      return (await observeOperation({ ports, session, identities, memory, operation, source })).observation;
     },
     [Symbol.dispose]: () => session.close(),
   };

@@ -4,6 +4,8 @@ import type { ClientObservation } from './clients/observation.ts';
 import type { JoinObservation, NodeJoin } from './join/observation.ts';
 import type { RebootRisks, SavedConfigReading } from './node-disk.ts';
 import type { RepairObservation } from './repair/model.ts';
+import type { SourceReading } from './source/model.ts';
+import type { UpgraderReading } from './upgraders/model.ts';
 import type { StaleWorkload } from './workloads/model.ts';
 
 /**
@@ -269,6 +271,10 @@ export interface Observation extends ClientObservation {
   readonly kubernetes: KubernetesObservation;
   readonly join?: JoinObservation;
   readonly repair?: RepairObservation;
+  /** The bundle to rotate to. Read in Pending only. */
+  readonly source?: Reading<SourceReading>;
+  /** Absent if the cluster has no upgrade controller. */
+  readonly upgraders?: readonly UpgraderReading[];
   /** Read in Finalizing only. */
   readonly refusals?: readonly RefusalProof[];
 }

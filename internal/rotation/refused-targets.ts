@@ -3,6 +3,7 @@ import { trustIsKnown } from './access/gate.ts';
 import type { Settings } from './context.ts';
 import type { Blocker } from './decision.ts';
 import type { Observation } from './observation.ts';
+import { sourceIsUsable } from './source/gate.ts';
 import { askTracks } from './track.ts';
 import { contextOf } from './tracks.ts';
 
@@ -15,6 +16,7 @@ export interface RefusedTarget extends Blocker {
 export function startBlocker(observation: Observation, settings: Settings): Blocker | undefined {
   const context = contextOf(observation, settings);
   return (
+    sourceIsUsable(observation) ??
     askTracks(context, (track) => track.record(context).problem) ??
     askTracks(context, (track) => track.preflight(context)) ??
     trustIsKnown(observation)

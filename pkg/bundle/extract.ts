@@ -1,6 +1,7 @@
 import type { Certificate } from '../pki/index.ts';
 import { fieldAt, listAt, parseDocuments, plainValue, stringAt, YamlError } from '../yaml/index.ts';
 import type { SecretsBundle } from './bundle.ts';
+import { differingTargets, secretsFingerprint } from './difference.ts';
 import { type BundleDocument, documentOf } from './document.ts';
 import { BundleError } from './error.ts';
 import { bundlePartsOf } from './from-config.ts';
@@ -23,9 +24,15 @@ export interface BundleSource {
 export interface ExtractOptions extends OpenBundleOptions {
   /** The Talos CAs of the wanted cluster. They select the bundle if a file holds several. */
   readonly trust?: readonly Certificate[];
+  /** The cluster's bundle, if the wanted one is to replace it. It selects the bundle in place of `trust`. */
+  readonly successorOf?: SecretsBundle;
+  /** With `successorOf`, the `secretsFingerprint` of the bundle that an earlier run chose. */
+  readonly chosen?: string | undefined;
+  /** The Terraform resource address or the Secret name of the wanted bundle. */
+  readonly resource?: string | undefined;
 }
 
-type Candidate = BundleSource & { readonly bundle: SecretsBundle };
+type Candidate = BundleSource & { readonly bundle: SecretsBundle; readonly isInUse?: boolean | undefined };
 
 const MAX_CLUSTERS = 200;
 
@@ -38,13 +45,18 @@ export async function extractBundle(
   bytes: Uint8Array,
   options: ExtractOptions,
 ): Promise<{ readonly document: BundleDocument; readonly source: BundleSource }> {
-  const { path, trust = [] } = options;
+  const { path, trust = [], successorOf, resource } = options;
   const { plain, protection } = await openFile(bytes, options);
-  const candidates = candidatesIn(decodeFile(plain, path), path);
+  const all = candidatesIn(decodeFile(plain, path), path);
+  const candidates = resource === undefined ? all : named(all, resource, path);
   if (candidates.length === 0) {
     return { document: documentOf({ path, plain, protection, original: bytes }), source: { kind: 'bundle' } };
   }
-  const { bundle, ...source } = choose(candidates, trust, path);
+  const {
+    bundle,
+    isInUse: _isInUse,
+    ...source
+  } = successorOf ? successor(candidates, successorOf, options) : choose(candidates, trust, path);
   const document = documentOf({
     path,
     plain: bundleFromParts(bundle, { path }).expose(),
@@ -97,10 +109,11 @@ function whyUnusable(text: string, json: unknown): string | undefined {
 }
 
 function fromState(secrets: readonly StateSecrets[], path: string): Candidate[] {
-  const distinct = new Map(secrets.map(({ value, resource }) => [JSON.stringify(value), resource]));
-  return limited([...distinct], path).map(([text, resource]) => ({
+  const distinct = new Map(secrets.map((each) => [JSON.stringify(each.value), each]));
+  return limited([...distinct], path).map(([text, { resource, isInUse }]) => ({
     kind: 'terraform',
     resource,
+    isInUse,
     bundle: bundleIn(Buffer.from(text), `${path} (${resource ?? 'machine_secrets'})`),
   }));
 }
@@ -133,17 +146,46 @@ function bundleIn(plain: Uint8Array, path: string): SecretsBundle {
   return documentOf({ path, plain, protection: undefined, original: undefined }).bundle;
 }
 
+function namesOf(candidates: readonly Candidate[]): string {
+  return candidates.map(({ resource }) => resource ?? 'machine_secrets').join(', ');
+}
+
+function named(candidates: readonly Candidate[], wanted: string, path: string): Candidate[] {
+  const found = candidates.filter(({ resource }) => resource === wanted);
+  if (found.length > 0) return found;
+  const known = candidates.some(({ resource }) => resource)
+    ? `it holds ${namesOf(candidates)}`
+    : 'its bundle has no name';
+  throw new BundleError('missing', { path }, `has no bundle named ${wanted}; ${known}`);
+}
+
+/**
+ * Of two bundles, the one that is not the cluster's. Another cluster's secrets must never be picked by a guess, so this
+ * takes neither a Cluster API Secret nor a Terraform resource that manages nodes.
+ */
+function successor(
+  candidates: readonly Candidate[],
+  current: SecretsBundle,
+  { path, chosen }: ExtractOptions,
+): Candidate {
+  const known = candidates.find(({ bundle }) => candidates.length === 1 || secretsFingerprint(bundle) === chosen);
+  if (known !== undefined) return known;
+  const [other, ...more] = candidates.filter(({ bundle }) => differingTargets(bundle, current).length > 0);
+  if (candidates.length === 2 && more.length === 0 && other?.isInUse === false) return other;
+  const problem = `holds ${candidates.length} bundles (${namesOf(candidates)}). Name the one to rotate to: --to 'FILE#NAME'`;
+  throw new BundleError('mismatch', { path }, problem);
+}
+
 function choose(candidates: readonly Candidate[], trust: readonly Certificate[], path: string): Candidate {
   const matching = candidates.filter(({ bundle }) =>
     trust.some(({ fingerprint }) => fingerprint === bundle.talos.certificate.fingerprint),
   );
   const [only, another] = candidates.length === 1 ? candidates : matching;
   if (only !== undefined && another === undefined) return only;
-  const names = candidates.map(({ resource }) => resource ?? 'machine_secrets').join(', ');
   throw new BundleError(
     'mismatch',
     { path },
-    `holds ${candidates.length} different bundles (${names}), and ${matching.length} of them match the talosconfig. ` +
+    `holds ${candidates.length} different bundles (${namesOf(candidates)}), and ${matching.length} of them match the talosconfig. ` +
       "Select the cluster's context, or import a file with only its bundle",
   );
 }

@@ -7,6 +7,7 @@ export {
   type KeyTarget,
   type SecretsBundle,
 } from './bundle.ts';
+export { differingTargets, otherThan, secretFingerprints, secretsFingerprint } from './difference.ts';
 export { type BundleDocument, openBundle } from './document.ts';
 export { type AgeCredentials, createEnvelope, type Envelope, isAgeEncrypted } from './envelope.ts';
 export { BundleError, type BundleErrorKind } from './error.ts';
@@ -39,4 +40,5 @@ export {
   targetsOf,
   writeRotationRecord,
 } from './rotation-record.ts';
+export { fieldOf, successorProblems } from './successor.ts';
 export { STATE_LIMITS } from './terraform.ts';

@@ -2,7 +2,7 @@ import {
   type CertificateAndKey,
   keyFits,
   PkiError,
-  parseCertificate,
+  parseCertificates,
   parsePrivateKey,
   parseServiceAccountKey,
   type ServiceAccountKey,
@@ -20,7 +20,11 @@ export interface PlacedPem {
  * Errors: {@link BundleError} `malformed` or `mismatch` at the text that is wrong.
  */
 export function readCa(texts: { readonly certificate: PlacedPem; readonly key: PlacedPem }): CertificateAndKey {
-  const certificate = placed(texts.certificate.at, () => parseCertificate(texts.certificate.pem));
+  const [certificate, ...chain] = placed(texts.certificate.at, () => parseCertificates(texts.certificate.pem));
+  if (certificate === undefined || chain.length > 0) {
+    const problem = `expected exactly one certificate, found ${chain.length + 1}. Keep only the CA itself: the nodes would trust every CA that its root has issued`;
+    throw new BundleError('malformed', texts.certificate.at, problem);
+  }
   const key = placed(texts.key.at, () => parsePrivateKey(texts.key.pem));
   if (!certificate.isCa) {
     throw new BundleError(

@@ -173,7 +173,7 @@ describe('a bundle is refused, with file, line and field', () => {
 
     const { message } = await refusal(fixture().replace(old, both));
 
-    expect(message).toBe('secrets.yaml:11: certs.etcd.crt: expected exactly one certificate, found 2');
+    expect(message).toContain('secrets.yaml:11: certs.etcd.crt: expected exactly one certificate, found 2. Keep only');
   });
 
   it('a SOPS file, unless the caller allows sops to run', async () => {

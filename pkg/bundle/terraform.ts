@@ -9,6 +9,8 @@ export interface StateSecrets {
   readonly value: unknown;
   /** The address of the `talos_machine_secrets` resource; absent for a copy in a data source or an output. */
   readonly resource?: string;
+  /** Another resource in the state manages a cluster with these secrets. */
+  readonly isInUse?: boolean;
 }
 
 /** Parses a JSON object within {@link STATE_LIMITS}; `undefined` if the text is not JSON. */
@@ -26,6 +28,12 @@ export function parseStateJson(text: string, path: string): unknown {
 
 /** Every `machine_secrets` value, the managed resources first. */
 export function secretsInState(state: unknown): StateSecrets[] {
+  const clientCas = listAt(state, 'resources')
+    .filter(
+      (resource) => stringAt(resource, 'mode') === 'managed' && stringAt(resource, 'type') !== 'talos_machine_secrets',
+    )
+    .flatMap((resource) => listAt(resource, 'instances'))
+    .flatMap((instance) => stringAt(instance, 'attributes', 'client_configuration', 'ca_certificate') ?? []);
   const managed = listAt(state, 'resources')
     .filter((resource) => stringAt(resource, 'type') === 'talos_machine_secrets')
     .flatMap((resource) =>
@@ -34,6 +42,7 @@ export function secretsInState(state: unknown): StateSecrets[] {
         .map((instance) => ({
           value: fieldAt(instance, 'attributes', 'machine_secrets'),
           resource: addressOf(resource, instance),
+          isInUse: clientCas.includes(stringAt(instance, 'attributes', 'machine_secrets', 'certs', 'os', 'cert') ?? ''),
         })),
     )
     .filter(({ value }) => isMachineSecrets(value));

@@ -28,7 +28,15 @@ export function operationFromResource(resource: OperationResource): TalosOperati
     spec: { ...spec, type: TYPE_ALIASES[spec.type] ?? spec.type },
     status: resource.status ? withoutDerived(resource.status) : pendingStatus(),
   });
-  return { ...operation, spec: withRotationDefaults(operation.spec) };
+  return { ...operation, spec: withRotationDefaults(withSource(operation)) };
+}
+
+/** A manifest names only a Secret. The engine gets what the controller found in it. */
+function withSource({ spec, status: { source } }: TalosOperation): OperationSpec {
+  const to = spec.rotation?.to;
+  if (to === undefined || source === undefined) return spec;
+  const { fingerprint, targets } = source;
+  return { ...spec, rotation: { ...spec.rotation, targets, to: { ...to, fingerprint } } };
 }
 
 /** A spec as the resource holds it. A rotation lists its targets once, so the lists that are derived from them go. */

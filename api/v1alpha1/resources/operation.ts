@@ -70,6 +70,7 @@ export const TALOS_OPERATION: ResourceDefinition = {
     'keyRotation.targets',
     'rotation.targets',
     'rotation.compromised',
+    'rotation.to',
   ],
   rules: [
     {
@@ -86,6 +87,11 @@ export const TALOS_OPERATION: ResourceDefinition = {
       rule: "!has(self.rotation) || self.type in ['Rotation', 'rotation']",
       message: 'applies only to the type rotation',
       fieldPath: '.rotation',
+    },
+    {
+      rule: '!has(self.rotation) || !has(self.rotation.to) || has(self.rotation.to.secretRef) || has(self.rotation.to.fingerprint)',
+      message: 'needs secretRef',
+      fieldPath: '.rotation.to',
     },
     {
       rule: "!has(self.repair) || self.type in ['Repair', 'repair']",

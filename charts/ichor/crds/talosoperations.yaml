@@ -228,7 +228,7 @@ spec:
                   type: object
                   properties:
                     targets:
-                      description: The secrets to replace. Absent or empty means all nine.
+                      description: The secrets to replace. Absent or empty means all nine. With `to`, those that do not differ are skipped.
                       maxItems: 9
                       type: array
                       items:
@@ -266,6 +266,35 @@ spec:
                       type: integer
                       minimum: 0
                       maximum: 1000
+                    to:
+                      description: A bundle that supplies the new secrets. Ichor copies it when the operation starts, and never writes to it. Setting it requires get on secrets in this namespace.
+                      type: object
+                      properties:
+                        secretRef:
+                          description: The Secret in this namespace that holds the bundle, unencrypted.
+                          type: object
+                          required:
+                            - name
+                          properties:
+                            name:
+                              type: string
+                              maxLength: 253
+                              pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                            key:
+                              description: Defaults to `secrets.yaml`, `bundle`, or the only key of the Secret.
+                              type: string
+                              maxLength: 253
+                              pattern: ^[-._a-zA-Z0-9]+$
+                        fingerprint:
+                          description: The fingerprint that the plan showed. A Secret with other contents is refused. Without `secretRef`, it names the copy that `ichor cluster rotate --to` stored.
+                          type: string
+                          maxLength: 64
+                          pattern: ^[0-9a-f]{64}$
+                        name:
+                          description: The file that the bundle was read from, for messages.
+                          type: string
+                          maxLength: 512
+                          pattern: ^\P{C}*$
                 repair:
                   description: Settings for the type `repair`, which restores the secrets of the bundle on the nodes.
                   type: object
@@ -390,6 +419,9 @@ spec:
                 - rule: "has(self.rotation) && has(self.rotation.compromised) ? has(oldSelf.rotation) && has(oldSelf.rotation.compromised) && self.rotation.compromised == oldSelf.rotation.compromised : !(has(oldSelf.rotation) && has(oldSelf.rotation.compromised))"
                   message: is immutable
                   fieldPath: .rotation.compromised
+                - rule: "has(self.rotation) && has(self.rotation.to) ? has(oldSelf.rotation) && has(oldSelf.rotation.to) && self.rotation.to == oldSelf.rotation.to : !(has(oldSelf.rotation) && has(oldSelf.rotation.to))"
+                  message: is immutable
+                  fieldPath: .rotation.to
                 - rule: "!has(self.caRotation) || self.type in ['CARotation', 'ca-rotation']"
                   message: applies only to the type ca-rotation
                   fieldPath: .caRotation
@@ -399,6 +431,9 @@ spec:
                 - rule: "!has(self.rotation) || self.type in ['Rotation', 'rotation']"
                   message: applies only to the type rotation
                   fieldPath: .rotation
+                - rule: "!has(self.rotation) || !has(self.rotation.to) || has(self.rotation.to.secretRef) || has(self.rotation.to.fingerprint)"
+                  message: needs secretRef
+                  fieldPath: .rotation.to
                 - rule: "!has(self.repair) || self.type in ['Repair', 'repair']"
                   message: applies only to the type repair
                   fieldPath: .repair
@@ -1277,6 +1312,30 @@ spec:
                     meshTrialStartedAt:
                       type: string
                       format: date-time
+                source:
+                  description: The fingerprint of the bundle in `spec.rotation.to`, and the secrets that the operation replaces.
+                  type: object
+                  required:
+                    - fingerprint
+                    - targets
+                  properties:
+                    fingerprint:
+                      type: string
+                      pattern: ^[0-9a-f]{64}$
+                    targets:
+                      type: array
+                      items:
+                        type: string
+                        enum:
+                          - talos
+                          - kubernetes
+                          - etcd
+                          - kubernetes-aggregator
+                          - etcd-encryption
+                          - service-account
+                          - talos-token
+                          - bootstrap-token
+                          - cluster-identity
                 repair:
                   description: The secrets that were sent to each node.
                   type: object

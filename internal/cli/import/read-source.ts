@@ -1,15 +1,15 @@
 import { resolve } from 'node:path';
-import { type BundleDocument, encryptionOf, extractBundle, STATE_LIMITS } from '../../../pkg/bundle/index.ts';
-import { readLimited, readProblem } from '../../../pkg/files/index.ts';
+import { type BundleDocument, encryptionOf } from '../../../pkg/bundle/index.ts';
 import type { Certificate } from '../../../pkg/pki/index.ts';
 import { readTalosconfigFile, selectContext, writeTalosconfig } from '../../../pkg/talos/index.ts';
 import { hasPendingRotation, splitAttachments } from '../../operations/export/attachments.ts';
 import type { NewDirectory } from '../../operations/import/create-directory.ts';
 import type { Origin } from '../../operations/import/origin.ts';
 import { bundleFromCluster, type VerifiedBundle, verifyBundle } from '../../operations/import/read-cluster.ts';
+import { openBundleInput, readBundleInput } from '../bundle-input.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list, text } from '../command.ts';
-import { credentialsOf, defaultTalosconfigOf, passphraseFor } from '../open-cluster.ts';
+import { defaultTalosconfigOf } from '../open-cluster.ts';
 
 /** A bundle and a talosconfig, as the command line names them. */
 export interface ImportSource extends NewDirectory {
@@ -27,7 +27,7 @@ export async function readImportSource(invocation: Invocation): Promise<ImportSo
   const talosconfigPath = resolve(environment.workingDirectory, named);
   const context = selectContext(await readTalosconfigFile(talosconfigPath), talosconfigPath, text(options, 'context'));
   const talosconfig = writeTalosconfig({ context: context.name, contexts: { [context.name]: context } });
-  const file = secrets === undefined ? undefined : await readBundleInput(invocation, secrets, context.trust);
+  const file = secrets === undefined ? undefined : await readSecrets(invocation, secrets, context.trust);
   const source = { talosconfig, talosconfigPath, context: context.name, origin: file?.origin };
   // During a rotation the nodes match neither the old keys nor the new ones. The resumed rotation checks every node.
   const isPending = file !== undefined && hasPendingRotation(splitAttachments(file.document).attachments);
@@ -56,20 +56,14 @@ function refuseUnusedOptions(options: Invocation['options']): void {
   }
 }
 
-async function readBundleInput(
+async function readSecrets(
   invocation: Invocation,
   name: string,
   trust: readonly Certificate[],
 ): Promise<{ readonly document: BundleDocument; readonly origin: Origin }> {
-  const { options, environment } = invocation;
-  const file = name === '-' || name === '/dev/stdin' ? undefined : resolve(environment.workingDirectory, name);
-  const path = file ?? 'standard input';
-  const bytes = await readLimited(file ?? environment.stdin(), STATE_LIMITS.bytes).catch((cause: unknown) => {
-    throw new CliError('directory', `${path} ${readProblem(cause)}`, 'Check --secrets.', cause);
-  });
-  if (file === undefined && bytes.length === 0) {
-    throw new CliError('directory', 'standard input is empty', 'Check the command before the pipe.');
-  }
+  const { options } = invocation;
+  const input = await readBundleInput(invocation, '--secrets', name);
+  const { bytes, path, file } = input;
   if (list(options, 'recipient') !== undefined && encryptionOf(bytes, path) !== undefined) {
     throw new CliError(
       'usage',
@@ -77,10 +71,7 @@ async function readBundleInput(
       'Omit --recipient to keep its recipients. Nothing was written.',
     );
   }
-  const how = { path, trust, ...(await credentialsOf(invocation)) };
-  const first = extractBundle(bytes, how);
-  const passphrase = await passphraseFor(() => first, environment);
-  const { document, source } = await (passphrase === undefined ? first : extractBundle(bytes, { ...how, passphrase }));
+  const { document, source } = await openBundleInput(invocation, input, { trust });
   // The path of a shell's process substitution means nothing later.
   return { document, origin: { ...source, path: file?.startsWith('/dev/fd/') ? undefined : file } };
 }

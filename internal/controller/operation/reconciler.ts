@@ -29,6 +29,7 @@ import { reportObstacle } from './obstacle.ts';
 import { interruption, isPending, isRunning, nextOperation, type Obstacle } from './order.ts';
 import { reusedName } from './reused-name.ts';
 import { runEngine } from './run.ts';
+import { resolveSource } from './source.ts';
 import { keyOwnerAmong } from './turns.ts';
 
 /** How often a standby replica reads the Lease. */
@@ -97,7 +98,7 @@ async function runNext(
   try {
     // An operation without a usable bundle stays pending, so that it can simply be deleted.
     await store.readState();
-    const refusal = isPending(next) && (await whyNotStart(context, store, next, listed));
+    const { obstacle: refusal, ...found } = isPending(next) ? await prepare(context, store, next, listed) : {};
     if (refusal) {
       await reportObstacle(context, next, refusal);
       if (refusal.reason !== 'NameReused') await pause(clock, BLOCKED_MS, signal);
@@ -106,7 +107,7 @@ async function runNext(
     const operation = parseOperation(await setFinalizer(operations, next, ROTATION_FINALIZER, true));
     if (isPending(next)) {
       const started = { phase: 'InProgress', reason: 'Starting', message: 'running preflight checks' } as const;
-      await store.updateOperation(operation, { status: { ...operation.status, ...started, conditions: [] } });
+      await store.updateOperation(operation, { status: { ...operation.status, ...started, ...found, conditions: [] } });
     }
     await runEngine(context, store, next);
   } catch (error) {
@@ -118,6 +119,16 @@ async function runNext(
     await pause(clock, BLOCKED_MS, signal);
   }
   return uid;
+}
+
+async function prepare(
+  context: ControllerContext,
+  store: KubernetesStore,
+  operation: OperationResource,
+  all: readonly OperationResource[],
+): ReturnType<typeof resolveSource> {
+  const obstacle = await whyNotStart(context, store, operation, all);
+  return obstacle ? { obstacle } : resolveSource(store, parseOperation(operation));
 }
 
 /** The checks that need the store. The TalosCluster's status may not show their result yet. */

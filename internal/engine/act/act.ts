@@ -9,6 +9,7 @@ import { actOnKeys } from '../keys/act.ts';
 import { keyActorOf } from '../keys/actor.ts';
 import { rememberLeaks, revokeReplacedJoinSecrets } from '../leaks/remember.ts';
 import { revokeStaleTokens } from '../repair/track.ts';
+import { releaseSource } from '../source/bundle.ts';
 import type { EffectResult, Performed, Renderer } from '../track.ts';
 import { engineTracks } from '../tracks.ts';
 import { restartOwner } from '../workloads/restart.ts';
@@ -135,6 +136,7 @@ async function complete(actor: Actor): Promise<void> {
   const { operation } = actor.observed.observation;
   for (const track of engineTracks(operation)) await track.removeRecord(actor, 'complete');
   await actor.ports.store.settlePrevious(operation.spec.previousBundle);
+  await releaseSource(actor);
 }
 
 /** Every step is safe to repeat. A node that has left the cluster is not uncordoned. */
@@ -149,6 +151,7 @@ async function abandon(
     else if (machinesIncomplete !== undefined)
       throw new Error(`${name} may still be cordoned and cannot be uncordoned: ${machinesIncomplete}`);
   }
+  await releaseSource(actor);
   if (keepsRecord === true) return;
   for (const track of engineTracks(operation)) await track.removeRecord(actor, 'abandon');
 }

@@ -1,19 +1,27 @@
 import { CA_TARGETS, type CaTarget } from '../../../api/v1alpha1/index.ts';
-import { createRotationRecord } from '../../../pkg/bundle/index.ts';
-import { type CertificateAndKey, createCa, lintRotation } from '../../../pkg/pki/index.ts';
+import { caOf, createRotationRecord } from '../../../pkg/bundle/index.ts';
+import {
+  type Certificate,
+  type CertificateAndKey,
+  createCa,
+  lintRotation,
+  successorAlgorithm,
+} from '../../../pkg/pki/index.ts';
 import { changesOf } from '../material.ts';
+import { givenBundle } from '../source/bundle.ts';
 import type { Actor } from './actor.ts';
 import { EffectRefusedError } from './effect-error.ts';
 
-/** Makes the new certificate authorities and stores them durably; after this the targets are frozen. */
+/** Stores the new CAs, generated or from the source bundle. After this the targets are fixed. */
 export async function writeRecord(actor: Actor, targets: readonly CaTarget[]): Promise<void> {
   const { state } = actor.observed;
   // One set of keys for the whole operation: a record that is there is taken up, never made anew.
   if (state.record !== undefined) return;
   const now = actor.ports.clock.now();
+  const given = await givenBundle(actor);
   const made: Partial<Record<CaTarget, CertificateAndKey>> = {};
   for (const target of CA_TARGETS.filter((each) => targets.includes(each)))
-    made[target] = await actor.newCa(target, now);
+    made[target] = given ? caOf(given, target) : await actor.newCa(target, now, caOf(state.bundle, target).certificate);
   const record = createRotationRecord(state.bundle, made, { operation: actor.owner });
   const problems = lintRotation(changesOf({ ...state, record }), { now });
   if (problems.length > 0) throw new EffectRefusedError(problems.map((problem) => problem.message).join('; '));
@@ -23,7 +31,7 @@ export async function writeRecord(actor: Actor, targets: readonly CaTarget[]): P
 /** A machine whose clock is a little behind must not find the new CA not yet valid. */
 const BACKDATE_MS = 300_000;
 
-/** The default maker of new certificate authorities: Talos's own profile. */
-export function newCa(target: CaTarget, now: number): Promise<CertificateAndKey> {
-  return createCa(target, { now, backdateMs: BACKDATE_MS });
+/** Generates a root in Talos's profile. It keeps the algorithm of `old`, because a client may support no other. */
+export function newCa(target: CaTarget, now: number, old: Certificate): Promise<CertificateAndKey> {
+  return createCa(target, { now, backdateMs: BACKDATE_MS, algorithm: successorAlgorithm(old) });
 }

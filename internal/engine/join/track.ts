@@ -3,6 +3,7 @@ import {
   createJoinRotationRecord,
   type JoinRotationRecord,
   joinRecordStanding,
+  joinSecretsOf,
   writeJoinRotationRecord,
 } from '../../../pkg/bundle/index.ts';
 import { deleteBootstrapSecret } from '../../../pkg/kube/index.ts';
@@ -13,6 +14,7 @@ import { JOIN_RECORD_DOCUMENT } from '../../store/index.ts';
 import { readJoinRecord } from '../../store/join-record.ts';
 import type { Actor } from '../act/actor.ts';
 import { EffectRefusedError } from '../act/effect-error.ts';
+import { givenBundle } from '../source/bundle.ts';
 import { type EngineTrack, partOf, patched } from '../track.ts';
 import { observeJoin } from './observe.ts';
 import { JOIN_TOOLS } from './tools.ts';
@@ -59,7 +61,10 @@ export async function writeJoinRecord(
   { ports, observed, owner }: Actor,
   targets: readonly JoinTarget[],
 ): Promise<void> {
-  const next = (ports.joinTools ?? JOIN_TOOLS).newSecrets(targets);
+  const given = await givenBundle({ ports, observed });
+  const next = given
+    ? pickJoinSecrets(joinSecretsOf(given), targets)
+    : (ports.joinTools ?? JOIN_TOOLS).newSecrets(targets);
   const record = createJoinRotationRecord(observed.state.bundle, next, { operation: owner });
   await ports.store.writeDocument(JOIN_RECORD_DOCUMENT, writeJoinRotationRecord(record), { create: true });
 }

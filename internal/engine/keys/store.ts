@@ -17,17 +17,20 @@ import { ENCRYPTION_PATCH_DOCUMENT, KEY_RECORD_DOCUMENT } from '../../store/inde
 import { keyRecordText } from '../../store/key-record.ts';
 import { pruneRetiredKeys, readCurrentKeys, readRetiredKeys, retireKeys } from '../../store/retired-keys.ts';
 import { EffectRefusedError } from '../act/effect-error.ts';
+import { givenBundle } from '../source/bundle.ts';
 import type { EffectResult } from '../track.ts';
 import { type KeyActor, nowOf, passed, routeOf, storedRecord } from './actor.ts';
 import { createKeyMaterial } from './material.ts';
 import { objectsNeeding } from './storage.ts';
+import { toolsFor } from './tools.ts';
 
 /** Stores the new keys before any node gets them. An existing record gets a new encryption key and keeps the rest. */
 export async function writeKeyRecord(actor: KeyActor): Promise<void> {
   const { context, observed, ports } = actor;
   const { bundle } = observed.state;
   const earlier = context.record && (await storedRecord(actor));
-  const material = await createKeyMaterial(context, bundle, earlier?.keys['service-account'], ports.keyTools);
+  const tools = toolsFor(await givenBundle(actor), ports.keyTools);
+  const material = await createKeyMaterial(context, bundle, earlier?.keys['service-account'], tools);
   if (earlier?.encryption !== undefined && material.encryption !== undefined) {
     await refuseIfUsed(
       actor,

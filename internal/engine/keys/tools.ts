@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { readExtraArgs } from '../../../pkg/machineconfig/extra-args.ts';
 import {
   layoutDigest,
@@ -35,6 +36,17 @@ export const KEY_TOOLS: KeyTools = {
   renderLayout,
   renderStage,
 };
+
+/** Tools that take the new keys from a source bundle, if there is one. */
+export function toolsFor(source: SecretsBundle | undefined, tools: KeyTools = KEY_TOOLS): KeyTools {
+  if (source === undefined) return tools;
+  const secret = source.secretboxEncryptionSecret;
+  return {
+    ...tools,
+    newKey: () => ({ ...tools.newKey(), ...(secret && { secret }) }),
+    newSigner: async () => source.serviceAccount,
+  };
+}
 
 /** Keeps the algorithm, because an external verifier may support no other. */
 function successorOf({ privateKey }: ServiceAccountKey): Promise<ServiceAccountKey> {

@@ -1,5 +1,6 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { isAtLeast } from '../../../api/v1alpha1/index.ts';
+import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { needsOf } from '../../rotation/ca/needs.ts';
 import { hasDroppedOldCas, isDispensable } from '../../rotation/excluded.ts';
@@ -54,6 +55,8 @@ export interface ObserveInput {
   readonly identities: Identities;
   readonly memory: Memory;
   readonly operation: TalosOperation;
+  /** For a plan, the source bundle that the store has no copy of yet. */
+  readonly source?: SecretsBundle | undefined;
 }
 
 /** One immutable picture of the cluster, together with the state that it was compared with. */

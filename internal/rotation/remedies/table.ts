@@ -144,6 +144,8 @@ export const ADVISERS: Readonly<Record<Reason, Adviser>> = {
   ForeignOperation: manual,
   InvalidExclusion: manual,
   InvalidSpec: manual,
+  SourceRefused: manual,
+  UpgradeInProgress: manual,
   JoinSecretUnsupported: manual,
   KeyConflict: manual,
   KeyOverlapUnsupported: manual,

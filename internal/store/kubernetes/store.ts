@@ -1,5 +1,7 @@
 import { join } from 'node:path';
+import type { RotationSource } from '../../../api/v1alpha1/index.ts';
 import { TALOS_MACHINE, type TalosCluster, type TalosMachine } from '../../../api/v1alpha1/resources/index.ts';
+import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { type KubeClient, type KubeRequest, readLease } from '../../../pkg/kube/index.ts';
 import type { ClusterAccess } from '../access.ts';
 import { openArchive, revokeArchive } from '../archive.ts';
@@ -14,6 +16,7 @@ import {
 } from '../directory/bundle-files.ts';
 import { StoreError } from '../error.ts';
 import type { ClusterStore, CredentialName } from '../store.ts';
+import { noteAdminExpiry } from './admin-expiry.ts';
 import { auditStore } from './audit.ts';
 import { type BundleTransaction, bundleSecret } from './bundle-secret.ts';
 import { clusterLease, getCluster } from './clusters.ts';
@@ -25,6 +28,7 @@ import { listForCluster, type ObjectName, objectsOf } from './objects.ts';
 import { operationStore } from './operations.ts';
 import { ageFilesOnly } from './plain-bundle.ts';
 import { type RetryPolicy, withRetry } from './retry.ts';
+import { readSourceSecret } from './source-secret.ts';
 
 export interface KubernetesStoreOptions extends ObjectName {
   /** The cluster's Lease. Without it, records and the bundle cannot be changed. Once it is lost, nothing can. */
@@ -39,6 +43,8 @@ export interface KubernetesStore extends ClusterStore, KeyCustody, ObjectName {
   /** Errors: `missing`. */
   readCluster(): Promise<TalosCluster>;
   listMachines(): Promise<readonly TalosMachine[]>;
+  /** The bundle to rotate to, from a Secret in the cluster's namespace. */
+  readSource(secret: NonNullable<RotationSource['secretRef']>): Promise<SecretsBundle>;
   access(): Promise<ClusterAccess>;
   /** Whether these resources are in the cluster that they describe. Known after `readState`. */
   isInside(): boolean;
@@ -95,6 +101,7 @@ export function openKubernetesStore(
     readCluster,
     endpoints: async () => (await readCluster()).spec.endpoints,
     listMachines,
+    readSource: async (ref) => readSourceSecret(client, namespace, ref, (await secret(readBundleFile)).bundle),
     async access() {
       const [cluster, machines] = await Promise.all([readCluster(), listMachines()]);
       const overrides = machines.flatMap(({ spec }) => (spec.address ? [[spec.hostname, spec.address] as const] : []));
@@ -119,6 +126,7 @@ export function openKubernetesStore(
         await settlePreviousFiles(at, choice);
       }),
 
+    noteAdminExpiry: async (seen) => noteAdminExpiry(client, await readCluster(), seen),
     readCredential,
     async readTalosconfig() {
       const text = await readCredential('talosconfig');

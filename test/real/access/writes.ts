@@ -105,6 +105,11 @@ export const WRITES = new Map<typeof TALOS_CLUSTER, [request: string, body: obje
       ['POST', newKeys({ keyFrom }), KEYHOLDERS],
       ['POST', { spec: { clusterRef, type: 'rotation', rotation: { compromised: true } } }, OPERATORS],
       ['POST', { spec: { clusterRef, type: 'rotation', keyRotation: { keyFrom } } }, KEYHOLDERS],
+      [
+        'POST',
+        { spec: { clusterRef, type: 'rotation', rotation: { to: { secretRef: { name: 'next' } } } } },
+        KEYHOLDERS,
+      ],
       ['POST', newKeys({ provider: 'kms', kms }), KEYHOLDERS],
       ['POST', annotated({ policy: 'pair', run: '9' }, newKeys({}).spec), CONTROLLERS],
       ['PATCH waiting', keys({ keyFrom }), KEYHOLDERS],

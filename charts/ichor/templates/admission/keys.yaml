@@ -25,6 +25,7 @@ spec:
   validations:
     {{- include "ichor.admission.keyField" "spec.keyRotation.keyFrom" | nindent 4 }}
     {{- include "ichor.admission.keyField" "spec.keyRotation.kms" | nindent 4 }}
+    {{- include "ichor.admission.keyField" "spec.rotation.to" | nindent 4 }}
 ---
 {{ include "ichor.admission.header" (list . "cluster-keys" "Deny") }}
 spec:

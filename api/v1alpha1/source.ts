@@ -1,0 +1,34 @@
+import { z } from 'zod';
+import { Fingerprint } from './fields.ts';
+
+/** A bundle that the user made, which supplies the new secrets of a rotation. */
+export const RotationSource = z.strictObject({
+  secretRef: z
+    .strictObject({
+      name: z
+        .string()
+        .max(253)
+        .regex(/^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/),
+      key: z
+        .string()
+        .max(253)
+        .regex(/^[-._a-zA-Z0-9]+$/)
+        .optional(),
+    })
+    .optional(),
+  fingerprint: Fingerprint.max(64).optional(),
+  /** Printable, because it appears in messages. */
+  name: z
+    .string()
+    .max(512)
+    .regex(/^\P{C}*$/u)
+    .optional(),
+});
+
+/** See the schema of the same name. */
+export type RotationSource = z.infer<typeof RotationSource>;
+
+/** A source bundle, for messages. */
+export function sourceName({ secretRef, name }: RotationSource = {}): string {
+  return secretRef ? `Secret ${secretRef.name}` : (name ?? 'the source bundle');
+}

@@ -1,0 +1,42 @@
+import { sourceName, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import { differingTargets, type SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { notePartialRotation, readSourceBundle, removeSourceBundles } from '../../store/source-bundle.ts';
+import type { Actor } from '../act/actor.ts';
+import type { EngineStore } from '../ports.ts';
+import { readingOf } from '../unknown.ts';
+
+/** The store's copy of the bundle that `spec.rotation.to` names. */
+export function sourceOf(store: EngineStore, { spec }: TalosOperation): Promise<SecretsBundle> {
+  return readSourceBundle(store, spec.rotation?.to?.fingerprint ?? '');
+}
+
+/** The bundle that supplies the new secrets, or nothing if Ichor generates them. */
+export async function givenBundle({
+  ports,
+  observed,
+}: Pick<Actor, 'ports' | 'observed'>): Promise<SecretsBundle | undefined> {
+  const { operation } = observed.observation;
+  return operation.spec.rotation?.to && sourceOf(ports.store, operation);
+}
+
+/** Notes what is left to rotate, and removes the copy of the source. Safe to repeat. */
+export async function releaseSource({ ports: { store }, observed }: Actor): Promise<void> {
+  const { operation } = observed.observation;
+  const to = operation.spec.rotation?.to;
+  if (to === undefined) return;
+  // A copy that is missing or damaged must not keep the operation from ending.
+  const source = await readingOf(() => sourceOf(store, operation));
+  const { bundle } = observed.state;
+  if (source.known && hasAnyOf(bundle, source.value, operation))
+    await notePartialRotation(store, bundle, { name: sourceName(to), bundle: source.value });
+  const others = (await store.listOperations()).filter(
+    ({ metadata, status }) => metadata.uid !== operation.metadata.uid && status.phase !== 'Completed',
+  );
+  await removeSourceBundles(store, others);
+}
+
+/** An aborted rotation may have replaced the join secrets, or nothing. */
+function hasAnyOf(bundle: SecretsBundle, source: SecretsBundle, operation: TalosOperation): boolean {
+  const differing = differingTargets(bundle, source);
+  return targetsOfOperation(operation).some((target) => !differing.includes(target));
+}

@@ -1,0 +1,127 @@
+import { isCaTarget, type TalosOperation, type Target, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import {
+  caOf,
+  differingTargets,
+  fieldOf,
+  otherThan,
+  type SecretsBundle,
+  secretFingerprints,
+  successorProblems,
+} from '../../../pkg/bundle/index.ts';
+import { leakedAmong, leakedTargets } from '../../rotation/leaks.ts';
+import type { SourceProblem, SourceReading } from '../../rotation/source/model.ts';
+import { readJoinRecord } from '../../store/join-record.ts';
+import { readKeyRecord } from '../../store/key-record.ts';
+import { readLeaks } from '../../store/leaked-secrets.ts';
+import { secretsInBundle } from '../leaks/held.ts';
+import type { Memory, Observed, ObserveInput } from '../observe/observe.ts';
+import type { ClusterState, EngineStore } from '../ports.ts';
+import { readingOf } from '../unknown.ts';
+import { sourceOf } from './bundle.ts';
+import { readUsedSecrets } from './used.ts';
+
+/** Opening the archive is slow, and the history does not change while an operation holds the lock. */
+const histories = new WeakMap<Memory, ReadonlySet<string>>();
+
+/** Adds the source bundle to the observation of an operation that has one, until it starts. */
+export async function observeSource(input: ObserveInput, observed: Observed): Promise<Observed> {
+  const { ports, memory, operation } = input;
+  if (operation.status.stage !== 'Pending' || operation.spec.rotation?.to === undefined) return observed;
+  const source = await readingOf(async () => {
+    const next = input.source ?? (await sourceOf(ports.store, operation));
+    const used = histories.get(memory) ?? (await readUsedSecrets(ports.store));
+    histories.set(memory, used);
+    return compare({ store: ports.store, state: observed.state, operation, next, used }, observed.observation.now);
+  });
+  return { ...observed, observation: { ...observed.observation, source } };
+}
+
+interface Comparison {
+  readonly store: EngineStore;
+  readonly state: ClusterState;
+  readonly operation: TalosOperation;
+  readonly next: SecretsBundle;
+  readonly used: ReadonlySet<string>;
+}
+
+async function compare(comparison: Comparison, now: number): Promise<SourceReading> {
+  const { state, next } = comparison;
+  const current = state.previous ?? state.bundle;
+  const differing = differingTargets(current, next);
+  const keyOf = (target: Target): string =>
+    isCaTarget(target) ? caOf(next, target).key.expose() : next.serviceAccount.privateKey.expose();
+  return {
+    differing,
+    problems: [
+      ...(await leaked(comparison, current)),
+      ...(await inOtherRecords(comparison)),
+      ...unchanged(comparison, differing),
+      ...secondSource(comparison),
+      ...usedBefore(comparison, differing),
+      ...successorProblems(current, next, now),
+    ],
+    cas: differing.filter(isCaTarget).map((target) => ({
+      target,
+      field: fieldOf(target),
+      old: caOf(current, target).certificate,
+      new: caOf(next, target).certificate,
+    })),
+    pkcs8: differing
+      .filter((target) => isCaTarget(target) || target === 'service-account')
+      .filter((target) => keyOf(target).startsWith('-----BEGIN PRIVATE KEY'))
+      .map((target) => ({ target, field: fieldOf(target).replace(/crt$/, 'key') })),
+  };
+}
+
+/** A listed secret must not come back. After a leak, the bundle must not even keep one. */
+async function leaked({ store, operation, next }: Comparison, current: SecretsBundle): Promise<SourceProblem[]> {
+  const listed = await readLeaks(store);
+  const refusesBundle = operation.spec.rotation?.compromised === true;
+  const lost = refusesBundle ? leakedTargets(targetsOfOperation(operation)) : [];
+  const leakedNow = secretsInBundle(current).filter(({ target }) => lost.includes(target));
+  return secretsInBundle(next).flatMap((secret) => {
+    const [entry] = leakedAmong(listed, [secret]);
+    if (entry === undefined && !leakedNow.some(({ fingerprint }) => fingerprint === secret.fingerprint)) return [];
+    const problem = entry
+      ? `has leaked, as the operation ${entry.operation} recorded`
+      : 'is the same as in the leaked bundle';
+    return { ...problemAt(secret.target, problem), refusesBundle };
+  });
+}
+
+/** An operation continues with the records that an earlier one left, so those must hold the same secrets. */
+async function inOtherRecords({ store, state, next }: Comparison): Promise<SourceProblem[]> {
+  const keys = await readKeyRecord(store, state.bundle);
+  const join = await readJoinRecord(store, state.bundle);
+  return otherThan(next, { ...state.record?.targets, ...keys?.keys, join: join?.new ?? {} }).map((target) =>
+    problemAt(target, 'an unfinished rotation has stored another secret. Finish or abort that rotation first'),
+  );
+}
+
+function unchanged({ operation }: Comparison, differing: readonly Target[]): SourceProblem[] {
+  return targetsOfOperation(operation)
+    .filter((target) => !differing.includes(target))
+    .map((target) => problemAt(target, 'is the secret that the cluster uses now'));
+}
+
+function secondSource({ operation }: Comparison): SourceProblem[] {
+  if (operation.spec.keyRotation?.keyFrom === undefined) return [];
+  return [problemAt('etcd-encryption', 'cannot be used together with spec.keyRotation.keyFrom')];
+}
+
+function usedBefore({ state, next, used }: Comparison, differing: readonly Target[]): SourceProblem[] {
+  const [fingerprints, held] = [secretFingerprints(next), secretsInBundle(next)];
+  const current = secretsInBundle(state.previous ?? state.bundle).map(({ fingerprint }) => fingerprint);
+  const isUsed = (target: Target): boolean =>
+    used.has(fingerprints[target] ?? '') ||
+    held.some((each) => each.target === target && used.has(each.fingerprint) && !current.includes(each.fingerprint));
+  return differing
+    .filter(isUsed)
+    .map((target) =>
+      problemAt(target, 'this cluster has used this secret before, and old credentials would work again'),
+    );
+}
+
+function problemAt(target: Target, problem: string): SourceProblem {
+  return { target, field: fieldOf(target), problem };
+}

@@ -1,0 +1,80 @@
+import { type CaTarget, sourceName, type Target, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import { isIntermediate, keyFamily } from '../../../pkg/pki/index.ts';
+import { printable } from '../clients/printable.ts';
+import { someNames } from '../names.ts';
+import type { Observation } from '../observation.ts';
+import type { SourceCa } from './model.ts';
+
+/** What a plan says about the bundle that it rotates to. */
+export interface SourceFacts {
+  readonly name: string;
+  readonly fingerprint: string;
+  /** The secrets in which the cluster still differs from the source afterwards. */
+  readonly remaining: readonly Target[];
+  readonly cas: readonly {
+    readonly target: CaTarget;
+    readonly algorithm: string;
+    readonly expires: string;
+    /** Only for an intermediate. */
+    readonly issuer?: string;
+  }[];
+}
+
+/** Nothing if Ichor generates the secrets. */
+export function sourceFacts(observation: Observation): SourceFacts | undefined {
+  const { operation, source } = observation;
+  const to = operation.spec.rotation?.to;
+  if (to === undefined || !source?.known) return undefined;
+  const targets = targetsOfOperation(operation);
+  return {
+    name: sourceName(to),
+    fingerprint: to.fingerprint ?? '',
+    remaining: source.value.differing.filter((target) => !targets.includes(target)),
+    cas: newCas(observation).map(({ target, new: ca }) => ({
+      target,
+      algorithm: ca.algorithm,
+      expires: new Date(ca.notAfter).toISOString(),
+      ...(isIntermediate(ca) && { issuer: printable(ca.issuer) }),
+    })),
+  };
+}
+
+function newCas({ operation, source }: Observation): readonly SourceCa[] {
+  const targets = targetsOfOperation(operation);
+  return source?.known ? source.value.cas.filter(({ target }) => targets.includes(target)) : [];
+}
+
+/** One line for the source, and one for each of its CAs. */
+export function sourceLines({ name, fingerprint, cas }: SourceFacts): string[] {
+  return [
+    `The new secrets come from ${name} (fingerprint ${fingerprint.slice(0, 16)})`,
+    ...cas.map(
+      ({ target, algorithm, expires, issuer }) =>
+        `${target} CA: ${algorithm}, valid until ${expires.slice(0, 10)}${issuer === undefined ? '' : `, issued by ${issuer}`}`,
+    ),
+  ];
+}
+
+/** What to say about a cluster that has only some secrets of a source. */
+export function matchesNeither(source: string, remaining: readonly Target[]): string {
+  return `matches neither its old bundle nor ${source} yet. Apply configs from neither until you have also rotated ${remaining.join(', ')} with --to`;
+}
+
+/** What the user must know before rotating to this source. `workloads` are those that mount kube-root-ca.crt. */
+export function sourceWarnings(observation: Observation, workloads: readonly string[]): string[] {
+  const facts = sourceFacts(observation);
+  if (facts === undefined) return [];
+  const cas = newCas(observation);
+  const intermediates = cas.filter((ca) => isIntermediate(ca.new)).map(({ target }) => target);
+  const changesKeyType = cas.some((ca) => ca.target === 'talos' && keyFamily(ca.old) !== keyFamily(ca.new));
+  return [
+    facts.remaining.length > 0 && `After this run the cluster ${matchesNeither(facts.name, facts.remaining)}.`,
+    changesKeyType &&
+      observation.machines.some(({ role }) => role === 'worker') &&
+      'The Talos CA changes its key type. Do not reboot a worker during Issuing: until it has its new config it gets no certificate, and so has no Talos API.',
+    intermediates.length > 0 &&
+      `Every control plane gets the key of an intermediate CA (${intermediates.join(', ')}), and can then issue certificates for anything that trusts its root. The nodes trust only the intermediate.`,
+    intermediates.includes('kubernetes') &&
+      `Pods get the Kubernetes CA without its root. Go clients accept that; clients that use OpenSSL, Node.js or Python fail from Issuing on.${workloads.length > 0 ? ` Check these workloads, which mount the CA: ${someNames(workloads, 20)}.` : ''}`,
+  ].filter((warning) => warning !== false);
+}

@@ -1,0 +1,7 @@
+/** A controller that upgrades and reboots nodes by itself. */
+export interface UpgraderReading {
+  readonly name: 'tuppr' | 'system-upgrade-controller';
+  /** What it is working on now. */
+  readonly active: readonly string[];
+  readonly isSuspended: boolean;
+}

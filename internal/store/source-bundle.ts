@@ -1,0 +1,73 @@
+import { z } from 'zod';
+import { TARGETS, type TalosOperation } from '../../api/v1alpha1/index.ts';
+import { bundleFromParts, differingTargets, type SecretsBundle, secretsFingerprint } from '../../pkg/bundle/index.ts';
+import type { DocumentStore } from './documents.ts';
+import { StoreError } from './error.ts';
+import { openPlainBundle } from './kubernetes/plain-bundle.ts';
+import { readTyped, writeTyped } from './typed-document.ts';
+
+type Reader = Pick<DocumentStore, 'readDocument'>;
+
+const COPY = /^source-[0-9a-f]{16}\.yaml$/;
+const PARTIAL_DOCUMENT = 'partial-rotation.yaml';
+
+/** What is left to do after a rotation to only a part of a source bundle. It holds no secrets. */
+const PartialRotation = z.object({
+  source: z.string(),
+  fingerprint: z.string(),
+  remaining: z.array(z.enum(TARGETS)),
+  /** The fingerprint of the cluster's bundle at that time. */
+  bundle: z.string(),
+});
+export type PartialRotation = z.infer<typeof PartialRotation>;
+
+function copyOf(fingerprint: string): string {
+  return `source-${fingerprint.slice(0, 16)}.yaml`;
+}
+
+/** Copies a source bundle into the store, so that the operation no longer depends on the source. Idempotent. */
+export function saveSourceBundle(store: DocumentStore, bundle: SecretsBundle): Promise<void> {
+  const path = copyOf(secretsFingerprint(bundle));
+  return store.writeDocument(path, Buffer.from(bundleFromParts(bundle, { path }).expose()).toString('utf8'));
+}
+
+/** Errors: `missing`, `malformed` if the copy holds other secrets, or `BundleError`. */
+export async function readSourceBundle(store: Reader, fingerprint: string): Promise<SecretsBundle> {
+  const path = copyOf(fingerprint);
+  const text = await store.readDocument(path);
+  if (text === undefined) throw new StoreError('missing', path, 'the copy of the source bundle is missing');
+  // A copy is never encrypted a second time. Opening a SOPS file would contact the key servers that it names.
+  const { bundle } = await openPlainBundle(Buffer.from(text), { path });
+  if (secretsFingerprint(bundle) === fingerprint) return bundle;
+  throw new StoreError('malformed', path, 'does not hold the source bundle that this operation names');
+}
+
+/** Removes the copies that none of these operations needs. */
+export async function removeSourceBundles(store: DocumentStore, open: readonly TalosOperation[]): Promise<void> {
+  const needed = open.map(({ spec }) => copyOf(spec.rotation?.to?.fingerprint ?? ''));
+  for (const name of await store.listDocuments()) {
+    if (COPY.test(name) && !needed.includes(name)) await store.removeDocument(name);
+  }
+}
+
+/** Records the secrets in which the cluster's bundle still differs from a source. */
+export function notePartialRotation(
+  store: DocumentStore,
+  bundle: SecretsBundle,
+  source: { readonly name: string; readonly bundle: SecretsBundle },
+): Promise<void> {
+  const remaining = differingTargets(bundle, source.bundle);
+  if (remaining.length === 0) return store.removeDocument(PARTIAL_DOCUMENT);
+  return writeTyped(store, PARTIAL_DOCUMENT, {
+    source: source.name,
+    fingerprint: secretsFingerprint(source.bundle),
+    remaining,
+    bundle: secretsFingerprint(bundle),
+  });
+}
+
+/** Nothing once the bundle has changed again. */
+export async function readPartialRotation(store: Reader, bundle: SecretsBundle): Promise<PartialRotation | undefined> {
+  const partial = await readTyped(store, PARTIAL_DOCUMENT, PartialRotation);
+  return partial?.bundle === secretsFingerprint(bundle) ? partial : undefined;
+}

@@ -1,0 +1,148 @@
+import {
+  bootstrapTokenId,
+  type CaTarget,
+  hasNameConstraints,
+  isIntermediate,
+  keyFamily,
+  lintRotation,
+} from '../pki/index.ts';
+import { CA_TARGETS, caOf, type SecretsBundle } from './bundle.ts';
+import { type BundleTarget, differingTargets } from './difference.ts';
+import { TALOSCTL_LAYOUT } from './layout.ts';
+
+/** Why one secret of a bundle cannot replace the current one. */
+export interface SuccessorProblem {
+  readonly target: BundleTarget;
+  /** As `talosctl gen secrets` names it. */
+  readonly field: string;
+  readonly problem: string;
+}
+
+/** A CA that expires in mid-rotation locks everyone out. */
+const LEAST_LIFETIME_DAYS = 7;
+
+/** gRPC metadata carries the Talos token, and takes only printable ASCII. */
+const TALOS_TOKEN = /^[!-~]{16,256}$/;
+const CLUSTER_ID = /^[!-~]{1,256}$/;
+
+/** The field of a bundle that holds a secret. */
+export function fieldOf(target: BundleTarget): string {
+  const { cas, secretbox, serviceAccountKey, trustdToken, bootstrapToken, clusterSecret } = TALOSCTL_LAYOUT;
+  const fields = {
+    talos: cas.talos.certificate,
+    kubernetes: cas.kubernetes.certificate,
+    etcd: cas.etcd.certificate,
+    'kubernetes-aggregator': cas['kubernetes-aggregator'].certificate,
+    'etcd-encryption': secretbox,
+    'service-account': serviceAccountKey,
+    'talos-token': trustdToken,
+    'bootstrap-token': bootstrapToken,
+    'cluster-identity': clusterSecret,
+  };
+  return fields[target].join('.');
+}
+
+/** Checks the secrets in which `next` differs from `current`, as far as that needs no node. */
+export function successorProblems(current: SecretsBundle, next: SecretsBundle, now: number): SuccessorProblem[] {
+  return differingTargets(current, next).flatMap((target) =>
+    problemsOf(target, { current, next, now })
+      .filter((found) => found !== false)
+      .map((found) =>
+        typeof found === 'string' ? { target, field: fieldOf(target), problem: found } : { target, ...found },
+      ),
+  );
+}
+
+interface Change {
+  readonly current: SecretsBundle;
+  readonly next: SecretsBundle;
+  readonly now: number;
+}
+
+type Found = false | string | Omit<SuccessorProblem, 'target'>;
+
+function problemsOf(target: BundleTarget, change: Change): Found[] {
+  const { current, next } = change;
+  switch (target) {
+    case 'etcd-encryption':
+      return encryptionProblems(change);
+    case 'service-account':
+      return [
+        CA_TARGETS.some((ca) =>
+          [current, next].some(
+            (each) => caOf(each, ca).certificate.publicKeyFingerprint === next.serviceAccount.fingerprint,
+          ),
+        ) && 'is also the key of a CA',
+      ];
+    case 'talos-token':
+      return [
+        !TALOS_TOKEN.test(next.trustdToken.expose()) && 'must be 16 to 256 printable ASCII characters without spaces',
+      ];
+    case 'bootstrap-token':
+      return [
+        bootstrapTokenId(next.bootstrapToken) === bootstrapTokenId(current.bootstrapToken) &&
+          'keeps the token ID before the dot. Talos never updates the Secret of an ID, so the old token would stay valid',
+      ];
+    case 'cluster-identity':
+      return identityProblems(change);
+    default:
+      return caProblems(target, change);
+  }
+}
+
+function caProblems(target: CaTarget, { current, next, now }: Change): Found[] {
+  const [old, fresh] = [caOf(current, target), caOf(next, target)];
+  const { certificate } = fresh;
+  const others = CA_TARGETS.filter((each) => each !== target).flatMap((each) => [
+    { name: `the current ${each} CA`, certificate: caOf(current, each).certificate },
+    { name: `the ${each} CA of the same bundle`, certificate: caOf(next, each).certificate },
+  ]);
+  const isEd25519 = keyFamily(certificate) === 'ed25519' && keyFamily(old.certificate) !== 'ed25519';
+  return [
+    hasNameConstraints(certificate) &&
+      'has name constraints. Ichor cannot verify that they allow every name and address that the nodes need',
+    ...lintRotation([{ target, old, new: fresh }], { now, others }).map(({ message }) => message),
+    certificate.notAfter < now + LEAST_LIFETIME_DAYS * 86_400_000 &&
+      `expires at ${new Date(certificate.notAfter).toISOString()}; a new CA must be valid for ${LEAST_LIFETIME_DAYS} more days`,
+    isEd25519 && target !== 'talos' && 'has an Ed25519 key, which is supported only for the Talos CA. Use ECDSA or RSA',
+    isIntermediate(certificate) && (REFUSED_INTERMEDIATES[target] ?? false),
+  ];
+}
+
+/** An intermediate is accepted only for the CAs that `test/e2e/own-bundle.test.ts` runs it as. */
+const REFUSED_INTERMEDIATES: Readonly<Partial<Record<CaTarget, string>>> = {
+  'kubernetes-aggregator':
+    'is an intermediate. Every extension API server would have to accept it without its root, and Ichor cannot verify that. Use a self-signed CA',
+};
+
+function encryptionProblems({ current, next }: Change): Found[] {
+  const key = next.secretboxEncryptionSecret;
+  if (next.aescbcEncryptionSecret !== undefined) {
+    const problem = 'Ichor rotates only to a secretbox key. Remove this field, and set secretboxencryptionsecret';
+    return [{ field: TALOSCTL_LAYOUT.aescbc.join('.'), problem }];
+  }
+  if (key === undefined) return ['is missing, and Ichor does not turn encryption off'];
+  const bytes = Buffer.from(key.expose(), 'base64');
+  const held = [current.secretboxEncryptionSecret, current.aescbcEncryptionSecret];
+  return [
+    bytes.length !== 32 && `decodes to ${bytes.length} bytes; expected 32`,
+    held.some((each) => each && bytes.equals(Buffer.from(each.expose(), 'base64'))) &&
+      'is one of the current encryption keys. To drop the aescbc key, supply a new key',
+  ];
+}
+
+function identityProblems({ current, next }: Change): Found[] {
+  const field = TALOSCTL_LAYOUT.clusterId.join('.');
+  const problem = 'is unchanged; cluster.id and cluster.secret must change together';
+  const [old, fresh] = [current, next].map(({ clusterSecret }) =>
+    Buffer.from(clusterSecret.expose(), 'base64').toString('hex'),
+  );
+  return [
+    next.clusterId === current.clusterId && { field, problem },
+    old === fresh && problem,
+    !CLUSTER_ID.test(next.clusterId) && {
+      field,
+      problem: 'must be at most 256 printable ASCII characters without spaces',
+    },
+  ];
+}
