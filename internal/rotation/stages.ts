@@ -11,6 +11,7 @@ import { merged } from './merged.ts';
 import { pass } from './pass.ts';
 import { roll } from './reboot/roll.ts';
 import { rollUnlessServed } from './reboot/roll-unless-served.ts';
+import { sourceIsUsable } from './source/gate.ts';
 import { askTracks } from './track.ts';
 
 type OpenStage = Exclude<OperationStage, 'Done'>;
@@ -79,7 +80,9 @@ function enter(context: Context, stage: OperationStage): Decision {
 }
 
 function preflight(context: Context): Decision | undefined {
-  const blocker = askTracks(context, (track) => track.preflight(context)) ?? trustIsKnown(context.observation);
+  const { observation } = context;
+  const blocker =
+    sourceIsUsable(observation) ?? askTracks(context, (track) => track.preflight(context)) ?? trustIsKnown(observation);
   return blocker === undefined ? undefined : blockedBy(blocker);
 }
 
