@@ -13,7 +13,7 @@ export {
   keyTargetsOf,
   LOCAL_PROVIDERS,
 } from './key-rotation.ts';
-export { CONTROL_PLANE_TARGETS, TALOS_API_TARGETS } from './nodes.ts';
+export { CONTROL_PLANE_TARGETS, RetiredNode, RetireRequest, TALOS_API_TARGETS } from './nodes.ts';
 export {
   API_VERSION,
   type CaRotationStatus,

@@ -10,7 +10,7 @@ export const KEY_REASONS = {
     'The encryption configs cannot be combined safely, or the requested key cannot be used. Fix what the message names. Never rename a key: its name is part of every object that it encrypted.',
   KmsPluginMissing: 'Start the KMS plugin on every control plane, on the host network. No node was changed.',
   MembershipChanged:
-    'A control plane joined, left or was upgraded during the rotation. Undo the join, or finish the upgrade on every control plane. For a permanently lost node, run ichor operation retire-node.',
+    'The control planes must keep one Talos and Kubernetes version during a key rotation. Finish the upgrade on every control plane, or upgrade the one that has joined.',
   KeysStored: 'The new keys are stored. No node uses them yet.',
   ReadOnlyDeploy: 'The new keys are being added to the API servers, one at a time, for reading only.',
   WaitingApproval:
@@ -26,8 +26,4 @@ export const KEY_REASONS = {
     'Tokens signed by the old service-account key may still be in use. Wait, or resume with --restart-workloads to replace the pods sooner.',
   OldTokensInUse:
     'Some tokens of the old service-account key will not be renewed automatically. Recreate the token Secrets or restart the clients that the message names, or resume with --old-tokens invalidate.',
-  RetiringNode:
-    'A lost control plane is being removed from etcd and Kubernetes. Replace it after the rotation is complete.',
-  RetireRefused:
-    'A node can be retired only while it is unreachable and the other control planes form a quorum. Remove it from spec.keyRotation.retiredNodes, or restore the other control planes.',
 } as const satisfies Record<string, string>;

@@ -69,7 +69,7 @@ export const KeyRotationSpec = z.strictObject({
   tokenOverlapSeconds: z.int().min(0).max(31_536_000).optional(),
   /** `Invalidate` drops the old service-account key even though tokens that it signed may be in use. Defaults to `Wait`. */
   oldTokens: z.enum(['Wait', 'Invalidate']).optional(),
-  /** Permanently lost control planes to remove from etcd and Kubernetes. */
+  /** The same as `spec.retiredNodes`, by name. */
   retiredNodes: z.array(z.string().max(253)).max(16).optional(),
   ...StorageSpecFields,
 });
@@ -143,7 +143,7 @@ export const KeyRotationStatus = z.strictObject({
   resources: z.array(z.string()).optional(),
   /** Whether regenerated machine configs need the document `encryption-patch.yaml`. */
   needsPatch: z.boolean().optional(),
-  /** The control planes at the start. A join, a replacement or an upgrade blocks the rotation. */
+  /** The control planes at the start. A partial upgrade blocks the rotation. */
   members: z
     .array(z.strictObject({ name: z.string(), memberID: z.string(), talos: z.string(), kubernetes: z.string() }))
     .optional(),

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { Timestamp } from './fields.ts';
 import type { Target } from './rotation.ts';
 
 /** The secrets that only control planes hold. */
@@ -12,10 +13,35 @@ export const CONTROL_PLANE_TARGETS: readonly Target[] = [
 /** A worker that boots with the old value of one of these gets no certificate for its Talos API. */
 export const TALOS_API_TARGETS: readonly Target[] = ['talos', 'talos-token'];
 
+/** A control plane that the user has declared lost. */
+export const RetireRequest = z.strictObject({
+  name: z.string().min(1).max(253),
+  memberID: z.string().max(16).optional(),
+  replace: z.boolean().optional(),
+});
+
+/** See the schema of the same name. */
+export type RetireRequest = z.infer<typeof RetireRequest>;
+
+/** A control plane that the operation has removed. */
+export const RetiredNode = z.strictObject({
+  name: z.string(),
+  memberID: z.string().optional(),
+  /** The number of etcd members that were left. */
+  remaining: z.int().nonnegative(),
+  retiredAt: Timestamp,
+  /** When another control plane was first seen. */
+  replacedAt: Timestamp.optional(),
+});
+
+/** See the schema of the same name. */
+export type RetiredNode = z.infer<typeof RetiredNode>;
+
 /** Spec fields about the nodes themselves. All can be changed while the operation runs. */
 export const NODE_SPEC_FIELDS = {
   rebootMode: z.enum(['Default', 'PowerCycle']).optional(),
   excludeNodes: z.array(z.string().min(1).max(253)).max(500).optional(),
+  retiredNodes: z.array(RetireRequest).max(16).optional(),
 };
 
 /** Descriptions of those fields in the CRD. */
@@ -23,7 +49,12 @@ export const NODE_DESCRIPTIONS = {
   'spec.rebootMode':
     '`PowerCycle` reboots through the firmware, for machines that hang after kexec. `Default` lets Talos use kexec.',
   'spec.excludeNodes':
-    'Workers that the rotation does not wait for. One that misses a rotation of the Talos CA must be reset at its console.',
+    'Workers that the operation does not wait for, and Nodes without a machine of their own. A worker that misses a rotation of the Talos CA must be reset at its console.',
+  'spec.retiredNodes':
+    'Permanently lost control planes to remove from etcd and Kubernetes. If two remain, each reboot interrupts the Kubernetes API.',
+  'spec.retiredNodes.memberID': 'Its etcd member. Needed only to retire a second machine of the same name.',
+  'spec.retiredNodes.replace': 'Waits for a new control plane before continuing.',
+  'status.caRotation.retiredNodes': 'The control planes that the operation has removed.',
   'status.caRotation.leftOutNodes': 'The excluded workers that were not up to date at the end of the last stage.',
   'status.caRotation.etcdRebootEndedAt': 'When the latest rebooted control plane was healthy again.',
 };
@@ -36,6 +67,12 @@ export const NODE_REASONS = {
     'A Talos upgrade is waiting for the next boot of this node. Reboot the node yourself to finish the upgrade, or cancel it with talosctl meta delete 0x07.',
   TimeServerUnreachable:
     'After a boot, Talos starts etcd and the kubelet only when a time server has answered. Fix NTP, or set a bootTimeout in the time settings of the machine config. Ichor checks again every minute.',
-  InvalidExclusion: 'Name only workers in --exclude-node or spec.excludeNodes, as kubectl get nodes shows them.',
+  InvalidExclusion:
+    'Name only workers in --exclude-node or spec.excludeNodes, as kubectl get nodes shows them. A lost control plane is retired instead.',
   NodesLeftOut: 'Ichor records which excluded workers are behind. It updates one that returns in time.',
+  RetiringNode: 'A lost control plane is being removed from etcd and Kubernetes.',
+  RetireRefused:
+    'A control plane can be retired only while it is unreachable and the others form a quorum. Restore the others, or withdraw the request with ichor operation retire-node --node NAME --cancel.',
+  AwaitingReplacement:
+    'Prepare the config of a new control plane with ichor operation join-config, and apply it. To finish without one, repeat ichor operation retire-node without --replace.',
 } as const;

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { CLIENT_SPEC_FIELDS, ClientsStatus } from './clients.ts';
 import { Applied, Fingerprint, InFlight, Stage, Timestamp } from './fields.ts';
 import { KeyRotationSpec, KeyRotationStatus } from './key-rotation.ts';
-import { NODE_SPEC_FIELDS } from './nodes.ts';
+import { NODE_SPEC_FIELDS, RetiredNode } from './nodes.ts';
 import { REASONS, type Reason } from './reasons.ts';
 import { Remedy } from './remedy.ts';
 import { RepairSpec, RepairStatus } from './repair.ts';
@@ -94,6 +94,7 @@ const CaRotationStatus = z.strictObject({
   etcdForfeited: z.string().optional(),
   evacuation: Evacuation.optional(),
   leftOutNodes: z.array(z.string()).optional(),
+  retiredNodes: z.array(RetiredNode).optional(),
   rootCaBundle: RootCaBundleStatus.optional(),
   staleWorkloads: StaleWorkloadsStatus.optional(),
   apidRestarts: z.array(ApidRestart).optional(),

@@ -43,7 +43,7 @@ export type CommandText = (args: readonly string[]) => string;
 
 /** The command of a remedy, if it has one. */
 export function remedyCommand({ action, args }: Remedy, commandText: CommandText = plainCommand): string | undefined {
-  return action === 'run' && args !== undefined ? commandText(args) : undefined;
+  return action !== 'rerun' && args !== undefined ? commandText(args) : undefined;
 }
 
 function plainCommand(args: readonly string[]): string {

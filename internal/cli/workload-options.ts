@@ -10,7 +10,8 @@ const REBOOT_MODES = { default: 'Default', powercycle: 'PowerCycle' } as const;
 /** For every kind of rotation. */
 export const EXCLUDE_NODE_OPTION: OptionSpec = {
   flags: '--exclude-node <names>',
-  summary: 'workers to go on without; one that misses a Talos CA rotation must be reset at its console',
+  summary:
+    'workers or stray Nodes to continue without; a worker that misses a Talos CA rotation must be reset at its console',
   isList: true,
 };
 

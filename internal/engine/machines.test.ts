@@ -30,6 +30,6 @@ describe('the address of a node', () => {
   });
 
   it('is reported as missing otherwise', async () => {
-    expect((await list({})).incomplete).toContain('Nodes without an address: w1');
+    expect(await list({})).toMatchObject({ machines: [], strays: [{ name: 'w1', stray: 'no-address' }] });
   });
 });

@@ -1,6 +1,8 @@
 import { listNodes, type NodeView } from '../../pkg/kube/index.ts';
 import { splitAddress } from '../../pkg/net/index.ts';
 import { APID_PORT, MEMBER } from '../../pkg/talos/index.ts';
+import type { StrayNode } from '../rotation/membership/standing.ts';
+import { type AddressClaim, successorsOf } from '../rotation/membership/strays.ts';
 import { explicitAddress, type NetworkNode } from './reach/network.ts';
 import type { MachineRef, Session } from './session.ts';
 import { readingOf } from './unknown.ts';
@@ -10,9 +12,11 @@ export interface ListedMachine extends NetworkNode {
   readonly node: NodeView | undefined;
 }
 
-/** The live list of machines, and why it may not be complete. */
+/** The live list of machines. */
 export interface MachineList {
   readonly machines: readonly ListedMachine[];
+  readonly strays: readonly StrayNode[];
+  /** Why the Nodes could not be listed. */
   readonly incomplete: string | undefined;
 }
 
@@ -32,11 +36,12 @@ export async function listMachines(
   network.givenEndpoints = endpoints;
   const asked = candidates(known, endpoints);
   const reading = await readingOf(() => session.anyKube(asked, (client) => listNodes(client)));
-  if (!reading.known) return { machines: known, incomplete: `no API server listed the Nodes: ${reading.message}` };
+  if (!reading.known)
+    return { machines: known, strays: [], incomplete: `no API server listed the Nodes: ${reading.message}` };
   const nodes = reading.value;
   const discovered = nodes.every((node) => addressesOf(node).length > 0) ? undefined : await discover(session, asked);
-  const homeless: string[] = [];
-  const machines = nodes.flatMap((node): ListedMachine[] => {
+  const strays: StrayNode[] = [];
+  const addressed = nodes.flatMap((node): ListedMachine[] => {
     const { name } = node;
     const explicit = explicitAddress(network.access, name);
     const reported = addressesOf(node);
@@ -44,14 +49,24 @@ export async function listMachines(
       reported.length > 0 ? reported : (discovered?.get(name) ?? []);
     const role = node.isControlPlane ? 'controlplane' : 'worker';
     if (address) return [{ name, address, otherAddresses, role, node, mayBeShared: node.internalIps.length === 0 }];
-    homeless.push(name);
+    strays.push({ name, role, stray: 'no-address' });
     return [];
   });
+  // An address that the user set, or one that may be shared, says nothing about which machine a Node is.
+  const own = addressed.filter(({ name, mayBeShared }) => !mayBeShared && !explicitAddress(network.access, name));
+  const successors = successorsOf(own.map(claimOf));
+  const machines = addressed.filter(({ name, role, address }) => {
+    const successor = successors.get(name);
+    if (successor) strays.push({ name, role, stray: 'left-behind', successor: { name: successor.name, address } });
+    return successor === undefined;
+  });
   network.nodes = new Map(machines.map((machine) => [machine.name, machine]));
-  return {
-    machines: sortMachines(machines),
-    incomplete: homeless.length > 0 ? `Nodes without an address: ${homeless.join(', ')}` : undefined,
-  };
+  return { machines: sortMachines(machines), strays, incomplete: undefined };
+}
+
+function claimOf({ name, address, node }: ListedMachine): AddressClaim {
+  const lastSeenAt = Math.max(node?.leaseRenewedAt ?? 0, node?.heartbeatAt ?? 0, node?.createdAt ?? 0);
+  return { name, address, isReady: node?.ready === 'True', lastSeenAt };
 }
 
 /** Some cloud providers report only an ExternalIP. */

@@ -21,6 +21,8 @@ import {
   unreachableEndpoints,
 } from '../engine/index.ts';
 import { observeOperation } from '../engine/tracks.ts';
+import type { StrayNode } from '../rotation/membership/standing.ts';
+import { describeStrays } from '../rotation/membership/strays.ts';
 import type { Observation } from '../rotation/observation.ts';
 import type { ClusterStore } from '../store/index.ts';
 import { OperationError } from './error.ts';
@@ -34,6 +36,8 @@ export interface ClusterView extends Disposable {
   /** The control planes as Kubernetes lists them now. Errors: those of the call that failed last. */
   controlPlanes(): Promise<readonly ListedMachine[]>;
   machines(): Promise<readonly ListedMachine[]>;
+  /** The Nodes of the last list that lead to no machine of their own. */
+  strays(): readonly StrayNode[];
   /** The name in the configuration of the first control plane that answers. */
   clusterName(): Promise<string>;
   identity(): Promise<ClusterIdentity>;
@@ -99,11 +103,16 @@ export function createClusterView({ store, connections, clock, endpoints: given 
     for (let attempt = 1; ; attempt += 1) {
       const list = await listMachines(session, memory.machines, endpoints);
       memory.machines = list.machines;
+      memory.strays = list.strays;
       if (list.machines.length > 0) return list.machines;
       // Asked once more for the error itself: callers decide on its kind whether to wait.
       await session.anyKube([{ name: address, address }], (client) => listNodes(client));
       // It answers now.
-      if (attempt === LISTINGS) throw new OperationError('unreachable', list.incomplete ?? 'Kubernetes lists no Node');
+      if (attempt === LISTINGS)
+        throw new OperationError(
+          'unreachable',
+          list.incomplete ?? describeStrays(list.strays) ?? 'Kubernetes lists no Node',
+        );
     }
   }
 
@@ -123,6 +132,7 @@ export function createClusterView({ store, connections, clock, endpoints: given 
     session,
     givenEndpoints: given,
     machines,
+    strays: () => memory.strays,
     controlPlanes,
     identity,
     clusterName: async () => (await identity()).name,

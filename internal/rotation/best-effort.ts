@@ -1,6 +1,7 @@
 import type { Settings } from './context.ts';
 import { type Act, type Decision, machinesOf } from './decision.ts';
-import { concernsWorkers, isExcluded, leftOutNote } from './excluded.ts';
+import { leftOutNote } from './excluded.ts';
+import { concernsWorkers, isExcluded } from './membership/standing.ts';
 import type { MachineObservation, Observation } from './observation.ts';
 
 /** Decides for an observation, without the workers that are set aside. */
@@ -12,13 +13,15 @@ type Decide = (observation: Observation) => Decision;
  * operation up. Before a stage ends, the status records the workers that have not kept up.
  */
 export function withExcludedWorkers(observation: Observation, settings: Settings, decide: Decide): Decision {
-  const { operation, machines } = observation;
+  const { operation, machines, strayNodes = [] } = observation;
   const decision = decide(observation);
   const excluded = machines.filter((machine) => isExcluded(operation, machine));
   const recorded = operation.status.caRotation.leftOutNodes ?? [];
-  if (excluded.length + recorded.length === 0 || !concernsWorkers(operation)) return decision;
+  // A Node without an address may still be a Talos machine.
+  const unaddressed = strayNodes.filter((each) => each.stray === 'no-address' && isExcluded(operation, each));
+  if (excluded.length + unaddressed.length + recorded.length === 0 || !concernsWorkers(operation)) return decision;
 
-  const leftOut: string[] = [];
+  const leftOut = unaddressed.map(({ name }) => name);
   for (const worker of excluded) {
     // Also for one that is unreachable: it may be restarting what Ichor has just changed.
     const own = decide(including(observation, worker));
@@ -27,17 +30,23 @@ export function withExcludedWorkers(observation: Observation, settings: Settings
     if (own.kind === 'act' && own.effect.kind === 'update-status' && endsStage(decision)) return own;
     if (!worker.talos.known || !endsStage(own)) leftOut.push(worker.name);
   }
-  if (!endsStage(decision)) return namingAway(decision, excluded);
+  if (!endsStage(decision)) return namingAway(decision, observation, excluded);
   if (leftOut.join() !== recorded.join()) return record(leftOut);
   const note = decision.effect.stage === 'Done' ? leftOutNote(operation) : undefined;
   return note === undefined ? decision : { ...decision, message: `${note}. On the other nodes: ${decision.message}` };
 }
 
-/** An abort cannot roll back a worker that is unreachable. */
-function namingAway(decision: Decision, excluded: readonly MachineObservation[]): Decision {
+/** An abort can neither roll back a worker that is unreachable, nor give it the join secrets that stay replaced. */
+function namingAway(
+  decision: Decision,
+  { operation, join }: Observation,
+  excluded: readonly MachineObservation[],
+): Decision {
   const away = excluded.filter(({ talos }) => !talos.known).map(({ name }) => name);
   if (decision.kind !== 'act' || decision.effect.kind !== 'abandon' || away.length === 0) return decision;
-  return { ...decision, message: `${decision.message}; ${away.join(', ')} could not be checked` };
+  const isReplaced = operation.status.joinRotation?.secrets.some((each) => join?.bundle[each.name] === each.new);
+  const note = isReplaced ? leftOutNote(operation, away) : `${away.join(', ')} could not be checked`;
+  return { ...decision, message: `${decision.message}; ${note}` };
 }
 
 function including(observation: Observation, { name }: MachineObservation): Observation {

@@ -3,6 +3,7 @@ import { aborted } from './abort.ts';
 import { withExcludedWorkers } from './best-effort.ts';
 import { type Context, DEFAULT_SETTINGS, firstDecision, type Settings, type Step } from './context.ts';
 import { blockedBy, type Decision, SETTLE_RECHECK_MS, waitFor } from './decision.ts';
+import { awaitReplacement, retire } from './membership/retire.ts';
 import type { Observation } from './observation.ts';
 import { caughtUp } from './position.ts';
 import { quiescence } from './quiescence.ts';
@@ -13,7 +14,7 @@ import { askTracks } from './track.ts';
 import { contextOf } from './tracks.ts';
 
 /** In order. The first rule with an answer decides, and the stage decides otherwise. */
-const RULES: readonly Step[] = [urgent, caughtUp, aborted, quiescence, recorded, rebooting, paused];
+const RULES: readonly Step[] = [urgent, retire, caughtUp, aborted, quiescence, recorded, rebooting, paused, awaitReplacement];
 
 /** What an operation of any type does next, from one observation alone. */
 export function decide(observation: Observation, settings: Settings = DEFAULT_SETTINGS): Decision {

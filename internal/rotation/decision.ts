@@ -81,6 +81,8 @@ export type Effect =
   /** `staged` is applied in staged mode first. */
   | { readonly kind: 'reboot'; readonly machine: string; readonly staged?: ConfigChange }
   | { readonly kind: 'uncordon'; readonly machine: string }
+  /** Removes the etcd member of a lost control plane, if it has one, and its Node. */
+  | { readonly kind: 'retire-node'; readonly machine: string; readonly memberId: string | undefined }
   | { readonly kind: 'write-join-record'; readonly targets: readonly JoinTarget[] }
   | { readonly kind: 'delete-bootstrap-secret' }
   | { readonly kind: 'write-repair-record'; readonly record: RepairRecord }

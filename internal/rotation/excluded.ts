@@ -1,45 +1,11 @@
-import {
-  CONTROL_PLANE_TARGETS,
-  isRepair,
-  TALOS_API_TARGETS,
-  type TalosOperation,
-  targetsOfOperation,
-} from '../../api/v1alpha1/index.ts';
+import { TALOS_API_TARGETS, type TalosOperation, targetsOfOperation } from '../../api/v1alpha1/index.ts';
 import type { Context } from './context.ts';
 import type { Blocker } from './decision.ts';
+import { concernsWorkers, setAside } from './membership/standing.ts';
 import { someNames } from './names.ts';
 import type { MachineObservation, Observation } from './observation.ts';
 
 type Operation = Pick<TalosOperation, 'spec' | 'status'>;
-type Node = Pick<MachineObservation, 'name' | 'role'>;
-
-/** Whether workers hold any secret that the operation changes. */
-export function concernsWorkers(operation: Operation): boolean {
-  if (isRepair(operation.spec)) return true;
-  return targetsOfOperation(operation).some((target) => !CONTROL_PLANE_TARGETS.includes(target));
-}
-
-/** Whether the user has excluded this node. A control plane cannot be excluded. */
-export function isExcluded({ spec }: Operation, { name, role }: Node): boolean {
-  return role === 'worker' && spec.excludeNodes?.includes(name) === true;
-}
-
-/** Whether the operation goes on while this node is unreachable. */
-export function isDispensable(operation: Operation, node: Node): boolean {
-  return isExcluded(operation, node) || (node.role === 'worker' && !concernsWorkers(operation));
-}
-
-/** The workers that no gate waits for: those that are excluded, and unreachable ones that hold none of the secrets. */
-export function setAside({ operation, machines }: Pick<Observation, 'operation' | 'machines'>): MachineObservation[] {
-  return machines.filter((each) => (each.talos.known ? isExcluded : isDispensable)(operation, each));
-}
-
-/** The observation without the workers that are set aside. Tracks and gates see only this. */
-export function withoutSetAside<T extends Pick<Observation, 'operation' | 'machines'>>(observation: T): T {
-  const aside = setAside(observation);
-  if (aside.length === 0) return observation;
-  return { ...observation, machines: observation.machines.filter((each) => !aside.includes(each)) };
-}
 
 /** Whether a node is healthy and on the new CAs alone. Only then is an excluded one probed with the old credentials. */
 export function hasDroppedOldCas({ talos, node }: MachineObservation): boolean {
@@ -50,10 +16,10 @@ export function hasDroppedOldCas({ talos, node }: MachineObservation): boolean {
 
 /** Before the start, refuses a name in `excludeNodes` that is not a worker's. Later such a name has no effect. */
 export function wrongExclusion({ observation, stage, setAside: aside = [] }: Context): Blocker | undefined {
-  const { operation, machines, machinesIncomplete } = observation;
+  const { operation, machines, machinesIncomplete, strayNodes = [] } = observation;
   if (stage !== 'Pending' || machinesIncomplete !== undefined) return undefined;
   for (const name of operation.spec.excludeNodes ?? []) {
-    if (aside.some((each) => each.name === name)) continue;
+    if ([...aside, ...strayNodes].some((each) => each.name === name)) continue;
     const role = machines.find((each) => each.name === name)?.role;
     if (role === 'controlplane') {
       return { reason: 'InvalidExclusion', message: `${name} is a control plane, and only workers can be excluded` };
@@ -69,21 +35,22 @@ function cutsOffTalosApi(operation: Operation): boolean {
   return targetsOfOperation(operation).some((target) => TALOS_API_TARGETS.includes(target));
 }
 
-/** How to bring back a worker that has missed this operation. */
-function recoverySteps(operation: Operation): string {
-  const apply = 'apply a worker config generated from the new secrets.yaml';
-  return cutsOffTalosApi(operation)
-    ? `reset it at its console, unless its Talos API still answers, and ${apply}`
-    : `start it and ${apply}`;
+/** How to bring back a worker that has missed these operations. */
+function recoverySteps(missed: readonly Operation[]): string {
+  return missed.some(cutsOffTalosApi)
+    ? `if its Talos API still answers, run ichor config apply. After a boot it has none, so reset it at its console and apply a worker config generated from the current secrets.yaml`
+    : 'start it and run ichor config apply';
 }
 
 /** What to do about the workers that an operation has left out; `undefined` if there are none. */
 export function leftOutNote(
   operation: Operation,
   names = operation.status.caRotation.leftOutNodes ?? [],
+  missedEarlier: readonly Operation[] = [],
 ): string | undefined {
   if (names.length === 0) return undefined;
-  return `${someNames(names, 20)} ${names.length === 1 ? 'was' : 'were'} left out and may still have the old secrets. To bring such a node back: ${recoverySteps(operation)}`;
+  const steps = recoverySteps([...missedEarlier, operation]);
+  return `${someNames(names, 20)} ${names.length === 1 ? 'was' : 'were'} left out and may still have the old secrets. To bring such a node back: ${steps}`;
 }
 
 /** The warning for a user who changes the exclusions of a running operation, and so sees no plan. */
@@ -95,7 +62,7 @@ export function newExclusionWarning(operation: Operation, given: readonly string
 
 function exclusionWarning(operation: Operation, names: readonly string[]): string {
   const loss = cutsOffTalosApi(operation) ? 'boots without a Talos API' : 'keeps the old secrets';
-  return `Excluded: ${someNames(names, 20)}. Ichor does not wait for such a node, and updates it only if it is reachable during the rotation. One that misses the rotation ${loss}. To bring it back: ${recoverySteps(operation)}.`;
+  return `Excluded: ${someNames(names, 20)}. Ichor does not wait for such a node, and updates it only if it is reachable during the rotation. One that misses the rotation ${loss}. To bring it back: ${recoverySteps([operation])}.`;
 }
 
 /** The plan's warnings about the workers that are set aside. */

@@ -60,12 +60,14 @@ export function passesByItself(blocker: Blocker): boolean {
 /** Milliseconds since we last changed something that disturbs a machine. */
 export function sinceLastChange(context: Context): number {
   const { applied, etcdRestartedAt, etcdRebootEndedAt, stageStartedAt, apidRestarts = [] } = context.status;
+  const retired = context.status.retiredNodes?.at(-1);
   const times = [
     ...applied.map((each) => each.appliedAt),
     etcdRestartedAt,
     etcdRebootEndedAt,
     stageStartedAt,
     apidRestarts.at(-1)?.requestedAt,
+    retired?.replacedAt ?? retired?.retiredAt,
   ];
   return Math.min(...times.map((time) => elapsedSince(context, time)));
 }

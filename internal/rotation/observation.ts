@@ -2,6 +2,7 @@ import type { CaTarget, OperationStage, TalosOperation, Target } from '../../api
 import type { Certificate, Fingerprint } from '../../pkg/pki/index.ts';
 import type { ClientObservation } from './clients/observation.ts';
 import type { JoinObservation, NodeJoin } from './join/observation.ts';
+import type { StrayNode } from './membership/standing.ts';
 import type { RebootRisks, SavedConfigReading } from './node-disk.ts';
 import type { RepairObservation } from './repair/model.ts';
 import type { SourceReading } from './source/model.ts';
@@ -266,6 +267,8 @@ export interface Observation extends ClientObservation {
   readonly machines: readonly MachineObservation[];
   /** Why the list of machines is not known to be complete; absent where it is. */
   readonly machinesIncomplete?: string;
+  /** Nodes that lead to no machine of their own. Those that block the operation also make the list incomplete. */
+  readonly strayNodes?: readonly StrayNode[];
   /** Machines without a Node, as far as discovery knows of any; unknown where it does not even name those in the list. */
   readonly unlisted?: Reading<readonly UnlistedMachine[]>;
   readonly kubernetes: KubernetesObservation;

@@ -30,7 +30,7 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
     'The least time to publish the new service-account key before it signs, and to accept the old one afterwards.',
   'spec.keyRotation.oldTokens':
     '`Invalidate` drops the old service-account key even if its tokens may be in use. Defaults to `Wait`.',
-  'spec.keyRotation.retiredNodes': 'Permanently lost control planes to remove from etcd and Kubernetes.',
+  'spec.keyRotation.retiredNodes': 'The same as `spec.retiredNodes`, by name.',
   'spec.paused': 'Stops the rotation after the current step.',
   'spec.restartWorkloads':
     'Which workloads are restarted for a new Kubernetes CA or service-account key: System (kube-proxy, CNI, DNS and CSR approvers), Rolling (all), Never, or Wait until their owners have restarted them.',

@@ -214,7 +214,7 @@ spec:
                         - Wait
                         - Invalidate
                     retiredNodes:
-                      description: Permanently lost control planes to remove from etcd and Kubernetes.
+                      description: The same as `spec.retiredNodes`, by name.
                       maxItems: 16
                       type: array
                       items:
@@ -373,13 +373,31 @@ spec:
                     - Default
                     - PowerCycle
                 excludeNodes:
-                  description: Workers that the rotation does not wait for. One that misses a rotation of the Talos CA must be reset at its console.
+                  description: Workers that the operation does not wait for, and Nodes without a machine of their own. A worker that misses a rotation of the Talos CA must be reset at its console.
                   maxItems: 500
                   type: array
                   items:
                     type: string
                     minLength: 1
                     maxLength: 253
+                retiredNodes:
+                  description: Permanently lost control planes to remove from etcd and Kubernetes. If two remain, each reboot interrupts the Kubernetes API.
+                  maxItems: 16
+                  type: array
+                  items:
+                    type: object
+                    required:
+                      - name
+                    properties:
+                      name:
+                        type: string
+                        minLength: 1
+                        maxLength: 253
+                      memberID:
+                        type: string
+                        maxLength: 16
+                      replace:
+                        type: boolean
                 waitForClientsSeconds:
                   description: "Waits until no client has used an old credential for this long: before Issuing for certificates, and before Dropping for all credentials. Absent or 0 does not wait."
                   type: integer
@@ -739,6 +757,29 @@ spec:
                       type: array
                       items:
                         type: string
+                    retiredNodes:
+                      description: The control planes that the operation has removed.
+                      type: array
+                      items:
+                        type: object
+                        required:
+                          - name
+                          - remaining
+                          - retiredAt
+                        properties:
+                          name:
+                            type: string
+                          memberID:
+                            type: string
+                          remaining:
+                            type: integer
+                            minimum: 0
+                          retiredAt:
+                            type: string
+                            format: date-time
+                          replacedAt:
+                            type: string
+                            format: date-time
                     rootCaBundle:
                       description: Whether both Kubernetes CAs are published in kube-root-ca.crt.
                       type: object

@@ -7,6 +7,7 @@ import {
   TAKE_OVER_OPTION,
   TARGET_OPTIONS,
 } from '../command.ts';
+import { EXCLUDE_NODE_OPTION } from '../workload-options.ts';
 
 /** `ichor config apply` */
 export const configApply: Command = {
@@ -25,6 +26,7 @@ revoked CA, it also drains and reboots the control planes one at a time. Run the
       flags: '--approve-node <names>',
       summary: 'also repair these nodes, which the rotation after a leak did not confirm',
     },
+    { ...EXCLUDE_NODE_OPTION, summary: 'workers, or Nodes without a machine, that the repair does not wait for' },
     { flags: '--skip-reboots', summary: 'list the nodes that need a reboot, and leave it to you' },
     EVACUATION_HOOK_OPTION,
     ...ACCESS_OPTIONS,

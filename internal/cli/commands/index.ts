@@ -21,6 +21,7 @@ import { operationContinue } from './operation-continue.ts';
 import { operationDelete } from './operation-delete.ts';
 import { operationExplain } from './operation-explain.ts';
 import { operationGet } from './operation-get.ts';
+import { operationJoinConfig } from './operation-join-config.ts';
 import { operationList } from './operation-list.ts';
 import { operationPause } from './operation-pause.ts';
 import { operationReport } from './operation-report.ts';
@@ -63,6 +64,7 @@ export const COMMANDS: readonly Command[] = [
   operationContinue,
   operationDelete,
   operationRetireNode,
+  operationJoinConfig,
   ...BACKUP_COMMANDS,
   etcdReencrypt,
   ...POLICY_COMMANDS,

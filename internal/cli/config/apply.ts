@@ -20,7 +20,9 @@ export async function runConfigApply(invocation: Invocation): Promise<ExitName> 
   const { options, environment, output } = invocation;
   const { clock } = environment;
   const dryRun = flag(options, 'dryRun');
+  const excludeNodes = list(options, 'excludeNode');
   const spec = {
+    ...(excludeNodes && { excludeNodes }),
     repair: { skipReboots: flag(options, 'skipReboots') },
     ...evacuationHookOf(options, environment.workingDirectory),
   };

@@ -1,4 +1,4 @@
-import { CA_TARGETS } from '../../../api/v1alpha1/index.ts';
+import { CA_TARGETS, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { parseJoinRotationRecord } from '../../../pkg/bundle/index.ts';
 import type { KubeClient } from '../../../pkg/kube/index.ts';
 import { readMachineConfig } from '../../../pkg/machineconfig/index.ts';
@@ -8,6 +8,8 @@ import type { AccessItem, AccessKind, AccessList } from '../../rotation/access/m
 import { ACCESS_KINDS, type NodeTrust } from '../../rotation/access/targets.ts';
 import { type KnownTrust, unknownTrust } from '../../rotation/access/trust.ts';
 import { printable } from '../../rotation/clients/printable.ts';
+import { type StrayNode, standingOf } from '../../rotation/membership/standing.ts';
+import { strayProblem } from '../../rotation/membership/strays.ts';
 import { JOIN_RECORD_DOCUMENT } from '../../store/index.ts';
 import { readKeyRecord } from '../../store/key-record.ts';
 import { authoritiesOf } from '../identities.ts';
@@ -27,6 +29,9 @@ export interface InventoryInput {
   readonly session: Session;
   readonly store: EngineStore;
   readonly machines: readonly ListedMachine[];
+  readonly strays: readonly StrayNode[];
+  /** The operation that the list is for, if there is one. */
+  readonly operation?: Pick<TalosOperation, 'spec' | 'status'>;
 }
 
 /** Runs one check. A failure is noted and gives `undefined`. */
@@ -34,7 +39,7 @@ type Check = <T>(kinds: readonly AccessKind[], what: string, read: () => Promise
 
 /** Lists the access that the bundle doesn't explain. Only reads. Errors: those of the store. */
 export async function readAccess(input: InventoryInput): Promise<AccessList> {
-  const { session, store, machines } = input;
+  const { session, store, machines, strays, operation } = input;
   const planes = machines.filter(({ role }) => role === 'controlplane');
   const { trust, bootstrapIds } = await readKnown(store);
   const unread: AccessList['unread'][number][] = [];
@@ -46,15 +51,18 @@ export async function readAccess(input: InventoryInput): Promise<AccessList> {
   const inKubernetes = (kind: AccessKind, what: string, list: (client: KubeClient) => Promise<AccessItem[]>) =>
     check([kind], what, () => session.anyKube(planes, list));
   const names = machines.map(({ name }) => name);
+  // What cannot be checked on a node that the operation does without is listed, and blocks nothing.
+  const trustOf = (machine: ListedMachine): Promise<NodeTrust[] | undefined> => {
+    const standing = operation ? standingOf(operation, machine) : 'member';
+    const kinds: AccessKind[] = standing === 'member' ? ['trusted-ca', 'service-account-key'] : [];
+    return check(kinds, `the machine config of ${machine.name}`, async () => {
+      if (standing === 'excluded') throw new Error('the node is excluded');
+      return session.talos(machine, (client) => readTrust(client, machine.name));
+    });
+  };
 
   const [configs, discovery, etcd, ...objects] = await Promise.all([
-    Promise.all(
-      machines.map((machine) =>
-        check(['trusted-ca', 'service-account-key'], `the machine config of ${machine.name}`, () =>
-          session.talos(machine, (client) => readTrust(client, machine.name)),
-        ),
-      ),
-    ),
+    Promise.all(machines.map(trustOf)),
     askPlanes(input, check, 'the discovery members', readDiscovery),
     askPlanes(input, check, 'the etcd members', readEtcd),
     inKubernetes('bootstrap-token', 'bootstrap tokens', (client) => bootstrapTokens(client, bootstrapIds)),
@@ -78,6 +86,7 @@ export async function readAccess(input: InventoryInput): Promise<AccessList> {
     ),
     ...objects.flatMap((each) => each ?? []),
     ...disagreements({ nodes, discovery, etcd, configured }),
+    ...strays.map((each): AccessItem => ({ kind: 'node', name: each.name, detail: `the Node ${strayProblem(each)}` })),
   ];
   return {
     items: items

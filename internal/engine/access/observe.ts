@@ -18,20 +18,20 @@ export function checksAccess({ ports }: Pick<Input, 'ports'>, { spec }: TalosOpe
 export async function observeAccess(input: Input, observed: Observed): Promise<Observed> {
   const { observation } = observed;
   if (observation.operation.status.stage !== 'Pending' || !checksAccess(input, observation.operation)) return observed;
-  return { ...observed, observation: { ...observation, access: await accessOf(input) } };
+  return { ...observed, observation: { ...observation, access: await accessOf(input, observation.operation) } };
 }
 
 /** Compares the access list with the one from the start. Never rejects. */
-export async function compareAccess(input: Input, { metadata }: TalosOperation): Promise<AccessChanges> {
+export async function compareAccess(input: Input, operation: TalosOperation): Promise<AccessChanges> {
   try {
-    const start = await readAccessBaseline(input.ports.store, metadata.uid);
+    const start = await readAccessBaseline(input.ports.store, operation.metadata.uid);
     if (start === undefined) throw new Error('the list from the start was not stored');
-    return accessChanges(start, await accessOf(input));
+    return accessChanges(start, await accessOf(input, operation));
   } catch (error) {
     return { added: [], removed: [], unchecked: [`Could not compare the access list: ${printable(messageOf(error))}`] };
   }
 }
 
-function accessOf({ ports, session, memory }: Input): ReturnType<typeof readAccess> {
-  return readAccess({ store: ports.store, session, machines: memory.machines });
+function accessOf({ ports, session, memory }: Input, operation: TalosOperation): ReturnType<typeof readAccess> {
+  return readAccess({ store: ports.store, session, machines: memory.machines, strays: memory.strays, operation });
 }

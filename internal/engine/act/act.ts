@@ -20,6 +20,7 @@ import { EffectRefusedError, outcomeOf } from './effect-error.ts';
 import { askHook } from './evacuation.ts';
 import { restartKubelet } from './kubelet.ts';
 import { resetAuthentication } from './kubernetes.ts';
+import { retireNode } from './retire.ts';
 import { cordon, drain, forfeitLeadership, reboot, uncordon } from './roll.ts';
 import { publishRootCaBundle, removeRootCaBundle } from './root-ca.ts';
 import { writeRecord } from './store.ts';
@@ -67,6 +68,8 @@ export async function act(
       return reboot(actor, machineOf(actor, effect.machine));
     case 'uncordon':
       return uncordon(actor, machineOf(actor, effect.machine));
+    case 'retire-node':
+      return retireNode(actor, effect.machine, effect.memberId);
     case 'replace-bundle':
       return replaceBundle(actor, effect.only);
     case 'write-join-record':

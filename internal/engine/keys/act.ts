@@ -1,7 +1,4 @@
-import { pathOf } from '../../../pkg/kube/index.ts';
 import type { KeyEffect } from '../../rotation/keys/effects.ts';
-import { timeLeft } from '../act/apply.ts';
-import { EffectRefusedError } from '../act/effect-error.ts';
 import type { Performed } from '../track.ts';
 import { type KeyActor, viaAnyServer } from './actor.ts';
 import { compactEtcd, defragmentEtcd, verifyPurge } from './cleanup.ts';
@@ -39,25 +36,5 @@ export async function actOnKeys(actor: KeyActor, effect: KeyEffect): Promise<Per
       return viaAnyServer(actor, (client) => secrets.create(client, secrets.fixture));
     case 'remove-fixture':
       return viaAnyServer(actor, (client) => secrets.removeAll(client));
-    case 'retire-node':
-      return retireNode(actor, effect.machine, effect.memberId);
   }
-}
-
-/** etcd first: it refuses a removal that would cost its quorum. Both steps can be repeated. */
-async function retireNode(actor: KeyActor, name: string, memberId: string): Promise<void> {
-  const survivor = actor.context.nodes.find(({ talos }) => talos.value.etcdService?.healthy);
-  if (survivor === undefined) throw new EffectRefusedError('no etcd member is healthy; nothing was changed');
-  await actor.session.talos(survivor, async ({ etcd }) => {
-    const member = (await etcd.members()).find(({ id }) => id === memberId);
-    if (member !== undefined) await etcd.removeMember(member.id, { deadlineMs: timeLeft(actor, name) });
-  });
-  await viaAnyServer(actor, (client) =>
-    client.request({
-      method: 'DELETE',
-      path: pathOf('api', 'v1', 'nodes', name),
-      alsoAccept: [404],
-      doing: `delete the Node ${name}`,
-    }),
-  );
 }

@@ -93,14 +93,22 @@ describe('pods that are still to be moved', () => {
 describe('control plane pods', () => {
   it('are asked for by their label, and not with the thousands of others beside them', async () => {
     const asked: unknown[] = [];
-    const pod = (app: string, status: 'True' | 'False') =>
+    const pod = (app: string, status: 'True' | 'False', nodeName = 'cp1') =>
       aPod(`${app}-cp1`, {
         metadata: { labels: { 'k8s-app': app } },
+        spec: { nodeName },
         status: { conditions: [{ type: 'Ready', status }] },
       });
     const request = async ({ path, query }: { readonly path: string; readonly query: object }) => {
       asked.push([path, query]);
-      return { metadata: {}, items: [pod('kube-scheduler', 'False'), pod('kube-apiserver', 'True')] };
+      return {
+        metadata: {},
+        items: [
+          pod('kube-scheduler', 'False'),
+          pod('kube-apiserver', 'True'),
+          pod('kube-apiserver', 'False', 'retired'),
+        ],
+      };
     };
     const input = {
       session: { anyKube: async (_machine: unknown, work: (client: object) => unknown) => work({ request }) },

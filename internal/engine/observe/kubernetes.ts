@@ -69,7 +69,7 @@ export async function observeKubernetes(input: KubernetesInput): Promise<Kuberne
     observePods(input),
     read(needs.talosAccess, (client) => readAccess(client, input)),
     read(needs.draining !== undefined, (client) => readDraining(client, needs.draining ?? '', input)),
-    read(needs.controlPlanePods, readUnready),
+    read(needs.controlPlanePods, (client) => readUnready(client, input.machines)),
     read(needs.controllerManager, (client) => readControllerManager(client, input.machines)),
     read(input.awaitsServingCertificate === true, readServingRequests),
   ]);
@@ -164,13 +164,14 @@ async function readDraining(client: KubeClient, node: string, { session, operati
   });
 }
 
-async function readUnready(client: KubeClient): Promise<string[]> {
+/** The mirror pods of a retired or stray Node never become Ready, so only those of the machines count. */
+async function readUnready(client: KubeClient, machines: readonly string[]): Promise<string[]> {
   // DaemonSets alone have thousands of pods there, and this is read in every look.
   const labelSelector = `k8s-app in (${[...CONTROL_PLANE_APPS].join(',')})`;
   const pods = await listPods(client, { namespace: 'kube-system', labelSelector });
   return pods
     .filter(isControlPlanePod)
-    .filter((pod) => !isReady(pod))
+    .filter((pod) => !isReady(pod) && machines.includes(pod.spec.nodeName ?? ''))
     .map((pod) => pod.metadata.name)
     .sort();
 }

@@ -3,7 +3,9 @@ import { isAtLeast } from '../../../api/v1alpha1/index.ts';
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { needsOf } from '../../rotation/ca/needs.ts';
-import { hasDroppedOldCas, isDispensable } from '../../rotation/excluded.ts';
+import { hasDroppedOldCas } from '../../rotation/excluded.ts';
+import { isDispensable, type StrayNode } from '../../rotation/membership/standing.ts';
+import { blockingStrays, describeStrays } from '../../rotation/membership/strays.ts';
 import type { MachineObservation, Needs, Observation } from '../../rotation/observation.ts';
 import { authoritiesOf, type Identities } from '../identities.ts';
 import { type ListedMachine, listMachines } from '../machines.ts';
@@ -25,6 +27,7 @@ import type { WorkloadMemory } from './workloads.ts';
 /** What one run remembers between observations; all of it can be read again. */
 export interface Memory {
   machines: readonly ListedMachine[];
+  strays: readonly StrayNode[];
   readonly configs: ConfigReader;
   readonly heartbeats: Heartbeats;
   readonly rebootRisks: RebootRiskReader;
@@ -38,6 +41,7 @@ export interface Memory {
 export function createMemory(clock: Clock, configs: ConfigReader = createConfigReader()): Memory {
   return {
     machines: [],
+    strays: [],
     configs,
     heartbeats: createHeartbeats(clock),
     rebootRisks: createRebootRiskReader(clock),
@@ -88,6 +92,8 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
   session.use(await input.identities.talos(state, preferNew));
   const list = await listMachines(session, memory.machines, await ports.store.endpoints());
   memory.machines = list.machines;
+  memory.strays = list.strays;
+  const incomplete = list.incomplete ?? describeStrays(blockingStrays(operation, list.strays));
   const now = ports.clock.now();
   const operations = await ports.store.listOperations();
   const others = operations.filter((each) => isOther(each, operation)).map((each) => each.metadata.name);
@@ -147,7 +153,8 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
     store,
     machines,
     kubernetes,
-    ...(list.incomplete === undefined ? {} : { machinesIncomplete: list.incomplete }),
+    ...(incomplete === undefined ? {} : { machinesIncomplete: incomplete }),
+    ...(list.strays.length > 0 && { strayNodes: list.strays }),
     ...(unlisted === undefined ? {} : { unlisted }),
     ...(refusals === undefined ? {} : { refusals }),
   };

@@ -4,5 +4,6 @@ import type { ClusterContext } from '../cluster-view.ts';
 
 /** Lists the access that a rotation would leave in place. Errors: those of the store and of listing the nodes. */
 export async function listAccess({ store, view }: Pick<ClusterContext, 'store' | 'view'>): Promise<AccessList> {
-  return readAccess({ store, session: view.session, machines: await view.machines() });
+  const machines = await view.machines();
+  return readAccess({ store, session: view.session, machines, strays: view.strays() });
 }

@@ -22,7 +22,7 @@ import { type ConfigPorts, type DriftReport, inspectDrift, REPAIR } from './insp
 export interface ApplyRequest {
   /** Allows sending the current keys to nodes that authenticate with a retired Talos CA. It is never stored. */
   readonly trustRetiredCa: boolean;
-  readonly spec: Pick<OperationSpec, 'repair' | 'evacuationHook'>;
+  readonly spec: Pick<OperationSpec, 'repair' | 'evacuationHook' | 'excludeNodes'>;
   /** The nodes that `--approve-node` names. */
   readonly approved?: readonly string[] | undefined;
   /** Who claims the cluster. */

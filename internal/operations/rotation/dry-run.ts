@@ -1,7 +1,7 @@
 import { renderJoinSecrets } from '../../../pkg/machineconfig/index.ts';
 import { newJoinSecrets, Secret } from '../../../pkg/pki/index.ts';
-import { withoutSetAside } from '../../rotation/excluded.ts';
 import { delivered } from '../../rotation/join/delivery.ts';
+import { withoutSetAside } from '../../rotation/membership/standing.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { dryRunKeyRotation, type KeyDryRunResult } from '../keys/plan.ts';
 import { type DryRun, dryRunCaRotation } from '../plan/dry-run.ts';

@@ -1,5 +1,6 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { concernsWorkers, leftOutNote } from '../../rotation/excluded.ts';
+import { leftOutNote } from '../../rotation/excluded.ts';
+import { concernsWorkers } from '../../rotation/membership/standing.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 
 /** Workers that missed the last rotation and have not come back. */
@@ -15,13 +16,15 @@ export function leftOutOf(
   operations: readonly TalosOperation[],
   machines: readonly MachineObservation[],
 ): LeftOut | undefined {
-  const last = operations
+  const started = operations
     .filter((each) => each.status.stage !== 'Pending' && concernsWorkers(each))
-    .sort((a, b) => a.metadata.creationTimestamp.localeCompare(b.metadata.creationTimestamp))
-    .at(-1);
+    .sort((a, b) => a.metadata.creationTimestamp.localeCompare(b.metadata.creationTimestamp));
+  const last = started.at(-1);
   if (last === undefined) return undefined;
   const away = machines.filter(({ talos, node }) => !talos.known || !node.known || node.value?.ready !== true);
   const nodes = away.map(({ name }) => name).filter((name) => last.status.caRotation.leftOutNodes?.includes(name));
-  const message = leftOutNote(last, nodes);
+  const hasLeftOut = ({ status }: TalosOperation): boolean =>
+    nodes.some((name) => status.caRotation.leftOutNodes?.includes(name));
+  const message = leftOutNote(last, nodes, started.slice(started.findLastIndex((each) => !hasLeftOut(each)) + 1));
   return message === undefined ? undefined : { operation: last.metadata.name, nodes, message };
 }

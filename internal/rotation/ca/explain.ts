@@ -137,6 +137,8 @@ export function wordsFor(effect: Effect): string {
       return `reboot ${effect.machine}`;
     case 'uncordon':
       return `uncordon ${effect.machine}`;
+    case 'retire-node':
+      return `remove ${effect.machine} from etcd and Kubernetes`;
     case 'write-join-record':
       return `generate new values for ${effect.targets.join(', ')} and store them`;
     case 'write-repair-record':

@@ -13,7 +13,10 @@ export function everyMachineKnown(context: Context): Blocker | undefined {
 }
 
 function firstUnknown(context: Context): Blocker | undefined {
-  const { machines, machinesIncomplete } = context.observation;
+  const { machines, machinesIncomplete, strayNodes = [] } = context.observation;
+  // A Node that was left behind also explains what is wrong with the machine that took its address.
+  if (machinesIncomplete !== undefined && strayNodes.length > 0)
+    return { reason: 'MachineListIncomplete', message: machinesIncomplete };
   for (const machine of machines) {
     const blocker = whyUnknown(machine);
     if (blocker !== undefined) return blocker;

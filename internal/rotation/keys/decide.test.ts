@@ -9,12 +9,13 @@ import { layoutDigest } from '../../../pkg/machineconfig/index.ts';
 import { createEncryptionKey, type Fingerprint } from '../../../pkg/pki/index.ts';
 import { ago, anObservation } from '../../../test/builders/rotation.ts';
 import { decide } from '../decide.ts';
+import { whyNotRetirable } from '../membership/retire.ts';
 import { keyContextOf } from '../tracks.ts';
-import { memberOf, whyNotRetirable } from './membership.ts';
 import type { KeyMachine, KeyObservation, NodeKeys, ServerKeys, TokenHolder } from './observation.ts';
 import { PLACEHOLDER } from './preflight.ts';
 import { layoutAt, planRoute, routeRequest } from './route.ts';
 import { DEFAULT_FLAGS } from './server-flags.ts';
+import { memberOf } from './versions.ts';
 
 const [OLD, NEW] = ['old' as Fingerprint, 'new' as Fingerprint];
 const route = planRoute(
@@ -259,12 +260,12 @@ describe('whyNotRetirable', () => {
     [undefined, { cp3: lost }, {}],
     ['its Talos API still answers', { cp3: { ...lost, talos: { ...silent, why: 'untrusted' } } }, {}],
     ['its Node is still Ready', { cp3: { talos: silent } }, {}],
-    ['only 1 of 3 etcd members are ready', { cp3: lost, cp2: { apiServer: silent } }, {}],
+    ['only 1 of 3 etcd members are healthy', { cp3: lost, cp2: lost }, {}],
     ['cp2 is still being removed', { cp3: lost }, { retiredNodes: ['cp2'] }],
   ])('says of cp3: %s', (expected, changes, spec) => {
     const healthy = seen('Issuing', [keysAt('Add'), keysAt('Add')], {}, spec);
     const machines = healthy.machines.map((machine) => ({ ...machine, ...changes[machine.name] }));
-    expect(whyNotRetirable(keyContextOf({ ...healthy, machines }), 'cp3')).toEqual(
+    expect(whyNotRetirable(keyContextOf({ ...healthy, machines }).shared, { name: 'cp3' })).toEqual(
       expected && expect.stringContaining(expected),
     );
   });

@@ -19,8 +19,7 @@ export type KeyEffect =
   | { readonly kind: 'verify-tokens'; readonly step: KeyStep }
   | { readonly kind: 'verify-storage'; readonly step: KeyStep }
   /** Confirms in etcd that no object needs the keys that this position removes, and keeps a copy of the old ones. */
-  | { readonly kind: 'release-keys'; readonly position: Position }
-  | { readonly kind: 'retire-node'; readonly machine: string; readonly memberId: string };
+  | { readonly kind: 'release-keys'; readonly position: Position };
 
 /** What a key effect does, in words. */
 export function wordsForKeyEffect(effect: KeyEffect): string {
@@ -49,8 +48,6 @@ export function wordsForKeyEffect(effect: KeyEffect): string {
       return 'read and write a Secret through every API server, and check the key of every object in etcd';
     case 'release-keys':
       return 'check in etcd that no object needs the keys to be removed';
-    case 'retire-node':
-      return `remove ${effect.machine} from etcd and Kubernetes`;
   }
 }
 

@@ -10,12 +10,12 @@ import { adoptLayouts, KeyConflictError } from './adopt.ts';
 import { firstOf, type KeyContext } from './context.ts';
 import { clusterHealthy, everyNodeRead, noForeignKeys, whyNotLoaded } from './gates.ts';
 import { kmsPluginRuns } from './kms.ts';
-import { isOlder, memberOf } from './membership.ts';
 import type { EncryptionPlan } from './observation.ts';
 import { writerFor } from './resources.ts';
 import { finalLayout, layoutAt, type NewKey, planRoute, routeRequest } from './route.ts';
 import { talosSupportsKeys } from './signer.ts';
 import { changesEncryption, changesSigner } from './targets.ts';
+import { isOlder, memberOf } from './versions.ts';
 
 /** Stands in for the new key while a route is only checked or shown. */
 export const PLACEHOLDER: NewKey['secret'] = Secret.of('encryption-key', Buffer.alloc(32).toString('base64'));

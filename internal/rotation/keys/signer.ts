@@ -2,9 +2,9 @@ import { targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import type { RenderStage } from '../../../pkg/machineconfig/index.ts';
 import type { Blocker } from '../decision.ts';
 import type { KeyContext } from './context.ts';
-import { isOlder, memberOf } from './membership.ts';
 import type { Position } from './route.ts';
 import { changesEncryption } from './targets.ts';
+import { isOlder, memberOf } from './versions.ts';
 
 /** Which service-account key signs, and whether the other one is accepted. */
 export type SignerStage = RenderStage | 'Before';

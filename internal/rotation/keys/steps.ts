@@ -13,7 +13,6 @@ import { acting, firstOf, type KeyContext, type KeyRule, perform } from './conte
 import { STEP_WORDS } from './effects.ts';
 import { survivingPodsReady } from './gates.ts';
 import { kmsKeyShared } from './kms.ts';
-import { memberOf } from './membership.ts';
 import { indexesOf, positionsOf } from './position.ts';
 import { purged } from './purged.ts';
 import { rewritten } from './rewritten.ts';
@@ -21,6 +20,7 @@ import { ROLLOUT_REASONS, UNVERIFIED } from './rollout.ts';
 import { isRemoval, POSITIONS } from './route.ts';
 import { changesSigner } from './targets.ts';
 import { oldTokensGone, overlapOver } from './tokens.ts';
+import { memberOf } from './versions.ts';
 
 /** The stage in which each config is rolled out. */
 export const STEP_STAGES: Readonly<Record<KeyStep, KeyStage>> = {

@@ -11,13 +11,13 @@ import { workloadsLeft } from './broken-workloads.ts';
 import { firstOf, type KeyContext, type KeyRule, keysOf, perform } from './context.ts';
 import { clusterHealthy, everyNodeRead, noForeignKeys } from './gates.ts';
 import { kmsPluginRuns } from './kms.ts';
-import { membershipFixed, retire } from './membership.ts';
 import { preflight, routeExists } from './preflight.ts';
 import { writerFor } from './resources.ts';
 import { rolloutTo, UNVERIFIED } from './rollout.ts';
 import { finalLayout, routeRequest } from './route.ts';
 import { enterStage, followNodes, STEP_STAGES, settleStep, stepOfNodes } from './steps.ts';
 import { storageChecked, withUnreadableNamed } from './storage-checked.ts';
+import { versionsKept } from './versions.ts';
 
 /** Longer than a call of a deleted operation can take to land, even through a proxy. */
 const ADOPTION_MS = 100_000;
@@ -32,7 +32,6 @@ export const keyTrack: Track = {
   prepare: asStep(prepare),
   reached: (context) => STEP_STAGES[stepOfNodes(keysOf(context)) ?? 'Add'],
   enter: (context, stage) => enterStage(keysOf(context), stage),
-  urgent: asStep(retire),
   inspect: asStep((keys) => inStep(keys) ?? retargeted(keys)),
   explain: (context, decision) => withUnreadableNamed(keysOf(context), decision),
   stageGates: [],
@@ -107,7 +106,7 @@ function revert(context: KeyContext): Decision | undefined {
 }
 
 function inStep(context: KeyContext): Decision | undefined {
-  const blocker = firstOf([everyNodeRead, membershipFixed, noForeignKeys], context);
+  const blocker = firstOf([everyNodeRead, versionsKept, noForeignKeys], context);
   return blocker === undefined ? followNodes(context) : hold(context.shared, blocker);
 }
 

@@ -1,19 +1,30 @@
-import { adviceFor, type Remedy } from '../../../api/v1alpha1/index.ts';
+import { adviceFor, isRepair, type Remedy } from '../../../api/v1alpha1/index.ts';
 import { isBehind, isLeftBehind } from '../ca/behind.ts';
 import { type Context, controlPlanes, isKnown } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 import type { MachineObservation } from '../observation.ts';
 import { unproved } from '../proof.ts';
-import { fix, resumeWith, run } from './remedy.ts';
+import {
+  exclude,
+  forReturned,
+  forStrayNode,
+  joinConfigArgs,
+  removeControlPlane,
+  withoutControlPlane,
+} from './members.ts';
+import { fix } from './remedy.ts';
 
 /**
  * The remedies for an unhealthy node or cluster. Gates report the first symptom, which may be on another node than the
  * cause, so this looks for the cause in the whole observation.
  */
 export function forHealth(context: Context, blocker: Blocker): Remedy[] {
+  const strays = forStrayNode(context);
+  if (strays.length > 0) return strays;
   const unreadable = context.observation.machines.find((machine) => !isKnown(machine));
   if (unreadable !== undefined) return forUnreadable(context, unreadable);
   return [
+    ...forReturned(context),
     ...forLeftBehind(context),
     ...forStrayMembers(context),
     fix(adviceFor(blocker.reason)),
@@ -25,49 +36,34 @@ function forUnreadable(context: Context, machine: MachineObservation): Remedy[] 
   const { name: node, role, talos } = machine;
   const why = talos.known ? undefined : talos.why;
   const without = role === 'worker' ? withoutWorker(context, node) : withoutControlPlane(context, node);
-  if (why === 'maintenance') {
-    return [
-      fix(`${node} is in maintenance mode. Apply a config with the secrets that its peers have now.`),
-      ...without,
-    ];
-  }
+  if (why === 'maintenance') return [configure(context, machine, `${node} is in maintenance mode. Apply`), ...without];
   if (why === 'untrusted') {
     const compare = `${node} and Ichor do not trust each other's certificates. Compare the fingerprints with ichor cluster status.`;
-    const wipe = `If ${node} has returned with old secrets, reset it at its console and apply a config with the secrets that its peers have now.`;
-    return [fix(compare), { action: 'replace', node, description: wipe }, ...without];
+    const wipe = `If ${node} has returned with old secrets, reset it at its console and apply`;
+    return [fix(compare), configure(context, machine, wipe), ...without];
   }
   const description = `Power on ${node}, or open its TCP port 50000 to this host or to a control plane. If it has another address, pass --node-address.`;
-  return [{ action: 'power-on', node, description }, ...lendToken(context, machine), ...without];
-}
-
-function withoutWorker(context: Context, node: string): Remedy[] {
-  const names = [...(context.observation.operation.spec.excludeNodes ?? []), node];
+  const lockedOut = `If ${node} is running and has booted with an old Talos CA or Talos token, it has no Talos API, so no command can repair it. Reset it at its console and apply`;
   return [
-    resumeWith(context, `Continue without ${node}. If it misses the rotation, it may need a reset to rejoin.`, {
-      flags: ['--exclude-node', names.join(',')],
-      field: 'spec.excludeNodes',
-    }),
-    { action: 'remove', node, description: `If ${node} is gone for good, run kubectl delete node ${node}.` },
+    { action: 'power-on', node, description },
+    ...lendToken(context, machine),
+    ...without,
+    ...(role === 'worker' ? [configure(context, machine, lockedOut)] : []),
   ];
 }
 
-function withoutControlPlane(context: Context, node: string): Remedy[] {
-  const planes = controlPlanes(context);
-  if (planes.filter(isKnown).length <= planes.length / 2) {
-    return [
-      fix(
-        'If most control planes are lost for good, recover etcd from a snapshot with talosctl bootstrap --recover-from.',
-      ),
-    ];
-  }
-  if (context.stage === 'Pending') return [removeControlPlane(node, `If ${node} is lost for good`)];
-  const description = `If ${node} is lost for good, remove it from etcd and Kubernetes.`;
-  return [run(description, ['operation', 'retire-node', '--node', node])];
+/** Gives a wiped node a config. `start` ends with the verb. */
+function configure(context: Context, { name: node, role }: MachineObservation, start: string): Remedy {
+  return context.stage === 'Pending' || isRepair(context.observation.operation.spec)
+    ? { action: 'replace', node, description: `${start} a config generated from the current secrets.yaml.` }
+    : { action: 'replace', node, description: `${start} a config for the current stage.`, args: joinConfigArgs(role) };
 }
 
-function removeControlPlane(node: string, condition: string): Remedy {
-  const description = `${condition}, remove its member with talosctl etcd remove-member, and delete its Node if it has one.`;
-  return { action: 'remove', node, description };
+function withoutWorker(context: Context, node: string): Remedy[] {
+  return [
+    exclude(context, node, `Continue without ${node}. If it misses the rotation, it may need a reset to rejoin.`),
+    { action: 'remove', node, description: `If ${node} is gone for good, run kubectl delete node ${node}.` },
+  ];
 }
 
 /** A worker that boots while the only control plane has another Talos token gets no certificate for its Talos API. */

@@ -1,6 +1,7 @@
 import { adviceFor, type Reason, type Remedy } from '../../../api/v1alpha1/index.ts';
 import { nodesApproved } from '../approved-nodes.ts';
 import type { Context } from '../context.ts';
+import { forRefusedRetirement, forVacancy } from './members.ts';
 import { forCordon, forHealth } from './nodes.ts';
 import { type Adviser, type Change, fix, resumeWith, rotateWith, run } from './remedy.ts';
 
@@ -52,9 +53,9 @@ export const ADVISERS: Readonly<Record<Reason, Adviser>> = {
   RebootOverdue: forHealth,
   ControlPlaneCordoned: forCordon,
   NodeNotApproved: forUnapproved,
-  ClusterTransitioning: () => [
-    { action: 'add-control-plane', description: 'Add a control plane, so that their number is odd.' },
-  ],
+  ClusterTransitioning: forVacancy,
+  AwaitingReplacement: forVacancy,
+  RetireRefused: forRefusedRetirement,
 
   // The user's turn.
   AwaitingCredentials: () => [
@@ -165,7 +166,6 @@ export const ADVISERS: Readonly<Record<Reason, Adviser>> = {
   RenewingTalosAccess: manual,
   RepairRefused: manual,
   ResettingAuthentication: manual,
-  RetireRefused: manual,
   RotationInterrupted: manual,
   SettlingAggregator: manual,
   StateUnhealthy: manual,

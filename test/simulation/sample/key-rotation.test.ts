@@ -333,10 +333,11 @@ describe('the old service-account key', () => {
 });
 
 describe('the control planes', () => {
-  it('may not be joined by another', async () => {
+  it('may be joined by another, which gets the new key too', async () => {
     const happenings = [{ at: 5_000, what: 'join', name: 'cp4', role: 'controlplane' }] as const;
-    const result = await rotate({ ...keyRotation('3+0', {}), happenings }, { end: 'blocked' });
-    expect(stateOf(result)).toContain('MembershipChanged: cp4 joined');
+    const { world } = await rotate({ ...keyRotation('3+0', {}), happenings });
+    const keys = world.planes().map(({ plane }) => plane.apiServer.storageKeys);
+    expect(keys).toEqual(Array(4).fill(keys[0]));
   });
 
   it('finish without a retired one, but only once it is lost', async () => {

@@ -1,0 +1,71 @@
+import {
+  CONTROL_PLANE_TARGETS,
+  isRepair,
+  type TalosOperation,
+  targetsOfOperation,
+} from '../../../api/v1alpha1/index.ts';
+import type { MachineObservation, Observation } from '../observation.ts';
+import { pendingRetirements } from './retirements.ts';
+
+type Operation = Pick<TalosOperation, 'spec' | 'status'>;
+
+/** A Node that leads to no machine of its own. */
+export interface StrayNode extends Pick<MachineObservation, 'name' | 'role'> {
+  readonly stray: 'no-address' | 'left-behind';
+  /** For one that was left behind: its address, and the Node that has the address now. */
+  readonly successor?: { readonly name: string; readonly address: string };
+}
+
+/** A machine or a stray Node. */
+export type Node = Pick<MachineObservation, 'name' | 'role'> & Partial<Pick<StrayNode, 'stray'>>;
+
+/**
+ * How an operation treats a node. Gates, probes, log readers, the access list and repair all follow from this.
+ *
+ * - `member`: it gets every change, and everything waits for it.
+ * - `unconcerned`: a worker that holds none of the secrets. It must be healthy only if it is reachable.
+ * - `excluded`: nothing waits for it. A worker gets the changes while it is reachable.
+ * - `retiring`: a lost control plane that is removed before anything else happens.
+ * - `no-address`, `left-behind`: a stray Node. It blocks the operation until it is fixed, deleted or excluded.
+ */
+export type Standing = 'member' | 'unconcerned' | 'excluded' | 'retiring' | StrayNode['stray'];
+
+/** The standing of a node in an operation. */
+export function standingOf(operation: Operation, { name, role, stray }: Node): Standing {
+  // If a stray Node does hide a control plane, the etcd gate finds its member.
+  const mayBeExcluded = role === 'worker' || stray !== undefined;
+  if (mayBeExcluded && operation.spec.excludeNodes?.includes(name)) return 'excluded';
+  if (role === 'worker') return concernsWorkers(operation) ? (stray ?? 'member') : 'unconcerned';
+  return pendingRetirements(operation).some((each) => each.name === name) ? 'retiring' : (stray ?? 'member');
+}
+
+/** Whether workers hold any secret that the operation changes. */
+export function concernsWorkers(operation: Operation): boolean {
+  if (isRepair(operation.spec)) return true;
+  return targetsOfOperation(operation).some((target) => !CONTROL_PLANE_TARGETS.includes(target));
+}
+
+/** Whether the user has excluded this node. */
+export function isExcluded(operation: Operation, node: Node): boolean {
+  return standingOf(operation, node) === 'excluded';
+}
+
+/** Whether the operation continues while this node is unreachable. */
+export function isDispensable(operation: Operation, node: Node): boolean {
+  const standing = standingOf(operation, node);
+  return standing === 'excluded' || standing === 'unconcerned';
+}
+
+type Listed = Pick<Observation, 'operation' | 'machines'>;
+
+/** The workers that no gate waits for: those that are excluded, and unconcerned ones that are unreachable. */
+export function setAside({ operation, machines }: Listed): MachineObservation[] {
+  return machines.filter((each) => (each.talos.known ? isExcluded : isDispensable)(operation, each));
+}
+
+/** The observation without the workers that are set aside. Tracks and gates see only this. */
+export function withoutSetAside<T extends Listed>(observation: T): T {
+  const aside = setAside(observation);
+  if (aside.length === 0) return observation;
+  return { ...observation, machines: observation.machines.filter((each) => !aside.includes(each)) };
+}

@@ -1,0 +1,116 @@
+import type { Remedy } from '../../../api/v1alpha1/index.ts';
+import { type Context, controlPlanes, isKnown } from '../context.ts';
+import { remainsOf } from '../membership/retire.ts';
+import { pendingRetirements } from '../membership/retirements.ts';
+import { blockingStrays } from '../membership/strays.ts';
+import { fix, isDraft, resumeWith, run } from './remedy.ts';
+
+/** Continues without a worker or a stray Node. */
+export function exclude(context: Context, node: string, description: string): Remedy {
+  const names = [...(context.observation.operation.spec.excludeNodes ?? []), node];
+  return resumeWith(context, description, { flags: ['--exclude-node', names.join(',')], field: 'spec.excludeNodes' });
+}
+
+/** The remedies for the first Node that has no machine of its own. Empty if there is none. */
+export function forStrayNode(context: Context): Remedy[] {
+  const [stray] = blockingStrays(context.observation.operation, context.observation.strayNodes);
+  if (stray === undefined) return [];
+  const { name: node } = stray;
+  const deletion = `run kubectl delete node ${node}.`;
+  if (stray.stray === 'no-address') {
+    return [
+      fix(`If ${node} is a Talos machine, pass its address with --node-address ${node}=ADDRESS.`),
+      exclude(context, node, `If ${node} is a virtual node, continue without it.`),
+      { action: 'remove', node, description: `If ${node} is gone for good, ${deletion}` },
+    ];
+  }
+  // Another machine took its address, and cannot join etcd while the old member is there.
+  if (stray.role === 'controlplane' && remainsOf(context, { name: node }).member !== undefined)
+    return withoutControlPlane(context, node);
+  return [
+    { action: 'remove', node, description: `No machine uses the Node ${node} any more, so ${deletion}` },
+    exclude(context, node, `Keep the Node ${node}, and continue without it.`),
+  ];
+}
+
+/** The remedies for a control plane that is lost for good. */
+export function withoutControlPlane(context: Context, node: string): Remedy[] {
+  const planes = controlPlanes(context);
+  if (planes.filter(isKnown).length <= planes.length / 2) {
+    const how = 'recover etcd from a snapshot with talosctl bootstrap --recover-from';
+    return [fix(`If most control planes are lost for good, ${how}.`)];
+  }
+  const condition = `If ${node} is lost for good`;
+  if (isDraft(context) || context.stage === 'Pending') return [removeControlPlane(node, condition)];
+  const replace = `${condition}, remove it from etcd and Kubernetes, and wait for a replacement.`;
+  return [
+    run(replace, [...retireArgs(node), '--replace'], 'spec.retiredNodes'),
+    finishWithout(context, node, `${condition}, remove it and finish without a replacement.`),
+  ];
+}
+
+/** Removes a control plane without Ichor. */
+export function removeControlPlane(node: string, condition: string): Remedy {
+  const description = `${condition}, remove its member with talosctl etcd remove-member, and delete its Node if it has one.`;
+  return { action: 'remove', node, description };
+}
+
+function retireArgs(node: string): string[] {
+  return ['operation', 'retire-node', '--node', node];
+}
+
+function finishWithout(context: Context, node: string, description: string): Remedy {
+  const others = controlPlanes(context).filter(({ name }) => name !== node);
+  const cost = others.length === 2 ? ' With two control planes, any reboot interrupts the Kubernetes API.' : '';
+  return run(`${description}${cost}`, retireArgs(node), 'spec.retiredNodes');
+}
+
+/** The command that prepares a config for the current stage. The file names are examples. */
+export function joinConfigArgs(role: 'controlplane' | 'worker'): string[] {
+  return ['operation', 'join-config', '--from', `${role}.yaml`, '--to', 'join.yaml'];
+}
+
+/** The remedies for an even number of control planes, or a retired one that is to be replaced. */
+export function forVacancy(context: Context): Remedy[] {
+  if (context.stage === 'Pending')
+    return [{ action: 'add-control-plane', description: 'Add a control plane, so that their number is odd.' }];
+  const description =
+    'Add a control plane, under a new name or that of one that was removed. Pass its usual config to --from, and apply the result.';
+  const missing = context.status.retiredNodes?.at(-1)?.name ?? departed(context);
+  return [
+    { action: 'add-control-plane', description, args: joinConfigArgs('controlplane') },
+    ...(missing === undefined ? [] : [finishWithout(context, missing, `Finish without a replacement of ${missing}.`)]),
+  ];
+}
+
+/** A control plane that the operation has seen, and that someone has removed by hand. */
+function departed({ observation, status }: Context): string | undefined {
+  const seen = [
+    ...(observation.operation.status.keyRotation?.members ?? []).map(({ name }) => name),
+    ...status.etcdRestarted,
+    ...status.applied.filter((each) => each.apiServerInstance !== undefined).map(({ machine }) => machine),
+  ];
+  return seen.find((name) => !observation.machines.some((machine) => machine.name === name));
+}
+
+/** The remedies for a retirement that Ichor refuses to carry out. */
+export function forRefusedRetirement(context: Context): Remedy[] {
+  const [request] = pendingRetirements(context.observation.operation);
+  if (request === undefined) return [];
+  const description = `Withdraw the request. If ${request.name} stays unreachable, Ichor then says what else is in the way.`;
+  return [run(description, [...retireArgs(request.name), '--cancel'], 'spec.retiredNodes')];
+}
+
+/** A retired control plane that runs again has the data of a removed etcd member, and no reboot lets it rejoin. */
+export function forReturned(context: Context): Remedy[] {
+  const retired = context.status.retiredNodes ?? [];
+  return controlPlanes(context)
+    .filter(({ name }) => retired.some((each) => each.name === name))
+    .filter(({ name }) => remainsOf(context, { name }).member === undefined)
+    .map(({ name: node }) => ({
+      action: 'replace',
+      node,
+      description: `${node} was retired and is not an etcd member. If it still has its old disk, wipe it with talosctl reset --graceful=false, and apply a config for the current stage.`,
+      args: joinConfigArgs('controlplane'),
+    }));
+}

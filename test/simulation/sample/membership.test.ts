@@ -1,0 +1,74 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { addVirtualNode, loseNode, moveNode } from '../../../internal/simulator/topology.ts';
+import { exited } from './cli-cluster.ts';
+import { aTroubledCluster } from './troubled-cluster.ts';
+
+const ETCD = 'cluster rotate-ca --ca etcd';
+
+describe('a control plane that is lost after the point of no return', () => {
+  it('is retired with a warning, and the other two finish', async () => {
+    const cluster = await aTroubledCluster(3, 0);
+    await cluster.loseIn('Issuing', 'cp3', ETCD);
+    exited(await cluster.ichor('operation retire-node --node cp33 --yes'), 'refused');
+
+    const printed = await cluster.ok('operation retire-node --node cp3 --yes');
+
+    expect(printed).toMatch(/each reboot .* interrupts the Kubernetes API.*--replace.*run: ichor cluster rotate-ca/s);
+    await cluster.finish(ETCD);
+    await cluster.expectRotated(['cp1', 'cp2']);
+  });
+
+  it('is replaced under its name, twice, and a replacement is not retired when it reboots', async () => {
+    const cluster = await aTroubledCluster(3, 0);
+    let lost = await cluster.loseIn('Issuing', 'cp3', ETCD);
+
+    for (const isLast of [false, true]) {
+      await cluster.ok('operation retire-node --node cp3 --replace --yes');
+      expect(await cluster.blocked(ETCD)).toMatch(/AwaitingReplacement.*ichor operation join-config/s);
+      lost = await cluster.replace(lost, 'cp3');
+      if (isLast) break;
+      loseNode(cluster.world, lost);
+      await cluster.sleep(60_000);
+    }
+
+    await cluster.finish(ETCD);
+    await cluster.expectRotated(['cp1', 'cp2', 'cp3']);
+  });
+
+  it('gets no config from one that has another secret than the cluster', async () => {
+    const cluster = await aTroubledCluster(3, 0);
+    const { born, join: held } = await cluster.loseIn('Accepting', 'cp3', ETCD);
+    const other = born.replace(held.secrets.talosToken.expose(), 'abcdef.0123456789abcdef');
+    writeFileSync(join(cluster.path, 'other.yaml'), other);
+
+    const run = await cluster.ichor('operation join-config --from other.yaml --to join.yaml');
+
+    exited(run, 'refused');
+    expect(run.stderr).toContain('differs from the config of cp1 in talos-token');
+  });
+});
+
+describe('a Node without a machine of its own', () => {
+  const TOKEN = 'cluster rotate --only talos-token';
+
+  it('is named if it has no address, and can be excluded', async () => {
+    const { world, ichor, finish } = await aTroubledCluster(1, 0);
+    addVirtualNode(world, 'virtual');
+
+    expect((await ichor(`${TOKEN} --yes`)).stderr).toContain('Nodes without an address: virtual');
+    expect(await finish(`${TOKEN} --exclude-node virtual`)).toContain('virtual was left out');
+  });
+
+  it('is named if a new hostname left it behind, and can be excluded', async () => {
+    const { world, ichor, ok, finish, sleep } = await aTroubledCluster(1, 0);
+    moveNode(world, world.find('cp1'), { name: 'renamed' });
+    await sleep(90_000);
+    const cause = /cp1.* was left behind: its address \S+ now belongs to renamed/;
+
+    expect((await ichor(`${ETCD} --yes`)).stderr).toMatch(cause);
+    expect(await ok('cluster status')).toMatch(cause);
+    expect(await finish(`${ETCD} --exclude-node cp1`)).not.toContain('left out');
+  });
+});
