@@ -38,7 +38,7 @@ export async function serveControl(lab: Lab, down: () => void): Promise<Control>
     socket.on('close', () => sockets.delete(socket));
     // A client that went away is no mistake of ours.
     socket.on('error', () => socket.destroy());
-    createInterface(socket).once('line', (line) => reply(lab, socket, line, down));
+    createInterface(socket).once('line', (line) => void reply(lab, socket, line, down));
   });
   await listen(server, path);
   await chmod(path, 0o600);
@@ -60,7 +60,7 @@ function listen(server: Server, path: string): Promise<void> {
   });
 }
 
-function reply(lab: Lab, socket: Socket, line: string, down: () => void): void {
+async function reply(lab: Lab, socket: Socket, line: string, down: () => void): Promise<void> {
   const say = (answer: ControlReply): void => {
     socket.write(`${JSON.stringify(answer)}\n`);
   };
@@ -83,7 +83,7 @@ function reply(lab: Lab, socket: Socket, line: string, down: () => void): void {
         return;
       }
     } else {
-      say({ ok: true, value: perform(lab, request) });
+      say({ ok: true, value: await perform(lab, request) });
     }
   } catch (error) {
     say({ ok: false, error: errorOf(error) });
@@ -105,6 +105,10 @@ function perform(lab: Lab, request: Exclude<ControlRequest, { do: 'logs' }>): un
     case 'break':
       lab.break(request.fault, request.machine);
       return lab.status();
+    case 'add':
+    case 'replace':
+    case 'move':
+      return lab.changeNodes(request);
     case 'mend':
       return { ended: lab.mend(request.fault, request.machine), status: lab.status() };
   }

@@ -2,9 +2,11 @@ import { relative } from 'node:path';
 import { labFolder } from './lab-directory.ts';
 import type { LabErrorKind } from './lab-error.ts';
 import type { LogLine } from './logs.ts';
+import type { NodeChange } from './nodes.ts';
 
 /** What a lab can be asked over its control socket; one JSON document on one line. */
 export type ControlRequest =
+  | NodeChange
   | { readonly do: 'status' }
   | { readonly do: 'down' }
   | { readonly do: 'reboot'; readonly machine: string }

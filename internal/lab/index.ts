@@ -8,6 +8,7 @@ export { isReleased, readLabRecord, releaseDirectory } from './lab-directory.ts'
 export { LabError, type LabErrorKind } from './lab-error.ts';
 export { type Launched, launchLab } from './launch.ts';
 export type { LogLine } from './logs.ts';
+export type { ChangedNode, NodeChange } from './nodes.ts';
 export { type Rehearsal, type RehearsalOptions, readRehearsal } from './rehearsal.ts';
 export { type OpenLab, openLab, type RunLabOptions, runLab } from './run-lab.ts';
 export type { LabStatus, MachineStatus } from './status.ts';

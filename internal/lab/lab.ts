@@ -12,9 +12,11 @@ import { forward } from './endpoint.ts';
 import { createFaults, type FaultInForce, machineNamed } from './faults.ts';
 import { createIssuer } from './issuer.ts';
 import { serveKubernetes } from './kube-server.ts';
+import { labFolder } from './lab-directory.ts';
 import { LabError } from './lab-error.ts';
 import { untilListening } from './listening.ts';
 import { createLogs, type Logs } from './logs.ts';
+import { type ChangedNode, changeNodes, type NodeChange } from './nodes.ts';
 import { writePrivate } from './private-file.ts';
 import { createRealClock } from './real-clock.ts';
 import type { LabWorld, Served } from './served.ts';
@@ -53,6 +55,8 @@ export interface Lab extends AsyncDisposable {
   break(fault: string, machine?: string): void;
   /** Ends what matches; all faults where nothing is named. */
   mend(fault?: string, machine?: string): readonly FaultInForce[];
+  /** Adds, replaces or moves a node. Errors: as {@link changeNodes}. */
+  changeNodes(change: NodeChange): Promise<ChangedNode>;
   /** Ends every listener, connection and timer. The files stay. */
   close(): Promise<void>;
 }
@@ -79,7 +83,7 @@ export async function startLab(options: LabOptions): Promise<Lab> {
     // A rehearsal writes credentials that the real cluster accepts.
     const keyFiles = ['secrets.yaml', 'talosconfig', 'kubeconfig'];
     await keepOutOfGit(directory, {
-      ignore: keyFiles.map((name) => `${name}*`),
+      ignore: [...keyFiles.map((name) => `${name}*`), 'lab/*.yaml'],
       plain: options.blueprint ? keyFiles : [],
     });
     return await serve({ options, host, reserved, blueprint });
@@ -162,10 +166,14 @@ async function serve({ options, host, reserved, blueprint }: Serving): Promise<L
     await writePrivate(join(directory, 'secrets.yaml'), await bundle.write());
     await writePrivate(join(directory, 'talosconfig'), await adminTalosconfig(lab, clusterName));
     await writePrivate(join(directory, 'kubeconfig'), await adminKubeconfig(lab, clusterName));
+    await makeFolder(labFolder(directory));
+    for (const { name, config } of blueprint.placements)
+      await writePrivate(join(labFolder(directory), `${name}.yaml`), config);
   } catch (error) {
     await close();
     throw error;
   }
+  let lastChange: Promise<unknown> = Promise.resolve();
   const startedAt = new Date(clock.now()).toISOString();
   return {
     directory,
@@ -200,6 +208,12 @@ async function serve({ options, host, reserved, blueprint }: Serving): Promise<L
       for (const each of ended) logs.add(each.machine ?? 'cluster', `mended: ${each.fault}`);
       lab.changed();
       return ended;
+    },
+    changeNodes(change) {
+      // One at a time, so that two changes never get the same name or address.
+      const next = lastChange.then(() => changeNodes(lab, addresses, change));
+      lastChange = next.catch(() => undefined);
+      return next;
     },
     close,
     [Symbol.asyncDispose]: close,

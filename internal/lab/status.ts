@@ -49,7 +49,8 @@ export function machineStatus(world: World, machine: SimMachine, faults: readonl
     address,
     talosVersion: version,
     state: stateOf(machine, faults),
-    reboots: boot - 1,
+    // The boots of a node that was added count from a multiple of 1,000.
+    reboots: (boot % 1_000) - 1,
     node: NODE_WORDS[node?.ready ?? 'Unknown'],
     schedulable: node?.unschedulable !== true,
     ...(plane === undefined

@@ -88,6 +88,52 @@ const labReboot: Command = {
   },
 };
 
+const CONFIG_OPTION: OptionSpec = {
+  flags: '--config <file>',
+  summary: 'the machine config that it boots with',
+  completes: 'file',
+};
+
+const labAdd: Command = {
+  path: ['lab', 'add'],
+  summary: 'add a node to a lab',
+  details: 'It gets the next free name and address, and by default the config of a running node of its role.',
+  argument: { name: '<ROLE>', summary: 'controlplane or worker', words: ['controlplane', 'worker'] },
+  options: [CONFIG_OPTION, LAB_DIRECTORY, OUTPUT_OPTION],
+  async run(invocation) {
+    const { changeNodes } = await import('./nodes.ts');
+    return changeNodes(invocation, 'add');
+  },
+};
+
+const labReplace: Command = {
+  path: ['lab', 'replace'],
+  summary: 'destroy a lab node and boot an empty one at its address',
+  details: `The etcd member and the Node of the old machine stay, as they do on real hardware.
+By default the new machine gets the last config of the old one.`,
+  argument: { name: '<MACHINE>', summary: 'the node name' },
+  secondArgument: { name: '[NAME]', summary: 'the hostname of the new machine (default: the same)' },
+  options: [CONFIG_OPTION, LAB_DIRECTORY, OUTPUT_OPTION],
+  async run(invocation) {
+    const { changeNodes } = await import('./nodes.ts');
+    return changeNodes(invocation, 'replace');
+  },
+};
+
+const labMove: Command = {
+  path: ['lab', 'move'],
+  summary: 'reboot a lab node with a new address or a new hostname',
+  details:
+    'Without NAME it gets the next free address. With NAME it keeps its address, and its old Node is left behind.',
+  argument: { name: '<MACHINE>', summary: 'the node name' },
+  secondArgument: { name: '[NAME]', summary: 'the new hostname' },
+  options: [LAB_DIRECTORY, OUTPUT_OPTION],
+  async run(invocation) {
+    const { changeNodes } = await import('./nodes.ts');
+    return changeNodes(invocation, 'move');
+  },
+};
+
 const labLogs: Command = {
   path: ['lab', 'logs'],
   summary: 'show the events of one lab node, or of all',
@@ -141,6 +187,9 @@ export const LAB_COMMANDS: readonly Command[] = [
   labStatus,
   labDown,
   labReboot,
+  labAdd,
+  labReplace,
+  labMove,
   labLogs,
   labBreak,
   labMend,
