@@ -14,7 +14,17 @@ import { askTracks } from './track.ts';
 import { contextOf } from './tracks.ts';
 
 /** In order. The first rule with an answer decides, and the stage decides otherwise. */
-const RULES: readonly Step[] = [urgent, retire, caughtUp, aborted, quiescence, recorded, rebooting, paused, awaitReplacement];
+const RULES: readonly Step[] = [
+  urgent,
+  retire,
+  caughtUp,
+  aborted,
+  quiescence,
+  recorded,
+  rebooting,
+  paused,
+  awaitReplacement,
+];
 
 /** What an operation of any type does next, from one observation alone. */
 export function decide(observation: Observation, settings: Settings = DEFAULT_SETTINGS): Decision {
