@@ -8,7 +8,7 @@ import { type TalosCluster, talosCluster } from '../talos/cluster.ts';
 import { firewall } from '../talos/firewall.ts';
 import { KUBE_PROXY_PATCH } from '../talos/kube-proxy.ts';
 import { waitFor } from '../talos/wait.ts';
-import { clientPort, deployWorkloads } from '../talos/workloads.ts';
+import { CLIENT_PORTS, deployWorkloads } from '../talos/workloads.ts';
 import { countInCluster, fetchOnWorker } from '../talos/workloads-clients.ts';
 import { operatorDirectory } from './cluster-directory.ts';
 import { bundleIn, expectHealthy, expectNothingLeft, expectOldRefused, takeBefore } from './end-state.ts';
@@ -46,7 +46,7 @@ describeReal('a 3+1 cluster with pods, kube-proxy and a firewall', NEEDS, () => 
     expect(new Set(restarts.map(({ stage }) => stage))).toEqual(new Set(['Accepting']));
 
     // Only a kube-proxy that still watches the API learns of a new Service.
-    const ports = ['--port=80', `--target-port=${clientPort('once')}`];
+    const ports = ['--port=80', `--target-port=${CLIENT_PORTS.once}`];
     const address = await kubectl(
       '-n',
       workloads.namespace,
