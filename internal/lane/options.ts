@@ -17,7 +17,7 @@ export interface LaneOptions {
 /** The help text. */
 export const LANE_USAGE = `usage: npm run lane -- --dir DIR [OPTIONS]
 
-Runs "ichor cluster verify" from source on a cluster directory. It rotates every CA, kills ichor during a
+Runs "ichor cluster verify" from source on a cluster directory. It rotates every secret, kills ichor during a
 rotation, aborts one, and writes a report. It reboots the control planes, so use a cluster that you can spare.
 
   --dir DIR            the cluster directory

@@ -13,6 +13,7 @@ import { parseCertificates, verifyChain } from '../../pkg/pki/index.ts';
 import { ETCD_CERTIFICATES, ETCD_ROOT, type TalosMachine } from '../../pkg/talos/index.ts';
 import type { Connections, Place } from './connections.ts';
 import type { EtcdPki, Machine, Readings } from './readings.ts';
+import { trySecrets } from './try-secrets.ts';
 
 /** Namespace of the ConfigMap that is written before and read after. */
 const NAMESPACE = 'default';
@@ -84,6 +85,7 @@ export function createReadings(machines: readonly Machine[], connections: Connec
             extension === undefined ? [] : [{ name, available, message: `${reason} ${message}`.trim() }],
         ),
       ),
+    trySecrets: (machine, bundles) => trySecrets(machine, bundles, connections, clock.now()),
     nodeMetrics: () => anyKube(nodeMetrics),
     createConfigMap: (name, value) =>
       anyKube(async (client) => {

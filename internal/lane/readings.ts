@@ -1,3 +1,6 @@
+import type { Target } from '../../api/v1alpha1/index.ts';
+import type { SecretsBundle } from '../../pkg/bundle/index.ts';
+
 /** One machine of the cluster. */
 export interface Machine {
   readonly name: string;
@@ -28,6 +31,20 @@ export interface ExtensionApi {
   readonly message: string;
 }
 
+/** One secret, tried in one place. */
+export interface SecretTrial {
+  readonly target: Target;
+  /** Such as `apid on w1`. */
+  readonly where: string;
+  readonly outcome: 'works' | 'refused' | 'unknown';
+}
+
+/** The secrets to try, and the bundle whose CAs the servers have now. */
+export interface Bundles {
+  readonly tried: SecretsBundle;
+  readonly current: SecretsBundle;
+}
+
 /**
  * What the lane reads of a cluster and the little that it writes, each off the
  * machine that is named. Every method throws where nobody answers; none retries.
@@ -51,6 +68,7 @@ export interface Readings {
   extensionApis(): Promise<readonly ExtensionApi[]>;
   /** How many nodes the metrics API (`kubectl top nodes`) has figures of; `undefined` where it is not installed. */
   nodeMetrics(): Promise<number | undefined>;
+  trySecrets(machine: Machine, bundles: Bundles): Promise<readonly SecretTrial[]>;
   createConfigMap(name: string, value: string): Promise<void>;
   readConfigMap(name: string): Promise<string | undefined>;
   deleteConfigMap(name: string): Promise<void>;

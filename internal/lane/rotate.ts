@@ -1,4 +1,4 @@
-import type { CaTarget } from '../../api/v1alpha1/index.ts';
+import type { Target } from '../../api/v1alpha1/index.ts';
 import type { AuditLine } from './audit.ts';
 import type { Checks } from './checks.ts';
 import { type IchorRun, lastLine } from './ichor.ts';
@@ -17,19 +17,19 @@ export interface Rotated {
 }
 
 /** The command line of a rotation that needs nobody. */
-export function rotateArgs(targets: readonly CaTarget[]): readonly string[] {
-  return ['cluster', 'rotate-ca', '--ca', targets.join(','), '--yes', '--follow'];
+export function rotateArgs(targets: readonly Target[]): readonly string[] {
+  return ['cluster', 'rotate', '--only', targets.join(','), '--yes', '--follow'];
 }
 
 /** Runs a rotation with the cluster under watch; `during` may do something else while it runs. */
 export async function rotate(
   context: LaneContext,
-  targets: readonly CaTarget[],
+  args: readonly string[],
   during: (run: IchorRun, seen: number) => Promise<void> = async () => undefined,
 ): Promise<Rotated> {
   const seen = (await context.audit()).length;
   const watch = watchCluster(context);
-  const run = context.ichor.start(rotateArgs(targets));
+  const run = context.ichor.start(args);
   try {
     await during(run, seen);
   } finally {

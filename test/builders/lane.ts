@@ -1,4 +1,3 @@
-import type { CaTarget } from '../../api/v1alpha1/index.ts';
 import type { AuditLine } from '../../internal/lane/audit.ts';
 import type { IchorEnd, IchorRun } from '../../internal/lane/ichor.ts';
 import type { LaneContext } from '../../internal/lane/model.ts';
@@ -138,6 +137,7 @@ function readingsOf(world: LaneWorld & { looked(): void }): Readings {
     etcdSnapshot: (_machine, use) => use(aSnapshot('the database')),
     requestHeaderCas: async () => world.requestHeader,
     extensionApis: async () => world.extensions,
+    trySecrets: async () => [],
     nodeMetrics: async () => world.metrics,
     createConfigMap: async (name, value) => {
       world.configMaps.set(name, value);
@@ -238,9 +238,4 @@ export async function rebootWell(world: LaneWorld, run: ScriptRun, stage: string
   await world.effect({ stage, effect: 'uncordon', machine }, () => {
     world.cordoned = world.cordoned.filter((name) => name !== machine);
   });
-}
-
-/** The targets on a command line of `rotate-ca`. */
-export function targetsIn(args: readonly string[]): readonly CaTarget[] {
-  return (args[args.indexOf('--ca') + 1] ?? '').split(',') as CaTarget[];
 }

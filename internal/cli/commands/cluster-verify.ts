@@ -3,9 +3,10 @@ import { BUNDLE_OPTIONS, type Command, OUTPUT_OPTION, TARGET_OPTIONS } from '../
 /** `ichor cluster verify` */
 export const clusterVerify: Command = {
   path: ['cluster', 'verify'],
-  summary: 'test CA rotation on a spare cluster; this rotates every CA and reboots the control planes',
-  details: `Rotates each CA, kills Ichor during a rotation, aborts a rotation, and watches the cluster
-throughout. Asks before each disruptive step and writes a report that contains no keys.
+  summary: 'test Ichor on a spare cluster; this rotates every secret and reboots the control planes',
+  details: `Rotates each CA, kills Ichor during a rotation, aborts a rotation, and runs "cluster rotate --all
+--compromised". It watches the cluster throughout and tries the old secrets itself. Asks before
+each disruptive step and writes a report that contains no keys.
 
 Steps: before, etcd, etcd-after, aggregator, interrupted, hand-off, machine-off, all, after.`,
   argument: { name: '[NAME]', summary: 'the TalosCluster, or the cluster name that the nodes must report' },

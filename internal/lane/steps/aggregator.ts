@@ -1,5 +1,5 @@
 import type { Step } from '../model.ts';
-import { checkEnd, rotate } from '../rotate.ts';
+import { checkEnd, rotate, rotateArgs } from '../rotate.ts';
 
 /** How long an extension API may be said not to be available while API servers restart one after the other, ms. */
 const UNAVAILABLE_AT_MOST_MS = 60_000;
@@ -14,7 +14,7 @@ export const aggregator: Step = {
     const { readings } = context;
     const before = await readings.extensionApis();
     const metricsBefore = await readings.nodeMetrics();
-    const { watched, ...rotated } = await rotate(context, ['kubernetes-aggregator']);
+    const { watched, ...rotated } = await rotate(context, rotateArgs(['kubernetes-aggregator']));
     const { requestHeader } = watched;
     checks.that(
       'requestheader-client-ca-file held both CAs, and then one',

@@ -1,49 +1,84 @@
-import { rm } from 'node:fs/promises';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { CA_TARGETS } from '../../../api/v1alpha1/index.ts';
+import { TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
 import { exportFingerprint } from '../../../pkg/bundle/index.ts';
 import { untilAudit } from '../audit.ts';
 import type { Checks } from '../checks.ts';
 import { lastLine } from '../ichor.ts';
 import type { LaneContext, Step } from '../model.ts';
-import { checkEnd, rotate } from '../rotate.ts';
-import { checkRoll, checkSnapshotOfBefore, checkTrustFiles } from './etcd.ts';
+import { checkEnd, rotate, rotateArgs } from '../rotate.ts';
+import { checkRoll, checkTrustFiles } from './etcd.ts';
+import { watchOldSecrets } from './old-secrets.ts';
 
-/** All four at once, a deletion that comes too late, and the export that a completed rotation asks for. */
+/** The response to a leak, an abort that comes too late, and the export that a completed rotation asks for. */
 export const all: Step = {
   id: 'all',
-  title: 'Rotate all four CAs at once, try to abort past the point of no return, and export the bundle',
+  title: 'Rotate all secrets as after a leak, try to abort past the point of no return, and try the old secrets',
   stands: ['first list, 5', 'second list, 2', 'second list, 3'],
-  disturbs: 'reboots every control plane twice, one at a time, restarts every kubelet, and replaces all credentials',
+  disturbs:
+    'reboots every control plane twice, one at a time, restarts every kubelet and workload, and replaces all credentials',
   needs: ['before'],
   async run(context, checks) {
-    const identity = (await context.bundle()).clusterId;
-    const rotated = await rotate(context, CA_TARGETS, async (run, seen) => {
-      const { audit, clock, ichor } = context;
-      const isDropping = ({ stage, phase }: { stage: string; phase: string }) =>
-        stage === 'Dropping' && phase === 'after';
-      const line = await untilAudit({ audit, clock, seen, fits: isDropping, over: () => run.isOver() });
-      if (line === undefined) return;
-      const refused = await ichor.run(['operation', 'delete', '--yes']);
-      checks.that(
-        'a deletion in Dropping is refused',
-        refused.code === 4,
-        `exit code ${refused.code}: ${lastLine(refused.output)}`,
-      );
-    });
+    const targets = targetsFor(context);
+    if (targets !== TARGETS) checks.figure('not rotated', 'both keys, which need Talos 1.14 and Kubernetes 1.34');
+    const checkOldSecrets = await watchOldSecrets(context, targets);
+    const command = targets === TARGETS ? ['cluster', 'rotate', '--all', '--yes', '--follow'] : rotateArgs(targets);
+    const rotated = await rotate(
+      context,
+      [...command, '--compromised', '--accept-mesh-interruption'],
+      async (run, seen) => {
+        const { audit, clock, ichor } = context;
+        const isDropping = ({ stage, phase }: { stage: string; phase: string }) =>
+          stage === 'Dropping' && phase === 'after';
+        const line = await untilAudit({ audit, clock, seen, fits: isDropping, over: () => run.isOver() });
+        if (line === undefined) return;
+        const refused = await ichor.run(['operation', 'delete', '--yes']);
+        checks.that(
+          'a deletion in Dropping is refused',
+          refused.code === 4,
+          `exit code ${refused.code}: ${lastLine(refused.output)}`,
+        );
+      },
+    );
     checkRoll(context, checks, rotated);
     checkTrustFiles(context, checks, rotated.watched);
     await checkEnd(context, checks, rotated);
     const headers = await context.readings.requestHeaderCas();
     checks.that('requestheader-client-ca-file holds one CA', headers.length === 1, `${headers.length}`);
     await checkExport(context, checks);
-    const after = await context.bundle();
-    checks.that('the cluster identity is unchanged', after.clusterId === identity, 'cluster ID and secret');
-    await checkSnapshotOfBefore(context, checks);
+    await checkOldSecrets(checks);
+    await checkEarlierSnapshot(context, checks);
     const value = await context.readings.readConfigMap(context.memory.configMap ?? '');
     checks.that('the test ConfigMap is still readable', value === context.memory.configMap, value ?? 'not found');
   },
 };
+
+function targetsFor({ machines }: LaneContext): readonly Target[] {
+  const minorOf = (version: string): number => Number(version.split('.')[1]);
+  const isOlder = machines.some(
+    ({ role, talos, kubelet }) => role === 'controlplane' && (minorOf(talos) < 14 || minorOf(kubelet) < 34),
+  );
+  return isOlder ? TARGETS.filter((each) => each !== 'etcd-encryption' && each !== 'service-account') : TARGETS;
+}
+
+/** The backup key and the encryption key have both changed, so this needs the retired ones. */
+async function checkEarlierSnapshot({ ichor, memory, reports }: LaneContext, checks: Checks): Promise<void> {
+  if (memory.snapshot === undefined) return;
+  const folder = await mkdtemp(join(reports, 'decrypted-'));
+  try {
+    const { code, output } = await ichor.run([
+      'etcd',
+      'backup',
+      'decrypt',
+      memory.snapshot.path,
+      '--to',
+      join(folder, 'db'),
+    ]);
+    checks.that('ichor decrypts the earlier snapshot', code === 0, code === 0 ? 'exit code 0' : lastLine(output));
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}
 
 /** The copy that people put away after a rotation is the bundle that the machines run with. It is removed again. */
 async function checkExport(context: LaneContext, checks: Checks): Promise<void> {

@@ -1,6 +1,6 @@
 import type { Checks } from '../checks.ts';
 import type { LaneContext, Step } from '../model.ts';
-import { checkEnd, isSent, planesOf, type Rotated, rotate } from '../rotate.ts';
+import { checkEnd, isSent, planesOf, type Rotated, rotate, rotateArgs } from '../rotate.ts';
 import { collectSnapshot, openSnapshot } from '../snapshot.ts';
 import type { Watched } from '../tally.ts';
 
@@ -12,7 +12,7 @@ export const etcd: Step = {
   disturbs: 'reboots every control plane twice, one at a time, each after a drain',
   needs: ['before'],
   async run(context, checks) {
-    const rotated = await rotate(context, ['etcd']);
+    const rotated = await rotate(context, rotateArgs(['etcd']));
     checks.that(
       'no credentials are handed over (AwaitingCredentials is skipped)',
       !rotated.trail.some((line) => line.stage === 'AwaitingCredentials'),
@@ -115,7 +115,7 @@ export const etcdAfter: Step = {
 };
 
 /** The backup key never changes: the bundle of after opens the snapshot of before. */
-export async function checkSnapshotOfBefore(context: LaneContext, checks: Checks): Promise<void> {
+async function checkSnapshotOfBefore(context: LaneContext, checks: Checks): Promise<void> {
   const { snapshot } = context.memory;
   if (snapshot === undefined) return;
   const what = 'the current bundle decrypts the earlier snapshot';

@@ -1,5 +1,5 @@
 import type { Step } from '../model.ts';
-import { checkEnd, rotate } from '../rotate.ts';
+import { checkEnd, rotate, rotateArgs } from '../rotate.ts';
 
 /** The default pair, with one control plane as the only endpoint: its API server restarts while credentials are handed over. */
 export const handOff: Step = {
@@ -10,7 +10,7 @@ export const handOff: Step = {
   async run(context, checks) {
     const endpoints = await context.changeEndpoints((all) => all.slice(0, 1));
     try {
-      const rotated = await rotate(context, ['talos', 'kubernetes']);
+      const rotated = await rotate(context, rotateArgs(['talos', 'kubernetes']));
       checks.that(
         'the hand-off completes without help, even if a connection is refused',
         rotated.code === 0 && rotated.output.includes('Switched to the new credentials'),

@@ -22,7 +22,7 @@ export const machineOff: Step = {
     await power.off(machine.name);
     try {
       checks.that(`${machine.name} is off`, await isGone(context, machine), 'its Talos API is unreachable');
-      const started = await context.ichor.run(['cluster', 'rotate-ca', '--ca', 'etcd', '--yes']);
+      const started = await context.ichor.run(['cluster', 'rotate', '--only', 'etcd', '--yes']);
       checks.that(
         'ichor refuses to start',
         started.code === 4,

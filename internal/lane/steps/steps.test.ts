@@ -19,6 +19,7 @@ import { etcd, etcdAfter } from './etcd.ts';
 import { handOff } from './hand-off.ts';
 import { interrupted } from './interrupted.ts';
 import { machineOff } from './machine-off.ts';
+import { watchOldSecrets } from './old-secrets.ts';
 
 /** What a step found not to be as it should. */
 async function failures(step: Step, context: LaneContext): Promise<string[]> {
@@ -221,7 +222,7 @@ describe('the step interrupted', () => {
       for (const machine of ['cp1', 'cp2', 'cp3']) world.trust[machine] = held;
     };
     const commands: Readonly<Record<string, Script>> = {
-      'cluster rotate-ca': async (_args, world, run) => {
+      'cluster rotate': async (_args, world, run) => {
         await world.looks();
         trust(world, ['old', 'old+1']);
         await rebootWell(world, run, 'Accepting', 'cp1');
@@ -293,7 +294,7 @@ describe('the step hand-off', () => {
     let during: readonly string[] = [];
     const { context } = aLane(
       async (args, _world, run) => {
-        if (args[0] === 'cluster' && args[1] === 'rotate-ca') {
+        if (args[0] === 'cluster' && args[1] === 'rotate') {
           const { context: name, contexts } = parseTalosconfig(await readFile(path, 'utf8'), path);
           during = contexts[name]?.endpoints ?? [];
           run.print('Switched to the new credentials: talosconfig and kubeconfig');
@@ -368,6 +369,28 @@ describe('the step machine-off', () => {
   });
 });
 
+describe('the check of the old secrets', () => {
+  /** What it finds, given the outcomes of the old secret before and after, and of the new one. */
+  async function found(...outcomes) {
+    const { context, world } = aLane(rotateEtcd);
+    const trySecrets = async () => [{ target: 'etcd', where: 'etcd on cp1', outcome: outcomes.shift() }];
+    const lane = { ...context, machines: world.machines.slice(0, 1), readings: { ...context.readings, trySecrets } };
+    const checks = createChecks();
+    await (await watchOldSecrets(lane, ['etcd']))(checks);
+    return [...checks.list.map((each) => `${each.ok} ${each.found}`), ...Object.keys(checks.figures)];
+  }
+
+  it.each([
+    ['works', 'refused', 'works', 'true etcd on cp1'],
+    ['works', 'works', 'works', 'false the old one works at etcd on cp1'],
+    ['works', 'unknown', 'works', 'false no clear answer from etcd on cp1'],
+    ['works', 'refused', 'refused', 'false the new one fails at etcd on cp1'],
+    ['unknown', 'unknown', 'unknown', 'etcd: unreachable or unused before, so not checked'],
+  ])('with %s, %s and %s', async (before, after, control, expected) => {
+    assert.deepEqual(await found(before, after, control), [expected]);
+  });
+});
+
 describe('the step all', () => {
   it('tries to delete too late, and compares the export with the bundle', async () => {
     await using folder = await aFolder();
@@ -379,6 +402,7 @@ describe('the step all', () => {
           deletions.push(world.trail.at(-1)?.stage ?? '');
           return 4;
         }
+        if (command === 'etcd backup') return 0;
         if (command === 'cluster bundle-export') {
           await writeFile(args[args.indexOf('--to') + 1] ?? '', bundleFixture('secrets-v1.14.txt'));
           return 0;

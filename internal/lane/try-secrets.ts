@@ -1,0 +1,121 @@
+import { request } from 'node:https';
+import type { Target } from '../../api/v1alpha1/index.ts';
+import { joinSecretsOf } from '../../pkg/bundle/index.ts';
+import { findRemnants, REGISTRY } from '../../pkg/etcd/index.ts';
+import { requestToken } from '../../pkg/kube/index.ts';
+import { readApiServerPort } from '../../pkg/machineconfig/index.ts';
+import {
+  type CertificateAndKey,
+  claimsOf,
+  etcdClientProfile,
+  frontProxyClientProfile,
+  issueLeaf,
+  joinFingerprints,
+  kubernetesAdminProfile,
+  signToken,
+  talosAdminProfile,
+  toPkcs8,
+} from '../../pkg/pki/index.ts';
+import { DISCOVERY_CONFIG, probeTls, probeTrustd } from '../../pkg/talos/index.ts';
+import type { Connections } from './connections.ts';
+import type { Bundles, Machine, SecretTrial } from './readings.ts';
+
+type Outcome = SecretTrial['outcome'];
+
+const TIMEOUT_MS = 10_000;
+
+/** Tries each secret of a bundle wherever a node would accept it, as someone who holds only that bundle could. */
+export async function trySecrets(
+  machine: Machine,
+  { tried, current }: Bundles,
+  connections: Connections,
+  now: number,
+): Promise<SecretTrial[]> {
+  const { name, address: host } = machine;
+  const trials: SecretTrial[] = [];
+  async function attempt(target: Target, what: string, ask: () => Promise<Outcome>): Promise<void> {
+    trials.push({ target, where: `${what} on ${name}`, outcome: await ask().catch(() => 'unknown' as const) });
+  }
+  async function tls(port: number, ca: CertificateAndKey, credentials: CertificateAndKey): Promise<Outcome> {
+    const { verdict } = await probeTls({ host, port, trust: [ca.certificate], credentials, timeoutMs: TIMEOUT_MS });
+    if (verdict === 'accepted') return 'works';
+    return verdict === 'untrusted-client' || verdict === 'closed' ? 'refused' : 'unknown';
+  }
+
+  await attempt('talos', 'apid', async () =>
+    tls(50_000, current.talos, await issueLeaf(tried.talos, talosAdminProfile({ now }))),
+  );
+  await attempt('cluster-identity', 'discovery', async () => {
+    const loaded = (await connections.talos(machine, (client) => client.get(DISCOVERY_CONFIG)))?.spec.identity;
+    return loaded === joinFingerprints(joinSecretsOf(tried))['cluster-identity'] ? 'works' : 'refused';
+  });
+  if (machine.role === 'worker') return trials;
+
+  const { config } = await connections.talos(machine, (client) => client.configuration('active'));
+  const server = { host, port: readApiServerPort(config.expose(), name), ca: current.kubernetes.certificate.pem };
+  const atApiServer = (target: Target, caller: () => Promise<Caller>): Promise<void> =>
+    attempt(target, 'kube-apiserver', async () => reviewSelf(server, await caller()));
+  await atApiServer('kubernetes', async () => ({
+    client: await issueLeaf(tried.kubernetes, kubernetesAdminProfile({ now })),
+  }));
+  await atApiServer('kubernetes-aggregator', async () => ({
+    client: await issueLeaf(tried.aggregator, frontProxyClientProfile({ now })),
+    headers: { 'x-remote-user': 'ichor-verify' },
+  }));
+  await atApiServer('service-account', async () => {
+    const real = await connections.kube(machine, (client) => requestToken(client, 'default', 'default'));
+    return bearer(signToken(claimsOf(real), tried.serviceAccount).expose());
+  });
+  await atApiServer('bootstrap-token', async () => bearer(tried.bootstrapToken.expose()));
+  await attempt('etcd', 'etcd', async () =>
+    tls(2379, current.etcd, await issueLeaf(tried.etcd, etcdClientProfile({ now }))),
+  );
+  await attempt('talos-token', 'trustd', async () => {
+    const { outcome } = await probeTrustd({ host, trust: [current.talos.certificate], token: tried.trustdToken });
+    if (outcome === 'accepted') return 'works';
+    return outcome === 'refused' ? outcome : 'unknown';
+  });
+  await attempt('etcd-encryption', 'a new snapshot of etcd', async () => {
+    const { secretboxEncryptionSecret: secretbox, aescbcEncryptionSecret: aescbc } = tried;
+    const keys = [
+      ...(secretbox ? [{ provider: 'secretbox', name: 'key2', secret: secretbox } as const] : []),
+      ...(aescbc ? [{ provider: 'aescbc', name: 'key1', secret: aescbc } as const] : []),
+    ];
+    const { count } = await connections.talos(machine, (client) =>
+      findRemnants(client.etcd.snapshot(), { prefix: REGISTRY, keys, providers: [], encrypted: new Set() }),
+    );
+    return count > 0 ? 'works' : 'refused';
+  });
+  return trials;
+}
+
+interface Caller {
+  readonly client?: CertificateAndKey;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+function bearer(token: string): Caller {
+  return { headers: { authorization: `Bearer ${token}` } };
+}
+
+/** Every authenticated caller may ask who it is, and an anonymous one may not. */
+function reviewSelf(server: { host: string; port: number; ca: string }, { client, headers }: Caller): Promise<Outcome> {
+  const options = {
+    ...server,
+    ...(client && { cert: client.certificate.pem, key: toPkcs8(client.key).expose() }),
+    method: 'POST',
+    path: '/apis/authentication.k8s.io/v1/selfsubjectreviews',
+    headers: { ...headers, 'content-type': 'application/json' },
+    agent: false,
+    signal: AbortSignal.timeout(TIMEOUT_MS),
+  };
+  return new Promise((resolve, reject) => {
+    request(options, (reply) => {
+      const { statusCode } = reply.resume();
+      if (statusCode === 201) resolve('works');
+      else resolve(statusCode === 401 ? 'refused' : 'unknown');
+    })
+      .on('error', reject)
+      .end(JSON.stringify({ apiVersion: 'authentication.k8s.io/v1', kind: 'SelfSubjectReview' }));
+  });
+}
