@@ -2,7 +2,7 @@ import { request } from 'node:https';
 import type { Target } from '../../api/v1alpha1/index.ts';
 import { joinSecretsOf } from '../../pkg/bundle/index.ts';
 import { findRemnants, REGISTRY } from '../../pkg/etcd/index.ts';
-import { requestToken } from '../../pkg/kube/index.ts';
+import { acceptsToken, requestToken } from '../../pkg/kube/index.ts';
 import { readApiServerPort } from '../../pkg/machineconfig/index.ts';
 import {
   type CertificateAndKey,
@@ -62,11 +62,15 @@ export async function trySecrets(
     client: await issueLeaf(tried.aggregator, frontProxyClientProfile({ now })),
     headers: { 'x-remote-user': 'ichor-verify' },
   }));
-  await atApiServer('service-account', async () => {
-    const real = await connections.kube(machine, (client) => requestToken(client, 'default', 'default'));
-    return bearer(signToken(claimsOf(real), tried.serviceAccount).expose());
-  });
-  await atApiServer('bootstrap-token', async () => bearer(tried.bootstrapToken.expose()));
+  await atApiServer('bootstrap-token', async () => ({
+    headers: { authorization: `Bearer ${tried.bootstrapToken.expose()}` },
+  }));
+  await attempt('service-account', 'kube-apiserver', () =>
+    connections.kube(machine, async (client) => {
+      const forged = signToken(claimsOf(await requestToken(client, 'default', 'default')), tried.serviceAccount);
+      return (await acceptsToken(client, forged)) ? 'works' : 'refused';
+    }),
+  );
   await attempt('etcd', 'etcd', async () =>
     tls(2379, current.etcd, await issueLeaf(tried.etcd, etcdClientProfile({ now }))),
   );
@@ -92,10 +96,6 @@ export async function trySecrets(
 interface Caller {
   readonly client?: CertificateAndKey;
   readonly headers?: Readonly<Record<string, string>>;
-}
-
-function bearer(token: string): Caller {
-  return { headers: { authorization: `Bearer ${token}` } };
 }
 
 /** Every authenticated caller may ask who it is, and an anonymous one may not. */
