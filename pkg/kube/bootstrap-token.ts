@@ -1,10 +1,16 @@
 import { bootstrapTokenId, Secret, type TokenProbe } from '../pki/index.ts';
 import { type CallOptions, type KubeClient, pathOf } from './client.ts';
 import { isKubeError } from './errors.ts';
+import { listAll } from './lists.ts';
 import type { ConfigMapObject } from './objects.ts';
 
 const SECRETS = ['api', 'v1', 'namespaces', 'kube-system', 'secrets'] as const;
 const TYPE = 'bootstrap.kubernetes.io/token';
+
+const NODE_GROUP = 'system:bootstrappers:nodes';
+
+/** From 1.13, Talos marks the objects that it creates from its manifests. */
+const INVENTORY = { annotation: 'config.k8s.io/owning-inventory', name: 'talos-bootstrap-manifests-inventory' };
 
 /** How long kube-apiserver keeps accepting a token whose Secret was deleted. */
 export const TOKEN_CACHE_MS = 10_000;
@@ -26,7 +32,7 @@ export function bootstrapSecret(token: Secret<'token'>): object {
       'token-id': id,
       'token-secret': secret,
       'usage-bootstrap-authentication': 'true',
-      'auth-extra-groups': 'system:bootstrappers:nodes',
+      'auth-extra-groups': NODE_GROUP,
     },
   };
 }
@@ -47,6 +53,35 @@ export async function readBootstrapSecret(
     if (isKubeError(error, 'not-found')) return 'absent';
     throw error;
   }
+}
+
+/** A bootstrap token that API servers accept. */
+export interface ListedBootstrapToken {
+  readonly token: Secret<'token'>;
+  /** Talos created its Secret for the `cluster.token` of a machine config. Always false before Talos 1.13. */
+  readonly isFromTalos: boolean;
+}
+
+/** The well-formed bootstrap tokens whose Secrets exist and are not being deleted. */
+export async function listBootstrapTokens(client: KubeClient): Promise<ListedBootstrapToken[]> {
+  const { items } = await listAll<ConfigMapObject>(client, {
+    path: pathOf(...SECRETS),
+    query: { fieldSelector: `type=${TYPE}` },
+    doing: 'list the bootstrap tokens',
+  });
+  return items.flatMap(({ metadata, data = {} }) => {
+    const field = (name: string): string => Buffer.from(data[name] ?? '', 'base64').toString();
+    const text = `${field('token-id')}.${field('token-secret')}`;
+    const isValid =
+      /^[a-z0-9]{6}\.[a-z0-9]{16}$/.test(text) && metadata.name === `bootstrap-token-${field('token-id')}`;
+    if (!isValid || metadata.deletionTimestamp !== undefined) return [];
+    // The user's own manifests get the annotation too, so the content must also be exactly that of Talos.
+    const isFromTalos =
+      metadata.annotations?.[INVENTORY.annotation] === INVENTORY.name &&
+      field('auth-extra-groups') === NODE_GROUP &&
+      Object.keys(data).length === 4;
+    return [{ token: Secret.of('token', text), isFromTalos }];
+  });
 }
 
 /** Creates the token's Secret. An existing one is left as it is. */

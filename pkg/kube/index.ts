@@ -8,6 +8,7 @@ export {
   bootstrapSecretName,
   createBootstrapSecret,
   deleteBootstrapSecret,
+  listBootstrapTokens,
   probeCredentials,
   readBootstrapSecret,
   TOKEN_CACHE_MS,

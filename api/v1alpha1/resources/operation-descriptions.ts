@@ -16,7 +16,8 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'spec.keyRotation.resources': 'Resources to encrypt in addition to those that are encrypted now.',
   'spec.keyRotation.keyName': 'Final name of the new key. Secretbox defaults to `key2`, as talosctl does.',
   'spec.keyRotation.retainKeys': 'How many previous keys stay on the nodes as read keys. Defaults to 0.',
-  'spec.keyRotation.keyFrom': 'The stored document that supplies the new key. Defaults to a random key.',
+  'spec.keyRotation.keyFrom':
+    'The stored document that supplies the new key. Defaults to a random key. `secrets.yaml` supplies the current key, as `ichor config apply` does after a restore.',
   'spec.keyRotation.awaitApproval': 'While true, the rotation waits at the end of Accepting.',
   'spec.keyRotation.rewrite': 'How stored objects are rewritten, and at most how many per second.',
   'spec.keyRotation.rewrite.backend': 'Whether Ichor (`Direct`, the default) or Kubernetes rewrites the objects.',

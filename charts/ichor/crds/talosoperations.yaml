@@ -176,7 +176,7 @@ spec:
                       minimum: 1
                       maximum: 32
                     keyFrom:
-                      description: The stored document that supplies the new key. Defaults to a random key.
+                      description: The stored document that supplies the new key. Defaults to a random key. `secrets.yaml` supplies the current key, as `ichor config apply` does after a restore.
                       type: object
                       required:
                         - document

@@ -133,12 +133,12 @@ export async function backupDecrypt(invocation: Invocation): Promise<ExitName> {
   await output.result(result, lines.join('\n'));
   if (retiredKeys.length > 0) {
     output.say(
-      `warning: the patch brings back a retired key: ${keysText(retiredKeys)}. After the restore, run ichor cluster rotate-key.`,
+      `warning: the patch brings back a retired key: ${keysText(retiredKeys)}. After the restore, ichor config apply removes it.`,
     );
   }
   if (oldBootstrapTokens.length > 0) {
     output.say(
-      `warning: a restore makes an old bootstrap token valid again. Delete its Secret at once: ${oldBootstrapTokens.join(', ')}`,
+      `warning: a restore makes an old bootstrap token valid again: ${oldBootstrapTokens.join(', ')}. Run ichor config apply as soon as the API server answers.`,
     );
   }
   if (missingKeys.length > 0) {

@@ -13,9 +13,11 @@ import { EXCLUDE_NODE_OPTION } from '../workload-options.ts';
 export const configApply: Command = {
   path: ['config', 'apply'],
   summary: 'restore the secrets of the bundle on the nodes',
-  details: `Use it after a stale machine config was applied, or after a rotation was aborted.
+  details: `Use it after a stale machine config was applied, a rotation was aborted, or etcd was restored from a backup.
 It changes only the nine secrets of the bundle, one node at a time. If etcd has loaded a
-revoked CA, it also drains and reboots the control planes one at a time. Run the same command again to resume.`,
+revoked CA, it also drains and reboots the control planes one at a time. After a restore, it removes
+the old secrets that the snapshot brought back, and moves the data to the current key.
+Run the same command again to resume.`,
   argument: { name: '[NAME]', summary: 'cluster name' },
   options: [
     ...TARGET_OPTIONS,

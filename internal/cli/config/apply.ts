@@ -3,8 +3,9 @@ import { REQUESTED_BY_ANNOTATION } from '../../../api/v1alpha1/index.ts';
 import type { EvacuationHook } from '../../engine/index.ts';
 import { controllerOwner, DIRECTORY_OWNER } from '../../operations/claim.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
-import { type ApplyPlan, type ApplyRequest, applyConfigs, planConfigApply } from '../../operations/config/apply.ts';
+import { type ApplyPlan, type ApplyRequest, planConfigApply } from '../../operations/config/apply.ts';
 import { approvalAdvice, unapprovedText } from '../../operations/config/approval.ts';
+import { applyConfigs } from '../../operations/config/run.ts';
 import { checkHook, createEvacuationHook } from '../../operations/hook/evacuation-hook.ts';
 import { operationName } from '../../operations/operations.ts';
 import { flag, type Invocation, list } from '../command.ts';
@@ -59,7 +60,7 @@ export async function runConfigApply(invocation: Invocation): Promise<ExitName> 
   const printStep = createStepPrinter(output, clock);
   const prefix = cluster.kind === 'controller' ? `${cluster.store.name.slice(0, 36)}-` : '';
   const skipped = await applyConfigs(ports, request, plan, {
-    name: operationName(clock.now(), `${prefix}repair`),
+    nameOf: (kind) => operationName(clock.now(), `${prefix}${kind}`),
     annotations: { [REQUESTED_BY_ANNOTATION]: await requester(invocation, cluster) },
     signal: environment.interrupted,
     show: ({ operation, observation }) =>
@@ -85,10 +86,21 @@ function hookFor({ environment }: Invocation, cluster: Target, named: string | u
   return { ask: async (call) => (isLocal || call.program === named ? hook.ask(call) : { outcome: 'Refused', found }) };
 }
 
+const AFTER_RESTORE = [
+  'If etcd was restored from a snapshot:',
+  '  Restart the workloads that started meanwhile, because they may have read an old Kubernetes CA.',
+  '  Check ichor cluster access for tokens and bindings that were removed after the snapshot.',
+  '  Recreate the token Secrets that an old service-account key signed.',
+];
+
 function summaryLines(plan: ApplyPlan, rebootRequired: readonly string[]): string[] {
   const others = plan.unapproved.length === 0 ? '' : ` but ${plan.unapproved.map(({ name }) => name).join(', ')}`;
   const reboots = rebootRequired.length === 0 ? '' : ` To finish, reboot one at a time: ${rebootRequired.join(', ')}`;
-  return [`Every node${others} matches the bundle.${reboots}`, ...skippedLines(plan)];
+  return [
+    `Every node${others} matches the bundle.${reboots}`,
+    ...skippedLines(plan),
+    ...(plan.looksRestored ? AFTER_RESTORE : []),
+  ];
 }
 
 function skippedLines({ unapproved }: ApplyPlan): string[] {
@@ -107,7 +119,12 @@ function planLines(plan: ApplyPlan, { spec }: ApplyRequest): string[] {
       'controller, and a single control plane is unavailable while it reboots. To reboot them yourself, use --skip-reboots.',
     );
   }
-  if (drift.some((line) => line.includes(', etcd-encryption: '))) {
+  if (plan.movesData) {
+    lines.push(
+      'Ichor rewrites the objects in etcd with the current key, removes the retired keys, and compacts and defragments',
+      'etcd. Each kube-apiserver restarts up to five times, one at a time. The bundle does not change.',
+    );
+  } else if (drift.some((line) => line.includes(', etcd-encryption: '))) {
     lines.push(
       'Secrets that were written with the retired key keep a restarted API server from becoming ready. If that happens,',
       'run ichor etcd reencrypt while this command waits.',

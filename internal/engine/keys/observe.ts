@@ -1,8 +1,11 @@
 import { isAtLeast, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
 import { keyStatusOf } from '../../rotation/keys/context.ts';
 import type { KeyMachine, KeyObservation } from '../../rotation/keys/observation.ts';
+import { currentKeyMaterial } from '../../rotation/keys/restored.ts';
 import { routeRequest } from '../../rotation/keys/route.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
+import { readCurrentEncryption } from '../../store/current-encryption.ts';
 import { readKeyRecord, readSuppliedKey } from '../../store/key-record.ts';
 import { viaAny } from '../observe/kubernetes.ts';
 import type { Memory, Observed, ObserveInput } from '../observe/observe.ts';
@@ -34,7 +37,13 @@ export async function observeKeys(input: ObserveInput, base: Observed): Promise<
   const machines = all.filter(({ role }) => role === 'controlplane');
 
   const source = isAtLeast(stage, 'Issuing') ? undefined : operation.spec.keyRotation?.keyFrom;
-  const supplied = source && (await readingOf(() => readSuppliedKey(store, source.document)));
+  const supplied =
+    source &&
+    (await readingOf(async () =>
+      keepsKey(operation.spec)
+        ? currentKeyMaterial(await readCurrentEncryption(store, bundle))
+        : readSuppliedKey(store, source.document),
+    ));
   const tokens =
     withTokenKeys && needsTokens(operation)
       ? await viaAny({ session, ask: machines }, (client) =>

@@ -1,4 +1,5 @@
 import { KEY_STEPS } from '../../../api/v1alpha1/index.ts';
+import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
 import type { BundleReplacements } from '../../../pkg/bundle/index.ts';
 import {
   type Cipher,
@@ -89,10 +90,17 @@ async function saveOldKeys(actor: KeyActor): Promise<void> {
     .filter((key) => !includesCipher([target], key));
   const operation = context.observation.operation.metadata.name;
   // After a restore, the store holds a newer key than the nodes. Later backups need it.
-  const known = [...route.flatMap(ciphersOf), ...(await readRetiredKeys(ports.store))].map(cipherFingerprint);
+  const retired = await readRetiredKeys(ports.store);
+  const known = [...route.flatMap(ciphersOf), ...retired].map(cipherFingerprint);
   const stored = await readCurrentKeys(ports.store, actor.observed.state.bundle);
   old.push(...stored.filter((key) => !known.includes(cipherFingerprint(key))));
-  await retireKeys(ports.store, old, { now: ports.clock.now(), operation });
+  // After a restore, the nodes have keys that are retired already, and the current one under a temporary name.
+  const saved = keepsKey(context.observation.operation.spec) ? [...stored, ...retired].map(cipherFingerprint) : [];
+  await retireKeys(
+    ports.store,
+    old.filter((key) => !saved.includes(cipherFingerprint(key))),
+    { now: ports.clock.now(), operation },
+  );
 }
 
 /** Updates the retired keys and the config patch, and returns the keys that the bundle lacks. Safe to repeat. */

@@ -22,6 +22,8 @@ export interface SecretDriftReport {
   readonly drift: readonly SecretDrift[];
   /** Observed nodes whose secrets could not be read, with the reason. They may have drifted. */
   readonly unread: ReadonlyMap<string, string>;
+  /** By control plane, the fingerprints of its encryption keys and KMS providers, in the order of its config. */
+  readonly ciphers: ReadonlyMap<string, readonly string[]>;
 }
 
 /** Digests of the secrets in one config. */
@@ -61,11 +63,13 @@ export async function secretDrift(
 ): Promise<SecretDriftReport> {
   const expected = await expectedOf(store);
   const unread = new Map<string, string>();
+  const ciphers = new Map<string, readonly string[]>();
   const found = await Promise.all(
     machines.map(async (machine) => {
       if (!machine.talos.known) return [];
       try {
         const secrets = known.get(machine.talos.value.configDigest) ?? (await readSecrets(session, machine));
+        if (secrets.keys !== undefined) ciphers.set(machine.name, secrets.keys.ciphers);
         return differences(secrets, expected).map(
           ([target, why]): SecretDrift => ({
             machine: machine.name,
@@ -82,7 +86,7 @@ export async function secretDrift(
       }
     }),
   );
-  return { drift: found.flat(), unread };
+  return { drift: found.flat(), unread, ciphers: new Map([...ciphers].sort(([a], [b]) => a.localeCompare(b))) };
 }
 
 function valuesOf({ join, keys }: ConfigSecrets, target: SecretDrift['target']): readonly string[] {

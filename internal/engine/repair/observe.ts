@@ -21,6 +21,7 @@ import { type Observed, type ObserveInput, observe } from '../observe/observe.ts
 import { secretDrift } from '../observe/secret-drift.ts';
 import { replacedBy } from '../observe/standing.ts';
 import { readingOf } from '../unknown.ts';
+import { observeLeftovers } from './leftovers.ts';
 
 /** The common observation, of a cluster that a stale config may have taken down. */
 export async function observeNodes(given: ObserveInput): Promise<Observed> {
@@ -37,7 +38,8 @@ export async function observeNodes(given: ObserveInput): Promise<Observed> {
 }
 
 /** Adds the revoked CAs, and how each node's other secrets differ from the bundle. */
-export async function observeDrift({ ports, session, operation }: ObserveInput, base: Observed): Promise<Observed> {
+export async function observeDrift(input: ObserveInput, base: Observed): Promise<Observed> {
+  const { ports, session, operation } = input;
   const { store, retired = [] } = ports;
   const { observation, state } = base;
   const record = await readRepairRecord(store);
@@ -54,6 +56,7 @@ export async function observeDrift({ ports, session, operation }: ObserveInput, 
   ]);
 
   const report = await secretDrift(store, session, observation.machines);
+  const { rootCaBundle, ...leftovers } = await observeLeftovers(input, base, { report, operations });
   const [secrets, unread] = [report.drift, new Map(report.unread)];
   const expected = joinFingerprints(joinSecretsOf(state.bundle));
   const unloaded = new Map<string, JoinTarget[]>();
@@ -76,8 +79,9 @@ export async function observeDrift({ ports, session, operation }: ObserveInput, 
   const archived = archive.map(joinSecretsOf).map(joinFingerprints);
   const hasStaleKeys = secrets.some(({ target }) => KEY_TARGETS.some((key) => key === target));
   const expendableKeys = new Set(hasStaleKeys ? await expendableKeysOf(store, state.bundle, operations) : []);
-  const repair = { record, revoked, current, secrets, expendableKeys, unloaded, unread, archived };
-  return { ...base, observation: { ...observation, repair } };
+  const repair = { record, revoked, current, secrets, expendableKeys, unloaded, unread, archived, ...leftovers };
+  const kubernetes = { ...observation.kubernetes, ...(rootCaBundle && { rootCaBundle }) };
+  return { ...base, observation: { ...observation, kubernetes, repair } };
 }
 
 async function expendableKeysOf(

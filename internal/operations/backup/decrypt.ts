@@ -3,6 +3,7 @@ import { countEntries } from '../../../pkg/etcd/census.ts';
 import { type EtcdEntry, readSnapshot, verifySnapshot } from '../../../pkg/etcd/index.ts';
 import { cipherFingerprint, layoutPatch } from '../../../pkg/machineconfig/index.ts';
 import { bootstrapTokenId } from '../../../pkg/pki/index.ts';
+import { currentEncryption, writingWithCurrent } from '../../rotation/keys/restored.ts';
 import type { Backup, NeededKey } from '../../store/backup-catalog.ts';
 import { readCurrentKeys, readCurrentLayout } from '../../store/retired-keys.ts';
 import { OperationError } from '../error.ts';
@@ -15,7 +16,7 @@ import { isUnknownKey, keysToTry, layoutThatReads, neededKeys } from './snapshot
 /** The files for a restore, and what restoring them brings back. */
 export interface DecryptedBackup {
   readonly snapshot: string;
-  /** A machine config patch with the snapshot's encryption keys. Absent if none of them is known. */
+  /** A machine config patch that reads with the snapshot's keys and writes with the current one. Absent if none of them is known. */
   readonly patch: string | undefined;
   readonly keys: readonly NeededKey[];
   readonly missingKeys: readonly NeededKey[];
@@ -52,13 +53,16 @@ export async function decryptBackup(store: BackupStore, { from, to }: DecryptReq
     keys: keysToTry(await readKnownKeys(store)),
   });
   const recorded = backup && restoreLayout(backup, await readKeyring(store));
-  const layout = layoutThatReads(recorded ?? (await readCurrentLayout(store, bundle)), census);
+  const currentLayout = await readCurrentLayout(store, bundle);
+  const layout = layoutThatReads(recorded ?? currentLayout, census);
   const keys = neededKeys(layout, census).filter(({ objects }) => objects > 0);
   const missing = keys.filter(isUnknownKey);
   const isUseful = missing.length === 0 || missing.length < keys.length;
-  if (isUseful) await writeKeyFile(patch, layoutPatch(layout));
+  const stored = await readCurrentKeys(store, bundle);
+  const now = currentEncryption(currentLayout, stored);
+  if (isUseful) await writeKeyFile(patch, layoutPatch(now === undefined ? layout : writingWithCurrent(layout, now)));
 
-  const current = (await readCurrentKeys(store, bundle)).map(cipherFingerprint);
+  const current = stored.map(cipherFingerprint);
   const currentToken = `kube-system/bootstrap-token-${bootstrapTokenId(bundle.bootstrapToken)}`;
   return {
     snapshot,

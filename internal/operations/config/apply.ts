@@ -1,20 +1,15 @@
-import { isRepair, type OperationSpec, type Reason, type TalosOperation } from '../../../api/v1alpha1/index.ts';
-import type { Clock } from '../../../pkg/clock/index.ts';
-import type { Reconciled } from '../../engine/index.ts';
+import { isRepair, type OperationSpec, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
 import { isApproved } from '../../rotation/approved-nodes.ts';
-import { DEFAULT_SETTINGS } from '../../rotation/context.ts';
-import { needingReboot } from '../../rotation/repair/drift.ts';
-import { repairOf } from '../../rotation/repair/model.ts';
+import { describeLeftovers } from '../../rotation/repair/leftovers.ts';
+import { repairOf, type SecretDrift } from '../../rotation/repair/model.ts';
 import { secretObjection } from '../../rotation/repair/objections.ts';
 import { firstStep, isUnfinished } from '../../rotation/repair/plan.ts';
 import { contextOf } from '../../rotation/tracks.ts';
-import { createSilentLogger } from '../../telemetry/index.ts';
 import { foreignClaim } from '../claim.ts';
 import { createClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
-import { changeSpec, hasUnfinishedRotation, operationUnderWay } from '../operations.ts';
-import { driveOperation } from '../run.ts';
-import { startOperation } from '../start.ts';
+import { hasUnfinishedRotation, operationUnderWay } from '../operations.ts';
 import { type Approval, approvalAdvice, unapprovedText, withApprovals } from './approval.ts';
 import { type ConfigPorts, type DriftReport, inspectDrift, REPAIR } from './inspect.ts';
 
@@ -31,10 +26,16 @@ export interface ApplyRequest {
 
 /** What a repair would do. */
 export interface ApplyPlan extends DriftReport, Approval {
-  /** The repair to resume. */
+  /** The repair to resume, or the key rotation that follows one. */
   readonly underWay: TalosOperation | undefined;
   /** The first step; absent if there is nothing to do. */
   readonly next: string | undefined;
+  /** Whether a node or Kubernetes needs a repair. */
+  readonly repairs: boolean;
+  /** Whether a key rotation then moves the objects in etcd from retired keys to the current one. */
+  readonly movesData: boolean;
+  /** Whether there are signs that etcd was restored from an older snapshot. */
+  readonly looksRestored: boolean;
   /** Why it cannot start. */
   readonly blocked: OperationError | undefined;
 }
@@ -42,7 +43,8 @@ export interface ApplyPlan extends DriftReport, Approval {
 /** Finds the drift and checks that it can be repaired. Changes nothing. Errors: `refused` during a rotation. */
 export async function planConfigApply(ports: ConfigPorts, request: ApplyRequest): Promise<ApplyPlan> {
   const underWay = await operationUnderWay(ports.store);
-  if (underWay === undefined ? await hasUnfinishedRotation(ports.store) : !isRepair(underWay.spec)) {
+  const isMoving = underWay !== undefined && keepsKey(underWay.spec);
+  if (underWay === undefined ? await hasUnfinishedRotation(ports.store) : !isRepair(underWay.spec) && !isMoving) {
     throw new OperationError('refused', 'a rotation is in progress', 'Finish it or abort it first.');
   }
   const elsewhere = await rotationElsewhere(ports, request.owner);
@@ -53,22 +55,48 @@ export async function planConfigApply(ports: ConfigPorts, request: ApplyRequest)
     ...found,
     observation: { ...found.observation, operation: { ...found.observation.operation, spec } },
   };
+  const movesData = isMoving || (repairOf(report).withOldKeys ?? []).length > 0;
+  const looksRestored =
+    isMoving || (describeLeftovers(report).length > 0 && repairOf(report).secrets.every(isEncryption));
+  const plan = { ...report, spec, unapproved, underWay, movesData, looksRestored };
+  if (isMoving) return { ...plan, repairs: false, next: `resuming ${underWay.metadata.name}`, blocked: undefined };
+  return { ...plan, ...startOf(plan, request) };
+}
+
+function startOf(
+  report: Omit<ApplyPlan, 'repairs' | 'next' | 'blocked'>,
+  request: ApplyRequest,
+): Pick<ApplyPlan, 'repairs' | 'next' | 'blocked'> {
+  const { underWay, movesData, unapproved } = report;
   const step = firstStep(report.observation);
   const isResumed = underWay !== undefined || isUnfinished(report.observation);
   const isBlocked = step !== undefined && (step.reason === 'RepairRefused' || (step.kind !== 'act' && !isResumed));
-  const strangers = report.observation.machines.filter((node) => !isApproved(report.observation, node));
-  // An unapproved worker is skipped, as long as there is something else to do.
-  const needsApproval = strangers.length > (step === undefined && !isResumed ? 0 : unapproved.length);
+  const first = isResumed ? `resuming ${underWay?.metadata.name ?? 'an earlier repair'}` : step?.message;
+  const next = first ?? (movesData ? 'moving the objects in etcd to the current key' : undefined);
   return {
-    ...report,
-    ...{ spec, unapproved, underWay },
-    next: isResumed ? `resuming ${underWay?.metadata.name ?? 'an earlier repair'}` : step?.message,
-    blocked: needsApproval
-      ? refused(unapprovedText(strangers), approvalAdvice(strangers.map(({ name }) => name)))
-      : isBlocked
-        ? refused(step.message)
-        : objection(report, request),
+    repairs: first !== undefined,
+    next,
+    blocked:
+      lacksApproval(report, next === undefined ? [] : unapproved) ??
+      (isBlocked ? (keyAdvice(report) ?? refused(step.message)) : objection(report, request)),
   };
+}
+
+function isEncryption({ target }: SecretDrift): boolean {
+  return target === 'etcd-encryption';
+}
+
+/** An unapproved worker is `skipped`, as long as there is something else to do. */
+function lacksApproval({ observation }: DriftReport, skipped: Approval['unapproved']): OperationError | undefined {
+  const strangers = observation.machines.filter((node) => !isApproved(observation, node) && !skipped.includes(node));
+  if (strangers.length === 0) return undefined;
+  return refused(unapprovedText(strangers), approvalAdvice(strangers.map(({ name }) => name)));
+}
+
+/** API servers that lack a key are not ready, and the key is the better explanation. */
+function keyAdvice(report: DriftReport): OperationError | undefined {
+  const found = repairOf(report).withOldKeys?.length ? secretObjection(contextOf(report.observation)) : undefined;
+  return found && refused(found.problem, found.advice);
 }
 
 async function rotationElsewhere(ports: ConfigPorts, owner: string): Promise<string | undefined> {
@@ -99,74 +127,7 @@ function objection(report: DriftReport, request: ApplyRequest): OperationError |
   );
 }
 
-function refused(problem: string, advice: string = ''): OperationError {
+/** A refusal before anything was changed. */
+export function refused(problem: string, advice: string = ''): OperationError {
   return new OperationError('refused', problem, `${advice} Nothing was changed.`.trim());
-}
-
-/** How a repair is run. The name and annotations are for a new operation. */
-export interface RepairRun {
-  readonly name: string;
-  readonly annotations: Readonly<Record<string, string>>;
-  readonly signal: AbortSignal;
-  readonly show: (reconciled: Reconciled) => void;
-}
-
-/**
- * Starts or resumes a repair, and runs it in this process. The caller holds the cluster's lock, and has a plan that is
- * not blocked.
- *
- * @returns the control planes whose reboot was skipped, or `undefined` if the operation was aborted
- */
-export async function applyConfigs(
-  ports: ConfigPorts,
-  { trustRetiredCa, spec: asked, owner }: ApplyRequest,
-  { underWay, spec }: ApplyPlan,
-  { name: newName, annotations, signal, show }: RepairRun,
-): Promise<string[] | undefined> {
-  const { store, clock } = ports;
-  const retired = trustRetiredCa ? await store.readArchive() : [];
-  const { metadata } = await (underWay
-    ? changeSpec(store, underWay.metadata.name, {
-        ...asked,
-        repair: spec.repair,
-        ...(spec.excludeNodes && { excludeNodes: spec.excludeNodes }),
-      })
-    : startOperation(store, { spec, blocked: undefined }, newName, annotations));
-  const isStuck = watchProgress(clock);
-  function onLook(reconciled: Reconciled): boolean {
-    show(reconciled);
-    return reconciled.decision.reason === 'RepairRefused' || isStuck(reconciled);
-  }
-  const { end, operation, observation } = await driveOperation(
-    { ports: { ...ports, retired }, settings: DEFAULT_SETTINGS, log: createSilentLogger(), owner, signal, onLook },
-    metadata.name,
-  );
-  if (end === 'detached') signal.throwIfAborted();
-  if (end === 'gone' || operation === undefined || observation === undefined) return undefined;
-  if (end === 'done') return needingReboot({ observation }).map(({ name }) => name);
-  if (operation.status.stage === 'Pending') {
-    // The cluster has changed since the plan. No node was touched, so there is nothing to resume.
-    await store.updateOperation(operation, { finalizers: [] });
-    await store.deleteOperation(metadata.name);
-    throw refused(operation.status.message);
-  }
-  throw new OperationError(
-    'unreachable',
-    `cannot continue: ${operation.status.message}`,
-    `Fix the cause, then run the same command to resume. To give up, run: ichor operation abort ${metadata.name}`,
-  );
-}
-
-/** Waits whose length the user decides. */
-const OPEN_ENDED: readonly Reason[] = ['PausedByUser', 'EvacuatingStorage', 'ReadmittingStorage'];
-
-/** Tells when a repair has made no progress for as long as a reboot may take. Repeating a step is not progress. */
-function watchProgress(clock: Clock): (reconciled: Reconciled) => boolean {
-  const steps = new Set<string>();
-  let progressAt = clock.monotonic();
-  return ({ decision: { kind, reason, message } }) => {
-    if (OPEN_ENDED.includes(reason) || (kind === 'act' && !steps.has(message))) progressAt = clock.monotonic();
-    if (kind === 'act') steps.add(message);
-    return clock.monotonic() - progressAt > DEFAULT_SETTINGS.rebootDeadlineMs;
-  };
 }

@@ -8,6 +8,7 @@ import { observeOperation } from '../../engine/tracks.ts';
 import { isKnown } from '../../rotation/context.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { describeRevoked, needingReboot } from '../../rotation/repair/drift.ts';
+import { describeLeftovers } from '../../rotation/repair/leftovers.ts';
 import { repairOf } from '../../rotation/repair/model.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import type { ClusterIdentity } from '../cluster-view.ts';
@@ -72,6 +73,7 @@ async function inspectWith(ports: ConfigPorts, spec: OperationSpec): Promise<Dri
       ...revoked,
       ...driftOf(observation).filter((line) => !subjects.has(line.split(': ')[0])),
       ...secrets.map(({ line }) => line),
+      ...describeLeftovers(seen),
     ],
     rebootRequired: needingReboot(seen).map(({ name }) => name),
     onRetiredCa: ports.retired === undefined ? [] : distrusting.map(({ name }) => name),

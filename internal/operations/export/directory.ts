@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { isRepair } from '../../../api/v1alpha1/index.ts';
+import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
 import { type BundleDocument, bundleFromParts, openBundle } from '../../../pkg/bundle/index.ts';
 import { decodeText } from '../../../pkg/yaml/index.ts';
 import { documentsIn } from '../../store/documents.ts';
@@ -67,7 +68,7 @@ export async function isBundleBackupStale({ store, directory }: ClusterDirectory
 }
 
 async function lastChange(store: ClusterStore): Promise<string | undefined> {
-  const rotations = (await store.listOperations()).filter(({ spec }) => !isRepair(spec));
+  const rotations = (await store.listOperations()).filter(({ spec }) => !isRepair(spec) && !keepsKey(spec));
   const completed = rotations.flatMap(({ status }) => status.completedAt ?? []);
   return [...completed, ...(await readRetiredKeys(store)).map(({ retiredAt }) => retiredAt)].sort().at(-1);
 }

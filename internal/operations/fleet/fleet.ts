@@ -1,4 +1,5 @@
 import { KEY_TARGETS, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
 import type { PolicyClusterStatus } from '../../../api/v1alpha1/resources/index.ts';
 import { replacementsOf } from '../../engine/report/evidence.ts';
 import type { ClusterStore } from '../../store/index.ts';
@@ -114,7 +115,9 @@ export interface NodeOverview {
 
 /** Keys carry no date, so a key is as old as the last operation that rotated it. */
 export function keyMaterials(operations: readonly TalosOperation[]): MaterialOverview[] {
-  const completed = operations.filter(({ status }) => status.completedAt !== undefined).sort(newestFirst);
+  const completed = operations
+    .filter(({ spec, status }) => status.completedAt !== undefined && !keepsKey(spec))
+    .sort(newestFirst);
   return KEY_TARGETS.map((target) => {
     const last = completed.find((operation) => targetsOfOperation(operation).includes(target));
     const replaced = last && replacementsOf(last).find((each) => each.target === target);

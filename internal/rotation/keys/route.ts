@@ -1,4 +1,5 @@
 import { KEY_STEPS, type KeyRotationSpec, type KeyStep } from '../../../api/v1alpha1/index.ts';
+import { CURRENT_KEY_DOCUMENT } from '../../../api/v1alpha1/key-source.ts';
 import {
   type Cipher,
   cipherFingerprint,
@@ -103,7 +104,7 @@ export function planRoute(before: EncryptionLayout, spec: KeyRotationSpec, key: 
     const plain = ciphers.filter(({ provider }) => provider === 'identity');
     if (!encrypts) return [ciphers, ciphers, plain, plain, plain];
     const final = target.provider === 'kms' && index !== home ? ownKmsName(target, index) : target;
-    const first = isTaken && isLocalKey(final) ? { ...final, name: `ichor-${shortId(final)}` } : final;
+    const first = isTaken && isLocalKey(final) ? { ...final, name: temporaryName(final) } : final;
     const old = ciphers.filter((cipher) => isLocalKey(cipher) && cipherLabel(cipher) !== cipherLabel(final));
     const kept = [...old.slice(0, spec.retainKeys ?? 0), ...key.readKeys, ...plain];
     return [
@@ -136,7 +137,7 @@ function defaultProvider(current: Cipher): Cipher['provider'] {
 }
 
 function kmsOf(current: Cipher, { kms, keyName, keyFrom }: KeyRotationSpec): Cipher {
-  if (keyName !== undefined || keyFrom !== undefined)
+  if (keyName !== undefined || (keyFrom !== undefined && keyFrom.document !== CURRENT_KEY_DOCUMENT))
     throw new KeyConflictError('keyName and keyFrom cannot be used with the provider kms');
   if (kms !== undefined) {
     const { name, endpoint, timeoutSeconds } = kms;
@@ -156,6 +157,11 @@ function refuseRepeatedKms(layout: EncryptionLayout): void {
   const repeated = labels.find((label, index) => labels.indexOf(label) !== index);
   if (repeated !== undefined)
     throw new KeyConflictError(`${repeated} is in use in another rule; give the new provider a new name`);
+}
+
+/** The name that a key has while an old key still has its final one. */
+export function temporaryName(key: Cipher): string {
+  return `ichor-${shortId(key)}`;
 }
 
 function shortId(cipher: Cipher): string {

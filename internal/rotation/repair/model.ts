@@ -1,6 +1,6 @@
 import type { CaTarget, JoinTarget, KeyTarget } from '../../../api/v1alpha1/index.ts';
 import type { JoinFingerprints } from '../../../pkg/pki/index.ts';
-import type { Observation } from '../observation.ts';
+import type { Observation, Reading } from '../observation.ts';
 
 /** The owner of the cordons that `config apply` set before a repair was an operation. */
 export const LEGACY_OWNER = 'config-apply';
@@ -56,6 +56,10 @@ export interface RepairObservation {
   readonly unread: ReadonlyMap<string, string>;
   /** The join secrets of archived bundles. Read before the start, if the bundle may be the stale copy. */
   readonly archived: readonly JoinFingerprints[];
+  /** The IDs of old bootstrap tokens that still have a Secret, and that no control plane uses. */
+  readonly oldTokenIds?: Reading<readonly string[]> | undefined;
+  /** Control planes with a retired encryption key that objects may need. A key rotation removes it, not the repair. */
+  readonly withOldKeys?: readonly string[];
 }
 
 /** A context, or anything else with an observation of a repair. */

@@ -2,8 +2,9 @@ import { CA_TARGETS, JOIN_TARGETS, KEY_TARGETS } from '../../../api/v1alpha1/ind
 import { HELD_CAS, READ_AT_START } from '../ca/targets/repair.ts';
 import { type Context, isKnown, type KnownMachine } from '../context.ts';
 import { type Delivery, JOIN_DESCRIPTORS } from '../join/targets.ts';
+import { changesEncryption } from '../keys/targets.ts';
 import type { MachineObservation } from '../observation.ts';
-import { revokedOn, usesRevoked } from './drift.ts';
+import { isServing, revokedOn, usesRevoked } from './drift.ts';
 import { repairOf, type Seen, secretsOf } from './model.ts';
 import { isRecentlyApplied } from './restore.ts';
 
@@ -96,7 +97,7 @@ export function secretObjection(seen: Seen): Objection | undefined {
 
 /** A key leaves a node only if nothing is lost with it, and another control plane shows that the bundle's is in use. */
 function keyObjection(seen: Seen): Objection | undefined {
-  const { secrets, expendableKeys } = repairOf(seen);
+  const { secrets, expendableKeys, withOldKeys = [] } = repairOf(seen);
   const planes = seen.observation.machines.filter(isKnown).filter(({ role }) => role === 'controlplane');
   for (const target of KEY_TARGETS) {
     const stale = secrets.filter((each) => each.target === target);
@@ -107,10 +108,12 @@ function keyObjection(seen: Seen): Objection | undefined {
         'Check that the bundle is current. Save that key before you apply a regenerated config with talosctl.',
       );
     }
+    // API servers that work with a retired key alone show that etcd was restored from a backup.
+    if (changesEncryption([target]) && withOldKeys.length > 0 && planes.every(isServing)) continue;
     if (stale.length > 0 && planes.every(({ name }) => stale.some(({ machine }) => machine === name))) {
       return refused(
         `no control plane has the bundle's ${target} key`,
-        'If etcd was restored from an older backup, run ichor cluster rotate-key. Otherwise apply a regenerated config to one control plane with talosctl.',
+        'Apply a config generated from the current bundle to one control plane with talosctl. If etcd was restored from an older backup, generate it with the patch from ichor etcd backup decrypt, and apply it to all of them.',
       );
     }
   }

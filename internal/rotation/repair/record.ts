@@ -7,7 +7,7 @@ import { appliedInBoot, LOAD_MS } from './restore.ts';
 
 /** The record with what the nodes show now. A restored config no longer shows why its node needs a reboot. */
 export function updatedRecord(context: Context): RepairRecord {
-  const { record } = repairOf(context);
+  const { record, oldTokenIds } = repairOf(context);
   const known = context.observation.machines.filter(isKnown);
   const sent = Object.entries(record.legacy?.sent ?? {}).filter(([, each]) => each.mayNeedReboot);
   const suspects = known.filter((node) => usesRevoked(context, node, READ_AT_START));
@@ -23,7 +23,7 @@ export function updatedRecord(context: Context): RepairRecord {
     rebootIfDown: union(record.rebootIfDown, [...suspects.map(bootOf), ...sent.map(([boot]) => boot)]).filter(
       (boot) => !settled.includes(boot),
     ),
-    staleTokenIds: union(record.staleTokenIds, tokenIds),
+    staleTokenIds: union(record.staleTokenIds, [...tokenIds, ...(oldTokenIds?.known ? oldTokenIds.value : [])]),
   };
 }
 

@@ -53,7 +53,10 @@ export function change(context: Context, node: KnownMachine): Change | undefined
   const join = staleOn(context, node, JOIN_TARGETS).filter(
     (target) => !isPartial || !JOIN_DESCRIPTORS[target].restartsKubernetes,
   );
-  const keys = isPartial ? [] : staleOn(context, node, KEY_TARGETS);
+  const keepsOldKeys = repairOf(context).withOldKeys?.includes(node.name) === true;
+  const keys = staleOn(context, node, isPartial ? [] : KEY_TARGETS).filter(
+    (target) => !keepsOldKeys || !changesEncryption([target]),
+  );
   const targets = [...cas, ...keys, ...join];
   if (targets.length === 0) return undefined;
   // A kubelet that was cut off may never have replaced the kube-apiserver, which then already has the right files.

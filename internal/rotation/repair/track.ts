@@ -1,4 +1,5 @@
 import { nodesApproved } from '../approved-nodes.ts';
+import { rootCaBundleRemoved } from '../ca/stages/root-ca-bundle.ts';
 import { CUTS_OFF, RESTARTS_NOTHING } from '../ca/targets/repair.ts';
 import {
   type Context,
@@ -23,8 +24,9 @@ import { rebooting } from '../reboot/rebooting.ts';
 import { roll } from '../reboot/roll.ts';
 import type { BootChange, Track } from '../track.ts';
 import { isServing, needingReboot, usesRevoked } from './drift.ts';
+import { AUTHENTICATION, oldPublishedCas } from './leftovers.ts';
 import { awaitLegacyCalls, legacyStatus } from './legacy.ts';
-import { repairOf } from './model.ts';
+import { repairOf, secretsOf } from './model.ts';
 import { secretObjection, whyUnrepairable } from './objections.ts';
 import { recordKept } from './record.ts';
 import { appliedInBoot, change, LOAD_MS, loadingOn, unrendered } from './restore.ts';
@@ -46,7 +48,7 @@ export const repairTrack: Track = {
       ? { reason: 'StageProved', message: 'bringing the nodes back to the bundle', after: legacyStatus(context) }
       : undefined,
   alongside: (context) =>
-    firstDecision([repairable, recordKept, loaded, reconnect, rejoinKubelet, rebootDown], context),
+    firstDecision([repairable, recordKept, revokeEarly, loaded, reconnect, rejoinKubelet, rebootDown], context),
   change,
   bootChange,
   beforeApply(context) {
@@ -59,12 +61,15 @@ export const repairTrack: Track = {
   },
   unrendered,
   stageGates: [],
-  settle: (context) => revokeTokens(context) ?? resetAuthentication(context),
+  settle: (context) => firstDecision([revokeTokens, resetAuthentication, rootCaBundleRemoved], context),
   isVerified: () => true,
   conclude: () => undefined,
   outcome(context) {
     const skipped = needingReboot(context).map(({ name }) => name);
-    return `every node matches the bundle${skipped.length === 0 ? '' : `; to finish, reboot one at a time: ${skipped.join(', ')}`}`;
+    const result = repairOf(context).withOldKeys?.length
+      ? 'every node matches the bundle, except for a retired encryption key that ichor config apply removes'
+      : 'every node matches the bundle';
+    return `${result}${skipped.length === 0 ? '' : `; to finish, reboot one at a time: ${skipped.join(', ')}`}`;
   },
   abort(context) {
     const late = quiescence(context) ?? rebooting(context);
@@ -161,24 +166,38 @@ function bootChange(context: Context, node: KnownMachine): BootChange | undefine
   return { what: "the bundle's etcd CA", blocker: nothingStaged(context), isDown: isMinority && down.includes(node) };
 }
 
+/** An old token that a snapshot brought back obtains node certificates, so it does not wait for a healthy cluster. */
+function revokeEarly(context: Context): Decision | undefined {
+  const { oldTokenIds } = repairOf(context);
+  // Up to Talos 1.12, a control plane with a stale token would create its Secret again.
+  const isRecreated = secretsOf(context).some(
+    ({ machine, bootstrapTokenId }) => bootstrapTokenId && controlPlanes(context).some(({ name }) => name === machine),
+  );
+  return oldTokenIds?.known && oldTokenIds.value.length > 0 && !isRecreated ? revokeTokens(context) : undefined;
+}
+
 /** Talos never deletes the Secret of a bootstrap token, so a restored node's earlier token would stay valid. */
 function revokeTokens(context: Context): Decision | undefined {
-  const { staleTokenIds } = repairOf(context).record;
-  if (staleTokenIds.length === 0) return undefined;
-  const message = `deleting the Secrets of the stale bootstrap tokens (${staleTokenIds.join(', ')})`;
-  return { kind: 'act', effect: { kind: 'revoke-stale-tokens' }, reason: 'RevokingToken', message };
+  const { record, oldTokenIds } = repairOf(context);
+  if (record.staleTokenIds.length > 0) {
+    const message = `deleting the Secrets of the stale bootstrap tokens (${record.staleTokenIds.join(', ')})`;
+    return { kind: 'act', effect: { kind: 'revoke-stale-tokens' }, reason: 'RevokingToken', message };
+  }
+  return oldTokenIds?.known === false
+    ? hold(context, {
+        reason: 'KubernetesUnknown',
+        message: `cannot list the bootstrap tokens: ${oldTokenIds.message}`,
+      })
+    : undefined;
 }
 
 /** API servers add their CAs to this ConfigMap and never remove one. They recreate it after it is deleted. */
 function resetAuthentication(context: Context): Decision | undefined {
   const { authentication } = context.observation.kubernetes;
-  const [reason, name] = [
-    'ResettingAuthentication',
-    'the ConfigMap kube-system/extension-apiserver-authentication',
-  ] as const;
+  const [reason, name] = ['ResettingAuthentication', `the ConfigMap ${AUTHENTICATION}`] as const;
   if (authentication?.known !== true || !authentication.value.present)
     return hold(context, { reason, message: `cannot read ${name}` });
-  const { uid, client, requestheader } = authentication.value;
-  if (![...client, ...requestheader].some((ca) => repairOf(context).revoked.has(ca))) return undefined;
+  if (oldPublishedCas(context).length === 0) return undefined;
+  const { uid } = authentication.value;
   return { kind: 'act', effect: { kind: 'reset-authentication', uid }, reason, message: `resetting ${name}` };
 }

@@ -1,0 +1,64 @@
+import type { KeyRotationSpec } from '../../../api/v1alpha1/index.ts';
+import { CURRENT_KEY_DOCUMENT } from '../../../api/v1alpha1/key-source.ts';
+import { type Cipher, cipherFingerprint, type EncryptionLayout, isLocalKey } from '../../../pkg/machineconfig/index.ts';
+import type { EncryptionKey } from '../../../pkg/pki/index.ts';
+import { ciphersOf, clashes, distinct, includesCipher } from './adopt.ts';
+import { keyedResources, writerFor } from './resources.ts';
+import { type NewKey, temporaryName } from './route.ts';
+
+/** The encryption that the store describes. */
+export interface CurrentEncryption {
+  readonly layout: EncryptionLayout;
+  /** The key that writes Secrets. With a KMS, the bundle's key stands in for it. */
+  readonly key: EncryptionKey;
+}
+
+/** `undefined` for a cluster that has no encryption key. `stored` are the keys of the bundle. */
+export function currentEncryption(
+  layout: EncryptionLayout,
+  stored: readonly EncryptionKey[],
+): CurrentEncryption | undefined {
+  const key = [writerFor(layout, 'secrets'), ...stored].find(isLocalKey);
+  return key && { layout, key };
+}
+
+/**
+ * Makes the layout for a restore write with the current key, so that an old one, which may have leaked, only reads. If
+ * an old key has the same name, the current one takes the temporary name that a rotation to it would use.
+ */
+export function writingWithCurrent(layout: EncryptionLayout, current: CurrentEncryption): EncryptionLayout {
+  const { key } = current;
+  const writer = ciphersOf(layout).some((cipher) => clashes(cipher, key)) ? { ...key, name: temporaryName(key) } : key;
+  const isCurrent = (cipher: Cipher): boolean =>
+    [key, ...current.layout.flatMap(({ ciphers }) => ciphers.slice(0, 1))].some(
+      (each) => cipherFingerprint(each) === cipherFingerprint(cipher),
+    );
+  return layout.map((rule) => {
+    const [first] = rule.ciphers;
+    const isOld = first !== undefined && isLocalKey(first) && !isCurrent(first);
+    return isOld ? { ...rule, ciphers: distinct([writer, ...rule.ciphers]) } : rule;
+  });
+}
+
+/** The key rotation that moves every object to the current encryption, and purges what the old keys open. */
+export function rotationToCurrent({ layout }: CurrentEncryption): KeyRotationSpec {
+  const writer = writerFor(layout, 'secrets');
+  const common: KeyRotationSpec = {
+    keyFrom: { document: CURRENT_KEY_DOCUMENT },
+    resources: keyedResources(layout),
+    purgeHistory: true,
+  };
+  if (isLocalKey(writer)) return { ...common, provider: writer.provider, keyName: writer.name };
+  if (writer.provider !== 'kms') return common;
+  const seconds = /^(\d+)s$/.exec(writer.timeout ?? '')?.[1];
+  const kms = { name: writer.name, endpoint: writer.endpoint, ...(seconds && { timeoutSeconds: Number(seconds) }) };
+  return { ...common, provider: 'kms', kms };
+}
+
+/** The key material of that rotation. Keys that were retained for reading stay. */
+export function currentKeyMaterial({ layout, key }: CurrentEncryption): NewKey {
+  const readKeys = ciphersOf(layout)
+    .filter(isLocalKey)
+    .filter((cipher) => !includesCipher([writerFor(layout, 'secrets')], cipher));
+  return { secret: key.secret, readKeys };
+}

@@ -1,0 +1,74 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { describeReal } from '../support/real.ts';
+import { type TalosCluster, talosCluster } from '../talos/cluster.ts';
+import { RIG_TOOLS } from '../talos/parts.ts';
+import { createSecrets } from '../talos/workloads.ts';
+import { type OperatorDirectory, operatorDirectory } from './cluster-directory.ts';
+import { expectHealthy } from './end-state.ts';
+import { startIchor } from './ichor-process.ts';
+import { NINE_SECRETS, tryLeakedSecrets, workingSecrets } from './leak-check.ts';
+import { publishedCas, readSecrets, recoverFromBackup } from './restore-steps.ts';
+
+describeReal('restoring a backup from before a leak', { tools: RIG_TOOLS, root: true, linux: true }, () => {
+  const stack = new AsyncDisposableStack();
+  let cluster: TalosCluster;
+  let directory: OperatorDirectory;
+  let backup: string;
+  let before: { bundle: string; cas: string[]; secrets: Record<string, unknown> };
+  let rotated: string;
+
+  const bundle = () => readFile(join(directory.path, 'secrets.yaml'), 'utf8');
+  const stillWorking = async () => workingSecrets(await tryLeakedSecrets(cluster, before.bundle));
+  const stillPublished = async () => (await publishedCas(cluster)).filter((ca) => before.cas.includes(ca));
+
+  async function ichor(line, code = 0) {
+    const started = startIchor([...line.split(' '), '--dir', directory.path], { home: directory.path });
+    stack.defer(() => started.kill9());
+    for (const stream of [started.child.stdout, started.child.stderr])
+      stream.on('data', (chunk) => process.stderr.write(chunk));
+    expect(await started.ended, started.output()).toBe(code);
+    return started.output();
+  }
+
+  beforeAll(async () => {
+    cluster = stack.use(await talosCluster({ controlPlanes: 1, workers: 1, name: 'restore11' }));
+    directory = stack.use(await operatorDirectory(cluster));
+    await createSecrets(cluster, 50);
+    before = { bundle: await bundle(), cas: await publishedCas(cluster), secrets: await readSecrets(cluster) };
+    expect(await stillWorking()).toEqual([...NINE_SECRETS]);
+    backup = /"name": "([^"]+)"/.exec(await ichor('etcd backup now -o json'))[1];
+    await ichor('cluster rotate --all --compromised --yes --follow --settle 2s');
+    await directory.handBack();
+    rotated = await bundle();
+  }, 1_800_000);
+
+  afterAll(() => stack.disposeAsync());
+
+  it('brings leaked secrets back, and the status says so', { timeout: 1_200_000 }, async () => {
+    await recoverFromBackup(cluster, directory.path, ichor, backup);
+    await cluster.healthy();
+
+    const status = await ichor('cluster status --check', 11);
+
+    expect(await stillWorking()).toEqual(['etcd-encryption', 'bootstrap-token']);
+    expect(await stillPublished()).toEqual(before.cas);
+    expect(status).toMatch(/bootstrap-token: an old token[\s\S]*still trusts the old CA[\s\S]*has a retired key/);
+  });
+
+  it('leaves no leaked secret working after config apply', { timeout: 1_200_000 }, async () => {
+    await ichor('config apply --yes');
+
+    await expectHealthy(cluster);
+    expect(await stillWorking()).toEqual([]);
+    expect(await stillPublished()).toEqual([]);
+    expect(await ichor('cluster status --check')).toContain('no drift');
+  });
+
+  it('reads every Secret back, with the bundle unchanged', async () => {
+    expect(Object.keys(before.secrets).length).toBeGreaterThanOrEqual(50);
+    expect(await readSecrets(cluster)).toEqual(before.secrets);
+    expect(await bundle()).toBe(rotated);
+  });
+});

@@ -1,0 +1,26 @@
+import { describe, it } from 'vitest';
+import { exited } from './sample/cli-cluster.ts';
+import { restoredAfter } from './sample/restored-cluster.ts';
+
+describe('config apply after a restore', () => {
+  it.each([
+    ['a patch that writes with the old key', ['cluster rotate-key'], { withPatch: false }],
+    ['another provider and more resources', ['cluster rotate-key --provider aesgcm --resources configmaps'], {}],
+    ['a retained key', ['cluster rotate-key --key-name a', 'cluster rotate-key --retain-keys 1'], {}],
+  ])('returns to the current encryption with %s', async (_name, commands, options) => {
+    const cluster = await restoredAfter(commands, options);
+
+    exited(await cluster.ichor('config apply --yes'));
+
+    await cluster.expectCurrent();
+  });
+
+  it('resumes after it lost an apply', async () => {
+    const cluster = await restoredAfter(['cluster rotate-key'], { controlPlanes: 3 });
+    await cluster.interrupted('config apply --yes', (node) => node === 'cp2');
+
+    exited(await cluster.ichor('config apply --yes'));
+
+    await cluster.expectCurrent();
+  });
+});

@@ -1,0 +1,56 @@
+import { expect } from 'vitest';
+import { parse } from 'yaml';
+import { hasBootstrapSecret, storeConfiguration, storedObjects } from '../../../internal/simulator/index.ts';
+import { etcdKeyOf, storeUnder, unreadableObjects } from '../../../internal/simulator/kube/at-rest.ts';
+import { SECRETS } from '../../../internal/simulator/kube/config-maps.ts';
+import { bootstrapSecretName } from '../../../pkg/kube/index.ts';
+import { layoutFrom, readLayout, renderLayout } from '../../../pkg/machineconfig/index.ts';
+import { aCluster, exited } from './cli-cluster.ts';
+
+/**
+ * A cluster that was backed up, changed by these commands, and then restored by the guide up to `config apply`. A
+ * simulated snapshot cannot be loaded, so this puts back what one holds. `withPatch: false` is a control plane config
+ * from an earlier release's patch, which has the snapshot's keys alone.
+ */
+export async function restoredAfter(commands: readonly string[], { controlPlanes = 1, withPatch = true } = {}) {
+  const cluster = await aCluster(controlPlanes);
+  const { world, ichor, sleep } = cluster;
+  const { kubernetes, bundle } = world;
+  const { name } = JSON.parse(exited(await ichor('etcd backup now -o json')));
+  const [objects, published] = [storedObjects(world), { ...kubernetes.authentication }];
+  const token = kubernetes.storage.find(SECRETS, 'kube-system', bootstrapSecretName(bundle.bootstrapToken));
+  const oldLayout = readLayout(world.planes()[0].config, 'the config');
+  for (const command of commands) exited(await ichor(`${command} --yes --follow --settle 1s`));
+  const [layout, secrets] = [readLayout(world.planes()[0].config, 'the config'), cluster.read('secrets.yaml')];
+
+  exited(await ichor(`etcd backup decrypt ${name} --to restore.db`));
+  const patch = cluster.read('restore.db.patch.yaml').split('---\n').at(-1);
+  const patched = withPatch ? layoutFrom(parse(patch).config.resources, 'the patch') : oldLayout;
+  if (!hasBootstrapSecret(world, bundle.bootstrapToken.expose())) SECRETS.create(world, token);
+  for (const object of storedObjects(world))
+    storeUnder(
+      world,
+      objects.find((each) => etcdKeyOf(each) === etcdKeyOf(object)) ?? { ...object, key: objects[0].key },
+    );
+  for (const field of ['client', 'requestheader'])
+    kubernetes.authentication[field] = [...published[field], ...kubernetes.authentication[field]];
+  for (const plane of world.planes())
+    storeConfiguration(world, plane, renderLayout(plane.config, patched, 'the config'), { staged: false });
+  await sleep(120_000);
+
+  return {
+    ...cluster,
+    patched,
+    /** Nothing from before the commands works or is trusted, every object is readable, and the bundle is unchanged. */
+    async expectCurrent() {
+      const keys = (rules) => rules.map(({ resources, ciphers }) => [resources, ciphers.filter(({ name }) => name)]);
+      for (const plane of world.planes()) {
+        expect(keys(readLayout(plane.config, 'the config'))).toEqual(keys(layout));
+        expect(unreadableObjects(world, plane)).toEqual([]);
+      }
+      expect(storedObjects(world).length).toBeGreaterThanOrEqual(objects.length - 1);
+      expect(cluster.read('secrets.yaml')).toBe(secrets);
+      expect(exited(await ichor('cluster status --check --expiry-days 0'))).toContain('no drift');
+    },
+  };
+}
