@@ -5,6 +5,7 @@ import { CA_TARGETS } from '../../api/v1alpha1/index.ts';
 import { caOf } from '../../pkg/bundle/index.ts';
 import { bundleIn, expectNothingLeft } from '../e2e/end-state.ts';
 import { buildIchor, startIchor, untilAudit } from '../e2e/ichor-process.ts';
+import { apiAnswers } from '../support/api-answers.ts';
 import { folderOf } from '../support/folder.ts';
 import { describeReal } from '../support/real.ts';
 import { checkOutRelease, RELEASES } from '../support/released-ichor.ts';
@@ -13,6 +14,15 @@ import { output, run } from '../support/run.ts';
 const ROOT = join(import.meta.dirname, '..', '..');
 const CURRENT = await buildIchor();
 const ROTATE = 'cluster rotate-ca --all --yes --settle 1s --previous-bundle remove';
+
+const CA_STOPS = [
+  ['Pending', 'write-record'],
+  ['Accepting', 'reboot'],
+  ['AwaitingCredentials', 'none: it stops at the hand-off'],
+  ['Issuing', 'apply-config'],
+  ['Dropping', 'cordon'],
+  ['Finalizing', 'replace-bundle'],
+];
 
 const ROTATE_KEYS = 'cluster rotate-key --all --yes --settle 1s --restart-workloads';
 const KEY_STOPS = [
@@ -23,6 +33,39 @@ const KEY_STOPS = [
   ['Dropping', 'apply-keys'],
   ['Finalizing', 'apply-keys'],
 ];
+
+const ROTATE_ALL = 'cluster rotate --all --compromised --yes --follow --settle 1s';
+
+/** The commands that each release added, in an order in which they can run. Each exits with 0 unless it names a code. */
+const COMMANDS_SINCE = {
+  fa625ab: [],
+  '049db94': [
+    'cluster rotate-key --all --dry-run',
+    ['cluster rotate-key', 3],
+    ['cluster rotate-key --key nothing', 2],
+    'config apply --dry-run',
+    'config apply --yes',
+    'etcd backup now',
+    'etcd backup list',
+    'cluster rotate-key --key service-account --yes --settle 1s --restart-workloads',
+    'cluster rotate-key --key service-account --if-older-than 1h',
+    'cluster credentials',
+    'cluster status --check',
+    'operation get',
+    'operation explain',
+  ],
+  ef8b4d6: [
+    'cluster rotate --all --compromised --dry-run',
+    'cluster rotate --all --exclude-node nobody --dry-run',
+    ['cluster rotate', 2],
+    ['cluster rotate --all', 3],
+    'cluster access',
+    'cluster clients',
+    'etcd reencrypt --dry-run',
+    'cluster rotate --only talos-token --compromised --yes',
+    'operation list',
+  ],
+};
 
 /** Prints everything in a source tree that programs can depend on, one item a line. */
 const PRINT_INTERFACE = `
@@ -105,14 +148,8 @@ function releaseSuite(commit: (typeof RELEASES)[number]) {
     expect(missingFrom(await interfaceOf(ROOT), before)).toEqual([]);
   });
 
-  it.concurrent.each([
-    ['Pending', 'write-record'],
-    ['Accepting', 'reboot'],
-    ['AwaitingCredentials', 'none: it stops at the hand-off'],
-    ['Issuing', 'apply-config'],
-    ['Dropping', 'cordon'],
-    ['Finalizing', 'replace-bundle'],
-  ])(
+  // From ef8b4d6 on, one combined rotation covers the records of every family.
+  it.concurrent.each(commit === 'ef8b4d6' ? [] : CA_STOPS)(
     'completes a rotation that the release left in %s, with the same keys',
     async (stage, effect) => {
       await using lab = await aLab();
@@ -145,8 +182,7 @@ function releaseSuite(commit: (typeof RELEASES)[number]) {
     900_000,
   );
 
-  // The first release could not rotate keys.
-  it.concurrent.each(commit === RELEASES[0] ? [] : KEY_STOPS)(
+  it.concurrent.each(commit === '049db94' ? KEY_STOPS : [])(
     'completes a key rotation that the release left in %s, with the same keys',
     async (stage, effect) => {
       await using lab = await aLab();
@@ -171,6 +207,48 @@ function releaseSuite(commit: (typeof RELEASES)[number]) {
       const recorded = [secretboxEncryptionSecret.expose(), btoa(serviceAccount.privateKey.expose())];
       expect(recorded.map((value) => record.includes(value))).toEqual([true, true]);
       expect((await lab.ask(CURRENT, 'cluster status --check')).code).toBe(0);
+    },
+    900_000,
+  );
+
+  it.concurrent.each(commit === 'ef8b4d6' ? ['Accepting', 'Dropping'] : [])(
+    'completes a rotation of all nine secrets that the release left in %s',
+    async (stage) => {
+      await using lab = await aLab();
+      const { directory } = lab;
+      const old = startIchor([...ROTATE_ALL.split(' '), '--dir', directory], { home: directory, program: released });
+      await untilAudit(directory, old, 0, (each) => each.stage === stage && each.effect?.startsWith('apply-') === true);
+      old.kill9();
+      expect(await old.ended, old.output()).toBe(137);
+      const stopped = (await lab.ask(released, 'operation get')).json;
+      const record = readFileSync(join(directory, 'rotation.yaml'), 'utf8');
+
+      const { code, json, stderr } = await lab.ask(CURRENT, ROTATE_ALL);
+
+      expect(code, stderr).toBe(0);
+      expect(json.operation).toMatchObject({ metadata: { uid: stopped.metadata.uid }, status: { phase: 'Completed' } });
+      expect(record).toContain(btoa((await bundleIn(directory)).talos.certificate.pem));
+      expect((await lab.ask(CURRENT, 'cluster status --check')).code).toBe(0);
+    },
+    900_000,
+  );
+
+  it.concurrent.each(commit === 'fa625ab' ? [] : [commit])(
+    'answers the commands and routes of %s with the same exit codes and JSON fields',
+    async () => {
+      await using lab = await aLab();
+      const commands = RELEASES.slice(0, RELEASES.indexOf(commit) + 1).flatMap((each) => COMMANDS_SINCE[each]);
+      for (const command of commands) {
+        const [line, code = 0] = [command].flat();
+        const before = await lab.ask(released, line);
+        const now = await lab.ask(CURRENT, line);
+        expect([before.code, now.code], `${line}: ${before.stderr}${now.stderr}`).toEqual([code, code]);
+        expect(missingFrom(fieldsOf(now.json), fieldsOf(before.json)), line).toEqual([]);
+      }
+
+      const options = { directory: lab.directory, hasTargets: commit !== '049db94' };
+      const before = await apiAnswers(released, options);
+      expect(missingFrom(fieldsOf(await apiAnswers(CURRENT, options)), fieldsOf(before))).toEqual([]);
     },
     900_000,
   );
