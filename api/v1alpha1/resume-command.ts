@@ -2,8 +2,8 @@ import type { OperationSpec } from './operation.ts';
 
 /** The ichor command that runs each type of operation. */
 export const RESUME_COMMANDS = {
-  CARotation: 'cluster rotate-ca',
-  KeyRotation: 'cluster rotate-key',
+  CARotation: 'cluster rotate',
+  KeyRotation: 'cluster rotate',
   Rotation: 'cluster rotate',
   Repair: 'config apply',
 } as const satisfies Record<OperationSpec['type'], string>;

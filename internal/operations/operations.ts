@@ -2,12 +2,10 @@ import { isDeepStrictEqual } from 'node:util';
 import {
   API_VERSION,
   type CaTarget,
-  isRepair,
   type OperationSpec,
   pendingStatus,
   RESUME_COMMANDS,
   type TalosOperation,
-  targetsOfOperation,
 } from '../../api/v1alpha1/index.ts';
 import { DRAFT_UID } from '../rotation/remedies/remedy.ts';
 import { JOIN_RECORD_DOCUMENT, KEY_RECORD_DOCUMENT } from '../store/documents.ts';
@@ -113,22 +111,9 @@ export function draftOperation(spec: OperationSpec, now: number): TalosOperation
   };
 }
 
-/** The command that runs an operation of this type. */
+/** The command that resumes an operation. */
 export function resumeCommand({ spec }: Pick<TalosOperation, 'spec'>): string {
   return `ichor ${RESUME_COMMANDS[spec.type]}`;
-}
-
-/** Whether this command resumes the operation. */
-export function isResumedBy(
-  { spec }: Pick<TalosOperation, 'spec'>,
-  command: (typeof RESUME_COMMANDS)[OperationSpec['type']],
-): boolean {
-  return RESUME_COMMANDS[spec.type] === command;
-}
-
-/** What an operation is doing, to follow "is already". */
-export function activityOf(operation: TalosOperation): string {
-  return isRepair(operation.spec) ? 'repairing drift' : `rotating ${targetsOfOperation(operation).join(', ')}`;
 }
 
 /** Who runs a cluster's operations: a process that locked its directory, or the controller replica that holds its Lease. */

@@ -1,72 +1,66 @@
-import { type CaTarget, DEFAULT_CA_TARGETS, type OperationSpec, sortCaTargets } from '../../api/v1alpha1/index.ts';
+import {
+  DEFAULT_CA_TARGETS,
+  isCaTarget,
+  KEY_TARGETS,
+  type KeyRotationSpec,
+  keyTargetsOf,
+  type OperationSpec,
+  type RotationSpec,
+  type Target,
+  withRotationDefaults,
+} from '../../api/v1alpha1/index.ts';
 import { DEFAULT_SETTINGS, type Settings } from '../rotation/context.ts';
 import type { SpecChange } from './operations.ts';
 
-/** The CA rotation that a user asked for. */
-export interface CaRotationRequest {
-  readonly targets: readonly CaTarget[];
-  /** Whether the targets were named, and not the default pair. */
-  readonly isChosen: boolean;
-  readonly restartWorkloads: OperationSpec['restartWorkloads'];
-  readonly rootCaBundle?: OperationSpec['rootCaBundle'];
-  readonly drain?: OperationSpec['drain'];
-  readonly rebootMode?: OperationSpec['rebootMode'];
-  readonly excludeNodes?: OperationSpec['excludeNodes'];
-  readonly waitForClientsSeconds?: OperationSpec['waitForClientsSeconds'];
-  readonly waivedClients?: OperationSpec['waivedClients'];
-  readonly previousBundle: OperationSpec['previousBundle'];
-  readonly workerBatchSize?: OperationSpec['workerBatchSize'];
-  readonly unreachableEndpoints?: OperationSpec['unreachableEndpoints'];
-  /** Absolute path of the program that is asked around each reboot; absent: none, or the one of the operation that is gone on with. */
-  readonly evacuationHook?: OperationSpec['evacuationHook'];
-  /** What of the above was given by name: an operation that is gone on with takes that, and keeps the rest. */
-  readonly given: Omit<SpecChange, 'paused'>;
-  /** How long things are watched that must stay as they are; two minutes if absent. */
-  readonly settleMs?: number;
+/** It decides the default targets, the stored type and the shape of the JSON. The rotation itself is the same. */
+export type RotateCommand = 'rotate' | 'rotate-ca' | 'rotate-key';
+
+/** The rotation that a user asked for, from the CLI or the API. */
+export interface RotationRequest {
+  readonly command: RotateCommand;
+  /** In the order of `TARGETS`. Absent for the command's default, or for those of the rotation in progress. */
+  readonly targets?: readonly Target[] | undefined;
+  /** The fields that the user set. A resumed operation takes these and keeps the rest. */
+  readonly given?: SpecChange;
+  readonly keys?: KeyRotationSpec;
+  readonly rotation?: Pick<RotationSpec, 'compromised' | 'meshInterruptions'>;
+  /** When resuming after a leak: nodes that may also receive the new secrets. */
+  readonly approveNodes?: readonly string[] | undefined;
+  /** The shortened settle time of a rehearsal. */
+  readonly settleMs?: number | undefined;
 }
 
-/** Builds a request, with defaults for everything that the user left out. */
-export function caRotationRequest(
-  targets: readonly CaTarget[] | undefined,
-  given: CaRotationRequest['given'] = {},
-): CaRotationRequest {
-  return {
-    targets: sortCaTargets(targets ?? DEFAULT_CA_TARGETS),
-    isChosen: targets !== undefined,
-    restartWorkloads: 'System',
-    previousBundle: 'Archive',
-    ...given,
-    given,
-  };
+/** The spec of a new operation, with defaults for everything that the user left out. */
+export function specOf({ command, targets, given, keys = {}, rotation }: RotationRequest): OperationSpec {
+  const common = { paused: false, restartWorkloads: 'System', previousBundle: 'Archive', ...given } as const;
+  switch (command) {
+    case 'rotate-ca':
+      return {
+        type: 'CARotation',
+        caRotation: { targets: (targets ?? DEFAULT_CA_TARGETS).filter(isCaTarget) },
+        ...common,
+      };
+    case 'rotate-key': {
+      const chosen = keyTargetsOf({ targets: targets && KEY_TARGETS.filter((key) => targets.includes(key)) });
+      return { type: 'KeyRotation', ...common, keyRotation: { ...keys, targets: [...chosen] } };
+    }
+    case 'rotate':
+      return withRotationDefaults({
+        type: 'Rotation',
+        ...common,
+        ...(Object.keys(keys).length > 0 && { keyRotation: keys }),
+        rotation: { ...(targets && { targets: [...targets] }), ...rotation },
+      });
+  }
 }
 
-/** The engine's settings for a request, with defaults for what it leaves out. */
-export function settingsOf({ settleMs }: Pick<CaRotationRequest, 'settleMs'>): Settings {
+/** The engine's settings for a request. */
+export function settingsOf({ settleMs }: Pick<RotationRequest, 'settleMs'>): Settings {
   if (settleMs === undefined) return DEFAULT_SETTINGS;
   return {
     ...DEFAULT_SETTINGS,
     aggregatorSettleMs: settleMs,
     authenticationWatchMs: settleMs,
     tokenWaitLimitMs: settleMs,
-  };
-}
-
-/** The spec of the operation that does it. */
-export function specOf(request: CaRotationRequest): OperationSpec {
-  return {
-    type: 'CARotation',
-    caRotation: { targets: [...request.targets] },
-    paused: false,
-    restartWorkloads: request.restartWorkloads,
-    ...(request.rootCaBundle !== undefined && { rootCaBundle: request.rootCaBundle }),
-    ...(request.drain !== undefined && { drain: request.drain }),
-    ...(request.rebootMode !== undefined && { rebootMode: request.rebootMode }),
-    ...(request.excludeNodes !== undefined && { excludeNodes: request.excludeNodes }),
-    ...(request.waitForClientsSeconds !== undefined && { waitForClientsSeconds: request.waitForClientsSeconds }),
-    ...(request.waivedClients !== undefined && { waivedClients: request.waivedClients }),
-    previousBundle: request.previousBundle,
-    ...(request.unreachableEndpoints !== undefined && { unreachableEndpoints: request.unreachableEndpoints }),
-    ...(request.workerBatchSize !== undefined && { workerBatchSize: request.workerBatchSize }),
-    ...(request.evacuationHook !== undefined && { evacuationHook: request.evacuationHook }),
   };
 }

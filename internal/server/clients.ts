@@ -1,11 +1,12 @@
 import { timestampFromMs } from '@bufbuild/protobuf/wkt';
 import type { TalosOperation } from '../../api/v1alpha1/index.ts';
-import type { PlanOperationResponse } from '../../proto/generated/ichor/v1/service_pb.ts';
 import type { Connections } from '../engine/index.ts';
 import { previewClients } from '../operations/clients/preview.ts';
 import type { ClusterContext } from '../operations/cluster-view.ts';
 import { type AccessList, itemText } from '../rotation/access/model.ts';
 import { isWaived } from '../rotation/clients/model.ts';
+import { someNames } from '../rotation/names.ts';
+import { type Note, notes } from '../rotation/notes.ts';
 
 const NAMED_IN_PLAN = 10;
 
@@ -23,30 +24,35 @@ export function clientFields({ spec, status }: TalosOperation) {
   };
 }
 
-/** The warning that names the clients which a planned rotation cuts off, if it concerns any. */
-export async function clientWarnings(
+/** Names the clients that a planned rotation cuts off, if it concerns any. */
+export async function clientNotes(
   context: ClusterContext,
   connections: Connections,
-  { targets, caTargets, keyTargets }: Pick<PlanOperationResponse, 'targets' | 'caTargets' | 'keyTargets'>,
-): Promise<string[]> {
-  const all = [...targets, ...caTargets, ...keyTargets];
-  const list = await previewClients(context, { connections, targets: all, isThorough: false });
+  targets: readonly string[],
+): Promise<Note[]> {
+  const list = await previewClients(context, { connections, targets, isThorough: false });
   if (list === undefined) return [];
   const { clients, complete, limits } = list;
-  const names = clients.slice(0, NAMED_IN_PLAN).map(({ name }) => name);
-  const more = clients.length > names.length ? ` and ${clients.length - names.length} more` : '';
-  const none = complete ? 'The logs show no client that this rotation cuts off.' : 'The affected clients are unknown.';
-  const found = `These clients will be cut off unless they get new credentials or the new CA: ${names.join(', ')}${more}.`;
-  return [[names.length === 0 ? none : found, ...limits].join(' ')];
+  const names = someNames(
+    clients.map(({ name }) => name),
+    NAMED_IN_PLAN,
+  );
+  const none = complete
+    ? 'The logs show no client that this rotation cuts off, but logs can miss some.'
+    : 'The affected clients are unknown.';
+  const found = `These clients will be cut off unless they get new credentials or the new CA: ${names}.`;
+  return [...notes('lockout', clients.length === 0 ? none : found), ...notes('background', ...limits)];
 }
 
-/** The warnings that list the access which a rotation after a leak leaves in place. */
-export function accessWarnings(access: AccessList | undefined): string[] {
+/** The access that a rotation after a leak leaves in place. */
+export function accessNotes(access: AccessList | undefined): Note[] {
   const { items = [], unread = [] } = access ?? {};
-  const more = items.length - NAMED_IN_PLAN;
-  return [
-    ...items.slice(0, NAMED_IN_PLAN).map((item) => `The rotation does not remove this access: ${itemText(item)}.`),
-    ...(more > 0 ? [`${more} more items remain. ichor cluster access lists them.`] : []),
+  return notes(
+    'risk',
+    items.length > 0 && [
+      `The rotation does not remove this access: ${someNames(items.map(itemText), NAMED_IN_PLAN)}.`,
+      'See ichor cluster access.',
+    ],
     ...unread.map(({ message }) => `Could not check ${message}`),
-  ];
+  );
 }

@@ -1,38 +1,24 @@
 import { create } from '@bufbuild/protobuf';
-import {
-  CA_TARGETS,
-  KEY_TARGETS,
-  type OperationSpec,
-  operationAbandonable,
-  pendingStatus,
-  TARGETS,
-} from '../../api/v1alpha1/index.ts';
+import { timestampFromMs } from '@bufbuild/protobuf/wkt';
+import { CA_TARGETS, isCaTarget, KEY_TARGETS, TARGETS } from '../../api/v1alpha1/index.ts';
 import {
   type CreateOperationRequest,
   type PlanOperationRequest,
+  type PlanOperationResponse,
   PlanOperationResponseSchema,
 } from '../../proto/generated/ichor/v1/service_pb.ts';
-import type { ClusterContext } from '../operations/cluster-view.ts';
 import { OperationError } from '../operations/error.ts';
-import { keyRotationSpec, planKeyRotation } from '../operations/keys/plan.ts';
-import { planCaRotation } from '../operations/plan/plan.ts';
-import { type CaRotationRequest, caRotationRequest, settingsOf } from '../operations/request.ts';
-import { rotationSpec } from '../operations/rotation/plan.ts';
-import type { StaleCopy } from '../operations/stale-copies.ts';
-import { startCaRotation, startOperation } from '../operations/start.ts';
-import type { Settings } from '../rotation/context.ts';
+import type { RotationPlan } from '../operations/plan/plan.ts';
+import type { RotationRequest } from '../operations/request.ts';
+import { COPIES_ELSEWHERE, type StaleCopy } from '../operations/stale-copies.ts';
 import { RESTART_MS } from '../rotation/keys/plan.ts';
-import { type RequestedPlan, seconds } from './requested-plan.ts';
-import { planTogether } from './rotation-plan.ts';
+import { type Note, notes, noteText, ranked } from '../rotation/notes.ts';
+import type { Plan } from '../rotation/plan.ts';
 
 type Request = Omit<PlanOperationRequest, '$typeName'> & Partial<Pick<CreateOperationRequest, 'approvedNodes'>>;
 
-/** Plans the rotation that a plan or create request describes. Errors: `usage` for invalid targets. */
-export async function planRequested(
-  context: ClusterContext,
-  request: Request,
-  settleMs: number | undefined,
-): Promise<RequestedPlan> {
+/** Translates a plan or create request. Errors: `usage` for invalid targets. */
+export function requestOf(request: Request, settleMs: number | undefined): RotationRequest {
   const cas = targetsIn('ca_targets', request.caTargets, CA_TARGETS);
   const keys = targetsIn('key_targets', request.keyTargets, KEY_TARGETS);
   const targets = targetsIn('targets', request.targets, TARGETS);
@@ -48,15 +34,13 @@ export async function planRequested(
       'set either ca_targets or key_targets: these fields cannot rotate both',
       'Use targets.',
     );
-  const given = request.restartWorkloads ? { restartWorkloads: 'Rolling' as const } : {};
-  const rehearsal = settleMs === undefined ? {} : { settleMs };
-  if (targets) {
-    const spec = rotationSpec({ targets, ...(compromised && { compromised }) }, given);
-    return planTogether(context, spec, approvedNodes, rehearsal);
-  }
-  if (keys)
-    return planKeys(context, keyRotationSpec({ ...given, keyRotation: { targets: keys } }), settingsOf(rehearsal));
-  return planCas(context, { ...caRotationRequest(cas, given), ...rehearsal });
+  return {
+    command: (targets && 'rotate') ?? (keys && 'rotate-key') ?? 'rotate-ca',
+    targets: targets ?? keys ?? cas,
+    given: request.restartWorkloads ? { restartWorkloads: 'Rolling' } : {},
+    rotation: compromised ? { compromised } : {},
+    settleMs,
+  };
 }
 
 function targetsIn<T extends string>(field: string, given: readonly string[], known: readonly T[]): T[] | undefined {
@@ -71,82 +55,75 @@ function targetsIn<T extends string>(field: string, given: readonly string[], kn
   return given.length === 0 ? undefined : known.filter((name) => given.includes(name));
 }
 
-export function staleCopyWarning({ what, refresh, export: file }: StaleCopy): string {
-  const command = file === undefined ? '' : ` ichor cluster bundle-export --format ${file.format} --to FILE`;
-  return `${what} will still hold the old keys. ${refresh}${command}`;
+/** Errors: `refused` if the cluster now has a node that the user did not review. */
+export function checkReviewed({ nodes }: Plan, { approvedNodes }: CreateOperationRequest): void {
+  const stranger = nodes.find(
+    (node) => !approvedNodes.some((each) => each.name === node.name && each.address === node.address),
+  );
+  if (approvedNodes.length === 0 || stranger === undefined) return;
+  const problem = `node ${stranger.name} (${stranger.address}) is not among the approved nodes`;
+  throw new OperationError('refused', problem, 'Review the plan again. Nothing was changed.');
 }
 
-async function planCas(context: ClusterContext, request: CaRotationRequest): Promise<RequestedPlan> {
-  const plan = await planCaRotation(context, request);
-  const { value, blocked } = plan;
-  const response = create(PlanOperationResponseSchema, {
-    caTargets: [...plan.request.targets],
-    targets: [...plan.request.targets],
+export function staleCopyNotes(copy: StaleCopy): Note[] {
+  const { what, refresh, export: file } = copy;
+  const text = `${what} will still hold the old keys.`;
+  const draft = file && ([text, `${refresh} ichor cluster bundle-export --format ${file.format} --to FILE`] as const);
+  return notes(copy === COPIES_ELSEWHERE ? 'background' : 'check', draft ?? `${text} ${refresh}`);
+}
+
+/** A plan as the API shows it. */
+export function planResponse(
+  { value, blocked, workloads, spec }: RotationPlan,
+  more: readonly Note[],
+): PlanOperationResponse {
+  const { targets, nodes, reboots, keys, lastBackupAt } = value;
+  const outages = value.outages.map(({ what, times, aboutMsEach }) => ({
+    service: what,
+    times,
+    secondsEach: seconds(aboutMsEach),
+  }));
+  const isAlone = nodes.filter(({ role }) => role === 'controlplane').length === 1;
+  const all = ranked([
+    ...value.notes,
+    ...notes('background', keys && 'The expected duration excludes rewriting objects and restarting workloads.'),
+    ...more,
+  ]);
+  return create(PlanOperationResponseSchema, {
+    targets: [...targets],
+    caTargets: targets.filter(isCaTarget),
+    keyTargets: KEY_TARGETS.filter((target) => targets.includes(target)),
     plan: {
-      stages: value.stages
-        .filter(({ name }) => name !== 'Pending')
-        .map(({ name, summary, reboots, aboutMs }) => ({
-          name,
-          summary,
-          reboots: [...reboots],
-          durationSeconds: aboutMs && seconds(aboutMs),
-        })),
-      minReboots: value.reboots.atLeast,
-      maxReboots: value.reboots.atMost,
-      durationSeconds: seconds(value.aboutMs),
-      downtimeSeconds:
-        value.controlPlanes.length > 1
-          ? 0
-          : seconds(value.unavailable.reduce((sum, each) => sum + each.times * each.aboutMsEach, 0)),
-      outages: value.unavailable.map(({ what, times, aboutMsEach }) => ({
-        service: what,
-        times,
-        secondsEach: seconds(aboutMsEach),
+      stages: value.stages.slice(1).map((stage) => ({
+        ...stage,
+        reboots: [...(value.ca?.stages.find(({ name }) => name === stage.name)?.reboots ?? [])],
+        durationSeconds: seconds(stageMs(value, stage.name)) || undefined,
       })),
-      workloads: value.podsToRestart.map((workload) => ({ ...workload, pods: workload.pods.length })),
-      warnings: [...value.warnings],
+      minReboots: reboots.atLeast,
+      maxReboots: reboots.atMost,
+      rebootsWorkers: value.rebootsWorkers,
+      durationSeconds: seconds(value.aboutMs + (spec.restartWorkloads === 'Rolling' ? 0 : (keys?.tokenWaitMs ?? 0))),
+      downtimeSeconds: isAlone ? outages.reduce((sum, each) => sum + each.times * each.secondsEach, 0) : 0,
+      outages,
+      workloads: [...workloads],
+      warnings: all.map(noteText),
+      notes: all,
+      lastBackupAt: lastBackupAt === null ? undefined : timestampFromMs(Date.parse(lastBackupAt)),
       pointOfNoReturn: value.pointOfNoReturn,
+      approvedNodes: value.compromised ? nodes.map(({ name, address }) => ({ name, address })) : [],
       blocker: blocked?.message ?? '',
-      advice: blocked?.advice ?? '',
+      advice: blocked?.possible ? 'Leave those secrets out. Nothing was changed.' : (blocked?.advice ?? ''),
     },
   });
-  return {
-    response,
-    start: (name, annotations) => startCaRotation(context.store, plan, name, annotations),
-  };
 }
 
-async function planKeys(context: ClusterContext, spec: OperationSpec, settings: Settings): Promise<RequestedPlan> {
-  const plan = await planKeyRotation(context, spec, settings);
-  const { value, blocked } = plan;
-  const { tokens } = plan.context.observation;
-  const { stage } = value.pointOfNoReturn;
-  const stepMs = RESTART_MS * value.controlPlanes.length;
-  const outage = {
-    service: 'one kube-apiserver, while it restarts',
-    times: value.apiServerRestarts,
-    secondsEach: seconds(RESTART_MS),
-  };
-  const response = create(PlanOperationResponseSchema, {
-    keyTargets: [...value.targets],
-    targets: [...value.targets],
-    plan: {
-      stages: value.stages
-        .filter(({ name }) => name !== 'Pending')
-        .map(({ name, summary, steps }) => ({
-          name,
-          summary,
-          durationSeconds: steps.length === 0 ? undefined : seconds(steps.length * stepMs),
-        })),
-      durationSeconds: seconds(value.aboutMs + (spec.restartWorkloads === 'Rolling' ? 0 : value.tokenWaitMs)),
-      downtimeSeconds: value.controlPlanes.length > 1 ? 0 : outage.times * outage.secondsEach,
-      outages: [outage],
-      workloads: tokens?.known ? [...tokens.value.holders] : [],
-      warnings: [...value.warnings, 'The expected duration excludes rewriting objects and restarting workloads.'],
-      pointOfNoReturn: { stage, why: operationAbandonable({ spec, status: { ...pendingStatus(), stage } }).why },
-      blocker: blocked?.message ?? '',
-      advice: blocked?.advice ?? '',
-    },
-  });
-  return { response, start: (name, annotations) => startOperation(context.store, plan, name, annotations) };
+/** The tracks share their applies, so the slower one sets the time. 0 if unknown. */
+function stageMs({ ca, keys }: Plan, stage: string): number {
+  const steps = keys?.stages.find(({ name }) => name === stage)?.steps.length ?? 0;
+  const keysMs = steps * RESTART_MS * (keys?.controlPlanes.length ?? 0);
+  return Math.max(keysMs, ca?.stages.find(({ name }) => name === stage)?.aboutMs ?? 0);
+}
+
+function seconds(ms: number): number {
+  return Math.round(ms / 1_000);
 }

@@ -2,7 +2,7 @@ import { Code, ConnectError, type HandlerContext, type ServiceImpl } from '@conn
 import { operationAbandonable, REQUESTED_BY_ANNOTATION, type TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { Clock } from '../../pkg/clock/index.ts';
 import { PointOfNoReturnSchema } from '../../proto/generated/ichor/v1/plan_pb.ts';
-import type { CreateOperationRequest, RotationService } from '../../proto/generated/ichor/v1/service_pb.ts';
+import type { RotationService } from '../../proto/generated/ichor/v1/service_pb.ts';
 import type { Connections } from '../engine/index.ts';
 import { messageOf } from '../engine/unknown.ts';
 import { auditUserAction } from '../operations/audit.ts';
@@ -14,15 +14,17 @@ import { confirmDownload, downloadCredentials } from '../operations/handoff/down
 import type { HandoffOptions } from '../operations/handoff/handoff.ts';
 import { findOperation, operationName } from '../operations/operations.ts';
 import { setOperationPaused } from '../operations/pause.ts';
+import { planRotation } from '../operations/plan/plan.ts';
 import { createReport } from '../operations/report/report.ts';
+import { startOperation } from '../operations/start.ts';
 import type { Logger } from '../telemetry/index.ts';
 import type { Caller } from './access/access.ts';
 import { type Admitted, allowedMethods, createGate, type Gate, identify, readBundle } from './access/gate.ts';
 import { RIGHTS } from './access/rights.ts';
-import { clientWarnings } from './clients.ts';
+import { accessNotes, clientNotes } from './clients.ts';
 import { createSlots, type Slots } from './limits.ts';
 import { clusterMessage, operationMessage, operationResponse, policyMessage } from './messages.ts';
-import { planRequested, staleCopyWarning } from './plan.ts';
+import { checkReviewed, planResponse, requestOf, staleCopyNotes } from './plan.ts';
 import { watchCluster, watchClusters, watchOperation } from './watch.ts';
 
 export interface ServiceOptions {
@@ -141,20 +143,24 @@ function lifecycle(shared: Shared) {
     async planOperation(request, context) {
       const call = await gate.admit(request, context, RIGHTS.PlanOperation);
       using live = connect(shared, call, context);
-      const { response } = await planRequested(live, request, settleMs);
-      response.plan?.warnings.push(...(await clientWarnings(live, shared.connections, response)));
-      response.plan?.warnings.push(...(await call.cluster.staleCopies()).map(staleCopyWarning));
-      return response;
+      const plan = await planRotation(live, requestOf(request, settleMs));
+      return planResponse(plan, [
+        ...accessNotes(plan.observation.access),
+        ...(await clientNotes(live, shared.connections, plan.value.targets)),
+        ...(await call.cluster.staleCopies()).flatMap(staleCopyNotes),
+      ]);
     },
     async createOperation(request, context) {
       const call = await gate.admit(request, context, RIGHTS.CreateOperation);
       using live = connect(shared, call, context);
-      const plan = await planRequested(live, request, settleMs);
+      const asked = requestOf(request, settleMs);
+      const plan = await planRotation(live, asked);
+      checkReviewed(plan.value, request);
       // TalosOperations share a namespace with those of other clusters, and a name has at most 63 characters.
       const prefix = request.namespace === '' ? '' : `${request.cluster.slice(0, 36)}-`;
-      const name = operationName(live.clock.now(), prefix + commandOf(request));
+      const name = operationName(live.clock.now(), prefix + asked.command);
       const operation = await call.cluster.start(() =>
-        plan.start(name, { [REQUESTED_BY_ANNOTATION]: call.caller.name }),
+        startOperation(live.store, plan, name, { [REQUESTED_BY_ANNOTATION]: call.caller.name }),
       );
       return record(shared, call, operation, 'started the operation');
     },
@@ -225,12 +231,6 @@ function confirmations(shared: Shared) {
       return {};
     },
   } satisfies Partial<Service>;
-}
-
-/** The CLI command that starts the same rotation. Operations are named after it. */
-function commandOf({ targets, keyTargets }: CreateOperationRequest): string {
-  if (targets.length > 0) return 'rotate';
-  return keyTargets.length > 0 ? 'rotate-key' : 'rotate-ca';
 }
 
 /** Opens connections to a cluster's nodes for one call. */

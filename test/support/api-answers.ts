@@ -38,7 +38,8 @@ export async function apiAnswers(program: string, { directory, hasTargets }) {
     const state = async () => (await call('GetOperation', { cluster, name })).operation.state;
     await expect.poll(state, PATIENT).toBe('ActionRequired');
     await call('GetCredentials', { cluster, name });
-    for (const method of ['PauseOperation', 'ContinueOperation', 'DeleteOperation']) await call(method, { cluster, name });
+    for (const method of ['PauseOperation', 'ContinueOperation', 'DeleteOperation'])
+      await call(method, { cluster, name });
     const count = async () => (await call('ListOperations', { cluster })).operations.length;
     await expect.poll(count, PATIENT).toBe(operations.length);
     return answers;

@@ -88,7 +88,7 @@ Examples:
     OUTPUT_OPTION,
   ],
   async run(invocation) {
-    const { rotateCa } = await import('../rotate/rotate-ca.ts');
-    return rotateCa(invocation);
+    const { rotate } = await import('../rotate/flow.ts');
+    return rotate(invocation, 'rotate-ca');
   },
 };

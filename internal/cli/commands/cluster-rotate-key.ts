@@ -103,7 +103,7 @@ Examples:
     OUTPUT_OPTION,
   ],
   async run(invocation) {
-    const { rotateKey } = await import('../keys/rotate-key.ts');
-    return rotateKey(invocation);
+    const { rotate } = await import('../rotate/flow.ts');
+    return rotate(invocation, 'rotate-key');
   },
 };

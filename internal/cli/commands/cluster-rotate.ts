@@ -62,7 +62,7 @@ Examples:
     ...SHARED,
   ],
   async run(invocation) {
-    const { rotateSecrets } = await import('../rotate/rotate-secrets.ts');
-    return rotateSecrets(invocation);
+    const { rotate } = await import('../rotate/flow.ts');
+    return rotate(invocation, 'rotate');
   },
 };

@@ -1,10 +1,9 @@
-import { KEY_TARGETS, KeyRotationSpec, type KeyTarget, keyTargetsOf } from '../../../api/v1alpha1/index.ts';
+import { KeyRotationSpec, type KeyTarget, keyTargetsOf } from '../../../api/v1alpha1/index.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, list, type OptionValues, text } from '../command.ts';
 
 /** The flag behind each field of the spec, what it takes, and the key that it concerns. */
 const FLAGS: Readonly<Record<string, readonly [flag: string, expected: string, target?: KeyTarget]>> = {
-  targets: ['--key', KEY_TARGETS.join(' or ')],
   provider: ['--provider', 'secretbox, aescbc, aesgcm or kms', 'etcd-encryption'],
   kms: ['--kms', 'NAME=unix:///PATH', 'etcd-encryption'],
   resources: [
@@ -35,8 +34,6 @@ export function secondsOf(name: string, given: string): number {
 
 /** The fields of the key spec that were set on the command line. Errors: `usage`. */
 export function readKeySpec(options: OptionValues): KeyRotationSpec {
-  const named = list(options, 'key');
-  if (flag(options, 'all') && named !== undefined) throw new CliError('usage', '--all cannot be combined with --key');
   const read = <T>(name: string, convert: (given: string) => T): T | undefined => {
     const given = text(options, name);
     return given === undefined ? undefined : convert(given);
@@ -47,7 +44,6 @@ export function readKeySpec(options: OptionValues): KeyRotationSpec {
   });
   const parsed = KeyRotationSpec.safeParse(
     defined({
-      targets: flag(options, 'all') ? KEY_TARGETS : named && [...new Set(named)],
       provider: text(options, 'provider') ?? read('kms', () => 'kms'),
       kms: read('kms', (given) => ({ name: given.split('=')[0], endpoint: given.slice(given.indexOf('=') + 1) })),
       resources: list(options, 'resources'),
@@ -67,7 +63,7 @@ export function readKeySpec(options: OptionValues): KeyRotationSpec {
 }
 
 /** Errors: `usage` for a flag that would have no effect on a new rotation. */
-export function checkNewRotation(spec: KeyRotationSpec, selector: string = '--key'): void {
+export function checkNewRotation(spec: KeyRotationSpec, selector: string): void {
   if (spec.awaitApproval === false) throw new CliError('usage', '--approve: no key rotation is in progress');
   for (const [field, [name, , target]] of Object.entries(FLAGS)) {
     if (field in spec && target !== undefined && !keyTargetsOf(spec).includes(target)) {

@@ -89,7 +89,7 @@ describe('ichor operation explain', () => {
       lines.some((line) => line.startsWith('what to do  Ichor is verifying that a node uses its new config')),
       run.stdout,
     );
-    assert.ok(lines.includes('runner      none; resume with ichor cluster rotate-ca'), run.stdout);
+    assert.ok(lines.includes('runner      none; resume with ichor cluster rotate'), run.stdout);
     assert.deepEqual(lines.slice(-5), [
       'last 2 changes:',
       'TIME                      STAGE      REASON          MESSAGE',
@@ -183,7 +183,7 @@ describe('ichor operation pause and continue', () => {
     assert.equal((await opened.readOperation('rotate-1'))?.spec.paused, false);
     assert.equal(
       on.stdout,
-      `rotate-1 resumed; no process is running it, so run ichor cluster rotate-ca --dir ${folder.path}\n`,
+      `rotate-1 resumed; no process is running it, so run ichor cluster rotate --dir ${folder.path}\n`,
     );
   });
 

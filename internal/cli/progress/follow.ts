@@ -1,19 +1,11 @@
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { briefly } from '../../operations/status/briefly.ts';
-import { keyPictureOf } from '../keys/picture.ts';
 import type { Output } from '../output.ts';
 import { createEstimator, type Estimator, type KnownDurations } from './estimate.ts';
-import { type Look, type Picture, pictureOf } from './picture.ts';
+import type { Look, Picture } from './picture.ts';
 import { renderPicture } from './render.ts';
 import { rotationPictureOf } from './rotation-picture.ts';
 import { createStepPrinter } from './steps.ts';
-
-const PICTURES = {
-  CARotation: pictureOf,
-  KeyRotation: keyPictureOf,
-  Rotation: rotationPictureOf,
-  Repair: rotationPictureOf,
-};
 
 /** Shows people how a rotation goes. */
 export interface Progress {
@@ -61,7 +53,7 @@ function livePicture(output: Output, clock: Clock, estimator: Estimator): Progre
 
   return {
     look(look) {
-      last = PICTURES[look.operation.spec.type](look);
+      last = rotationPictureOf(look);
       leftMs = estimator.look(last, clock.monotonic());
       draw('');
     },
@@ -77,7 +69,7 @@ function plainLines(output: Output, clock: Clock, estimator: Estimator): Progres
   const printStep = createStepPrinter(output, clock);
   return {
     look(look) {
-      const picture = PICTURES[look.operation.spec.type](look);
+      const picture = rotationPictureOf(look);
       const leftMs = estimator.look(picture, clock.monotonic());
       const { stage, remedies } = look.operation.status;
       printStep({ ...picture, nodes: nodesIn(picture), stage, remedies, leftMs });

@@ -1,24 +1,27 @@
 import type { DryRun } from '../../operations/plan/dry-run.ts';
 import { kubeDryRunText } from '../../operations/plan/dry-run-kubernetes.ts';
-import type { CaRotationPlan } from '../../operations/plan/plan.ts';
+import type { RotationPlan } from '../../operations/plan/plan.ts';
 
-/** The findings of a dry run, one per line. */
-export function dryRunText(plan: CaRotationPlan, { machines, kubernetes, hasStarted }: DryRun): string {
-  const lines = machines.map(
-    ({ machine, stage, changes: differs, warnings }) =>
-      `${machine}: the ${stage} config is valid${differs ? '' : ' (nothing to change)'}${warnings.map((each) => `; warning: ${each}`).join('')}`,
-  );
-  // Machines stand anywhere in it, and each is checked against what it is given before it is given it.
-  const begun = hasStarted ? ['the rotation has already started, so node configs were not validated'] : [];
-  const { evacuationHook } = plan.request;
-  const hook = evacuationHook === undefined ? [] : [`evacuation hook ${evacuationHook}: is executable (not run)`];
-  const blocked = plan.blocked === undefined ? [] : [`a rotation would not start: ${plan.blocked.message}`];
+/** The findings of a dry run. The checks that passed share one line, unless `verbose`. */
+export function dryRunText(
+  { blocked, spec }: RotationPlan,
+  { configs, kubernetes, hasStarted }: DryRun,
+  verbose: boolean,
+): string {
+  if (blocked !== undefined) return `\nThe rotation cannot start: ${blocked.message}\n${blocked.advice}`;
+  const passed = kubernetes.filter(({ found }) => found.length === 0).length;
+  const result = hasStarted
+    ? 'the rotation has already started, so no config was validated'
+    : `the nodes accept all ${configs.length} configs${kubernetes.length === 0 ? '' : `, and ${passed} of ${kubernetes.length} Kubernetes changes pass`}`;
   return [
-    ...lines,
-    ...kubernetes.map(kubeDryRunText),
-    ...hook,
-    ...begun,
-    ...blocked,
-    'dry run: nothing was changed',
+    '',
+    ...(verbose ? configs : []).map(
+      ({ machine, track, step, changes }) =>
+        `${machine}: the ${step} config is valid (${track}${changes ? '' : ', nothing to change'})`,
+    ),
+    ...new Set(configs.flatMap(({ machine, warnings }) => warnings.map((each) => `${machine}: Talos warns: ${each}`))),
+    ...kubernetes.filter(({ found }) => verbose || found.length > 0).map(kubeDryRunText),
+    ...(spec.evacuationHook === undefined ? [] : [`evacuation hook ${spec.evacuationHook}: is executable (not run)`]),
+    `Dry run: ${result}. Nothing was changed.`,
   ].join('\n');
 }

@@ -1,7 +1,8 @@
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
-import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import { whoAmI } from '../../../pkg/kube/index.ts';
+import { previewClients } from '../../operations/clients/preview.ts';
 import { checkLiveName } from '../../operations/cluster-name.ts';
 import { type ClusterView, createClusterView } from '../../operations/cluster-view.ts';
 import { checkCredentialFiles } from '../../operations/handoff/check-files.ts';
@@ -9,75 +10,100 @@ import { type FinishOptions, finishCredentials, settleLeftovers } from '../../op
 import { refreshTalosconfig } from '../../operations/handoff/refresh.ts';
 import { retryHandoff } from '../../operations/handoff/retry.ts';
 import { changeSpec, operationName, operationUnderWay } from '../../operations/operations.ts';
+import { dryRun } from '../../operations/plan/dry-run.ts';
+import { planRotation, type RotationPlan } from '../../operations/plan/plan.ts';
+import { type RotateCommand, type RotationRequest, settingsOf } from '../../operations/request.ts';
+import { checkResumable, resumedSpec } from '../../operations/resume.ts';
 import type { RunOutcome } from '../../operations/run.ts';
+import { startOperation } from '../../operations/start.ts';
 import { newExclusionWarning } from '../../rotation/excluded.ts';
 import { createSilentLogger, type Logger } from '../../telemetry/index.ts';
 import { CliError } from '../cli-error.ts';
-import { type Invocation, text } from '../command.ts';
+import { flag, type Invocation, text } from '../command.ts';
 import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
+import { secondsOf } from '../keys/request.ts';
 import { commandFor, expectedName, openTarget, type Target } from '../open-target.ts';
 import { refuseOwnFile } from '../own-files.ts';
 import { type MetricsFile, openMetricsFile } from '../progress/metrics-file.ts';
 import { checkRunOptions } from './check-options.ts';
-import { withClients, withLeakFindings } from './clients.ts';
-import type { Rotation, ShownPlan } from './rotation.ts';
+import { dryRunText } from './dry-run-text.ts';
+import { notDue } from './not-due.ts';
+import { type Offer, offerBackup, offerRestarts } from './offers.ts';
+import { dryRunJson, planJson } from './plan-json.ts';
+import { planText } from './plan-text.ts';
+import { checkLeakOptions, checkNewRequest, readRequest } from './request.ts';
 import { runRotation } from './run.ts';
 import { checkSealing } from './sealing.ts';
-import { withStaleCopies } from './stale.ts';
+import { staleCopiesFor } from './stale.ts';
 import { storeCommandFor } from './suggest.ts';
+import { summaryOf } from './summary.ts';
 
 /** Plans a rotation, asks for confirmation and runs it, or resumes the one in progress. */
-export async function rotate(invocation: Invocation, rotation: Rotation): Promise<ExitName> {
+export async function rotate(invocation: Invocation, command: RotateCommand): Promise<ExitName> {
   const { options, environment, output } = invocation;
-  const { request, settings } = rotation;
-  const purpose = request.dryRun ? {} : { purpose: rotation.purpose };
-  await using cluster = await openTarget(invocation, { ...purpose, bundle: true });
+  const { clock } = environment;
+  const request = readRequest(command, options, environment.workingDirectory);
+  if (request.rotation?.compromised) checkLeakOptions(request);
+  const age = text(options, 'ifOlderThan');
+  const leastAgeMs = age === undefined ? 0 : secondsOf('--if-older-than', age) * 1_000;
+  const isDryRun = flag(options, 'dryRun');
+  await using cluster = await openTarget(invocation, {
+    ...(!isDryRun && { purpose: 'rotating secrets' }),
+    bundle: true,
+  });
+  const { store } = cluster;
   await checkRunOptions(invocation, cluster);
-  await checkSealing(cluster.store);
-  const connections = await environment.connections();
-  using view = createClusterView({ store: cluster.store, connections, clock: environment.clock });
-  const underWay = await operationUnderWay(cluster.store);
-  const notDue = underWay
-    ? undefined
-    : await rotation.notDue?.({ store: cluster.store, view, clock: environment.clock });
-  if (notDue !== undefined) {
-    await output.result(notDue.value, notDue.text);
+  await checkSealing(store);
+  using view = createClusterView({ store, connections: await environment.connections(), clock });
+  const starting = { cluster, view, request };
+  const underWay = await operationUnderWay(store);
+  const skipped =
+    !underWay && leastAgeMs > 0 && notDue(request, await store.listOperations(), { now: clock.now(), leastAgeMs });
+  if (skipped) {
+    await output.result(skipped.value, skipped.text);
     return 'ok';
   }
-  if (request.dryRun) {
+  if (isDryRun) {
     if (underWay !== undefined) throw underWayError(invocation, cluster, underWay);
     await checkLiveName(expectedName(cluster, invocation), view);
-    const plan = await showPlan(invocation, { cluster, view, rotation });
-    const { value, text } = await plan.dryRun();
-    await output.result({ plan: plan.value, blocked: plan.blocked ?? null, ...value }, text);
+    const { plan, json } = await showPlan(invocation, starting);
+    const found = await dryRun({ store, view, clock }, plan);
+    const value = { plan: json, blocked: plan.blocked ?? null, ...dryRunJson(command, plan, found) };
+    await output.result(value, dryRunText(plan, found, output.verbose));
     return 'ok';
   }
   await checkNamedFiles(invocation, cluster.directory);
   const logFile = text(options, 'log');
-  // Before anything is stored: a file that cannot be written is said while nothing has begun.
+  // Opened first, so that a file that cannot be written fails before anything starts.
   const log = logFile === undefined ? createSilentLogger() : await openLog(environment, logFile);
   try {
     const metrics = await openMetrics(invocation);
     const begun =
       underWay === undefined
-        ? await start(invocation, { cluster, view, rotation })
-        : { operation: await resume(invocation, { operation: underWay, cluster, view, rotation }), plan: undefined };
+        ? await start(invocation, starting)
+        : { operation: await resume(invocation, starting, underWay), plan: undefined };
     if (begun === undefined) return 'declined';
-    const { operation, plan } = begun;
-    const { yes, follow } = request;
-    const context = { environment, output, options, cluster, view, log, metrics, yes, follow, settings };
-    return await conclude(
-      invocation,
-      { cluster, view, rotation, plan },
-      await runRotation(context, operation.metadata.name),
-    );
+    const flags = { yes: flag(options, 'yes'), follow: flag(options, 'follow') };
+    const context = {
+      environment,
+      output,
+      options,
+      cluster,
+      view,
+      log,
+      metrics,
+      ...flags,
+      settings: settingsOf(request),
+    };
+    const outcome = await runRotation(context, begun.operation.metadata.name);
+    return await conclude(invocation, { ...starting, plan: begun.plan }, outcome);
   } finally {
     await log.close();
   }
 }
 
-/** What is named to be written beside the rotation must be no file that the rotation itself lives in. */
+/** The log and the metrics must not overwrite a file of the cluster directory. */
 async function checkNamedFiles({ options, environment }: Invocation, directory: string): Promise<void> {
   for (const name of ['log', 'metricsFile']) {
     const file = text(options, name);
@@ -111,30 +137,33 @@ function underWayError(invocation: Invocation, cluster: Target, { metadata, stat
 interface Starting {
   readonly cluster: Target;
   readonly view: ClusterView;
-  readonly rotation: Rotation;
+  readonly request: RotationRequest;
 }
 
 async function showPlan(
-  { environment, output, options }: Invocation,
-  { cluster, view, rotation }: Starting,
-): Promise<ShownPlan & { readonly heading: string }> {
-  const planned = await rotation.plan({ store: cluster.store, view, clock: environment.clock });
-  if (planned.hasHandoff) await checkCredentialFiles(cluster.files);
-  const plan = await withStaleCopies(
-    await withClients(planned, { environment }, { view, rotation }),
-    'plan',
-    { options },
-    cluster,
-  );
+  invocation: Invocation,
+  { cluster, view, request }: Starting,
+): Promise<{ readonly plan: RotationPlan; readonly json: object; readonly heading: string }> {
+  const { environment, output, options } = invocation;
+  const { clock } = environment;
+  checkNewRequest(request);
+  const plan = await planRotation({ store: cluster.store, view, clock }, request);
+  const { targets, stages, compromised } = plan.value;
+  if (stages.some(({ name }) => name === 'AwaitingCredentials')) await checkCredentialFiles(cluster.files);
+  const isThorough = flag(options, 'dryRun') || Boolean(plan.spec.waitForClientsSeconds) || compromised;
+  const connections = await environment.connections();
+  const clients = await previewClients({ view, clock }, { connections, targets, isThorough });
+  const { staleCopies, lines: staleLines } = await staleCopiesFor('plan', invocation, cluster);
   const heading = await clusterHeading(cluster, view);
-  output.say(`${heading}\n${plan.text}`);
-  return { ...plan, heading };
+  output.say(`${heading}\n${planText(plan, { verbose: output.verbose, clients, staleLines })}`);
+  const json = { ...planJson(request.command, plan), clients, access: plan.observation.access, staleCopies };
+  return { plan, json, heading };
 }
 
-/** Shows the plan, asks, and stores the operation; nothing where the answer is no. */
+/** Shows the plan, asks, and stores the operation. Returns nothing if the user declines. */
 async function start(
   invocation: Invocation,
-  { cluster, view, rotation }: Starting,
+  { cluster, view, request }: Starting,
 ): Promise<{ readonly operation: TalosOperation; readonly plan: unknown } | undefined> {
   const { environment, output } = invocation;
   const { store, files } = cluster;
@@ -142,25 +171,24 @@ async function start(
   const now = environment.clock.now();
   const settled = await settleLeftovers(cluster, now);
   if (settled !== undefined) output.say(`note: ${settled}`);
-  const plan = await showPlan(invocation, { cluster, view, rotation });
+  const { plan, json, heading } = await showPlan(invocation, { cluster, view, request });
   if (plan.blocked !== undefined) throw new CliError('refused', plan.blocked.message, plan.blocked.advice);
-  if (!(await confirm(invocation, plan.heading, 'Start the rotation?'))) return undefined;
+  if (!(await confirm(invocation, heading, 'Start the rotation?'))) return undefined;
+  const offer: Offer = async (question) =>
+    !flag(invocation.options, 'yes') && (await environment.ask?.confirm(`${heading}: ${question}`)) === true;
+  const spec = await offerRestarts(offer, plan, request);
+  await offerBackup(offer, plan, invocation, { store, view, clock: environment.clock, directory: cluster.directory });
   const { bundle, record } = await store.readState();
-  // Beside a record they may have been issued by its CAs, which secrets.yaml does not hold yet.
+  // The CAs of an earlier operation's record may have issued the talosconfig, and the bundle lacks them.
   const renewed = record === undefined ? await refreshTalosconfig({ files, bundle, now }) : undefined;
   if (renewed?.said !== undefined) output.say(`note: ${renewed.said}`);
   // TalosOperations share a namespace with those of other clusters, and a name has at most 63 characters.
   const prefix = cluster.kind === 'controller' ? `${cluster.store.name.slice(0, 36)}-` : '';
-  const { recommendation } = plan;
-  const isAccepted =
-    recommendation !== undefined &&
-    !rotation.request.yes &&
-    (await environment.ask?.confirm(`${plan.heading}: ${recommendation.question}`));
-  const created = await (isAccepted ? recommendation : plan).start(operationName(now, prefix + rotation.command), {
+  const created = await startOperation(store, { ...plan, spec }, operationName(now, prefix + request.command), {
     'ichor.maesh.dev/requested-by': await requester(invocation, cluster),
   });
   output.say(`operation ${created.metadata.name} (uid ${created.metadata.uid})`);
-  return { operation: created, plan: plan.value };
+  return { operation: created, plan: json };
 }
 
 /** The Kubernetes user for a TalosCluster, otherwise `user@host`. The report of the operation shows it. */
@@ -169,15 +197,17 @@ export async function requester({ environment: { env } }: Invocation, cluster: T
   return known?.user ?? `${env.USER ?? env.LOGNAME ?? 'unknown'}@${hostname()}`;
 }
 
-/** Goes on with an operation that was interrupted; its targets were frozen when it began. */
+/** Resumes the operation in progress. Its targets cannot change. */
 async function resume(
   invocation: Invocation,
-  { operation, cluster, view, rotation }: Starting & { readonly operation: TalosOperation },
+  { cluster, view, request }: Starting,
+  operation: TalosOperation,
 ): Promise<TalosOperation> {
   const { output, environment } = invocation;
   const { name, uid } = operation.metadata;
   const { stage } = operation.status;
-  const targets = rotation.checkResumable(operation);
+  checkResumable(operation, request);
+  if (operation.spec.rotation?.compromised) checkLeakOptions(request);
   if (operation.spec.paused) {
     throw new CliError(
       'refused',
@@ -186,32 +216,29 @@ async function resume(
     );
   }
   const { clock, interrupted: signal } = environment;
-  // A machine that restarts in the middle of the rotation is waited for, as the rotation itself would.
+  // A control plane may be rebooting for this rotation.
   const onWaiting = (error: Error): void =>
     output.say(`waiting for a control plane to confirm the cluster name: ${error.message}`);
   await checkLiveName(expectedName(cluster, invocation), {
     clusterName: () => retryHandoff(() => view.clusterName(), { clock, signal, onWaiting }),
   });
   output.say(await clusterHeading(cluster));
-  const changed = await changeSpec(
-    cluster.store,
-    name,
-    (await rotation.resumed?.(operation, view)) ?? rotation.request.given,
-  );
-  output.say(`Resuming operation ${name} (uid ${uid}), stage ${stage}: ${targets.join(', ')}`);
-  const warning = newExclusionWarning(changed, rotation.request.given.excludeNodes);
+  const changed = await changeSpec(cluster.store, name, await resumedSpec(view, operation, request));
+  output.say(`Resuming operation ${name} (uid ${uid}), stage ${stage}: ${targetsOfOperation(operation).join(', ')}`);
+  const warning = newExclusionWarning(changed, request.given?.excludeNodes);
   if (warning !== undefined) output.say(warning);
   if (changed.spec.evacuationHook !== undefined) output.say(`evacuation hook: ${changed.spec.evacuationHook}`);
   return changed;
 }
 
-/** Says how it ended, and brings the credentials in the directory in line with that. */
+/** Prints the outcome, and updates the local credentials to match it. */
 async function conclude(
-  { output, environment, options }: Invocation,
-  { cluster, view, rotation, plan }: Starting & { readonly plan: unknown },
+  invocation: Invocation,
+  { cluster, view, request, plan }: Starting & { readonly plan: unknown },
   outcome: RunOutcome,
 ): Promise<ExitName> {
-  const { end, operation } = outcome;
+  const { output, environment, options } = invocation;
+  const { end, operation, observation } = outcome;
   const { clock, interrupted } = environment;
   if (end === 'detached') {
     output.say(
@@ -226,7 +253,7 @@ async function conclude(
     await output.result({ end, operation, plan }, '');
     return 'handoff';
   }
-  if (end === 'gone') {
+  if (end === 'gone' || operation === undefined) {
     const settled = await settleLeftovers(cluster, clock.now());
     output.say(
       `The operation was deleted and the rotation was rolled back${settled === undefined ? '' : `; ${settled}`}`,
@@ -248,13 +275,12 @@ async function conclude(
       command: commandFor({ options }, cluster, 'cluster credentials'),
     });
   }
-  const shown = await withStaleCopies(await rotation.summary(outcome, cluster), 'summary', { options }, cluster);
-  const summary = await withLeakFindings(shown, operation, cluster);
+  const summary = await summaryOf(invocation, cluster, { command: request.command, operation, observation });
   await output.result({ end, operation, plan, ...summary.value }, summary.text);
   return 'ok';
 }
 
-/** The rotation is complete whatever comes of this: what is in the directory works, and can be brought up to date later. */
+/** A failure is only a warning: the rotation is complete, and the current credentials work. */
 async function tidyCredentials(
   options: Omit<FinishOptions, 'onWaiting'> & { readonly say: (line: string) => void; readonly command: string },
 ): Promise<void> {

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'vitest';
 import { anObservation } from '../../../test/builders/rotation.ts';
-import { planOf } from '../../rotation/ca/plan.ts';
+import { DEFAULT_SETTINGS } from '../../rotation/context.ts';
+import { planFor as planOf } from '../../rotation/plan.ts';
 import { planText } from './plan-text.ts';
 
 /** The lines of a section, without their dashes. */
@@ -13,31 +14,33 @@ function section(text: string, title: string): string[] {
   return lines.slice(from, to < 0 ? undefined : to);
 }
 
-function planFor(targets: Parameters<typeof anObservation>[0], verbose = true): string {
-  return planText({ ...planOf(anObservation({ stage: 'Pending', ...targets })), podsToRestart: [] }, verbose);
+function planFor(options: Parameters<typeof anObservation>[0], verbose = true, more = {}): string {
+  const observation = anObservation({ stage: 'Pending', ...options });
+  const value = { ...planOf(observation, DEFAULT_SETTINGS, {}), lastBackupAt: null };
+  return planText({ value, observation, spec: observation.operation.spec, podsToRestart: [], ...more }, { verbose });
 }
 
 describe('planText', () => {
-  it('names targets and machines first', () => {
-    assert.deepEqual(
-      planFor({ targets: ['talos', 'etcd'] })
-        .split('\n')
-        .slice(0, 3),
-      ['Plan: rotate the Talos API CA, the etcd CA', '  control planes  cp1, cp2, cp3', '  workers         w1'],
-    );
+  it('names the secrets and the nodes', () => {
+    const text = planFor({ targets: ['talos', 'etcd'] });
+
+    assert.match(text, /^Plan: rotate talos, etcd\n.*\nControl planes: cp1, cp2, cp3\. Workers: w1\.\n/s);
   });
 
   it('shows the steps and the checks only with --verbose', () => {
     const text = planFor({ targets: ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'] }, false);
 
-    assert.match(text, /Stages:[\s\S]*in total[\s\S]*Temporarily unavailable:[\s\S]*Point of no return/);
-    assert.doesNotMatch(text, /Safety checks:|apply the config to|wait until/);
+    assert.match(
+      text,
+      /Accepting.*Warnings:.*Last etcd backup.*Who is cut off:.*Interruptions:.*in total.*Point of no return/s,
+    );
+    assert.doesNotMatch(text, /Good to know:|Safety checks:|apply the config to|wait until/);
   });
 
   it('says that the control planes of an etcd rotation reboot, and the workers do not', () => {
     const text = planFor({ targets: ['etcd'] });
 
-    assert.ok(text.includes('\n6 to 9 control plane reboots; workers are not rebooted.\n'), text);
+    assert.ok(text.includes('6 to 9 reboots, one at a time: control planes only.\n'), text);
     assert.ok(
       text.includes(
         '    then reboot one at a time: cp1, cp2, cp3; the etcd leader last (skipped for a node that already serves the new certificate)\n',
@@ -50,7 +53,7 @@ describe('planText', () => {
   it('says that no machine reboots for the Talos and the Kubernetes CA, and that the hand-off takes a person', () => {
     const text = planFor({ targets: ['talos', 'kubernetes'] });
 
-    assert.ok(text.includes('\nNo node is rebooted.\n'), text);
+    assert.ok(text.includes('No node reboots.\n'), text);
     assert.ok(text.includes(' in total, plus the hand-off.\n'), text);
   });
 
@@ -101,18 +104,12 @@ describe('planText', () => {
 
   it('names the pods to restart with their owners, and those that no rollout reaches', () => {
     const pods = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
-    const plan = planOf(anObservation({ stage: 'Pending', targets: ['kubernetes'] }));
+    const podsToRestart = [
+      { owner: 'default/Deployment/web', pods, restartable: true },
+      { owner: 'default/Pod/alone', pods: ['alone'], restartable: false },
+    ];
 
-    const text = planText(
-      {
-        ...plan,
-        podsToRestart: [
-          { owner: 'default/Deployment/web', pods, restartable: true },
-          { owner: 'default/Pod/alone', pods: ['alone'], restartable: false },
-        ],
-      },
-      false,
-    );
+    const text = planFor({ targets: ['kubernetes'] }, true, { podsToRestart });
 
     assert.deepEqual(section(text, 'Pods that have loaded the current Kubernetes CA and may need a restart:'), [
       '  - default/Deployment/web: a, b, c, d, e and 2 more',
@@ -121,11 +118,14 @@ describe('planText', () => {
   });
 
   it('says until when one can go back', () => {
-    assert.equal(
+    assert.deepEqual(
       planFor({ targets: ['talos'] })
         .split('\n')
-        .at(-1),
-      'Point of no return: Dropping (nodes no longer trust the old CAs). Until then, ichor operation abort rolls the rotation back.',
+        .slice(-2),
+      [
+        'Point of no return: Dropping (nodes no longer trust the old CAs).',
+        'Until then, ichor operation abort rolls everything back.',
+      ],
     );
   });
 });

@@ -1,105 +1,136 @@
-import type { NamedPlan } from '../../operations/plan/plan.ts';
-import type { Plan, PlanStage } from '../../rotation/ca/plan.ts';
+import { TARGETS } from '../../../api/v1alpha1/index.ts';
+import type { ClientList } from '../../operations/clients/list.ts';
+import type { RotationPlan } from '../../operations/plan/plan.ts';
+import { someNames } from '../../rotation/names.ts';
+import { noteText, type Rank } from '../../rotation/notes.ts';
+import type { Plan } from '../../rotation/plan.ts';
+import { accessLines, previewLines } from '../clients/text.ts';
 import { duration } from '../progress/render.ts';
+import { checkLines, podsLine, stepLines } from './plan-details.ts';
 
-/** The plan of a CA rotation: what a person decides on, and with `verbose` every step and check. */
-export function planText(plan: NamedPlan, verbose: boolean): string {
-  const { targets, controlPlanes, workers, stages, pointOfNoReturn } = plan;
-  const hasHandoff = stages.some((stage) => stage.name === 'AwaitingCredentials');
-  const without = [
-    ...(hasHandoff ? ['the hand-off'] : []),
-    ...(stages.some((stage) => stage.aroundReboot !== undefined) ? ['the evacuation hook'] : []),
-  ];
+/** What the CLI adds to a plan. */
+export interface PlanExtras {
+  readonly verbose: boolean;
+  readonly clients?: ClientList | undefined;
+  /** About the copies of the secrets that the rotation does not update. */
+  readonly staleLines?: readonly string[];
+}
+
+/** What changes, what to check, who is cut off, what is interrupted, and the point of no return. */
+export function planText(plan: RotationPlan, extras: PlanExtras): string {
+  const { value, observation, podsToRestart } = plan;
+  const { verbose, staleLines = [] } = extras;
+  const texts = (...ranks: Rank[]): string[] => value.notes.filter(({ rank }) => ranks.includes(rank)).map(noteText);
+  const what = value.targets.length === TARGETS.length ? 'all nine secrets' : value.targets.join(', ');
+  const head = `Plan: rotate ${what}${value.compromised ? ' after a leak' : ''}`;
+  const warnings = section('Warnings:', texts('risk', 'check'));
+  if (plan.blocked !== undefined) return [head, ...warnings].join('\n');
+  const { access } = observation;
+  const listsAccess = access !== undefined && (verbose || access.items.length + access.unread.length > 0);
   return [
-    `Plan: rotate the ${targets.map(({ title }) => title).join(', the ')}`,
-    `  control planes  ${controlPlanes.join(', ') || 'none'}`,
-    `  workers         ${workers.join(', ') || 'none'}`,
+    head,
+    ...stageLines(value, verbose),
+    ...keyLines(plan),
+    ...nodeLines(value),
+    ...warnings,
     '',
-    'Stages:',
-    ...stages
-      .filter((stage) => stage.name !== 'Pending')
-      .flatMap((stage) => [stageLine(stage), ...(verbose ? stepLines(stage) : [])]),
-    `About ${duration(plan.aboutMs)} in total${without.length === 0 ? '' : `, plus ${without.join(' and ')}`}.`,
-    rebootText(plan),
-    ...section(
-      'Temporarily unavailable:',
-      plan.unavailable.map(
-        ({ what, times, aboutMsEach }) =>
-          `${what}: ${times} ${times === 1 ? 'time' : 'times'}, about ${duration(aboutMsEach)} each`,
-      ),
-    ),
-    ...section('Warnings:', plan.warnings),
-    ...section(
-      'Pods that have loaded the current Kubernetes CA and may need a restart:',
-      plan.podsToRestart.map(podsLine),
-    ),
-    ...(verbose ? section('Safety checks:', checkLines(plan.checks)) : []),
+    backupLine(value.lastBackupAt, observation.now),
+    ...staleLines,
+    ...(listsAccess ? ['', 'The rotation does not remove this access:', ...indented(accessLines(access))] : []),
+    ...section('Who is cut off:', texts('lockout')),
+    ...clientLines(extras),
+    ...section('Interruptions:', [rebootLine(value), ...outageLines(value), ...texts('interruption')]),
+    timeLine(plan),
+    ...(verbose
+      ? [
+          ...section('Good to know:', texts('background')),
+          ...section(
+            'Pods that have loaded the current Kubernetes CA and may need a restart:',
+            podsToRestart.map(podsLine),
+          ),
+          ...section('Safety checks:', value.ca ? checkLines(value.ca.checks) : []),
+        ]
+      : []),
     '',
-    `Point of no return: ${pointOfNoReturn.stage} (${pointOfNoReturn.why}). Until then, ichor operation abort rolls the rotation back.`,
-    ...(verbose ? [] : ['--verbose shows every step and safety check.']),
+    abortLine(value),
+    ...(verbose ? [] : ['--verbose shows every step and check, and what applies to any cluster.']),
   ].join('\n');
 }
 
-function stageLine({ name, summary, aboutMs }: PlanStage): string {
-  return `  ${name}: ${summary} (${aboutMs === undefined ? 'no time limit' : `about ${duration(aboutMs)}`})`;
-}
-
-function stepLines(stage: PlanStage): string[] {
-  return [
-    ...(stage.toldFirst === undefined
-      ? []
-      : [
-          `    first, remove the old ${stage.toldFirst.titles.join(' and ')} from ${orderText(stage.toldFirst.machines)}`,
-        ]),
-    ...(stage.told.length === 0
-      ? []
-      : [
-          `    apply the config to ${orderText(stage.told)}${stage.last === undefined ? '' : `; last control plane: ${stage.last}`}`,
-        ]),
-    ...(stage.reboots.length === 0
-      ? []
-      : [
-          `    then reboot one at a time: ${stage.reboots.join(', ')}${stage.reboots.length > 1 ? '; the etcd leader last' : ''}${stage.rebootsSkippable ? ' (skipped for a node that already serves the new certificate)' : ''}`,
-        ]),
-    ...(stage.aroundReboot === undefined ? [] : [`    each reboot: ${stage.aroundReboot.join(', ')}`]),
-    ...stage.waits.map((wait) => `    wait until ${wait}`),
-  ];
-}
-
-function orderText(machines: readonly (readonly string[])[]): string {
-  return machines.map((batch) => batch.join(' + ')).join(', ');
-}
-
-function rebootText({ reboots: { atLeast, atMost } }: Plan): string {
-  if (atMost === 0) return 'No node is rebooted.';
-  return atLeast === atMost
-    ? `${atMost} control plane reboots; workers are not rebooted.`
-    : `${atLeast} to ${atMost} control plane reboots; workers are not rebooted.`;
-}
-
-const WHEN: readonly (readonly [keyof Plan['checks'], string])[] = [
-  ['start', 'the start'],
-  ['change', 'each config change'],
-  ['reboot', 'each reboot'],
-  ['stage', 'the end of each stage'],
-];
-
-/** Every check once, with when it is asked. */
-function checkLines(checks: Plan['checks']): string[] {
-  const all = [...new Set(WHEN.flatMap(([when]) => checks[when]))];
-  return all.map((check) => {
-    const times = WHEN.filter(([when]) => checks[when].includes(check)).map(([, words]) => words);
-    return `${check} (before ${times.join(', ')})`;
+function stageLines({ stages, ca }: Plan, verbose: boolean): string[] {
+  return stages.slice(1).flatMap(({ name, summary }) => {
+    const steps = verbose ? ca?.stages.find((each) => each.name === name) : undefined;
+    return [`  ${name.padEnd(21)}${summary}`, ...(steps ? stepLines(steps) : [])];
   });
 }
 
-/** As many pods of one owner as people read; programs get all of them. */
-const NAMED_PODS = 5;
+function keyLines({ value, spec }: RotationPlan): string[] {
+  const encryption = value.keys?.encryption;
+  if (encryption === undefined) return [];
+  const { to, resources, removes } = encryption;
+  const history = spec.keyRotation?.purgeHistory ? 'is purged' : 'keeps the old values (see --purge-history)';
+  return [
+    `New encryption key: ${to}, for ${resources.join(', ')}. Old keys removed: ${removes.join(', ') || 'none'}. etcd's history ${history}.`,
+  ];
+}
 
-function podsLine({ owner, pods, restartable, system }: NamedPlan['podsToRestart'][number]): string {
-  const more = pods.length - NAMED_PODS;
-  const names = `${pods.slice(0, NAMED_PODS).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
-  return `${owner}: ${names}${system === undefined ? '' : ` (system: ${system})`}${restartable ? '' : ' (restart these yourself)'}`;
+/** After a leak the list is complete, because the user confirms it. */
+function nodeLines({ nodes, compromised }: Plan): string[] {
+  if (compromised) {
+    const width = Math.max(...nodes.map(({ name }) => name.length));
+    const lines = nodes.map(({ name, role, address }) => `${name.padEnd(width)}  ${address} (${role})`);
+    return section('Only these nodes get the new secrets. Check that each one is yours:', lines);
+  }
+  const named = (role: string): string => someNames(nodes.filter((node) => node.role === role).map(({ name }) => name));
+  return [`Control planes: ${named('controlplane')}. Workers: ${named('worker') || 'none affected'}.`];
+}
+
+function backupLine(takenAt: string | null, now: number): string {
+  if (takenAt === null) return 'Last etcd backup: none by Ichor. To take one, run ichor etcd backup now.';
+  return `Last etcd backup: ${takenAt.slice(0, 16)}Z, ${duration(Math.max(0, now - Date.parse(takenAt)))} ago.`;
+}
+
+function clientLines({ clients, verbose }: PlanExtras): string[] {
+  if (clients === undefined) return [];
+  if (verbose || !clients.complete || clients.clients.length > 0) return indented(previewLines(clients));
+  return ['  The logs show no client that this rotation cuts off, but logs can miss some.'];
+}
+
+function rebootLine({ reboots: { atLeast, atMost }, rebootsWorkers }: Plan): string {
+  if (atMost === 0) return 'No node reboots.';
+  const count = `${atLeast === atMost ? atMost : `${atLeast} to ${atMost}`} reboot${atMost === 1 ? '' : 's'}`;
+  return `${count}, one at a time: ${rebootsWorkers ? 'every node, workers included' : 'control planes only'}.`;
+}
+
+function outageLines({ outages }: Plan): string[] {
+  return outages.map(
+    ({ what, times, aboutMsEach }) =>
+      `Unavailable: ${what}: ${times} time${times === 1 ? '' : 's'}, about ${duration(aboutMsEach)} each.`,
+  );
+}
+
+function timeLine({ value: { aboutMs, stages, keys, reboots }, spec }: RotationPlan): string {
+  const extras = [
+    stages.some(({ name }) => name === 'AwaitingCredentials') && 'the hand-off',
+    spec.evacuationHook !== undefined && reboots.atMost > 0 && 'the evacuation hook',
+    keys?.encryption && 'the rewriting',
+    keys &&
+      keys.tokenWaitMs > 0 &&
+      `up to ${duration(keys.tokenWaitMs)} for old tokens${spec.restartWorkloads === 'Rolling' ? '' : ' (--restart-workloads shortens that)'}`,
+  ].filter((each) => typeof each === 'string');
+  return `About ${duration(aboutMs)} in total${extras.length === 0 ? '' : `, plus ${extras.join(' and ')}`}.`;
+}
+
+function abortLine({ pointOfNoReturn: { stage, why }, stages, join }: Plan): string {
+  if (stage === 'Accepting') return `Point of no return: the start (${why}).`;
+  const asks = stage === 'Issuing' && stages.some(({ name }) => name === 'AwaitingCredentials');
+  const moment = asks ? ', which follows your switch to the new credentials' : ` (${why})`;
+  const except = join.length > 0 ? ', except the join secrets, which it finishes replacing' : '';
+  return `Point of no return: ${stage}${moment}.\nUntil then, ichor operation abort rolls everything back${except}.`;
+}
+
+function indented(lines: readonly string[]): string[] {
+  return lines.map((line) => `  ${line}`);
 }
 
 /** A titled list after an empty line, or nothing if it is empty. */

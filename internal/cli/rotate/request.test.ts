@@ -1,26 +1,24 @@
 import assert from 'node:assert/strict';
-import { describe, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { settingsOf, specOf } from '../../operations/request.ts';
 import { readRequest } from './request.ts';
 
 describe('readRequest', () => {
-  it('replaces the Talos and the Kubernetes CA when nothing is chosen', () => {
-    const request = readRequest({ previousBundle: 'archive' }, '/home/me');
+  it.each([
+    ['rotate-ca', {}, { type: 'CARotation', caRotation: { targets: ['talos', 'kubernetes'] } }],
+    ['rotate-ca', { ca: 'etcd, talos,etcd' }, { caRotation: { targets: ['talos', 'etcd'] } }],
+    ['rotate-ca', { all: true }, { caRotation: { targets: ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'] } }],
+    ['rotate-key', {}, { type: 'KeyRotation', keyRotation: { targets: ['etcd-encryption'] } }],
+    ['rotate-key', { all: true }, { keyRotation: { targets: ['etcd-encryption', 'service-account'] } }],
+    ['rotate', { only: 'talos-token,etcd' }, { type: 'Rotation', rotation: { targets: ['etcd', 'talos-token'] } }],
+  ])('translates %s %j', (command, options, spec) => {
+    const defaults = { restartWorkloads: 'System', previousBundle: 'Archive' };
 
-    assert.deepEqual(request, {
-      targets: ['talos', 'kubernetes'],
-      isChosen: false,
-      yes: false,
-      follow: false,
-      dryRun: false,
-      restartWorkloads: 'System',
-      previousBundle: 'Archive',
-      given: { previousBundle: 'Archive' },
-    });
+    expect(specOf(readRequest(command, options, '/home/me'))).toMatchObject({ ...defaults, ...spec });
   });
 
-  it('tells what was given from what is meant without it', () => {
-    const { given, restartWorkloads, previousBundle } = readRequest({}, '/home/me');
+  it('holds only what was given, for an operation that is resumed', () => {
+    const { given, targets } = readRequest('rotate-ca', {}, '/home/me');
     const all = {
       restartWorkloads: true,
       previousBundle: 'remove',
@@ -28,25 +26,13 @@ describe('readRequest', () => {
       evacuationHook: '/h',
     };
 
-    assert.deepEqual([given, restartWorkloads, previousBundle], [{}, 'System', 'Archive']);
-    assert.deepEqual(readRequest(all, '/home/me').given, {
+    assert.deepEqual([given, targets], [{}, undefined]);
+    assert.deepEqual(readRequest('rotate-ca', all, '/home/me').given, {
       restartWorkloads: 'Rolling',
       previousBundle: 'Remove',
       unreachableEndpoints: 'Report',
       evacuationHook: '/h',
     });
-  });
-
-  it('takes the named CAs, each once, in the order of a cluster', () => {
-    const { targets, isChosen } = readRequest({ ca: 'etcd, talos,etcd' }, '/home/me');
-
-    assert.deepEqual([targets, isChosen], [['talos', 'etcd'], true]);
-  });
-
-  it('takes all four with --all', () => {
-    const { targets } = readRequest({ all: true }, '/home/me');
-
-    assert.deepEqual(targets, ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator']);
   });
 
   it.each([
@@ -57,29 +43,33 @@ describe('readRequest', () => {
     [{ ca: ' , ' }, '--ca is an empty list'],
     [{ all: true, ca: 'talos' }, '--all and --ca cannot be combined'],
   ])('refuses %j', (options, message) => {
-    assert.throws(() => readRequest(options, '/home/me'), { exit: 'usage', message });
+    assert.throws(() => readRequest('rotate-ca', options, '/home/me'), { exit: 'usage', message });
   });
 });
 
 describe('settingsOf', () => {
   it('shortens both settles, and nothing else', () => {
     const { aggregatorSettleMs, authenticationWatchMs, tokenWaitLimitMs, ...others } = settingsOf(
-      readRequest({ settle: '2s' }, '/home/me'),
+      readRequest('rotate-ca', { settle: '2s' }, '/home/me'),
     );
-    const { aggregatorSettleMs: _one, authenticationWatchMs: _two, ...usual } = settingsOf(readRequest({}, '/home/me'));
+    const {
+      aggregatorSettleMs: _one,
+      authenticationWatchMs: _two,
+      ...usual
+    } = settingsOf(readRequest('rotate-ca', {}, '/home/me'));
 
     assert.deepEqual([aggregatorSettleMs, authenticationWatchMs, tokenWaitLimitMs], [2_000, 2_000, 2_000]);
     assert.deepEqual(others, usual);
   });
 
   it('keeps the default of two minutes without the option', () => {
-    const { aggregatorSettleMs, authenticationWatchMs } = settingsOf(readRequest({}, '/home/me'));
+    const { aggregatorSettleMs, authenticationWatchMs } = settingsOf(readRequest('rotate-ca', {}, '/home/me'));
 
     assert.deepEqual([aggregatorSettleMs, authenticationWatchMs], [120_000, 120_000]);
   });
 
   it.each(['0s', '3m', '2', '-1s', '1.5s'])('refuses %s', (settle) => {
-    assert.throws(() => readRequest({ settle }, '/home/me'), {
+    assert.throws(() => readRequest('rotate-ca', { settle }, '/home/me'), {
       exit: 'usage',
       message: `--settle: expected 1s to 120s; "${settle}" was given`,
     });
@@ -88,7 +78,9 @@ describe('settingsOf', () => {
 
 describe('specOf', () => {
   it('writes what was asked for into the operation', () => {
-    const spec = specOf(readRequest({ ca: 'etcd', restartWorkloads: true, previousBundle: 'remove' }, '/home/me'));
+    const spec = specOf(
+      readRequest('rotate-ca', { ca: 'etcd', restartWorkloads: true, previousBundle: 'remove' }, '/home/me'),
+    );
 
     assert.deepEqual(spec, {
       type: 'CARotation',
@@ -104,7 +96,7 @@ describe('specOf', () => {
     ['hold', 'Hold'],
     [undefined, undefined],
   ])('writes what becomes of unreachable endpoints: %s', (unreachableEndpoints, expected) => {
-    const spec = specOf(readRequest({ ca: 'etcd', unreachableEndpoints }, '/home/me'));
+    const spec = specOf(readRequest('rotate-ca', { ca: 'etcd', unreachableEndpoints }, '/home/me'));
 
     assert.equal(spec.unreachableEndpoints, expected);
   });
@@ -115,13 +107,13 @@ describe('specOf', () => {
     ['/opt/storage', '/opt/storage'],
     [undefined, undefined],
   ])('keeps where the evacuation hook is, whoever goes on from wherever: %s', (evacuationHook, expected) => {
-    const spec = specOf(readRequest({ ca: 'etcd', evacuationHook }, '/home/me'));
+    const spec = specOf(readRequest('rotate-ca', { ca: 'etcd', evacuationHook }, '/home/me'));
 
     assert.equal(spec.evacuationHook, expected);
   });
 
   it('refuses an evacuation hook that could not be shown', () => {
-    assert.throws(() => readRequest({ evacuationHook: 'a\u001b[2J' }, '/home/me'), {
+    assert.throws(() => readRequest('rotate-ca', { evacuationHook: 'a\u001b[2J' }, '/home/me'), {
       exit: 'usage',
       message: '--evacuation-hook: the path contains control characters',
     });
@@ -130,10 +122,10 @@ describe('specOf', () => {
 
 describe('--worker-batch-size', () => {
   it('goes into the spec', () => {
-    assert.equal(specOf(readRequest({ workerBatchSize: '20' }, '/')).workerBatchSize, 20);
+    assert.equal(specOf(readRequest('rotate-ca', { workerBatchSize: '20' }, '/')).workerBatchSize, 20);
   });
 
   it.each(['0', '501', '1.5', '10%'])('rejects %s', (workerBatchSize) => {
-    assert.throws(() => readRequest({ workerBatchSize }, '/'), /from 1 to 500/);
+    assert.throws(() => readRequest('rotate-ca', { workerBatchSize }, '/'), /from 1 to 500/);
   });
 });

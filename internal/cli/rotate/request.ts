@@ -1,51 +1,85 @@
 import { resolve } from 'node:path';
-import { CA_TARGETS, isCaTarget, type OperationSpec } from '../../../api/v1alpha1/index.ts';
-import { type CaRotationRequest, caRotationRequest } from '../../operations/request.ts';
+import {
+  CA_TARGETS,
+  KEY_TARGETS,
+  type OperationSpec,
+  TARGETS,
+  type Target,
+  tracksOf,
+} from '../../../api/v1alpha1/index.ts';
+import { type RotateCommand, type RotationRequest, specOf } from '../../operations/request.ts';
 import { DEFAULT_SETTINGS } from '../../rotation/context.ts';
 import { CliError } from '../cli-error.ts';
 import { clientOptionsOf } from '../clients/options.ts';
 import { flag, list, type OptionValues, text } from '../command.ts';
+import { checkNewRotation, readKeySpec } from '../keys/request.ts';
 import { workloadOptionsOf } from '../workload-options.ts';
 
-/** The flags that every rotate command has. */
-export interface RotateFlags {
-  readonly yes: boolean;
-  readonly follow: boolean;
-  readonly dryRun: boolean;
-}
+/** The flag with which each command chooses its secrets. */
+const SELECTORS = {
+  rotate: { name: 'only', noun: 'secret', known: TARGETS },
+  'rotate-ca': { name: 'ca', noun: 'CA', known: CA_TARGETS },
+  'rotate-key': { name: 'key', noun: 'key', known: KEY_TARGETS },
+} as const;
 
-/** What `rotate-ca` was asked to do. */
-export type RotateRequest = CaRotationRequest & RotateFlags;
-
-/** Reads `--yes`, `--follow` and `--dry-run`. */
-export function rotateFlags(options: OptionValues): RotateFlags {
-  return { yes: flag(options, 'yes'), follow: flag(options, 'follow'), dryRun: flag(options, 'dryRun') };
-}
-
-/** Reads the options of `rotate-ca`. Errors: `usage`. */
-export function readRequest(options: OptionValues, workingDirectory: string): RotateRequest {
-  const named = list(options, 'ca');
-  const all = flag(options, 'all');
-  if (all && named !== undefined) throw new CliError('usage', '--all and --ca cannot be combined');
-  const unknown = named?.find((each) => !isCaTarget(each));
-  if (unknown !== undefined) {
-    throw new CliError('usage', `--ca: unknown CA "${unknown}"; valid values: ${CA_TARGETS.join(', ')}`);
-  }
-  const chosen = all ? CA_TARGETS : named?.filter(isCaTarget);
+/** Translates the flags of a rotate command. Errors: `usage`. */
+export function readRequest(command: RotateCommand, options: OptionValues, workingDirectory: string): RotationRequest {
   const previousBundle = text(options, 'previousBundle');
-  const given: RotateRequest['given'] = {
-    ...workloadOptionsOf(options),
-    ...clientOptionsOf(options),
-    ...(previousBundle !== undefined && { previousBundle: previousBundle === 'remove' ? 'Remove' : 'Archive' }),
-    ...unreachableOf(options),
-    ...batchSizeOf(text(options, 'workerBatchSize')),
-    ...evacuationHookOf(options, workingDirectory),
-  };
   return {
-    ...caRotationRequest(chosen, given),
-    ...rotateFlags(options),
+    command,
+    targets: targetsOf(command, options),
+    given: {
+      ...workloadOptionsOf(options),
+      ...clientOptionsOf(options),
+      ...(previousBundle !== undefined && { previousBundle: previousBundle === 'remove' ? 'Remove' : 'Archive' }),
+      ...unreachableOf(options),
+      ...batchSizeOf(text(options, 'workerBatchSize')),
+      ...evacuationHookOf(options, workingDirectory),
+    },
+    keys: readKeySpec(options),
+    rotation: {
+      ...(flag(options, 'compromised') && { compromised: true }),
+      ...(flag(options, 'acceptMeshInterruption') && { meshInterruptions: 1 }),
+    },
+    approveNodes: list(options, 'approveNode'),
     ...settleOf(text(options, 'settle')),
   };
+}
+
+function targetsOf(command: RotateCommand, options: OptionValues): readonly Target[] | undefined {
+  const { name, noun, known } = SELECTORS[command];
+  const named = list(options, name);
+  if (flag(options, 'all')) {
+    if (named === undefined) return known;
+    throw new CliError('usage', `--all and --${name} cannot be combined`);
+  }
+  const unknown = named?.find((each) => !known.some((target) => target === each));
+  if (unknown === undefined) return named && TARGETS.filter((target) => named.includes(target));
+  throw new CliError('usage', `--${name}: unknown ${noun} "${unknown}"; valid values: ${known.join(', ')}`);
+}
+
+/** Errors: `usage` for a request that cannot start a rotation, or has a flag without effect. */
+export function checkNewRequest(request: RotationRequest): void {
+  const { command, targets, approveNodes, keys = {} } = request;
+  if (command === 'rotate' && targets === undefined)
+    throw new CliError('usage', 'choose the secrets to rotate with --all or --only');
+  if (approveNodes !== undefined) throw new CliError('usage', '--approve-node: no rotation is in progress');
+  const spec = specOf(request);
+  if (tracksOf(spec).includes('keys'))
+    checkNewRotation({ ...keys, targets: spec.keyRotation?.targets }, `--${SELECTORS[command].name}`);
+  else if (Object.keys(keys).length > 0)
+    throw new CliError('usage', 'an option for the keys was given, but --only names neither key');
+}
+
+/** Errors: `usage` for a flag that would keep a leaked secret usable. */
+export function checkLeakOptions({ given = {}, keys = {} }: RotationRequest): void {
+  const conflict = [
+    given.previousBundle === 'Archive' && '--previous-bundle archive',
+    given.restartWorkloads === 'System' && '--restart-policy system',
+    keys.oldTokens === 'Wait' && '--old-tokens wait',
+    (keys.retainKeys ?? 0) > 0 && '--retain-keys',
+  ].find((each) => each !== false);
+  if (conflict !== undefined) throw new CliError('usage', `--compromised cannot be combined with ${conflict}`);
 }
 
 /** What `--unreachable-endpoints` says; nothing where it is not given. */
@@ -67,7 +101,7 @@ export function evacuationHookOf(
 }
 
 /** `2s`, `90s` or `2m`, and never longer than the default. */
-function settleOf(given: string | undefined): { readonly settleMs?: number } {
+export function settleOf(given: string | undefined): { readonly settleMs?: number } {
   if (given === undefined) return {};
   const match = /^(\d+)(s|m)$/.exec(given);
   const settleMs = Number(match?.[1]) * (match?.[2] === 'm' ? 60_000 : 1_000);

@@ -65,10 +65,10 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     const { bundle, run, store, machine } = await aCluster(folder);
 
     const metrics = join(folder.path, 'ichor.prom');
-    const done = await run([...ROTATE, '--yes', '--follow', '--metrics-file', metrics]);
+    const done = await run([...ROTATE, '--yes', '--follow', '--verbose', '--metrics-file', metrics]);
 
     assert.equal(done.code, 0, done.stderr + done.stdout);
-    assert.ok(done.stdout.includes(`run: ichor cluster credentials --merge --dir ${folder.path}\n`), done.stdout);
+    assert.ok(done.stdout.includes(`kubectl: ichor cluster credentials --merge --dir ${folder.path}\n`), done.stdout);
     assert.match(readFileSync(metrics, 'utf8'), /stage="Done",phase="Completed",state="done",reason="Completed"\} 1\n/);
     const after = (await store.readBundle()).bundle;
     assert.notEqual(after.talos.certificate.fingerprint, bundle.talos.certificate.fingerprint);
@@ -90,7 +90,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
       ),
       done.stdout,
     );
-    assert.ok(lines.includes(`  cp1: talos ${short(after.talos.certificate.fingerprint)}`), done.stdout);
+    assert.ok(lines.includes(`  - cp1: talos ${short(after.talos.certificate.fingerprint)}`), done.stdout);
     for (const key of [...keyTexts(bundle), ...keyTexts(after)]) assert.ok(!(done.stdout + done.stderr).includes(key));
   });
 
@@ -179,14 +179,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
         .map((name) => [name, statSync(join(folder.path, name)).size]),
     );
     const another = await run(['cluster', 'rotate-ca', 'another', '--yes']);
-    const done = await run([
-      'cluster',
-      'rotate-ca',
-      '--yes',
-      '--unreachable-endpoints',
-      'report',
-      '--restart-workloads',
-    ]);
+    const done = await run(['cluster', 'rotate', '--yes', '--unreachable-endpoints', 'report', '--restart-workloads']);
 
     const [ended] = await store.listOperations();
     assert.deepEqual(ended?.spec, { ...waiting?.spec, unreachableEndpoints: 'Report', restartWorkloads: 'Rolling' });
@@ -201,7 +194,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     assert.match(early.stderr, /^error: the operation rotate-ca-.* --merge would merge the old ones\n/);
     assert.match(paused.stdout, /^acknowledged: it is paused; resume it with ichor operation resume rotate-ca-/m);
     assert.equal(taken.code, 0, taken.stderr);
-    assert.match(taken.stdout, /^acknowledged: no process is running it, so run ichor cluster rotate-ca --dir \S+; /m);
+    assert.match(taken.stdout, /^acknowledged: no process is running it, so run ichor cluster rotate --dir \S+; /m);
     assert.match(taken.stdout, /talosconfig: valid until /);
     // Taken twice: a kubeconfig that there was not before is not kept as one from before.
     assert.deepEqual(kept, { 'kubeconfig.old': 0, 'talosconfig.old': size });
@@ -304,7 +297,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     const nobody = await run(ROTATE);
 
     assert.deepEqual([no.code, nobody.code], [3, 3]);
-    assert.match(no.stdout, /^Cluster seed .*\nPlan: rotate the Talos API CA\n {2}control planes {2}cp1\n/);
+    assert.match(no.stdout, /^Cluster seed .*\nPlan: rotate talos\n/);
     assert.deepEqual([await store.listOperations(), machine.applied], [[], []]);
   });
 
@@ -357,8 +350,8 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
   });
 
   it.each([
-    [1, /^dry run: nothing was changed$/m],
-    [100, /^a rotation would not start: /m],
+    [1, /^Dry run: .* Nothing was changed\.$/m],
+    [100, /^The rotation cannot start: /m],
   ])('looks a second time at what may pass by itself: %i requests that find nobody', async (times, expected) => {
     using folder = aClusterFolder();
     const { run, machine } = await aCluster(folder);
@@ -367,7 +360,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
     const looked = await run([...ROTATE, '--dry-run']);
 
     assert.match(looked.stdout, expected);
-    assert.equal(looked.stdout.includes('a rotation would not start'), times > 1, looked.stdout);
+    assert.equal(looked.stdout.includes('The rotation cannot start'), times > 1, looked.stdout);
   });
 
   it('says in the plan which ports are closed to the proof of the end, and lets it end where that was asked for', async () => {
@@ -450,7 +443,7 @@ describe('ichor cluster rotate-ca', { timeout: 120_000 }, () => {
 
     assert.deepEqual(
       [before, await outage()],
-      ['40 s', '1 min'].map((time) => `while the only control plane reboots: 2 times, about ${time} each`),
+      ['40 s', '1 min'].map((time) => `while the only control plane reboots: 2 times, about ${time} each.`),
     );
   });
 
@@ -577,9 +570,9 @@ describe('a machine that comes back with the disk of an earlier stage, when the 
     const free = await run([...ROTATE, '--dry-run']);
 
     assert.ok(status.stdout.includes(`drift:\n  cp1, talos: still accepts the retired CA ${old}`), status.stdout);
-    assert.ok(next.stdout.includes(`a rotation would not start: ${why}`), next.stdout);
+    assert.ok(next.stdout.includes(`The rotation cannot start: ${why}`), next.stdout);
     assert.match(mended.stdout, /^no drift$/m);
-    assert.doesNotMatch(free.stdout, /would not start/);
+    assert.doesNotMatch(free.stdout, /cannot start/);
   });
 });
 

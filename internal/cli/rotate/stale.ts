@@ -7,7 +7,6 @@ import { BUNDLE_NAMES, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
 import type { Invocation } from '../command.ts';
 import type { OpenCluster } from '../open-cluster.ts';
 import type { Target } from '../open-target.ts';
-import type { Shown } from './rotation.ts';
 import { storeCommandFor } from './suggest.ts';
 
 const HEADINGS = {
@@ -15,13 +14,12 @@ const HEADINGS = {
   summary: 'These copies are now stale.',
 } as const;
 
-/** Adds the copies of the secrets that the rotation does not update to its plan or its summary. */
-export async function withStaleCopies<T extends Shown>(
-  shown: T,
+/** The copies of the secrets that the rotation does not update. A plan prints only those that Ichor has found. */
+export async function staleCopiesFor(
   part: keyof typeof HEADINGS,
-  invocation: Pick<Invocation, 'options'>,
+  invocation: Pick<Invocation, 'options' | 'output'>,
   target: Target,
-): Promise<T> {
+): Promise<{ readonly staleCopies: readonly object[]; readonly lines: readonly string[] }> {
   const isLocal = target.kind === 'directory';
   const local = isLocal ? await staleCopiesOf(target.store) : [];
   const staleCopies = [...local, COPIES_ELSEWHERE].map(({ what, refresh, export: file }) => ({
@@ -32,7 +30,6 @@ export async function withStaleCopies<T extends Shown>(
       storeCommandFor(invocation, target, `cluster bundle-export --format ${file.format} --to ${shellQuote(file.to)}`),
   }));
   const lines = [
-    shown.text,
     '',
     `${HEADINGS[part]} Applying a stale config brings the old CAs and keys back on that node.`,
     ...staleCopies.flatMap(({ what, refresh, command }) => [
@@ -40,9 +37,10 @@ export async function withStaleCopies<T extends Shown>(
       `    ${refresh}`,
       ...(command ? [`      ${command}`] : []),
     ]),
-    ...(isLocal ? [...(await unusedBundles(target, part)), ...(await gitWarnings(target))] : []),
   ];
-  return { ...shown, value: { ...shown.value, staleCopies }, text: lines.join('\n') };
+  const isShown = part === 'summary' || local.length > 0 || invocation.output.verbose;
+  const warnings = isLocal ? [...(await unusedBundles(target, part)), ...(await gitWarnings(target))] : [];
+  return { staleCopies, lines: [...(isShown ? lines : []), ...warnings] };
 }
 
 /** A decrypted `secrets.yaml` that was left beside a SOPS bundle takes precedence over it. */

@@ -11,7 +11,7 @@ import { type Invocation, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { openCluster } from '../open-cluster.ts';
 import { requester } from '../rotate/flow.ts';
-import { readRequest } from '../rotate/request.ts';
+import { settleOf } from '../rotate/request.ts';
 import { checkRecipients, checkSealing } from '../rotate/sealing.ts';
 
 /** `ichor ui`: serves until it is interrupted. */
@@ -19,7 +19,7 @@ export async function serveUi(invocation: Invocation): Promise<ExitName> {
   const { options, environment, output } = invocation;
   const { clock, interrupted: signal, version, env } = environment;
   const port = portOf('--port', text(options, 'port') ?? '0');
-  const request = readRequest(options, environment.workingDirectory);
+  const rehearsal = settleOf(text(options, 'settle'));
   await using cluster = await openCluster(invocation, { bundle: true });
   const { store, files, directory } = cluster;
   await checkRecipients(options, store);
@@ -32,7 +32,7 @@ export async function serveUi(invocation: Invocation): Promise<ExitName> {
   const connections = await environment.connections();
   const ports = { store, connections, clock, evacuation: createEvacuationHook({ env, directory, signal }) };
   const access = createLocalAccess(await requester(invocation, cluster));
-  await using fleet = createDirectoryFleet({ ports, files, settings: settingsOf(request), log, signal });
+  await using fleet = createDirectoryFleet({ ports, files, settings: settingsOf(rehearsal), log, signal });
   await using server = await startServer({
     address: { port },
     fleet,
@@ -41,7 +41,7 @@ export async function serveUi(invocation: Invocation): Promise<ExitName> {
     clock,
     log,
     version,
-    settleMs: request.settleMs,
+    ...rehearsal,
   });
   // Browsers never send the fragment, so the token stays out of logs and referrers.
   output.say(`Open http://127.0.0.1:${server.port}/#token=${access.token}`);

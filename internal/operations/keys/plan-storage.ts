@@ -1,5 +1,6 @@
+import { storageMigrationApi } from '../../../pkg/kube/index.ts';
 import { createIdentities } from '../../engine/index.ts';
-import { type Inspector, inspectStorage, type StorageFindings } from '../../engine/keys/inspect.ts';
+import { inspectStorage, type StorageFindings } from '../../engine/keys/inspect.ts';
 import { describeUnreadable, scan } from '../../engine/keys/scan.ts';
 import type { KeyContext } from '../../rotation/keys/context.ts';
 import type { KeyPlan } from '../../rotation/keys/plan.ts';
@@ -7,19 +8,18 @@ import { PLACEHOLDER, planEncryption } from '../../rotation/keys/preflight.ts';
 import { hasUnreadyServer } from '../../rotation/keys/storage-checked.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 
-/** Adds to a plan what only etcd and a dry run of the rewrite can show. Changes nothing. */
-export async function withStorageFindings(
+/** What only etcd and a dry run of the rewrite can show. Changes nothing. */
+export async function storageFindings(
   { store, view, clock }: ClusterContext,
   context: KeyContext,
-  plan: KeyPlan,
-): Promise<KeyPlan> {
+  { encryption }: KeyPlan,
+): Promise<StorageFindings> {
   const inspector = { session: view.session, context, ports: { store, clock }, identities: createIdentities(clock) };
-  const { problem, warnings } = await findingsFor(inspector, plan);
-  return { ...plan, warnings: [...warnings, ...plan.warnings], ...(problem && { refusal: problem }) };
-}
-
-async function findingsFor(inspector: Inspector, { encryption }: KeyPlan): Promise<StorageFindings> {
-  const { context } = inspector;
+  const usesMigration = encryption !== undefined && context.spec.rewrite?.backend === 'StorageVersionMigration';
+  if (usesMigration && (await view.session.anyKube(context.nodes, storageMigrationApi)) === undefined) {
+    const message = 'the cluster does not serve StorageVersionMigration; use the built-in rewriter';
+    return { problem: { reason: 'StorageUnsupported', message }, warnings: [] };
+  }
   if (encryption !== undefined)
     return inspectStorage(inspector, (context.record?.encryption ?? planEncryption(context, PLACEHOLDER)).route);
   if (!hasUnreadyServer(context)) return { warnings: [] };

@@ -5,7 +5,7 @@ import { keyContextOf } from '../../rotation/tracks.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { draftOperation } from '../operations.ts';
-import { keyRotationSpec } from './plan.ts';
+import { specOf } from '../request.ts';
 
 /** Repairs the objects that were written under a retired key. Errors: `unreachable` unless every control plane answers. */
 export async function reencryptObjects(
@@ -13,7 +13,7 @@ export async function reencryptObjects(
   { dryRun }: { readonly dryRun: boolean },
 ): Promise<UnreadableObject[]> {
   await view.controlPlanes();
-  const context = keyContextOf(await view.observe(draftOperation(keyRotationSpec({}), clock.now())));
+  const context = keyContextOf(await view.observe(draftOperation(specOf({ command: 'rotate-key' }), clock.now())));
   const unread = everyNodeRead(context);
   if (unread !== undefined) throw new OperationError('unreachable', unread.message, 'Nothing was changed.');
   const dialer = { session: view.session, context, ports: { store }, identities: createIdentities(clock) };

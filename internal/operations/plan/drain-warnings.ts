@@ -1,5 +1,6 @@
 import { readDrainRisks } from '../../../pkg/kube/index.ts';
 import { viaAny } from '../../engine/observe/kubernetes.ts';
+import type { Draft } from '../../rotation/notes.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { drainsNodes } from '../../rotation/reboot/drain-policy.ts';
 import type { ClusterView } from '../cluster-view.ts';
@@ -8,7 +9,7 @@ import type { ClusterView } from '../cluster-view.ts';
 export async function drainWarnings(
   { session }: Pick<ClusterView, 'session'>,
   observation: Observation,
-): Promise<string[]> {
+): Promise<Draft[]> {
   if (!drainsNodes(observation)) return [];
   const planes = observation.machines.filter(({ role }) => role === 'controlplane');
   const risks = await viaAny({ session, ask: planes.filter(({ talos }) => talos.known) }, (client) =>
@@ -23,10 +24,10 @@ export async function drainWarnings(
   return [
     ...warning('Draining deletes these pods, and no controller recreates them', barePods),
     ...warning('Draining deletes the emptyDir data of these pods', emptyDirPods),
-    ...warning(
-      'The drain cannot finish unless you use --drain never or change these PodDisruptionBudgets',
-      impossibleBudgets,
-    ),
+    impossibleBudgets.length > 0 && [
+      `The drain cannot finish unless you change these PodDisruptionBudgets: ${impossibleBudgets.join(', ')}.`,
+      'To skip it, use --drain never.',
+    ],
   ];
 }
 

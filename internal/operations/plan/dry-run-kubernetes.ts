@@ -1,3 +1,4 @@
+import type { CaTarget, OperationSpec } from '../../../api/v1alpha1/index.ts';
 import {
   cordonNode,
   createRootCaPolicy,
@@ -11,12 +12,12 @@ import {
   writeRootCa,
 } from '../../../pkg/kube/index.ts';
 import type { ListedMachine } from '../../engine/index.ts';
+import type { Plan } from '../../rotation/ca/plan.ts';
 import { authenticationReset } from '../../rotation/ca/stages/authentication-reset.ts';
 import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
+import type { PlannedWorkload } from '../../rotation/workloads/plan.ts';
 import type { ClusterView } from '../cluster-view.ts';
-import type { CaRotationRequest } from '../request.ts';
 import { dryRunRestarts } from '../workloads/plan.ts';
-import type { NamedPlan } from './plan.ts';
 
 /** What an API server said to a change that it was asked to check and not to make. */
 export interface KubeDryRunResult {
@@ -30,8 +31,11 @@ export interface KubeDryRunResult {
 /** What is checked. */
 export interface KubeDryRunOptions {
   readonly view: Pick<ClusterView, 'session' | 'controlPlanes'>;
-  readonly request: Pick<CaRotationRequest, 'targets' | 'restartWorkloads'>;
-  readonly plan: Pick<NamedPlan, 'podsToRestart' | 'skipsDrain' | 'publishesRootCaBundle'>;
+  readonly request: { readonly targets: readonly CaTarget[] } & Pick<OperationSpec, 'restartWorkloads'>;
+  readonly plan: { readonly podsToRestart: readonly PlannedWorkload[] } & Pick<
+    Plan,
+    'skipsDrain' | 'publishesRootCaBundle'
+  >;
   /** Written where a rollout would be asked for, ms since the epoch. */
   readonly now: number;
 }

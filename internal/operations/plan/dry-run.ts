@@ -1,91 +1,141 @@
+import { isCaTarget, KEY_STEPS } from '../../../api/v1alpha1/index.ts';
 import { caOf } from '../../../pkg/bundle/index.ts';
-import { type CaChange, renderStage } from '../../../pkg/machineconfig/index.ts';
-import { createCa, Secret } from '../../../pkg/pki/index.ts';
-import type { ListedMachine } from '../../engine/index.ts';
+import { withDryRun } from '../../../pkg/kube/index.ts';
+import { type RenderOptions, renderJoinSecrets, renderStage } from '../../../pkg/machineconfig/index.ts';
+import { createCa, newJoinSecrets, Secret } from '../../../pkg/pki/index.ts';
+import { testSecretsOf } from '../../engine/keys/fixture.ts';
+import { createKeyMaterial, renderKeys } from '../../engine/keys/material.ts';
+import { onOwnServer } from '../../engine/keys/own-server.ts';
+import { delivered } from '../../rotation/join/delivery.ts';
+import { positionsOf } from '../../rotation/keys/position.ts';
+import { withoutSetAside } from '../../rotation/membership/standing.ts';
+import type { MachineObservation } from '../../rotation/observation.ts';
+import { keyContextOf } from '../../rotation/tracks.ts';
 import type { ClusterContext, ClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { checkKubernetes, type KubeDryRunResult } from './dry-run-kubernetes.ts';
 import { mayCancelTry } from './pending-try.ts';
-import type { CaRotationPlan } from './plan.ts';
+import type { RotationPlan } from './plan.ts';
 
-/** What one machine said to the configuration of one stage. */
-export interface DryRunResult {
+/** What one node said about one config. */
+export interface ConfigResult {
   readonly machine: string;
-  readonly stage: 'Accepting' | 'Issuing' | 'Dropping';
+  readonly track: 'ca' | 'keys' | 'join';
+  /** The stage of the CAs or the step of the keys. */
+  readonly step: string;
   readonly changes: boolean;
   readonly warnings: readonly string[];
   readonly details: string;
 }
 
-const STAGES = ['Accepting', 'Issuing', 'Dropping'] as const;
-
 /** What a dry run found. */
 export interface DryRun {
-  readonly machines: readonly DryRunResult[];
+  readonly configs: readonly ConfigResult[];
   readonly kubernetes: readonly KubeDryRunResult[];
-  /** A rotation record already exists, so the nodes were not checked. */
+  /** The record of an earlier operation exists, so no config was checked. */
   readonly hasStarted: boolean;
 }
 
-/**
- * Has every node validate the configuration of every stage, and an API server validate the Kubernetes changes.
- * Changes nothing. The CAs are throwaway ones that exist only in memory and are never used to connect.
- */
-export async function dryRunCaRotation({ store, view, clock }: ClusterContext, plan: CaRotationPlan): Promise<DryRun> {
-  const now = clock.now();
-  const { request } = plan;
-  const { bundle, record } = await store.readState();
-  const changes = await Promise.all(
-    request.targets.map(
-      async (target): Promise<CaChange> => ({
-        target,
-        old: caOf(bundle, target),
-        new: await createCa(target, { now }),
-      }),
-    ),
-  );
-  const results: DryRunResult[] = [];
-  let kubernetes: KubeDryRunResult[] = [];
-  if (plan.blocked === undefined && record === undefined) {
-    const planned = new Set([...plan.value.controlPlanes, ...plan.value.workers]);
-    const machines = (await view.machines()).filter(({ name }) => planned.has(name));
-    for (const machine of machines) results.push(...(await checkMachine(view, machine, changes)));
-    kubernetes = await checkKubernetes({ view, request, plan: plan.value, now });
-  }
-  return { machines: results, kubernetes, hasStarted: record !== undefined };
+/** One config of a track, made from that track's previous one. */
+interface Draft extends Pick<ConfigResult, 'track' | 'step'> {
+  readonly mode?: 'STAGED';
+  render(config: string, options: RenderOptions): string;
 }
 
-async function checkMachine(
-  view: ClusterView,
-  machine: ListedMachine,
-  changes: readonly CaChange[],
-): Promise<DryRunResult[]> {
-  return view.session.talos(machine, async (client) => {
+/**
+ * Has every node validate each config, and an API server each Kubernetes change. Changes nothing. The secrets are
+ * throwaway ones that exist only in memory and are never used to connect.
+ */
+export async function dryRun(cluster: ClusterContext, plan: RotationPlan): Promise<DryRun> {
+  const { observation, spec, value, workloads } = plan;
+  const hasStarted = Boolean(
+    (value.ca && observation.store.material) ?? (value.keys && keyContextOf(observation).record),
+  );
+  if (plan.blocked !== undefined || hasStarted) return { configs: [], kubernetes: [], hasStarted };
+  const drafts = [...(await caDrafts(cluster, plan)), ...(await keyDrafts(cluster, plan)), ...joinDrafts(plan)];
+  const configs: ConfigResult[] = [];
+  for (const node of withoutSetAside(observation).machines) {
+    const own = drafts.filter(({ track }) => track !== 'keys' || node.role === 'controlplane');
+    configs.push(...(await checkNode(cluster.view, node, own)));
+    if (node.role !== 'controlplane' || !value.keys?.encryption) continue;
+    const secrets = testSecretsOf('dry-run');
+    await onOwnServer(cluster.view.session, node, (client) => secrets.create(withDryRun(client), secrets.fixture));
+  }
+  const kubernetes = await checkKubernetes({
+    view: cluster.view,
+    request: { targets: value.targets.filter(isCaTarget), restartWorkloads: spec.restartWorkloads },
+    plan: { ...value.ca, podsToRestart: workloads },
+    now: cluster.clock.now(),
+  });
+  return { configs, kubernetes, hasStarted };
+}
+
+async function caDrafts({ store, clock }: ClusterContext, { value }: RotationPlan): Promise<Draft[]> {
+  if (value.ca === undefined) return [];
+  const { bundle } = await store.readState();
+  const changes = await Promise.all(
+    value.ca.targets.map(async ({ name: target }) => ({
+      target,
+      old: caOf(bundle, target),
+      new: await createCa(target, { now: clock.now() }),
+    })),
+  );
+  return (['Accepting', 'Issuing', 'Dropping'] as const).map((step) => ({
+    track: 'ca',
+    step,
+    render: (config, options) => renderStage(config, changes, step, options),
+  }));
+}
+
+async function keyDrafts({ store }: ClusterContext, { value, observation }: RotationPlan): Promise<Draft[]> {
+  if (value.keys === undefined) return [];
+  const { bundle } = await store.readState();
+  const context = keyContextOf(observation);
+  const material = await createKeyMaterial(context, bundle);
+  return KEY_STEPS.filter((step) => positionsOf(material).includes(step)).map((step) => ({
+    track: 'keys',
+    step,
+    render: (config, options) => renderKeys(config, step, { ...options, context, material, bundle }),
+  }));
+}
+
+function joinDrafts(plan: RotationPlan): Draft[] {
+  if (plan.value.join.length === 0) return [];
+  const secrets = newJoinSecrets(plan.value.join);
+  const render: Draft['render'] = (config, { where }) => renderJoinSecrets(config, secrets, where);
+  return [
+    { track: 'join', step: 'Accepting', render, ...(delivered(plan, 'reboot').length > 0 && { mode: 'STAGED' }) },
+  ];
+}
+
+function checkNode(
+  { session }: ClusterView,
+  node: MachineObservation,
+  drafts: readonly Draft[],
+): Promise<ConfigResult[]> {
+  const machine = node.name;
+  return session.talos(node, async (client) => {
     const { tag } = await client.version();
     if (await mayCancelTry(client, tag)) {
       throw new OperationError(
         'refused',
-        `${machine.name} may be running a config applied with --mode try; on Talos ${tag} a dry run would cancel its rollback`,
+        `${machine} may be running a config applied with --mode try; on Talos ${tag} a dry run would cancel its rollback`,
         'Let the trial end, apply the config that you want with talosctl apply-config, and run the dry run again.',
       );
     }
-    let config = (await client.configuration('active')).config.expose();
-    const results: DryRunResult[] = [];
-    const options = { talosVersion: tag.replace(/^v/, ''), where: `the configuration of ${machine.name}` };
-    for (const stage of STAGES) {
-      const next = renderStage(config, changes, stage, options);
-      const answer = await client.apply({ config: Secret.of('machine-config', next), mode: 'NO_REBOOT', dryRun: true });
-      if (answer.mode === 'REBOOT') {
-        throw new OperationError('refused', `${machine.name} cannot apply the ${stage} config without a reboot`);
-      }
-      results.push({
-        machine: machine.name,
-        stage,
-        changes: answer.changes ?? next !== config,
-        warnings: answer.warnings,
-        details: answer.details,
-      });
-      config = next;
+    const active = (await client.configuration('active')).config.expose();
+    const options = { talosVersion: tag.replace(/^v/, ''), where: `the configuration of ${machine}` };
+    const latest = new Map<string, string>();
+    const results: ConfigResult[] = [];
+    for (const { track, step, mode = 'NO_REBOOT', render } of drafts) {
+      const config = latest.get(track) ?? active;
+      const next = render(config, options);
+      const answer = await client.apply({ config: Secret.of('machine-config', next), mode, dryRun: true });
+      if (answer.mode === 'REBOOT')
+        throw new OperationError('refused', `${machine} cannot apply the ${step} config without a reboot`);
+      const { changes = next !== config, warnings, details } = answer;
+      results.push({ machine, track, step, changes, warnings, details });
+      latest.set(track, next);
     }
     return results;
   });

@@ -1,6 +1,7 @@
 import { parseTalosVersion } from '../../../pkg/machineconfig/index.ts';
 import { isKnown } from '../../rotation/context.ts';
 import { someNames } from '../../rotation/names.ts';
+import type { Draft } from '../../rotation/notes.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 
 /** The newest Talos release that the real-component tests run. */
@@ -24,5 +25,7 @@ function isUntested(version: string): boolean {
 }
 
 /** For a plan with reboots whose duration was never measured on this cluster. */
-export const SLOW_BOOT_WARNING =
-  'The estimates assume that a reboot takes a minute, but a physical server can take ten. Ichor waits up to 20 minutes for each. If your machines hang after kexec, use --reboot-mode powercycle.';
+export const SLOW_BOOT_WARNING: Draft = [
+  'The estimates assume that a reboot takes a minute, but a physical server can take ten. Ichor waits up to 20 minutes for each.',
+  'If your machines hang after kexec, use --reboot-mode powercycle.',
+];

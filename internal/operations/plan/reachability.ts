@@ -1,9 +1,11 @@
+import type { CaTarget, OperationSpec } from '../../../api/v1alpha1/index.ts';
 import { fromKubeconfig, readApiServerHealth } from '../../../pkg/kube/index.ts';
 import { locate, userEndpoint } from '../../engine/index.ts';
+import { targetsOf } from '../../rotation/ca/needs.ts';
 import { someNames } from '../../rotation/names.ts';
-import type { MachineObservation } from '../../rotation/observation.ts';
+import { type Draft, type Note, notes } from '../../rotation/notes.ts';
+import type { MachineObservation, Observation } from '../../rotation/observation.ts';
 import type { ClusterView } from '../cluster-view.ts';
-import type { CaRotationRequest } from '../request.ts';
 
 /** Enough for every port of a small cluster. */
 const NAMED = 20;
@@ -11,15 +13,16 @@ const NAMED = 20;
 type Machines = readonly MachineObservation[];
 
 /** Tries everything that a later stage connects to, and says what this host cannot reach directly. */
-export async function reachabilityWarnings(
-  view: ClusterView,
-  machines: Machines,
-  request: Pick<CaRotationRequest, 'targets' | 'unreachableEndpoints'>,
-): Promise<string[]> {
+export async function reachabilityNotes(view: ClusterView, observation: Observation): Promise<Note[]> {
+  const { machines, operation } = observation;
+  const cas = targetsOf(observation);
   // A node that doesn't answer at all blocks the plan.
-  const answering = machines.filter(({ talos }) => talos.known);
-  const found = await Promise.all([closedPorts(view, answering, request), kubernetesEndpoint(view, answering)]);
-  return [...routeWarnings(view, machines), ...found.flat()];
+  const answering = cas.length === 0 ? [] : machines.filter(({ talos }) => talos.known);
+  const found = await Promise.all([
+    closedPorts(view, answering, cas, operation.spec),
+    kubernetesEndpoint(view, answering),
+  ]);
+  return notes('check', ...routeWarnings(view, machines), ...found.flat());
 }
 
 /** The nodes and API servers that are not reached directly, and explicit addresses that had no effect. */
@@ -53,7 +56,8 @@ export function routeWarnings({ session }: Pick<ClusterView, 'session'>, machine
 async function closedPorts(
   view: ClusterView,
   machines: Machines,
-  { targets, unreachableEndpoints }: Pick<CaRotationRequest, 'targets' | 'unreachableEndpoints'>,
+  targets: readonly CaTarget[],
+  { unreachableEndpoints }: OperationSpec,
 ): Promise<string[]> {
   const found = await view.unreachableEndpoints(machines.map(locate), targets);
   if (found.length === 0) return [];
@@ -70,7 +74,7 @@ async function closedPorts(
 }
 
 /** The hand-off tries the new kubeconfig at this endpoint. */
-async function kubernetesEndpoint(view: ClusterView, machines: Machines): Promise<string[]> {
+async function kubernetesEndpoint(view: ClusterView, machines: Machines): Promise<Draft[]> {
   const planes = machines.filter(({ role }) => role === 'controlplane');
   if (planes.length === 0) return [];
   const { connections, network } = view.session;
@@ -81,7 +85,10 @@ async function kubernetesEndpoint(view: ClusterView, machines: Machines): Promis
     return [];
   } catch (error) {
     return [
-      `The Kubernetes endpoint does not work from this host (${error instanceof Error ? error.message : String(error)}). The new kubeconfig will be verified on the control planes instead. To use another endpoint, pass --k8s-endpoint.`,
+      [
+        `The Kubernetes endpoint does not work from this host (${error instanceof Error ? error.message : String(error)}). The new kubeconfig will be verified on the control planes instead.`,
+        'To use another endpoint, pass --k8s-endpoint.',
+      ],
     ];
   }
 }

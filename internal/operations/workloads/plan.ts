@@ -12,33 +12,27 @@ import {
 import { messageOf } from '../../engine/unknown.ts';
 import { ownerText, parseOwner } from '../../engine/workloads/owner.ts';
 import { heldByBudget } from '../../engine/workloads/rollouts.ts';
+import { type Note, notes } from '../../rotation/notes.ts';
 import { isRestartedBy } from '../../rotation/workloads/model.ts';
-import {
-  idleOptionWarnings,
-  type PlannedWorkload,
-  restartWarnings,
-  type WorkloadEffects,
-} from '../../rotation/workloads/plan.ts';
+import { type PlannedWorkload, restartNotes } from '../../rotation/workloads/plan.ts';
 import type { ClusterView } from '../cluster-view.ts';
 
 type Policy = OperationSpec['restartWorkloads'];
 
-/** What a plan says about the workload options and restarts. `workloads` is `undefined` if the pods were not listed. */
-export async function workloadWarnings(
+/** What a plan says about the restarts of these workloads. */
+export async function workloadNotes(
   view: Pick<ClusterView, 'session' | 'controlPlanes'>,
   spec: OperationSpec,
-  effects: WorkloadEffects,
-  workloads: readonly PlannedWorkload[] | undefined,
-): Promise<string[]> {
-  const idle = idleOptionWarnings(spec, effects);
-  if (workloads === undefined || !(effects.changesRootCa || effects.changesSigner)) return idle;
+  changesRootCa: boolean,
+  workloads: readonly PlannedWorkload[],
+): Promise<Note[]> {
   try {
     const inspected = await view.session.anyKube(await view.controlPlanes(), (client) =>
       inspect(client, spec.restartWorkloads, workloads),
     );
-    return [...idle, ...restartWarnings(spec, effects, inspected)];
+    return restartNotes(spec, changesRootCa, inspected);
   } catch (error) {
-    return [...idle, `Cannot check whether workloads can be restarted: ${messageOf(error)}`];
+    return notes('check', `Cannot check whether workloads can be restarted: ${messageOf(error)}`);
   }
 }
 

@@ -1,5 +1,4 @@
 import { anyTarget, type Context, controlPlanes } from '../context.ts';
-import type { PlanStage } from './plan.ts';
 
 /** How long things take, milliseconds. */
 export interface Durations {
@@ -48,17 +47,19 @@ export function tellMs(context: Context, durations: Durations): number {
 }
 
 /** What will not answer, how often and for how long. */
-export function outagesOf(context: Context, stages: readonly PlanStage[], durations: Durations): PlanOutage[] {
+export function outagesOf(
+  context: Context,
+  { restarts, reboots }: { readonly restarts: number; readonly reboots: number },
+  durations: Durations,
+): PlanOutage[] {
   const planes = controlPlanes(context).length;
   const alone = planes === 1;
   const server = alone ? 'the Kubernetes API' : `one of ${planes} kube-apiservers`;
-  const passes = stages.filter((stage) => stage.told.length > 0).length;
-  const reboots = stages.reduce((sum, stage) => sum + (stage.rebootsSkippable ? 0 : stage.reboots.length), 0);
   const outages: PlanOutage[] = [];
-  if (anyTarget(context, (target) => target.restartsApiServer)) {
+  if (restarts > 0) {
     outages.push({
       what: `${server}, while it restarts`,
-      times: passes * planes,
+      times: restarts,
       aboutMsEach: durations.apiServerPauseMs,
     });
   }

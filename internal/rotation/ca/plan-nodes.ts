@@ -1,18 +1,21 @@
 import { anyTarget, type Context, isKnown, type KnownMachine, workers } from '../context.ts';
 import { someNames } from '../names.ts';
+import { type Note, notes, type Rank } from '../notes.ts';
 
 /** Limits of particular Talos versions that the operator has to act on. */
-export function nodeWarnings(context: Context): string[] {
+export function nodeNotes(context: Context): Note[] {
   const frozen = anyTarget(context, (target) => target.restartsKubelet)
     ? workers(context).filter(isKnown).filter(keepsDeadClient)
     : [];
   const hidden = context.observation.machines.filter(isKnown).filter(({ talos }) => talos.value.hidesState);
   return [
-    ...warning(
+    ...about(
+      'check',
       frozen,
       'Before Talos 1.12.7, a worker stops learning control plane addresses from Kubernetes after this rotation. Reboot these workers afterwards, and before you replace a control plane',
     ),
-    ...warning(
+    ...about(
+      'background',
       hidden,
       'Ichor cannot read the STATE partition, so it verifies that a config was accepted but not that it reached the disk. A node with a failing disk would boot with the old CAs. Check talosctl dmesg for write errors on',
     ),
@@ -24,6 +27,6 @@ function keepsDeadClient({ talos }: KnownMachine): boolean {
   return major === 1 && (minor < 12 || (minor === 12 && patch < 7));
 }
 
-function warning(machines: readonly KnownMachine[], text: string): string[] {
-  return machines.length === 0 ? [] : [`${text}: ${someNames(machines.map(({ name }) => name))}.`];
+function about(rank: Rank, machines: readonly KnownMachine[], text: string): Note[] {
+  return notes(rank, machines.length > 0 && `${text}: ${someNames(machines.map(({ name }) => name))}.`);
 }

@@ -1,21 +1,22 @@
 import type { Fingerprint } from '../../../pkg/pki/index.ts';
 import { anyTarget, type Context, controlPlanes, isKnown } from '../context.ts';
+import { type Note, notes } from '../notes.ts';
 import { drainsNodes } from '../reboot/drain-policy.ts';
-import { nodeWarnings } from './plan-nodes.ts';
-import { podWarnings } from './plan-pods.ts';
+import { nodeNotes } from './plan-nodes.ts';
+import { podNotes } from './plan-pods.ts';
 import { short, type TargetDescriptor } from './targets/descriptor.ts';
 
-/** What whoever starts the rotation should know before, the most important first. */
-export function warningsOf(context: Context): string[] {
+/** What a plan says about the CAs. */
+export function caNotes(context: Context): Note[] {
   return [
-    ...singleControlPlane(context),
-    ...withoutNode(context),
-    ...podWarnings(context),
-    ...context.targets.flatMap((target) => target.warnings),
-    ...context.targets.flatMap((target) => ownersCas(context, target)),
-    ...nodeWarnings(context),
-    ...idleHook(context),
-    ...context.observation.store.problems,
+    ...notes('background', ...singleControlPlane(context)),
+    ...notes('risk', ...withoutNode(context)),
+    ...podNotes(context),
+    ...context.targets.flatMap((target) => target.notes),
+    ...notes('risk', ...context.targets.flatMap((target) => ownersCas(context, target))),
+    ...nodeNotes(context),
+    ...notes('check', ...idleHook(context)),
+    ...notes('risk', ...context.observation.store.problems),
   ];
 }
 
@@ -39,7 +40,7 @@ function singleControlPlane(context: Context): string[] {
   ];
 }
 
-/** Who has no Node is cut off. One that answers is refused by a gate; the others cannot be told from those that are gone. */
+/** A machine without a Node is cut off. A gate refuses one that answers; the others may simply be gone. */
 function withoutNode(context: Context): string[] {
   const { unlisted } = context.observation;
   if (unlisted === undefined || !anyTarget(context, (target) => target.concerns === 'all')) return [];
@@ -54,7 +55,7 @@ function withoutNode(context: Context): string[] {
   ];
 }
 
-/** CAs that the owner accepts besides the rotated ones: they stay, and whoever holds their key stays trusted. */
+/** Other CAs that the nodes accept. Whoever holds their keys stays trusted. */
 function ownersCas(context: Context, target: TargetDescriptor): string[] {
   const material = context.material[target.name];
   const found = new Set<Fingerprint>();

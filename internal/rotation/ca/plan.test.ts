@@ -388,6 +388,7 @@ describe('the warnings', () => {
     );
     expect(plan(['talos'], alone).warnings.map((warning) => warning.split(' ').slice(0, 2).join(' '))).toEqual([
       'Every talosconfig',
+      'Open Talos',
       'The Secrets',
     ]);
   });

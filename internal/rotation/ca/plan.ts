@@ -19,13 +19,14 @@ import {
   workers,
 } from '../context.ts';
 import { BEFORE_CHANGE, BEFORE_REBOOT, GATE_TEXTS, gatesOfStart, STAGE_PROVED } from '../gates/index.ts';
+import { noteText } from '../notes.ts';
 import type { Observation } from '../observation.ts';
 import { drainsNodes } from '../reboot/drain-policy.ts';
 import { contextOf } from '../tracks.ts';
 import { droppedFirstByWorkers } from './behind.ts';
 import { type Durations, durationsOf, outagesOf, type PlanOutage, tellMs } from './plan-durations.ts';
 import { isPlanned, settleText } from './plan-settles.ts';
-import { warningsOf } from './plan-warnings.ts';
+import { caNotes } from './plan-warnings.ts';
 import { bundleInUse } from './stages/root-ca-bundle.ts';
 import { STAGE_SUMMARIES } from './stages/summaries.ts';
 
@@ -53,7 +54,7 @@ export interface PlanStage {
   readonly aboutMs?: number;
 }
 
-/** What a rotation is going to do, as data: `ichor` prints it, programs read it. */
+/** The CA track's part of a plan. Its fields are the JSON of `rotate-ca`. */
 export interface Plan {
   readonly targets: readonly { readonly name: CaTarget; readonly title: string }[];
   readonly controlPlanes: readonly string[];
@@ -96,8 +97,8 @@ export function planOf(
     reboots: { atLeast: countReboots(certain), atMost: countReboots(stages) },
     ...(countReboots(stages) > 0 && !drainsNodes(observation) && { skipsDrain: true }),
     ...(bundleInUse(observation) !== undefined && { publishesRootCaBundle: true }),
-    unavailable: outagesOf(context, stages, durations),
-    warnings: warningsOf(context),
+    unavailable: outagesOf(context, { restarts: countRestarts(context), reboots: countReboots(certain) }, durations),
+    warnings: caNotes(context).map(noteText),
     checks: {
       start: gatesOfStart(context).map(textOf),
       change: BEFORE_CHANGE.map(textOf),
@@ -194,6 +195,11 @@ function batchesOf(context: Context): string[][] {
     others.slice(index * size, (index + 1) * size),
   );
   return [...(canary === undefined ? [] : [[canary]]), ...batches];
+}
+
+/** One for each control plane in Accepting, Issuing and Dropping. */
+export function countRestarts(context: Context): number {
+  return anyTarget(context, (target) => target.restartsApiServer) ? 3 * controlPlanes(context).length : 0;
 }
 
 function countReboots(stages: readonly PlanStage[]): number {

@@ -1,14 +1,16 @@
 import { anyTarget, type Context, controlPlanes } from '../context.ts';
+import { type Note, notes } from '../notes.ts';
 import { drainsNodes } from '../reboot/drain-policy.ts';
 import { delivered } from './delivery.ts';
 import { MESH_INTERRUPTION } from './mesh.ts';
+import { joinTargets } from './state.ts';
 
 /** What the join secrets add to a plan on this cluster. */
 export interface JoinPlan {
   /** Beyond those for the etcd CA. */
   readonly reboots: number;
   readonly aboutMs: number;
-  readonly warnings: readonly string[];
+  readonly notes: readonly Note[];
 }
 
 /** Rough times for a drain and a reboot, and for a trial that succeeds. */
@@ -24,19 +26,30 @@ export function joinPlan(context: Context): JoinPlan {
   const drain = drainsNodes(observation)
     ? ' Each is drained first, which deletes emptyDir data and pods without a controller.'
     : '';
-  const warnings = [
-    isRebooted &&
-      `Before Talos 1.14, machine.token changes only with a reboot. Every node reboots in Accepting: one control plane, then the workers, then the other control planes.${drain}`,
-    isRebooted &&
-      planes === 1 &&
-      observation.machines.length > 1 &&
-      'After the control plane has the new token, a worker that reboots before its turn has no Talos API and must be reset.',
-    isMeshed &&
-      `With KubeSpan, all nodes try the new cluster identity at once, and ${MESH_INTERRUPTION}. If the tunnels do not come back, Talos restores the old identity. Do not run Ichor on a node or through one. This procedure has been tested only in the simulator.`,
-  ];
+  const hasOneTrustd =
+    planes === 1 && observation.machines.length > 1 && joinTargets(observation).includes('talos-token');
   return {
     reboots,
     aboutMs: reboots * REBOOT_MS + (isMeshed ? MESH_MS : 0),
-    warnings: warnings.filter((each) => each !== false),
+    notes: [
+      ...notes(
+        'risk',
+        isMeshed &&
+          `With KubeSpan, all nodes try the new cluster identity at once, and ${MESH_INTERRUPTION}. If the tunnels do not come back, Talos restores the old identity. Do not run Ichor on a node or through one. This procedure has been tested only in the simulator.`,
+        hasOneTrustd &&
+          (isRebooted
+            ? 'After the control plane has the new token, a worker that reboots before its turn has no Talos API and must be reset.'
+            : 'Do not reboot a worker during Accepting. The only control plane changes its Talos token first, and a worker that boots with the other token has no Talos API.'),
+      ),
+      ...notes(
+        'check',
+        isRebooted &&
+          `Before Talos 1.14, machine.token changes only with a reboot. Every node reboots in Accepting: one control plane, then the workers, then the other control planes.${drain}`,
+      ),
+      ...notes(
+        'lockout',
+        'From Accepting on, a machine config from the old bundle cannot join the cluster. Pause autoscalers, and regenerate saved configs afterwards.',
+      ),
+    ],
   };
 }

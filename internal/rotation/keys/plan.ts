@@ -9,23 +9,19 @@ import {
 } from '../../../api/v1alpha1/index.ts';
 import { cipherLabel, type EncryptionLayout, layoutDigest } from '../../../pkg/machineconfig/index.ts';
 import type { Blocker } from '../decision.ts';
-import { someNames } from '../names.ts';
-import { ciphersOf } from './adopt.ts';
-import { unreadyWorkloads } from './broken-workloads.ts';
+import type { Note } from '../notes.ts';
 import type { KeyContext } from './context.ts';
 import { STEP_WORDS } from './effects.ts';
-import { survivingPodsReady } from './gates.ts';
-import { ignoredOptions } from './ignored-options.ts';
-import { pruningWarning, rollbackWarning } from './key-files.ts';
 import type { EncryptionPlan } from './observation.ts';
+import { keyNotes } from './plan-notes.ts';
 import { positionsOf } from './position.ts';
 import { PLACEHOLDER, planEncryption, preflight } from './preflight.ts';
 import { keyedResources, writerFor } from './resources.ts';
 import { finalLayout, keysLost, layoutAt, needsPatch, POSITIONS } from './route.ts';
 import { swapsSigner } from './signer.ts';
-import { STEP_STAGES, unpublishedIssuer } from './steps.ts';
+import { STEP_STAGES } from './steps.ts';
 import { changesEncryption, changesSigner } from './targets.ts';
-import { requestedTokensWarning, tokenWaitMs } from './tokens.ts';
+import { tokenWaitMs } from './tokens.ts';
 
 /** A typical time from an apply until the new API server is verified. */
 export const RESTART_MS = 15_000;
@@ -54,7 +50,7 @@ export function keyStagesAfter(current: OperationStage): { readonly stage: KeySt
     .map((stage) => ({ stage, summary: KEY_STAGE_SUMMARIES[stage] }));
 }
 
-/** What a key rotation will do. It holds no key. */
+/** The key track's part of a plan. Its fields are the JSON of `rotate-key`. It holds no key. */
 export interface KeyPlan {
   readonly targets: readonly KeyTarget[];
   readonly controlPlanes: readonly string[];
@@ -74,7 +70,7 @@ export interface KeyPlan {
   readonly aboutMs: number;
   /** How long old tokens delay the rotation if no workload is restarted. */
   readonly tokenWaitMs: number;
-  readonly warnings: readonly string[];
+  readonly notes: readonly Note[];
   readonly notRotated: readonly string[];
   readonly pointOfNoReturn: { readonly stage: KeyStage };
   readonly refusal?: Blocker;
@@ -106,9 +102,7 @@ export function planKeys(context: KeyContext): KeyPlan {
     apiServerRestarts: restarts,
     aboutMs: restarts * RESTART_MS,
     tokenWaitMs: overlapMs + Math.max(overlapMs, tokenWaitMs(holders, shared.settings)),
-    warnings: [...clusterWarnings(context, encryption), ...tokenWarnings(context)].filter(
-      (each) => typeof each === 'string',
-    ),
+    notes: keyNotes(context, encryption),
     notRotated: NOT_ROTATED,
     pointOfNoReturn: { stage: 'Issuing' },
     ...(refusal && { refusal }),
@@ -140,68 +134,4 @@ function writerLabel(layout: EncryptionLayout): string {
   const cipher = writerFor(layout, 'secrets');
   const isDraft = 'secret' in cipher && cipher.secret.equals(PLACEHOLDER);
   return isDraft ? cipherLabel(cipher).replace(/:key-[0-9a-f]{12}$/, ':key-<fingerprint>') : cipherLabel(cipher);
-}
-
-type Warning = string | false | undefined;
-
-function clusterWarnings(context: KeyContext, encryption: EncryptionPlan | undefined): Warning[] {
-  const { nodes, record, spec } = context;
-  const unready = context.observation.kubernetes.unreadyControlPlanePods?.known
-    ? survivingPodsReady(context)
-    : undefined;
-  const final = encryption === undefined ? [] : finalLayout(encryption.route);
-  const before = encryption === undefined ? [] : layoutAt(encryption.route, 'Before');
-  return [
-    record && 'An earlier operation left keyrotation.yaml. This one continues with its keys and targets.',
-    ...ignoredOptions(context, { before, final }),
-    unready && `The rotation cannot finish until this is fixed: ${unready.message}.`,
-    nodes.length === 1 &&
-      `With one control plane, the Kubernetes API is unavailable during each restart${spec.purgeHistory ? ' and the defragmentation' : ''}.`,
-    encryption &&
-      encryption.origins.length > 1 &&
-      'The control planes have different encryption keys. Each gets all of them first.',
-    needsPatch(final) &&
-      'A config generated from the bundle alone will not be able to read the stored objects. Ichor writes encryption-patch.yaml; add it to every control plane config that you generate.',
-    needsPatch(before) &&
-      layoutDigest(before) !== layoutDigest(final) &&
-      'If a config patch sets the current keys, stop using it after the rotation. A config generated with it will not be able to read the stored objects.',
-    ciphersOf(before).some(({ provider }) => provider === 'kms') &&
-      'Keep the current KMS plugin and its key until the rotation is complete. Older etcd snapshots need that key, and Ichor cannot save it.',
-    ciphersOf(final).some(({ provider }) => provider === 'aesgcm') &&
-      'An aesgcm key is safe for about 200,000 writes. Rotate it on a schedule.',
-    !swapsSigner(context) && rollbackWarning(context, final),
-    pruningWarning(context),
-    'Do not apply generated machine configs, add control planes or upgrade until the rotation is complete.',
-  ];
-}
-
-function tokenWarnings(context: KeyContext): Warning[] {
-  const { tokens } = context.observation;
-  if (tokens === undefined) return [];
-  const secrets = tokens.known ? tokens.value.secrets : [];
-  const unready = unreadyWorkloads(context, tokens.known ? tokens.value.holders : []).map(({ owner }) => owner);
-  const issuer = unpublishedIssuer(context);
-  const invalidates = context.spec.oldTokens === 'Invalidate';
-  return [
-    swapsSigner(context) &&
-      `Talos before 1.14 holds one service-account key, so there is an outage. Pods get 401 from the API from the start of Issuing until they are restarted: about ${(context.nodes.length * RESTART_MS) / 1_000} s for the API servers, plus the time to restart the workloads. On a test cluster with three control planes and six workloads, pods had no access for about 35 s.`,
-    !tokens.known && `Cannot estimate the wait for tokens: ${tokens.message}`,
-    invalidates && 'Pods that are not restarted get 401 from the API until their kubelet renews their token.',
-    context.shared.settings.tokenWaitLimitMs !== undefined &&
-      '--settle cuts the wait for tokens short. On a real cluster, pods that are not restarted get 401 until their token is renewed.',
-    unready.length > 0 &&
-      `These workloads have no ready pod. If that lasts, Ichor does not restart them or wait for their tokens: ${someNames(unready, 20)}.`,
-    secrets.length > 0 &&
-      `These token Secrets ${invalidates ? 'will stop working' : 'must be recreated during Rewriting'}: ${someNames(secrets)}.`,
-    issuer &&
-      `Tokens name the external issuer ${issuer}. The rotation waits after Accepting, so that you can publish the new JWKS there.`,
-    context.record === undefined &&
-      context.nodes.some(({ keys }) => keys.value.serviceAccount?.accepted.length) &&
-      'The control planes accept other service-account keys too. Those stay valid.',
-    !invalidates &&
-      context.nodes.some(({ keys: { value } }) => value.server.known && value.server.value.staleTokens > 0) &&
-      'Some clients do not reload their tokens (serviceaccount_stale_tokens_total is above 0). If they still run, they will block the rotation in Rewriting.',
-    !swapsSigner(context) && requestedTokensWarning(context),
-    `Tokens that were copied out of the cluster stop working in ${swapsSigner(context) ? 'Issuing' : 'Dropping'}.`,
-  ];
 }

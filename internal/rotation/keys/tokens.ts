@@ -130,24 +130,6 @@ function networkRestarted({ shared, status }: KeyContext, held: readonly StaleWo
   });
 }
 
-/** What the plan says about tokens that workloads request themselves. */
-export function requestedTokensWarning({ observation }: KeyContext): string {
-  const { tokens, operation } = observation;
-  const policy = operation.spec.restartWorkloads;
-  const restarted = (tokens?.known ? tokens.value.holders : []).filter((each) => isRestartedBy(policy, each));
-  const unseen =
-    'Only --wait-for-clients waits for tokens that a workload requests itself, as Calico, Istio and Vault clients do. They stop working in Dropping';
-  if (policy === 'Rolling') return `${unseen}, unless the restart renews them.`;
-  if (policy !== 'System')
-    return `${unseen}. No workload is restarted: restart your CNI during Rewriting, or pods may fail to start for hours.`;
-  const names =
-    someNames(
-      restarted.map(({ owner }) => owner),
-      20,
-    ) || 'none found';
-  return `${unseen}. Ichor restarts networking, DNS and CSR approvers (${names}). Use --restart-workloads to restart the others too.`;
-}
-
 /** A client that never rereads its token file only shows in the API servers' count of stale tokens. */
 function noStaleUse({ shared, status, nodes }: KeyContext, holders: readonly TokenHolder[]): Decision | undefined {
   const watching = 'to see whether a client still uses a cached token';

@@ -1,5 +1,6 @@
 import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
 import { someNames } from '../names.ts';
+import { type Note, notes } from '../notes.ts';
 import { isRestartedBy, type StaleWorkload } from './model.ts';
 import { heldText } from './restart.ts';
 
@@ -34,12 +35,12 @@ export function idleOptionWarnings(
   ].filter((each) => each !== false);
 }
 
-/** Warns about the workloads that the policy selects but cannot restart, and about a policy that selects none. */
-export function restartWarnings(
+/** Which workloads the policy restarts, which it cannot, and which it leaves out. */
+export function restartNotes(
   { restartWorkloads: policy }: Spec,
-  { changesRootCa }: WorkloadEffects,
+  changesRootCa: boolean,
   workloads: readonly PlannedWorkload[],
-): string[] {
+): Note[] {
   if (policy !== 'System' && policy !== 'Rolling') return [];
   const selected = workloads.filter((each) => isRestartedBy(policy, each));
   const held = selected.filter(({ heldBy }) => heldBy !== undefined);
@@ -47,18 +48,37 @@ export function restartWarnings(
   const foreign = workloads.filter(
     (each) => !each.restartable && isRestartedBy(policy, { ...each, restartable: true }),
   );
+  const skipped = workloads.filter((each) => each.restartable && !selected.includes(each)).map(({ owner }) => owner);
   const outcome = changesRootCa
     ? 'If that lasts, the rotation blocks until you replace their pods'
     : 'If that lasts, their pods keep the old tokens until those are renewed';
   return [
-    policy === 'Rolling' && selected.length === 0 && 'The restart policy rolling matches no workload.',
-    policy === 'System' &&
-      !workloads.some(({ system }) => system === 'network') &&
-      'The restart policy system matches no CNI or kube-proxy. If the cluster has one, use --restart-workloads.',
-    held.length > 0 && `These workloads cannot be restarted now. ${outcome}: ${heldText(held)}.`,
-    managed.length > 0 &&
-      `An operator manages these workloads. If it undoes a restart, Ichor evicts their pods one at a time, which interrupts a single replica: ${someNames(managed, 20)}.`,
-    foreign.length > 0 &&
-      `Ichor restarts only Deployments, StatefulSets and DaemonSets, and leaves these running: ${heldText(foreign)}.`,
-  ].filter((each) => each !== false);
+    ...notes(
+      'risk',
+      held.length > 0 && `These workloads cannot be restarted now. ${outcome}: ${heldText(held)}.`,
+      policy === 'System' &&
+        !workloads.some(({ system }) => system === 'network') && [
+          'The restart policy system matches no CNI or kube-proxy.',
+          'If the cluster has one, use --restart-workloads.',
+        ],
+    ),
+    ...notes(
+      'check',
+      policy === 'Rolling' && selected.length === 0 && 'The restart policy rolling matches no workload.',
+      changesRootCa &&
+        skipped.length > 0 && [
+          `These workloads are not restarted, and lose API access in Issuing if they read ca.crt only at startup: ${someNames(skipped)}.`,
+          'Use --restart-workloads (recommended).',
+        ],
+      managed.length > 0 &&
+        `An operator manages these workloads. If it undoes a restart, Ichor evicts their pods one at a time, which interrupts a single replica: ${someNames(managed, 20)}.`,
+      foreign.length > 0 &&
+        `Ichor restarts only Deployments, StatefulSets and DaemonSets, and leaves these running: ${heldText(foreign)}.`,
+    ),
+    ...notes(
+      'interruption',
+      selected.length > 0 &&
+        `These workloads restart, at most twice: ${someNames(selected.map(({ owner }) => owner))}.`,
+    ),
+  ];
 }

@@ -1,7 +1,7 @@
 import { loadavg } from 'node:os';
 import { CA_TARGETS } from '../../../api/v1alpha1/index.ts';
 import { createEngine, runOperation } from '../../../internal/engine/index.ts';
-import { caRotationRequest, specOf } from '../../../internal/operations/request.ts';
+import { specOf } from '../../../internal/operations/request.ts';
 import { acknowledge } from '../../../internal/simulator/engine.ts';
 import {
   createFaultPlan,
@@ -30,7 +30,10 @@ const engine = createEngine({
   newCa: async (target) => mint.ca(target, 1),
   issueLeaf: (ca, profile) => mint.issue(ca, profile, clock),
 });
-const { name } = store.create('rotate', specOf(caRotationRequest(CA_TARGETS, { workerBatchSize }))).metadata;
+const { name } = store.create(
+  'rotate',
+  specOf({ command: 'rotate-ca', targets: CA_TARGETS, given: { workerBatchSize } }),
+).metadata;
 
 const end = await clock.run(
   runOperation({

@@ -35,7 +35,7 @@ describe('talos-token before Talos 1.14', () => {
     const rotate = 'cluster rotate --only etcd,talos-token,bootstrap-token --yes';
     const plan = exited(await cluster.ichor(`${rotate} --dry-run`));
     expect(plan).toMatch(
-      /7 to 10 reboots[\s\S]*machine\.token changes only with a reboot[\s\S]*w1 accepts the new join/,
+      /machine\.token changes only with a reboot.*7 to 10 reboots.*workers included.*accept all 16 configs/s,
     );
 
     // Stops at the first apply of Issuing.

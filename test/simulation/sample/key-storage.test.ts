@@ -190,7 +190,7 @@ describe('the plan', () => {
     );
 
     expect(text).toMatch(/configmap matches no resource.*No old key is retained/s);
-    expect(text).toContain('--purge-history removes it');
+    expect(text).toContain('keeps the old values (see --purge-history)');
   });
 });
 
@@ -218,7 +218,7 @@ describe('an object under a retired key with the name of the current one', () =>
     ]);
     world.kubernetes.storage.atRest.delete('/registry/secrets/default/secret-4');
     await sleep(60_000);
-    expect(exited(await ichor('cluster rotate-key --dry-run'))).toContain('accepts all 5 configs');
+    expect(exited(await ichor('cluster rotate-key --dry-run'))).toContain('accept all 5 configs');
   });
 
   it('keeps a rotation from starting', async () => {

@@ -100,6 +100,29 @@ describe('ichor cluster rotate', () => {
     expect(readdirSync(path).filter((name) => /rotation/.test(name))).toEqual([]);
   });
 
+  it('plans a rotation after a leak in 45 lines, and keeps the rest for --verbose', async () => {
+    const { ichor } = await aCluster(3, { workers: 1 });
+
+    const plan = exited(await ichor('cluster rotate --all --compromised --dry-run'));
+    const verbose = exited(await ichor('cluster rotate --all --compromised --dry-run --verbose'));
+
+    expect(plan.trimEnd().split('\n').length).toBeLessThanOrEqual(45);
+    expect(/Warnings:\n(.*?)\n\n/s.exec(plan)?.[1].split('\n').length).toBeLessThanOrEqual(5);
+    expect(plan).toMatch(/is yours:.*Who is cut off:.*6 to 9 reboots.*Point of no return: Issuing.*except the join/s);
+    expect(plan).not.toMatch(/talos\.dev|PodDisruptionBudget|metrics-server/);
+    expect(verbose).toMatch(/talos\.dev.*PodDisruptionBudget/s);
+    expect(verbose.match(/Point of no return|no reboot|No node reboots/g)).toEqual(['Point of no return']);
+  });
+
+  it('resumes what rotate-key started, unless it is asked for something else', async () => {
+    const { ichor } = await aCluster(1);
+    exited(await ichor('cluster rotate-key --await-approval --yes'), 'handoff');
+
+    exited(await ichor('cluster rotate --only talos-token --yes'), 'refused');
+    exited(await ichor('cluster rotate --compromised --yes'), 'refused');
+    expect(exited(await ichor('cluster rotate --approve'))).toMatch(/etcd-encryption +replaced/);
+  });
+
   it('changes nothing in a dry run', async () => {
     const cluster = await aCluster(1, { workers: 1 });
     const configs = () => cluster.world.machines().map(({ config }) => config);
@@ -109,7 +132,7 @@ describe('ichor cluster rotate', () => {
 
     expect(output).not.toContain('has no effect');
     expect(output).toContain('Do not reboot a worker during Accepting');
-    expect(output).toContain('w1 accepts the new join secrets.');
+    expect(output).toContain('the nodes accept all 13 configs');
     expect(configs()).toEqual(before);
   });
 
@@ -144,7 +167,7 @@ describe('the service-account key before Talos 1.14', () => {
     const cluster = await aCluster(3, OLD_TALOS);
     const rotate = 'cluster rotate --only service-account --compromised --yes';
     const plan = exited(await cluster.ichor(`${rotate} --dry-run`));
-    expect(plan).toMatch(/invalidates every token[\s\S]*3 API server restarts[\s\S]*about 45 s/);
+    expect(plan).toMatch(/invalidates every token.*there is an outage.*restarts: 3 times.*About 45 s/s);
     expect(plan).not.toMatch(/Do not roll back|for reading/);
 
     await cluster.interrupted(

@@ -65,7 +65,7 @@ describe('ichor cluster rotate-key', () => {
     powerOff(world, world.find('cp3') ?? expect.unreachable(), undefined);
     await sleep(120_000);
     exited(await ichor('operation retire-node --node cp3 --yes'));
-    expect(exited(await ichor('cluster rotate-key --approve'))).toContain('Not rotated: the Talos join token');
+    expect(exited(await ichor('cluster rotate-key --approve'))).toMatch(/talos-token +not rotated/);
     expect(world.etcd.members).toHaveLength(2);
     exited(await ichor('cluster rotate-ca --ca kubernetes-aggregator --yes --settle 1s'));
   });
@@ -74,8 +74,10 @@ describe('ichor cluster rotate-key', () => {
     const { ichor, world } = await aCluster(1);
     for (const each of world.kubernetes.workloads.deployments) each.minAvailable = each.replicas;
 
-    const plan = exited(await ichor('cluster rotate-key --key service-account --dry-run'));
-    expect(plan).toMatch(/tokens that a workload requests itself.*kube-proxy, kube-system\/Deployment\/coredns\)/);
+    const plan = exited(await ichor('cluster rotate-key --key service-account --dry-run --verbose'));
+    expect(plan).toMatch(
+      /tokens that a workload requests itself.*workloads restart.*kube-proxy, kube-system\/Deployment\/coredns\./s,
+    );
     expect(plan).toMatch(/cannot be restarted now.*coredns \(PodDisruptionBudget coredns: it needs 2 healthy pods/);
     expect(plan).toContain('kube-system/DaemonSet/kube-proxy: can be restarted');
     expect(plan).toContain('kube-system/Deployment/coredns: restart-workload: PodDisruptionBudget coredns');
@@ -97,17 +99,17 @@ describe('ichor cluster rotate-key', () => {
     const run = await ichor('cluster rotate-key --key service-account --restart-workloads --yes');
 
     expect(exited(run)).toMatch(/Warning: skipped workloads .*default\/ReplicaSet\/broken/);
-    expect(run.stdout).toMatch(/Warning: These workloads have no ready pod.*default\/ReplicaSet\/broken/);
+    expect(run.stdout).toMatch(/- These workloads have no ready pod.*default\/ReplicaSet\/broken/);
     expect(world.clock.now() - startedAt).toBeLessThan(300_000);
   });
 
   it('says which KMS key and which patch a restore or a generated config needs', async () => {
     const { ichor } = await aCluster(1);
     exited(await ichor('cluster rotate-key --yes --kms vault=unix:///run/kms.sock'));
-    expect(exited(await ichor('cluster rotate-key --dry-run'))).toContain('\n0 API server restarts');
+    expect(exited(await ichor('cluster rotate-key --dry-run'))).not.toContain('while it restarts');
 
     const back = exited(await ichor('cluster rotate-key --yes --provider secretbox'));
-    expect(back).toContain('Warning: If a config patch sets the current keys, stop using it');
+    expect(back).toContain('- If a config patch sets the current keys, stop using it');
     expect(back).toContain('a patch that sets encryption keys, remove it');
     expect(back).toContain('Older snapshots need the previous KMS key');
   });
@@ -120,7 +122,7 @@ describe('ichor cluster rotate-key', () => {
 
   it('warns that --settle can leave pods with rejected tokens', async () => {
     const { ichor } = await aCluster(1);
-    expect(exited(await ichor('cluster rotate-key --all --settle 2s --dry-run'))).toContain('--settle cuts the wait');
+    expect(exited(await ichor('cluster rotate-key --all --settle 2s --dry-run'))).toContain('every wait is cut to 2 s');
   });
 
   it('explains a waiting rotation and abandons it', async () => {

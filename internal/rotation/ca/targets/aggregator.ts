@@ -1,3 +1,4 @@
+import { notes } from '../../notes.ts';
 import { aggregatorSettled } from '../stages/aggregator-settled.ts';
 import { afterControlPlanes, duringReboots } from '../stages/alongside.ts';
 import { authenticationReset } from '../stages/authentication-reset.ts';
@@ -22,7 +23,10 @@ export const aggregator: TargetDescriptor = {
   shown: (pki) => [pki.aggregatorIssuing],
   issuing: (pki) => pki.aggregatorIssuing,
   published: 'requestheader',
-  warnings: ['Restart any extension API server that reads extension-apiserver-authentication only at startup.'],
+  notes: notes(
+    'background',
+    'Restart any extension API server that reads extension-apiserver-authentication only at startup.',
+  ),
   needs: {
     Accepting: ['authentication'],
     AwaitingCredentials: ['authentication'],

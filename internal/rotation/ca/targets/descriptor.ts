@@ -1,6 +1,7 @@
 import type { CaStage, CaTarget, Reason } from '../../../../api/v1alpha1/index.ts';
 import type { Fingerprint } from '../../../../pkg/pki/index.ts';
 import type { Step } from '../../context.ts';
+import type { Note } from '../../notes.ts';
 import type { Needs, PkiReading, TargetMaterial } from '../../observation.ts';
 
 /** A reading that is made only when a target asks for it. */
@@ -47,8 +48,8 @@ export interface TargetDescriptor {
   readonly issuing: (pki: PkiReading) => Fingerprint | undefined;
   /** The key of extension-apiserver-authentication in which kube-apiserver publishes what it accepts. */
   readonly published?: 'requestheader' | 'client';
-  /** What the plan says to whoever is about to start. */
-  readonly warnings: readonly string[];
+  /** What the plan says about this CA on any cluster. */
+  readonly notes: readonly Note[];
   /** What must be read of the cluster in a stage for this target. */
   readonly needs: Readonly<Partial<Record<CaStage, readonly ReadingName[]>>>;
   /** Lowest Talos version that can rotate it, as [major, minor]. */

@@ -79,7 +79,7 @@ describe('a target', () => {
   });
 
   it('kubernetes says which credentials end', () => {
-    expect(TARGETS.kubernetes.warnings).toContain(
+    expect(TARGETS.kubernetes.notes.map(({ text }) => text)).toContain(
       'Every kubeconfig signed by the old CA stops working in Dropping. Ichor issues a new one first.',
     );
   });

@@ -1,4 +1,5 @@
 import type { Fingerprint } from '../../../../pkg/pki/index.ts';
+import { notes } from '../../notes.ts';
 import { type ProofInput, proveIssuing, short, type TargetDescriptor } from './descriptor.ts';
 
 /**
@@ -22,10 +23,11 @@ export const etcd: TargetDescriptor = {
   accepted: (pki) => pki.etcdTrusted,
   shown: (pki) => [pki.etcdLeafIssuer],
   issuing: (pki) => pki.etcdLeafIssuer,
-  warnings: [
+  notes: notes(
+    'background',
     'Take a snapshot of etcd before you start.',
     'Control planes are rebooted one at a time; a PodDisruptionBudget that allows no disruption blocks their drain.',
-  ],
+  ),
   needs: { Issuing: ['etcdServed'] },
   settle: {},
 };

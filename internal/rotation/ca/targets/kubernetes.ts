@@ -1,3 +1,4 @@
+import { notes } from '../../notes.ts';
 import { afterControlPlanes, duringReboots } from '../stages/alongside.ts';
 import { authenticationReset } from '../stages/authentication-reset.ts';
 import { oldRootCaWithdrawn } from '../stages/old-root-ca-withdrawn.ts';
@@ -32,7 +33,10 @@ export const kubernetes: TargetDescriptor = {
   shown: (pki) => [pki.kubernetesIssuing],
   issuing: (pki) => pki.kubernetesIssuing,
   published: 'client',
-  warnings: ['Every kubeconfig signed by the old CA stops working in Dropping. Ichor issues a new one first.'],
+  notes: notes(
+    'lockout',
+    'Every kubeconfig signed by the old CA stops working in Dropping. Ichor issues a new one first.',
+  ),
   needs: {
     Pending: ['rootCaBundle'],
     Accepting: ['rootCaBundle', 'stalePods'],

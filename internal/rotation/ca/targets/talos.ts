@@ -1,3 +1,4 @@
+import { notes } from '../../notes.ts';
 import { apidRestarted } from '../stages/apid-restarted.ts';
 import { talosAccessRenewed } from '../stages/talos-access-renewed.ts';
 import { proveAccepted, proveIssuing, type TargetDescriptor } from './descriptor.ts';
@@ -27,9 +28,16 @@ export const talos: TargetDescriptor = {
   accepted: (pki) => pki.talosAccepted,
   shown: (pki) => [pki.talosIssuing, pki.apidIssuer],
   issuing: (pki) => pki.talosIssuing,
-  warnings: [
-    'Every talosconfig signed by the old CA stops working in Dropping. Ichor issues a new one first.',
-    'The Secrets of talos.dev ServiceAccounts hold one CA and change only in Issuing: programs in the cluster that use the Talos API may fail for a moment, and must read them again.',
+  notes: [
+    ...notes(
+      'lockout',
+      'Every talosconfig signed by the old CA stops working in Dropping. Ichor issues a new one first.',
+    ),
+    ...notes('interruption', 'Open Talos API connections are closed at the end.'),
+    ...notes(
+      'background',
+      'The Secrets of talos.dev ServiceAccounts hold one CA and change only in Issuing: programs in the cluster that use the Talos API may fail for a moment, and must read them again.',
+    ),
   ],
   needs: { Issuing: ['talosAccess'] },
   settle: { Issuing: [talosAccessRenewed], Finalizing: [apidRestarted] },

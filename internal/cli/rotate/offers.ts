@@ -1,0 +1,43 @@
+import { join } from 'node:path';
+import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
+import { takeBackup } from '../../operations/backup/take.ts';
+import type { ClusterContext } from '../../operations/cluster-view.ts';
+import type { RotationPlan } from '../../operations/plan/plan.ts';
+import type { RotationRequest } from '../../operations/request.ts';
+import type { Invocation } from '../command.ts';
+
+/** Asks a yes-or-no question. The answer is no with `--yes`. */
+export type Offer = (question: string) => Promise<boolean>;
+
+/** A backup that is younger than this is not offered again. */
+const FRESH_MS = 3_600_000;
+
+/** Offers `Rolling` if the user chose no policy and the default would leave workloads on the old CA. */
+export async function offerRestarts(
+  offer: Offer,
+  { spec, podsToRestart }: RotationPlan,
+  { given }: RotationRequest,
+): Promise<OperationSpec> {
+  const others = podsToRestart.filter(({ restartable, system }) => restartable && system === undefined);
+  if (given?.restartWorkloads !== undefined || spec.restartWorkloads === 'Rolling' || others.length === 0) return spec;
+  const question = `Also restart the other workloads (${others.length}), so that none loses API access? Recommended.`;
+  return (await offer(question)) ? { ...spec, restartWorkloads: 'Rolling' } : spec;
+}
+
+/** Offers an etcd backup before a rotation that restarts API servers or reboots. If it fails, nothing starts. */
+export async function offerBackup(
+  offer: Offer,
+  { value }: RotationPlan,
+  { environment, output }: Invocation,
+  cluster: ClusterContext & { readonly directory: string },
+): Promise<void> {
+  const isFresh = value.lastBackupAt !== null && cluster.clock.now() - Date.parse(value.lastBackupAt) < FRESH_MS;
+  if (isFresh || value.outages.length === 0) return;
+  const caveat = value.compromised ? ' The leaked bundle opens it, so replace it afterwards.' : '';
+  if (!(await offer(`Back up etcd first? Recommended.${caveat}`))) return;
+  const { path } = await takeBackup(cluster, {
+    directory: join(cluster.directory, 'backups'),
+    signal: environment.interrupted,
+  });
+  output.say(`Backed up etcd to ${path}`);
+}

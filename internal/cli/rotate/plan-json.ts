@@ -1,0 +1,27 @@
+import type { DryRun } from '../../operations/plan/dry-run.ts';
+import type { RotationPlan } from '../../operations/plan/plan.ts';
+import type { RotateCommand } from '../../operations/request.ts';
+import { noteText } from '../../rotation/notes.ts';
+
+/** The plan in the shape that a command was released with. `warnings` has the text of every note. */
+export function planJson(command: RotateCommand, { value, podsToRestart }: RotationPlan): object {
+  const { notes, lastBackupAt } = value;
+  const ca = value.ca && { ...value.ca, podsToRestart };
+  const keys = value.keys && { ...value.keys, notes: undefined, warnings: notes.map(noteText) };
+  const released = { rotate: { ...value, ca, keys }, 'rotate-ca': ca, 'rotate-key': keys }[command];
+  return { ...released, warnings: notes.map(noteText), notes, lastBackupAt };
+}
+
+/** The same for the result of a dry run. */
+export function dryRunJson(command: RotateCommand, { value, spec }: RotationPlan, found: DryRun): object {
+  const { kubernetes, hasStarted } = found;
+  const { ca = [], keys = [], join = [] } = Object.groupBy(found.configs, ({ track }) => track);
+  const machines = ca.map(({ step, ...result }) => ({ ...result, stage: step }));
+  if (command === 'rotate-ca') return { dryRun: machines, kubernetes, evacuationHook: spec.evacuationHook ?? null };
+  if (command === 'rotate-key') return { dryRun: keys, kubernetes };
+  const restarts = value.targets.includes('kubernetes')
+    ? []
+    : kubernetes.filter(({ change }) => change === 'restart-workload');
+  const others = kubernetes.filter((each) => !restarts.includes(each));
+  return { dryRun: { ca: value.ca && { machines, kubernetes: others, hasStarted }, keys, restarts, join } };
+}

@@ -1,0 +1,88 @@
+import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { type Completion, completionOf } from '../../operations/completion.ts';
+import { nextSteps } from '../../operations/next-steps.ts';
+import { type SecretRow, secretRows } from '../../operations/report/secret-rows.ts';
+import type { RotateCommand } from '../../operations/request.ts';
+import { NOT_ROTATED } from '../../rotation/keys/plan.ts';
+import type { Observation } from '../../rotation/observation.ts';
+import { readEvidence } from '../../store/evidence.ts';
+import { afterLeakLines } from '../clients/text.ts';
+import type { Invocation } from '../command.ts';
+import { keyFacts, keyWarnings } from '../keys/text.ts';
+import { commandFor, type Target } from '../open-target.ts';
+import { duration } from '../progress/render.ts';
+import { workloadLines } from '../workloads-text.ts';
+import { section } from './plan-text.ts';
+import { staleCopiesFor } from './stale.ts';
+import { storeCommandFor } from './suggest.ts';
+
+/** A result as data for `-o json` and `-o yaml`, and as text. */
+export interface Shown {
+  readonly value: object;
+  readonly text: string;
+}
+
+interface Completed {
+  readonly command: RotateCommand;
+  readonly operation: TalosOperation;
+  /** Absent if a controller ran the operation. */
+  readonly observation: Observation | undefined;
+}
+
+const RESULTS: Readonly<Record<SecretRow['result'], string>> = {
+  refused: 'replaced; the old value is refused',
+  indirect: 'replaced; verified from what the nodes report',
+  'not verified': 'replaced; the old value could not be tried everywhere',
+  'not rotated': 'not rotated',
+};
+
+/** The verdict for each secret of a completed rotation, and the steps that are left. */
+export async function summaryOf(
+  invocation: Invocation,
+  cluster: Target,
+  { command, operation, observation }: Completed,
+): Promise<Shown> {
+  const completion = completionOf(operation, observation);
+  const { name, uid, tookMs, message } = completion;
+  const evidence = await readEvidence(cluster.store, name);
+  const secrets = evidence ? secretRows(evidence) : [];
+  const { leftToUser = [], oldCredentialUse, accessChanges } = evidence ?? {};
+  const { staleCopies, lines } = await staleCopiesFor('summary', invocation, cluster);
+  const keys = operation.status.keyRotation;
+  const steps = nextSteps(operation, { merges: cluster.kind === 'directory' }).map(({ text, command: words }) => {
+    const suggest = words?.startsWith('cluster bundle-export') ? storeCommandFor : commandFor;
+    return words === undefined ? text : `${text}: ${suggest(invocation, cluster, words)}`;
+  });
+  return {
+    value: {
+      ...{ ...completion, secrets, leftToUser, staleCopies },
+      ...(accessChanges && { oldCredentialUse, accessChanges }),
+      ...(command === 'rotate-key' && { notRotated: NOT_ROTATED }),
+    },
+    text: [
+      `rotated: operation ${name} (uid ${uid})${tookMs === undefined ? '' : `, ${duration(tookMs)}`}`,
+      ...secrets.map(({ target, result }) => `  ${target.padEnd(23)}${RESULTS[result]}`),
+      message,
+      ...fingerprintLines(completion, invocation.output.verbose),
+      ...(keys ? keyFacts(keys).map(([label, value]) => `  ${label.padEnd(12)}${value}`) : []),
+      ...workloadLines(operation),
+      ...(keys ? keyWarnings(keys) : []),
+      ...section('Next steps:', steps),
+      ...section('Only you can change:', leftToUser),
+      ...lines,
+      ...(evidence && accessChanges ? ['', ...afterLeakLines(evidence)] : []),
+    ].join('\n'),
+  };
+}
+
+function fingerprintLines({ certificates, machines }: Completion, verbose: boolean): string[] {
+  const short = (fingerprint: string): string => fingerprint.slice(0, 16);
+  const trusted = (verbose && certificates.length > 0 ? machines : []).map(({ machine, fingerprints }) => {
+    const texts = Object.entries(fingerprints).map(([target, found]) => `${target} ${found.map(short).join(' ')}`);
+    return `${machine}: ${texts.join(', ') || 'not affected'}`;
+  });
+  return [
+    ...certificates.map((each) => `  ${each.name}: ${short(each.old)} -> ${short(each.new)}`),
+    ...section('CAs that each node now trusts:', trusted),
+  ];
+}

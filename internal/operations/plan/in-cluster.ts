@@ -1,0 +1,103 @@
+import type { Target } from '../../../api/v1alpha1/index.ts';
+import {
+  type KubeClient,
+  listApiServices,
+  listStalePods,
+  readTalosAccess,
+  type StalePods,
+  type TalosAccessSecret,
+} from '../../../pkg/kube/index.ts';
+import { type Certificate, verifyChain } from '../../../pkg/pki/index.ts';
+import { messageOf } from '../../engine/unknown.ts';
+import { someNames } from '../../rotation/names.ts';
+import { type Note, notes } from '../../rotation/notes.ts';
+import type { Observation } from '../../rotation/observation.ts';
+import type { ClusterView } from '../cluster-view.ts';
+
+/** The pods of one workload that have loaded the current Kubernetes CA. */
+export interface PodsToRestart extends Pick<StalePods, 'pods' | 'restartable' | 'system'> {
+  /** `namespace/kind/name` */
+  readonly owner: string;
+}
+
+/** The programs in the cluster that depend on the CAs. */
+export interface Dependents {
+  readonly notes: readonly Note[];
+  /** Absent if the pods were not listed. */
+  readonly pods?: readonly PodsToRestart[];
+}
+
+/** Never rejects: what cannot be listed becomes a warning. */
+export async function dependentsOf(
+  view: ClusterView,
+  observation: Observation,
+  targets: readonly Target[],
+): Promise<Dependents> {
+  const rotates = (target: Target): boolean => targets.includes(target);
+  if (!rotates('talos') && !rotates('kubernetes') && !rotates('kubernetes-aggregator')) return { notes: [] };
+  const kubelets = rotates('kubernetes')
+    ? await view.kubeletsOfCa(observation.machines.filter(({ talos }) => talos.known))
+    : [];
+  async function list(client: KubeClient): Promise<Dependents> {
+    const services = rotates('kubernetes-aggregator') || kubelets.length > 0 ? await listApiServices(client) : [];
+    const servers = [...new Set(services.flatMap(({ extension }) => extension ?? []))];
+    const metrics = services.find(({ name }) => name.endsWith('.metrics.k8s.io'))?.extension;
+    const { rootCaBundle, rotation } = observation.operation.spec;
+    const ca = await view.talosCa();
+    const talosClients = (rotates('talos') ? await readTalosAccess(client) : []).map(
+      (access) => `${access.namespace}/${access.name} (${accessText(access, ca)})`,
+    );
+    return {
+      notes: [
+        ...notes(
+          'check',
+          rotates('kubernetes-aggregator') &&
+            servers.length > 0 &&
+            `After Accepting, restart any of these extension API servers that read the aggregator CA only at startup: ${servers.join(', ')}.`,
+        ),
+        ...notes(
+          'interruption',
+          talosClients.length > 0 &&
+            `These Talos API clients lose access in Issuing until they re-read their Secret. Dropping waits for Talos to renew each Secret: ${talosClients.join(', ')}.`,
+          kubelets.length > 0 &&
+            (rootCaBundle === 'Skip' || rotation?.compromised) &&
+            `Clients that verify kubelets${metrics ? `, such as ${metrics},` : ''} reject them from Issuing until Dropping.`,
+        ),
+      ],
+      // Whatever runs now will have started before the new root CA is published.
+      ...(rotates('kubernetes') && { pods: podsOf(await listStalePods(client, { startedBefore: Infinity })) }),
+    };
+  }
+  const found = await view
+    .controlPlanes()
+    .then((planes) => view.session.anyKube(planes, list))
+    .catch((error: unknown) => ({
+      notes: notes(
+        'check',
+        `Cannot list extension API servers, Talos API clients and pods that need a restart: ${messageOf(error)}`,
+      ),
+    }));
+  const approver =
+    kubelets.length > 0 &&
+    `These kubelets serve certificates signed by the Kubernetes CA (rotate-server-certificates): ${someNames(kubelets)}. In Dropping each kubelet requests a new one, so the CSR approver must be running.`;
+  return { ...found, notes: [...notes('check', approver), ...found.notes] };
+}
+
+function accessText({ pods, certificate, problem }: TalosAccessSecret, ca: Certificate): string {
+  const used = pods.length === 0 ? 'no pods' : pods.join(', ');
+  if (certificate === undefined) return `${used}; ${problem}`;
+  // The old and new CA have the same name, so only the signature is checked.
+  const options = { now: certificate.notBefore, usage: 'client', clockSkewMs: Number.MAX_SAFE_INTEGER } as const;
+  return verifyChain(certificate, [ca], options).ok
+    ? used
+    : `${used}; Talos has not renewed its certificate, which the current CA did not sign`;
+}
+
+function podsOf(stale: readonly StalePods[]): PodsToRestart[] {
+  return stale.map(({ namespace, owner, name, pods, restartable, system }) => ({
+    owner: `${namespace}/${owner}/${name}`,
+    pods,
+    restartable,
+    ...(system !== undefined && { system }),
+  }));
+}

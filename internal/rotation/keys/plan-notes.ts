@@ -1,0 +1,105 @@
+import { layoutDigest } from '../../../pkg/machineconfig/index.ts';
+import { someNames } from '../names.ts';
+import { type Note, notes } from '../notes.ts';
+import { ciphersOf } from './adopt.ts';
+import { unreadyWorkloads } from './broken-workloads.ts';
+import type { KeyContext } from './context.ts';
+import { survivingPodsReady } from './gates.ts';
+import { ignoredOptions } from './ignored-options.ts';
+import { pruningWarning, rollbackWarning } from './key-files.ts';
+import type { EncryptionPlan } from './observation.ts';
+import { finalLayout, layoutAt, needsPatch } from './route.ts';
+import { swapsSigner } from './signer.ts';
+import { unpublishedIssuer } from './steps.ts';
+
+/** What a plan says about the two keys. */
+export function keyNotes(context: KeyContext, encryption: EncryptionPlan | undefined): Note[] {
+  const { nodes, record, spec, observation } = context;
+  const unready = observation.kubernetes.unreadyControlPlanePods?.known ? survivingPodsReady(context) : undefined;
+  const final = encryption === undefined ? [] : finalLayout(encryption.route);
+  const before = encryption === undefined ? [] : layoutAt(encryption.route, 'Before');
+  return [
+    ...notes(
+      'risk',
+      unready && `The rotation cannot finish until this is fixed: ${unready.message}.`,
+      needsPatch(final) &&
+        'A config generated from the bundle alone will not be able to read the stored objects. Ichor writes encryption-patch.yaml; add it to every control plane config that you generate.',
+      needsPatch(before) &&
+        layoutDigest(before) !== layoutDigest(final) &&
+        'If a config patch sets the current keys, stop using it after the rotation. A config generated with it will not be able to read the stored objects.',
+      ciphersOf(before).some(({ provider }) => provider === 'kms') &&
+        'Keep the current KMS plugin and its key until the rotation is complete. Older etcd snapshots need that key, and Ichor cannot save it.',
+    ),
+    ...notes(
+      'check',
+      record && 'An earlier operation left keyrotation.yaml. This one continues with its keys and targets.',
+      ...ignoredOptions(context, { before, final }),
+      encryption &&
+        encryption.origins.length > 1 &&
+        'The control planes have different encryption keys. Each gets all of them first.',
+      ciphersOf(final).some(({ provider }) => provider === 'aesgcm') &&
+        'An aesgcm key is safe for about 200,000 writes. Rotate it on a schedule.',
+      !swapsSigner(context) && rollbackWarning(context, final),
+      pruningWarning(context),
+    ),
+    ...notes(
+      'interruption',
+      nodes.length === 1 && spec.purgeHistory && 'The Kubernetes API is unavailable while etcd is defragmented.',
+    ),
+    ...tokenNotes(context),
+  ];
+}
+
+function tokenNotes(context: KeyContext): Note[] {
+  const { tokens, operation } = context.observation;
+  if (tokens === undefined) return [];
+  const { secrets = [], holders = [] } = tokens.known ? tokens.value : {};
+  const unready = unreadyWorkloads(context, holders).map(({ owner }) => owner);
+  const issuer = unpublishedIssuer(context);
+  const [invalidates, swaps] = [context.spec.oldTokens === 'Invalidate', swapsSigner(context)];
+  const policy = operation.spec.restartWorkloads;
+  return [
+    ...notes(
+      'risk',
+      swaps &&
+        'Talos before 1.14 holds one service-account key, so there is an outage. Pods get 401 from the API from the start of Issuing until every API server and then their workload has restarted.',
+      secrets.length > 0 &&
+        `These token Secrets ${invalidates ? 'will stop working' : 'must be recreated during Rewriting'}: ${someNames(secrets)}.`,
+      !invalidates &&
+        context.nodes.some(({ keys: { value } }) => value.server.known && value.server.value.staleTokens > 0) &&
+        'Some clients do not reload their tokens (serviceaccount_stale_tokens_total is above 0). If they still run, they will block the rotation in Rewriting.',
+      !swaps &&
+        (policy === 'Never' || policy === 'Wait') &&
+        'No workload is restarted: restart your CNI during Rewriting, or pods may fail to start for hours.',
+    ),
+    ...notes(
+      'check',
+      !tokens.known && `Cannot estimate the wait for tokens: ${tokens.message}`,
+      unready.length > 0 &&
+        `These workloads have no ready pod. If that lasts, Ichor does not restart them or wait for their tokens: ${someNames(unready, 20)}.`,
+      issuer &&
+        `Tokens name the external issuer ${issuer}. The rotation waits after Accepting, so that you can publish the new JWKS there.`,
+      context.record === undefined &&
+        context.nodes.some(({ keys }) => keys.value.serviceAccount?.accepted.length) &&
+        'The control planes accept other service-account keys too. Those stay valid.',
+    ),
+    ...notes(
+      'lockout',
+      `Service-account tokens that were copied out of the cluster stop working in ${swaps ? 'Issuing' : 'Dropping'}.`,
+      !swaps &&
+        policy !== 'Rolling' && [
+          'So do the tokens that a workload requests itself, as Calico, Istio and Vault clients do, unless it is restarted.',
+          'Use --restart-workloads or --wait-for-clients.',
+        ],
+    ),
+    ...notes(
+      'background',
+      invalidates && 'Pods that are not restarted get 401 from the API until their kubelet renews their token.',
+      !swaps &&
+        policy === 'Rolling' && [
+          'Tokens that a workload requests itself, as Calico, Istio and Vault clients do, stop working in Dropping unless the restart renews them.',
+          'Only --wait-for-clients waits for them.',
+        ],
+    ),
+  ];
+}

@@ -1,0 +1,42 @@
+/**
+ * Where a plan shows a note. The first two are the warnings, and must apply to this cluster.
+ * - `risk`: it may cost data or access, or block the rotation.
+ * - `check`: the user must do or decide something.
+ * - `lockout`: who loses access, and when.
+ * - `interruption`: what is restarted or closed.
+ * - `background`: general knowledge, shown on request.
+ */
+export const RANKS = ['risk', 'check', 'lockout', 'interruption', 'background'] as const;
+
+export type Rank = (typeof RANKS)[number];
+
+/** One statement of a plan. */
+export interface Note {
+  readonly rank: Rank;
+  /** Names no flag, because the UI shows it too. */
+  readonly text: string;
+  /** What to do about it on the command line. */
+  readonly hint?: string;
+}
+
+/** A text, a text with its hint, or nothing if the note does not apply. */
+export type Draft = string | readonly [text: string, hint: string] | false | undefined;
+
+/** The drafts that apply, as notes of one rank. */
+export function notes(rank: Rank, ...drafts: readonly Draft[]): Note[] {
+  return drafts.flatMap((draft) => {
+    if (!draft) return [];
+    return typeof draft === 'string' ? { rank, text: draft } : { rank, text: draft[0], hint: draft[1] };
+  });
+}
+
+/** Each note once, the most important first. */
+export function ranked(all: readonly Note[]): Note[] {
+  const unique = [...new Map(all.map((note) => [note.text, note])).values()];
+  return RANKS.flatMap((rank) => unique.filter((note) => note.rank === rank));
+}
+
+/** A note as the CLI prints it. */
+export function noteText({ text, hint }: Note): string {
+  return hint === undefined ? text : `${text} ${hint}`;
+}

@@ -1,0 +1,136 @@
+import {
+  abandonableAt,
+  type JoinTarget,
+  type OperationStage,
+  type Target,
+  targetsOfOperation,
+  tracksOf,
+} from '../../api/v1alpha1/index.ts';
+import { type Plan as CaPlan, countRestarts, planOf } from './ca/plan.ts';
+import { type Durations, durationsOf, outagesOf, type PlanOutage } from './ca/plan-durations.ts';
+import { caNotes } from './ca/plan-warnings.ts';
+import { type Context, controlPlanes } from './context.ts';
+import { setAsideWarnings } from './excluded.ts';
+import { joinPlan } from './join/plan.ts';
+import { joinTargets } from './join/state.ts';
+import { joinTrack } from './join/track.ts';
+import { keysOf } from './keys/context.ts';
+import { type KeyPlan, planKeys, RESTART_MS } from './keys/plan.ts';
+import { concernsWorkers } from './membership/standing.ts';
+import { type Note, notes } from './notes.ts';
+import type { Observation } from './observation.ts';
+import { stagesFor } from './stages.ts';
+import { stageSummary } from './summaries.ts';
+import { contextOf } from './tracks.ts';
+import { upgraderWarnings } from './upgraders/wait.ts';
+import { idleOptionWarnings } from './workloads/plan.ts';
+
+/** What a rotation of any set of secrets will do. It holds no secret, and its fields are released JSON. */
+export interface Plan {
+  readonly targets: readonly Target[];
+  readonly compromised: boolean;
+  readonly nodes: readonly { readonly name: string; readonly role: string; readonly address: string }[];
+  readonly stages: readonly { readonly name: OperationStage; readonly summary: string }[];
+  readonly apiServerRestarts: number;
+  readonly reboots: CaPlan['reboots'];
+  readonly rebootsWorkers: boolean;
+  readonly outages: readonly PlanOutage[];
+  /** Without the hand-off, the rewrites and the wait for tokens. */
+  readonly aboutMs: number;
+  readonly notes: readonly Note[];
+  readonly pointOfNoReturn: { readonly stage: OperationStage; readonly why: string };
+  /** The details of each track. */
+  readonly ca?: CaPlan;
+  readonly keys?: KeyPlan;
+  readonly join: readonly JoinTarget[];
+}
+
+/** Combines the facts of every track, from one observation of an operation that has not started. */
+export function planFor(observation: Observation, settings: Context['settings'], measured: Partial<Durations>): Plan {
+  const context = contextOf(observation, settings);
+  const { operation, machines } = context.observation;
+  const [tracks, targets] = [tracksOf(operation.spec), targetsOfOperation(operation)];
+  const ca = tracks.includes('ca') ? planOf(observation, settings, measured) : undefined;
+  const keys = tracks.includes('keys') ? planKeys(keysOf(context)) : undefined;
+  const join = tracks.includes('join') ? joinPlan(context) : undefined;
+  const planes = controlPlanes(context).length;
+  // The tracks share their applies, so the one with the most restarts sets the number.
+  const joinRestarts = join && joinTrack.restartsApiServer(context) ? planes : 0;
+  const restarts = Math.max(countRestarts(context), joinRestarts, keys?.apiServerRestarts ?? 0);
+  const { atLeast = 0, atMost = 0 } = ca?.reboots ?? {};
+  const joinReboots = join?.reboots ?? 0;
+  const stages = stagesFor(context);
+  const stage = stages.find((each) => !abandonableAt(each, targets).abandonable) ?? 'Finalizing';
+  return {
+    targets,
+    compromised: operation.spec.rotation?.compromised === true,
+    nodes: machines.map(({ name, role, address }) => ({ name, role, address })),
+    stages: stages.map((name) => ({
+      name,
+      summary: (keys?.swapsSigner && SWAP_SUMMARIES[name]) ?? stageSummary(operation.spec, name),
+    })),
+    apiServerRestarts: restarts,
+    reboots: { atLeast: atLeast + joinReboots, atMost: atMost + joinReboots },
+    rebootsWorkers: joinReboots > 0 && machines.length > planes,
+    outages: outagesOf(context, { restarts, reboots: atLeast || Math.min(joinReboots, planes) }, durationsOf(measured)),
+    aboutMs: (ca?.aboutMs ?? 0) + (restarts - countRestarts(context)) * RESTART_MS + (join?.aboutMs ?? 0) || RESTART_MS,
+    notes: [
+      ...commonNotes(context, atMost + joinReboots > 0),
+      ...(ca ? caNotes(context) : []),
+      ...(keys?.notes ?? []),
+      ...(join?.notes ?? []),
+    ],
+    pointOfNoReturn: { stage, why: abandonableAt(stage, targets).why },
+    ...(ca && { ca }),
+    ...(keys && { keys }),
+    join: join ? joinTargets(observation) : [],
+  };
+}
+
+const SWAP_SUMMARIES: Readonly<Partial<Record<OperationStage, string>>> = {
+  Accepting: 'verify the current key',
+  Issuing: 'replace the key, which invalidates every token',
+  Rewriting: 'restart the workloads',
+  Dropping: 'verify the new key',
+};
+
+function commonNotes({ observation, setAside = [], settings, targets: cas }: Context, reboots: boolean): Note[] {
+  const { operation, store } = observation;
+  const { spec } = operation;
+  const targets = targetsOfOperation(operation);
+  const isLeak = spec.rotation?.compromised === true;
+  const effects = {
+    changesRootCa: targets.includes('kubernetes'),
+    changesSigner: targets.includes('service-account'),
+    reboots,
+  };
+  // After a leak, Rolling is the default and no choice of the user's.
+  const restartWorkloads = isLeak && spec.restartWorkloads === 'Rolling' ? 'System' : spec.restartWorkloads;
+  return [
+    ...notes(
+      'risk',
+      isLeak &&
+        'Someone who uses the old secrets during the rotation can read the new ones. Restrict ports 50000, 50001, 6443, 2379, 2380, 2383 and 10250 first.',
+      ...upgraderWarnings(observation),
+      settings.tokenWaitLimitMs !== undefined && [
+        `For rehearsals only: every wait is cut to ${settings.tokenWaitLimitMs / 1_000} s. On a real cluster, pods may get 401 until their token is renewed, extension API servers may miss the new aggregator CA, and a late API server may undo the reset of extension-apiserver-authentication.`,
+        'Leave out --settle there.',
+      ],
+    ),
+    ...notes(concernsWorkers(operation) ? 'risk' : 'check', ...setAsideWarnings({ operation, machines: setAside })),
+    ...notes(
+      'check',
+      cas.length > 0 &&
+        store.material !== undefined &&
+        `rotation.yaml holds an unfinished rotation of ${cas.map(({ name }) => name).join(', ')}. Ichor resumes it with the same CAs and generates no new ones.`,
+      ...idleOptionWarnings({ ...spec, restartWorkloads }, effects),
+      'Do not apply generated machine configs, add control planes or upgrade until the rotation is complete.',
+    ),
+    ...notes(
+      'background',
+      isLeak &&
+        effects.changesRootCa &&
+        'After a leak, the root CA bundle is removed at the end of Issuing, and workloads restart again so that none trusts the old CA.',
+    ),
+  ];
+}
