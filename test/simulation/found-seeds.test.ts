@@ -141,6 +141,29 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
       ],
     },
   ],
+  [
+    'a key rotation is aborted while an API server restarts',
+    'gone',
+    {
+      ...plain('3+2', [], 5_114),
+      shape: 'legacy',
+      spec: {
+        type: 'KeyRotation',
+        keyRotation: { targets: ['etcd-encryption', 'service-account'], provider: 'aesgcm', resources: ['configmaps'] },
+      },
+      happenings: [{ at: 24_614, what: 'delete' }],
+    },
+  ],
+  [
+    'someone rotates the encryption key by hand, with a bootstrap Secret stored',
+    'done',
+    brisk('1+0', ['etcd'], {
+      happenings: [
+        { at: 1_000, what: 'rotate-key' },
+        { at: 0, what: 'pause', forMs: 300_000 },
+      ],
+    }),
+  ],
 ];
 
 describe('what the swarm found', () => {

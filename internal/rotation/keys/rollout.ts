@@ -2,7 +2,7 @@ import type { Reason } from '../../../api/v1alpha1/index.ts';
 import { type Context, elapsedSince, type KnownMachine } from '../context.ts';
 import { type Blocker, blockedBy, type Decision, PROVING_RECHECK_MS, type StatusPatch, waitFor } from '../decision.ts';
 import { sinceLastChange } from '../hold.ts';
-import { unproved } from '../proof.ts';
+import { lastApply, unproved } from '../proof.ts';
 import type { Change, Track } from '../track.ts';
 import { type KeyContext, type KeyNode, keysOf, perform } from './context.ts';
 import { STEP_WORDS } from './effects.ts';
@@ -75,6 +75,9 @@ function changeOf(context: KeyContext, node: KeyNode, goal: Position): Change | 
   const position = (isLagging && !isAnyAhead && POSITIONS[previous]) || goal;
   const isSuperseded = indexes.includes(0) && !isAt(context, node, 'Before');
   const isReady = node.apiServer?.known === true && node.apiServer.value.ready;
+  // A second config during a restart causes another restart, and the first one would pass for it.
+  const sinceApply = elapsedSince(context.shared, lastApply(context.shared, node)?.appliedAt);
+  const mayBeRestarting = (goal === 'Before' || isSuperseded) && sinceApply < context.shared.settings.graceMs;
   return {
     part: { position },
     reason: ROLLOUT_REASONS[position],
@@ -84,7 +87,7 @@ function changeOf(context: KeyContext, node: KeyNode, goal: Position): Change | 
     changesCas: false,
     isLagging,
     // An API server that lacks a key in use, or that the new config has broken, only recovers through another config.
-    isCutOff: !isReady && (isSuperseded || !indexes.includes(previous)),
+    isCutOff: !isReady && !mayBeRestarting && (isSuperseded || !indexes.includes(previous)),
     mark: () => ({ ...UNVERIFIED, ...(!isRemoval(goal) && { rewrite: undefined }) }),
   };
 }

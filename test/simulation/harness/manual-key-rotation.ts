@@ -1,4 +1,5 @@
-import { type StorageKey, storageKeysOf, writeSecret } from '../../../internal/simulator/encryption.ts';
+import { IDENTITY, keysFor, type StorageKey, storageKeysOf } from '../../../internal/simulator/encryption.ts';
+import { storedObjects, storeUnder, unreadableObjects } from '../../../internal/simulator/kube/at-rest.ts';
 import type { SimMachine } from '../../../internal/simulator/machine.ts';
 import { isApiServerReady, storeConfiguration } from '../../../internal/simulator/transitions.ts';
 import type { World } from '../../../internal/simulator/world.ts';
@@ -66,7 +67,9 @@ function hasReadItsKeys({ plane, config }: SimMachine): boolean {
 }
 
 function rewriteSecrets(world: World, through: SimMachine): void {
-  for (const name of world.kubernetes.secrets.keys()) writeSecret(world, through, name);
+  const unreadable = new Set(unreadableObjects(world, through).map(({ name }) => name));
+  for (const object of storedObjects(world).filter(({ name }) => !unreadable.has(name)))
+    storeUnder(world, { ...object, key: keysFor(through, object.resource)[0] ?? IDENTITY });
   world.trace('a person has written every Secret again');
 }
 
