@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { countFailure } from './failures.ts';
+import { countFailure, keepsFailing } from './failures.ts';
 
 describe('failures in a row', () => {
   it('are the same failure though it counts seconds, and begin anew with another one', () => {
@@ -21,5 +21,20 @@ describe('failures in a row', () => {
     countFailure(failures, `the new CA (${'a'.repeat(64)}) expired; it is 2026-11-05T12:00:00.000Z`);
 
     expect(countFailure(failures, `the new CA (${'b'.repeat(64)}) expired; it is 2026-11-05T12:00:02.000Z`)).toBe(2);
+  });
+});
+
+describe('a step that fails in different ways', () => {
+  const tries = (count) =>
+    Array.from({ length: count }, (_, index) => [
+      { reason: 'VerifyingKeys', message: 'verifying tokens' },
+      { reason: 'CallFailed', message: `verify-tokens: cause ${index}` },
+    ]).flat();
+
+  it('blocks after eight failures, and only those since the last progress count', () => {
+    const progress = { reason: 'StageProved', message: 'entering Issuing' };
+
+    expect(keepsFailing({ history: tries(8) }, 'verifying tokens')).toBe(true);
+    expect(keepsFailing({ history: [...tries(8), progress, ...tries(7)] }, 'verifying tokens')).toBe(false);
   });
 });

@@ -21,7 +21,7 @@ import { type Stopping, stopApiServer } from './act/api-server.ts';
 import { type EffectOutcome, outcomeOf } from './act/effect-error.ts';
 import { newCa } from './act/store.ts';
 import { ClientWatch } from './clients/watch.ts';
-import { countFailure, type Failures } from './failures.ts';
+import { countFailure, type Failures, keepsFailing } from './failures.ts';
 import { createIdentities, type Identities, type IssueLeaf } from './identities.ts';
 import { createMemory, type Memory, type Observed } from './observe/observe.ts';
 import type { ConfigReader } from './observe/standing.ts';
@@ -242,7 +242,7 @@ async function failed(
   const message = `${effect.kind}${machine === undefined ? '' : ` on ${machine}`}: ${messageOf(what.failure)}`;
   const count = countFailure(shell.failures, message);
   const recheckAfterMs = Math.min(AFTER_FAILURE_MS * 2 ** (count - 1), BLOCKED_RECHECK_MS);
-  const kind = count < FAILURES_TO_BLOCK ? 'wait' : 'blocked';
+  const kind = count >= FAILURES_TO_BLOCK || keepsFailing(operation.status, what.decision.message) ? 'blocked' : 'wait';
   const decision: Decision = { kind, reason: 'CallFailed', message, recheckAfterMs };
   const stored = await write(shell, observation, operation, { decision, patch });
   return { decision, observation, operation: stored, recheckAfterMs };
