@@ -1,8 +1,10 @@
+import type { CommandText } from '../../api/v1alpha1/index.ts';
 import { shellQuote } from '../../pkg/files/index.ts';
 import type { Runner } from '../operations/operations.ts';
 import { StoreError } from '../store/index.ts';
 import { CliError } from './cli-error.ts';
-import { type Invocation, type OptionValues, text } from './command.ts';
+import { type Command, type Invocation, type OptionValues, text } from './command.ts';
+import { COMMANDS } from './commands/index.ts';
 import type { RegisteredCluster } from './kubernetes/open-registered.ts';
 import { holderOf, type OpenCluster, type OpenOptions, openCluster } from './open-cluster.ts';
 
@@ -86,7 +88,19 @@ export function directoryOption(target: Target): string {
   return target.kind === 'directory' ? ` --dir ${shellQuote(target.directory)}` : '';
 }
 
-/** A command to suggest for this cluster, safe to paste. */
+/** A command to suggest for this cluster, safe to paste. It gets only the options that it accepts. */
 export function commandFor(invocation: Pick<Invocation, 'options'>, target: Target, words: string): string {
-  return `ichor ${words} ${selectionOf(invocation, target).map(shellQuote).join(' ')}`;
+  const isNamed = ({ path, alias }: Command): boolean =>
+    [path, [...path.slice(0, -1), alias]].some((name) => `${words} `.startsWith(`${name.join(' ')} `));
+  const accepted = COMMANDS.find(isNamed)?.options.flatMap(({ flags }) => flags.split(/[ ,]+/));
+  // The selection is a list of flags, each followed by its value.
+  const kept = selectionOf(invocation, target).filter(
+    (_, index, all) => accepted?.includes(all[index - (index % 2)] ?? '') ?? true,
+  );
+  return ['ichor', words, ...kept.map(shellQuote)].join(' ');
+}
+
+/** Writes the commands of remedies in the same way. */
+export function remedyCommands(invocation: Pick<Invocation, 'options'>, target: Target): CommandText {
+  return (args) => commandFor(invocation, target, args.map(shellQuote).join(' '));
 }

@@ -14,11 +14,15 @@ import { createOutput, mayColor, type OutputFormat } from './output.ts';
  * @param argv what follows the program's name
  * @returns the exit code; see `EXIT_CODES`
  */
-export async function runCli(argv: readonly string[], environment: CliEnvironment): Promise<number> {
+export async function runCli(
+  argv: readonly string[],
+  environment: CliEnvironment,
+  commands: readonly Command[] = COMMANDS,
+): Promise<number> {
   let exit: ExitName = 'ok';
   // Registering every option of every command would slow each start.
-  const named = COMMANDS.filter(({ path }) => path.every((word, index) => word === argv[index]));
-  const program = createProgram(named.length > 0 ? named : COMMANDS, environment, (ended) => {
+  const named = commands.filter(({ path }) => path.every((word, index) => word === argv[index]));
+  const program = createProgram(named.length > 0 ? named : commands, environment, (ended) => {
     exit = ended;
   });
   try {

@@ -6,8 +6,7 @@ import type { Explanation } from '../../rotation/ca/explain.ts';
 import { clientLines } from '../clients/text.ts';
 import { flag, type Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { openTarget, runnerOf } from '../open-target.ts';
-import { remedyCommands } from '../remedy-commands.ts';
+import { openTarget, remedyCommands, runnerOf } from '../open-target.ts';
 import { textTable } from '../text-table.ts';
 import { factsOf } from './get.ts';
 

@@ -1,0 +1,90 @@
+import { describe, expect, it } from 'vitest';
+import { adviceText, REASONS, TARGETS } from '../../../api/v1alpha1/index.ts';
+import { anObservation } from '../../../test/builders/rotation.ts';
+import { parseCommand } from '../../../test/support/parse-command.ts';
+import { decide } from '../decide.ts';
+import { remediesFor, remediesOf } from './index.ts';
+import { DRAFT_UID } from './remedy.ts';
+
+function withOperation(observation, { spec = {}, metadata = {} }) {
+  const { operation } = observation;
+  return {
+    ...observation,
+    operation: { ...operation, metadata: { ...operation.metadata, ...metadata }, spec: { ...operation.spec, ...spec } },
+  };
+}
+
+/** The remedies of a cluster that is blocked, in a few words each. */
+function remediesIn(observation) {
+  const decision = decide({ ...observation, now: observation.now + 3_600_000 });
+  expect(decision.kind).toBe('blocked');
+  return remediesOf(decision, observation).map(({ action, node, args }) => (args ?? [action, node]).join(' ').trim());
+}
+
+const off = (node, stage) =>
+  anObservation({ targets: ['talos', 'etcd'], workers: 1, stage, except: { [node]: { unknown: 'unreachable' } } });
+
+describe('remedies', () => {
+  it('offer to exclude a worker that is off, and to abort while that is possible', () => {
+    expect(remediesIn(off('w1', 'Accepting'))).toEqual(
+      expect.arrayContaining(['power-on w1', 'operation resume --exclude-node w1', 'operation abort rotate-1']),
+    );
+  });
+
+  it('offer to retire a control plane, but neither its exclusion nor an abort past the point of no return', () => {
+    const remedies = remediesIn(off('cp2', 'Dropping'));
+
+    expect(remedies).toEqual(expect.arrayContaining(['power-on cp2', 'operation retire-node --node cp2']));
+    expect(remedies.join()).not.toMatch(/exclude|abort/);
+  });
+
+  it('keep the earlier exclusions, because the option replaces the list', () => {
+    const observation = withOperation(off('w1', 'Accepting'), { spec: { excludeNodes: ['w9'] } });
+
+    expect(remediesIn(observation)).toContain('operation resume --exclude-node w9,w1');
+  });
+
+  it('name no operation command before the operation exists', () => {
+    const observation = withOperation(off('w1', 'Pending'), { metadata: { uid: DRAFT_UID } });
+    const blocker = { reason: 'MachineUnknown', message: 'w1 is unreachable' };
+
+    const text = adviceText({ ...blocker, remedies: remediesFor(blocker, observation) });
+
+    expect(text).toContain('Repeat the command with --exclude-node w1');
+    expect(text).not.toContain('ichor operation');
+  });
+
+  it('never advise a reboot that would cost etcd its quorum', () => {
+    const except = {
+      cp1: { talos: { etcdService: { running: false, healthy: false } } },
+      cp2: { apiServer: { ready: false, message: 'etcd failed' } },
+    };
+    const remedies = remediesIn(anObservation({ targets: ['etcd'], stage: 'Dropping', except }));
+
+    expect(remedies.filter((each) => each.startsWith('reboot'))).toEqual(['reboot cp1']);
+  });
+
+  it("prefer a blocker's own", () => {
+    const own = { action: 'fix', description: 'Replace the disk.' };
+
+    expect(remediesFor({ reason: 'EtcdAlarm', message: '', remedies: [own] }, off('w1', 'Dropping'))).toEqual([own]);
+  });
+
+  it('exist for every reason, and their commands are accepted by the parser', async () => {
+    const rotation = { spec: { type: 'Rotation', rotation: { targets: TARGETS, compromised: true, nodes: [] } } };
+    const observations = ['Pending', 'Accepting', 'Dropping'].flatMap((stage) =>
+      ['w1', 'cp2'].map((node) => withOperation(off(node, stage), rotation)),
+    );
+    const drafts = observations.map((each) => withOperation(each, { metadata: { uid: DRAFT_UID } }));
+    const remedies = [...observations, ...drafts].flatMap((observation) =>
+      Object.keys(REASONS).flatMap((reason) => remediesFor({ reason, message: '' }, observation)),
+    );
+    const lines = remedies.flatMap(({ action, args }) =>
+      args === undefined ? [] : [...(action === 'rerun' ? ['cluster', 'rotate'] : []), ...args].join(' '),
+    );
+
+    expect(remedies.filter(({ description }) => !/\.$/.test(description))).toEqual([]);
+    expect(new Set(lines).size).toBeGreaterThan(15);
+    for (const line of new Set(lines)) await parseCommand(line.split(' '));
+  });
+});
