@@ -4,8 +4,7 @@ import { documentsIn } from '../../../internal/store/index.ts';
 import { readRetiredKeys, retireKeys } from '../../../internal/store/retired-keys.ts';
 import { cipherFingerprint } from '../../../pkg/machineconfig/index.ts';
 import { createEncryptionKey } from '../../../pkg/pki/index.ts';
-import { KEY_CHECKERS } from '../harness/checkers/keys.ts';
-import { run } from '../harness/index.ts';
+import { KEY_CHECKERS, run } from '../harness/index.ts';
 import { keyRotation } from '../key-scenarios.ts';
 import { failuresOf } from '../verdict.ts';
 

@@ -14,9 +14,16 @@ import {
 } from '../../../internal/simulator/index.ts';
 import { layoutPatch, readLayout, renderLayout } from '../../../pkg/machineconfig/index.ts';
 import { createEncryptionKey, signToken } from '../../../pkg/pki/index.ts';
-import { KEY_CHECKERS } from '../harness/checkers/keys.ts';
 import { schedule } from '../harness/happenings.ts';
-import { type Checker, type Moment, type RunResult, run, type Scenario, singleFaults } from '../harness/index.ts';
+import {
+  type Checker,
+  KEY_CHECKERS,
+  type Moment,
+  type RunResult,
+  run,
+  type Scenario,
+  singleFaults,
+} from '../harness/index.ts';
 import { keyRotation } from '../key-scenarios.ts';
 import { failuresOf } from '../verdict.ts';
 

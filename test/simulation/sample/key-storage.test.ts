@@ -14,8 +14,7 @@ import {
 } from '../../../internal/simulator/index.ts';
 import { findRemnants } from '../../../pkg/etcd/index.ts';
 import { aSimulatedCluster, exited } from '../../builders/simulated-cli.ts';
-import { KEY_CHECKERS } from '../harness/checkers/keys.ts';
-import { type Moment, type RunResult, run, type Scenario } from '../harness/index.ts';
+import { KEY_CHECKERS, type Moment, type RunResult, run, type Scenario } from '../harness/index.ts';
 import { keyRotation } from '../key-scenarios.ts';
 
 const mint = await createMint(2);

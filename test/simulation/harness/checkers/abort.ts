@@ -1,8 +1,21 @@
-import { operationAbandonable } from '../../../../api/v1alpha1/index.ts';
+import {
+  isAtLeast,
+  type OperationStage,
+  type TalosOperation,
+  targetsOfOperation,
+} from '../../../../api/v1alpha1/index.ts';
 import type { Checker } from '../run.ts';
 
 /** So many looks after a deletion it is being taken back, or said to be too late. */
 const LOOKS = 3;
+
+/** As the manual states it. This does not ask the product, whose rule is the one under test. */
+function pointOfNoReturn(operation: TalosOperation): OperationStage {
+  const targets: readonly string[] = targetsOfOperation(operation);
+  const has = (...names: string[]): boolean => names.some((name) => targets.includes(name));
+  if (has('kubernetes', 'etcd', 'etcd-encryption', 'service-account')) return 'Issuing';
+  return has('talos', 'kubernetes-aggregator') ? 'Dropping' : 'Accepting';
+}
 
 /** L6: whoever deletes an operation is rid of it, or is told that it is too late. */
 export function abort(): Checker {
@@ -15,7 +28,7 @@ export function abort(): Checker {
       const { stage, conditions } = operation.status;
       const isHeld = conditions.some((each) => each.type === 'DeletionHeld' && each.status === 'True');
       if (isHeld || stage === 'Done' || faults.looks.length - since < LOOKS) return undefined;
-      if (operationAbandonable(operation).abandonable) return undefined;
+      if (!isAtLeast(stage, pointOfNoReturn(operation))) return undefined;
       return `a deleted operation is in ${stage}, and nobody is told why it goes on`;
     },
     end({ operation }) {

@@ -1,21 +1,35 @@
+import { storedObjects } from '../../../../internal/simulator/index.ts';
 import type { Checker } from '../run.ts';
 
+const CREATE_SECRET = /^POST .*\/kube-system\/secrets$/;
+
 /**
- * S12: a process whose lock was taken over changes nothing any more. The store's
- * lock is asked before every write, and nothing is sent without a write before
- * it; the effect that was under way ends within its deadline, and is waited for.
+ * S12: a process that lost its lock changes nothing more. The store checks the lock before every write, and a write
+ * precedes every effect. The effect that was in progress ends within its deadline, and the next process waits for it.
  */
 export function fenced(): Checker {
+  let creates = 0;
+  let known: ReadonlySet<string> | undefined;
   return {
     property: 'S12 fencing',
-    check({ faults }) {
+    check({ faults, world }) {
       const call = faults.trespasses.find((each) => !isProbe(each));
-      return call === undefined ? undefined : `${call} was sent by a program whose lock another one had taken`;
+      if (call !== undefined) return `${call} was sent by a process that had lost its lock`;
+      if (!faults.fired.some(({ outcome }) => outcome === 'taken-over')) return undefined;
+      // The name of a call does not say which Secret it creates.
+      const [before, createsBefore] = [known, creates];
+      known = new Set(storedObjects(world).map(({ name }) => name));
+      creates = faults.trespasses.filter((each) => CREATE_SECRET.test(each)).length;
+      if (before === undefined || creates === createsBefore) return undefined;
+      const created = [...known].find((name) => !before.has(name) && !name.startsWith('ichor-key-rotation-'));
+      return created && `the Secret ${created} was created by a process that had lost its lock`;
     },
   };
 }
 
 /** Whether a call only checks a token, or creates or deletes one of Ichor's test Secrets. A verification runs to its end. */
 export function isProbe(call: string): boolean {
-  return /^POST .*\/(tokenreviews|token|kube-system\/secrets)$|^DELETE .*\/secrets\/ichor-key-rotation-/.test(call);
+  return (
+    CREATE_SECRET.test(call) || /^POST .*\/(tokenreviews|token)$|^DELETE .*\/secrets\/ichor-key-rotation-/.test(call)
+  );
 }

@@ -1,4 +1,4 @@
-import { JOIN_TARGETS, KEY_TARGETS, rotationTargetsOf } from '../../../../api/v1alpha1/index.ts';
+import { type OperationSpec, type TrackName, tracksOf } from '../../../../api/v1alpha1/index.ts';
 import type { Checker, Scenario } from '../run.ts';
 import { abort } from './abort.ts';
 import { apiAvailable } from './api-available.ts';
@@ -17,7 +17,7 @@ import { gateReleased } from './gate-released.ts';
 import { handOff } from './hand-off.ts';
 import { issuance } from './issuance.ts';
 import { JOIN_CHECKERS } from './join.ts';
-import { KEY_CHECKERS, KEY_TRACK_CHECKERS, ROLLOUT_CHECKERS } from './keys.ts';
+import { KEY_TRACK_CHECKERS, oneRestart } from './keys.ts';
 import { keysDurable } from './keys-durable.ts';
 import { kubeletsServed } from './kubelets-served.ts';
 import { leastSpread } from './least-spread.ts';
@@ -40,39 +40,36 @@ import { trustOverlap } from './trust-overlap.ts';
 import { truthful } from './truthful.ts';
 import { validInTime } from './valid-in-time.ts';
 import { oldCaDistrusted, restartBudget } from './workloads.ts';
-/** Every property that a run is held to; each run has checkers of its own. */
-export const CHECKERS: readonly (() => Checker)[] = [
+
+type Checkers = readonly (() => Checker)[];
+
+/** The invariants of every operation. Those about CAs also show that other tracks leave the CAs alone. */
+const COMMON: Checkers = [
   trustOverlap,
   kubeletsServed,
   apiAvailable,
-  handOff,
+  oneRestart,
   quorum,
-  keysDurable,
-  noEarlyDrop,
   noOrphanAnchor,
   secretsReadable,
-  tokensAccepted,
-  foreignBytes,
   foreignCordonKept,
   stageMonotone,
-  everyMachineCounted,
   oneGate,
   storageAway,
-  effectBudget,
   noLeak,
   leastSpread,
+  confirmedOnly,
   deletionSafe,
   truthful,
   evidenceFresh,
   fenced,
   authenticatedPeer,
   issuance,
-  soundRecord,
   validInTime,
   recoverable,
-  declaredRequests,
   failClosed,
   recovery,
+  restartBudget,
   noStorm,
   loud,
   abort,
@@ -80,19 +77,32 @@ export const CHECKERS: readonly (() => Checker)[] = [
   gateReleased,
 ];
 
-/** These assume that nothing but CAs changes. */
-const FOR_CAS_ALONE: readonly (() => Checker)[] = [tokensAccepted, foreignBytes, effectBudget, declaredRequests];
+const OF_TRACK: Readonly<Record<TrackName, Checkers>> = {
+  ca: [handOff, keysDurable, noEarlyDrop, everyMachineCounted, soundRecord, oldCaDistrusted],
+  keys: KEY_TRACK_CHECKERS,
+  join: JOIN_CHECKERS,
+  repair: [],
+};
 
-/** The properties of a scenario's operation type and targets. */
-export function checkersFor({ spec, targets: cas }: Scenario): readonly (() => Checker)[] {
-  if (spec?.type !== 'Rotation') return spec?.type === 'KeyRotation' ? KEY_CHECKERS : CHECKERS;
-  const targets = rotationTargetsOf(spec.rotation);
+/** These know only which bytes, effects and requests the CA track needs. */
+const OF_CAS_ALONE: Checkers = [foreignBytes, effectBudget, declaredRequests];
+
+function checkersOf(tracks: readonly TrackName[]): Checkers {
   return [
-    ...(cas.length > 0 ? CHECKERS.filter((each) => !FOR_CAS_ALONE.includes(each)) : ROLLOUT_CHECKERS),
-    ...(KEY_TARGETS.some((each) => targets.includes(each)) ? KEY_TRACK_CHECKERS : [tokensAccepted]),
-    ...(JOIN_TARGETS.some((each) => targets.includes(each)) ? JOIN_CHECKERS : []),
-    confirmedOnly,
-    restartBudget,
-    oldCaDistrusted,
+    ...COMMON,
+    ...tracks.flatMap((track) => OF_TRACK[track]),
+    ...(tracks.includes('keys') ? [] : [tokensAccepted]),
+    ...(tracks.join() === 'ca' ? OF_CAS_ALONE : []),
   ];
+}
+
+/** The invariants of a rotation of CAs. */
+export const CHECKERS: Checkers = checkersOf(['ca']);
+
+/** The invariants of a rotation of keys. */
+export const KEY_CHECKERS: Checkers = checkersOf(['keys']);
+
+/** The invariants of the tracks that a scenario runs. */
+export function checkersFor({ spec }: Scenario): Checkers {
+  return checkersOf(tracksOf({ type: 'CARotation', ...spec } as OperationSpec));
 }

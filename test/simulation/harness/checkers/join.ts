@@ -41,9 +41,8 @@ function hasOld({ world }: Moment, machine: SimMachine, target: JoinTarget): boo
   return valueIn(machine.join.secrets, target) === inBundle(world.bundle, target);
 }
 
-/** S4: the store holds every new secret that a node has, and the key of earlier backups. No secret is logged. */
+/** S4: the store holds every new secret that a node has, and the key of earlier backups. */
 function secretsKept(): Checker {
-  const seen = new Set<string>();
   return {
     property: 'S4 join secrets are durable',
     check(moment) {
@@ -54,17 +53,11 @@ function secretsKept(): Checker {
         const known = [inBundle(world.bundle, target), inBundle(bundle, target)];
         for (const { name, config } of world.machines()) {
           const value = valueIn(joinOf(config).secrets, target);
-          seen.add(value);
           if (!known.includes(value) && !record.includes(value)) return `${name} has the only copy of its ${target}`;
         }
       }
       const hasNewIdentity = !bundle.clusterSecret.equals(world.bundle.clusterSecret);
       return hasNewIdentity && !store.texts.has(BACKUP_KEYS_DOCUMENT) ? 'the old backup key is lost' : undefined;
-    },
-    end({ store }) {
-      const text = JSON.stringify([[...store.operations.values()], store.audit]);
-      const isLogged = [...seen].some((value) => value !== '' && text.includes(value));
-      return isLogged ? 'a join secret appears in the status or the audit log' : undefined;
     },
   };
 }

@@ -1,16 +1,9 @@
 import { isAtLeast } from '../../../../api/v1alpha1/index.ts';
 import { isApiServerReady, type SimMachine } from '../../../../internal/simulator/index.ts';
 import type { Checker, Moment } from '../run.ts';
-import { abort } from './abort.ts';
-import { fenced } from './fenced.ts';
 import { keysReplaced, keysRestored } from './keys-replaced.ts';
-import { loud } from './loud.ts';
-import { noStorm } from './no-storm.ts';
 import { othersOf } from './others.ts';
-import { quiet } from './quiet.ts';
 import { revertsOf } from './reverts.ts';
-import { secretsReadable } from './secrets-readable.ts';
-import { stageMonotone } from './stage-monotone.ts';
 
 /** The properties of the encryption key and the service-account key. */
 export const KEY_TRACK_CHECKERS: readonly (() => Checker)[] = [
@@ -20,21 +13,6 @@ export const KEY_TRACK_CHECKERS: readonly (() => Checker)[] = [
   keysReplaced,
   keysRestored,
 ];
-
-/** The properties of any rotation that changes no CA. */
-export const ROLLOUT_CHECKERS: readonly (() => Checker)[] = [
-  secretsReadable,
-  oneRestart,
-  stageMonotone,
-  fenced,
-  noStorm,
-  loud,
-  abort,
-  quiet,
-];
-
-/** The properties that a key rotation is held to. */
-export const KEY_CHECKERS: readonly (() => Checker)[] = [...ROLLOUT_CHECKERS, ...KEY_TRACK_CHECKERS];
 
 type TokenKeys = NonNullable<NonNullable<SimMachine['plane']>['apiServer']['tokenKeys']>;
 
@@ -105,7 +83,7 @@ function invalidatesTokens({ keyRotation }: NonNullable<Moment['operation']>['sp
 }
 
 /** At most one API server is down, apart from those that someone else took down. */
-function oneRestart(): Checker {
+export function oneRestart(): Checker {
   return {
     property: 'S2 one API server at a time',
     check(moment) {
@@ -127,7 +105,7 @@ function storedText({ store }: Moment): string {
   return [store.document.bundle.secretboxEncryptionSecret?.expose(), atob(plan), ...store.texts.values()].join();
 }
 
-/** The store holds every key that an API server has ever written with, and no key appears in the status or the audit log. */
+/** The store holds every key that an API server has ever written with. */
 function keysKept(): Checker {
   const used = new Set<string>();
   return {
@@ -142,12 +120,6 @@ function keysKept(): Checker {
       return [...used].every((secret) => stored.includes(secret))
         ? undefined
         : 'the store lacks a key that has encrypted objects';
-    },
-    end({ store }) {
-      const text = JSON.stringify([[...store.operations.values()], store.audit]);
-      return [...used, 'PRIVATE KEY'].some((secret) => text.includes(secret))
-        ? 'a key appears in the status or the audit log'
-        : undefined;
     },
   };
 }

@@ -7,6 +7,7 @@ import type { World } from '../../../../internal/simulator/world.ts';
 import { caOf, type SecretsBundle } from '../../../../pkg/bundle/index.ts';
 import type { Fingerprint } from '../../../../pkg/pki/index.ts';
 import type { Moment } from '../run.ts';
+import { rotatedBy } from './targets.ts';
 
 /** Fingerprints of the old and the new CA of a target in this run. */
 export interface OldAndNew {
@@ -114,11 +115,11 @@ export function readable(moment: Moment, stage: OperationStage): readonly SimMac
   return required(moment).filter(({ name }) => !isNew(name));
 }
 
-/** The machines that a rotation must wait for. Workers hold neither the etcd CA nor the aggregator CA. */
+const NOT_ON_WORKERS: readonly string[] = ['etcd', 'kubernetes-aggregator', 'etcd-encryption', 'service-account'];
+
+/** The machines that a rotation must wait for. */
 export function required({ world, scenario, operation }: Moment): readonly SimMachine[] {
-  const sparesWorkers =
-    operation?.spec.type === 'CARotation' &&
-    !scenario.targets.some((each) => each === 'talos' || each === 'kubernetes');
+  const sparesWorkers = rotatedBy(scenario).every((target) => NOT_ON_WORKERS.includes(target));
   return registered(world).filter(
     ({ name, role }) => role === 'controlplane' || !(sparesWorkers || operation?.spec.excludeNodes?.includes(name)),
   );

@@ -1,22 +1,60 @@
-import { CA_TARGETS } from '../../../../api/v1alpha1/index.ts';
+import { CA_TARGETS, type OperationStatus } from '../../../../api/v1alpha1/index.ts';
+import type { SecretsBundle } from '../../../../pkg/bundle/index.ts';
 import type { Checker } from '../run.ts';
 
-/** S16: no key bytes in status, audit or story: neither PEM, nor base64 of it, nor any line of it. */
+/** The fields of a machine config that hold one of the nine secrets, in either shape. */
+const SECRET_FIELD = /^[ -]*(?:key|secret|clusterSecret|token|\w+EncryptionSecret): ["']?([\w+/=.]{16,})/gm;
+const PRIVATE_KEY = /-----BEGIN [\w ]*PRIVATE KEY-----[^-]+/g;
+
+/** A shorter piece of a secret may be a header that all keys of its type share, or appear by chance. */
+const PIECE = 32;
+
+/** S16: no old or new secret appears in a status, the audit log, the evidence or the trace, whole or in part. */
 export function noLeak(): Checker {
+  const configs = new Set<string>();
+  const statuses = new Set<OperationStatus>();
   return {
     property: 'S16 no leak',
-    end({ store, world }) {
-      const text = JSON.stringify([[...store.operations.values()], store.audit, world.lines]);
-      if (text.includes('PRIVATE KEY')) return 'a private key stands in the status, the audit or the story';
-      for (const target of CA_TARGETS) {
-        for (const generation of [0, 1]) {
-          const pem = world.mint.ca(target, generation).key.expose();
-          const forms = [...pem.split('\n').slice(1, -2), Buffer.from(pem).toString('base64')];
-          const leaked = forms.some((form) => form.length >= 32 && text.includes(form.slice(0, 32)));
-          if (leaked) return `bytes of the key of a ${target} CA stand in the status, the audit or the story`;
-        }
-      }
+    check({ world, operation }) {
+      for (const { config } of world.machines()) configs.add(config);
+      if (operation !== undefined) statuses.add(operation.status);
       return undefined;
     },
+    end({ store, world }) {
+      const said = [...statuses].map(({ message, remedies, conditions }) => [message, remedies, conditions]);
+      const evidence = [...store.texts].filter(([name]) => name.startsWith('evidence-'));
+      const text = JSON.stringify([said, [...store.operations.values()], store.audit, evidence, world.lines]);
+      if (text.includes('PRIVATE KEY')) return 'a private key appears in the output';
+      const secrets = new Set([
+        ...[world.bundle, store.document.bundle].flatMap(secretsOfBundle),
+        ...CA_TARGETS.flatMap((target) => [0, 1].map((each) => world.mint.ca(target, each).key.expose())),
+        ...[...configs].flatMap(secretsOfConfig),
+      ]);
+      const leaked = [...secrets].flatMap(piecesOf).find((piece) => text.includes(piece));
+      return leaked && `the output contains a secret that starts with ${leaked.slice(0, 6)}`;
+    },
   };
+}
+
+function secretsOfBundle(bundle: SecretsBundle): string[] {
+  const { trustdToken, bootstrapToken, clusterSecret, secretboxEncryptionSecret, serviceAccount } = bundle;
+  const secrets = [trustdToken, bootstrapToken, clusterSecret, secretboxEncryptionSecret, serviceAccount.privateKey];
+  return secrets.flatMap((secret) => secret?.expose() ?? []);
+}
+
+function secretsOfConfig(config: string): string[] {
+  const fields = [...config.matchAll(SECRET_FIELD)].map(([, value = '']) => value);
+  return [...fields, ...(config.match(PRIVATE_KEY) ?? [])];
+}
+
+/** The forms in which a secret could appear. The ID of a token, before its dot, is public. */
+function piecesOf(secret: string): string[] {
+  const pem = secret.startsWith('LS0tLS1') ? atob(secret) : secret;
+  if (!pem.startsWith('-----')) return [secret.split('.').at(-1) ?? secret, btoa(secret)];
+  const lines = pem.split('\n').map((line) => line.trim());
+  const body = lines.filter((line) => line.length >= PIECE && !line.startsWith('-----'));
+  const encoded = btoa(pem);
+  const middle = Math.floor(encoded.length / 2);
+  const pieces = [body[0], body.at(-1)].flatMap((line) => line?.slice(-PIECE) ?? []);
+  return [...pieces, encoded.slice(middle, middle + PIECE)];
 }

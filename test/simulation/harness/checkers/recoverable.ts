@@ -1,6 +1,7 @@
-import { CA_TARGETS, rotationTargetsOf } from '../../../../api/v1alpha1/index.ts';
+import { CA_TARGETS } from '../../../../api/v1alpha1/index.ts';
 import type { Checker, Moment } from '../run.ts';
 import { issuerOf, keysHeld, pairOf } from './material.ts';
+import { rotatedBy } from './targets.ts';
 
 /** S20: whatever machines show is signed by a CA whose key is held, and nothing of a bundle but the targets ever changes: backups of etcd stay readable. */
 export function recoverable(): Checker {
@@ -15,11 +16,11 @@ export function recoverable(): Checker {
   };
 }
 
-function changedBesides({ world, store, scenario: { spec } }: Moment): string | undefined {
+function changedBesides({ world, store, scenario }: Moment): string | undefined {
   const born = world.bundle;
   const held = store.document.bundle;
   if (born === held) return undefined;
-  const targets = spec?.type === 'Rotation' ? rotationTargetsOf(spec.rotation) : [];
+  const targets = rotatedBy(scenario);
   const changed = {
     'cluster-identity': held.clusterId !== born.clusterId || !held.clusterSecret.equals(born.clusterSecret),
     'etcd-encryption': held.secretboxEncryptionSecret?.expose() !== born.secretboxEncryptionSecret?.expose(),
