@@ -3,8 +3,9 @@ import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { createMint } from '../../internal/simulator/index.ts';
-import { enumeration, type Part, partsOf, type Shard, shareOf } from './enumeration.ts';
-import { checkersFor, run } from './harness/index.ts';
+import { coverClasses, type Shard } from './class-cover.ts';
+import { enumeration, type Part, partsOf, SELECTION, shareOf } from './enumeration.ts';
+import { checkersFor, type RunResult, run } from './harness/index.ts';
 import { failuresOf } from './verdict.ts';
 
 /** What came of an enumeration, or of one process's share of it. */
@@ -46,12 +47,12 @@ export async function enumerateShard(options: EnumerateOptions, shard: Shard): P
     endedEarly: false,
   };
   for (const part of parts) {
-    for await (const scenario of enumeration([part], { mint, seed, shard })) {
+    for await (const { scenario, attempt } of runsOf(part, { mint, seed, shard })) {
       score.isCut = isAfter(seconds);
       const isEnough = part.mayEndEarly === true && secondsForTheRest !== undefined && isAfter(secondsForTheRest);
       if (isEnough) score.endedEarly = true;
       if (score.isCut || isEnough) break;
-      const result = await run(scenario, { mint, checkers: checkersFor(scenario) });
+      const result = await attempt();
       const failures = failuresOf(scenario, result);
       score.plans += 1;
       score.fired += result.fired.length;
@@ -62,6 +63,21 @@ export async function enumerateShard(options: EnumerateOptions, shard: Shard): P
   }
   score.processorMs = Math.round(process.cpuUsage().user / 1_000);
   return score;
+}
+
+/** A cover chooses its faults during a run, so it has run already. */
+async function* runsOf(
+  part: Part,
+  options: Parameters<typeof enumeration>[1],
+): AsyncGenerator<{ readonly scenario: Scenario; attempt(): Promise<RunResult> }> {
+  const { topology, subject } = part;
+  if (subject !== undefined) {
+    for await (const { scenario, result } of coverClasses({ subject, topology }, options))
+      yield { scenario, attempt: async () => result };
+    return;
+  }
+  for await (const scenario of enumeration([part], options))
+    yield { scenario, attempt: () => run(scenario, { mint: options.mint, checkers: checkersFor(scenario) }) };
 }
 
 /** Goes through all of it, one process for each processor. */
@@ -109,11 +125,13 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
       seconds: { type: 'string', default: '3600' },
       /** The same for the parts that may end early. */
       'seconds-for-the-rest': { type: 'string' },
+      /** Every single fault instead of the selection. The options that choose among those parts imply it. */
+      complete: { type: 'boolean', default: false },
       /** All of these topologies instead of the complete enumeration, as in `1+1,5+0`. */
       topology: { type: 'string' },
       /** Of these topologies: the `usual` sets of targets, the `other` ones, or `every` one. */
       'target-sets': { type: 'string', default: 'usual' },
-      /** Only the parts of these kinds, as in `keys,reverts`. */
+      /** Only the parts of these kinds, as in `keys,reverts` or `classes:abort`. */
       of: { type: 'string' },
       /** Share of the plans, from 0 to 1. */
       share: { type: 'string', default: '1' },
@@ -131,11 +149,15 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
     process.stdout.write(JSON.stringify(score));
   } else {
     const rest = values['seconds-for-the-rest'];
+    const kinds = values.of?.split(',');
+    const isNarrowed = values.topology !== undefined || values.share !== '1' || values['target-sets'] !== 'usual';
+    const isComplete = values.complete || isNarrowed || kinds?.some((kind) => !kind.startsWith('classes'));
+    const parts = isComplete ? partsOf(values.topology, values['target-sets']) : SELECTION;
     const score = await enumerateAll(
       {
         parts: shareOf(
-          partsOf(values.topology, values['target-sets']).filter(
-            ({ of }) => values.of?.split(',').includes(of) ?? true,
+          parts.filter(
+            ({ of, subject = '' }) => kinds?.some((kind) => kind === of || kind === `${of}:${subject}`) ?? true,
           ),
           Number(values.share),
         ),

@@ -7,7 +7,7 @@ import { startAtLowestPriority } from '../support/lowest-priority.ts';
 
 declare module 'vitest' {
   interface ProvidedContext {
-    /** Where the end of the complete enumeration is written. */
+    /** Where the end of the enumeration is written. */
     readonly enumerationEnd: string;
   }
 }
@@ -21,10 +21,10 @@ export interface EnumerationEnd {
 }
 
 /** Past this no plan is begun any more, and the enumeration fails as cut short, s. */
-const WITHIN_S = 14_400;
+const WITHIN_S = 7_200;
 
 /**
- * Global set-up of the `enumeration` project: begins the complete enumeration with the
+ * Global set-up of the `enumeration` project: begins the enumeration with the
  * run and at the lowest priority, because real clusters leave processors idle while they
  * boot. The test, which comes last, waits for the end.
  */

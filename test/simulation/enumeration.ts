@@ -1,5 +1,6 @@
 import { type CaTarget, TARGETS } from '../../api/v1alpha1/index.ts';
 import { BRISK, createRandom, type Fault, type Mint } from '../../internal/simulator/index.ts';
+import type { Shard, Subject } from './class-cover.ts';
 import {
   type Happening,
   pairsOfFaults,
@@ -25,14 +26,29 @@ export interface Part {
    * - `combined`: the same for a rotation of all nine secrets after a leak.
    * - `reverts`: an older config on one node, at every moment of a key rotation.
    * - `aborts`: the deletion of a combined rotation, at every moment until that is too late.
+   * - `classes`: every outcome of one call of each class in each stage of `subject`.
    */
-  readonly of: 'calls' | 'reboots' | 'keys' | 'combined' | 'reverts' | 'aborts';
+  readonly of: 'classes' | 'calls' | 'reboots' | 'keys' | 'combined' | 'reverts' | 'aborts';
+  readonly subject?: Subject;
   readonly targets?: readonly (readonly CaTarget[])[];
   /** Whether the rest of it may be left out where a computer has no time for it. */
   readonly mayEndEarly?: true;
 }
 
-/** What is gone through before anything is released. */
+/** The default, which the nightly tier runs: every class of call in every stage, and samples of the timed parts. */
+export const SELECTION: readonly Part[] = [
+  { topology: '3+1', share: 1, of: 'classes', subject: 'combined' },
+  { topology: '1+1', share: 1, of: 'classes', subject: 'combined' },
+  { topology: '3+1', share: 1, of: 'classes', subject: 'abort' },
+  { topology: '3+1', share: 1, of: 'classes', subject: 'ca' },
+  { topology: '3+0', share: 1, of: 'classes', subject: 'keys' },
+  { topology: '1+1', share: 1, of: 'aborts' },
+  { topology: '3+1', share: 0.25, of: 'aborts' },
+  { topology: '3+0', share: 0.1, of: 'reverts' },
+  { topology: '3+0', share: 0.02, of: 'reboots', targets: [['etcd']] },
+];
+
+/** Every single fault at every call. It takes hours. */
 export const COMPLETE: readonly Part[] = [
   { topology: '1+0', share: 1, of: 'calls' },
   { topology: '3+0', share: 1, of: 'calls' },
@@ -41,6 +57,7 @@ export const COMPLETE: readonly Part[] = [
   { topology: '3+0', share: 1, of: 'keys' },
   { topology: '3+0', share: 1, of: 'reverts' },
   { topology: '1+1', share: 1, of: 'combined' },
+  { topology: '1+1', share: 1, of: 'aborts' },
   { topology: '3+1', share: 1, of: 'aborts' },
   { topology: '3+1', share: 0.25, of: 'combined', mayEndEarly: true },
   { topology: '3+2', share: 0.5, of: 'calls', mayEndEarly: true },
@@ -87,12 +104,6 @@ export function shareOf(parts: readonly Part[], share: number): readonly Part[] 
 
 /** Settles as short as the checkers can follow: an enumeration asks what comes before what, not how long it takes. */
 const SHORT = { timing: BRISK, settings: { aggregatorSettleMs: 20_000, authenticationWatchMs: 20_000 } };
-
-/** Which of the plans one process takes. */
-export interface Shard {
-  readonly index: number;
-  readonly of: number;
-}
 
 /** The plans of these parts in their order: those of one shard; the same for the same seed. */
 export async function* enumeration(

@@ -22,6 +22,7 @@ import {
 } from '../../../internal/simulator/views/view-faults.ts';
 import { createWorld, type World } from '../../../internal/simulator/world.ts';
 import { afterwards } from './afterwards.ts';
+import { type Aim, aimFaults } from './call-classes.ts';
 import { type Circumstances, mintFor, prepare } from './circumstances.ts';
 import { type Happening, schedule } from './happenings.ts';
 import { watchKeys } from './key-happenings.ts';
@@ -55,6 +56,8 @@ export interface Scenario extends Circumstances {
   readonly apiServerPorts?: readonly number[];
   /** How it is to end, where that is not done: refused with a reason, and nothing sent to any machine. */
   readonly expect?: 'blocked';
+  /** When faults stop; after 30 minutes unless given. */
+  readonly faultsEndMs?: number;
   /** How long our program stays away after it died; 1.5 s unless given. */
   readonly awayMs?: number;
 }
@@ -114,6 +117,8 @@ export interface RunOptions {
   readonly safetyMs?: number;
   /** Virtual time that a run may take from then on before it counts as stuck. */
   readonly livenessMs?: number;
+  /** Chooses faults by the class of a call, besides those of the scenario. */
+  readonly aim?: Aim;
   /** Somebody who looks at the world besides: the operation is created when the promise resolves. */
   readonly beside?: (world: World<Mint>, store: SimStore) => Promise<void>;
 }
@@ -138,13 +143,15 @@ export async function run(scenario: Scenario, options: RunOptions): Promise<RunR
   const world = createWorld({ ...scenario, mint: await mintFor(scenario, options.mint) });
   const store = createSimStore(world);
   await prepare(world, store, scenario);
+  const planned = [...(scenario.faults ?? [])];
   const faults = createFaultPlan(
     world,
-    scenario.faults ?? [],
+    planned,
     scenario.faultRate === undefined
       ? undefined
       : { random: world.random('faults'), probability: scenario.faultRate, outcomes: scenario.outcomes ?? [] },
   );
+  if (options.aim !== undefined) aimFaults(store, faults, planned, options.aim);
   const watch = createWatch({ world, store, scenario, faults, checkers: options.checkers.map((make) => make()) });
   if (options.beside !== undefined) await world.clock.run(options.beside(world, store));
   // Single-node scenarios are the cheap way to search the cordon and the drain, so they drain by default.
@@ -159,7 +166,10 @@ export async function run(scenario: Scenario, options: RunOptions): Promise<RunR
     watch.look();
     seen = world.lines.length;
   };
-  const limits = { safetyMs: options.safetyMs ?? SAFETY_MS, livenessMs: options.livenessMs ?? LIVENESS_MS };
+  const limits = {
+    safetyMs: options.safetyMs ?? scenario.faultsEndMs ?? SAFETY_MS,
+    livenessMs: options.livenessMs ?? LIVENESS_MS,
+  };
   world.clock.schedule(limits.safetyMs, () => faults.stop());
   const views = createViewFaults(world, (scenario.happenings ?? []).filter(isViewFault));
   const following = { world, store, scenario, faults, views, watch, ...limits };

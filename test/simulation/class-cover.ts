@@ -1,0 +1,90 @@
+import { CA_TARGETS, TARGETS } from '../../api/v1alpha1/index.ts';
+import { type Mint, type Outcome, outcomesOf } from '../../internal/simulator/index.ts';
+import type { Aim, CallClass } from './harness/call-classes.ts';
+import { checkersFor, type RunResult, run, type Scenario } from './harness/index.ts';
+import { keyRotation } from './key-scenarios.ts';
+import { rotation } from './rotation-scenarios.ts';
+import { brisk } from './scenarios.ts';
+
+/** The runs whose calls are covered. `abort` covers only the calls of the rollback. */
+export type Subject = 'ca' | 'keys' | 'combined' | 'abort';
+
+/** Which of the plans one process takes. */
+export interface Shard {
+  readonly index: number;
+  readonly of: number;
+}
+
+/** One run of a cover. Its scenario has the faults that fired, and repeats it. */
+export interface Covered {
+  readonly scenario: Scenario;
+  readonly result: RunResult;
+}
+
+/** A fault follows the previous one only after this many calls, or in another stage. By then Ichor has recovered. */
+const CALLS_BETWEEN_FAULTS = 30;
+
+/** A run has a dozen faults, and each may freeze the process for ten minutes. */
+const FAULTS_END_MS = 14_400_000;
+
+/**
+ * Gives every class of call of a fault-free run every outcome once. Each run takes the outcomes that are still open, as
+ * it meets their classes. Throws if a class no longer occurs.
+ */
+export async function* coverClasses(
+  { subject, topology }: { readonly subject: Subject; readonly topology: string },
+  { mint, seed, shard }: { readonly mint: Mint; readonly seed: number; readonly shard: Shard },
+): AsyncGenerator<Covered> {
+  const base = { ...(await scenarioOf(subject, topology, mint)), seed, faultsEndMs: FAULTS_END_MS };
+  const open = await outcomesByClass(base, {
+    mint,
+    shard,
+    isMeant: ({ isAborting }) => isAborting || subject !== 'abort',
+  });
+  while (open.size > 0) {
+    const result = await run(base, { mint, checkers: checkersFor(base), aim: takeFrom(open) });
+    if (result.fired.length === 0) throw new Error(`no call of these classes was made: ${[...open.keys()].join('; ')}`);
+    yield { scenario: { ...base, faults: result.fired }, result };
+  }
+}
+
+async function scenarioOf(subject: Subject, topology: string, mint: Mint): Promise<Scenario> {
+  if (subject === 'ca') return brisk(topology, CA_TARGETS);
+  if (subject === 'keys') return keyRotation(topology);
+  const combined = rotation(topology, TARGETS, { compromised: true });
+  if (subject === 'combined') return combined;
+  // The latest abort has the most to undo.
+  const { world } = await run(combined, { mint, checkers: [] });
+  const at = world.lines.find(({ what }) => what.startsWith('AwaitingCredentials'))?.at ?? 0;
+  return { ...combined, happenings: [{ at: at - 3_000, what: 'delete' }] };
+}
+
+function keyOf({ stage, name }: CallClass): string {
+  return `${stage} ${name}`;
+}
+
+async function outcomesByClass(
+  base: Scenario,
+  { mint, shard, isMeant }: { readonly mint: Mint; readonly shard: Shard; isMeant(call: CallClass): boolean },
+): Promise<Map<string, Outcome[]>> {
+  const classes = new Map<string, CallClass>();
+  await run(base, { mint, checkers: [], aim: (call) => void (isMeant(call) && classes.set(keyOf(call), call)) });
+  const pairs = [...classes].flatMap(([key, { call }]) => outcomesOf(call).map((outcome) => ({ key, outcome })));
+  const mine = Map.groupBy(
+    pairs.filter((_, index) => index % shard.of === shard.index),
+    ({ key }) => key,
+  );
+  return new Map([...mine].map(([key, each]) => [key, each.map(({ outcome }) => outcome)]));
+}
+
+function takeFrom(open: Map<string, Outcome[]>): Aim {
+  let last: { readonly stage: string; calls: number } | undefined;
+  return (call) => {
+    if (last?.stage === call.stage && last.calls++ < CALLS_BETWEEN_FAULTS) return undefined;
+    const outcomes = open.get(keyOf(call));
+    if (outcomes === undefined) return undefined;
+    if (outcomes.length === 1) open.delete(keyOf(call));
+    last = { stage: call.stage, calls: 0 };
+    return outcomes.pop();
+  };
+}

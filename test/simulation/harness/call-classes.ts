@@ -1,0 +1,65 @@
+import type { OperationStatus } from '../../../api/v1alpha1/index.ts';
+import type { Fault, FaultPlan, Outcome } from '../../../internal/simulator/faults.ts';
+import type { SimStore } from '../../../internal/simulator/store.ts';
+
+/** A mutating call, without what tells it apart from the other calls that the same code makes in the same stage. */
+export interface CallClass {
+  readonly stage: string;
+  readonly isAborting: boolean;
+  /** As the fault plan names it. */
+  readonly call: string;
+  /** The same without the name of its object. A status write also has its reason and the fields that it changes. */
+  readonly name: string;
+}
+
+/** Chooses the outcome of a call when it is made. `undefined` lets it succeed. */
+export type Aim = (call: CallClass) => Outcome | undefined;
+
+/**
+ * Asks `aim` before every call, and adds its faults to `planned`, which the plan reads. So the faults that fired make an
+ * ordinary scenario that repeats the run.
+ */
+export function aimFaults(store: SimStore, faults: FaultPlan, planned: Fault[], aim: Aim): void {
+  let statusWrite = '';
+  const open = store.open.bind(store);
+  store.open = (process, plan) => {
+    const opened = open(process, plan);
+    return {
+      ...opened,
+      updateOperation(operation, change) {
+        const { status = operation.status } = change;
+        statusWrite = `store status ${status.reason} ${changedFields(operation.status, status).join()}`;
+        return opened.updateOperation(operation, change);
+      },
+    };
+  };
+  const make = faults.make.bind(faults);
+  faults.make = (process, call) => {
+    if (process.isDead || process.isSuperseded) return make(process, call);
+    const [operation] = store.operations.values();
+    const name = call.name === 'store status' ? statusWrite : withoutObjectName(call.name);
+    const isAborting = operation?.metadata.deletionTimestamp !== undefined;
+    const stage = `${operation?.status.stage ?? 'Done'}${isAborting ? ', aborting' : ''}`;
+    const outcome = aim({ stage, isAborting, call: call.name, name });
+    if (outcome !== undefined) planned.push({ at: faults.calls.length, outcome });
+    return make(process, call);
+  };
+}
+
+function withoutObjectName(call: string): string {
+  return call.replace(/\/namespaces\/[^/]+\//, '/namespaces/*/').replace(/(\/\*\/[^/]+)\/[^/]+/, '$1/*');
+}
+
+/** No decision depends on these. */
+const REPORTS: readonly string[] = ['nodes', 'history', 'lastProgressAt'];
+
+function changedFields(before: OperationStatus, after: OperationStatus): string[] {
+  const parts = ['caRotation', 'keyRotation', 'joinRotation', 'repair'] as const;
+  const fields = parts.flatMap((part) => {
+    const [was, is]: Record<string, unknown>[] = [before[part] ?? {}, after[part] ?? {}];
+    return Object.keys({ ...was, ...is }).filter((key) => JSON.stringify(was?.[key]) !== JSON.stringify(is?.[key]));
+  });
+  return [...new Set([...(before.stage === after.stage ? [] : ['stage']), ...fields])]
+    .filter((each) => !REPORTS.includes(each))
+    .sort();
+}
