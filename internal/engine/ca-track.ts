@@ -1,6 +1,7 @@
 import type { CaTarget } from '../../api/v1alpha1/index.ts';
 import type { TargetMaterial } from '../rotation/observation.ts';
 import { EffectRefusedError } from './act/effect-error.ts';
+import { withStrayCas } from './lost-rotation.ts';
 import { changesOf, isBundleReplaced } from './material.ts';
 import { rememberAbandoned } from './repair/abandoned.ts';
 import type { EngineTrack } from './track.ts';
@@ -10,7 +11,10 @@ export const caTrack: EngineTrack = {
   readsWorkers: true,
   async renderer({ observed, render }, { stage, targets }) {
     const changes = changesOf(observed.state).filter(({ target }) => targets?.includes(target) ?? true);
-    return stage && ((config, options) => render(config, changes, stage, options));
+    return (
+      stage &&
+      withStrayCas(observed.state, changes, stage, (config, options) => render(config, changes, stage, options))
+    );
   },
   async replacements({ observed: { state } }) {
     if (state.record === undefined)

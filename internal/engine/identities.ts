@@ -48,7 +48,7 @@ export function createIdentities(clock: Clock, issue: IssueLeaf = issueLeaf): Id
     issue,
     async talos(state, preferNew) {
       const authorities = talosAuthorities(state);
-      const trust = authorities.map((ca) => ca.certificate);
+      const trust = authoritiesOf(state, 'talos');
       const ordered = preferNew ? [...authorities].reverse() : authorities;
       const made = await Promise.allSettled(
         ordered.map(async (ca) => ({ trust, credentials: await credentialsOf(ca) })),
@@ -80,9 +80,12 @@ export function authoritiesOf(state: ClusterState, target: CaTarget): readonly C
 /** Asked for by every machine of a look; forgotten together with the state. */
 const authorities = new WeakMap<ClusterState, Map<CaTarget, readonly Certificate[]>>();
 
-function findAuthorities({ previous, bundle, record }: ClusterState, target: CaTarget): readonly Certificate[] {
+function findAuthorities({ previous, bundle, record, lost }: ClusterState, target: CaTarget): readonly Certificate[] {
   const sources = [previous && caOf(previous, target), caOf(bundle, target), record?.targets[target]];
-  const certificates = sources.map((source) => source?.certificate).filter((each) => each !== undefined);
+  const certificates = [
+    ...(lost?.certificates[target] ?? []),
+    ...sources.flatMap((source) => source?.certificate ?? []),
+  ];
   return certificates.filter(
     (each, index) => certificates.findIndex((other) => other.fingerprint === each.fingerprint) === index,
   );

@@ -3,6 +3,7 @@ import { caOf } from '../../pkg/bundle/index.ts';
 import { type CertificateAndKey, lintRotation } from '../../pkg/pki/index.ts';
 import type { StoreObservation, TargetMaterial } from '../rotation/observation.ts';
 import { LEGACY_OWNER } from '../rotation/repair/model.ts';
+import { straysOf } from '../store/lost-rotation.ts';
 import type { ClusterState } from './ports.ts';
 
 /** One CA that is being replaced, with both keys. */
@@ -54,11 +55,11 @@ export function isBundleReplaced(state: ClusterState): boolean {
  * record, where it goes on with that of one that was removed by force.
  */
 export function ownersOf(
-  { record }: Pick<ClusterState, 'record'>,
+  { record, lost }: Pick<ClusterState, 'record' | 'lost'>,
   { metadata, spec }: TalosOperation,
 ): readonly string[] {
   if (isRepair(spec)) return [metadata.uid, LEGACY_OWNER];
-  return [...new Set([metadata.uid, record?.operation ?? metadata.uid])];
+  return [...new Set([metadata.uid, record?.operation ?? metadata.uid, ...(lost?.owners ?? [])])];
 }
 
 /** The store's part of an observation. */
@@ -66,13 +67,14 @@ export function observeStore(
   state: ClusterState,
   options: { now: number; operation: TalosOperation; otherOperations: readonly string[] },
 ): StoreObservation {
-  const [, adoptedFrom] = state.record === undefined ? [] : ownersOf(state, options.operation);
+  const [, adoptedFrom] = state.record === undefined ? [] : ownersOf({ record: state.record }, options.operation);
   const changes = changesOf(state);
   const material: Partial<Record<CaTarget, TargetMaterial>> = {};
   for (const change of changes) material[change.target] = { old: change.old.certificate, new: change.new.certificate };
   return {
     material: state.record === undefined ? undefined : material,
     ...(adoptedFrom !== undefined && { adoptedFrom }),
+    ...(state.lost && { strays: straysOf(state.lost) }),
     bundleReplaced: isBundleReplaced(state),
     problems: isBundleReplaced(state) ? [] : problemsOf(state, changes, options.now),
     otherOperations: options.otherOperations,

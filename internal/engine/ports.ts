@@ -60,6 +60,8 @@ export interface Connections {
 
 /** The store as the engine uses it; each write is durable when its promise resolves. */
 export interface EngineStore extends DocumentStore {
+  /** The path of a cluster directory. */
+  readonly directory?: string;
   /** Where the cluster's machines were last known: addresses from the talosconfig. */
   endpoints(): Promise<readonly string[]>;
   /** Explicit addresses and proxies, if the user set any. */

@@ -1,11 +1,21 @@
-import { isRepair } from '../../api/v1alpha1/index.ts';
+import { isRepair, type TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { KubeClient } from '../../pkg/kube/index.ts';
 import type { Ports, Reconciled } from '../engine/index.ts';
 import { viaAny } from '../engine/observe/kubernetes.ts';
 import { StoreError } from '../store/index.ts';
-import { readRecordOwner } from '../store/key-record.ts';
 import type { Logger } from '../telemetry/index.ts';
-import { CLAIM, CLAIM_MS, DIRECTORY_OWNER, releaseClaim, takeClaim } from './claim.ts';
+import {
+  CLAIM,
+  CLAIM_MS,
+  type Claimant,
+  claimantOf,
+  claimRefusal,
+  DIRECTORY_OWNER,
+  readClaim,
+  releaseClaim,
+  takeClaim,
+} from './claim.ts';
+import { noteFor } from './claim-note.ts';
 import { createClusterView } from './cluster-view.ts';
 
 const RENEW_MS = 15_000;
@@ -19,11 +29,26 @@ export interface ClaimGuard extends Disposable {
   afterLook(reconciled: Reconciled): Promise<void>;
 }
 
-export function createClaimGuard(ports: Ports, log: Logger, name: string, owner: string = DIRECTORY_OWNER): ClaimGuard {
+/** What a guard needs besides the operation's name. */
+export interface ClaimOptions {
+  readonly ports: Ports;
+  readonly log: Logger;
+  /** Who claims the cluster while it rotates. A directory if absent. */
+  readonly owner?: string;
+  /** Ends the run between two effects. */
+  readonly signal: AbortSignal;
+  /** Prints one line for people. */
+  readonly say?: (line: string) => void;
+}
+
+export function createClaimGuard(options: ClaimOptions, name: string): ClaimGuard {
+  const { ports, log, owner = DIRECTORY_OWNER, signal, say } = options;
   const { store, clock } = ports;
   const view = createClusterView(ports);
   let triedAt = Number.NEGATIVE_INFINITY;
   let refusal: string | undefined;
+  let claimant: Claimant | undefined;
+  let noted: string | undefined;
   let renewing: Promise<void> | undefined;
 
   async function inCluster<T>(work: (client: KubeClient) => Promise<T>): Promise<T> {
@@ -33,12 +58,25 @@ export function createClaimGuard(ports: Ports, log: Logger, name: string, owner:
   }
 
   async function take(): Promise<void> {
-    const rotation =
-      (await store.readState()).record?.operation ??
-      (await readRecordOwner(store)) ??
-      (await store.readOperation(name))?.metadata.uid ??
-      name;
-    refusal = await inCluster((client) => takeClaim(client, { owner, rotation }, clock.now()));
+    claimant = await claimantOf(store, owner, name);
+    const asking = claimant;
+    const operation = await store.readOperation(name);
+    const note = operation && noteFor(operation, asking.rotation, (await store.readState()).lost);
+    noted = operation && secretsOf(operation);
+    refusal = await inCluster((client) => takeClaim(client, asking, clock.now(), note));
+  }
+
+  /** A holder that was killed looks alive until its claim expires, so a directory that may take over waits for that. */
+  async function awaitExpiry(): Promise<void> {
+    const asking = await claimantOf(store, owner, name);
+    const held = await inCluster(readClaim).catch(() => undefined);
+    const [now, expiry] = [clock.now(), (held?.renewedAt ?? 0) + CLAIM_MS];
+    if (claimRefusal(held, asking, now) === undefined || claimRefusal(held, asking, expiry) !== undefined) return;
+    const waitMs = Math.min(expiry - now, CLAIM_MS);
+    say?.(
+      `Another process was running this rotation a moment ago. Waiting ${Math.ceil(waitMs / 1_000)} s to see whether it has stopped.`,
+    );
+    await clock.sleep(waitMs, signal);
   }
 
   const warn = (error: unknown): void =>
@@ -61,6 +99,8 @@ export function createClaimGuard(ports: Ports, log: Logger, name: string, owner:
 
   return {
     async start() {
+      if (owner === DIRECTORY_OWNER) await awaitExpiry();
+      claimant = await claimantOf(store, owner, name);
       if (isChangingNodes((await store.readOperation(name))?.status.stage)) await renew();
       check();
     },
@@ -71,13 +111,16 @@ export function createClaimGuard(ports: Ports, log: Logger, name: string, owner:
       // A controller retries by itself, so it never starts a rotation without the claim.
       if (status.stage === 'Pending') await (owner === DIRECTORY_OWNER || isRepair(spec) ? renew() : take());
       else if (clock.monotonic() - triedAt > CLAIM_MS - RENEW_MS) await renew();
+      // The claim must name the new secrets before a node gets them.
+      else if (noted !== secretsOf(observation.operation)) await Promise.resolve(renewing).then(renew);
       check();
     },
     async afterLook({ decision, operation }) {
       const effect = decision.kind === 'act' ? decision.effect.kind : undefined;
       if (effect === 'complete' || effect === 'abandon') {
         await renewing;
-        await inCluster((client) => releaseClaim(client, owner)).catch(warn);
+        const own = claimant;
+        if (own !== undefined) await inCluster((client) => releaseClaim(client, own)).catch(warn);
         return;
       }
       check();
@@ -89,6 +132,10 @@ export function createClaimGuard(ports: Ports, log: Logger, name: string, owner:
       void renewing?.then(() => view[Symbol.dispose]());
     },
   };
+}
+
+function secretsOf(operation: TalosOperation): string {
+  return JSON.stringify(noteFor(operation, '', undefined));
 }
 
 function isChangingNodes(stage: string | undefined): boolean {

@@ -1,20 +1,36 @@
 import { expect, it } from 'vitest';
 import { CLAIM_MS, claimRefusal } from './claim.ts';
+import { annotationsOf } from './claim-note.ts';
 
 const CONTROLLER = 'TalosCluster/ichor/prod@1';
 
+const NOTE = annotationsOf({ targets: ['talos'], compromised: false, owners: [], fingerprints: {} });
+
 it.each([
-  ['directory a', 0, 'directory b', undefined],
+  ['directory a here', 0, 'directory b here', undefined],
+  ['directory a here', 0, 'directory b there', 'being rotated from another cluster directory'],
+  ['directory a here', 0, 'directory a there', 'being rotated from another cluster directory'],
+  ['directory a here', CLAIM_MS, 'directory a there', undefined],
+  ['directory a here', CLAIM_MS, 'directory b there', 'unfinished rotation from another cluster directory'],
+  ['directory a here', CLAIM_MS, 'directory b there a', undefined],
+  ['directory a', 0, 'directory a there', undefined],
   [`${CONTROLLER} a`, 0, `${CONTROLLER} b`, undefined],
   [`${CONTROLLER} a`, 0, 'directory a', 'being rotated from the controller (TalosCluster/ichor/prod)'],
   [`${CONTROLLER} a`, CLAIM_MS, 'directory a', undefined],
   [`${CONTROLLER} a`, CLAIM_MS, 'directory b', 'unfinished rotation'],
+  [`${CONTROLLER} a`, CLAIM_MS, 'directory b there a', undefined],
   [`${CONTROLLER} a`, 0, 'TalosCluster/ichor/prod@2 a', 'being rotated'],
   ['directory a', CLAIM_MS, `${CONTROLLER} a`, 'unfinished rotation from a cluster directory'],
 ])('a claim of "%s", %i ms old, asked for by "%s"', (holder, age, claimant, expected) => {
-  const [owner = '', rotation = ''] = claimant.split(' ');
+  const [owner = '', rotation = '', copy, ...replaces] = claimant.split(' ');
 
-  expect(claimRefusal({ holder, renewedAt: 0 }, { owner, rotation }, age)).toEqual(
+  expect(claimRefusal({ holder, renewedAt: 0, annotations: NOTE }, { owner, rotation, copy, replaces }, age)).toEqual(
     expected && expect.stringContaining(expected),
   );
+});
+
+it('lets any directory take over the stopped claim of a repair or of an earlier release', () => {
+  const claimant = { owner: 'directory', rotation: 'b', copy: 'there' };
+
+  expect(claimRefusal({ holder: 'directory a', renewedAt: 0 }, claimant, CLAIM_MS)).toBeUndefined();
 });

@@ -1,3 +1,5 @@
+import { hash } from 'node:crypto';
+import { hostname } from 'node:os';
 import type { TalosCluster } from '../../api/v1alpha1/resources/index.ts';
 import {
   createLease,
@@ -8,14 +10,17 @@ import {
   readLease,
   updateLease,
 } from '../../pkg/kube/index.ts';
+import type { EngineStore } from '../engine/index.ts';
+import { readRecordOwner } from '../store/key-record.ts';
+import { annotationsOf, type ClaimNote, noteIn } from './claim-note.ts';
 
-/** A Lease in the rotated cluster itself: the only place that a directory and a controller both see. */
+/** A Lease in the rotated cluster itself: the only place that every directory and controller sees. */
 export const CLAIM = { namespace: 'kube-system', name: 'ichor-rotation' };
 
 /** After this long without a renewal, the holder counts as stopped. */
 export const CLAIM_MS = 75_000;
 
-/** All directories are one owner, because a directory may move between paths and hosts. Its own lock protects it. */
+/** The owner of every claim from a directory. `Claimant.copy` tells them apart. */
 export const DIRECTORY_OWNER = 'directory';
 
 /** The owner that stands for a registered cluster. */
@@ -30,52 +35,105 @@ export interface Claimant {
   readonly owner: string;
   /** The uid of the operation that generated the new keys. */
   readonly rotation: string;
+  /** A digest of the directory's host and path. The claims of earlier releases have none. */
+  readonly copy?: string | undefined;
+  /** The lost rotations that this directory was imported to replace. */
+  readonly replaces?: readonly string[] | undefined;
+}
+
+type Held = Pick<Lease, 'holder' | 'renewedAt' | 'annotations'>;
+
+/** Who asks for the claim when this store runs the named operation. */
+export async function claimantOf(store: EngineStore, owner: string, name: string | undefined): Promise<Claimant> {
+  const { record, lost } = await store.readState();
+  const rotation =
+    record?.operation ??
+    (await readRecordOwner(store)) ??
+    (name && ((await store.readOperation(name))?.metadata.uid ?? name));
+  const place = owner === DIRECTORY_OWNER ? store.directory : undefined;
+  const copy = place && hash('sha256', `${hostname()} ${place}`).slice(0, 12);
+  return { owner, rotation: rotation ?? '', copy, replaces: lost?.owners };
+}
+
+/** The claimant that holds a Lease, if any. */
+export function holderOf(held: Pick<Lease, 'holder'> | undefined): Claimant | undefined {
+  const [owner, rotation = '', copy] = held?.holder.split(' ') ?? [];
+  return owner ? { owner, rotation, copy } : undefined;
+}
+
+/** Whether the holder may still be running. */
+export function isRenewed(held: Pick<Lease, 'renewedAt'> | undefined, now: number): boolean {
+  return now - (held?.renewedAt ?? 0) < CLAIM_MS;
+}
+
+function isOwn(holder: Claimant, claimant: Claimant): boolean {
+  if (holder.owner !== claimant.owner) return false;
+  if (holder.owner !== DIRECTORY_OWNER) return true;
+  return holder.copy === undefined ? holder.rotation === claimant.rotation : holder.copy === claimant.copy;
 }
 
 /**
- * Why the claimant may not take the claim. A stopped rotation still excludes others, since its keys are on the nodes.
- * Only an owner with the same keys may continue it, and a controller never takes it back from a directory.
+ * A stopped rotation still excludes others, since its keys are on the nodes. A directory may take it over if it has the
+ * same keys or was imported to replace it. A controller never takes it back from a directory.
  */
-export function claimRefusal(
-  held: Pick<Lease, 'holder' | 'renewedAt'> | undefined,
-  claimant: Claimant,
-  now: number,
-): string | undefined {
-  const [owner, rotation] = held?.holder.split(' ') ?? [];
-  if (!owner || owner === claimant.owner) return undefined;
-  const who = owner === DIRECTORY_OWNER ? 'a cluster directory' : `the controller (${owner.replace(/@.*/, '')})`;
-  if (now - (held?.renewedAt ?? 0) < CLAIM_MS)
-    return `this cluster is being rotated from ${who}. Wait for that operation`;
-  if (rotation === claimant.rotation && owner !== DIRECTORY_OWNER) return undefined;
+function mayTakeOver(held: Held, holder: Claimant, claimant: Claimant): boolean {
+  if (holder.rotation === claimant.rotation)
+    return holder.owner !== DIRECTORY_OWNER || claimant.owner === DIRECTORY_OWNER;
+  if (claimant.replaces?.includes(holder.rotation)) return true;
+  // A repair has no keys of its own, and earlier releases let any directory take over from another.
+  return holder.owner === claimant.owner && !noteIn(held)?.targets.length;
+}
+
+/** Why the claimant may not take the claim. */
+export function claimRefusal(held: Held | undefined, claimant: Claimant, now: number): string | undefined {
+  const holder = holderOf(held);
+  if (held === undefined || holder === undefined || isOwn(holder, claimant)) return undefined;
+  const directory = claimant.owner === DIRECTORY_OWNER ? 'another cluster directory' : 'a cluster directory';
+  const who = holder.owner === DIRECTORY_OWNER ? directory : `the controller (${holder.owner.replace(/@.*/, '')})`;
+  if (isRenewed(held, now)) return `this cluster is being rotated from ${who}. Wait for that operation`;
+  if (mayTakeOver(held, holder, claimant)) return undefined;
   return (
-    `this cluster has an unfinished rotation from ${who}. Finish or delete it there. ` +
-    `If it no longer exists, run: kubectl -n ${CLAIM.namespace} delete lease ${CLAIM.name}`
+    `this cluster has an unfinished rotation from ${who}. Finish or abort it there. ` +
+    'If its keys are lost, run: ichor cluster import --dir NEW_DIRECTORY'
   );
 }
 
-/** Describes another owner's unfinished rotation, if there is one. */
-export async function foreignClaim(client: KubeClient, owner: string, now: number): Promise<string | undefined> {
-  return claimRefusal(await readLease(client, CLAIM, CALL), { owner, rotation: '' }, now);
+/** The Lease, if there is one. */
+export function readClaim(client: KubeClient): Promise<Lease | undefined> {
+  return readLease(client, CLAIM, CALL);
 }
 
 /** Takes or renews the claim, or returns why not. */
-export async function takeClaim(client: KubeClient, claimant: Claimant, now: number): Promise<string | undefined> {
-  const held = await readLease(client, CLAIM, CALL);
+export async function takeClaim(
+  client: KubeClient,
+  claimant: Claimant,
+  now: number,
+  note?: ClaimNote,
+): Promise<string | undefined> {
+  const held = await readClaim(client);
   const refusal = claimRefusal(held, claimant, now);
   if (refusal !== undefined) return refusal;
-  const holder = `${claimant.owner} ${claimant.rotation}`;
-  const spec = { holder, durationMs: CLAIM_MS, acquiredAt: held?.acquiredAt ?? now, renewedAt: now, transitions: 0 };
+  const spec = {
+    holder: [claimant.owner, claimant.rotation, claimant.copy].filter(Boolean).join(' '),
+    durationMs: CLAIM_MS,
+    acquiredAt: held?.acquiredAt ?? now,
+    renewedAt: now,
+    transitions: 0,
+    ...(note && { annotations: annotationsOf(note) }),
+  };
   try {
     await (held ? updateLease(client, held, spec, CALL) : createLease(client, CLAIM, spec, CALL));
     return undefined;
   } catch (error) {
     if (!isKubeError(error, 'conflict', 'already-exists')) throw error;
-    return claimRefusal(await readLease(client, CLAIM, CALL), claimant, now);
+    return claimRefusal(await readClaim(client), claimant, now);
   }
 }
 
-/** Leaves another owner's claim alone. */
-export async function releaseClaim(client: KubeClient, owner: string): Promise<void> {
-  const held = await readLease(client, CLAIM, CALL);
-  if (held?.holder.startsWith(`${owner} `)) await deleteLease(client, held, CALL);
+/** Leaves alone the claim of another owner, and that of another rotation from another directory. */
+export async function releaseClaim(client: KubeClient, claimant: Claimant): Promise<void> {
+  const held = await readClaim(client);
+  const holder = holderOf(held);
+  if (held === undefined || holder?.owner !== claimant.owner) return;
+  if (isOwn(holder, claimant) || holder.rotation === claimant.rotation) await deleteLease(client, held, CALL);
 }

@@ -35,6 +35,7 @@ export async function hasUnfinishedRotation(store: ClusterStore): Promise<boolea
   const found =
     (await operationUnderWay(store)) ??
     (await store.readState()).record ??
+    (await store.readState()).lost ??
     (await store.readDocument(KEY_RECORD_DOCUMENT)) ??
     (await store.readDocument(JOIN_RECORD_DOCUMENT));
   return found !== undefined;

@@ -1,27 +1,14 @@
 import { hostname } from 'node:os';
 import type { TalosOperation } from '../../api/v1alpha1/index.ts';
-import {
-  createAnnouncer,
-  createEngine,
-  type Ports,
-  type Reconciled,
-  type RunEnd,
-  runOperation,
-} from '../engine/index.ts';
+import { createAnnouncer, createEngine, type Reconciled, type RunEnd, runOperation } from '../engine/index.ts';
 import type { Settings } from '../rotation/context.ts';
 import type { Observation } from '../rotation/observation.ts';
 import type { Logger } from '../telemetry/index.ts';
-import { createClaimGuard } from './claim-guard.ts';
+import { type ClaimOptions, createClaimGuard } from './claim-guard.ts';
 
 /** What running an operation needs. */
-export interface DriveOptions {
-  readonly ports: Ports;
+export interface DriveOptions extends ClaimOptions {
   readonly settings: Settings;
-  readonly log: Logger;
-  /** Who claims the cluster while it rotates. A directory if absent. */
-  readonly owner?: string;
-  /** Ends the run between two effects. */
-  readonly signal: AbortSignal;
   /** Called after every reconcile. Returning `true` ends the run. */
   readonly onLook?: (reconciled: Reconciled) => boolean | Promise<boolean>;
 }
@@ -34,11 +21,9 @@ export interface RunOutcome {
 }
 
 /** Runs one operation in this process until it completes, is deleted or is stopped. The caller holds the cluster's lock. */
-export async function driveOperation(
-  { ports, settings, log, signal, onLook, owner }: DriveOptions,
-  name: string,
-): Promise<RunOutcome> {
-  using claim = createClaimGuard(ports, log, name, owner);
+export async function driveOperation(options: DriveOptions, name: string): Promise<RunOutcome> {
+  const { ports, settings, log, signal, onLook } = options;
+  using claim = createClaimGuard(options, name);
   const engine = createEngine({ ports: { ...ports, beforeEffect: claim.beforeEffect }, settings });
   const announcer = createAnnouncer({ ports, host: hostname(), onLost: (why) => log.warn(why) });
   let last: Reconciled | undefined;

@@ -247,6 +247,8 @@ export interface StoreObservation {
    * record was left.
    */
   readonly adoptedFrom?: string;
+  /** Fingerprints of the secrets that a lost rotation left on the nodes. A node that uses one counts as unchanged. */
+  readonly strays?: readonly string[];
   /** Whether the bundle holds the new material of every target already. */
   readonly bundleReplaced: boolean;
   /** Refusals of the checks on old and new material, one sentence each. */

@@ -2,6 +2,7 @@ import type { OperationSpec, OperationStatus, TalosOperation } from '../../api/v
 import type { AdminExpiry } from '../../api/v1alpha1/resources/admin-credentials.ts';
 import type { BundleDocument, BundleReplacements, RotationRecord, SecretsBundle } from '../../pkg/bundle/index.ts';
 import type { DocumentStore } from './documents.ts';
+import type { LostRotation } from './lost-rotation.ts';
 
 /** Everything about one cluster that must outlive the process. */
 export interface ClusterState {
@@ -9,6 +10,8 @@ export interface ClusterState {
   /** The bundle that the record's rotation replaced; there from the replacement until it is settled. */
   readonly previous: SecretsBundle | undefined;
   readonly record: RotationRecord | undefined;
+  /** Only a directory has one. */
+  readonly lost?: LostRotation;
 }
 
 /** One line of the audit trail: before and after every change of the world. Never holds a secret. */

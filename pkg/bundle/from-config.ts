@@ -19,10 +19,11 @@ type Tree = Readonly<Record<string, unknown>>;
  * merely accepts.
  *
  * @param path what people call the configuration, for messages: `the configuration of cp1`
+ * @param midRotation takes the CA that signs from a field that holds several
  * @throws {BundleError} naming the field: `missing`, `malformed`, or `unsupported` for a worker and in the middle of a rotation
  */
-export function bundlePartsOf(config: string, path: string): BundleParts {
-  const source = createSource(config, path);
+export function bundlePartsOf(config: string, path: string, { midRotation = false } = {}): BundleParts {
+  const source = createSource(config, path, midRotation);
   if (!['controlplane', 'init'].includes(source.text('machine.type') ?? '')) {
     throw new BundleError(
       'unsupported',
@@ -62,7 +63,7 @@ interface Source {
   authority(...paths: readonly string[]): CertificateAndKey;
 }
 
-function createSource(config: string, file: string): Source {
+function createSource(config: string, file: string, midRotation = false): Source {
   const root = readDocuments(config, file);
   const at = (path: string): unknown =>
     path.split('.').reduce<unknown>((node, key) => (isTree(node) ? node[key] : undefined), root);
@@ -94,7 +95,7 @@ function createSource(config: string, file: string): Source {
         const key = text(`${path}.cert`) === undefined ? decoded(`${path}.key`) : text(`${path}.key`);
         if (certificates === undefined || key === undefined) continue;
         const [certificate, another] = parseCertificates(certificates, `${file}: ${path}`);
-        if (certificate !== undefined && another === undefined)
+        if (certificate !== undefined && (another === undefined || midRotation))
           return { certificate, key: parsePrivateKey(Secret.of('private-key', key), `${file}: ${path}`) };
         throw new BundleError(
           'unsupported',

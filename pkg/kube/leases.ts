@@ -17,6 +17,7 @@ export interface Lease {
   readonly renewedAt: number | undefined;
   /** How often it went from one holder to another. */
   readonly transitions: number;
+  readonly annotations?: Readonly<Record<string, string>>;
 }
 
 /** What is written; the rest of an existing Lease stays. */
@@ -26,6 +27,7 @@ export interface LeaseSpec {
   readonly acquiredAt: number;
   readonly renewedAt: number;
   readonly transitions: number;
+  readonly annotations?: Readonly<Record<string, string>>;
 }
 
 /** Which Lease. */
@@ -66,7 +68,7 @@ export async function createLease(
   const object = await client.request<LeaseObject>({
     method: 'POST',
     path: pathOf(...GROUP, of.namespace, 'leases'),
-    body: { ...HEAD, metadata: { name: of.name, namespace: of.namespace }, spec: toSpec(spec) },
+    body: { ...HEAD, metadata: { name: of.name, namespace: of.namespace, ...annotated(spec) }, spec: toSpec(spec) },
     contentType: 'application/json',
     doing: `create the Lease ${of.namespace}/${of.name}`,
     ...options,
@@ -87,7 +89,7 @@ export async function updateLease(
   const object = await client.request<LeaseObject>({
     method: 'PATCH',
     path: pathOf(...GROUP, current.namespace, 'leases', current.name),
-    body: { metadata: { resourceVersion: current.resourceVersion }, spec: toSpec(spec) },
+    body: { metadata: { resourceVersion: current.resourceVersion, ...annotated(spec) }, spec: toSpec(spec) },
     contentType: 'application/merge-patch+json',
     doing: `renew the Lease ${current.namespace}/${current.name}`,
     ...options,
@@ -144,6 +146,10 @@ const NODE_LEASES = pathOf(...GROUP, 'kube-node-lease', 'leases');
 
 const HEAD = { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease' } as const;
 
+function annotated({ annotations }: Pick<Lease, 'annotations'>): Pick<Lease, 'annotations'> {
+  return annotations === undefined ? {} : { annotations };
+}
+
 function toSpec(spec: LeaseSpec) {
   return {
     holderIdentity: spec.holder,
@@ -166,5 +172,6 @@ function toLease({ metadata, spec }: LeaseObject): Lease {
     acquiredAt: parseTime(spec?.acquireTime),
     renewedAt: parseTime(spec?.renewTime),
     transitions: spec?.leaseTransitions ?? 0,
+    ...annotated(metadata),
   };
 }

@@ -22,7 +22,8 @@ export interface CurrentCa {
   readonly ca: CertificateAndKey;
 }
 
-const HOMES: Readonly<Record<CaTargetName, (access: Access) => Omit<CaHome, 'shape'> | undefined>> = {
+/** Where each CA is in a config. */
+export const HOMES: Readonly<Record<CaTargetName, (access: Access) => Omit<CaHome, 'shape'> | undefined>> = {
   talos: talosHome,
   kubernetes: kubernetesHome,
   'kubernetes-aggregator': aggregatorHome,

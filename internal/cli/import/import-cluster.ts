@@ -1,5 +1,7 @@
 import { join, resolve } from 'node:path';
+import { shellQuote } from '../../../pkg/files/index.ts';
 import { checkNoBundle, createClusterDirectory } from '../../operations/import/create-directory.ts';
+import { replacingArgs } from '../../store/lost-rotation.ts';
 import { CliError } from '../cli-error.ts';
 import { type Invocation, list, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
@@ -15,11 +17,21 @@ export async function importCluster(invocation: Invocation): Promise<ExitName> {
   const directory = resolve(environment.workingDirectory, named);
   checkNoBundle(directory);
   const source = await readImportSource(invocation);
-  const { cluster, context, talosconfigPath, origin } = source;
+  const { cluster, context, talosconfigPath, origin, lost } = source;
+  const next = lost && [...replacingArgs(lost), '--dir', directory];
   const recipients = list(options, 'recipient');
   const { encrypted, fingerprint, certificates } = await createClusterDirectory(directory, { ...source, recipients });
   await output.result(
-    { directory, encrypted, fingerprint, certificates, cluster: cluster.name, endpoint: cluster.endpoint, context },
+    {
+      directory,
+      encrypted,
+      fingerprint,
+      certificates,
+      cluster: cluster.name,
+      endpoint: cluster.endpoint,
+      context,
+      ...(lost && { unfinished: { targets: lost.targets, args: next } }),
+    },
     [
       `Imported cluster ${cluster.name} (${cluster.endpoint}) into ${directory}`,
       `Used context "${context}" of ${talosconfigPath}`,
@@ -28,6 +40,15 @@ export async function importCluster(invocation: Invocation): Promise<ExitName> {
       origin === undefined
         ? 'The bundle was read from a control plane. Back it up.'
         : `A rotation updates this copy only, not ${origin.path ?? 'its source'}.`,
+      ...(next === undefined
+        ? []
+        : [
+            '',
+            'The nodes are in the middle of a rotation. If its directory or bundle Secret still exists, finish it there.',
+            'Otherwise, start it again from here. That also removes the secrets that the first attempt left on the nodes:',
+            `  ichor ${next.map(shellQuote).join(' ')}`,
+            'Until then, do not generate machine configs from this bundle.',
+          ]),
     ].join('\n'),
   );
   return 'ok';

@@ -323,7 +323,7 @@ describe('ichor cluster import', () => {
     });
 
     assert.equal(run.code, 0, run.stderr);
-    assert.deepEqual(asked, ['fd00::1', 'cp2.example.org']);
+    assert.deepEqual([...new Set(asked)], ['fd00::1', 'cp2.example.org']);
     assert.match(readFileSync(join(folder.path, 'seed', 'talosconfig'), 'utf8'), /\[fd00::1\]/);
   });
 

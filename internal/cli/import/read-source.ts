@@ -16,6 +16,7 @@ export interface ImportSource extends NewDirectory {
   /** With `--offline`, the name and endpoints of the talosconfig context. */
   readonly cluster: VerifiedBundle['cluster'];
   readonly context: string;
+  readonly lost?: VerifiedBundle['lost'];
 }
 
 /** Reads `--talosconfig`, `--context`, `--secrets`, `--identity` and `--offline`, and prints any warnings. */
@@ -33,14 +34,14 @@ export async function readImportSource(invocation: Invocation): Promise<ImportSo
   const isPending = file !== undefined && hasPendingRotation(splitAttachments(file.document).attachments);
   if (isPending)
     output.say(
-      'note: this export holds an unfinished rotation. Stop the controller, then finish it with rotate-ca or rotate-key',
+      'note: this export holds an unfinished rotation. Stop the controller, then finish it with the same rotate command',
     );
   if (file !== undefined && (isPending || flag(options, 'offline'))) {
     return { ...source, ...file, cluster: { name: context.name, endpoint: context.endpoints.join(', ') } };
   }
   const target = { connections: await environment.connections(), context, name: argument };
   const { warnings, ...verified } = await (file === undefined
-    ? bundleFromCluster(target)
+    ? bundleFromCluster(target, environment.clock)
     : verifyBundle(file.document, target, environment.clock.now()));
   for (const warning of warnings) output.say(`note: ${warning}`);
   return { ...source, ...verified };

@@ -107,7 +107,10 @@ async function readKnown(store: EngineStore): Promise<{ trust: KnownTrust; boots
   const signers = [bundle.serviceAccount, keys?.keys['service-account']].flatMap((key) => key?.fingerprint ?? []);
   const tokens = [bundle.bootstrapToken, join?.new.bootstrapToken];
   return {
-    trust: { ...Object.fromEntries(cas), 'service-account': signers },
+    trust: {
+      ...Object.fromEntries(cas),
+      'service-account': [...signers, ...(state.lost?.strays['service-account'] ?? [])],
+    },
     bootstrapIds: tokens.flatMap((token) => token?.expose().split('.')[0] ?? []),
   };
 }

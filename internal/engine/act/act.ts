@@ -8,6 +8,7 @@ import { joinTrack, revokeBootstrapToken, writeJoinRecord } from '../join/track.
 import { actOnKeys } from '../keys/act.ts';
 import { keyActorOf } from '../keys/actor.ts';
 import { rememberLeaks, revokeReplacedJoinSecrets } from '../leaks/remember.ts';
+import { settleLostRotation } from '../lost-rotation.ts';
 import { revokeStaleTokens } from '../repair/track.ts';
 import { releaseSource } from '../source/bundle.ts';
 import type { EffectResult, Performed, Renderer } from '../track.ts';
@@ -137,6 +138,7 @@ async function replaceBundle(actor: Actor, only: 'join' | undefined): Promise<Ef
 /** Removes the records and archives or removes the replaced bundle. The status write releases the finalizer. */
 async function complete(actor: Actor): Promise<void> {
   const { operation } = actor.observed.observation;
+  await settleLostRotation(actor);
   for (const track of engineTracks(operation)) await track.removeRecord(actor, 'complete');
   await actor.ports.store.settlePrevious(operation.spec.previousBundle);
   await releaseSource(actor);

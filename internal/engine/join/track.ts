@@ -14,6 +14,7 @@ import { JOIN_RECORD_DOCUMENT } from '../../store/index.ts';
 import { readJoinRecord } from '../../store/join-record.ts';
 import type { Actor } from '../act/actor.ts';
 import { EffectRefusedError } from '../act/effect-error.ts';
+import { revokeStrayTokens } from '../lost-rotation.ts';
 import { givenBundle } from '../source/bundle.ts';
 import { type EngineTrack, partOf, patched } from '../track.ts';
 import { observeJoin } from './observe.ts';
@@ -75,6 +76,7 @@ export async function revokeBootstrapToken(actor: Actor): Promise<void> {
   if (bootstrapToken === undefined) return;
   const planes = actor.observed.machines.filter(({ role }) => role === 'controlplane');
   await actor.session.anyKube(planes, (client) => deleteBootstrapSecret(client, bootstrapToken));
+  await revokeStrayTokens(actor);
 }
 
 async function storedRecord({ ports, observed }: Actor): Promise<JoinRotationRecord> {

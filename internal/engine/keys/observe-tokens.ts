@@ -15,12 +15,19 @@ import type { PodToEvict } from '../../rotation/workloads/model.ts';
 import type { RestartRequests } from '../workloads/requests.ts';
 import { type Entry, entryOf, readRollouts } from '../workloads/rollouts.ts';
 
+interface OldTokenOptions {
+  readonly now?: number;
+  readonly requests?: RestartRequests;
+  /** The new key, if the nodes accept several old ones. Any token of another key is then old. */
+  readonly next?: ServiceAccountKey | undefined;
+}
+
 /** Finds the pods and Secrets that may hold a token of the old key. Before the switch, that is every pod with a token. */
 export async function readOldTokens(
   client: KubeClient,
   { metadata, spec, status }: TalosOperation,
   old: ServiceAccountKey,
-  { now = 0, requests = new Map() }: { readonly now?: number; readonly requests?: RestartRequests } = {},
+  { now = 0, requests = new Map(), next }: OldTokenOptions = {},
 ): Promise<OldTokens> {
   const { signingSince, convergedAt } = status.keyRotation ?? {};
   const [entries, secrets] = await Promise.all([
@@ -36,7 +43,9 @@ export async function readOldTokens(
   );
   return {
     holders: holders.map((holder) => ({ lifetimes: [], ...holder })),
-    secrets: secrets.filter(({ token }) => isTokenOf(token, old)).map(({ name }) => name),
+    secrets: secrets
+      .filter(({ token }) => (next ? !isTokenOf(token, next) : isTokenOf(token, old)))
+      .map(({ name }) => name),
   };
 }
 

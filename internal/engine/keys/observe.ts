@@ -50,6 +50,10 @@ export async function observeKeys(input: ObserveInput, base: Observed): Promise<
           readOldTokens(client, operation, bundle.serviceAccount, {
             now: base.observation.now,
             requests: session.restarts,
+            next:
+              base.state.lost?.strays['service-account'] && record.known
+                ? record.value?.keys['service-account']
+                : undefined,
           }),
         )
       : undefined;

@@ -1,5 +1,8 @@
+import { signerStage } from '../../rotation/keys/signer.ts';
+import { changesSigner } from '../../rotation/keys/targets.ts';
 import { KEY_RECORD_DOCUMENT } from '../../store/index.ts';
-import type { EngineTrack } from '../track.ts';
+import { withStraySigners } from '../lost-rotation.ts';
+import type { EngineTrack, Renderer } from '../track.ts';
 import { keyActorOf, storedRecord } from './actor.ts';
 import { renderKeys } from './material.ts';
 import { observeKeys } from './observe.ts';
@@ -15,8 +18,11 @@ export const keyTrack: EngineTrack = {
     const keyActor = keyActorOf(actor);
     const rendering = { context: keyActor.context, material: await storedRecord(keyActor) };
     const { bundle, previous = bundle } = actor.observed.state;
-    return (config, options) =>
+    const render: Renderer = (config, options) =>
       renderKeys(config, position, { ...options, ...rendering, bundle: previous }, actor.ports.keyTools);
+    return changesSigner(keyActor.context.targets)
+      ? withStraySigners(actor.observed.state, signerStage(keyActor.context, position), render)
+      : render;
   },
   replacements: (actor) => saveKeys(keyActorOf(actor)),
   async removeRecord(actor, end) {

@@ -215,7 +215,7 @@ async function readPki(client: TalosMachine, state: ClusterState, isPlane: boole
     aggregatorAccepted: fingerprints(
       root?.acceptedAggregator.length ? root.acceptedAggregator : root?.aggregator?.certificates,
     ),
-    etcdTrusted: fingerprints(etcdRoot?.spec.ca?.certificates),
+    etcdTrusted: fingerprints(etcdRoot?.spec.ca?.certificates).filter((ca) => !state.lost?.strays.etcd?.includes(ca)),
   };
   set(reading, 'talosIssuing', osRoot?.spec.issuing?.certificates[0]?.fingerprint);
   set(reading, 'apidIssuer', issuerOf([api?.spec.server], talosAuthorities));

@@ -11,6 +11,7 @@ import {
 } from '../../../pkg/machineconfig/index.ts';
 import type { Certificate, Fingerprint } from '../../../pkg/pki/index.ts';
 import type { ConfigStanding } from '../../rotation/observation.ts';
+import { straysOf } from '../../store/lost-rotation.ts';
 import { type CaChange, changesOf } from '../material.ts';
 import type { ClusterState } from '../ports.ts';
 
@@ -100,6 +101,7 @@ export function standingOf(config: OpenMachineConfig, expected: Expected): Recor
   const changes = new Map(changesOf(expected.state).map((change) => [change.target, change]));
   const entries = CA_TARGETS.map((target): [CaTarget, ConfigStanding] => {
     const change = changes.get(target);
+    if (issuesWithStray(config, expected, target)) return [target, { stage: 'Before' }];
     return [target, change === undefined ? beforeAny(config.view(), expected, target) : during(config, change)];
   });
   return Object.fromEntries(entries) as Record<CaTarget, ConfigStanding>;
@@ -115,7 +117,7 @@ function materialKey(state: ClusterState): string {
   ]);
   const held = CA_TARGETS.map((target) => caOf(state.bundle, target).certificate.fingerprint);
   // A digest, because it is a part of the key of every configuration that is remembered.
-  const key = digestOf([...ours, '/', ...held].join(' '));
+  const key = digestOf([...ours, '/', ...held, '/', ...straysOf(state.lost)].join(' '));
   materialKeys.set(state, key);
   return key;
 }
@@ -133,6 +135,12 @@ function replacedKey(replaced: ReplacedCas): string {
 }
 
 const replacedKeys = new WeakMap<ReplacedCas, string>();
+
+function issuesWithStray(config: OpenMachineConfig, { state }: Expected, target: CaTarget): boolean {
+  const strays = state.lost?.strays[target];
+  const found = strays && ISSUING[target](config.view());
+  return found?.isList === false && strays?.includes(found.certificates[0]?.fingerprint ?? '') === true;
+}
 
 function during(config: OpenMachineConfig, change: CaChange): ConfigStanding {
   const { stage, reason } = config.standing(change);
@@ -154,7 +162,10 @@ function beforeAny(view: MachineConfigView, { state, replaced }: Expected, targe
   }
   const found = ISSUING[target](view);
   if (found === undefined) return { stage: 'NotConcerned' };
-  const { certificates, isList } = found;
+  const { isList } = found;
+  const certificates = found.certificates.filter(
+    ({ fingerprint }) => !state.lost?.strays[target]?.includes(fingerprint),
+  );
   const isThere = certificates.some(({ fingerprint }) => fingerprint === expected);
   // What a worker has instead of an issuing CA is a list, which may hold others of its owner.
   if (isThere && (certificates.length === 1 || (isList && view.role === 'worker'))) return { stage: 'Before' };

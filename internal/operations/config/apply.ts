@@ -6,7 +6,7 @@ import { repairOf, type SecretDrift } from '../../rotation/repair/model.ts';
 import { secretObjection } from '../../rotation/repair/objections.ts';
 import { firstStep, isUnfinished } from '../../rotation/repair/plan.ts';
 import { contextOf } from '../../rotation/tracks.ts';
-import { foreignClaim } from '../claim.ts';
+import { claimantOf, claimRefusal, readClaim } from '../claim.ts';
 import { createClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { hasUnfinishedRotation, operationUnderWay } from '../operations.ts';
@@ -102,9 +102,8 @@ function keyAdvice(report: DriftReport): OperationError | undefined {
 async function rotationElsewhere(ports: ConfigPorts, owner: string): Promise<string | undefined> {
   using view = createClusterView(ports);
   try {
-    return await view.session.anyKube(await view.controlPlanes(), (client) =>
-      foreignClaim(client, owner, ports.clock.now()),
-    );
+    const claimant = await claimantOf(ports.store, owner, (await operationUnderWay(ports.store))?.metadata.name);
+    return claimRefusal(await view.session.anyKube(await view.controlPlanes(), readClaim), claimant, ports.clock.now());
   } catch {
     // The repair may be what brings the Kubernetes API back.
     return undefined;

@@ -6,6 +6,7 @@ import { BACKUP_KEYS_DOCUMENT } from '../../store/backup-keys.ts';
 import { CONFIRMED_NODES_DOCUMENT } from '../../store/confirmed-nodes.ts';
 import { type DocumentStore, ENCRYPTION_PATCH_DOCUMENT, RECORD_DOCUMENTS } from '../../store/documents.ts';
 import { LEAKED_SECRETS_DOCUMENT } from '../../store/leaked-secrets.ts';
+import { LOST_ROTATION_DOCUMENT } from '../../store/lost-rotation.ts';
 import { RETIRED_KEYS_DOCUMENT } from '../../store/retired-keys.ts';
 import { OperationError } from '../error.ts';
 
@@ -18,13 +19,14 @@ export type Attachments = ReadonlyMap<string, string>;
 const BEGIN = '# -----BEGIN ICHOR PRIVATE KEY ATTACHMENTS-----';
 const END = '# -----END ICHOR PRIVATE KEY ATTACHMENTS-----';
 
-const RECORDS = ['rotation.yaml', ...RECORD_DOCUMENTS];
+const RECORDS = ['rotation.yaml', ...RECORD_DOCUMENTS, LOST_ROTATION_DOCUMENT];
 const KEY_DOCUMENTS = [
   RETIRED_KEYS_DOCUMENT,
   BACKUP_KEYS_DOCUMENT,
   ENCRYPTION_PATCH_DOCUMENT,
   BACKUPS_DOCUMENT,
   LEAKED_SECRETS_DOCUMENT,
+  LOST_ROTATION_DOCUMENT,
   CONFIRMED_NODES_DOCUMENT,
 ];
 

@@ -7,37 +7,40 @@ import {
   caOf,
   type SecretsBundle,
 } from '../../../pkg/bundle/index.ts';
+import type { Clock } from '../../../pkg/clock/index.ts';
 import { isOmniEndpoint, type MachineConfigView, readMachineConfig } from '../../../pkg/machineconfig/index.ts';
-import { type CertificateAndKey, issueLeaf, talosAdminProfile } from '../../../pkg/pki/index.ts';
-import { addressOfEndpoint, isTalosError, proxyOfContext, type TalosContext } from '../../../pkg/talos/index.ts';
-import type { Connections } from '../../engine/index.ts';
+import { issueLeaf, talosAdminProfile } from '../../../pkg/pki/index.ts';
+import { addressOfEndpoint, isTalosError, proxyOfContext } from '../../../pkg/talos/index.ts';
+import type { LostRotation } from '../../store/lost-rotation.ts';
 import { checkClusterName } from '../cluster-name.ts';
 import { firstAnswer } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
-
-/** The cluster to import, and how to reach it. */
-export interface ImportTarget {
-  readonly connections: Connections;
-  readonly context: TalosContext & { readonly credentials: CertificateAndKey };
-  /** The name that the cluster must have, if the user gave one. */
-  readonly name?: string | undefined;
-}
+import { type FirstPlane, readLostRotationFrom } from './read-lost.ts';
+import type { ImportTarget } from './target.ts';
 
 /** A bundle that matches a running cluster. */
 export interface VerifiedBundle {
   readonly document: BundleDocument;
   readonly cluster: { readonly name: string; readonly endpoint: string };
   readonly warnings: readonly string[];
+  /** Set if the nodes were read in the middle of a rotation. */
+  readonly lost?: LostRotation;
 }
 
-interface ControlPlane extends Omit<VerifiedBundle, 'document'> {
+interface ControlPlane extends Omit<VerifiedBundle, 'document'>, FirstPlane {
   readonly address: string;
-  readonly secrets: SecretsBundle;
 }
 
-/** Builds the bundle from the config of the first endpoint that answers. Needs the os:admin role. */
-export async function bundleFromCluster(target: ImportTarget): Promise<VerifiedBundle> {
-  const { secrets, cluster, warnings } = await readControlPlane(target);
+/**
+ * Builds the bundle from the config of the first endpoint that answers, or from all nodes in the middle of a rotation.
+ * Needs the os:admin role.
+ */
+export async function bundleFromCluster(target: ImportTarget, clock: Clock): Promise<VerifiedBundle> {
+  const first = await readControlPlane(target, true);
+  const { secrets, cluster } = first;
+  const found = await readLostRotationFrom(target, first, clock);
+  if ('lost' in found) return { ...found, cluster };
+  const warnings = [...first.warnings, ...found.warnings];
   return { document: bundleFromParts(secrets, { path: 'secrets.yaml' }), cluster, warnings };
 }
 
@@ -74,10 +77,10 @@ function hasEncryptionKey(bundle: SecretsBundle): boolean {
   return (bundle.secretboxEncryptionSecret ?? bundle.aescbcEncryptionSecret) !== undefined;
 }
 
-async function readControlPlane(target: ImportTarget): Promise<ControlPlane> {
+async function readControlPlane(target: ImportTarget, midRotation = false): Promise<ControlPlane> {
   const { config, address } = await readConfig(target);
   const where = `the config of ${address}`;
-  const secrets = secretsIn(config, where);
+  const secrets = secretsIn(config, where, midRotation);
   const view = readMachineConfig(config, where);
   const { clusterName: name = 'cluster', endpoint = address } = view;
   const advice = 'Check --talosconfig and --context. To choose the directory name, use --dir. Nothing was changed.';
@@ -85,7 +88,7 @@ async function readControlPlane(target: ImportTarget): Promise<ControlPlane> {
   if (isOmniEndpoint(endpoint)) {
     throw new OperationError('refused', `Omni manages the secrets of cluster ${name}`, 'Rotate its CAs in Omni.');
   }
-  return { address, secrets, cluster: { name, endpoint }, warnings: extraCas(view, address) };
+  return { address, secrets, view, cluster: { name, endpoint }, warnings: extraCas(view, address) };
 }
 
 async function readConfig({ connections, context }: ImportTarget): Promise<{ config: string; address: string }> {
@@ -104,15 +107,17 @@ async function readConfig({ connections, context }: ImportTarget): Promise<{ con
   });
 }
 
-function secretsIn(config: string, where: string): SecretsBundle {
+function secretsIn(config: string, where: string, midRotation: boolean): SecretsBundle {
   try {
-    return bundlePartsOf(config, where);
+    return bundlePartsOf(config, where, { midRotation });
   } catch (error) {
     if (!(error instanceof BundleError)) throw error;
     const advice =
       error.field === 'machine.type'
         ? 'Use a control plane as the endpoint in the talosconfig.'
-        : 'If a rotation is in progress, finish it first. Otherwise import a file with --secrets.';
+        : midRotation
+          ? 'Import a file with --secrets.'
+          : 'If a rotation is in progress, finish it first. If its keys are lost, import without --secrets.';
     throw new OperationError('refused', error.message, `${advice} Nothing was written.`, error);
   }
 }

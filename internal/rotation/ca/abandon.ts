@@ -167,6 +167,7 @@ function stillTrusting(context: Context): { readonly machine: KnownMachine; read
       const material = context.material[target.name];
       if (material === undefined) continue;
       const { pki } = machine.talos.value;
+      if (!Object.values(pki).flat().includes(material.new.fingerprint)) continue;
       const opposite = { old: material.new, new: material.old };
       const found = target.prove({ pki, role: machine.role, stage: 'Dropping', material: opposite });
       if (found === undefined) continue;

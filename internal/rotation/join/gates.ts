@@ -21,6 +21,7 @@ export function noForeignSecrets(context: Context): Blocker | undefined {
     for (const target of joinTargets(context.observation)) {
       const found = nodeJoin(node)?.config[target];
       if (found === undefined || known.some((values) => values[target] === found)) continue;
+      if (context.observation.store.strays?.includes(found)) continue;
       const { title } = JOIN_DESCRIPTORS[target];
       return record === undefined
         ? { reason: 'BundleMismatch', message: `the ${title} of ${node.name} is not the one in secrets.yaml` }

@@ -33,7 +33,11 @@ export function nodeJoin({ join }: MachineObservation): NodeJoin | undefined {
 export function heldBy(context: Observed, node: MachineObservation, side: 'old' | 'new'): JoinTarget[] {
   const values = recordOf(context)?.[side] ?? {};
   const config = nodeJoin(node)?.config ?? {};
-  return JOIN_TARGETS.filter((target) => values[target] !== undefined && config[target] === values[target]);
+  const isStray = (target: JoinTarget): boolean =>
+    side === 'old' && context.observation.store.strays?.includes(config[target] ?? '') === true;
+  return JOIN_TARGETS.filter(
+    (target) => values[target] !== undefined && (config[target] === values[target] || isStray(target)),
+  );
 }
 
 /** Whether one of these targets has the property. */

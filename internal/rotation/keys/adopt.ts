@@ -1,5 +1,6 @@
 import {
   type Cipher,
+  cipherFingerprint,
   cipherId,
   cipherLabel,
   type EncryptionLayout,
@@ -21,7 +22,8 @@ export interface NodeLayout {
  * Merges the control planes' layouts, which differ if a manual rotation was left unfinished. The result reads with
  * every key of every node and writes with a key that all of them have, so nodes can take it in any order.
  */
-export function adoptLayouts(nodes: readonly NodeLayout[]): EncryptionLayout {
+export function adoptLayouts(found: readonly NodeLayout[]): EncryptionLayout {
+  const nodes = withoutRemovedKeys(found);
   const [first] = nodes;
   if (first === undefined) throw new KeyConflictError('no control plane was found');
   const other = nodes.find(({ layout }) => resourcesText(layout) !== resourcesText(first.layout));
@@ -37,6 +39,22 @@ export function adoptLayouts(nodes: readonly NodeLayout[]): EncryptionLayout {
       nodes.map(({ layout }) => layout[index]?.ciphers ?? []),
     ),
   );
+}
+
+/**
+ * In the middle of a removal, some nodes already have the write key under its final name, and the others still have the
+ * old key under that name. No object needs the old key, or the first nodes could not read it.
+ */
+function withoutRemovedKeys(nodes: readonly NodeLayout[]): readonly NodeLayout[] {
+  const writers = nodes.flatMap(({ layout }) => layout.flatMap(({ ciphers }) => ciphers.slice(0, 1)));
+  const isWriteKey = (cipher: Cipher): boolean =>
+    writers.some((writer) => cipherFingerprint(writer) === cipherFingerprint(cipher));
+  const renamed = nodes.flatMap(({ layout }) => ciphersOf(layout)).filter(isWriteKey);
+  const isKept = (cipher: Cipher): boolean => isWriteKey(cipher) || !renamed.some((each) => clashes(each, cipher));
+  return nodes.map(({ name, layout }) => ({
+    name,
+    layout: layout.map((rule) => ({ ...rule, ciphers: rule.ciphers.filter(isKept) })),
+  }));
 }
 
 function mergeRule(resources: readonly string[], lists: readonly (readonly Cipher[])[]): LayoutRule {

@@ -13,7 +13,14 @@ export function positionsOf(record: Pick<KeyRecord, 'encryption'> | undefined): 
 export function isAt(context: KeyContext, { keys }: KeyNode, position: Position): boolean {
   const { record } = context;
   if (record === undefined) return false;
-  return hasLayout(record, keys.value, position) && hasSigner(record, keys.value, signerStage(context, position));
+  const stage = signerStage(context, position);
+  const isStray = stage === 'Before' && signsWithStray(context, keys.value);
+  return hasLayout(record, keys.value, position) && (isStray || hasSigner(record, keys.value, stage));
+}
+
+/** Whether a config signs tokens with a key that a lost rotation left. */
+export function signsWithStray({ observation }: KeyContext, { serviceAccount }: ConfigKeys): boolean {
+  return observation.store.strays?.includes(serviceAccount?.issuer ?? '') === true;
 }
 
 function hasLayout({ encryption }: KeyRecord, keys: ConfigKeys, position: Position): boolean {

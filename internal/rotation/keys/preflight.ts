@@ -11,6 +11,7 @@ import { firstOf, type KeyContext } from './context.ts';
 import { clusterHealthy, everyNodeRead, noForeignKeys, whyNotLoaded } from './gates.ts';
 import { kmsPluginRuns } from './kms.ts';
 import type { EncryptionPlan } from './observation.ts';
+import { signsWithStray } from './position.ts';
 import { writerFor } from './resources.ts';
 import { finalLayout, layoutAt, type NewKey, planRoute, routeRequest } from './route.ts';
 import { talosSupportsKeys } from './signer.ts';
@@ -95,9 +96,13 @@ function kubernetesSupported({ nodes }: KeyContext): Blocker | undefined {
   };
 }
 
-function signerInBundle({ targets, nodes, observation }: KeyContext): Blocker | undefined {
+function signerInBundle(context: KeyContext): Blocker | undefined {
+  const { targets, nodes, observation } = context;
   if (!changesSigner(targets)) return undefined;
-  const other = nodes.find(({ keys }) => keys.value.serviceAccount?.issuer !== observation.bundleSigner);
+  const other = nodes.find(
+    ({ keys }) =>
+      keys.value.serviceAccount?.issuer !== observation.bundleSigner && !signsWithStray(context, keys.value),
+  );
   return (
     other && {
       reason: 'BundleMismatch',

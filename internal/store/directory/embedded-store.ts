@@ -8,6 +8,7 @@ import { openArchive, revokeArchive, type WritableArchive } from '../archive.ts'
 import { type DocumentStore, ENCRYPTION_PATCH_DOCUMENT } from '../documents.ts';
 import { fromFileSystem, StoreError } from '../error.ts';
 import { knownCas } from '../known-cas.ts';
+import { readLostRotation } from '../lost-rotation.ts';
 import type { ClusterStore } from '../store.ts';
 import { readAccess } from './access-files.ts';
 import { clearTemporaries, removeFile, replaceFile } from './atomic-file.ts';
@@ -176,8 +177,10 @@ class DirectoryStore implements EmbeddedStore {
     return readBundleFile(this.#bundles);
   }
 
-  readState() {
-    return readClusterState(this.#bundles);
+  async readState() {
+    const state = await readClusterState(this.#bundles);
+    const lost = await readLostRotation(this);
+    return lost === undefined ? state : { ...state, lost };
   }
 
   writeRecord(record: Parameters<ClusterStore['writeRecord']>[0]) {

@@ -124,7 +124,8 @@ function acceptedKeys(access: Access): AcceptedList | undefined {
   });
 }
 
-function blockOf(key: ServiceAccountKey): Block {
+/** A public key as an entry of the accepted list. */
+export function blockOf(key: ServiceAccountKey): Block {
   return { id: key.fingerprint, pem: key.publicKey };
 }
 

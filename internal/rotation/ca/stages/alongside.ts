@@ -9,7 +9,7 @@ import { isBehind } from '../behind.ts';
  * taken here, and only in a healthy cluster. The same steps run again, with their waits, before the stage ends.
  */
 export function alongside(context: Context): Decision | undefined {
-  for (const target of context.targets) {
+  for (const target of context.targets.filter((each) => !issuesWithStray(context, each))) {
     for (const step of target.alongside?.[context.stage] ?? []) {
       const decision = step(context);
       if (decision === undefined) continue;
@@ -19,6 +19,14 @@ export function alongside(context: Context): Decision | undefined {
     }
   }
   return undefined;
+}
+
+/** Until no control plane does, pods need the root CA bundle that the lost rotation published. */
+function issuesWithStray(context: Context, target: Context['targets'][number]): boolean {
+  const { strays } = context.observation.store;
+  return controlPlanes(context)
+    .filter(isKnown)
+    .some(({ talos }) => strays?.includes(target.issuing(talos.value.pki) ?? ''));
 }
 
 /** Runs `step` only when every control plane is verified at this stage and none is being prepared for a reboot. */

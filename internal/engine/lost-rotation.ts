@@ -1,0 +1,79 @@
+import { CA_TARGETS, type Target, targetsOfOperation } from '../../api/v1alpha1/index.ts';
+import { bundlePartsOf } from '../../pkg/bundle/index.ts';
+import { deleteBootstrapSecret, listBootstrapTokens } from '../../pkg/kube/index.ts';
+import { readMachineConfig, restoreCas } from '../../pkg/machineconfig/index.ts';
+import { demoteCas, demoteSigner, dropSigners } from '../../pkg/machineconfig/strays.ts';
+import { joinFingerprints } from '../../pkg/pki/index.ts';
+import type { SignerStage } from '../rotation/keys/signer.ts';
+import { readRepairRecord, writeRepairRecord } from '../store/index.ts';
+import { markReplaced, straysOf } from '../store/lost-rotation.ts';
+import type { Actor } from './act/actor.ts';
+import { testSecretsOf } from './keys/fixture.ts';
+import type { CaChange } from './material.ts';
+import type { ClusterState } from './ports.ts';
+import type { Renderer } from './track.ts';
+
+/**
+ * Extends the config of a stage to the stray CAs of a lost rotation. They stop issuing with the first apply, and stay
+ * trusted for as long as the old CA does.
+ */
+export function withStrayCas(
+  { lost }: ClusterState,
+  changes: readonly CaChange[],
+  stage: 'Accepting' | 'Issuing' | 'Dropping',
+  render: Renderer,
+): Renderer {
+  const strays = straysOf(lost);
+  if (strays.length === 0) return render;
+  const side = (which: 'old' | 'new') => changes.map((change) => ({ target: change.target, ca: change[which] }));
+  return (config, options) => {
+    const text = render(demoteCas(config, side('old'), strays, options.where), options);
+    return stage === 'Dropping' ? restoreCas(text, side('new'), strays, options) : text;
+  };
+}
+
+/** The same for stray service-account keys. */
+export function withStraySigners({ lost, bundle }: ClusterState, stage: SignerStage, render: Renderer): Renderer {
+  const strays = lost?.strays['service-account'] ?? [];
+  if (strays.length === 0) return render;
+  return (config, options) => {
+    const { where = 'the config' } = options;
+    const isStray = strays.includes(readMachineConfig(config, where).serviceAccount?.issuer ?? '');
+    const stray = isStray && bundlePartsOf(config, where, { midRotation: true }).serviceAccount;
+    const text = render(stray ? demoteSigner(config, bundle.serviceAccount, stray, where) : config, options);
+    return stage === 'Dropping' ? dropSigners(text, strays, where) : text;
+  };
+}
+
+/** Deletes the Secrets that make stray bootstrap tokens valid. Safe to repeat. */
+export async function revokeStrayTokens({ observed, session }: Actor): Promise<void> {
+  const strays = observed.state.lost?.strays['bootstrap-token'] ?? [];
+  if (strays.length === 0) return;
+  const planes = observed.machines.filter(({ role }) => role === 'controlplane');
+  await session.anyKube(planes, async (client) => {
+    for (const { token: bootstrapToken } of await listBootstrapTokens(client)) {
+      const fingerprint = joinFingerprints({ bootstrapToken })['bootstrap-token'] ?? '';
+      if (strays.includes(fingerprint)) await deleteBootstrapSecret(client, bootstrapToken);
+    }
+  });
+}
+
+/** When an operation completes, removes what a lost rotation left of the same targets. Safe to repeat. */
+export async function settleLostRotation(actor: Actor): Promise<void> {
+  const { ports, observed, session } = actor;
+  const { lost } = observed.state;
+  if (lost === undefined) return;
+  const done: readonly Target[] = targetsOfOperation(observed.observation.operation);
+  if (done.includes('bootstrap-token')) await revokeStrayTokens(actor);
+  if (done.includes('etcd-encryption')) {
+    const planes = observed.machines.filter(({ role }) => role === 'controlplane');
+    for (const owner of lost.owners) await session.anyKube(planes, (client) => testSecretsOf(owner).removeAll(client));
+  }
+  // A worker that was left out still has them, and a repair must know them.
+  const cas = CA_TARGETS.filter((target) => done.includes(target)).flatMap((target) => lost.strays[target] ?? []);
+  if (cas.length > 0) {
+    const record = await readRepairRecord(ports.store);
+    await writeRepairRecord(ports.store, { ...record, abandoned: [...new Set([...record.abandoned, ...cas])] });
+  }
+  await markReplaced(ports.store, lost, done);
+}

@@ -1,0 +1,52 @@
+import { z } from 'zod';
+import { TARGETS, type TalosOperation, type Target, targetsOfOperation } from '../../api/v1alpha1/index.ts';
+import type { Lease } from '../../pkg/kube/index.ts';
+import type { LostRotation } from '../store/lost-rotation.ts';
+
+const ANNOTATION = 'ichor.maesh.dev/rotation';
+
+const Note = z.object({
+  targets: z.array(z.enum(TARGETS)),
+  compromised: z.boolean(),
+  /** The uids of the operations whose cordons and test Secrets may be in the cluster. */
+  owners: z.array(z.string().regex(/^[\w-]+$/)),
+  /** For each target, the secrets that Ichor may have put on the nodes, oldest first. */
+  fingerprints: z.partialRecord(z.enum(TARGETS), z.array(z.string())),
+});
+
+/**
+ * What the claim says about its rotation, so that an import can tell Ichor's CAs and keys from the user's own after the
+ * store is lost. It holds no secret.
+ */
+export type ClaimNote = z.infer<typeof Note>;
+
+/** The note for an operation. It includes the lost rotation that the operation replaces. */
+export function noteFor(operation: TalosOperation, rotation: string, lost: LostRotation | undefined): ClaimNote {
+  const { caRotation, joinRotation, keyRotation } = operation.status;
+  const signer = keyRotation?.serviceAccount && { name: 'service-account' as const, ...keyRotation.serviceAccount };
+  const changes = [...caRotation.certificates, ...(joinRotation?.secrets ?? []), ...(signer ? [signer] : [])];
+  const fingerprints: Partial<Record<Target, string[]>> = { ...lost?.strays };
+  for (const change of changes)
+    fingerprints[change.name] = [...(fingerprints[change.name] ?? []), change.old, change.new];
+  const targets = [...targetsOfOperation(operation), ...(lost?.targets ?? [])];
+  return {
+    targets: TARGETS.filter((target) => targets.includes(target)),
+    compromised: operation.spec.rotation?.compromised === true || lost?.compromised === true,
+    owners: [...new Set([...(lost?.owners ?? []), rotation, operation.metadata.uid])],
+    fingerprints,
+  };
+}
+
+/** The annotations that hold a note. */
+export function annotationsOf(note: ClaimNote): Record<string, string> {
+  return { [ANNOTATION]: JSON.stringify(note) };
+}
+
+/** The note of a claim. Earlier releases wrote none, and a damaged one counts as none. */
+export function noteIn({ annotations }: Pick<Lease, 'annotations'>): ClaimNote | undefined {
+  try {
+    return Note.parse(JSON.parse(annotations?.[ANNOTATION] ?? ''));
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,148 @@
+import { CA_TARGETS, type CaTarget, JOIN_TARGETS, TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
+import { bundlePartsOf, caOf, joinSecretsOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
+import {
+  type EncryptionLayout,
+  layoutDigest,
+  type MachineConfigView,
+  readJoinSecrets,
+  readLayout,
+  readMachineConfig,
+} from '../../../pkg/machineconfig/index.ts';
+import { type Certificate, joinFingerprints } from '../../../pkg/pki/index.ts';
+import { adoptLayouts } from '../../rotation/keys/adopt.ts';
+import type { LostRotation } from '../../store/lost-rotation.ts';
+import type { ClaimNote } from '../claim-note.ts';
+
+/** The config of a node that answered. */
+export interface NodeConfig {
+  readonly name: string;
+  readonly config: string;
+}
+
+/** What the nodes hold in the middle of a rotation. */
+export interface LostPosition {
+  /** For each target, the newest secret that a control plane issues with. Every node trusts it. */
+  readonly bundle: SecretsBundle;
+  /** Reads whatever any control plane can read. */
+  readonly layout: EncryptionLayout;
+  readonly lost: LostRotation;
+}
+
+interface Node extends NodeConfig {
+  readonly view: MachineConfigView;
+}
+
+/**
+ * Works out a bundle from nodes that may be at two neighbouring stages. `note` names the rotation's secrets. Without
+ * it, a second CA with the same subject and a second service-account key count as the rotation's.
+ *
+ * @param configs control planes first, in the order in which a rollout changes them; at least one
+ * @throws {KeyConflictError} if the encryption configs cannot be merged
+ */
+export function lostPosition(configs: readonly NodeConfig[], note: ClaimNote | undefined): LostPosition {
+  const nodes = configs.map((each) => ({ ...each, view: readMachineConfig(each.config, whereOf(each)) }));
+  const planes = nodes.filter(({ view }) => view.role === 'controlplane');
+  const bundle = newestOf(
+    planes.map((each) => bundlePartsOf(each.config, whereOf(each), { midRotation: true })),
+    note,
+  );
+  const strays: Partial<Record<Target, string[]>> = {};
+  for (const target of TARGETS) {
+    const noted = note?.fingerprints[target];
+    const isGuessed = noted === undefined && (note?.targets.includes(target) ?? true);
+    const held = nodes.flatMap((node) => [...usedOn(node, target), ...(isGuessed ? alsoTrusted(node, target) : [])]);
+    const others = [...new Set([...(noted ?? []), ...held])].filter((each) => each !== fingerprintOf(bundle, target));
+    if (others.length > 0) strays[target] = others;
+  }
+  const certificates = CA_TARGETS.map((target): [CaTarget, Certificate[]] => {
+    const trusted = planes.flatMap(({ view }) => casOf(view, target));
+    return [
+      target,
+      (strays[target] ?? []).flatMap((id) => trusted.find(({ fingerprint }) => fingerprint === id) ?? []),
+    ];
+  });
+  const layouts = planes.map((each) => ({ name: each.name, layout: readLayout(each.config, whereOf(each)) }));
+  const isOpen = (target: Target): boolean =>
+    note?.targets.includes(target) || target in strays || (target === 'etcd-encryption' && isUnfinished(layouts));
+  const lost: LostRotation = {
+    targets: TARGETS.filter(isOpen),
+    compromised: note?.compromised ?? false,
+    owners: note?.owners ?? [],
+    strays,
+    certificates: Object.fromEntries(certificates),
+  };
+  return { bundle, layout: isOpen('etcd-encryption') ? adoptLayouts(layouts) : [], lost };
+}
+
+function whereOf({ name }: NodeConfig): string {
+  return `the config of ${name}`;
+}
+
+function newestOf(bundles: readonly SecretsBundle[], note: ClaimNote | undefined): SecretsBundle {
+  const [first] = bundles;
+  if (first === undefined) throw new TypeError('no control plane was read');
+  const newest = (target: Target): SecretsBundle => {
+    const age = (bundle: SecretsBundle): number =>
+      note?.fingerprints[target]?.indexOf(fingerprintOf(bundle, target) ?? '') ??
+      (isCa(target) ? caOf(bundle, target).certificate.notBefore : 0);
+    return bundles.reduce((best, each) => (age(each) > age(best) ? each : best));
+  };
+  const { clusterId, clusterSecret } = newest('cluster-identity');
+  return {
+    ...first,
+    talos: newest('talos').talos,
+    kubernetes: newest('kubernetes').kubernetes,
+    etcd: newest('etcd').etcd,
+    aggregator: newest('kubernetes-aggregator').aggregator,
+    serviceAccount: newest('service-account').serviceAccount,
+    trustdToken: newest('talos-token').trustdToken,
+    bootstrapToken: newest('bootstrap-token').bootstrapToken,
+    clusterId,
+    clusterSecret,
+  };
+}
+
+function isCa(target: Target): target is CaTarget {
+  return CA_TARGETS.some((each) => each === target);
+}
+
+function fingerprintOf(bundle: SecretsBundle, target: Target): string | undefined {
+  if (isCa(target)) return caOf(bundle, target).certificate.fingerprint;
+  if (target === 'service-account') return bundle.serviceAccount.fingerprint;
+  return target === 'etcd-encryption' ? undefined : joinFingerprints(joinSecretsOf(bundle))[target];
+}
+
+/** The CAs that a config trusts for a target. The first one issues. */
+function casOf(view: MachineConfigView, target: CaTarget): Certificate[] {
+  if (target === 'etcd') return [...(view.etcd?.bundle ?? [])];
+  const ca = target === 'kubernetes-aggregator' ? view.aggregator : view[target];
+  return ca === undefined ? [] : [...(ca.issuing ? [ca.issuing] : []), ...ca.besideIssuing, ...ca.accepted];
+}
+
+/** What a node works with. A rotation cannot start while that differs from the bundle and is not a known stray. */
+function usedOn(node: Node, target: Target): string[] {
+  const { view, config } = node;
+  if (target === 'etcd') return casOf(view, target).map(({ fingerprint }) => fingerprint);
+  if (isCa(target)) {
+    const { issuing } = (target === 'kubernetes-aggregator' ? view.aggregator : view[target]) ?? {};
+    return issuing ? [issuing.fingerprint] : [];
+  }
+  if (target === 'service-account') return view.serviceAccount ? [view.serviceAccount.issuer] : [];
+  const join = JOIN_TARGETS.find((each) => each === target);
+  return [join && joinFingerprints(readJoinSecrets(config, whereOf(node)))[join]].filter((each) => each !== undefined);
+}
+
+function alsoTrusted({ view }: Node, target: Target): readonly string[] {
+  if (target === 'service-account') return view.serviceAccount?.accepted ?? [];
+  const cas = isCa(target) && view.role === 'controlplane' ? casOf(view, target) : [];
+  return cas.filter(({ subject }) => subject === cas[0]?.subject).map(({ fingerprint }) => fingerprint);
+}
+
+/** Whether the control planes differ, or have a key under the temporary name that a rotation gives it. */
+function isUnfinished(nodes: readonly { readonly layout: EncryptionLayout }[]): boolean {
+  const ciphers = nodes.flatMap(({ layout }) => layout.flatMap((rule) => rule.ciphers));
+  return (
+    new Set(nodes.map(({ layout }) => layoutDigest(layout))).size > 1 ||
+    ciphers.some((cipher) => 'name' in cipher && cipher.name.startsWith('ichor-'))
+  );
+}

@@ -1,0 +1,121 @@
+import { type BundleDocument, bundleFromParts, openBundle, type SecretsBundle } from '../../../pkg/bundle/index.ts';
+import type { Clock } from '../../../pkg/clock/index.ts';
+import { layoutPatch, type MachineConfigView } from '../../../pkg/machineconfig/index.ts';
+import { issueLeaf, talosAdminProfile } from '../../../pkg/pki/index.ts';
+import { addressOfEndpoint, proxyOfContext } from '../../../pkg/talos/index.ts';
+import { decodeText } from '../../../pkg/yaml/index.ts';
+import { createSession, listMachines, type Session } from '../../engine/index.ts';
+import { readingOf } from '../../engine/unknown.ts';
+import { KeyConflictError } from '../../rotation/keys/adopt.ts';
+import { needsPatch } from '../../rotation/keys/route.ts';
+import { ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
+import { LOST_ROTATION_DOCUMENT, type LostRotation, lostRotationText } from '../../store/lost-rotation.ts';
+import { holderOf, isRenewed, readClaim } from '../claim.ts';
+import { noteIn } from '../claim-note.ts';
+import { OperationError } from '../error.ts';
+import { attach } from '../export/attachments.ts';
+import { type LostPosition, lostPosition, type NodeConfig } from './lost-position.ts';
+import type { ImportTarget } from './target.ts';
+
+/** A bundle that was read from nodes in the middle of a rotation. */
+export interface LostBundle {
+  /** The lost rotation and the encryption patch are its attachments. */
+  readonly document: BundleDocument;
+  readonly lost: LostRotation;
+  readonly warnings: readonly string[];
+}
+
+/** The control plane that was read first. */
+export interface FirstPlane {
+  readonly secrets: SecretsBundle;
+  readonly view: MachineConfigView;
+}
+
+/**
+ * Reads every node, if the cluster has an unfinished rotation. Its claim shows that, and so does a second etcd CA.
+ * Errors: `unreachable`, or `refused` if the encryption configs conflict.
+ */
+export async function readLostRotationFrom(
+  target: ImportTarget,
+  first: FirstPlane,
+  clock: Clock,
+): Promise<LostBundle | { readonly warnings: readonly string[] }> {
+  const session = await sessionFor(target, first, clock);
+  try {
+    const { machines, incomplete } = await listMachines(session, [], target.context.endpoints.map(addressOfEndpoint));
+    const planes = machines.filter(({ role }) => role === 'controlplane');
+    const claim = planes.length === 0 ? undefined : await readingOf(() => session.anyKube(planes, readClaim));
+    const hasTwoEtcdCas = (first.view.etcd?.bundle.length ?? 0) > 1;
+    if (!claim?.known) {
+      const why = claim?.message ?? incomplete ?? 'Kubernetes lists no control plane';
+      if (!hasTwoEtcdCas) return { warnings: [`could not check for an unfinished rotation: ${why}`] };
+      throw unreachable(why);
+    }
+    const held = claim.value;
+    if (held === undefined && !hasTwoEtcdCas) return { warnings: [] };
+
+    const configs: NodeConfig[] = [];
+    const warnings: string[] = [];
+    const read = async (machine: (typeof machines)[number]): Promise<string> =>
+      (await session.talos(machine, (client) => client.configuration('active'))).config.expose();
+    const readings = await Promise.all(
+      machines.map(async (machine) => ({ name: machine.name, reading: await readingOf(() => read(machine)) })),
+    );
+    for (const { name, reading } of readings) {
+      if (reading.known) configs.push({ name, config: reading.value });
+      else warnings.push(`could not read ${name}: ${reading.message}`);
+    }
+    if (!planes.some((plane) => configs.some(({ name }) => name === plane.name)))
+      throw unreachable(warnings.join('; '));
+
+    const position = positionOf(configs, held);
+    if (position.lost.targets.length === 0) return { warnings: [] };
+    if (isRenewed(held, clock.now())) warnings.push('a process was running that rotation a moment ago');
+    return { document: await documentOf(position), lost: position.lost, warnings };
+  } finally {
+    session.close();
+  }
+}
+
+function unreachable(why: string): OperationError {
+  return new OperationError(
+    'unreachable',
+    `the cluster is in the middle of a rotation, and its nodes cannot be read: ${why}`,
+    'Try again when the Kubernetes API is available. Nothing was written.',
+  );
+}
+
+/** Nodes at neighbouring stages trust each other, so one control plane's CAs reach all of them. */
+async function sessionFor(target: ImportTarget, { secrets, view }: FirstPlane, clock: Clock): Promise<Session> {
+  const { connections, context } = target;
+  const access = async () => ({ talosProxy: proxyOfContext(context) });
+  const endpoints = async (): Promise<string[]> => context.endpoints.map(addressOfEndpoint);
+  const session = createSession({ connections, clock, store: { access, endpoints } });
+  const trust = [secrets.talos.certificate, ...view.talos.accepted, ...context.trust];
+  const issued = await issueLeaf(secrets.talos, talosAdminProfile({ now: clock.now() })).catch(() => undefined);
+  session.use([context.credentials, ...(issued ? [issued] : [])].map((credentials) => ({ trust, credentials })));
+  return session;
+}
+
+function positionOf(configs: readonly NodeConfig[], held: Awaited<ReturnType<typeof readClaim>>): LostPosition {
+  try {
+    const position = lostPosition(configs, held && noteIn(held));
+    const owners = [...new Set([...position.lost.owners, holderOf(held)?.rotation])].filter(
+      (each) => each !== undefined,
+    );
+    return { ...position, lost: { ...position.lost, owners } };
+  } catch (error) {
+    if (!(error instanceof KeyConflictError)) throw error;
+    const advice = 'Give the control planes encryption configs that read the same keys. Nothing was written.';
+    throw new OperationError('refused', error.message, advice, error);
+  }
+}
+
+function documentOf({ bundle, layout, lost }: LostPosition): Promise<BundleDocument> {
+  const path = 'secrets.yaml';
+  const attachments = new Map([[LOST_ROTATION_DOCUMENT, lostRotationText(lost)]]);
+  // Stored objects may be under any of these keys, and the bundle has room for one.
+  if (needsPatch(layout)) attachments.set(ENCRYPTION_PATCH_DOCUMENT, layoutPatch(layout));
+  const text = decodeText(bundleFromParts(bundle, { path }).expose());
+  return openBundle(Buffer.from(attach(text, attachments)), { path });
+}

@@ -1,0 +1,74 @@
+import { stringify } from 'yaml';
+import { z } from 'zod';
+import { CA_TARGETS, type CaTarget, TARGETS, type Target } from '../../api/v1alpha1/index.ts';
+import { type Certificate, parseCertificates } from '../../pkg/pki/index.ts';
+import type { DocumentStore } from './documents.ts';
+import { readTyped } from './typed-document.ts';
+
+/** Written by an import from nodes that are in the middle of a rotation. */
+export const LOST_ROTATION_DOCUMENT = 'lost-rotation.yaml';
+
+/**
+ * A rotation whose store is gone. The imported bundle has one secret for each target. The other ones that nodes still
+ * use or trust are strays, and the next rotation of that target removes them together with the bundle's.
+ */
+export interface LostRotation {
+  /** What must be rotated before the cluster is clean. */
+  readonly targets: readonly Target[];
+  readonly compromised: boolean;
+  /** The uids of the lost operations. Their claim, cordons and test Secrets pass to this store. */
+  readonly owners: readonly string[];
+  /** Fingerprints. Encryption keys are not listed, because a key rotation starts from whatever the nodes have. */
+  readonly strays: Readonly<Partial<Record<Target, string[]>>>;
+  /** The stray CAs. A node may still serve a certificate from one. */
+  readonly certificates: Readonly<Partial<Record<CaTarget, readonly Certificate[]>>>;
+}
+
+const Stored = z.object({
+  targets: z.array(z.enum(TARGETS)),
+  compromised: z.boolean(),
+  owners: z.array(z.string()),
+  strays: z.partialRecord(z.enum(TARGETS), z.array(z.string())),
+  certificates: z.partialRecord(z.enum(CA_TARGETS), z.array(z.string())),
+});
+
+function mapCas<A, B>(
+  byCa: Readonly<Partial<Record<CaTarget, readonly A[]>>>,
+  map: (each: A) => B | readonly B[],
+): Partial<Record<CaTarget, B[]>> {
+  return Object.fromEntries(Object.entries(byCa).map(([target, list]) => [target, list.flatMap(map)]));
+}
+
+/** Errors: `malformed`. */
+export async function readLostRotation(store: Pick<DocumentStore, 'readDocument'>): Promise<LostRotation | undefined> {
+  const stored = await readTyped(store, LOST_ROTATION_DOCUMENT, Stored);
+  const parse = (pem: string): readonly Certificate[] => parseCertificates(pem, LOST_ROTATION_DOCUMENT);
+  return stored && { ...stored, certificates: mapCas(stored.certificates, parse) };
+}
+
+/** The text of the document. */
+export function lostRotationText(lost: LostRotation): string {
+  return stringify({ ...lost, certificates: mapCas(lost.certificates, ({ pem }) => pem) }, { lineWidth: 0 });
+}
+
+/** Records that these targets have been rotated since, and removes the document after the last one. Idempotent. */
+export async function markReplaced(store: DocumentStore, lost: LostRotation, done: readonly Target[]): Promise<void> {
+  const isOpen = (target: string): boolean => !done.some((each) => each === target);
+  const open = <T extends object>(byTarget: T): Partial<T> =>
+    Object.fromEntries(Object.entries(byTarget).filter(([target]) => isOpen(target))) as Partial<T>;
+  const targets = lost.targets.filter(isOpen);
+  if (targets.length === 0) return store.removeDocument(LOST_ROTATION_DOCUMENT);
+  const rest = { ...lost, targets, strays: open(lost.strays), certificates: open(lost.certificates) };
+  return store.writeDocument(LOST_ROTATION_DOCUMENT, lostRotationText(rest));
+}
+
+/** The fingerprints of every stray. */
+export function straysOf(lost: LostRotation | undefined): string[] {
+  return Object.values(lost?.strays ?? {}).flat();
+}
+
+/** The arguments of the ichor command that brings the cluster to a clean state. */
+export function replacingArgs({ targets, compromised }: LostRotation): string[] {
+  const chosen = targets.length === TARGETS.length ? ['--all'] : ['--only', targets.join()];
+  return ['cluster', 'rotate', ...chosen, ...(compromised ? ['--compromised'] : [])];
+}

@@ -1,0 +1,64 @@
+import { type ServiceAccountKey, writeCertificates } from '../pki/index.ts';
+import { type Access, accessOf } from './access.ts';
+import { blockOf } from './ca-home.ts';
+import { type CurrentCa, HOMES } from './restore.ts';
+import { blockOf as keyBlock, serviceAccountHome } from './targets/service-account.ts';
+import { withBlock, withoutBlocks } from './trust-list.ts';
+import { applyEdits, type Edit } from './yaml/edits.ts';
+
+function edited(config: string, where: string | undefined, editsOf: (access: Access) => Edit[]): string {
+  // A literal block at the end of the file needs a final newline.
+  const terminated = config.endsWith('\n') ? config : `${config}\n`;
+  const edits = editsOf(accessOf(terminated, where));
+  return edits.length === 0 ? config : applyEdits(terminated, edits);
+}
+
+/** Where one of the `strays` is the issuing CA, makes the current one issue instead. The stray stays trusted. */
+export function demoteCas(
+  config: string,
+  current: readonly CurrentCa[],
+  strays: readonly string[],
+  where?: string,
+): string {
+  return edited(config, where, (access) =>
+    current.flatMap(({ target, ca }) => {
+      const { issuing, accepted } = HOMES[target](access) ?? {};
+      const [stray] = issuing?.certificates ?? [];
+      if (issuing === undefined || stray === undefined || !strays.includes(stray.fingerprint)) return [];
+      if (accepted === undefined) {
+        const others = issuing.certificates.filter(({ fingerprint }) => fingerprint !== ca.certificate.fingerprint);
+        return issuing.set(writeCertificates([ca.certificate, ...others]), ca.key);
+      }
+      const arrangement = withBlock(accepted.entries, blockOf(stray), blockOf(ca.certificate));
+      return [...issuing.set(ca.certificate.pem, ca.key), ...accepted.arrange(arrangement)];
+    }),
+  );
+}
+
+/** The same for the service-account key. `stray` is the key that signs in this config. */
+export function demoteSigner(
+  config: string,
+  current: ServiceAccountKey,
+  stray: ServiceAccountKey,
+  where?: string,
+): string {
+  return edited(config, where, (access) => {
+    const home = serviceAccountHome(access);
+    if (home?.accepted === undefined) return [];
+    return [
+      ...access.changes.setScalar(home.scalar, current.privateKey.expose()),
+      ...home.accepted.arrange(withBlock(home.accepted.entries, keyBlock(stray), keyBlock(current))),
+    ];
+  });
+}
+
+/** Removes the `strays` from the accepted service-account keys. */
+export function dropSigners(config: string, strays: readonly string[], where?: string): string {
+  return edited(config, where, (access) => {
+    const { accepted } = serviceAccountHome(access) ?? {};
+    const unwanted = accepted?.entries.flat().filter(({ id }) => strays.includes(id)) ?? [];
+    return accepted === undefined || unwanted.length === 0
+      ? []
+      : accepted.arrange(withoutBlocks(accepted.entries, unwanted));
+  });
+}

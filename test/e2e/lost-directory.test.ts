@@ -1,0 +1,87 @@
+import { copyFileSync, mkdirSync, rmSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { folderOf } from '../support/folder.ts';
+import { describeReal } from '../support/real.ts';
+import { talosCluster } from '../talos/cluster.ts';
+import { RIG_TOOLS } from '../talos/parts.ts';
+import { lockThreeControlPlanes } from '../talos/teardown.ts';
+import { BUSY_ATTEMPT_MS, startTraffic } from '../talos/traffic.ts';
+import { createSecrets } from '../talos/workloads.ts';
+import { operatorDirectory } from './cluster-directory.ts';
+import { expectHealthy } from './end-state.ts';
+import { startIchor, untilAudit } from './ichor-process.ts';
+import { credentialsIn } from './kubeconfig-credentials.ts';
+import { leak } from './leak.ts';
+import { tryLeakedSecrets } from './leak-check.ts';
+import { followKubeconfig } from './observed-rotation.ts';
+
+const UNATTENDED = '--yes --follow --settle 5s';
+
+describeReal('a directory that is deleted in Issuing', { tools: RIG_TOOLS, root: true, linux: true }, () => {
+  it('is imported from the nodes, and the advised command leaves no earlier secret working', {
+    timeout: 3_000_000,
+  }, async () => {
+    await using stack = new AsyncDisposableStack();
+    const turn = await lockThreeControlPlanes('recovering from a lost directory');
+    stack.defer(() => turn.release());
+    const cluster = stack.use(await talosCluster({ controlPlanes: 3, workers: 1, name: 'lost31' }));
+    const directory = stack.use(await operatorDirectory(cluster));
+    const elsewhere = stack.use(await folderOf({}));
+    const { path } = directory;
+
+    function start(line) {
+      const ichor = startIchor(line.split(' '), { home: path });
+      ichor.child.stderr.on('data', (chunk) => process.stderr.write(chunk));
+      stack.defer(() => ichor.kill9());
+      return ichor;
+    }
+
+    async function run(line) {
+      const ichor = start(line);
+      expect(await ichor.ended, ichor.output()).toBe(0);
+      process.stderr.write(`ichor ${line}: ${ichor.output().slice(-2_000)}\n`);
+      return ichor.output();
+    }
+
+    await createSecrets(cluster, 50);
+    const leaked = await leak(cluster);
+    const kubeconfig = join(path, 'kubeconfig');
+    const traffic = stack.use(
+      startTraffic({
+        servers: cluster.apiServers,
+        credentials: credentialsIn(kubeconfig),
+        timeoutMs: BUSY_ATTEMPT_MS,
+        everyMs: 500,
+      }),
+    );
+    const following = followKubeconfig(kubeconfig, traffic);
+    stack.defer(() => clearInterval(following));
+
+    // One control plane then issues and encrypts with the new secrets, and the other two with the leaked ones.
+    const first = start(`cluster rotate --all --compromised --dir ${path} ${UNATTENDED}`);
+    const isSplit = ({ stage, effect, phase }) => stage === 'Issuing' && effect === 'apply-config' && phase === 'after';
+    await untilAudit(path, first, 0, isSplit);
+    first.kill9();
+    expect(await first.ended, first.output()).toBe(137);
+    const talosconfig = join(elsewhere.path, 'talosconfig');
+    copyFileSync(join(path, 'talosconfig'), talosconfig);
+    rmSync(path, { recursive: true });
+    mkdirSync(path, { mode: 0o700 });
+
+    const imported = await run(`cluster import --dir ${path} --talosconfig ${talosconfig}`);
+    const between = await readFile(join(path, 'secrets.yaml'), 'utf8');
+    await run(`${/^ {2}ichor (.*)$/m.exec(imported)[1]} ${UNATTENDED}`);
+
+    const { requests, retried, failed, failures, lostWrites } = await traffic.stop();
+    process.stderr.write(`${JSON.stringify({ requests, retried, failed, failures, lostWrites })}\n`);
+    await directory.handBack();
+    await run(`cluster status --check --dir ${path}`);
+    await expectHealthy(cluster);
+    await leaked.expectWorthless();
+    expect((await tryLeakedSecrets(cluster, between)).filter(({ works }) => works)).toEqual([]);
+    expect((await cluster.kubectl(['get', 'secrets', '-A'])).code).toBe(0);
+    expect({ failed, lostWrites }).toEqual({ failed: 0, lostWrites: 0 });
+  });
+});

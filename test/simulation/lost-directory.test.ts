@@ -1,0 +1,70 @@
+import { describe, expect, it } from 'vitest';
+import { aCaCluster } from './sample/ca-cluster.ts';
+import { exited } from './sample/cli-cluster.ts';
+import { expectRecovery, importAfterLoss, stopAfterApplies, UNATTENDED } from './sample/lost-directory.ts';
+
+const LEAK = 'cluster rotate --all --compromised';
+
+describe('a directory that is lost in a rotation of all nine secrets on 3+1', () => {
+  it.each([
+    ['Accepting, after one control plane', 1],
+    ['Accepting, after a control plane and the worker', 2],
+    ['Accepting, during the reboots', 4, 40_000],
+    ['Issuing, after one control plane', 5],
+    ['Issuing, before the worker', 7],
+    ['Rewriting', 8, 20_000],
+    ['Dropping, after the worker dropped the Kubernetes CA', 9],
+    ['Dropping, after one control plane', 10],
+    ['Dropping, during the reboots', 13, 40_000],
+    ['Finalizing, while the key gets its final name', 14],
+    ['Finalizing, while the temporary name is removed', 17],
+  ])('is recovered from %s', async (where, applies, laterMs = 0) => {
+    const cluster = await aCaCluster(3, { workers: 1 });
+    await stopAfterApplies(cluster, LEAK, applies, laterMs);
+    const { status } = JSON.parse(exited(await cluster.run('operation get -o json')));
+    expect.soft(where).toContain(status.stage);
+
+    const imported = await importAfterLoss(cluster);
+
+    expect(imported.advised).toContain(LEAK);
+    await expectRecovery(cluster, imported);
+  });
+
+  it('is recovered if the imported directory is lost too', async () => {
+    const cluster = await aCaCluster(3, { workers: 1 });
+    await stopAfterApplies(cluster, LEAK, 5);
+    const first = await importAfterLoss(cluster);
+    await stopAfterApplies(cluster, first.advised, 2);
+
+    await expectRecovery(cluster, await importAfterLoss(cluster, first.path));
+  });
+
+  it('can abort the second attempt, and try again', async () => {
+    const cluster = await aCaCluster(3, { workers: 1 });
+    await stopAfterApplies(cluster, LEAK, 5);
+    const imported = await importAfterLoss(cluster);
+    await stopAfterApplies(cluster, imported.advised, 1);
+
+    exited(await cluster.run(`operation abort --yes --dir ${imported.path}`));
+
+    await expectRecovery(cluster, imported);
+  });
+});
+
+describe('an older copy of the directory on 3+1', () => {
+  it.each([
+    ['one control plane issues', 5],
+    ['one control plane has dropped the old CAs', 10],
+    ['two control planes have dropped them', 11],
+  ])('cannot abort, and finishes the rotation, when %s', async (_where, applies) => {
+    const cluster = await aCaCluster(3, { workers: 1 });
+    await stopAfterApplies(cluster, LEAK, 1);
+    const copy = cluster.copy();
+    await stopAfterApplies(cluster, LEAK, applies - 1);
+
+    exited(await cluster.run(`operation abort --yes --dir ${copy}`), 'refused');
+    exited(await cluster.run(`${LEAK} ${UNATTENDED} --dir ${copy}`));
+
+    exited(await cluster.run(`cluster status --check --expiry-days 0 --dir ${copy}`));
+  });
+});
