@@ -2,6 +2,7 @@ import { randomBytes, randomInt } from 'node:crypto';
 import { CA_TARGETS, type CaTarget } from '../../api/v1alpha1/index.ts';
 import { type BundleDocument, bundleFromParts } from '../../pkg/bundle/index.ts';
 import { type CertificateAndKey, createCa, createServiceAccountKey, Secret } from '../../pkg/pki/index.ts';
+import { shapeFor } from '../simulator/configuration.ts';
 import { type Placement, writeConfiguration } from '../simulator/index.ts';
 import { KUBERNETES_PORT, type LabAddresses } from './addresses.ts';
 
@@ -34,7 +35,7 @@ export async function newBlueprint(options: BlueprintOptions): Promise<Blueprint
 
 /** Machines of one bundle, with configurations of their own. */
 export function placementsOf({ bundle }: BundleDocument, options: BlueprintOptions): Placement[] {
-  const shape = Number(options.talosVersion.split('.')[1]) >= 14 ? 'typed' : 'legacy';
+  const shape = shapeFor(options.talosVersion);
   return slotsOf(options).map(({ name, role, address }) => ({
     name,
     role,

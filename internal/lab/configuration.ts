@@ -78,7 +78,7 @@ export function caPemOf(configuration: FullConfiguration, target: CaTarget): CaP
     case 'talos':
       return legacyCa(machine.ca);
     case 'etcd':
-      return legacyCa(asFields(cluster.etcd).ca);
+      return typedCa(configuration.document('EtcdCAConfig')) ?? legacyCa(asFields(cluster.etcd).ca);
     case 'kubernetes':
       return typedCa(configuration.document('KubeAPIServerCAConfig')) ?? legacyCa(cluster.ca);
     case 'kubernetes-aggregator':

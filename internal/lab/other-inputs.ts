@@ -35,7 +35,7 @@ export function otherInputs(config: string): OtherInputs {
   const { machine, cluster, document } = configuration;
   const names = askedNames(configuration);
   const endpoint = document('KubeClusterConfig')?.endpoint ?? asFields(cluster.controlPlane).endpoint;
-  const { ca: _ca, ...etcd } = asFields(cluster.etcd);
+  const { ca: _ca, ...etcd } = document('EtcdMemberConfig') ?? asFields(cluster.etcd);
   const encryption = encryptionRules(configuration);
   const kubelet = textOf([cluster.token, kubePrismPort(configuration)]);
   return {

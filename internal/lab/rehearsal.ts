@@ -2,7 +2,7 @@ import { readdir, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { type BundleCredentials, type BundleDocument, openBundle } from '../../pkg/bundle/index.ts';
 import { readLimited, readProblem } from '../../pkg/files/index.ts';
-import { type MachineConfigView, readMachineConfig } from '../../pkg/machineconfig/index.ts';
+import { type MachineConfigView, readMachineConfig, talosMinor } from '../../pkg/machineconfig/index.ts';
 import {
   encodingOf,
   fieldAt,
@@ -177,11 +177,11 @@ function checkFits({ bundle, path }: BundleDocument, { file, view }: Found): voi
 }
 
 function checkVersion(found: readonly Found[], version: string): void {
-  const typed = found.find((each) => each.view.minimumTalos !== undefined);
-  if (typed === undefined || Number(version.split('.')[1]) >= 14) return;
+  const typed = found.find(({ view: { minimumTalos = 'v1.0' } }) => talosMinor(minimumTalos) > talosMinor(version));
+  if (typed === undefined) return;
   throw new LabError(
     'directory',
-    `${typed.file} has documents that need Talos 1.14, but you requested ${version}`,
+    `${typed.file} has documents that need Talos ${typed.view.minimumTalos?.slice(1)}, but you requested ${version}`,
     'Omit --talos.',
   );
 }

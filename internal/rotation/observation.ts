@@ -52,8 +52,17 @@ export interface PkiReading {
   readonly aggregatorAccepted: readonly Fingerprint[];
   /** The certificates in etcd's trust file, in order. */
   readonly etcdTrusted: readonly Fingerprint[];
+  /** From Talos 1.15: those of them that come from the accepted list of EtcdCAConfig. */
+  readonly etcdListed?: readonly Fingerprint[];
   /** The CA that signed etcd's server and peer leaf certificates; absent where they differ or neither CA signed them. */
   readonly etcdLeafIssuer?: Fingerprint;
+}
+
+/** What a node's Talos does by itself when its etcd CAs change. */
+export interface EtcdRestartReading {
+  /** Its controllers have not caught up with the CAs in its config, so a restart of etcd may still come. */
+  readonly isDue: boolean;
+  readonly restartsApiServer: boolean;
 }
 
 /** etcd as one machine sees it. Member IDs are sixteen hexadecimal digits. */
@@ -95,6 +104,8 @@ export interface TalosReading extends SavedConfigReading {
   readonly lacksServingCertificate?: true;
   /** Control planes only. */
   readonly etcdService?: ServiceReading;
+  /** Control planes from Talos 1.15. */
+  readonly etcdRestart?: EtcdRestartReading;
   readonly etcd?: Reading<EtcdReading>;
   /**
    * Container ids of the kube-apiservers that run, control planes only. Two, while

@@ -11,8 +11,9 @@ import {
   workers,
 } from './context.ts';
 import type { Blocker, Decision, Effect } from './decision.ts';
+import { mayRestartEtcd } from './etcd-restart.ts';
 import { everyMachineKnown } from './gates/every-machine-known.ts';
-import { BEFORE_CHANGE } from './gates/index.ts';
+import { BEFORE_CHANGE, BEFORE_ETCD_RESTART } from './gates/index.ts';
 import { hold } from './hold.ts';
 import { kubeletRestart } from './kubelet-restart.ts';
 import { merged } from './merged.ts';
@@ -92,7 +93,8 @@ function passWorkers(context: Context, part: Context): Decision | undefined {
 function inTheWay(context: Context, machine: KnownMachine): Blocker | undefined {
   const isAskedOfOthers = isCutOff(context, machine) || (machine.role === 'worker' && isAnyPlaneAlong(context));
   const asked = isAskedOfOthers ? withoutLeftBehind(context) : context;
-  return firstBlocker(BEFORE_CHANGE, asked) ?? apiServerUnclear(asked, machine);
+  const gates = mayRestartEtcd(context, machine) && !isAskedOfOthers ? BEFORE_ETCD_RESTART : BEFORE_CHANGE;
+  return firstBlocker(gates, { ...asked, rebooted: machine.name }) ?? apiServerUnclear(asked, machine);
 }
 
 /**

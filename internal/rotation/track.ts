@@ -1,6 +1,7 @@
 import type { OperationStage, Reason, Target } from '../../api/v1alpha1/index.ts';
 import { anyTarget, type Context, controlPlanes, type Gate, isKnown, type KnownMachine, type Step } from './context.ts';
 import type { Act, Blocker, ConfigChange, Decision, StatusPatch } from './decision.ts';
+import { etcdCasRestartApiServers } from './etcd-restart.ts';
 
 /** What an apply does to a node. */
 export interface Impact {
@@ -159,7 +160,7 @@ export function rebootsControlPlanes(context: Context): boolean {
 
 /** Whether any track replaces kube-apiserver. */
 export function anyRestartsApiServer(context: Context): boolean {
-  return context.tracks.some((track) => track.restartsApiServer(context));
+  return context.tracks.some((track) => track.restartsApiServer(context)) || etcdCasRestartApiServers(context);
 }
 
 /** The context of an operation that has only this track. */

@@ -1,4 +1,5 @@
 import { bootstrapSecret, bootstrapSecretName, type KubeObject, toTime } from '../../pkg/kube/index.ts';
+import { talosHas } from '../../pkg/machineconfig/index.ts';
 import { IDENTITY, keysFor } from './encryption.ts';
 import { etcdKeyOf } from './kube/at-rest.ts';
 import { SECRETS } from './kube/config-maps.ts';
@@ -6,7 +7,7 @@ import { fieldOf } from './kube/fields.ts';
 import type { ApiReply, ApiRequest, ApiUser } from './kube/request.ts';
 import { uidOf } from './kube/storage.ts';
 import { later } from './later.ts';
-import { type ApiServer, minorOf, type SimMachine } from './machine.ts';
+import type { ApiServer, SimMachine } from './machine.ts';
 import { isApiServerReady } from './transitions.ts';
 import type { World } from './world.ts';
 
@@ -32,7 +33,7 @@ export function applyBootstrapManifest(world: World, machine: SimMachine): void 
   const name = bootstrapSecretName(token);
   const inventory = inventories.get(world) ?? new Set();
   inventories.set(world, inventory);
-  if (minorOf(machine) >= 13 && inventory.has(name)) return;
+  if (talosHas(machine.version, 'manifestInventory') && inventory.has(name)) return;
   const { storage } = world.kubernetes;
   if (storage.find(SECRETS, NAMESPACE, name) === undefined) {
     if (!isApiServerReady(world, machine)) {

@@ -1,11 +1,20 @@
 import type { SecretsBundle } from '../../pkg/bundle/index.ts';
+import { talosHas } from '../../pkg/machineconfig/index.ts';
 import type { CertificateAndKey } from '../../pkg/pki/index.ts';
+
+/** `typed` has the Kubernetes material in the documents of Talos 1.14, and `typed-etcd` also has those of 1.15 for etcd. */
+export type GeneratedShape = 'legacy' | 'typed' | 'typed-etcd';
+
+/** The shape that talosctl generates for a version. */
+export function shapeFor(version: string): GeneratedShape {
+  if (talosHas(version, 'etcdDocuments')) return 'typed-etcd';
+  return talosHas(version, 'kubernetesDocuments') ? 'typed' : 'legacy';
+}
 
 /** Which configuration is written. */
 export interface ConfigurationOptions {
   readonly role: 'controlplane' | 'worker';
-  /** `typed` has the Kubernetes material in the documents of Talos 1.14. */
-  readonly shape: 'legacy' | 'typed';
+  readonly shape: GeneratedShape;
   readonly bundle: SecretsBundle;
   readonly hostname: string;
   /** URL of the Kubernetes API; one that leads nowhere unless given. */
@@ -56,11 +65,12 @@ function write(options: ConfigurationOptions): string {
     ...(isLegacy && isPlane ? legacySecrets(bundle) : []),
     ...(isLegacy ? legacyCa(1, 'ca', bundle.kubernetes, isPlane) : []),
     ...(isLegacy && isPlane ? legacyCa(1, 'aggregatorCA', bundle.aggregator, true) : []),
-    ...(isPlane ? ['    etcd:', ...legacyCa(2, 'ca', bundle.etcd, true)] : []),
+    ...etcdField(options),
   ];
   const documents = [
     lines,
     ...(isLegacy ? [] : typedDocuments(role, bundle, { endpoint, clusterName })),
+    ...etcdDocuments(options),
     ...(isLegacy || port === undefined ? [] : apiServerDocuments(port)),
     ...(options.kubeSpan && !isLegacy ? [head('KubeSpanConfig', 'enabled: true')] : []),
     hostnameDocument(hostname),
@@ -79,6 +89,18 @@ function apiServerDocuments(port: number): string[][] {
     head('KubeAuthenticationConfig', 'config:', '    anonymous:', '        enabled: false'),
     head('KubeAuthorizerConfig', 'name: node', 'type: Node'),
     head('KubeAuthorizerConfig', 'name: rbac', 'type: RBAC'),
+  ];
+}
+
+function etcdField({ role, shape, bundle }: ConfigurationOptions): string[] {
+  return role === 'worker' || shape === 'typed-etcd' ? [] : ['    etcd:', ...legacyCa(2, 'ca', bundle.etcd, true)];
+}
+
+function etcdDocuments({ role, shape, bundle }: ConfigurationOptions): string[][] {
+  if (role === 'worker' || shape !== 'typed-etcd') return [];
+  return [
+    head('EtcdCAConfig', ...typedCa(bundle.etcd)),
+    head('EtcdMemberConfig', 'image: registry.k8s.io/etcd:v3.7.1'),
   ];
 }
 

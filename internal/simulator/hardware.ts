@@ -1,3 +1,4 @@
+import { talosHas } from '../../pkg/machineconfig/index.ts';
 import type { SimMachine } from './machine.ts';
 
 /** What sets a physical machine apart from a container. Tests change it at any time. */
@@ -10,6 +11,10 @@ export interface Hardware {
   stagedVersion?: string | undefined;
   /** Whether each time server answers. Absent: time sync is disabled. */
   timeServers?: Record<string, boolean>;
+  /** NTS is on and fails, as it does where TCP port 4460 is blocked. Plain NTP still works. */
+  ntsFails?: boolean;
+  /** The discovery service cannot be reached. */
+  cannotDiscover?: boolean;
   /** The board has no clock battery: after a boot its clock is wrong for this long, until NTP answers. */
   wrongClockMs?: number;
   /** The machine does not come back from a reboot through kexec. */
@@ -18,7 +23,8 @@ export interface Hardware {
 
 /** Whether the node has the right time. Until then Talos starts neither etcd nor the kubelet. */
 export function hasTime({ hardware, upSince }: SimMachine, now: number): boolean {
-  const { timeServers, wrongClockMs } = hardware;
+  const { timeServers, wrongClockMs, ntsFails } = hardware;
+  if (ntsFails) return false;
   if (wrongClockMs !== undefined && now < upSince + wrongClockMs) return false;
   return timeServers === undefined || Object.values(timeServers).includes(true);
 }
@@ -29,7 +35,7 @@ export function servesUntimely(machine: SimMachine, now: number): boolean {
 }
 
 /** The specs of the resources that show the hardware, by type. They are never cached. */
-export const HARDWARE_RESOURCES: Readonly<Record<string, (hardware: Hardware) => unknown>> = {
+export const HARDWARE_RESOURCES: Readonly<Record<string, (hardware: Hardware, version: string) => unknown>> = {
   'VolumeStatuses.block.talos.dev': ({ stateError }) => ({
     phase: stateError === undefined ? 'ready' : 'failed',
     error: stateError ?? '',
@@ -37,5 +43,8 @@ export const HARDWARE_RESOURCES: Readonly<Record<string, (hardware: Hardware) =>
   'MetaKeys.runtime.talos.dev': ({ stagedVersion }) =>
     stagedVersion && { image: `ghcr.io/siderolabs/installer:v${stagedVersion}` },
   'TimeStatuses.v1alpha1.talos.dev': ({ timeServers }) => ({ syncDisabled: timeServers === undefined }),
-  'TimeServerStatuses.net.talos.dev': ({ timeServers = {} }) => ({ servers: Object.keys(timeServers) }),
+  'TimeServerStatuses.net.talos.dev': ({ timeServers = {} }, version) => ({
+    servers: Object.keys(timeServers),
+    ...(talosHas(version, 'networkTimeSecurity') && { usesNts: true }),
+  }),
 };

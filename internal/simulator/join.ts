@@ -44,13 +44,22 @@ export function loadJoin(world: World, machine: SimMachine): (target: JoinTarget
   machine.join = next;
   const changed = (target: JoinTarget): boolean => before.fingerprints[target] !== next.fingerprints[target];
   if (changed('cluster-identity') && next.hasKubeSpan) {
-    const now = world.clock.monotonic();
-    const recoveryMs = draw(world.random(`${machine.name}/mesh/${now}`), MESH_RECOVERY) * world.timing.pace;
-    machine.meshJoinedAt = now + recoveryMs;
+    rejoinMesh(world, machine);
     world.trace(`${machine.name} dropped its KubeSpan peers`);
     world.etcd.update();
   }
   return changed;
+}
+
+/** Peers come from the discovery service alone, so a node that cannot reach it has none. */
+function rejoinMesh(world: World, machine: SimMachine): void {
+  const now = world.clock.monotonic();
+  if (machine.hardware.cannotDiscover) {
+    machine.meshJoinedAt = Number.POSITIVE_INFINITY;
+    later(world, machine, MESH_RECOVERY, () => rejoinMesh(world, machine));
+    return;
+  }
+  machine.meshJoinedAt = now + draw(world.random(`${machine.name}/mesh/${now}`), MESH_RECOVERY) * world.timing.pace;
 }
 
 /** Whether two nodes have loaded the same value. */
@@ -75,7 +84,11 @@ export function peersOf(world: World, machine: SimMachine): KubeSpanPeer[] {
   const peers = discoveredBy(world, machine).filter((each) => each !== machine && each.join.hasKubeSpan);
   return peers.map((peer) => {
     const isUp = peer.isUp && !peer.isCutOff && isRouted(machine, peer, world.clock.monotonic());
-    return { label: peer.name, state: isUp ? 'up' : 'down', lastHandshakeAt: isUp ? world.clock.now() : undefined };
+    return {
+      label: peer.name,
+      state: isUp ? 'up' : 'down',
+      lastHandshakeAt: isUp ? world.clock.now() + machine.clockAheadMs : undefined,
+    };
   });
 }
 

@@ -56,10 +56,10 @@ function isOf(facts: Facts, { bootId, revision, taken, api, view, plane }: SimMa
 }
 
 function makeResource(world: World, machine: SimMachine, asked: ResourceAsked): Resource<unknown> | undefined {
-  const spec = HARDWARE_RESOURCES[asked.type]?.(machine.hardware);
+  const spec = HARDWARE_RESOURCES[asked.type]?.(machine.hardware, machine.version);
   const found = spec ? { name: asked.type, spec } : specOf(world, machine, asked.type);
   if (found === undefined) return undefined;
-  const now = world.clock.now();
+  const now = world.clock.now() + machine.clockAheadMs;
   return {
     metadata: {
       ...asked,

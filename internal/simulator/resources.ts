@@ -1,3 +1,4 @@
+import { talosHas } from '../../pkg/machineconfig/index.ts';
 import type { Certificate } from '../../pkg/pki/index.ts';
 import type {
   ApiCertificates,
@@ -14,6 +15,7 @@ import type {
   TrustdCertificates,
   WrittenStatus,
 } from '../../pkg/talos/index.ts';
+import { startedEtcdCas, writtenEtcdCas } from './etcd-restart.ts';
 import type { CertificateUse } from './issuer.ts';
 import type { SimMachine } from './machine.ts';
 import type { World } from './world.ts';
@@ -38,9 +40,11 @@ function withKey(certificate: Certificate | undefined): CertificatesOfKey | unde
 }
 
 /** Files of a control plane that were written out of a resource, which they name the version of. */
-function written({ plane, versions }: SimMachine, name: string, from: string): SimResource | undefined {
-  if (plane === undefined) return undefined;
-  const spec: WrittenStatus = { ready: true, version: String(versions.get(from) ?? 1n) };
+function written(machine: SimMachine, name: string, from: string): SimResource | undefined {
+  if (machine.plane === undefined) return undefined;
+  const etcdCas = writtenEtcdCas(machine);
+  const version = String(machine.versions.get(from) ?? 1n);
+  const spec: WrittenStatus = { ready: true, version, ...(etcdCas && { etcdCas }) };
   return { name, spec };
 }
 
@@ -83,13 +87,18 @@ const READERS: Readonly<Record<string, Reader>> = {
     const spec: KubeletSecrets = { endpoint: view.endpoint ?? '', accepted: taken.kubelet, bootstrapToken };
     return { name: 'KubeletSecrets', spec };
   },
-  EtcdRootSecrets: (_world, { taken, view }) => {
+  EtcdRootSecrets: (_world, { taken, view, version }) => {
     if (taken.etcd === undefined) return undefined;
+    const { bundle } = taken.etcd;
+    const certificates = view.etcd?.accepted === undefined ? bundle : bundle.slice(0, 1);
     const spec: EtcdRoot = {
-      ca: { certificates: taken.etcd.bundle, keyFingerprint: view.etcd?.keyFingerprint },
+      ca: { certificates, keyFingerprint: view.etcd?.keyFingerprint },
+      ...(talosHas(version, 'etcdAcceptedCas') && { accepted: bundle }),
     };
     return { name: 'EtcdRoot', spec };
   },
+  EtcdServiceSpecs: (_world, machine) =>
+    machine.plane && { name: 'EtcdServiceSpec', spec: { etcdCas: startedEtcdCas(machine) } },
   EtcdSecrets: (world, machine) => {
     const { plane } = machine;
     if (plane === undefined) return undefined;
@@ -102,20 +111,23 @@ const READERS: Readonly<Record<string, Reader>> = {
     };
     return { name: 'EtcdSecrets', spec };
   },
-  KubernetesRootSecrets: (_world, { taken, view }) => {
+  KubernetesRootSecrets: (_world, { taken, view, version }) => {
     if (taken.kubernetes === undefined) return undefined;
+    const hasLists = talosHas(version, 'kubernetesRootLists');
+    const aggregators = taken.aggregator?.accepted ?? [];
+    const aggregator = withKey(taken.aggregator?.issuing);
     const spec: KubernetesRoot = {
       clusterName: view.clusterName ?? '',
       endpoint: view.endpoint ?? '',
       issuing: withKey(taken.kubernetes.issuing),
       accepted: taken.kubernetes.accepted,
-      aggregator: withKey(taken.aggregator?.issuing),
-      acceptedAggregator: taken.aggregator?.accepted ?? [],
+      aggregator: hasLists ? aggregator : aggregator && { ...aggregator, certificates: aggregators },
+      acceptedAggregator: hasLists ? aggregators : [],
       serviceAccountKey: view.serviceAccount?.issuer,
       acceptedServiceAccountKeys: view.serviceAccount?.accepted ?? [],
       legacyEncryption: [],
       encryption: [],
-      issuerUrl: view.serviceAccount?.issuerUrl ?? '',
+      issuerUrl: (hasLists && view.serviceAccount?.issuerUrl) || '',
       apiServerIps: [],
     };
     return { name: 'KubernetesRoot', spec };

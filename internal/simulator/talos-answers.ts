@@ -1,3 +1,4 @@
+import { talosHas, talosMinor } from '../../pkg/machineconfig/index.ts';
 import type {
   ApplyMode,
   ApplyResult,
@@ -11,7 +12,7 @@ import type { SimMember } from './etcd.ts';
 import { databaseOf, dropFreePages } from './etcd-disk.ts';
 import { joinOf } from './join.ts';
 import { shared, sharedByAll } from './kube/shared.ts';
-import { minorOf, type Running, type SimMachine, viewOf } from './machine.ts';
+import { type Running, type SimMachine, viewOf } from './machine.ts';
 import { beginReboot, storeConfiguration, tryConfiguration } from './transitions.ts';
 import { withoutStack } from './without-stack.ts';
 import type { World } from './world.ts';
@@ -74,7 +75,7 @@ export function applyConfiguration(world: World, machine: SimMachine, asked: App
 /** Before Talos 1.14, `machine.token` is not among the fields that can change while the node runs. */
 function needsReboot(machine: SimMachine, config: string): boolean {
   const tokenOf = (text: string): string | undefined => joinOf(text).fingerprints['talos-token'];
-  return minorOf(machine) < 14 && tokenOf(config) !== tokenOf(machine.config);
+  return talosHas(machine.version, 'rebootMode') && tokenOf(config) !== tokenOf(machine.config);
 }
 
 function applyWithReboot(world: World, machine: SimMachine, { config, mode, dryRun }: ApplyAsked): ApplyResult {
@@ -100,12 +101,16 @@ export function defragmentEtcd(world: World, machine: SimMachine): void {
 
 function checkApply(machine: SimMachine, { config, mode }: ApplyAsked): void {
   if (machine.isRebooting) throw refusal('locked', 'the machine is rebooting: another sequence holds the lock');
-  if (mode === 'REBOOT' && minorOf(machine) >= 14) {
+  if (mode === 'REBOOT' && !talosHas(machine.version, 'rebootMode')) {
     throw refusal('unsupported', 'the REBOOT mode is not supported, please use AUTO or NO_REBOOT modes instead');
   }
   let role: string;
   try {
-    ({ role } = viewOf(config, machine.name));
+    const view = viewOf(config, machine.name);
+    role = view.role;
+    if (talosMinor(view.minimumTalos ?? 'v1.0') > talosMinor(machine.version))
+      throw new Error('a kind is not registered');
+    if (view.problems.some(({ kind }) => kind === 'two-homes')) throw new Error('a field is already set in v1alpha1');
     joinOf(config);
   } catch (error) {
     throw refusal('invalid', error instanceof Error ? error.message : 'no configuration');
@@ -123,7 +128,7 @@ export function configurationOf(
 ): { readonly config: string; readonly version: bigint } {
   const version = machine.versions.get(CONFIGURATIONS[which]);
   if (which === 'active') return { config: machine.config, version: version ?? 1n };
-  if (version === undefined && machine.boot > 1) {
+  if ((version === undefined && machine.boot > 1) || !talosHas(machine.version, 'persistentConfig')) {
     throw refusal('not-found', "resource MachineConfigs.config.talos.dev(config/persistent@undefined) doesn't exist");
   }
   return { config: machine.persistent, version: version ?? 1n };

@@ -1,6 +1,8 @@
+import { talosHas, talosLacks } from '../../pkg/machineconfig/index.ts';
 import { type Certificate, type Fingerprint, writeCertificates } from '../../pkg/pki/index.ts';
 import {
   type CallOptions,
+  CONTROLLER_LOG,
   type Identity,
   KUBESPAN_PEER,
   MEMBER,
@@ -14,6 +16,7 @@ import {
 } from '../../pkg/talos/index.ts';
 import { stopApiServer } from './api-server-stop.ts';
 import type { Read } from './call-log.ts';
+import { controllerLogOf } from './controller-log.ts';
 import { etcdSnapshot } from './etcd-contents.ts';
 import { etcdCommandLine } from './etcd-disk.ts';
 import { evidenceSince, type FaultPlan, never, type SimProcess } from './faults.ts';
@@ -88,6 +91,7 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
     if (machine === undefined || (node !== undefined && !forwards(first, machine, world.clock.monotonic()))) {
       throw fail(call, 'unreachable', `${first.name} cannot connect to ${address}:50000`);
     }
+    if (talosLacks(machine.version, call)) throw fail(call, 'unsupported', 'unknown method');
     if (verifyName === true && machine.name !== name) throw fail(call, 'unreachable', `${machine.name} answered`);
     return machine;
   }
@@ -260,6 +264,7 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
     containers: (call) => read('Containers', call, containersOf),
     get: <Spec>({ type, namespace, id = '' }: ResourceKind<Spec>, call?: CallOptions & { readonly id?: string }) =>
       read(nameOfGet(type), call, (machine) => {
+        if (talosLacks(machine.version, type)) throw fail(nameOfGet(type), 'unsupported', 'unknown resource type');
         const found = resourceOf(world, machine, { type, namespace, id: call?.id ?? id });
         return found as Resource<Spec> | undefined;
       }),
@@ -277,7 +282,7 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
     issueClient: async () => unsupported('GenerateClientConfiguration')(),
     readFile: (path, call) =>
       read('Read', call, (machine) => {
-        if (path === CONFIGURATION_FILE && !machine.hardware.hidesState) return texts.bytes(machine.persistent);
+        if (path === CONFIGURATION_FILE && !hidesState(machine)) return texts.bytes(machine.persistent);
         if (ETCD_LEAF_FILE.test(path) && machine.plane !== undefined) {
           return Buffer.from(writeCertificates(world.mint.pair(machine.plane.etcdLeaf).certificates));
         }
@@ -289,6 +294,16 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
         throw fail('Read', 'not-found', `open ${path}: no such file or directory`);
       }),
     events: unsupported('Events'),
+    logs: {
+      files: unsupported('List'),
+      file: unsupported('Copy'),
+      async *service(id, call) {
+        if (id !== CONTROLLER_LOG) unsupported('Logs')();
+        yield Buffer.from(
+          (await read('Logs', call, (machine) => controllerLogOf(machine, world.clock.now()))).join('\n'),
+        );
+      },
+    },
     use(next) {
       identity = next;
       connection = undefined;
@@ -318,6 +333,10 @@ const LISTS: Readonly<
     },
   },
 };
+
+function hidesState({ hardware, version }: SimMachine): boolean {
+  return hardware.hidesState === true && talosHas(version, 'hiddenState');
+}
 
 function isServing({ isUp, isCutOff, apid }: SimMachine): boolean {
   return isUp && !isCutOff && apid.state === 'serving';

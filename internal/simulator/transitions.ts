@@ -1,6 +1,8 @@
 import type { Fingerprint } from '../../pkg/pki/index.ts';
+import { caSetFingerprint } from '../../pkg/talos/index.ts';
 import { applyBootstrapManifest, hasBootstrapSecret } from './bootstrap-tokens.ts';
 import { hasSyncedSecrets, storageKeysOf, storageRulesOf, writeSecret } from './encryption.ts';
+import { restartEtcdIfStale, writtenEtcdCas } from './etcd-restart.ts';
 import { hasTime } from './hardware.ts';
 import { isRefusedByTrustd, isRouted, loadJoin, shares } from './join.ts';
 import { later } from './later.ts';
@@ -119,9 +121,16 @@ export function takeUp(world: World, machine: SimMachine): void {
     if (next.etcd?.signer !== undefined) {
       bump(machine, 'EtcdSecrets', 'PKIStatus');
       plane.etcdLeaf = next.etcd.signer;
+      restartForEtcdCas(world, machine, before);
     }
     world.etcd.update();
   }
+}
+
+function restartForEtcdCas(world: World, machine: SimMachine, before: SimMachine['taken']): void {
+  if ([undefined, caSetFingerprint(prints(before.etcd?.bundle ?? []))].includes(writtenEtcdCas(machine))) return;
+  restartEtcdIfStale(world, machine);
+  restartStaticPods(world, machine);
 }
 
 /** Resources that follow from one input alone. */

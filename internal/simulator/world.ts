@@ -1,6 +1,6 @@
 import type { SecretsBundle } from '../../pkg/bundle/index.ts';
 import { applyBootstrapManifest } from './bootstrap-tokens.ts';
-import { writeConfiguration } from './configuration.ts';
+import { type GeneratedShape, writeConfiguration } from './configuration.ts';
 import { createEtcd, type SimEtcd } from './etcd.ts';
 import type { Issuer } from './issuer.ts';
 import { createKubernetes, type SimKubernetes } from './kubernetes.ts';
@@ -19,7 +19,7 @@ export interface WorldOptions {
   /** 1.14.1 unless given. */
   readonly talosVersion?: string;
   /** `typed` unless given; versions before 1.14 know only `legacy`. */
-  readonly shape?: 'legacy' | 'typed';
+  readonly shape?: GeneratedShape;
   readonly timing?: Partial<Timing>;
   /** Ports of every machine that this host cannot reach, as behind a firewall. */
   readonly closedPorts?: readonly number[];

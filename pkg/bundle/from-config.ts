@@ -39,7 +39,7 @@ export function bundlePartsOf(config: string, path: string, { midRotation = fals
     ...encryptionOf(source),
     talos: source.authority('machine.ca'),
     kubernetes: source.authority('cluster.ca', 'KubeAPIServerCAConfig.issuingCA'),
-    etcd: source.authority('cluster.etcd.ca'),
+    etcd: source.authority('cluster.etcd.ca', 'EtcdCAConfig.issuingCA'),
     aggregator: source.authority('cluster.aggregatorCA', 'KubeAggregatorCAConfig.issuingCA'),
     serviceAccount: parseServiceAccountKey(
       Secret.of(

@@ -14,7 +14,7 @@ export interface CaHome {
   /** Such as `machine.ca` or `KubeAPIServerCAConfig.issuingCA`. */
   readonly path: string;
   readonly issuing: IssuingCa | undefined;
-  /** The accepted list; absent where the shape has none (the aggregator CA before 1.14, etcd). */
+  /** The accepted list; absent where the shape has none (the aggregator CA before 1.14, etcd before 1.15). */
   readonly accepted: AcceptedList | undefined;
 }
 

@@ -17,7 +17,8 @@ export function readExtraArgs(config: string): ExtraArgs {
   const cluster = documents.find((each) => each?.kind === undefined && each?.cluster !== undefined)?.cluster;
   // The document replaces `cluster.apiServer` as a whole.
   const apiServer = documents.find((each) => each?.kind === 'KubeAPIServerConfig') ?? cluster?.apiServer;
-  return { apiServer: argsOf(apiServer?.extraArgs), etcd: argsOf(cluster?.etcd?.extraArgs) };
+  const etcd = documents.find((each) => each?.kind === 'EtcdMemberConfig') ?? cluster?.etcd;
+  return { apiServer: argsOf(apiServer?.extraArgs), etcd: argsOf(etcd?.extraArgs) };
 }
 
 /** Kubernetes takes underscores for dashes in a flag's name. Talos passes no flag for an empty value. */

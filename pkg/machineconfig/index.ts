@@ -46,8 +46,10 @@ export { restoreCas, setSigner } from './restore.ts';
 export type { Role } from './role.ts';
 export { readShutdownDelayMs } from './shutdown-delay.ts';
 export { otherCredentials, usesKubeSpan } from './survey.ts';
+export { TALOS_MINORS, type TalosFeature, talosHas, talosLacks, talosMinor } from './talos-versions.ts';
 export { TARGETS } from './targets/index.ts';
 export { hasTimeSyncTimeout } from './time-sync.ts';
+export { secretInUnknownPlace } from './unknown-places.ts';
 export { knowsTypedDocuments, parseTalosVersion, type TalosVersion } from './version.ts';
 export type {
   CaView,

@@ -2,6 +2,7 @@ import type { Access } from './access.ts';
 import { readEncryption } from './encryption-rules.ts';
 import { MachineConfigError, type MachineConfigErrorKind } from './error.ts';
 import { clusterOf, machineOf, roleOf } from './role.ts';
+import { talosHas } from './talos-versions.ts';
 import { kubernetesHome } from './targets/kubernetes.ts';
 import { talosHome } from './targets/talos.ts';
 import { knowsTypedDocuments, type TalosVersion } from './version.ts';
@@ -29,8 +30,16 @@ const TYPED_KINDS = [
   'DiscoveryIdentityConfig',
 ] as const;
 
+/** Kinds that Talos 1.15 added. */
+const ETCD_KINDS = ['EtcdCAConfig', 'EtcdMemberConfig'] as const;
+
 /** The kinds with secrets of control planes (talos `ControlplaneOnlyConfig`). */
-const CONTROL_PLANE_KINDS = ['KubeAggregatorCAConfig', 'KubeServiceAccountConfig', 'KubeEtcdEncryptionConfig'] as const;
+const CONTROL_PLANE_KINDS = [
+  'EtcdCAConfig',
+  'KubeAggregatorCAConfig',
+  'KubeServiceAccountConfig',
+  'KubeEtcdEncryptionConfig',
+] as const;
 
 /** One field in both shapes: the document and the old field that it replaces. */
 const HOMES = [
@@ -39,6 +48,8 @@ const HOMES = [
   { kind: 'KubeServiceAccountConfig', field: 'serviceAccount' },
   { kind: 'KubeEtcdEncryptionConfig', field: 'secretboxEncryptionSecret' },
   { kind: 'KubeEtcdEncryptionConfig', field: 'aescbcEncryptionSecret' },
+  { kind: 'EtcdCAConfig', field: 'etcd' },
+  { kind: 'EtcdMemberConfig', field: 'etcd' },
 ] as const;
 
 /**
@@ -52,15 +63,18 @@ export function problemsOf(access: Access, version?: TalosVersion): ConfigProble
   return rules.flatMap((rule) => rule(access, version));
 }
 
-/** The first document of a kind that only Talos 1.14 and later know, if there is one. */
-export function firstTypedKind(access: Access): string | undefined {
-  return TYPED_KINDS.find((kind) => documentOf(access.config, kind) !== undefined);
+/** The kind of document that needs the newest Talos, with that version. `undefined` if any version knows them all. */
+export function newestKind(access: Access): { readonly kind: string; readonly since: 'v1.14' | 'v1.15' } | undefined {
+  const isThere = (kind: string): boolean => documentOf(access.config, kind) !== undefined;
+  const [etcd, kubernetes] = [ETCD_KINDS.find(isThere), TYPED_KINDS.find(isThere)];
+  if (etcd !== undefined) return { kind: etcd, since: 'v1.15' };
+  return kubernetes && { kind: kubernetes, since: 'v1.14' };
 }
 
 /** The refusal of a machine whose version cannot know the documents it is given. */
 export function refuseUnknownKinds(access: Access, version: TalosVersion): void {
-  if (knowsTypedDocuments(version)) return;
-  const kind = firstTypedKind(access);
+  const { kind, since } = newestKind(access) ?? {};
+  if (talosHas(version.text, since === 'v1.15' ? 'etcdDocuments' : 'kubernetesDocuments')) return;
   const document = kind === undefined ? undefined : documentOf(access.config, kind);
   if (kind === undefined || document === undefined) return;
   const message = `Talos ${version.text} does not know this kind and would refuse the whole configuration`;
@@ -131,7 +145,7 @@ function missingOnControlPlane(access: Access, version?: TalosVersion): ConfigPr
     problems.push(problem(access, 'half-migrated', home.path, at(document.start, message)));
   }
   // Talos requires encryption only from 1.14. Without a version, typed documents show that it is that recent.
-  const isRequired = version === undefined ? firstTypedKind(access) !== undefined : knowsTypedDocuments(version);
+  const isRequired = version === undefined ? newestKind(access) !== undefined : knowsTypedDocuments(version);
   if (isRequired && hasKubernetes && readEncryption(access) === undefined) {
     const message = 'Talos refuses a control plane with a Kubernetes CA and no encryption of etcd';
     problems.push(

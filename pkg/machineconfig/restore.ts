@@ -7,7 +7,7 @@ import { refuseProblems } from './problems.ts';
 import type { RenderOptions } from './render.ts';
 import { legacyShape } from './shapes/legacy.ts';
 import { typedShape } from './shapes/typed.ts';
-import { etcdCa } from './targets/etcd.ts';
+import { etcdHome } from './targets/etcd.ts';
 import { kubernetesHome } from './targets/kubernetes.ts';
 import { aggregatorHome } from './targets/kubernetes-aggregator.ts';
 import { serviceAccountHome } from './targets/service-account.ts';
@@ -23,11 +23,11 @@ export interface CurrentCa {
 }
 
 /** Where each CA is in a config. */
-export const HOMES: Readonly<Record<CaTargetName, (access: Access) => Omit<CaHome, 'shape'> | undefined>> = {
+export const HOMES: Readonly<Record<CaTargetName, (access: Access) => CaHome | undefined>> = {
   talos: talosHome,
   kubernetes: kubernetesHome,
   'kubernetes-aggregator': aggregatorHome,
-  etcd: (access) => ({ path: 'cluster.etcd.ca', issuing: etcdCa(access), accepted: undefined }),
+  etcd: etcdHome,
 };
 
 /**

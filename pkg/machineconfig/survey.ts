@@ -44,6 +44,11 @@ const JOIN_URLS: Readonly<Record<string, readonly string[]>> = {
   SideroLinkConfig: ['apiUrl'],
 };
 
+/** Whether documents of this kind hold free text or credentials of their own. */
+export function isCredentialKind(kind: string): boolean {
+  return Object.hasOwn(CREDENTIALS, kind);
+}
+
 /**
  * The fields of a config that hold, or may hold, credentials that Ichor does not rotate. Sorted. The names come from a
  * fixed list, so nothing of the config's own text is returned.

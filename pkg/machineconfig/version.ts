@@ -1,4 +1,5 @@
 import { MachineConfigError } from './error.ts';
+import { talosHas } from './talos-versions.ts';
 
 /** The part of a Talos version that decides what a machine understands. */
 export interface TalosVersion {
@@ -29,6 +30,6 @@ export function parseTalosVersion(text: string, where?: string): TalosVersion {
  * lists for the aggregator CA and for service-account keys, and more than one
  * encryption key (Talos 1.14; an older one refuses the kinds as "not registered").
  */
-export function knowsTypedDocuments({ major, minor }: TalosVersion): boolean {
-  return major > 1 || (major === 1 && minor >= 14);
+export function knowsTypedDocuments({ text }: TalosVersion): boolean {
+  return talosHas(text, 'kubernetesDocuments');
 }

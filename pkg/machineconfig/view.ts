@@ -3,9 +3,9 @@ import type { Access } from './access.ts';
 import { apiServerPortOf } from './api-server-port.ts';
 import type { CaHome } from './ca-home.ts';
 import { readEncryption } from './encryption-rules.ts';
-import { type ConfigProblem, firstTypedKind, problemsOf } from './problems.ts';
+import { type ConfigProblem, newestKind, problemsOf } from './problems.ts';
 import { clusterOf, type Role, roleOf } from './role.ts';
-import { etcdCa } from './targets/etcd.ts';
+import { etcdHome } from './targets/etcd.ts';
 import { kubernetesHome } from './targets/kubernetes.ts';
 import { aggregatorHome } from './targets/kubernetes-aggregator.ts';
 import { serviceAccountHome } from './targets/service-account.ts';
@@ -32,8 +32,10 @@ export interface CaView {
 
 /** What a configuration says about etcd's CA. */
 export interface EtcdView {
-  /** The certificates of `cluster.etcd.ca.crt`, in order: all are trusted, the first signs. */
+  /** Every CA that etcd trusts, in the order of its trust file. The first signs. */
   readonly bundle: readonly Certificate[];
+  /** Those of them that are in the accepted list of `EtcdCAConfig`. Absent for `cluster.etcd.ca`, which has no list. */
+  readonly accepted?: readonly Certificate[];
   readonly keyFingerprint: Fingerprint | undefined;
 }
 
@@ -59,8 +61,8 @@ export interface ServiceAccountView {
 export interface MachineConfigView {
   readonly role: Role;
   readonly shape: ConfigShape;
-  /** The oldest Talos that knows all of these documents: `v1.14` for typed ones, else any. */
-  readonly minimumTalos: 'v1.14' | undefined;
+  /** The oldest Talos that knows all of these documents: `undefined` if any does. */
+  readonly minimumTalos: 'v1.14' | 'v1.15' | undefined;
   readonly talos: CaView;
   readonly kubernetes: CaView;
   /** Control planes only, as the five below. */
@@ -82,22 +84,15 @@ export interface MachineConfigView {
 /** Reads the view. @throws {MachineConfigError} for values that are not what belongs in their field. */
 export function viewOf(access: Access): MachineConfigView {
   const aggregator = aggregatorHome(access);
-  const etcd = etcdCa(access);
   const encryption = roleOf(access) === 'controlplane' ? readEncryption(access) : undefined;
   return {
     role: roleOf(access),
     shape: shapeOf(access),
-    minimumTalos: firstTypedKind(access) === undefined ? undefined : 'v1.14',
+    minimumTalos: newestKind(access)?.since,
     talos: caView(talosHome(access)),
     kubernetes: caView(kubernetesHome(access)),
     aggregator: aggregator === undefined ? undefined : caView(aggregator),
-    etcd:
-      etcd === undefined
-        ? undefined
-        : {
-            bundle: etcd.certificates,
-            keyFingerprint: etcd.keyFingerprint(),
-          },
+    etcd: etcdView(etcdHome(access)),
     encryption:
       encryption === undefined
         ? undefined
@@ -124,6 +119,15 @@ function caView({ shape, issuing, accepted }: CaHome): CaView {
     keyFingerprint: issuing?.keyFingerprint(),
     accepted: (accepted?.entries ?? []).flat().flatMap(({ certificate }) => certificate ?? []),
   };
+}
+
+function etcdView(home: CaHome | undefined): EtcdView | undefined {
+  if (home?.issuing === undefined) return undefined;
+  const { certificates } = home.issuing;
+  const keyFingerprint = home.issuing.keyFingerprint();
+  if (home.shape === 'legacy') return { bundle: certificates, keyFingerprint };
+  const accepted = caView(home).accepted.filter(({ fingerprint }) => fingerprint !== certificates[0]?.fingerprint);
+  return { bundle: [...certificates, ...accepted], accepted, keyFingerprint };
 }
 
 function serviceAccountView(access: Access): ServiceAccountView | undefined {

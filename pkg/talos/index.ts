@@ -3,6 +3,7 @@
 export { readApidProcess } from './apid.ts';
 export { gunzipped, type NodeFile, type TalosLogs } from './calls/logs.ts';
 export { createTalosMachine, type TalosMachineOptions } from './client.ts';
+export { CONTROLLER_LOG, recentControllerError } from './controller-log.ts';
 export { APID_PORT, addressOfEndpoint, proxyOfContext } from './endpoint.ts';
 export { type CallOutcome, isTalosError, isValidityError, TalosError, type TalosErrorKind } from './errors.ts';
 export { type CertificatesOfKey, publicKeyFingerprint } from './fields.ts';
@@ -40,6 +41,7 @@ export {
 export type { Resource, ResourceEvent, ResourceKind, ResourceMetadata } from './resource.ts';
 export { STAGED_UPGRADE, STATE_VOLUME, TIME_SERVERS, TIME_STATUS, type VolumeStatus } from './resources/boot.ts';
 export { type EncryptionEntry, type EncryptionKeyReference, encryptionKeyFingerprint } from './resources/encryption.ts';
+export { caSetFingerprint, ETCD_SERVICE_SPEC } from './resources/etcd-restart.ts';
 export {
   DISCOVERY_CONFIG,
   type DiscoveryConfig,

@@ -2,7 +2,7 @@ import { CA_TARGETS, type TalosOperation } from '../../../api/v1alpha1/index.ts'
 import { parseJoinRotationRecord } from '../../../pkg/bundle/index.ts';
 import type { KubeClient } from '../../../pkg/kube/index.ts';
 import { readMachineConfig } from '../../../pkg/machineconfig/index.ts';
-import { isTalosError, MEMBER, type TalosMachine } from '../../../pkg/talos/index.ts';
+import { MEMBER, type TalosMachine } from '../../../pkg/talos/index.ts';
 import { disagreements, type Named } from '../../rotation/access/membership.ts';
 import type { AccessItem, AccessKind, AccessList } from '../../rotation/access/model.ts';
 import { ACCESS_KINDS, type NodeTrust } from '../../rotation/access/targets.ts';
@@ -14,6 +14,7 @@ import { JOIN_RECORD_DOCUMENT } from '../../store/index.ts';
 import { readKeyRecord } from '../../store/key-record.ts';
 import { authoritiesOf } from '../identities.ts';
 import type { ListedMachine } from '../machines.ts';
+import { readStoredConfig } from '../observe/saved-config.ts';
 import type { EngineStore } from '../ports.ts';
 import type { Session } from '../session.ts';
 import { messageOf } from '../unknown.ts';
@@ -118,11 +119,7 @@ async function readKnown(store: EngineStore): Promise<{ trust: KnownTrust; boots
 /** The running config first, then the one for the next boot if it differs. */
 async function readTrust(client: TalosMachine, node: string): Promise<NodeTrust[]> {
   const active = (await client.configuration('active')).config.expose();
-  const persistent = await client.configuration('persistent').catch((error: unknown) => {
-    if (isTalosError(error, 'not-found')) return undefined;
-    throw error;
-  });
-  return [...new Set([active, persistent?.config.expose() ?? active])].map((text) => {
+  return [...new Set([active, (await readStoredConfig(client)) ?? active])].map((text) => {
     const { role, talos, kubernetes, aggregator, etcd, serviceAccount } = readMachineConfig(
       text,
       `the config of ${node}`,

@@ -4,6 +4,7 @@ import { unsavedConfig } from '../../rotation/node-disk.ts';
 import { leakGuard } from '../leaks/guard.ts';
 import type { ListedMachine } from '../machines.ts';
 import { changesOf } from '../material.ts';
+import { readStoredConfig } from '../observe/saved-config.ts';
 import { digestOf } from '../observe/standing.ts';
 import { messageOf } from '../unknown.ts';
 import type { Actor, Render } from './actor.ts';
@@ -73,7 +74,8 @@ export async function changeConfig(
     // A node that hides its STATE partition shows a trial only if a config was saved in this boot.
     if (how.mode === 'TRY' && keptDigest === undefined) await send(before, { mode: 'NO_REBOOT' });
     await send(config, how);
-    const after = (await client.configuration(how.mode === 'STAGED' ? 'persistent' : 'active')).config.expose();
+    const after =
+      how.mode === 'STAGED' ? await readStoredConfig(client) : (await client.configuration('active')).config.expose();
     if (after !== config) {
       throw new EffectRefusedError(
         `the configuration of ${machine.name} is not what was sent; another client applied one at the same time`,

@@ -1,7 +1,7 @@
 import { type JoinRotationRecord, joinSecretsOf } from '../../../pkg/bundle/index.ts';
 import { readBootstrapSecret } from '../../../pkg/kube/index.ts';
 import { joinFingerprints } from '../../../pkg/pki/index.ts';
-import { KUBESPAN_PEER, readLoadedJoinSecrets } from '../../../pkg/talos/index.ts';
+import { readLoadedJoinSecrets } from '../../../pkg/talos/index.ts';
 import { isApproved } from '../../rotation/approved-nodes.ts';
 import { delivered } from '../../rotation/join/delivery.ts';
 import type { JoinObservation, NodeJoin } from '../../rotation/join/observation.ts';
@@ -14,11 +14,10 @@ import { viaAny } from '../observe/kubernetes.ts';
 import type { Memory, Observed, ObserveInput } from '../observe/observe.ts';
 import { digestOf } from '../observe/standing.ts';
 import { readingOf } from '../unknown.ts';
+import { readMesh } from './mesh.ts';
 import { probeTokens } from './probes.ts';
 import { JOIN_TOOLS } from './tools.ts';
 import { ownUnsaved } from './unsaved.ts';
-
-const PEERS_MS = 10_000;
 
 type ConfigCache = Map<string, { readonly digest: string; readonly value: Omit<NodeJoin, 'loaded'> }>;
 
@@ -31,7 +30,7 @@ export async function observeJoin(input: ObserveInput, base: Observed): Promise<
   const { state } = base;
   const stored = await readingOf(() => readJoinRecord(ports.store, state.bundle));
   const record = stored.known ? stored.value : undefined;
-  const read = await Promise.all(base.observation.machines.map((machine) => withJoin(input, record, machine)));
+  const read = await Promise.all(base.observation.machines.map((machine) => withJoin(input, base, record, machine)));
   const isRebooted = delivered({ observation: { operation, machines: read } }, 'reboot').length > 0;
   const machines = isRebooted
     ? await Promise.all(read.map((machine) => withRebootRisks(input, record, machine)))
@@ -69,13 +68,14 @@ export async function observeJoin(input: ObserveInput, base: Observed): Promise<
     observation: { ...observation, join, now: memory.time.now(operation) },
     async lookAgain(name) {
       const machine = await base.lookAgain(name);
-      return machine && withJoin(input, record, machine);
+      return machine && withJoin(input, base, record, machine);
     },
   };
 }
 
 async function withJoin(
   { ports, session, memory, operation }: ObserveInput,
+  base: Observed,
   record: JoinRotationRecord | undefined,
   machine: MachineObservation,
 ): Promise<MachineObservation> {
@@ -98,8 +98,12 @@ async function withJoin(
       return {
         ...known.value,
         loaded: await readLoadedJoinSecrets(client),
-        peers: readsPeers
-          ? (await client.list(KUBESPAN_PEER, { deadlineMs: PEERS_MS })).map(({ spec }) => spec)
+        mesh: readsPeers
+          ? await readMesh(client, {
+              clusterId: base.state.bundle.clusterId,
+              addresses: addressesOf(base, machine),
+              isDue: config['cluster-identity'] !== joinFingerprints(record?.new ?? {})['cluster-identity'],
+            })
           : undefined,
         unsaved: await ownUnsaved(operation, record, { client, talos: talos.value, config }),
       };
@@ -108,6 +112,12 @@ async function withJoin(
   if (!join.known || join.value.unsaved === undefined) return { ...machine, join };
   // The gates protect someone else's staged or trial config. Ours may be overwritten.
   return { ...machine, join, talos: { ...talos, value: { ...talos.value, keptDigest: digest } } };
+}
+
+function addressesOf({ machines }: Observed, { name, address, talos }: MachineObservation): string[] {
+  const etcd = talos.known ? talos.value.etcd : undefined;
+  const others = machines.find((each) => each.name === name)?.otherAddresses ?? [];
+  return [address, ...others, ...((etcd?.known && etcd.value.addresses) || [])];
 }
 
 /** Adds the reboot risks of a node that has yet to get the new token, workers included. */

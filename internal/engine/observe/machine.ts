@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import { type NodeView, whyNotReady } from '../../../pkg/kube/index.ts';
+import { talosHas } from '../../../pkg/machineconfig/index.ts';
 import { splitAddress } from '../../../pkg/net/index.ts';
 import { type Certificate, type Fingerprint, verifyChain } from '../../../pkg/pki/index.ts';
 import {
@@ -28,6 +29,7 @@ import type { ClusterState } from '../ports.ts';
 import type { Session } from '../session.ts';
 import { readingOf } from '../unknown.ts';
 import { readApiServer } from './api-server.ts';
+import { readEtcdRestart } from './etcd-restart.ts';
 import { clockAheadMs, type Heartbeats } from './heartbeats.ts';
 import type { RebootRiskReader } from './reboot-risks.ts';
 import { readConfigFile, readSavedConfig } from './saved-config.ts';
@@ -129,10 +131,23 @@ async function readTalos(
     pki,
     ...(apidStartedAt !== undefined && { apidStartedAt }),
     kubelet: toService(services.find((service) => service.id === 'kubelet')),
-    ...(plane === undefined
-      ? {}
-      : { etcdService: toService(services.find((service) => service.id === 'etcd')), ...plane }),
+    ...(plane === undefined ? {} : { etcdService: etcdServiceOf(services), ...plane }),
+    ...(isPlane && talosHas(version.tag, 'etcdRestartsItself') && (await readAfterEtcdRestart(client, read.etcdCas))),
   };
+}
+
+/** etcd's health counts only if it was read after the evidence that no restart is still to come. */
+async function readAfterEtcdRestart(
+  client: TalosMachine,
+  configured: readonly Fingerprint[],
+): Promise<Pick<TalosReading, 'etcdRestart' | 'etcdService' | 'etcd'>> {
+  const etcdRestart = await readEtcdRestart(client, configured);
+  const [services, etcd] = await Promise.all([client.services(), readingOf(() => readEtcd(client))]);
+  return { etcdRestart, etcdService: etcdServiceOf(services), etcd };
+}
+
+function etcdServiceOf(services: readonly ServiceStatus[]): ServiceReading {
+  return toService(services.find((service) => service.id === 'etcd'));
 }
 
 function toService(service: ServiceStatus | undefined): ServiceReading {
@@ -215,8 +230,12 @@ async function readPki(client: TalosMachine, state: ClusterState, isPlane: boole
     aggregatorAccepted: fingerprints(
       root?.acceptedAggregator.length ? root.acceptedAggregator : root?.aggregator?.certificates,
     ),
-    etcdTrusted: fingerprints(etcdRoot?.spec.ca?.certificates).filter((ca) => !state.lost?.strays.etcd?.includes(ca)),
+    etcdTrusted: fingerprints(etcdRoot?.spec.accepted ?? etcdRoot?.spec.ca?.certificates).filter(
+      (ca) => !state.lost?.strays.etcd?.includes(ca),
+    ),
   };
+  const listed = etcdRoot?.spec.accepted?.slice(etcdRoot.spec.ca?.certificates.length);
+  set(reading, 'etcdListed', listed && fingerprints(listed));
   set(reading, 'talosIssuing', osRoot?.spec.issuing?.certificates[0]?.fingerprint);
   set(reading, 'apidIssuer', issuerOf([api?.spec.server], talosAuthorities));
   set(reading, 'kubernetesIssuing', root?.issuing?.certificates[0]?.fingerprint);

@@ -2,6 +2,7 @@ import type { Clock } from '../../../pkg/clock/index.ts';
 import { hasTimeSyncTimeout } from '../../../pkg/machineconfig/index.ts';
 import {
   isTalosError,
+  recentControllerError,
   STAGED_UPGRADE,
   type TalosMachine,
   TIME_SERVERS,
@@ -16,6 +17,9 @@ export type RebootRiskReader = (client: TalosMachine) => Promise<RebootRisks>;
 /** How long a result is reused. Public servers limit clients that ask often, and a failed query takes seconds. */
 const REUSE_MS = { answered: 20_000, failed: 60_000 };
 
+/** Longer than a failed attempt takes. */
+const NTS_RETRY_MS = 60_000;
+
 /** Creates a reader that remembers the answers of each node's time servers for a while. */
 export function createRebootRiskReader(clock: Clock): RebootRiskReader {
   const checks = new Map<string, { readonly at: number; readonly failure: string | undefined }>();
@@ -23,12 +27,13 @@ export function createRebootRiskReader(clock: Clock): RebootRiskReader {
   async function timeProblem(client: TalosMachine): Promise<string | undefined> {
     const status = await orAbsent(['unsupported'], client.get(TIME_STATUS));
     if (status === undefined || status.spec.syncDisabled) return undefined;
-    const servers = (await client.get(TIME_SERVERS))?.spec.servers ?? [];
+    const { servers = [], usesNts = false } = (await client.get(TIME_SERVERS))?.spec ?? {};
     const key = [client.name, ...servers].join(' ');
     let check = checks.get(key);
     if (check === undefined || clock.monotonic() - check.at >= REUSE_MS[check.failure ? 'failed' : 'answered']) {
       // NTP uses UDP, so one lost packet proves nothing.
-      const failure = (await queryServers(client, servers)) && (await queryServers(client, servers));
+      const ntp = (await queryServers(client, servers)) && (await queryServers(client, servers));
+      const failure = ntp ?? (usesNts ? await ntsFailure(client) : undefined);
       check = { at: clock.monotonic(), failure };
       checks.set(key, check);
     }
@@ -44,6 +49,15 @@ export function createRebootRiskReader(clock: Clock): RebootRiskReader {
     ]);
     return { stagedUpgrade: upgrade?.spec.image, timeProblem: time };
   };
+}
+
+/** TimeCheck sends plain NTP, but NTS also needs a key exchange. Talos retries a failed one at once, and logs each failure. */
+async function ntsFailure(client: TalosMachine): Promise<string | undefined> {
+  const error = await orAbsent(
+    ['unsupported', 'not-found'],
+    recentControllerError(client, 'time.SyncController', NTS_RETRY_MS),
+  );
+  return error === 'time query error' ? 'its NTS queries fail; NTS needs TCP port 4460 as well' : undefined;
 }
 
 /** Why the first server failed, or `undefined` if any of them answers. */

@@ -21,6 +21,12 @@ export async function readConfigFile(client: TalosMachine): Promise<string | und
   return (await orAbsent(NO_FILE, client.readFile(CONFIG_FILE, { deadlineMs: FILE_DEADLINE_MS })))?.toString('utf8');
 }
 
+/** The config that was last stored for the next boot, if the node shows it. Talos 1.9 has only the file. */
+export async function readStoredConfig(client: TalosMachine): Promise<string | undefined> {
+  const persistent = await orAbsent(['not-found'], client.configuration('persistent'));
+  return persistent?.config.expose() ?? readConfigFile(client);
+}
+
 /**
  * Finds the config that the node boots with next. Where the file is hidden, the `persistent` resource stands in for it.
  * An apply writes that resource before the active one, so it is read after `active`.

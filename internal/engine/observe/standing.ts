@@ -14,6 +14,7 @@ import type { ConfigStanding } from '../../rotation/observation.ts';
 import { straysOf } from '../../store/lost-rotation.ts';
 import { type CaChange, changesOf } from '../material.ts';
 import type { ClusterState } from '../ports.ts';
+import { whySecretIsMissed } from './unknown-places.ts';
 
 /** A machine's configuration, as far as the engine compares it. */
 export interface ReadConfig {
@@ -25,6 +26,8 @@ export interface ReadConfig {
   /** Where kube-apiserver listens; control planes only. */
   readonly apiServerPort?: number;
   readonly shutdownDelayMs: number;
+  /** Every CA that it makes etcd trust. */
+  readonly etcdCas: readonly Fingerprint[];
 }
 
 /** What configurations are compared with. */
@@ -81,12 +84,15 @@ export function createConfigReader(limit = REMEMBERED, digestOfText = digestOf):
 }
 
 function readOf(config: OpenMachineConfig, expected: Expected): Omit<ReadConfig, 'digest' | 'shutdownDelayMs'> {
-  const { problems, apiServerPort, endpoint } = config.view();
+  const { problems, apiServerPort, endpoint, etcd } = config.view();
+  const missed = whySecretIsMissed(config.text, expected.state.bundle);
   const [problem] = problems;
   return {
     standing: standingOf(config, expected),
+    etcdCas: etcd?.bundle.map(({ fingerprint }) => fingerprint) ?? [],
     ...(apiServerPort === undefined ? {} : { apiServerPort }),
     ...(problem === undefined ? {} : { unfit: `line ${problem.line}: ${problem.field}: ${problem.message}` }),
+    ...(missed !== undefined && { unfit: missed }),
     ...(isOmniEndpoint(endpoint) && { unfit: 'Omni manages this cluster and would undo the change. Rotate in Omni' }),
   };
 }
@@ -173,11 +179,11 @@ function beforeAny(view: MachineConfigView, { state, replaced }: Expected, targe
   return { stage: 'Foreign', why: `the configuration holds ${texts}; the bundle holds ${expected.slice(0, 12)}` };
 }
 
-/** The accepted list, which on workers is all that there is; etcd's bundle is compared as a whole. */
+/** The accepted list, which on workers is all that there is; a bundle in `cluster.etcd.ca` is compared as a whole. */
 const ACCEPTED: Readonly<Record<CaTarget, (view: MachineConfigView) => readonly Certificate[]>> = {
   talos: (view) => view.talos.accepted,
   kubernetes: (view) => view.kubernetes.accepted,
-  etcd: () => [],
+  etcd: (view) => view.etcd?.accepted ?? [],
   'kubernetes-aggregator': ({ aggregator }) =>
     aggregator ? [...aggregator.besideIssuing, ...aggregator.accepted] : [],
 };
@@ -186,7 +192,8 @@ const ACCEPTED: Readonly<Record<CaTarget, (view: MachineConfigView) => readonly 
 const ISSUING: Readonly<Record<CaTarget, (view: MachineConfigView) => Issuing | undefined>> = {
   talos: (view) => issuing(view.talos),
   kubernetes: (view) => issuing(view.kubernetes),
-  etcd: (view) => view.etcd && { certificates: view.etcd.bundle, isList: false },
+  etcd: ({ etcd }) =>
+    etcd && { certificates: etcd.bundle.filter((each) => !etcd.accepted?.includes(each)), isList: false },
   'kubernetes-aggregator': (view) => (view.aggregator === undefined ? undefined : issuing(view.aggregator)),
 };
 

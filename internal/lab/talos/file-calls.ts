@@ -1,6 +1,8 @@
 import { gzipSync } from 'node:zlib';
 import { kubernetesAdminProfile } from '../../../pkg/pki/index.ts';
+import { CONTROLLER_LOG } from '../../../pkg/talos/index.ts';
 import { MachineServiceService } from '../../../proto/generated/talos/machine.ts';
+import { controllerLogOf } from '../../simulator/controller-log.ts';
 import { planeOf } from '../../simulator/index.ts';
 import { kubeconfigText } from '../credentials.ts';
 import { apidCallsOf } from '../request-logs.ts';
@@ -57,6 +59,7 @@ export function* dataOf(content: Buffer): Generator<{ metadata: undefined; bytes
 
 /** The calls to apid, or what machined notes about another service. */
 function logOf(boot: Boot, id: string): string[] | undefined {
+  if (id === CONTROLLER_LOG) return controllerLogOf(boot.machine, boot.lab.world.clock.now());
   if (id === 'apid') return apidCallsOf(boot).map((line) => line.trimEnd());
   return boot.services
     .find(id)

@@ -1,3 +1,4 @@
+import { talosHas } from '../../../pkg/machineconfig/index.ts';
 import { writeCertificates } from '../../../pkg/pki/index.ts';
 import { ENCRYPTION_FILE, encryptionFileOf } from '../../simulator/server-keys.ts';
 import { asText } from '../configuration.ts';
@@ -27,6 +28,8 @@ const FILES: Readonly<Record<string, Content>> = {
   '/etc/hostname': ({ machine }) => `${machine.name}\n`,
   '/etc/hosts': ({ machine }) => `127.0.0.1 localhost\n${machine.address} ${machine.name}\n`,
   '/etc/os-release': ({ machine }) => `NAME="Talos"\nID=talos\nVERSION_ID=v${machine.version}\n`,
+  '/system/state/config.yaml': ({ machine }) =>
+    talosHas(machine.version, 'hiddenState') ? undefined : machine.persistent,
   '/system/secrets/etcd/ca.crt': etcdTrust,
   '/system/secrets/etcd/server.crt': etcdLeaf('etcd-server'),
   '/system/secrets/etcd/peer.crt': etcdLeaf('etcd-peer'),

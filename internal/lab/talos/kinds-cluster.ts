@@ -5,8 +5,10 @@ import {
   ConfigSpec,
   MemberSpec as EtcdMemberSpec,
   PKIStatusSpec,
+  ServiceSpecSpec,
   SpecSpec,
 } from '../../../proto/generated/talos/resources/etcd.ts';
+import { startedEtcdCas, writtenEtcdCas } from '../../simulator/etcd-restart.ts';
 import { discoveredBy, memberIdOf, type SimMachine } from '../../simulator/index.ts';
 import { asFields, asList, asText } from '../configuration.ts';
 import { addressBytes } from './address.ts';
@@ -109,14 +111,24 @@ export const CLUSTER_KINDS: readonly Kind[] = [
     list({ machine }) {
       if (machine.plane === undefined) return [];
       const spec = { ready: true, version: String(machine.versions.get('EtcdSecrets') ?? 1n) };
+      const caFingerprint = writtenEtcdCas(machine) ?? '';
       return [
         {
           id: 'etcd',
           version: machine.versions.get('PKIStatus') ?? 1n,
-          proto: PKIStatusSpec.encode(spec).finish(),
-          yaml: spec,
+          proto: PKIStatusSpec.encode({ ...spec, caFingerprint }).finish(),
+          yaml: { ...spec, ...(caFingerprint && { caFingerprint }) },
         },
       ];
+    },
+  },
+  {
+    type: 'EtcdServiceSpecs.etcd.talos.dev',
+    namespace: 'etcd',
+    display: 'EtcdServiceSpec',
+    list({ machine }) {
+      const spec = { caFingerprint: startedEtcdCas(machine) ?? '' };
+      return machine.plane ? [{ id: 'etcd', proto: ServiceSpecSpec.encode(spec).finish(), yaml: spec }] : [];
     },
   },
 ];
@@ -125,7 +137,7 @@ const ETCD_IMAGE = 'registry.k8s.io/etcd:v3.6.12';
 
 /** What the configuration says of etcd besides its CA. */
 function etcdFields({ configuration }: BootFacts) {
-  const etcd = asFields(configuration().cluster.etcd);
+  const etcd = configuration().document('EtcdMemberConfig') ?? asFields(configuration().cluster.etcd);
   const texts = (value: unknown): string[] => asList(value).map(asText);
   const extraArgs = Object.fromEntries(
     Object.entries(asFields(etcd.extraArgs)).map(([name, value]) => [

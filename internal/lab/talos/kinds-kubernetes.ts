@@ -6,6 +6,7 @@ import {
   StaticPodSpec,
   StaticPodStatusSpec,
 } from '../../../proto/generated/talos/resources/k8s.ts';
+import { writtenEtcdCas } from '../../simulator/etcd-restart.ts';
 import { containerId, type SimMachine } from '../../simulator/index.ts';
 import type { BootFacts } from './boot.ts';
 import type { Kind, MadeResource } from './resource-store.ts';
@@ -93,7 +94,12 @@ export const KUBERNETES_KINDS: readonly Kind[] = [
       const spec = { ready: true, version: String(machine.versions.get('KubernetesSecrets') ?? 1n) };
       const version = machine.versions.get('SecretStatus') ?? 1n;
       return onPlanes(machine, [
-        { id: 'static-pods', version, proto: SecretsStatusSpec.encode(spec).finish(), yaml: spec },
+        {
+          id: 'static-pods',
+          version,
+          proto: SecretsStatusSpec.encode({ ...spec, etcdCaFingerprint: writtenEtcdCas(machine) ?? '' }).finish(),
+          yaml: spec,
+        },
       ]);
     },
   },

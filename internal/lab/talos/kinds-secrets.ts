@@ -96,9 +96,13 @@ export const SECRET_KINDS: readonly Kind[] = [
   }),
   secretKind('EtcdRootSecrets', 'EtcdRootSecret', 'etcd', (facts, spec: EtcdRoot) => {
     const etcdCa = pairOf(facts, spec.ca);
+    const acceptedCAs = listOf(spec.accepted ?? []);
     return {
-      proto: EtcdRootSpec.encode({ etcdCa }).finish(),
-      yaml: { ...(etcdCa && { etcdCA: textOf(etcdCa) }) },
+      proto: EtcdRootSpec.encode({ etcdCa, acceptedCAs }).finish(),
+      yaml: {
+        ...(etcdCa && { etcdCA: textOf(etcdCa) }),
+        ...(spec.accepted && { acceptedCAs: acceptedCAs.map(certificateText) }),
+      },
     };
   }),
   secretKind('EtcdSecrets', 'EtcdSecret', 'etcd', (facts, spec: EtcdCertificates) => {

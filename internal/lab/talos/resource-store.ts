@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { stringify } from 'yaml';
+import { talosLacks } from '../../../pkg/machineconfig/index.ts';
 import type { BootFacts } from './boot.ts';
 import { KINDS } from './kinds.ts';
 
@@ -70,7 +71,7 @@ export function createResourceStore(facts: BootFacts): ResourceStore {
     const before = known.get(key);
     const digest = digestOf(made);
     if (before?.digest === digest) return before.resource;
-    const now = facts.lab.world.clock.now();
+    const now = facts.lab.world.clock.now() + facts.machine.clockAheadMs;
     const resource: StoredResource = {
       kind,
       id: made.id,
@@ -100,7 +101,7 @@ export function createResourceStore(facts: BootFacts): ResourceStore {
   }
 
   return {
-    kind: (type) => KINDS.find((kind) => kind.type === type),
+    kind: (type) => KINDS.find((kind) => kind.type === type && !talosLacks(facts.machine.version, type)),
     list,
     get: (kind, id) => list(kind).find((resource) => resource.id === id),
     watch(kind, listener) {

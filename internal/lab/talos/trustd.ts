@@ -1,7 +1,7 @@
 import { performServerHandshake } from 'node:http2';
+import { talosHas } from '../../../pkg/machineconfig/index.ts';
 import { Secret, writeCertificates } from '../../../pkg/pki/index.ts';
 import { SecurityServiceService } from '../../../proto/generated/talos/security.ts';
-import { minorOf } from '../../simulator/machine.ts';
 import type { TlsClient } from '../tls-listener.ts';
 import type { Boot } from './boot.ts';
 import { type Call, CODE, GrpcError, type Route, serveCall, unary } from './grpc.ts';
@@ -39,6 +39,6 @@ export function serveTrustd(boot: () => Boot | undefined, { socket }: TlsClient)
 function checkToken({ machine }: Boot, call: Call): void {
   const [shown] = call.metadata('token');
   if (shown !== undefined && machine.join.secrets.talosToken?.equals(Secret.of('token', shown))) return;
-  if (minorOf(machine) < 13) throw new GrpcError(CODE.unknown, 'Unauthenticated');
+  if (!talosHas(machine.version, 'trustdStatusCode')) throw new GrpcError(CODE.unknown, 'Unauthenticated');
   throw new GrpcError(CODE.unauthenticated, shown === undefined ? 'missing token' : 'invalid token');
 }

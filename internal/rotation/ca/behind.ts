@@ -1,4 +1,5 @@
 import type { Context, KnownMachine } from '../context.ts';
+import { mayRestartEtcd } from '../etcd-restart.ts';
 import { CONFIG_STAGES, configStageOf } from '../observation.ts';
 import type { Impact } from '../track.ts';
 import type { TargetDescriptor } from './targets/descriptor.ts';
@@ -20,7 +21,9 @@ export function isLeftBehind(context: Context, machine: KnownMachine): boolean {
 export function caImpact(context: Context, machine: KnownMachine): Impact {
   const { targets } = context;
   return {
-    restartsApiServer: targets.some((each) => each.restartsApiServer && stagesBehindIn(context, machine, each) !== 0),
+    restartsApiServer:
+      targets.some((each) => each.restartsApiServer && stagesBehindIn(context, machine, each) !== 0) ||
+      (mayRestartEtcd(context, machine) && machine.talos.value.etcdRestart?.restartsApiServer === true),
     restartsKubelet: targets.some((each) => each.restartsKubelet && stagesBehindIn(context, machine, each) > 0),
     changesCas: true,
     isCutOff: isLeftBehind(context, machine),

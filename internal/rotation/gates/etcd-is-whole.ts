@@ -36,7 +36,8 @@ function memberOn(machine: MachineObservation): Member | Blocker {
   const where = `etcd on ${machine.name}`;
   const unwell = (how: string): Blocker => ({ ...notWhole(`${where} ${how}`), machines: [machine.name] });
   if (!isKnown(machine)) return unwell('has an unknown status: the node cannot be read');
-  const { etcdService, etcd } = machine.talos.value;
+  const { etcdService, etcd, etcdRestart } = machine.talos.value;
+  if (etcdRestart?.isDue) return unwell('may be about to restart: Talos has not loaded the etcd CAs of its config yet');
   if (etcdService?.running !== true) return unwell('is not running; expected Running and healthy');
   if (!etcdService.healthy) return unwell('is running but not healthy; expected healthy');
   if (etcd === undefined || !etcd.known) return unwell(`has an unknown status: ${etcd?.message ?? 'not asked'}`);

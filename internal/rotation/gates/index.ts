@@ -60,14 +60,11 @@ export const BEFORE_CHANGE: readonly Gate[] = [
 /** Asked before a new CA is taken back from a machine. A machine that does not answer must not hold an abandoned rotation for ever. */
 export const TAKING_BACK: readonly Gate[] = [noForeignConfiguration, etcdIsWhole, apiServersReady, nodesReady];
 
+/** Asked before anything that may take an etcd member down. */
+export const BEFORE_ETCD_RESTART: readonly Gate[] = [...BEFORE_CHANGE, nobodyCordoned, etcdKeepsQuorum];
+
 /** Asked before a control plane is rebooted. */
-export const BEFORE_REBOOT: readonly Gate[] = [
-  ...BEFORE_CHANGE,
-  nobodyCordoned,
-  etcdKeepsQuorum,
-  etcdPkiLoaded,
-  safeToReboot,
-];
+export const BEFORE_REBOOT: readonly Gate[] = [...BEFORE_ETCD_RESTART, etcdPkiLoaded, safeToReboot];
 
 /** Asked before a control plane that has rebooted is called back: letting pods on it again costs no quorum. */
 export const AFTER_REBOOT: readonly Gate[] = [...BEFORE_CHANGE, etcdPkiLoaded];

@@ -10,6 +10,7 @@ import { remember } from '../pass.ts';
 import { CALL_DEADLINE_MS } from '../quiescence.ts';
 import { delivered, dueOn } from './delivery.ts';
 import { everyNodeRead, noForeignSecrets } from './gates.ts';
+import type { MeshReading, NodeJoin } from './observation.ts';
 import { heldBy, joinOf, nodeJoin } from './state.ts';
 
 // The cluster secret is KubeSpan's preshared key, so nodes with different identities cannot reach each other. All nodes
@@ -29,7 +30,7 @@ const NO_IMPACT = { restartsApiServer: false, restartsKubelet: false, changesCas
 /** Why a trial of the new identity may not start. */
 export function meshBlocker(context: Context): Blocker | undefined {
   if (due(context).length === 0) return undefined;
-  const why = whyUnsafe(context) ?? whyUnaccepted(context);
+  const why = whyUnsafe(context) ?? whyRenumbered(context) ?? whyNoDiscovery(context) ?? whyUnaccepted(context);
   return why === undefined
     ? undefined
     : { reason: 'JoinSecretUnsupported', message: `the cluster identity cannot be rotated with KubeSpan: ${why}` };
@@ -43,6 +44,27 @@ function whyUnsafe(context: Context): string | undefined {
   return length % 2 === 0 ? `a split of the ${length} control planes could leave neither half with quorum` : undefined;
 }
 
+/** A node gets another KubeSpan address with the new cluster ID: at once on Talos 1.9, otherwise at its next boot. */
+function whyRenumbered({ observation }: Context): string | undefined {
+  const node = observation.machines.find((each) => nodeJoin(each)?.mesh?.meshAddress !== undefined);
+  return (
+    node &&
+    `${node.name} uses its KubeSpan address ${nodeJoin(node)?.mesh?.meshAddress} for etcd or as a node IP, and that address changes with the cluster ID. Move etcd's advertisedSubnets and the kubelet's node IP to another network first`
+  );
+}
+
+/** Each change of identity drops a node's peers, the rollback too. Only the discovery service brings them back. */
+function whyNoDiscovery(context: Context): string | undefined {
+  for (const node of due(context)) {
+    const error = nodeJoin(node)?.mesh?.discoveryError;
+    if (error?.known === false)
+      return `Ichor cannot tell whether ${node.name} reaches its discovery service (${error.message}). Try again when talosctl logs controller-runtime works`;
+    if (error?.value !== undefined)
+      return `${node.name} cannot reach its discovery service (${error.value}), and without it not even a rollback restores the tunnels. Try again two minutes after the service is back`;
+  }
+  return undefined;
+}
+
 function whyUnaccepted({ observation: { operation } }: Context): string | undefined {
   const made = operation.status.joinRotation?.meshTrials ?? 0;
   if (made < (operation.spec.rotation?.meshInterruptions ?? 0)) return undefined;
@@ -52,12 +74,27 @@ function whyUnaccepted({ observation: { operation } }: Context): string | undefi
     : `${MESH_INTERRUPTION}. Accept that ${how}`;
 }
 
-/** Every KubeSpan node has a tunnel to every other, with a handshake since the given time. */
-export function meshIsUp(context: Context, since = 0): Blocker | undefined {
+/** Every KubeSpan node has a tunnel to every other. */
+export function meshIsUp(context: Context): Blocker | undefined {
+  return missingTunnel(context, () => true);
+}
+
+/** The same, with a handshake under the identity in the node's config. A tunnel counts as up for minutes after its last one. */
+function meshIsRenewed(context: Context): Blocker | undefined {
+  return missingTunnel(
+    context,
+    ({ config, loaded }, { isCurrent }) => isCurrent && loaded['cluster-identity'] === config['cluster-identity'],
+  );
+}
+
+function missingTunnel(
+  context: Context,
+  counts: (node: NodeJoin, peer: MeshReading['peers'][number]) => boolean,
+): Blocker | undefined {
   const members = context.observation.machines.filter((node) => nodeJoin(node)?.usesKubeSpan);
   for (const node of members) {
-    const peers = nodeJoin(node)?.peers ?? [];
-    const up = peers.filter(({ state, lastHandshakeAt = 0 }) => state === 'up' && lastHandshakeAt >= since);
+    const join = nodeJoin(node);
+    const up = join?.mesh?.peers.filter((peer) => peer.isUp && counts(join, peer)) ?? [];
     const labels = new Set(up.map(({ label }) => label));
     const down = members.filter((each) => each !== node && !labels.has(each.name)).map(({ name }) => name);
     if (down.length > 0)
@@ -110,8 +147,7 @@ export function superviseTrial(context: Context): Decision | undefined {
   const found =
     missing.length > 0
       ? `${someNames(missing)} did not get it`
-      : (firstBlocker([...BEFORE_CHANGE, everyNodeRead], context) ?? meshIsUp(context, Date.parse(startedAt ?? '')))
-          ?.message;
+      : firstBlocker([...BEFORE_CHANGE, everyNodeRead, meshIsRenewed], context)?.message;
   if (found === undefined && elapsedMs < COMMIT_WITHIN_MS) return commit(context, trying);
   const doing = missing.length === 0 && elapsedMs < COMMIT_WITHIN_MS ? 'trying' : 'waiting for Talos to roll back';
   const blocker: Blocker = {

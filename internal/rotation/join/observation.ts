@@ -7,12 +7,20 @@ export interface NodeJoin {
   /** What trustd, the kubelet and discovery run with. */
   readonly loaded: JoinFingerprints;
   readonly usesKubeSpan: boolean;
-  /** Its KubeSpan peers, if it has KubeSpan. Times are by the node's clock. */
-  readonly peers?:
-    | readonly { readonly label: string; readonly state: string; readonly lastHandshakeAt: number | undefined }[]
-    | undefined;
+  /** Read if it has KubeSpan and the cluster identity is a target. */
+  readonly mesh?: MeshReading | undefined;
   /** Its saved config differs from the running one only by this operation's own trial or staged token. */
   readonly unsaved?: 'trial' | 'staged' | undefined;
+}
+
+/** The KubeSpan state of one node. */
+export interface MeshReading {
+  /** `isCurrent`: the last handshake came after the node had loaded its cluster identity. */
+  readonly peers: readonly { readonly label: string; readonly isUp: boolean; readonly isCurrent: boolean }[];
+  /** What its discovery client has just failed with, if anything. Read until the node has the new identity. */
+  readonly discoveryError: Reading<string | undefined> | undefined;
+  /** An address of its Node or its etcd member in KubeSpan's IPv6 prefix, which follows from the cluster ID. */
+  readonly meshAddress: string | undefined;
 }
 
 /** What `joinrotation.yaml` says. */

@@ -1,4 +1,5 @@
 import type { JoinTarget } from '../../../api/v1alpha1/index.ts';
+import { talosHas } from '../../../pkg/machineconfig/index.ts';
 import type { KnownMachine } from '../context.ts';
 import type { NodeJoin } from './observation.ts';
 
@@ -28,7 +29,7 @@ export const JOIN_DESCRIPTORS: Readonly<Record<JoinTarget, JoinDescriptor>> = {
     restartsKubernetes: false,
     pairsWithTrustd: true,
     hasSecret: false,
-    delivery: ({ talos }) => (Number(/^1\.(\d+)/.exec(talos.value.version)?.[1]) < 14 ? 'reboot' : undefined),
+    delivery: ({ talos }) => (talosHas(talos.value.version, 'rebootMode') ? 'reboot' : undefined),
   },
   'bootstrap-token': {
     title: 'Kubernetes bootstrap token',

@@ -1,10 +1,10 @@
 import { targetsOfOperation } from '../../../api/v1alpha1/index.ts';
-import type { RenderStage } from '../../../pkg/machineconfig/index.ts';
+import { type RenderStage, talosHas } from '../../../pkg/machineconfig/index.ts';
 import type { Blocker } from '../decision.ts';
 import type { KeyContext } from './context.ts';
 import type { Position } from './route.ts';
 import { changesEncryption } from './targets.ts';
-import { isOlder, memberOf } from './versions.ts';
+import { memberOf } from './versions.ts';
 
 /** Which service-account key signs, and whether the other one is accepted. */
 export type SignerStage = RenderStage | 'Before';
@@ -22,7 +22,7 @@ const SWAP: Readonly<Record<Position, SignerStage>> = { ...OVERLAP, Add: 'Before
 
 /** A control plane that holds only one key of each kind. The versions at the start count, so an upgrade changes no step. */
 function singleKeyMember({ status, nodes }: KeyContext): { readonly name: string; readonly talos: string } | undefined {
-  return (status.members ?? nodes.map(memberOf)).find(({ talos }) => isOlder(talos, 14));
+  return (status.members ?? nodes.map(memberOf)).find(({ talos }) => !talosHas(talos, 'kubernetesDocuments'));
 }
 
 /** Whether the new service-account key replaces the old one at once, which invalidates every token. */

@@ -64,6 +64,7 @@ export function change(context: Context, node: KnownMachine): Change | undefined
     !isCutOff &&
     (join.some((target) => JOIN_DESCRIPTORS[target].restartsKubernetes) ||
       descriptorsOf(cas).some((each) => each[property]));
+  const restartsForEtcd = cas.includes('etcd') && node.talos.value.etcdRestart?.restartsApiServer === true;
   const entry = { machine: node.name, bootID: node.talos.value.bootId, targets };
   const { restored = [] } = context.observation.operation.status.repair ?? {};
   const others = restored.filter((each) => each.machine !== node.name || each.targets.join() !== targets.join());
@@ -71,7 +72,7 @@ export function change(context: Context, node: KnownMachine): Change | undefined
     part: { restore: { cas, keys, join } },
     reason: 'ApplyingConfiguration',
     message: (name) => `applying the config to ${name} (${targets.join(', ')})`,
-    restartsApiServer: restarts('restartsApiServer') || (!isCutOff && keys.length > 0),
+    restartsApiServer: restarts('restartsApiServer') || (!isCutOff && (keys.length > 0 || restartsForEtcd)),
     restartsKubelet: restarts('restartsKubelet'),
     // Reboots follow from the record, and the config digest shows whether the apply happened.
     changesCas: false,

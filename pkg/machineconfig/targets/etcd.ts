@@ -1,22 +1,31 @@
 import type { Access } from '../access.ts';
-import { type IssuingCa, readCaHome } from '../ca-home.ts';
+import { type CaHome, readCaHome } from '../ca-home.ts';
 import { clusterOf, roleOf } from '../role.ts';
 import { legacyShape } from '../shapes/legacy.ts';
-import { bundleTarget } from './ca-bundle.ts';
+import { readDocumentHome, targetInEitherShape } from './either-shape.ts';
 
-/** The etcd CA. It is in the same field in every Talos version. */
-export const etcd = bundleTarget('cluster.etcd.ca', etcdCa);
+const FIELD = 'cluster.etcd.ca';
 
-/** The etcd CA of a control plane; its certificates are the bundle, in order. */
-export function etcdCa(access: Access): IssuingCa | undefined {
-  return access.once('etcd', () => readCa(access));
+/** The etcd CA stays where it is: in `EtcdCAConfig` from Talos 1.15, or as a bundle in `cluster.etcd.ca`. */
+export const etcd = targetInEitherShape(FIELD, etcdHome);
+
+/** Where the etcd CA lives; undefined on workers. */
+export function etcdHome(access: Access): CaHome | undefined {
+  return access.once('etcd', () => readHome(access));
 }
 
-function readCa(access: Access): IssuingCa | undefined {
+function readHome(access: Access): CaHome | undefined {
+  if (roleOf(access) === 'worker') return undefined;
+  const typed = readDocumentHome(access, 'EtcdCAConfig');
+  if (typed !== undefined) return typed;
   const cluster = clusterOf(access);
-  if (roleOf(access) === 'worker' || cluster === undefined) return undefined;
-  const map = access.fields.map(cluster, 'etcd', 'cluster.etcd');
-  if (map === undefined) return undefined;
-  return readCaHome(access, { shape: legacyShape, map, path: 'cluster.etcd', issuingKey: 'ca', acceptedKey: undefined })
-    .issuing;
+  const map = cluster && access.fields.map(cluster, 'etcd', 'cluster.etcd');
+  if (map === undefined) return { shape: 'legacy', path: FIELD, issuing: undefined, accepted: undefined };
+  return readCaHome(access, {
+    shape: legacyShape,
+    map,
+    path: 'cluster.etcd',
+    issuingKey: 'ca',
+    acceptedKey: undefined,
+  });
 }

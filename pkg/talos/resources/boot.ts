@@ -43,9 +43,12 @@ export const TIME_STATUS: ResourceKind<{ readonly syncDisabled: boolean }> = {
 };
 
 /** The NTP servers and PTP devices in use, whether they come from the config, DHCP or the platform. */
-export const TIME_SERVERS: ResourceKind<{ readonly servers: readonly string[] }> = {
+export const TIME_SERVERS: ResourceKind<{ readonly servers: readonly string[]; readonly usesNts?: true }> = {
   type: 'TimeServerStatuses.net.talos.dev',
   namespace: 'network',
   id: 'timeservers',
-  decode: (bytes) => ({ servers: TimeServerStatusSpec.decode(bytes).ntpServers }),
+  decode(bytes) {
+    const { ntpServers, useNts } = TimeServerStatusSpec.decode(bytes);
+    return { servers: ntpServers, ...(useNts && { usesNts: true }) };
+  },
 };

@@ -187,6 +187,8 @@ function readPodStatus(document: { readonly [key: string]: unknown }): StaticPod
 export interface WrittenStatus {
   readonly ready: boolean;
   readonly version: string;
+  /** The `caSetFingerprint` of the etcd CAs in the files. Set if Talos restarts their reader when that set changes. */
+  readonly etcdCas?: string;
 }
 
 /** Static pod secrets: `version` is that of `KubernetesSecrets`, and becomes the annotation that restarts the pods. */
@@ -195,8 +197,8 @@ export const SECRET_STATUS: ResourceKind<WrittenStatus> = {
   namespace: 'controlplane',
   id: 'static-pods',
   decode(bytes) {
-    const spec = SecretsStatusSpec.decode(bytes);
-    return { ready: spec.ready, version: spec.version };
+    const { ready, version, etcdCaFingerprint } = SecretsStatusSpec.decode(bytes);
+    return { ready, version, ...(etcdCaFingerprint && { etcdCas: etcdCaFingerprint }) };
   },
 };
 

@@ -121,7 +121,7 @@ export const PKI_STATUS: ResourceKind<WrittenStatus> = {
   namespace: 'etcd',
   id: 'etcd',
   decode(bytes) {
-    const spec = PKIStatusSpec.decode(bytes);
-    return { ready: spec.ready, version: spec.version };
+    const { ready, version, caFingerprint } = PKIStatusSpec.decode(bytes);
+    return { ready, version, ...(caFingerprint && { etcdCas: caFingerprint }) };
   },
 };

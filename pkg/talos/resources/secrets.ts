@@ -43,13 +43,19 @@ export const OS_ROOT: ResourceKind<OsRoot> = {
 /** The etcd CA, which is also etcd's and the API server's trust: a bundle during a rotation. Control planes only. */
 export interface EtcdRoot {
   readonly ca: CertificatesOfKey | undefined;
+  /** From Talos 1.15: everything in etcd's trust file, the issuing CA first. Before, the file holds the certificates of `ca`. */
+  readonly accepted?: readonly Certificate[];
 }
 
 export const ETCD_ROOT: ResourceKind<EtcdRoot> = {
   type: 'EtcdRootSecrets.secrets.talos.dev',
   namespace: NAMESPACE,
   id: 'etcd',
-  decode: (bytes) => ({ ca: readPair(EtcdRootSpec.decode(bytes).etcdCa, 'EtcdRootSecrets/etcd etcdCA') }),
+  decode(bytes) {
+    const spec = EtcdRootSpec.decode(bytes);
+    const accepted = readAccepted(spec.acceptedCAs, 'EtcdRootSecrets/etcd acceptedCAs');
+    return { ca: readPair(spec.etcdCa, 'EtcdRootSecrets/etcd etcdCA'), ...(accepted.length > 0 && { accepted }) };
+  },
 };
 
 /** The four leaves of the etcd CA on this machine. Control planes only. */

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { JOIN_TARGETS } from '../../../api/v1alpha1/index.ts';
 import { joinSecretsOf, openBundle } from '../../../pkg/bundle/index.ts';
@@ -91,6 +92,41 @@ describe('cluster-identity with KubeSpan', () => {
     exited(run, 'refused');
     expect(run.stderr).toMatch(why);
     expect(run.stderr).toContain('--only talos-token,bootstrap-token');
+  });
+
+  it('is refused while a node cannot reach the discovery service, although its tunnels are up', async () => {
+    const cluster = await aMesh();
+    cluster.world.find('w1').hardware.cannotDiscover = true;
+
+    const run = await cluster.ichor(ACCEPTED);
+
+    exited(run, 'refused');
+    expect(run.stderr).toContain('w1 cannot reach its discovery service (hello failed)');
+    expect(traced(cluster, /dropped its KubeSpan peers/)).toEqual([]);
+  });
+
+  it('is refused if etcd uses an address that follows from the cluster ID', async () => {
+    const cluster = await aMesh();
+    const prefix = createHash('sha256').update(mint.bundle().bundle.clusterId).digest().subarray(16, 24);
+    [prefix[0], prefix[7]] = [0xfd, 0x02];
+    const address = `[${prefix.toString('hex').match(/.{4}/g).join(':')}::1]`;
+    const { etcd } = cluster.world;
+    etcd.members = etcd.members.map((each) => (each.name === 'cp2' ? { ...each, address } : each));
+
+    const run = await cluster.ichor(ACCEPTED);
+
+    exited(run, 'refused');
+    expect(run.stderr).toMatch(/cp2 uses its KubeSpan address fd\S+02::1 for etcd/);
+  });
+
+  it("is committed although a node's clock is behind", async () => {
+    const cluster = await aMesh();
+    cluster.world.find('w1').clockAheadMs = -25_000;
+
+    exited(await cluster.ichor(ACCEPTED));
+
+    expect(traced(cluster, /dropped its KubeSpan peers/)).toHaveLength(4);
+    await expectReplaced(cluster, JOIN_TARGETS);
   });
 
   it.each([false, true])('is tried on all nodes at once and committed (hidden STATE: %s)', async (hidesState) => {

@@ -24,7 +24,7 @@ the nodes, their configs and the Talos version from the running cluster. It chan
     { flags: '--workers <number>', summary: 'workers (default: 1, or as many as --from has)' },
     {
       flags: '--talos <version>',
-      summary: 'version of Talos, 1.9 to 1.14 (default: 1.14, or that of the cluster in --from)',
+      summary: 'version of Talos, 1.9 to 1.15 (default: 1.14, or that of the cluster in --from)',
     },
     {
       flags: '--boot-seconds <seconds>',

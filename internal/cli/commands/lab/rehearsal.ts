@@ -44,7 +44,7 @@ async function liveNodesOf(invocation: Invocation, dir: string): Promise<LiveNod
         view.session.talos(machine, async (client) => ({
           name: machine.name,
           config: (await client.configuration('active')).config.expose(),
-          talosVersion: (await client.version()).tag.replace(/[-+].*/, ''),
+          talosVersion: (await client.version()).tag.replace(/(-[a-z]+\.\d+)?(?:[-+].*)?$/, '$1'),
         })),
       ),
     );

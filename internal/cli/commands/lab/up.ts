@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { shellQuote } from '../../../../pkg/files/index.ts';
+import { TALOS_MINORS } from '../../../../pkg/machineconfig/index.ts';
 import {
   checkLabOptions,
   type LabOptions,
@@ -118,12 +119,15 @@ function numberOf({ options }: Invocation, name: string, option: string): number
   throw new CliError('usage', `${option}: "${value}" is not a number`);
 }
 
-/** `1.12`, `v1.12` or `1.12.3` as a whole version. */
+/** `1.12`, `v1.12`, `1.12.3` or `1.15.0-beta.1` as a whole version. */
 function versionOf(given: string): string {
-  const match = /^v?1\.(\d+)(?:\.(\d+))?$/.exec(given);
+  const match = /^v?1\.(\d+)(?:\.(\d+(?:-[a-z]+\.\d+)?))?$/.exec(given);
   const minor = Number(match?.[1]);
-  if (match === null || minor < 9 || minor > 14) {
-    throw new CliError('usage', `--talos: a lab supports Talos 1.9 to 1.14, not "${given}"`);
+  if (match === null || minor < TALOS_MINORS.oldest || minor > TALOS_MINORS.known) {
+    throw new CliError(
+      'usage',
+      `--talos: a lab supports Talos 1.${TALOS_MINORS.oldest} to 1.${TALOS_MINORS.known}, not "${given}"`,
+    );
   }
   return `1.${minor}.${match[2] ?? (minor === 14 ? '1' : '0')}`;
 }

@@ -34,8 +34,12 @@ export const etcd: TargetDescriptor = {
 
 function proveTrustFile({ pki, stage, material }: ProofInput): string | undefined {
   const expected = trustFile(stage, material.old.fingerprint, material.new.fingerprint);
-  const same = pki.etcdTrusted.length === expected.length && expected.every((each, i) => pki.etcdTrusted[i] === each);
-  if (same) return undefined;
+  // The accepted list of EtcdCAConfig may hold other CAs, which are the user's.
+  const others = pki.etcdListed?.filter(
+    (each) => each !== material.old.fingerprint && each !== material.new.fingerprint,
+  );
+  const ours = pki.etcdTrusted.filter((each) => !others?.includes(each));
+  if (ours.join() === expected.join()) return undefined;
   const found = pki.etcdTrusted.map(short).join(', ') || 'nothing';
   return `etcd's trust file holds ${found}; expected ${expected.map(short).join(', ')} in this order`;
 }

@@ -19,6 +19,7 @@ export interface TimeStatusSpec {
 
 export interface TimeServerStatusSpec {
   ntpServers: string[];
+  useNts: boolean;
 }
 
 function createBaseVolumeStatusSpec(): VolumeStatusSpec {
@@ -199,13 +200,16 @@ export const TimeStatusSpec: MessageFns<TimeStatusSpec> = {
 };
 
 function createBaseTimeServerStatusSpec(): TimeServerStatusSpec {
-  return { ntpServers: [] };
+  return { ntpServers: [], useNts: false };
 }
 
 export const TimeServerStatusSpec: MessageFns<TimeServerStatusSpec> = {
   encode(message: TimeServerStatusSpec, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     for (const v of message.ntpServers) {
       writer.uint32(10).string(v!);
+    }
+    if (message.useNts !== false) {
+      writer.uint32(16).bool(message.useNts);
     }
     return writer;
   },
@@ -231,6 +235,14 @@ export const TimeServerStatusSpec: MessageFns<TimeServerStatusSpec> = {
             message.ntpServers.push(reader.string());
             continue;
           }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.useNts = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -249,6 +261,7 @@ export const TimeServerStatusSpec: MessageFns<TimeServerStatusSpec> = {
   fromPartial(object: DeepPartial<TimeServerStatusSpec>): TimeServerStatusSpec {
     const message = createBaseTimeServerStatusSpec();
     message.ntpServers = object.ntpServers?.map((e) => e) || [];
+    message.useNts = object.useNts ?? false;
     return message;
   },
 };

@@ -44,6 +44,11 @@ export interface ArgValues {
 export interface PKIStatusSpec {
   ready: boolean;
   version: string;
+  caFingerprint: string;
+}
+
+export interface ServiceSpecSpec {
+  caFingerprint: string;
 }
 
 function createBaseMemberSpec(): MemberSpec {
@@ -561,7 +566,7 @@ export const ArgValues: MessageFns<ArgValues> = {
 };
 
 function createBasePKIStatusSpec(): PKIStatusSpec {
-  return { ready: false, version: "" };
+  return { ready: false, version: "", caFingerprint: "" };
 }
 
 export const PKIStatusSpec: MessageFns<PKIStatusSpec> = {
@@ -571,6 +576,9 @@ export const PKIStatusSpec: MessageFns<PKIStatusSpec> = {
     }
     if (message.version !== "") {
       writer.uint32(18).string(message.version);
+    }
+    if (message.caFingerprint !== "") {
+      writer.uint32(26).string(message.caFingerprint);
     }
     return writer;
   },
@@ -604,6 +612,14 @@ export const PKIStatusSpec: MessageFns<PKIStatusSpec> = {
             message.version = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.caFingerprint = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -623,6 +639,62 @@ export const PKIStatusSpec: MessageFns<PKIStatusSpec> = {
     const message = createBasePKIStatusSpec();
     message.ready = object.ready ?? false;
     message.version = object.version ?? "";
+    message.caFingerprint = object.caFingerprint ?? "";
+    return message;
+  },
+};
+
+function createBaseServiceSpecSpec(): ServiceSpecSpec {
+  return { caFingerprint: "" };
+}
+
+export const ServiceSpecSpec: MessageFns<ServiceSpecSpec> = {
+  encode(message: ServiceSpecSpec, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.caFingerprint !== "") {
+      writer.uint32(34).string(message.caFingerprint);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ServiceSpecSpec {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseServiceSpecSpec();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.caFingerprint = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ServiceSpecSpec>): ServiceSpecSpec {
+    return ServiceSpecSpec.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ServiceSpecSpec>): ServiceSpecSpec {
+    const message = createBaseServiceSpecSpec();
+    message.caFingerprint = object.caFingerprint ?? "";
     return message;
   },
 };

@@ -42,6 +42,7 @@ export interface StaticPodSpec {
 export interface SecretsStatusSpec {
   ready: boolean;
   version: string;
+  etcdCaFingerprint: string;
 }
 
 export interface ConfigStatusSpec {
@@ -542,7 +543,7 @@ export const StaticPodSpec: MessageFns<StaticPodSpec> = {
 };
 
 function createBaseSecretsStatusSpec(): SecretsStatusSpec {
-  return { ready: false, version: "" };
+  return { ready: false, version: "", etcdCaFingerprint: "" };
 }
 
 export const SecretsStatusSpec: MessageFns<SecretsStatusSpec> = {
@@ -552,6 +553,9 @@ export const SecretsStatusSpec: MessageFns<SecretsStatusSpec> = {
     }
     if (message.version !== "") {
       writer.uint32(18).string(message.version);
+    }
+    if (message.etcdCaFingerprint !== "") {
+      writer.uint32(26).string(message.etcdCaFingerprint);
     }
     return writer;
   },
@@ -585,6 +589,14 @@ export const SecretsStatusSpec: MessageFns<SecretsStatusSpec> = {
             message.version = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.etcdCaFingerprint = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -604,6 +616,7 @@ export const SecretsStatusSpec: MessageFns<SecretsStatusSpec> = {
     const message = createBaseSecretsStatusSpec();
     message.ready = object.ready ?? false;
     message.version = object.version ?? "";
+    message.etcdCaFingerprint = object.etcdCaFingerprint ?? "";
     return message;
   },
 };

@@ -39,6 +39,7 @@ export interface KubernetesRootSpec {
 
 export interface EtcdRootSpec {
   etcdCa: PEMEncodedCertificateAndKey | undefined;
+  acceptedCAs: PEMEncodedCertificate[];
 }
 
 export interface EtcdCertsSpec {
@@ -509,13 +510,16 @@ export const KubernetesRootSpec: MessageFns<KubernetesRootSpec> = {
 };
 
 function createBaseEtcdRootSpec(): EtcdRootSpec {
-  return { etcdCa: undefined };
+  return { etcdCa: undefined, acceptedCAs: [] };
 }
 
 export const EtcdRootSpec: MessageFns<EtcdRootSpec> = {
   encode(message: EtcdRootSpec, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.etcdCa !== undefined) {
       PEMEncodedCertificateAndKey.encode(message.etcdCa, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.acceptedCAs) {
+      PEMEncodedCertificate.encode(v!, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -541,6 +545,14 @@ export const EtcdRootSpec: MessageFns<EtcdRootSpec> = {
             message.etcdCa = PEMEncodedCertificateAndKey.decode(reader, reader.uint32());
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.acceptedCAs.push(PEMEncodedCertificate.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -561,6 +573,7 @@ export const EtcdRootSpec: MessageFns<EtcdRootSpec> = {
     message.etcdCa = (object.etcdCa !== undefined && object.etcdCa !== null)
       ? PEMEncodedCertificateAndKey.fromPartial(object.etcdCa)
       : undefined;
+    message.acceptedCAs = object.acceptedCAs?.map((e) => PEMEncodedCertificate.fromPartial(e)) || [];
     return message;
   },
 };

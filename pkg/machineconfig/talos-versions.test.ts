@@ -1,0 +1,28 @@
+import { globSync, readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { TALOS_FEATURES, talosHas, talosLacks } from './talos-versions.ts';
+
+it('has a row for every call and every resource type of the client', () => {
+  const source = globSync(`${import.meta.dirname}/../talos/**/*.ts`)
+    .filter((path) => !path.endsWith('.test.ts'))
+    .map((path) => readFileSync(path, 'utf8'))
+    .join('\n');
+  const used = [...source.matchAll(/(?:ServiceService|StateService)\.(\w+)|'(\w+\.\w+\.talos\.dev)'/g)];
+  const rows = Object.keys(TALOS_FEATURES).map((name) => name.toLowerCase());
+
+  expect(used.length).toBeGreaterThan(50);
+  expect(used.map(([, call, type]) => call ?? type).filter((name) => !rows.includes(name.toLowerCase()))).toEqual([]);
+});
+
+it.each([
+  ['v1.9.6', 'persistentConfig', false],
+  ['1.10.0', 'persistentConfig', true],
+  ['1.13.9', 'rebootMode', true],
+  ['1.14.0-rc.1', 'rebootMode', false],
+  ['v1.15.0-beta.1', 'etcdDocuments', true],
+  ['v2.0.0', 'etcdRestartsItself', true],
+  ['v2.0.0', 'rebootMode', false],
+])('Talos %s has %s: %s', (version, feature, expected) => {
+  expect(talosHas(version, feature)).toBe(expected);
+  expect(talosLacks(version, feature)).toBe(!expected);
+});

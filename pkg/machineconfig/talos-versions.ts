@@ -1,0 +1,125 @@
+/** The minor versions of Talos 1 that the table covers, and the newest on which rotations have really run. */
+export const TALOS_MINORS = { oldest: 9, tested: 14, known: 15 } as const;
+
+/** The first and the last minor version of Talos 1 that has something. */
+interface Span {
+  readonly since?: number;
+  readonly until?: number;
+}
+
+const ALL: Span = {};
+
+/**
+ * Every call, resource and behaviour of Talos that Ichor relies on, by version. A field has a row only if it is younger
+ * than its resource. Ichor, the simulator and the lab all ask this table (docs/reference/talos-versions.md).
+ */
+export const TALOS_FEATURES = {
+  // Calls
+  ApplyConfiguration: ALL,
+  Certificate: ALL,
+  Containers: ALL,
+  Copy: ALL,
+  EtcdAlarmList: ALL,
+  EtcdDefragment: ALL,
+  EtcdForfeitLeadership: ALL,
+  EtcdMemberList: ALL,
+  EtcdRemoveMemberByID: ALL,
+  EtcdSnapshot: ALL,
+  EtcdStatus: ALL,
+  Events: ALL,
+  GenerateClientConfiguration: ALL,
+  Get: ALL,
+  Kubeconfig: ALL,
+  List: ALL,
+  Logs: ALL,
+  Processes: ALL,
+  Read: ALL,
+  Reboot: ALL,
+  Restart: ALL,
+  ServiceList: ALL,
+  ServiceRestart: ALL,
+  SystemStat: ALL,
+  TimeCheck: ALL,
+  Version: ALL,
+  Watch: ALL,
+
+  // Resources
+  'ApiCertificates.secrets.talos.dev': ALL,
+  'BootIDs.runtime.talos.dev': { since: 14 },
+  'ConfigStatuses.kubernetes.talos.dev': ALL,
+  'DiscoveryConfigs.cluster.talos.dev': ALL,
+  'EtcdRootSecrets.secrets.talos.dev': ALL,
+  'EtcdSecrets.secrets.talos.dev': ALL,
+  'EtcdServiceSpecs.etcd.talos.dev': { since: 15 },
+  'KubeletSecrets.secrets.talos.dev': ALL,
+  'KubernetesDynamicCerts.secrets.talos.dev': ALL,
+  'KubernetesRootSecrets.secrets.talos.dev': ALL,
+  'KubernetesSecrets.secrets.talos.dev': ALL,
+  'KubeSpanPeerStatuses.kubespan.talos.dev': ALL,
+  'MachineConfigs.config.talos.dev': ALL,
+  'MachineStatuses.runtime.talos.dev': ALL,
+  'MachineTypes.config.talos.dev': ALL,
+  'Members.cluster.talos.dev': ALL,
+  'MetaKeys.runtime.talos.dev': ALL,
+  'Nodenames.kubernetes.talos.dev': ALL,
+  'OSRootSecrets.secrets.talos.dev': ALL,
+  'PKIStatuses.etcd.talos.dev': ALL,
+  'SecretStatuses.kubernetes.talos.dev': ALL,
+  'Services.v1alpha1.talos.dev': ALL,
+  'StaticPodStatuses.kubernetes.talos.dev': ALL,
+  'TimeServerStatuses.net.talos.dev': ALL,
+  'TimeStatuses.v1alpha1.talos.dev': ALL,
+  'TrustdCertificates.secrets.talos.dev': ALL,
+  'VolumeStatuses.block.talos.dev': ALL,
+
+  // Resource IDs and fields
+  /** The MachineConfig `persistent`. Before, a staged config shows only in the file on STATE. */
+  persistentConfig: { since: 10 },
+  /** The accepted aggregator CAs, accepted service-account keys and encryption config in KubernetesRootSecrets. */
+  kubernetesRootLists: { since: 14 },
+  /** `useNTS` in TimeServerStatus. It is on by default. */
+  networkTimeSecurity: { since: 14 },
+  /** `acceptedCAs` in EtcdRootSecrets. */
+  etcdAcceptedCas: { since: 15 },
+
+  // Config documents
+  /** The typed Kubernetes documents, and with them more than one key of each kind. */
+  kubernetesDocuments: { since: 14 },
+  /** EtcdCAConfig and EtcdMemberConfig. */
+  etcdDocuments: { since: 15 },
+
+  // Behaviour
+  /** In metal mode, the API does not show the STATE partition. */
+  hiddenState: { since: 12 },
+  /** A dry run cancels the rollback of a trial. */
+  dryRunEndsTrial: { since: 12, until: 13 },
+  /** Talos does not recreate a bootstrap Secret that it has created once. */
+  manifestInventory: { since: 13 },
+  /** trustd refuses a token with the status Unauthenticated. Before, that is only the message of a status Unknown. */
+  trustdStatusCode: { since: 13 },
+  /** The apply mode REBOOT, which a change of `machine.token` needs. */
+  rebootMode: { until: 13 },
+  /** Talos may restart etcd when its CAs change. Only the node's resources tell whether this release does. */
+  etcdRestartsItself: { since: 15 },
+} as const satisfies Record<string, Span>;
+
+/** A row of `TALOS_FEATURES`. */
+export type TalosFeature = keyof typeof TALOS_FEATURES;
+
+/** The minor version of `1.14.1`, `v1.15.0-beta.1` and the like. A later major version, or any other text, counts as newer than all that are known. */
+export function talosMinor(version: string): number {
+  if (/^v?0\./.test(version)) return 0;
+  return Number(/^v?1\.(\d+)/.exec(version)?.[1] ?? Number.POSITIVE_INFINITY);
+}
+
+/** Whether a Talos version has a feature. A version that is newer than the table is assumed to match its last one. */
+export function talosHas(version: string, feature: TalosFeature): boolean {
+  const { since = 0, until = Number.POSITIVE_INFINITY }: Span = TALOS_FEATURES[feature];
+  const minor = talosMinor(version);
+  return since <= minor && minor <= until;
+}
+
+/** Whether the table says that a version lacks this call or resource type. */
+export function talosLacks(version: string, name: string): boolean {
+  return Object.hasOwn(TALOS_FEATURES, name) && !talosHas(version, name as TalosFeature);
+}

@@ -1,0 +1,80 @@
+import { describe, expect, it } from 'vitest';
+import { storeConfiguration } from '../../../internal/simulator/index.ts';
+import { readMachineConfig } from '../../../pkg/machineconfig/index.ts';
+import { CHECKERS, run } from '../harness/index.ts';
+import { failuresOf } from '../verdict.ts';
+import { aCluster, exited, mint } from './cli-cluster.ts';
+
+const NEXT = { talosVersion: '1.15.0', shape: 'typed-etcd' };
+const count = ({ lines }, pattern) => lines.filter(({ what }) => pattern.test(what)).length;
+
+describe('Talos 1.9', () => {
+  const OLDEST = { talosVersion: '1.9.6', shape: 'legacy', workers: 1 };
+
+  it('verifies a staged token without the persistent resource', async () => {
+    const cluster = await aCluster(1, OLDEST);
+
+    exited(await cluster.ichor('cluster rotate --only talos-token --yes'));
+
+    const old = mint.bundle().bundle.trustdToken.expose();
+    expect(cluster.world.machines().map(({ config, boot }) => [config.includes(old), boot])).toEqual([
+      [false, 2],
+      [false, 2],
+    ]);
+  });
+});
+
+describe('Talos 1.15', () => {
+  it.each([
+    ['1.15.0', 'typed-etcd', 6],
+    ['1.15.0-beta.1', 'typed', 0],
+  ])('%s with %s configs keeps quorum through %i restarts of etcd', async (talosVersion, shape, restarts) => {
+    const scenario = { seed: 1, controlPlanes: 3, workers: 0, targets: ['etcd'], talosVersion, shape };
+
+    const result = await run(scenario, { mint, checkers: CHECKERS });
+
+    expect(failuresOf(scenario, result)).toEqual([]);
+    expect(count(result.world, /etcd stopped for its new CAs/)).toBe(restarts);
+    expect(count(result.world, /reboot begins/)).toBe(6);
+    for (const { config } of result.world.planes())
+      expect([config.includes('kind: EtcdCAConfig'), /^ +etcd:/m.test(config)]).toEqual([restarts > 0, restarts === 0]);
+  });
+
+  it("keeps an etcd CA that the cluster's owner accepts", async () => {
+    const extra = mint.bundle().bundle.aggregator.certificate;
+    const listed = `kind: EtcdCAConfig\nacceptedCAs: [${JSON.stringify(extra.pem)}]`;
+    const scenario = { seed: 1, controlPlanes: 1, workers: 0, targets: ['etcd'], ...NEXT };
+    async function beside(world) {
+      for (const each of world.planes())
+        storeConfiguration(world, each, each.config.replace('kind: EtcdCAConfig', listed), { staged: false });
+    }
+
+    const { end, world } = await run(scenario, { mint, checkers: [], beside });
+
+    expect(end).toBe('done');
+    const [node] = world.planes();
+    const { bundle, accepted } = readMachineConfig(node.config).etcd;
+    expect(accepted.map(({ fingerprint }) => fingerprint)).toEqual([extra.fingerprint]);
+    expect(bundle[0].fingerprint).not.toBe(mint.bundle().bundle.etcd.certificate.fingerprint);
+  });
+});
+
+describe('a document that Ichor does not know', () => {
+  const { bundle } = mint.bundle();
+
+  it.each([
+    ['talos-token', 'talos-token', `token: ${bundle.trustdToken.expose()}`],
+    ['talos', 'talos', `key: ${btoa(bundle.talos.key.expose())}`],
+    ['etcd-encryption', 'service-account', `key: ${JSON.stringify(bundle.serviceAccount.privateKey.expose())}`],
+  ])('refuses a rotation of %s if it holds the secret %s', async (target, secret, field) => {
+    const cluster = await aCluster(1, NEXT);
+    const [node] = cluster.world.planes();
+    const config = `${node.config}---\napiVersion: v1alpha1\nkind: FutureConfig\n${field}\n`;
+    storeConfiguration(cluster.world, node, config, { staged: false });
+
+    const result = await cluster.ichor(`cluster rotate --only ${target} --yes`);
+
+    exited(result, 'refused');
+    expect(result.stderr).toContain(`its FutureConfig document holds the secret ${secret},`);
+  });
+});
