@@ -11,7 +11,7 @@ import { operationName } from '../../operations/operations.ts';
 import { flag, type Invocation, list } from '../command.ts';
 import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { expectedName, openTarget, type Target } from '../open-target.ts';
+import { expectedName, openTarget, remedyCommands, type Target } from '../open-target.ts';
 import { createStepPrinter, stepOf } from '../progress/steps.ts';
 import { requester } from '../rotate/flow.ts';
 import { evacuationHookOf } from '../rotate/request.ts';
@@ -57,7 +57,7 @@ export async function runConfigApply(invocation: Invocation): Promise<ExitName> 
     return 'ok';
   }
   if (!(await confirm(invocation, heading, 'Bring the nodes back to the bundle?'))) return 'declined';
-  const printStep = createStepPrinter(output, clock);
+  const printStep = createStepPrinter(output, clock, remedyCommands(invocation, cluster));
   const prefix = cluster.kind === 'controller' ? `${cluster.store.name.slice(0, 36)}-` : '';
   const skipped = await applyConfigs(ports, request, plan, {
     nameOf: (kind) => operationName(clock.now(), `${prefix}${kind}`),

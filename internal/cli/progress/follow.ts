@@ -1,3 +1,4 @@
+import { adviceText, type CommandText } from '../../../api/v1alpha1/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { briefly } from '../../operations/status/briefly.ts';
 import type { Output } from '../output.ts';
@@ -17,16 +18,22 @@ export interface Progress {
 }
 
 /** A live picture on a terminal; lines, one for every news, everywhere else and with NO_COLOR. */
-export function createProgress(output: Output, clock: Clock, known?: KnownDurations): Progress {
+export function createProgress(
+  output: Output,
+  clock: Clock,
+  known?: KnownDurations,
+  commandText?: CommandText,
+): Progress {
   const estimator = createEstimator(known);
   // NO_COLOR asks for plain text; a picture that is drawn over and over is not that.
-  return output.color && !output.verbose ? livePicture(output, clock, estimator) : plainLines(output, clock, estimator);
+  return (output.color && !output.verbose ? livePicture : plainLines)(output, clock, estimator, commandText);
 }
 
-function livePicture(output: Output, clock: Clock, estimator: Estimator): Progress {
+function livePicture(output: Output, clock: Clock, estimator: Estimator, commandText?: CommandText): Progress {
   const { people } = output;
   const started = clock.monotonic();
   let drawn = 0;
+  let advised = '';
 
   const erase = (): string => (drawn === 0 ? '' : `\r\u001b[${drawn}A\u001b[0J`);
   let last: Picture | undefined;
@@ -55,7 +62,11 @@ function livePicture(output: Output, clock: Clock, estimator: Estimator): Progre
     look(look) {
       last = rotationPictureOf(look);
       leftMs = estimator.look(last, clock.monotonic());
-      draw('');
+      const { status } = look.operation;
+      // Above the picture, where a command stays whole and can be copied.
+      const advice = status.phase === 'Paused' && status.remedies ? `${adviceText(status, commandText)}\n` : '';
+      draw(advice === advised ? '' : advice);
+      advised = advice;
     },
     say: (line) => draw(`${line}\n`),
     end() {
@@ -65,8 +76,8 @@ function livePicture(output: Output, clock: Clock, estimator: Estimator): Progre
   };
 }
 
-function plainLines(output: Output, clock: Clock, estimator: Estimator): Progress {
-  const printStep = createStepPrinter(output, clock);
+function plainLines(output: Output, clock: Clock, estimator: Estimator, commandText?: CommandText): Progress {
+  const printStep = createStepPrinter(output, clock, commandText);
   return {
     look(look) {
       const picture = rotationPictureOf(look);

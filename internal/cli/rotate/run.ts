@@ -20,7 +20,7 @@ import type { OptionValues } from '../command.ts';
 import { clusterHeading } from '../confirm.ts';
 import { switchedLines } from '../credentials/switched.ts';
 import type { CliEnvironment } from '../environment.ts';
-import { commandFor, type Target } from '../open-target.ts';
+import { commandFor, remedyCommands, type Target } from '../open-target.ts';
 import type { Output } from '../output.ts';
 import { createProgress } from '../progress/follow.ts';
 import type { MetricsFile } from '../progress/metrics-file.ts';
@@ -55,7 +55,7 @@ const PICKUP_MS = 20_000;
 function followController(context: RunContext, name: string): Promise<RunOutcome> {
   const { environment, output, cluster } = context;
   const { clock, interrupted: signal } = environment;
-  const printStep = createStepPrinter(output, clock);
+  const printStep = createStepPrinter(output, clock, remedyCommands(context, cluster));
   let warnAt = clock.monotonic() + PICKUP_MS;
   let isOffered = false;
   async function onStatus({ metadata, spec, status }: TalosOperation): Promise<boolean> {
@@ -89,7 +89,8 @@ async function runHere(context: RunContext, name: string): Promise<RunOutcome> {
     signal: interrupted,
   });
   const { rebootMs } = measuredDurations((await store.readAudit()).entries);
-  const progress = createProgress(output, clock, { settleMs: context.settings.aggregatorSettleMs, rebootMs });
+  const known = { settleMs: context.settings.aggregatorSettleMs, rebootMs };
+  const progress = createProgress(output, clock, known, remedyCommands(context, context.cluster));
   let isOffered = false;
   const onLeaving = (): void =>
     progress.say('Stopping after this step. Press Ctrl-C again to stop now, which is also safe.');

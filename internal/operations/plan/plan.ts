@@ -1,4 +1,10 @@
-import { adviceFor, type OperationSpec, type Target, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import {
+  adviceText,
+  type OperationSpec,
+  type Remedies,
+  type Target,
+  targetsOfOperation,
+} from '../../../api/v1alpha1/index.ts';
 import { targetsOf } from '../../rotation/ca/needs.ts';
 import type { Blocker } from '../../rotation/decision.ts';
 import { passesByItself } from '../../rotation/hold.ts';
@@ -6,6 +12,7 @@ import { notes, ranked } from '../../rotation/notes.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { type Plan, planFor } from '../../rotation/plan.ts';
 import { type RefusedTarget, refusedTargets, startBlocker } from '../../rotation/refused-targets.ts';
+import { remediesFor } from '../../rotation/remedies/index.ts';
 import { keyContextOf } from '../../rotation/tracks.ts';
 import type { StaleWorkload } from '../../rotation/workloads/model.ts';
 import { readBackups } from '../../store/backup-catalog.ts';
@@ -34,7 +41,12 @@ export interface RotationPlan {
   };
   /** Why the rotation cannot start now. `possible` holds the targets that could be rotated without the others. */
   readonly blocked:
-    | { readonly message: string; readonly advice: string; readonly possible?: readonly Target[] }
+    | {
+        readonly message: string;
+        readonly advice: string;
+        readonly remedies: Remedies;
+        readonly possible?: readonly Target[];
+      }
     | undefined;
   readonly observation: Observation;
   /** The pods that have loaded the current Kubernetes CA. */
@@ -95,7 +107,7 @@ export async function planRotation(cluster: ClusterContext, request: RotationReq
       refused,
       lastBackupAt: (await readBackups(store)).at(-1)?.takenAt ?? null,
     },
-    blocked: blocker && refusal(blocker, plan.targets, problem ? [] : refused),
+    blocked: blocker && refusal(blocker, observation, plan.targets, problem ? [] : refused),
     observation,
     podsToRestart: dependents.pods ?? [],
     workloads,
@@ -130,19 +142,23 @@ function withRecordedTargets(observation: Observation, request: RotationRequest)
 
 function refusal(
   blocker: Blocker,
+  observation: Observation,
   targets: readonly Target[],
   refused: readonly RefusedTarget[],
 ): RotationPlan['blocked'] {
   const possible = targets.filter((target) => !refused.some((each) => each.target === target));
   // A worker that is off stops only some targets, but it is no limit of the cluster.
-  if (refused.length === 0 || possible.length === 0 || blocker.reason === 'MachineUnknown')
-    return { message: blocker.message, advice: adviceFor(blocker.reason) };
+  if (refused.length === 0 || possible.length === 0 || blocker.reason === 'MachineUnknown') {
+    const remedies = remediesFor(blocker, observation);
+    return { message: blocker.message, advice: adviceText({ ...blocker, remedies }), remedies };
+  }
   const causes = [...Map.groupBy(refused, ({ message }) => message)].map(
     ([message, group]) => `${group.map(({ target }) => target).join(', ')}: ${message}`,
   );
   return {
     message: `this cluster cannot rotate ${causes.join('; ')}`,
     advice: `Nothing was changed. To rotate the other secrets, use --only ${possible.join(',')}`,
+    remedies: [{ action: 'fix', description: `Rotate only the other secrets: ${possible.join(', ')}.` }],
     possible,
   };
 }

@@ -1,5 +1,5 @@
 import {
-  adviceFor,
+  adviceText,
   isAtLeast,
   isCaTarget,
   type OperationStage,
@@ -37,7 +37,7 @@ export interface Standing extends Stop {
 /** What an operation is doing or waiting for, from the stored operation alone. */
 export function standingOf(operation: TalosOperation, stop?: Stop): Standing {
   const { metadata, spec, status } = operation;
-  const stored = { reason: status.reason, message: status.message, advice: adviceFor(status.reason) };
+  const stored = { reason: status.reason, message: status.message, advice: adviceText(status) };
   const isAbandoning = metadata.deletionTimestamp !== undefined && operationAbandonable(operation).abandonable;
   if (!isUnderWay(operation)) return { ...stored, state: 'Completed' };
   if (spec.paused && !isAbandoning) return { ...stored, state: 'Paused' };
