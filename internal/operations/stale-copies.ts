@@ -1,5 +1,7 @@
 import { existsSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import type { TalosOperation } from '../../api/v1alpha1/index.ts';
 import { gitTopOf } from '../../pkg/files/index.ts';
 import { documentPath } from '../store/directory/document-files.ts';
 import { isOwnFile } from '../store/directory/layout.ts';
@@ -9,10 +11,16 @@ import { findFiles, secretsMatcher } from './stale-files.ts';
 
 const LISTED_FILES = 30;
 
+/** On an operation in a directory: the files that its plan found. A later search no longer knows the old secrets. */
+const STALE_FILES_ANNOTATION = 'ichor.maesh.dev/stale-files';
+const REMEMBERED_FILES = 200;
+
 /** A copy of the cluster's secrets that a rotation does not update. */
 export interface StaleCopy {
   readonly what: string;
   readonly refresh: string;
+  /** The files that `what` names. */
+  readonly files?: readonly string[];
   /** The `bundle-export` that `refresh` refers to. Without `--force`, it overwrites nothing. */
   readonly export?: { readonly format: string; readonly to: string };
 }
@@ -25,9 +33,10 @@ export const COPIES_ELSEWHERE: StaleCopy = {
 
 /**
  * The copies that are known for a cluster directory: the imported source, and files with one of its secrets below the
- * directory, below the source's directory, or elsewhere in their git work trees.
+ * directory, below the source's directory, or elsewhere in their git work trees. With `after`, also the
+ * files that the plan of that operation named, unless they are gone.
  */
-export async function staleCopiesOf(store: EmbeddedStore): Promise<StaleCopy[]> {
+export async function staleCopiesOf(store: EmbeddedStore, after?: TalosOperation): Promise<StaleCopy[]> {
   const { directory } = store;
   const document = await store.readBundle();
   const origin = await readOrigin(directory);
@@ -43,7 +52,7 @@ export async function staleCopiesOf(store: EmbeddedStore): Promise<StaleCopy[]> 
     own.includes(path) || (dirname(path) === directory && isOwnFile(basename(path)));
   const found = await findFiles({ roots, skips }, await secretsMatcher(store, document.bundle));
   const unused = BUNDLE_NAMES.map((name) => join(directory, name)).filter((path) => existsSync(path) && !skips(path));
-  const files = [...new Set([...found.files, ...unused])];
+  const files = [...new Set([...plannedFiles(after).filter((path) => existsSync(path)), ...found.files, ...unused])];
   const has = (name: string): boolean => projects.some((project) => existsSync(join(project, name)));
   const copies = origin === undefined ? [] : [sourceCopy(origin, directory)];
   if (files.length > 0) {
@@ -51,7 +60,7 @@ export async function staleCopiesOf(store: EmbeddedStore): Promise<StaleCopy[]> 
       ? 'Regenerate machine configs with talhelper genconfig, and update any other copy.'
       : 'Regenerate them from the new bundle.';
     const more = files.length > LISTED_FILES ? ` and ${files.length - LISTED_FILES} more` : '';
-    copies.push({ what: files.slice(0, LISTED_FILES).join(', ') + more, refresh });
+    copies.push({ what: files.slice(0, LISTED_FILES).join(', ') + more, refresh, files });
   }
   if (!found.isComplete) {
     copies.push({
@@ -75,6 +84,17 @@ export async function staleCopiesOf(store: EmbeddedStore): Promise<StaleCopy[]> 
     });
   }
   return copies;
+}
+
+/** The annotations with which an operation remembers the files among these copies. */
+export function staleAnnotations(copies: readonly StaleCopy[]): Record<string, string> {
+  const files = copies.flatMap((copy) => copy.files ?? []).slice(0, REMEMBERED_FILES);
+  return files.length === 0 ? {} : { [STALE_FILES_ANNOTATION]: files.map((path) => pathToFileURL(path)).join(' ') };
+}
+
+function plannedFiles(operation: TalosOperation | undefined): string[] {
+  const urls = operation?.metadata.annotations[STALE_FILES_ANNOTATION]?.split(' ') ?? [];
+  return urls.filter((url) => url.startsWith('file:///')).map((url) => fileURLToPath(url));
 }
 
 function sourceCopy({ kind, path, resource }: Origin, directory: string): StaleCopy {

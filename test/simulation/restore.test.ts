@@ -1,4 +1,4 @@
-import { describe, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { exited } from './sample/cli-cluster.ts';
 import { restoredAfter } from './sample/restored-cluster.ts';
 
@@ -15,12 +15,15 @@ describe('config apply after a restore', () => {
     await cluster.expectCurrent();
   });
 
-  it('resumes after it lost an apply', async () => {
+  it('resumes after it lost an apply, and does not count as a rotation of the key', async () => {
     const cluster = await restoredAfter(['cluster rotate-key'], { controlPlanes: 3 });
+    await cluster.sleep(3 * 3_600_000);
     await cluster.interrupted('config apply --yes', (node) => node === 'cp2');
 
     exited(await cluster.ichor('config apply --yes'));
 
     await cluster.expectCurrent();
+    const scheduled = await cluster.ichor('cluster rotate-key --if-older-than 2h --dry-run');
+    expect(exited(scheduled)).not.toContain('Nothing to do');
   });
 });

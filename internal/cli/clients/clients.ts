@@ -3,6 +3,7 @@ import { checkClusterName } from '../../operations/cluster-name.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { operationUnderWay } from '../../operations/operations.ts';
 import { timelineOf } from '../../rotation/clients/classify.ts';
+import { nodeOfUser } from '../../rotation/clients/model.ts';
 import { flag, type Invocation, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { expectedName, openTarget } from '../open-target.ts';
@@ -33,6 +34,9 @@ export async function showClients(invocation: Invocation): Promise<ExitName> {
   return list.complete ? 'ok' : 'incomplete';
 }
 
+const NODE_ELSEWHERE =
+  "A node's identity (system:node:NAME) was used from an address that is not that node's. Unless that is your load balancer or NAT, someone else has a certificate for the node.";
+
 const AGENT_COLUMNS = 40;
 
 function listText({ clients, complete, limits }: ClientList, hasStates: boolean): string {
@@ -51,5 +55,8 @@ function listText({ clients, complete, limits }: ClientList, hasStates: boolean)
     ? 'The logs show no clients in the time that they cover.'
     : 'The clients are unknown: not every log could be read.';
   const table = [heading, ...rows].map((row) => (hasStates ? row : row.slice(0, -1)));
-  return [rows.length === 0 ? none : textTable(table), '', ...limits].join('\n');
+  const hasMovedNodes = clients.some(({ user, isOwn }) => !isOwn && nodeOfUser(user) !== undefined);
+  return [rows.length === 0 ? none : textTable(table), '', ...(hasMovedNodes ? [NODE_ELSEWHERE] : []), ...limits].join(
+    '\n',
+  );
 }

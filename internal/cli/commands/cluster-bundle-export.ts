@@ -12,7 +12,8 @@ export const clusterBundleExport: Command = {
   changed-fields  decrypted JSON of the fields that rotations changed, for a password manager
 
 For a TalosCluster, the original format also includes the keys of a rotation in progress,
-and clears the BundleBackupStale condition.
+and clears the BundleBackupStale condition. The other formats are refused while a rotation
+has replaced a secret on the nodes, but not yet in the bundle.
 
 The file gets mode 0600. Keys are never printed to a terminal.`,
   argument: { name: '[NAME]', summary: 'the TalosCluster, or a cluster directory below this one' },

@@ -2,6 +2,7 @@ import { basename, join, resolve } from 'node:path';
 import { parseTalosconfig } from '../../../pkg/talos/index.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
 import { clusterApiName, clusterApiSteps } from '../../operations/export/cluster-api.ts';
+import { checkForTool, missingKeyNotes } from '../../operations/export/completeness.ts';
 import { backUpDirectory } from '../../operations/export/directory.ts';
 import {
   type ExportedBundle,
@@ -15,7 +16,6 @@ import { backUpRegistered, type RegisteredBackup } from '../../operations/export
 import { terraformSteps } from '../../operations/export/terraform-steps.ts';
 import { isPlainFileThere } from '../../operations/handoff/private-file.ts';
 import { readOrigin } from '../../operations/import/origin.ts';
-import { ENCRYPTION_PATCH_DOCUMENT } from '../../store/documents.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
@@ -43,22 +43,30 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
   if (path !== undefined) await checkDestination(path, cluster.directory, flag(options, 'force'));
   const format = FORMATS[text(options, 'format') ?? ''] ?? 'original';
   const how = { path: path ?? 'standard output', format, recipients: list(options, 'recipient') };
+  const warnings = format === 'original' ? [] : await checkForTool(cluster.store);
+  // Saving an export may release the Secrets that this reads.
+  const missing = format === 'original' ? await missingKeyNotes(cluster.store, cluster.kind === 'deleted') : [];
   const backup = format === 'original' ? await backUp(cluster, how) : undefined;
   const { exported, steps } = backup ? { exported: backup, steps: [] } : await exportForTool(invocation, cluster, how);
   const { bytes, encrypted, fingerprint, certificates } = exported;
-  if (backup === undefined && (await cluster.store.listDocuments()).includes(ENCRYPTION_PATCH_DOCUMENT)) {
-    environment.stderr.write(
-      `warning: this format omits ${ENCRYPTION_PATCH_DOCUMENT}. A control plane config generated without that patch cannot read the cluster's Secrets.\n`,
-    );
-  }
+  for (const warning of warnings) environment.stderr.write(`warning: ${warning}\n`);
   if (path === undefined) {
     environment.stdout.write(Buffer.from(bytes).toString('utf8'));
     return 'ok';
   }
   await writeExport(path, exported);
-  for (const note of (await backup?.recordSaved()) ?? []) output.say(`note: ${note}`);
+  const notes = [...missing, ...((await backup?.recordSaved()) ?? [])];
+  for (const note of notes) output.say(`note: ${note}`);
+  const all = [...warnings, ...notes];
   await output.result(
-    { path, encrypted, fingerprint, certificates, ...(steps.length > 0 && { steps }) },
+    {
+      path,
+      encrypted,
+      fingerprint,
+      certificates,
+      ...(steps.length > 0 && { steps }),
+      ...(all.length > 0 && { warnings: all }),
+    },
     [
       `Exported to ${path} (${encrypted ? 'encrypted' : 'NOT encrypted: it holds private keys'})`,
       `fingerprint ${fingerprint}`,

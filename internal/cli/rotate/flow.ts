@@ -143,7 +143,12 @@ interface Starting {
 async function showPlan(
   invocation: Invocation,
   { cluster, view, request }: Starting,
-): Promise<{ readonly plan: RotationPlan; readonly json: object; readonly heading: string }> {
+): Promise<{
+  readonly plan: RotationPlan;
+  readonly json: object;
+  readonly heading: string;
+  readonly annotations: Readonly<Record<string, string>>;
+}> {
   const { environment, output, options } = invocation;
   const { clock } = environment;
   checkNewRequest(request);
@@ -153,11 +158,11 @@ async function showPlan(
   const isThorough = flag(options, 'dryRun') || Boolean(plan.spec.waitForClientsSeconds) || compromised;
   const connections = await environment.connections();
   const clients = await previewClients({ view, clock }, { connections, targets, isThorough });
-  const { staleCopies, lines: staleLines } = await staleCopiesFor('plan', invocation, cluster);
+  const { staleCopies, lines: staleLines, annotations } = await staleCopiesFor('plan', invocation, cluster);
   const heading = await clusterHeading(cluster, view);
   output.say(`${heading}\n${planText(plan, { verbose: output.verbose, clients, staleLines })}`);
   const json = { ...planJson(request.command, plan), clients, access: plan.observation.access, staleCopies };
-  return { plan, json, heading };
+  return { plan, json, heading, annotations };
 }
 
 /** Shows the plan, asks, and stores the operation. Returns nothing if the user declines. */
@@ -171,7 +176,7 @@ async function start(
   const now = environment.clock.now();
   const settled = await settleLeftovers(cluster, now);
   if (settled !== undefined) output.say(`note: ${settled}`);
-  const { plan, json, heading } = await showPlan(invocation, { cluster, view, request });
+  const { plan, json, heading, annotations } = await showPlan(invocation, { cluster, view, request });
   if (plan.blocked !== undefined) throw new CliError('refused', plan.blocked.message, plan.blocked.advice);
   if (!(await confirm(invocation, heading, 'Start the rotation?'))) return undefined;
   const offer: Offer = async (question) =>
@@ -185,6 +190,7 @@ async function start(
   // TalosOperations share a namespace with those of other clusters, and a name has at most 63 characters.
   const prefix = cluster.kind === 'controller' ? `${cluster.store.name.slice(0, 36)}-` : '';
   const created = await startOperation(store, { ...plan, spec }, operationName(now, prefix + request.command), {
+    ...annotations,
     'ichor.maesh.dev/requested-by': await requester(invocation, cluster),
   });
   output.say(`operation ${created.metadata.name} (uid ${created.metadata.uid})`);

@@ -1,4 +1,5 @@
 import { pendingStatus, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
 import { type RotationRequest, specOf } from '../../operations/request.ts';
 import { duration } from '../progress/render.ts';
 import type { Shown } from './summary.ts';
@@ -11,7 +12,7 @@ export function notDue(
 ): Shown | undefined {
   const times = targetsOfOperation({ spec: specOf(request), status: pendingStatus() }).map((target) =>
     operations
-      .filter((operation) => targetsOfOperation(operation).includes(target))
+      .filter((operation) => !keepsKey(operation.spec) && targetsOfOperation(operation).includes(target))
       .flatMap(({ status }) => (status.completedAt === undefined ? [] : Date.parse(status.completedAt))),
   );
   const last = Math.min(...times.map((each) => Math.max(0, ...each)));

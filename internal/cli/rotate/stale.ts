@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
+import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { shellQuote, trackedByGit, visibleToGit } from '../../../pkg/files/index.ts';
-import { COPIES_ELSEWHERE, staleCopiesOf } from '../../operations/stale-copies.ts';
+import { COPIES_ELSEWHERE, staleAnnotations, staleCopiesOf } from '../../operations/stale-copies.ts';
 import { documentPath } from '../../store/directory/document-files.ts';
 import { BUNDLE_NAMES, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
 import type { Invocation } from '../command.ts';
@@ -14,14 +15,22 @@ const HEADINGS = {
   summary: 'These copies are now stale.',
 } as const;
 
+interface StaleCopies {
+  readonly staleCopies: readonly object[];
+  readonly lines: readonly string[];
+  /** For the operation, so that its summary names the same files. */
+  readonly annotations: Readonly<Record<string, string>>;
+}
+
 /** The copies of the secrets that the rotation does not update. A plan prints only those that Ichor has found. */
 export async function staleCopiesFor(
   part: keyof typeof HEADINGS,
   invocation: Pick<Invocation, 'options' | 'output'>,
   target: Target,
-): Promise<{ readonly staleCopies: readonly object[]; readonly lines: readonly string[] }> {
+  completed?: TalosOperation,
+): Promise<StaleCopies> {
   const isLocal = target.kind === 'directory';
-  const local = isLocal ? await staleCopiesOf(target.store) : [];
+  const local = isLocal ? await staleCopiesOf(target.store, completed) : [];
   const staleCopies = [...local, COPIES_ELSEWHERE].map(({ what, refresh, export: file }) => ({
     what,
     refresh,
@@ -40,7 +49,7 @@ export async function staleCopiesFor(
   ];
   const isShown = part === 'summary' || local.length > 0 || invocation.output.verbose;
   const warnings = isLocal ? [...(await unusedBundles(target, part)), ...(await gitWarnings(target))] : [];
-  return { staleCopies, lines: [...(isShown ? lines : []), ...warnings] };
+  return { staleCopies, lines: [...(isShown ? lines : []), ...warnings], annotations: staleAnnotations(local) };
 }
 
 /** A decrypted `secrets.yaml` that was left beside a SOPS bundle takes precedence over it. */

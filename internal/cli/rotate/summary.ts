@@ -32,6 +32,7 @@ interface Completed {
 const RESULTS: Readonly<Record<SecretRow['result'], string>> = {
   refused: 'replaced; the old value is refused',
   indirect: 'replaced; verified from what the nodes report',
+  accepted: 'replaced; a node that was left out STILL ACCEPTS the old value',
   'not verified': 'replaced; the old value could not be tried everywhere',
   'not rotated': 'not rotated',
 };
@@ -47,7 +48,7 @@ export async function summaryOf(
   const evidence = await readEvidence(cluster.store, name);
   const secrets = evidence ? secretRows(evidence) : [];
   const { leftToUser = [], oldCredentialUse, accessChanges } = evidence ?? {};
-  const { staleCopies, lines } = await staleCopiesFor('summary', invocation, cluster);
+  const { staleCopies, lines } = await staleCopiesFor('summary', invocation, cluster, operation);
   const keys = operation.status.keyRotation;
   const steps = nextSteps(operation, { merges: cluster.kind === 'directory' }).map(({ text, command: words }) => {
     const suggest = words?.startsWith('cluster bundle-export') ? storeCommandFor : commandFor;

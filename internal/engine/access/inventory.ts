@@ -25,6 +25,7 @@ import {
   talosServiceAccounts,
   tokenSecrets,
 } from './kubernetes.ts';
+import { heldByNodes } from './node-certificates.ts';
 
 export interface InventoryInput {
   readonly session: Session;
@@ -52,6 +53,10 @@ export async function readAccess(input: InventoryInput): Promise<AccessList> {
   const inKubernetes = (kind: AccessKind, what: string, list: (client: KubeClient) => Promise<AccessItem[]>) =>
     check([kind], what, () => session.anyKube(planes, list));
   const names = machines.map(({ name }) => name);
+  const evidence = {
+    holds: heldByNodes(session, machines),
+    authorities: authoritiesOf(await store.readState(), 'kubernetes'),
+  };
   // What cannot be checked on a node that the operation does without is listed, and blocks nothing.
   const trustOf = (machine: ListedMachine): Promise<NodeTrust[] | undefined> => {
     const standing = operation ? standingOf(operation, machine) : 'member';
@@ -69,7 +74,7 @@ export async function readAccess(input: InventoryInput): Promise<AccessList> {
     inKubernetes('bootstrap-token', 'bootstrap tokens', (client) => bootstrapTokens(client, bootstrapIds)),
     inKubernetes('token-secret', 'token Secrets', tokenSecrets),
     inKubernetes('talos-service-account', 'talos.dev ServiceAccounts', talosServiceAccounts),
-    inKubernetes('certificate', 'issued certificates', (client) => issuedCertificates(client, names)),
+    inKubernetes('certificate', 'issued certificates', (client) => issuedCertificates(client, names, evidence)),
     inKubernetes('cluster-admin', 'bindings to cluster-admin', adminBindings),
   ]);
   const nodes = machines.map(({ name, address, otherAddresses = [], role }) => ({

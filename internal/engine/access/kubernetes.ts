@@ -1,6 +1,8 @@
 import { isKubeError, type KubeClient, type KubeObject, listAll } from '../../../pkg/kube/index.ts';
-import { parseCertificates } from '../../../pkg/pki/index.ts';
+import { type Certificate, parseCertificates } from '../../../pkg/pki/index.ts';
 import type { AccessItem } from '../../rotation/access/model.ts';
+import { signedBy } from '../observe/machine.ts';
+import type { HeldByNode } from './node-certificates.ts';
 
 interface SecretObject extends KubeObject {
   readonly data?: Readonly<Record<string, string>>;
@@ -59,31 +61,51 @@ interface SigningRequest extends KubeObject {
   readonly status?: { readonly certificate?: string };
 }
 
-/** Certificates from the cluster's own signers that are not those of a Node. Kubernetes keeps their requests for an hour. */
-export async function issuedCertificates(client: KubeClient, nodes: readonly string[]): Promise<AccessItem[]> {
+/** What tells a node's own certificate from someone else's. */
+export interface NodeEvidence {
+  readonly holds: HeldByNode;
+  /** The Kubernetes CAs in use. A node's earlier certificate from another CA no longer works. */
+  readonly authorities: readonly Certificate[];
+}
+
+/**
+ * Certificates from the cluster's own signers, except those that a Node requested for itself or that its kubelet uses.
+ * Anyone with a bootstrap token can get one in a Node's name. Kubernetes keeps the requests for an hour.
+ */
+export async function issuedCertificates(
+  client: KubeClient,
+  nodes: readonly string[],
+  evidence?: NodeEvidence,
+): Promise<AccessItem[]> {
   const { items } = await listAll<SigningRequest>(client, {
     path: '/apis/certificates.k8s.io/v1/certificatesigningrequests',
     doing: 'list the certificate signing requests',
   });
-  const subjects = new Set(nodes.map((name) => `O=system:nodes, CN=system:node:${name}`));
-  return items.flatMap(({ metadata, spec, status }): AccessItem[] => {
+  const subjects = new Map(nodes.map((name) => [`O=system:nodes, CN=system:node:${name}`, name]));
+  const found = items.map(async ({ metadata, spec, status }): Promise<AccessItem[]> => {
     if (!spec.signerName.startsWith('kubernetes.io/') || !status?.certificate) return [];
-    const { subject, expires } = describe(decoded(status.certificate));
-    if (subjects.has(subject)) return [];
-    const detail = `${subject}, requested by ${spec.username ?? 'an unknown user'}, expires ${expires}`;
+    const leaf = leafOf(decoded(status.certificate));
+    const node = subjects.get(leaf?.subject ?? '');
+    if (leaf !== undefined && node !== undefined) {
+      const isDead = evidence?.authorities.every((ca) => !signedBy(leaf, ca));
+      if (spec.username === `system:node:${node}` || isDead || (await evidence?.holds(node, leaf.fingerprint)))
+        return [];
+    }
+    const requester = `${spec.username ?? 'an unknown user'}${node === undefined ? '' : ` and not known to be on ${node}`}`;
+    const expires = leaf === undefined ? 'at an unknown time' : new Date(leaf.notAfter).toISOString().slice(0, 10);
+    const detail = `${leaf?.subject ?? 'an unreadable certificate'}, requested by ${requester}, expires ${expires}`;
     return [{ kind: 'certificate', name: metadata.name, detail }];
   });
+  return (await Promise.all(found)).flat();
 }
 
-function describe(pem: string): { readonly subject: string; readonly expires: string } {
+function leafOf(pem: string): Certificate | undefined {
   try {
-    const [leaf] = parseCertificates(pem, 'an issued certificate');
-    if (leaf !== undefined)
-      return { subject: leaf.subject, expires: new Date(leaf.notAfter).toISOString().slice(0, 10) };
+    return parseCertificates(pem, 'an issued certificate')[0];
   } catch {
-    // Listed below, so that an odd certificate can't hide itself or the others.
+    // It is listed anyway, so that an odd certificate can't hide itself or the others.
+    return undefined;
   }
-  return { subject: 'an unreadable certificate', expires: 'at an unknown time' };
 }
 
 interface Binding extends KubeObject {

@@ -26,6 +26,8 @@ export class Ledger {
   readonly #routine = new Map<string, Writable<Use>>();
   readonly #credentials = new Map<string, { firstSeen: number; issuedAt?: number }>();
   #overflow: Activity['overflow'];
+  /** Finds the requests that only pose as a component's. They count as a client's. */
+  isImpostor: (request: Request) => boolean = () => false;
 
   constructor(options: LedgerOptions) {
     this.#options = options;
@@ -38,8 +40,9 @@ export class Ledger {
   }
 
   add(request: Request): void {
-    if (request.isOwn && this.#options.includeOwn !== true) return;
-    const { api, user, agent, address, isOwn, time } = request;
+    const isOwn = request.isOwn && !this.isImpostor(request);
+    if (isOwn && this.#options.includeOwn !== true) return;
+    const { api, user, agent, address, time } = request;
     const isRequested =
       request.credential === 'pod-token' && this.#credentials.get(request.credentialId)?.issuedAt !== undefined;
     const credential = isRequested ? 'token' : request.credential;

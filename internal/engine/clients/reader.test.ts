@@ -25,7 +25,10 @@ describe('the audit log', () => {
   it('includes rotated files, counts each request once, and leaves components out', async () => {
     const { node, read } = setUp('kubernetes');
     const received = anAuditLine({ stage: 'RequestReceived' });
-    node.audit.set(CURRENT, `${received}${anAuditLine()}not json\n\n${anAuditLine({ user: 'system:node:w1' })}`);
+    node.audit.set(
+      CURRENT,
+      `${received}${anAuditLine()}not json\n\n${anAuditLine({ user: 'system:node:w1', agent: 'kubelet/v1.37.2' })}`,
+    );
     node.audit.set(rotated(2), anAuditLine({ time: T0 - 1_000 }));
     node.audit.set(`${rotated(1)}.gz`, gzipSync(anAuditLine({ time: T0 - 2_000 })));
     node.audit.set('notes.txt', 'x\n');
@@ -34,6 +37,21 @@ describe('the audit log', () => {
 
     expect(uses).toMatchObject([{ user: 'admin', requests: 3, firstSeen: T0 - 2_000, lastSeen: T0 }]);
     expect(coverage).toMatchObject([{ span: { from: T0 - 2_000, to: NOW }, skippedLines: 1, problem: undefined }]);
+  });
+
+  it.each([
+    ['cp1', '192.0.2.2', 'kubelet/v1', false],
+    ['cp1', '::ffff:192.0.2.2', 'kubelet/v1', false],
+    ['cp1', '::1', 'kubelet/v1', false],
+    ['cp1', '198.51.100.7', 'kubelet/v1', true],
+    ['cp1', '198.51.100.7', 'ichor', true],
+    ['removed', '198.51.100.7', 'kubelet/v1', false],
+    ['removed', '198.51.100.7', 'kubectl/v1', true],
+  ])('lists the identity of %s from %s with %s: %s', async (name, address, agent, isListed) => {
+    const { node, read } = setUp('kubernetes');
+    node.audit.set(CURRENT, anAuditLine({ user: `system:node:${name}`, addresses: [address], agent }));
+
+    expect((await read()).uses).toMatchObject(isListed ? [{ address, isOwn: false }] : []);
   });
 
   it('resumes in the middle of a line and across a rotation', async () => {
@@ -62,7 +80,7 @@ describe('the audit log', () => {
   it("lists a pod's token as a token of its own if no kubelet requested it", async () => {
     const { node, read } = setUp('kubernetes');
     const lines = [
-      anAuditLine({ user: 'system:node:w1', issues: 'JTI=1' }),
+      anAuditLine({ user: 'system:node:w1', agent: 'kubelet/v1.37.2', issues: 'JTI=1' }),
       anAuditLine({ issues: 'JTI=2' }),
       ...['JTI=1', 'JTI=2'].map((id) => anAuditLine({ user: 'system:serviceaccount:app:a', id, pod: 'p' })),
     ];

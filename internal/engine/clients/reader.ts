@@ -11,9 +11,10 @@ import { messageOf } from '../unknown.ts';
 import { createApidLog } from './apid-log.ts';
 import { createAuditLog } from './audit-log.ts';
 import { Ledger, type LedgerOptions } from './ledger.ts';
+import { usedElsewhere } from './node-identity.ts';
 import type { NodeLog } from './node-log.ts';
 
-type Node = Pick<ListedMachine, 'name' | 'address' | 'role'>;
+type Node = Pick<ListedMachine, 'name' | 'address' | 'otherAddresses' | 'role'>;
 
 /** Reads the clients of a cluster from its logs. Each read continues where the last one stopped. */
 export interface ActivityReader {
@@ -68,6 +69,7 @@ export function createActivityReader(options: ReaderOptions): ActivityReader {
     async read(nodes, stop) {
       const signal = AbortSignal.any([stop]);
       setMaxListeners(0, signal);
+      ledger.isImpostor = usedElsewhere(nodes);
       const inTurn = createLimiter(NODES_AT_ONCE);
       const wanted = nodes.flatMap((node) =>
         apis.filter((api) => api === 'talos' || node.role === 'controlplane').map((api) => ({ node, api })),

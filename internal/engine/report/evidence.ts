@@ -5,6 +5,7 @@ import { leftOutNote } from '../../rotation/excluded.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import type { Evidence } from '../../store/evidence.ts';
 import { confirmationsOf } from './confirmations.ts';
+import { leftOutProbes } from './left-out.ts';
 
 /** The evidence for the audit report. The old keys are discarded on completion, so the probes cannot be repeated later. */
 export function evidenceOf({
@@ -32,7 +33,12 @@ export function evidenceOf({
       talos: talos.known ? talos.value.version : undefined,
       kubernetes: node.known ? node.value?.kubeletVersion : undefined,
     })),
-    probes: [...refusals, ...(join?.probes ?? []), ...identityProof(operation, machines.length)],
+    probes: [
+      ...refusals,
+      ...(join?.probes ?? []),
+      ...identityProof(operation, machines),
+      ...leftOutProbes(operation, machines, replacementsOf(operation)),
+    ],
     checks: status.keyRotation?.evidence ?? repairsOf(operation, now),
     objectsRewritten: status.keyRotation?.rewrite?.done,
     oldCredentialUse: oldCredentialUse({ operation, clients }),
@@ -51,11 +57,14 @@ function repairsOf({ status }: TalosOperation, now: number): Evidence['checks'] 
 }
 
 /** No service refuses a discovery identity, so the evidence is what the nodes report. */
-function identityProof({ status }: TalosOperation, nodes: number): Evidence['probes'] {
+function identityProof({ status }: TalosOperation, machines: Observation['machines']): Evidence['probes'] {
   const target = 'cluster-identity';
   if (!status.joinRotation?.secrets.some(({ name }) => name === target)) return [];
-  const what = `old cluster identity in the config and the discovery client of each node (${nodes})`;
-  return [{ target, what, outcome: 'indirect', message: 'no node uses it' }];
+  const leftOut = status.caRotation.leftOutNodes ?? [];
+  const nodes = machines.filter(({ name }) => !leftOut.includes(name)).length;
+  const which = leftOut.length === 0 ? 'node' : 'updated node';
+  const what = `old cluster identity in the config and the discovery client of each ${which} (${nodes})`;
+  return [{ target, what, outcome: 'indirect', message: `no ${which} uses it` }];
 }
 
 /** The old and new fingerprint of each target, once the new material exists. */

@@ -8,6 +8,7 @@ import type { ClusterStore } from '../../store/index.ts';
 import { readRetiredKeys } from '../../store/retired-keys.ts';
 import { readPrivateFile, writePrivateFile } from '../handoff/private-file.ts';
 import { type Attachments, attach, readKeyDocuments } from './attachments.ts';
+import { pendingNotes } from './completeness.ts';
 import { type ExportedBundle, type ExportOptions, exportDocument } from './export-bundle.ts';
 import type { RegisteredBackup } from './registered.ts';
 
@@ -25,15 +26,16 @@ export async function backUpDirectory(
   options: ExportOptions,
 ): Promise<RegisteredBackup> {
   const changedAt = await lastChange(store);
+  const notes = await pendingNotes(store);
   const exported = await exportWith(await store.readBundle(), await readKeyDocuments(store), options);
   return {
     ...exported,
     async recordSaved() {
       try {
         if (changedAt !== undefined) await writePrivateFile(join(directory, MARKER), `${changedAt}\n`);
-        return [];
+        return notes;
       } catch (error) {
-        return [`cannot clear BundleBackupStale: ${(error as Error).message}`];
+        return [...notes, `cannot clear BundleBackupStale: ${(error as Error).message}`];
       }
     },
   };

@@ -36,6 +36,8 @@ const LIMITS: Readonly<Record<string, string>> = {
   'cluster-identity': 'The discovery service keeps the records under the old identity for up to 30 minutes.',
 };
 
+const OUTCOMES: Readonly<Record<string, string>> = { indirect: 'Checked only indirectly', accepted: 'Still accepted' };
+
 /** Only a direct refusal counts as a rejection. Every other probe is listed as not verified. */
 export function reportOf(header: ReportHeader, evidence: Evidence, audit: readonly AuditEntry[]): Report {
   const { probes, gaps, ...facts } = evidence;
@@ -52,10 +54,7 @@ export function reportOf(header: ReportHeader, evidence: Evidence, audit: readon
     notVerified: [
       ...probes
         .filter(({ outcome }) => outcome !== 'refused')
-        .map(
-          ({ what, outcome, message }) =>
-            `${outcome === 'indirect' ? 'Checked only indirectly' : 'Not tested'}: ${what}: ${message}`,
-        ),
+        .map(({ what, outcome, message }) => `${OUTCOMES[outcome] ?? 'Not tested'}: ${what}: ${message}`),
       ...gaps,
       ...clientGaps(evidence),
       ...targets.flatMap((target) => LIMITS[target] ?? []),

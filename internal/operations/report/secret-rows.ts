@@ -5,7 +5,7 @@ import type { Evidence } from '../../store/evidence.ts';
 export interface SecretRow {
   readonly target: Target;
   /** `refused` only if every place that was tried refused it directly. */
-  readonly result: 'refused' | 'indirect' | 'not verified' | 'not rotated';
+  readonly result: 'refused' | 'indirect' | 'accepted' | 'not verified' | 'not rotated';
   readonly how: string;
   readonly where: string;
   readonly answer: string;
@@ -47,13 +47,19 @@ function probed({ probes }: Pick<Evidence, 'probes'>, target: Target): Finding |
   const own = probes.filter((probe) => probe.target === target);
   if (own.length === 0) return undefined;
   const outcomes = new Set(own.map(({ outcome }) => outcome));
-  const isSeen = [...outcomes].every((outcome) => outcome === 'refused' || outcome === 'indirect');
   return {
-    result: isSeen ? (outcomes.has('indirect') ? 'indirect' : 'refused') : 'not verified',
+    result: resultOf(outcomes),
     how: HOW[target],
     where: own.map(({ what }) => what.replace(/^.*? (at|in) /, '')).join(', '),
     answer: [...new Set(own.map(({ message }) => message))].join('; '),
   };
+}
+
+/** The weakest outcome decides. */
+function resultOf(outcomes: ReadonlySet<string>): SecretRow['result'] {
+  if (outcomes.has('accepted')) return 'accepted';
+  if ([...outcomes].some((outcome) => outcome !== 'refused' && outcome !== 'indirect')) return 'not verified';
+  return outcomes.has('indirect') ? 'indirect' : 'refused';
 }
 
 function checked({ checks }: Pick<Evidence, 'checks'>, target: Target): Finding | undefined {

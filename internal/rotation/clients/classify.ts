@@ -1,6 +1,6 @@
 import { type ClientState, ISSUED_ANNOTATION } from '../../../api/v1alpha1/clients.ts';
 import { isAtLeast, rolloutOf, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
-import { type Activity, certificateId, talosMark, UNKNOWN_ROLE, type Use } from './model.ts';
+import { type Activity, certificateId, nodeOfUser, talosMark, UNKNOWN_ROLE, type Use } from './model.ts';
 import { clientTargets, MARKED_CA, targetOf } from './targets.ts';
 
 /** The facts about a rotation that tell old credentials from new ones. Times are milliseconds since the epoch. */
@@ -34,6 +34,8 @@ export function timelineOf(operation: TalosOperation): Timeline {
 /** What a rotation means for one caller; `undefined` if nothing. A log names a credential, but never its issuer. */
 export function stateOf(use: Use, credentials: Activity['credentials'], timeline: Timeline): ClientState | undefined {
   if (use.isOwn || use.credential === 'pod-token' || use.credential === 'rejected') return undefined;
+  // A kubelet behind a load balancer is listed as a client, but it renews its own certificate.
+  if (nodeOfUser(use.user) !== undefined) return undefined;
   const { targets, startedAt, issuingAt = Number.POSITIVE_INFINITY, signingAt = Number.POSITIVE_INFINITY } = timeline;
   const target = targetOf(use, targets);
   if (target === undefined) {

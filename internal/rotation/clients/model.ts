@@ -61,6 +61,11 @@ export function talosMark(caFingerprint: string): string {
 
 export const TALOS_MARK_PREFIX = 'ichor:ca:';
 
+/** The node whose identity a Kubernetes user is. */
+export function nodeOfUser(user: string): string | undefined {
+  return /^system:node:(.+)$/.exec(user)?.[1];
+}
+
 /** How the audit log names a client certificate. */
 export function certificateId(fingerprint: string): string {
   return `X509SHA256=${fingerprint}`;

@@ -60,17 +60,20 @@ export function keyCustody(client: KubeClient, cluster: ObjectName, bundle: Bund
     return keysOf(copies, await readDocuments());
   }
 
-  const holdDocuments = (added: (data: SecretData) => readonly string[]): Promise<void> =>
+  const holdDocuments = (added: (data: SecretData) => readonly string[], isNeeded: boolean = false): Promise<void> =>
     retryOnConflict(async () => {
       for (const { secret, data } of await readDocuments()) {
-        const metadata = holdFor(secret, data, [...(storedReceipts(secret) ?? []), ...added(data)]);
+        const metadata = holdFor(secret, data, [...(storedReceipts(secret) ?? []), ...added(data)], isNeeded);
         if (!hasMetadata(secret, metadata)) await secrets.patch(secret, { metadata });
       }
     });
 
   async function updateHolds(added: readonly string[]): Promise<void> {
+    // The export that releases the bundle must be complete, so the documents stay for as long as the bundle does.
+    const { keys, receipts } = await bundle.read();
+    const isExportDue = unexportedIn(keys, [...receipts, ...added]).length > 0;
     await bundle.updateHold(added);
-    await holdDocuments((data) => receiptsOf(data).filter((each) => added.includes(each)));
+    await holdDocuments((data) => receiptsOf(data).filter((each) => added.includes(each)), isExportDue);
   }
 
   return {

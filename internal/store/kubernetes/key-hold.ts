@@ -34,12 +34,20 @@ export interface Hold {
   readonly annotations: Readonly<Record<string, string>>;
 }
 
-/** The metadata that stores the receipts, and keeps `secret` from being deleted while one of these files has none. */
-export function holdFor(secret: KubeObject | undefined, data: SecretData, receipts: readonly string[]): Hold {
+/**
+ * The metadata that stores the receipts, and keeps `secret` from being deleted while one of these files has none, or
+ * while `isNeeded` by an export that is still due.
+ */
+export function holdFor(
+  secret: KubeObject | undefined,
+  data: SecretData,
+  receipts: readonly string[],
+  isNeeded: boolean = false,
+): Hold {
   const present = secret?.metadata.finalizers ?? [];
   const current = receiptsOf(data).filter((each) => receipts.includes(each));
   const annotations = { [EXPORTED_ANNOTATION]: [...new Set([...current, ...receipts])].slice(0, REMEMBERED).join() };
-  if (unexportedIn(data, receipts).length === 0) return { finalizers: withoutHold(secret), annotations };
+  if (!isNeeded && unexportedIn(data, receipts).length === 0) return { finalizers: withoutHold(secret), annotations };
   // Kubernetes accepts no new finalizer on an object that is being deleted.
   const canAdd = !present.includes(UNEXPORTED_KEYS_FINALIZER) && secret?.metadata.deletionTimestamp === undefined;
   return { finalizers: canAdd ? [...present, UNEXPORTED_KEYS_FINALIZER] : present, annotations };

@@ -123,6 +123,24 @@ describeReal("a cluster's keys on a real API server", { tools: MANAGEMENT_TOOLS 
     expect(await names()).toEqual([]);
   });
 
+  it('stay together, so that the last export has the documents that an earlier one carried', async () => {
+    const { store, document, clusters, names, rotate, deleteSecrets, exportWithCli } = await aCluster();
+    await retireBackupKey(store, document.bundle);
+    await store.writeDocument('encryption-patch.yaml', 'a: 1\n');
+    const first = await exportWithCli();
+    await rotate();
+    await store.protectKeys(await store.readCluster());
+    await clusters.delete('prod');
+    await deleteSecrets();
+
+    const last = await exportWithCli();
+
+    expect(last.attachments.toSorted()).toEqual(['encryption-patch.yaml', 'retired-backup-keys.yaml']);
+    expect(last.attachments.toSorted()).toEqual(first.attachments.toSorted());
+    expect(last.text).toContain('the export has no retired keys.');
+    expect(await names()).toEqual([]);
+  });
+
   it('are held from the first record, and released by an abort', async () => {
     const { store, document, names, deleteSecrets } = await aCluster();
     await store.writeRecord(createRotationRecord(document.bundle, { etcd: await aNewCa('etcd') }));

@@ -1,0 +1,36 @@
+import { BlockList, isIP } from 'node:net';
+import { type Caller, nodeOfUser } from '../../rotation/clients/model.ts';
+import type { NetworkNode } from '../reach/network.ts';
+
+/** What Talos and the kubelet call themselves. */
+const NODE_AGENT = /^(kubelet|Talos|machined)[./]/;
+
+/**
+ * Makes a test for a request that uses a node's identity from an address that is not that node's. The address of a Node
+ * that no longer exists is unknown, so there only the program tells: an autoscaler leaves many of those in the log.
+ */
+export function usedElsewhere(
+  nodes: readonly Pick<NetworkNode, 'name' | 'address' | 'otherAddresses' | 'role'>[],
+): (caller: Pick<Caller, 'user' | 'agent' | 'address'>) => boolean {
+  const addresses = new Map(
+    nodes.map(({ name, address, otherAddresses = [], role }) => {
+      // A control plane reaches its own API server through KubePrism.
+      const own = [address, ...otherAddresses, ...(role === 'controlplane' ? ['127.0.0.1', '::1'] : [])];
+      return [name, own.filter((each) => isIP(each) !== 0)];
+    }),
+  );
+  return ({ user, agent, address }) => {
+    const node = nodeOfUser(user);
+    if (node === undefined || isIP(address) === 0) return false;
+    const own = addresses.get(node);
+    if (own === undefined) return !NODE_AGENT.test(agent);
+    return !own.includes(address) && !(isIP(address) === 6 && isListed(own, address));
+  };
+}
+
+/** An IPv6 address has many spellings, and may be a mapped IPv4 address. */
+function isListed(addresses: readonly string[], ipv6: string): boolean {
+  const list = new BlockList();
+  for (const each of addresses) list.addAddress(each, isIP(each) === 4 ? 'ipv4' : 'ipv6');
+  return list.check(ipv6, 'ipv6');
+}

@@ -1,0 +1,110 @@
+import { isAtLeast, isRepair, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
+import { joinRecordStanding } from '../../../pkg/bundle/index.ts';
+import { isBundleReplaced } from '../../engine/material.ts';
+import { TALOS_KEY_NAME } from '../../rotation/keys/route.ts';
+import { ENCRYPTION_PATCH_DOCUMENT } from '../../store/documents.ts';
+import type { ClusterStore } from '../../store/index.ts';
+import { readJoinRecord } from '../../store/join-record.ts';
+import { readKeyRecord } from '../../store/key-record.ts';
+import { RETIRED_KEYS_DOCUMENT } from '../../store/retired-keys.ts';
+import { OperationError } from '../error.ts';
+import { operationUnderWay, resumeCommand } from '../operations.ts';
+
+/**
+ * Checks that the bundle can go to a tool that generates machine configs from it, and returns the warnings for such an
+ * export. Errors: `refused` while a rotation has replaced a secret on the nodes that the bundle still has.
+ */
+export async function checkForTool(store: ClusterStore): Promise<string[]> {
+  const documents = await store.listDocuments();
+  return [
+    ...(await rotationWarnings(store)),
+    ...(documents.includes(ENCRYPTION_PATCH_DOCUMENT)
+      ? [
+          `this format omits ${ENCRYPTION_PATCH_DOCUMENT}. A control plane config generated without that patch cannot read the cluster's Secrets.`,
+        ]
+      : []),
+    ...(documents.includes(RETIRED_KEYS_DOCUMENT)
+      ? [
+          'this format omits the retired keys, which earlier etcd backups need. Keep an export in the default format too.',
+        ]
+      : []),
+  ];
+}
+
+async function rotationWarnings(store: ClusterStore): Promise<string[]> {
+  const { operation, isUnsaved, hasJoinSecrets } = await pendingRotation(store);
+  if (operation === undefined && !isUnsaved) return [];
+  const name = operation === undefined ? 'a rotation' : `the rotation ${operation.metadata.name}`;
+  const stage = operation?.status.stage;
+  // Join secrets have no overlap. Without an operation, the stage is unknown.
+  const isAccepted = stage === 'Pending' || (stage !== undefined && !isAtLeast(stage, 'Issuing') && !hasJoinSecrets);
+  if (isUnsaved && !isAccepted) {
+    throw new OperationError(
+      'refused',
+      `${name} is in progress, and the bundle still has secrets that the nodes may no longer accept`,
+      `Finish it${operation ? ` with ${resumeCommand(operation)}` : ''}, then export again. For a backup, use the default format.`,
+    );
+  }
+  return [
+    isAccepted
+      ? `${name} is in progress, and this export has the secrets from before it. Apply no config from it, and export again when the rotation has completed.`
+      : `${name} is in progress. This export has its new secrets, but apply no config before it has completed.`,
+  ];
+}
+
+/** The note for a backup of a cluster directory, which carries no rotation record. */
+export async function pendingNotes(store: ClusterStore): Promise<string[]> {
+  const { operation, isUnsaved } = await pendingRotation(store).catch(() => ({
+    operation: undefined,
+    isUnsaved: true,
+  }));
+  if (operation === undefined && !isUnsaved) return [];
+  const lacks = isUnsaved ? ', and the export lacks its new secrets' : '';
+  return [`a rotation is in progress${lacks}. Export again after it completes`];
+}
+
+interface PendingRotation {
+  readonly operation: TalosOperation | undefined;
+  /** A record holds a new secret that the bundle lacks. */
+  readonly isUnsaved: boolean;
+  readonly hasJoinSecrets: boolean;
+}
+
+async function pendingRotation(store: ClusterStore): Promise<PendingRotation> {
+  const active = await operationUnderWay(store);
+  const state = await store.readState();
+  const join = await readJoinRecord(store, state.bundle);
+  const hasJoinSecrets =
+    join !== undefined && Object.values(joinRecordStanding(join, state.bundle)).includes('pending');
+  const hasKeys = (await readKeyRecord(store, state.bundle))?.bundleReplaced === false;
+  return {
+    operation: active && !isRepair(active.spec) && !keepsKey(active.spec) ? active : undefined,
+    isUnsaved: hasJoinSecrets || hasKeys || (state.record !== undefined && !isBundleReplaced(state)),
+    hasJoinSecrets,
+  };
+}
+
+/**
+ * Notes on the key documents that a backup should carry and the store no longer has. Completed operations show which
+ * ones existed. A deleted cluster has lost those too, so there any absent document is named.
+ */
+export async function missingKeyNotes(store: ClusterStore, isDeleted: boolean): Promise<string[]> {
+  const documents = await store.listDocuments();
+  const changes = (isDeleted ? [] : await store.listOperations())
+    .flatMap(({ status }) => status.keyRotation?.history ?? [])
+    .filter(({ state }) => state === 'Completed')
+    .sort((a, b) => b.startedAt.localeCompare(a.startedAt));
+  const [last] = changes;
+  const hasRetired = changes.some(
+    ({ from, to }) => from?.provider.match(/^(secretbox|aes)/) && from.fingerprint !== to.fingerprint,
+  );
+  const hasPatch = last !== undefined && `${last.to.provider}:${last.to.name}` !== `secretbox:${TALOS_KEY_NAME}`;
+  const missing = [
+    (isDeleted || hasRetired) && !documents.includes(RETIRED_KEYS_DOCUMENT) && 'retired keys',
+    (isDeleted || hasPatch) && !documents.includes(ENCRYPTION_PATCH_DOCUMENT) && 'encryption patch',
+  ].filter((each) => each !== false);
+  if (missing.length === 0) return [];
+  const advice = isDeleted ? 'If the cluster had any, only' : 'The cluster had some, so only';
+  return [`the export has no ${missing.join(' and no ')}. ${advice} an earlier export has them: keep it`];
+}
