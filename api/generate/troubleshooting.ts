@@ -19,6 +19,10 @@ const ALERTS = {
   IchorTimedApprovalSoon: 'To stop the timer, switch the policy to manual approval. Otherwise there is nothing to do.',
   IchorStandbyNotPrepared:
     'Check that the seed bundle reached the Standby, and that both sides use the same root Secret and replication group.',
+  IchorStandbyCannotRead:
+    'A failover would lose data. Run `ichor policy status` on both sides, and see [StandbyCannotRead](#standbycannotread).',
+  IchorSecretsExposed:
+    'A node uses or trusts a [leaked secret](guides/leaked-secrets.md#what-ichor-remembers). `ichor cluster status` names the node and the command that removes the secret. The alert also fires while the rotation after a leak runs.',
   IchorCAExpiring: '[Rotate the CA](guides/rotate-cas.md) before it expires.',
   IchorBackupStale: 'Run `ichor cluster bundle-export --to FILE` and store the file outside the cluster.',
 };

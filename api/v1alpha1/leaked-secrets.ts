@@ -15,8 +15,18 @@ export const LeakedSecret = z.object({
   listedAt: Timestamp,
   /** A rotation has switched to its replacement. Until then the cluster depends on it. */
   revoked: z.boolean().optional(),
+  /** The store was inside the leaked cluster, so the root that this encryption key was derived from leaked too. */
+  withRoot: z.boolean().optional(),
 });
 export type LeakedSecret = z.infer<typeof LeakedSecret>;
 
 /** The list as it is stored and exchanged. */
 export const LeakedSecrets = z.array(LeakedSecret).max(MAX_LEAKED_SECRETS);
+
+/** Reasons that concern leaked secrets and pairs, with their advice. */
+export const LEAK_REASONS = {
+  SecretLeaked:
+    'Ichor never makes a leaked secret valid again. If the bundle or the operation was restored from an older copy, use the current one. If you supplied the secret, abort the operation and supply a new one.',
+  KeySharedWithPair:
+    'Only its policy changes the encryption key of an Active/Standby pair. Do what the message says, and delete this operation if it was created. If the cluster has left the pair, remove it from the policy first.',
+} as const satisfies Record<string, string>;

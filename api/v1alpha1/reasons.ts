@@ -1,6 +1,7 @@
 import { CLIENT_REASONS } from './clients.ts';
 import { CONTROLLER_REASONS } from './controller-reasons.ts';
 import { KEY_REASONS } from './key-reasons.ts';
+import { LEAK_REASONS } from './leaked-secrets.ts';
 import { NODE_REASONS } from './nodes.ts';
 import { REPAIR_REASONS } from './repair.ts';
 import { ROTATION_REASONS } from './rotation.ts';
@@ -105,6 +106,7 @@ export const REASONS = {
   ...CONTROLLER_REASONS,
   ...KEY_REASONS,
   ...ROTATION_REASONS,
+  ...LEAK_REASONS,
   ...REPAIR_REASONS,
   ...NODE_REASONS,
   ...CLIENT_REASONS,

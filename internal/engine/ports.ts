@@ -12,6 +12,7 @@ import type {
   TlsProbeOptions,
   TrustdProbeOptions,
 } from '../../pkg/talos/index.ts';
+import type { GoverningPolicy } from '../rotation/keys/pair.ts';
 import type { Observation } from '../rotation/observation.ts';
 import type { AuditEntry, ClusterAccess, ClusterState, DocumentStore } from '../store/index.ts';
 import type { JoinTools } from './join/tools.ts';
@@ -68,6 +69,8 @@ export interface EngineStore extends DocumentStore {
   access?(): Promise<ClusterAccess>;
   /** Whether the store is in the cluster that it describes. Known after `readState`. */
   isInside?(): boolean;
+  /** The RotationPolicies that select the cluster. A directory has none. */
+  policies?(): Promise<readonly GoverningPolicy[]>;
   readState(): Promise<ClusterState>;
   /** Durable, read back and compared before it resolves; refuses where another operation's record stands. */
   writeRecord(record: RotationRecord): Promise<void>;

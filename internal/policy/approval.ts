@@ -2,21 +2,18 @@ import { APPROVED_BY_ANNOTATION } from '../../api/v1alpha1/index.ts';
 import { APPROVE_ANNOTATION } from '../../api/v1alpha1/resources/index.ts';
 import type { Approval, PolicyObservation, Tracked } from './model.ts';
 import type { Side } from './pair.ts';
+import { bundlesOf, isCompletedBy } from './revisions.ts';
 
 /** What lets this side start to write with the key that it has loaded, if anything does. */
-export function approvalOf(
-  { policy, seeds, now, clusters }: PolicyObservation,
-  { status }: Tracked,
-  side: Side,
-): Approval | undefined {
-  const { phase, standby, checkValue } = side.status;
+export function approvalOf(observation: PolicyObservation, { status }: Tracked, side: Side): Approval | undefined {
+  const { policy, now, clusters } = observation;
+  const { phase, standby, checkValue, replacesLeakedKey } = side.status;
   if (side.blocker !== undefined || policy.spec.suspend) return undefined;
   if (phase === 'Prepared') {
-    const isSuperseded = seeds.some(({ bundle }) => bundle.revision > side.next);
-    if (!isSuperseded && !side.peers.some(({ activeRevision }) => activeRevision >= side.next)) return undefined;
+    if (!isCompletedBy(side.peers, bundlesOf(observation), side.next)) return undefined;
     return { isUnconfirmed: false, text: `The Standby followed the Active to revision ${side.next}.` };
   }
-  if (phase !== 'WaitingApproval' || standby === 'Mismatch') return undefined;
+  if (phase !== 'WaitingApproval' || standby === 'Mismatch' || side.isRetired) return undefined;
 
   const approvedBy = (who: string): Approval => ({
     isUnconfirmed: standby !== 'Prepared',
@@ -26,7 +23,9 @@ export function approvalOf(
   if (annotations[APPROVE_ANNOTATION] === checkValue)
     return approvedBy(annotations[APPROVED_BY_ANNOTATION] || 'A user whose name was not recorded');
   // A Standby that this policy selects and that has never reported is known to be unprepared.
-  const needsReport = policy.spec.etcdEncryption?.deterministic?.requireStandbyReport || clusters.length > 1;
+  // After a leak the old keys go, so only a person may decide to continue without the Standby.
+  const needsReport =
+    policy.spec.etcdEncryption?.deterministic?.requireStandbyReport || clusters.length > 1 || replacesLeakedKey;
   const mayBePrepared = standby === 'Prepared' || (standby === 'Unknown' && !needsReport);
   return mayBePrepared && Date.parse(status.current?.approveAt ?? '') <= now ? approvedBy('The timer') : undefined;
 }

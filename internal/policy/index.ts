@@ -1,4 +1,5 @@
 export { decidePolicy } from './decide.ts';
+export { leaksForSeed, pairLeaks, unpublishedLeaks } from './leaks.ts';
 export type {
   ObservedCluster,
   ObservedSeed,
@@ -7,5 +8,5 @@ export type {
   PolicyObservation,
   RunTarget,
 } from './model.ts';
-export { derivedRevision } from './pair.ts';
+export { derivedRevision, isUsedBy } from './revisions.ts';
 export { runAnnotations } from './track.ts';

@@ -1,5 +1,7 @@
 import type { TalosOperation } from '../../api/v1alpha1/index.ts';
+import type { LeakedSecret } from '../../api/v1alpha1/leaked-secrets.ts';
 import type {
+  PairKeys,
   PairReport,
   PairRole,
   PolicyClusterStatus,
@@ -48,12 +50,17 @@ export interface ObservedCluster {
   readonly kmsKeyChanged?: boolean | undefined;
   /** In a pair: its detected role, and its name in reports. */
   readonly side?: { readonly role: PairRole; readonly member: string } | undefined;
+  /** In a pair: the keys on its nodes, if they could be read. */
+  readonly keys?: PairKeys | undefined;
+  /** In a pair: its list of leaked secrets. */
+  readonly leaked?: readonly LeakedSecret[] | undefined;
 }
 
 /** A seed bundle, and what this side's root, group and dimension make of it. */
 export interface ObservedSeed {
   readonly bundle: SeedBundle;
   readonly checkValue: string;
+  readonly keyFingerprint: string;
   /** The settings digest with the bundle's provider and resources. */
   readonly settings: string;
 }
@@ -79,6 +86,8 @@ export interface RunTarget {
   readonly number: number;
   readonly settings: string | undefined;
   readonly seed: SeedBundle | undefined;
+  /** The keys that the nodes hold may be known to others, so none is kept and the history of etcd is purged. */
+  readonly dropsOldKeys?: boolean;
 }
 
 /** Why a side of a pair may write with its pending key. */
@@ -91,10 +100,11 @@ export interface Approval {
 
 /** A write that follows the status update. Each is idempotent. */
 export type PolicyAction = { readonly cluster: string } & (
-  | { readonly kind: 'create-seed'; readonly revision: number }
+  | { readonly kind: 'create-seed'; readonly revision: number; readonly follows: number }
   | { readonly kind: 'create'; readonly target: RunTarget }
   | { readonly kind: 'retarget'; readonly target: RunTarget; readonly operation: TalosOperation }
   | { readonly kind: 'approve'; readonly operation: TalosOperation; readonly approval: Approval }
+  | { readonly kind: 'withdraw'; readonly operation: TalosOperation; readonly why: string }
   | { readonly kind: 'prune'; readonly operation: TalosOperation }
 );
 

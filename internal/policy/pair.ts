@@ -1,10 +1,7 @@
-import {
-  type PairReport,
-  type PairStatus,
-  type PolicyClusterStatus,
-  RUN_ANNOTATIONS,
-} from '../../api/v1alpha1/resources/index.ts';
+import { type PairReport, type PairStatus, RUN_ANNOTATIONS } from '../../api/v1alpha1/resources/index.ts';
+import { firstCleanRevision, leakedRoot } from './leaks.ts';
 import { blocked, type ObservedSeed, type PolicyObservation, type Tracked, type Verdict, waiting } from './model.ts';
+import { bundlesOf, derivedRevision, isSkipped, nextRevision } from './revisions.ts';
 
 const HAS_KEY: readonly string[] = ['Prepared', 'Activating', 'Active'];
 
@@ -14,6 +11,8 @@ export interface Side {
   /** The revision that this side rolls out now or next, and its seed bundle if that exists. */
   readonly next: number;
   readonly seed: ObservedSeed | undefined;
+  /** A leak has retired `next`. */
+  readonly isRetired: boolean;
   /** Why nothing may start or be approved. */
   readonly blocker: Verdict | undefined;
   readonly peers: readonly PairReport[];
@@ -21,46 +20,68 @@ export interface Side {
 
 /** Undefined unless the policy uses deterministic keys. */
 export function sideOf(observation: PolicyObservation, tracked: Tracked): Side | undefined {
-  const { policy, seeds, reports } = observation;
+  const { policy, reports } = observation;
   if (policy.spec.etcdEncryption?.deterministic === undefined) return undefined;
   const { cluster, status } = tracked;
   const role = cluster.side?.role ?? 'Unknown';
   const peers = reports.filter(({ member }) => member !== cluster.side?.member);
-  const next = status.current?.revision ?? nextRevision(observation, tracked, peers);
-  const seed = seeds.find(({ bundle }) => bundle.revision === next);
-  const blocker = roleBlocker(observation, tracked, peers) ?? mismatch(observation, seed);
-  const side = { next, seed, blocker, peers };
+  const next = revisionOf(observation, tracked, peers);
+  const seed = seedOf(observation, tracked, next);
+  const clean = firstCleanRevision(observation);
+  const isRetired = seed !== undefined && next < clean;
+  const blocker =
+    roleBlocker(observation, tracked, peers) ??
+    (isRetired ? undefined : rootBlocker(observation)) ??
+    mismatch(observation, seed);
+  const side = { next, seed, blocker, peers, isRetired };
+  const common = { role, ...(derivedRevision(status) < clean && { replacesLeakedKey: true }) } as const;
   if (seed === undefined && status.current?.revision === undefined) {
     const { checkValue } = status;
     return {
       ...side,
-      status: { role, revision: derivedRevision(status), checkValue, phase: checkValue ? 'Active' : undefined },
+      status: { ...common, revision: derivedRevision(status), checkValue, phase: checkValue ? 'Active' : undefined },
     };
   }
   const phase = phaseOf(tracked, seed);
   const standby = role === 'Active' && phase !== 'Activating' ? standbyOf(peers, seed) : undefined;
-  return { ...side, status: { role, revision: next, phase, checkValue: seed?.checkValue, standby } };
+  return { ...side, status: { ...common, revision: next, phase, checkValue: seed?.checkValue, standby } };
 }
 
-/** Revisions with random keys do not count: each side numbered those on its own. */
-export function derivedRevision({ revision, checkValue }: PolicyClusterStatus): number {
-  return checkValue === undefined ? 0 : revision;
+/** A claim names a revision before its operation exists, and a leak may retire that revision in between. */
+function revisionOf(observation: PolicyObservation, tracked: Tracked, peers: readonly PairReport[]): number {
+  const { revision, state } = tracked.status.current ?? {};
+  if (revision === undefined) return nextRevision(observation, tracked, peers);
+  const isIssued = observation.seeds.some(({ bundle }) => bundle.revision === revision);
+  const isRetired =
+    isSkipped(bundlesOf(observation), revision) || (isIssued && revision < firstCleanRevision(observation));
+  return state === 'Claimed' && isRetired ? nextRevision(observation, tracked, peers) : revision;
 }
 
-/** A side that is behind catches up to the other's active revision: the objects were rewritten under that one. */
-function nextRevision({ seeds }: PolicyObservation, tracked: Tracked, peers: readonly PairReport[]): number {
-  // A revision is issued only after the previous one has completed.
-  const completed = (seeds.at(-1)?.bundle.revision ?? 0) - 1;
-  const own = derivedRevision(tracked.status) + (mustRepeat(seeds, tracked) ? 0 : 1);
-  const least = Math.max(own, completed, ...peers.map(({ activeRevision }) => activeRevision));
-  return seeds.find(({ bundle }) => bundle.revision >= least)?.bundle.revision ?? least;
+/** A Standby that has loaded the key of a seed bundle still has it after its root was replaced. */
+function seedOf(
+  { seeds }: PolicyObservation,
+  { cluster, status }: Tracked,
+  revision: number,
+): ObservedSeed | undefined {
+  const seed = seeds.find(({ bundle }) => bundle.revision === revision);
+  const isLoaded = cluster.side?.role === 'Standby' && status.current?.checkValue === seed?.bundle.checkValue;
+  return seed && isLoaded ? { ...seed, checkValue: seed.bundle.checkValue } : seed;
 }
 
-/** Whether a Standby lacks the key of the revision that it has completed. */
-function mustRepeat(seeds: readonly ObservedSeed[], { status, cluster }: Tracked): boolean {
-  const seed = seeds.find(({ bundle }) => bundle.revision === derivedRevision(status));
-  if (cluster.side?.role !== 'Standby' || seed === undefined) return false;
-  return status.replacedBy !== undefined || seed.bundle.checkValue !== status.checkValue;
+function rootBlocker(observation: PolicyObservation): Verdict | undefined {
+  const entry = leakedRoot(observation);
+  return (
+    entry &&
+    blocked(
+      'RootLeaked',
+      `the root was stored in the cluster whose leak ${entry.operation} listed; replace it on both sides`,
+    )
+  );
+}
+
+/** Whether a side has loaded the key of the revision that it reports. */
+export function hasKeyOf({ phase, checkValue }: Pick<PairReport, 'phase' | 'checkValue'>): boolean {
+  return checkValue !== undefined && phase !== undefined && HAS_KEY.includes(phase);
 }
 
 function roleBlocker(
@@ -110,7 +131,7 @@ function standbyOf(peers: readonly PairReport[], seed: ObservedSeed | undefined)
   if (peers.length === 0) return 'Unknown';
   const current = peers.filter(({ revision }) => revision === seed?.bundle.revision);
   if (current.some(({ checkValue }) => checkValue && checkValue !== seed?.bundle.checkValue)) return 'Mismatch';
-  const prepared = current.filter(({ phase, checkValue }) => checkValue && phase && HAS_KEY.includes(phase));
+  const prepared = current.filter(hasKeyOf);
   return prepared.length === peers.length ? 'Prepared' : 'NotPrepared';
 }
 
@@ -124,8 +145,11 @@ export function pairVerdict({ status, seed, next, blocker }: Side): Verdict | un
   if (status.phase === 'Prepared')
     return waiting('ApprovalPending', `revision ${next} is prepared; waiting for the Active`);
   if (status.phase !== 'WaitingApproval') return undefined;
-  if (status.standby === 'NotPrepared')
-    return waiting('StandbyNotPrepared', `the Standby has not prepared revision ${next}`);
+  const name = `revision ${next}${status.replacesLeakedKey ? ', which replaces a leaked key' : ''}`;
+  if (status.standby === 'NotPrepared') return waiting('StandbyNotPrepared', `the Standby has not prepared ${name}`);
   const standby = status.standby === 'Prepared' ? 'the Standby is Prepared' : 'no Standby has reported';
-  return waiting('ApprovalPending', `revision ${next} is waiting for approval; ${standby}`);
+  return waiting(
+    'ApprovalPending',
+    `${name}${status.replacesLeakedKey ? ',' : ''} is waiting for approval; ${standby}`,
+  );
 }

@@ -1,4 +1,4 @@
-import type { RunKind } from '../../api/v1alpha1/resources/index.ts';
+import { REQUEST_ANNOTATION, type RunKind } from '../../api/v1alpha1/resources/index.ts';
 import { type Candidate, canaryGate, canaryTurn } from './canary.ts';
 import { dueRotations } from './due.ts';
 import { blocked, type PolicyObservation, type Tracked, type Verdict, waiting } from './model.ts';
@@ -55,7 +55,10 @@ function ownVerdict(observation: PolicyObservation, tracked: Tracked): Verdict |
   if (cluster.rival !== undefined)
     return waiting('PolicyConflict', `the older policy ${cluster.rival} also selects it`);
   const retryAt = Date.parse(status.abortedAt ?? '') + RETRY_AFTER_ABORT_MS;
-  if (retryAt > observation.now)
+  const side = sideOf(observation, tracked);
+  // The revision that replaces a leaked key waits only if it is the one that was aborted.
+  const isUrgent = side?.status.replacesLeakedKey === true && side.next !== status.abortedRevision;
+  if (retryAt > observation.now && !isUrgent)
     return blocked('OperationAborted', `its operation was deleted; retrying after ${timestamp(retryAt)}`);
   if (cluster.unavailable !== undefined) return waiting('ClusterNotReady', cluster.unavailable);
   const other = cluster.operations.find((operation) => operation.status.phase !== 'Completed');
@@ -63,12 +66,19 @@ function ownVerdict(observation: PolicyObservation, tracked: Tracked): Verdict |
   const ready = cluster.status?.conditions.find(({ type }) => type === 'Ready');
   if (ready?.status !== 'True')
     return waiting('ClusterNotReady', ready?.message.slice(0, 300) ?? 'it has no status yet');
-  return sideOf(observation, tracked)?.blocker;
+  return side?.blocker;
 }
 
-/** Once a seed bundle exists the other side depends on it, so neither windows nor limits delay it. */
+/** Neither windows nor limits delay a revision that the other side depends on, that a leak needs or that a user requested. */
 function mustFollow(observation: PolicyObservation, tracked: Tracked): boolean {
-  return !observation.policy.spec.suspend && sideOf(observation, tracked)?.seed !== undefined;
+  const { spec, metadata } = observation.policy;
+  const side = sideOf(observation, tracked);
+  if (side === undefined || spec.suspend) return false;
+  const isRequested = metadata.annotations?.[REQUEST_ANNOTATION] === String(tracked.status.revision + 1);
+  return (
+    side.seed !== undefined ||
+    (side.status.role === 'Active' && (side.status.replacesLeakedKey === true || isRequested))
+  );
 }
 
 function fleetGate({ policy: { spec }, now }: PolicyObservation, settled: readonly Tracked[]): Verdict | undefined {

@@ -11,7 +11,9 @@ import {
   waiting,
 } from './model.ts';
 import { pairVerdict, type Side, sideOf } from './pair.ts';
+import { derivedRevision, writtenRevision } from './revisions.ts';
 import { durationMs, timestamp } from './time.ts';
+import { whyWithdrawn } from './withdraw.ts';
 
 const NAME_PARTS: Readonly<Record<RunKind, string>> = {
   certificateAuthorities: 'ca',
@@ -44,11 +46,12 @@ export function claim(observation: PolicyObservation, tracked: Tracked, kind: Ru
       current.approveAt = timestamp(now + durationMs(pair.approvalDelay));
     }
   }
-  return { ...tracked, status: { ...status, runs, current, abortedAt: undefined } };
+  return { ...tracked, status: { ...status, runs, current, abortedAt: undefined, abortedRevision: undefined } };
 }
 
 /** Applies spec changes to a run. A timer is only ever set at the start, so one that was halted stays halted. */
-export function amend({ policy: { spec } }: PolicyObservation, tracked: Tracked): Tracked {
+export function amend(observation: PolicyObservation, tracked: Tracked): Tracked {
+  const { spec } = observation.policy;
   const { status, cluster } = tracked;
   const run = status.current;
   if (run === undefined) return tracked;
@@ -56,7 +59,9 @@ export function amend({ policy: { spec } }: PolicyObservation, tracked: Tracked)
     return { ...tracked, status: { ...status, current: undefined } };
   const isTimed =
     spec.etcdEncryption?.deterministic?.activationPolicy === 'timed-approval' && cluster.side?.role !== 'Standby';
-  return isTimed ? tracked : { ...tracked, status: { ...status, current: { ...run, approveAt: undefined } } };
+  const revision = run.revision && (sideOf(observation, tracked)?.next ?? run.revision);
+  const current = { ...run, revision, approveAt: isTimed ? run.approveAt : undefined };
+  return { ...tracked, status: { ...status, current } };
 }
 
 /** The state of a cluster that has a run in progress. */
@@ -133,20 +138,33 @@ function pairAction(
   const { operation } = tracked;
   const cluster = tracked.cluster.name;
   if (operation !== undefined && base.run.checkValue === undefined) return undefined;
+  const why = whyWithdrawn(observation, tracked, side);
+  if (operation !== undefined && why !== undefined) return { kind: 'withdraw', cluster, operation, why };
   if (side.blocker !== undefined || side.status.phase === 'Activating') return undefined;
   if (side.seed === undefined) {
     const isTaken = side.peers.some(({ activeRevision }) => activeRevision >= side.next);
     return side.status.role === 'Active' && !isTaken
-      ? { kind: 'create-seed', cluster, revision: side.next }
+      ? { kind: 'create-seed', cluster, revision: side.next, follows: writtenRevision(tracked) }
       : undefined;
   }
-  const target = { ...base, settings: side.seed.settings, seed: side.seed.bundle };
+  const target = {
+    ...base,
+    settings: side.seed.settings,
+    seed: side.seed.bundle,
+    dropsOldKeys: side.status.replacesLeakedKey === true || isRootReplaced(observation, tracked),
+  };
   if (operation === undefined) return { kind: 'create', cluster, target };
   if (operation.metadata.annotations[RUN_ANNOTATIONS.checkValue] !== side.seed.checkValue && canRetarget(operation)) {
     return { kind: 'retarget', cluster, operation, target };
   }
   const approval = approvalOf(observation, tracked, side);
   return approval && { kind: 'approve', cluster, operation, approval };
+}
+
+/** Whoever has the previous root can derive every key that the nodes hold. */
+function isRootReplaced({ seeds }: PolicyObservation, { status }: Tracked): boolean {
+  const current = seeds.find(({ bundle }) => bundle.revision === derivedRevision(status));
+  return current !== undefined && current.checkValue !== status.checkValue;
 }
 
 /** Until Issuing nothing is encrypted with the new key, so it can be replaced. */

@@ -6,6 +6,7 @@ import {
   stampConditions,
 } from '../../api/v1alpha1/resources/index.ts';
 import type { PolicyObservation } from './model.ts';
+import { whyUnreadable } from './readable.ts';
 
 /** The status of the whole policy, from those of its clusters. */
 export function summarize(
@@ -29,10 +30,11 @@ export function summarize(
 }
 
 function ready(
-  { policy, failure }: PolicyObservation,
+  observation: PolicyObservation,
   clusters: readonly PolicyClusterStatus[],
   problems: readonly string[],
 ): ConditionState {
+  const { policy, failure } = observation;
   const not = (reason: PolicyReason, message: string): ConditionState => ({
     type: 'Ready',
     status: 'False',
@@ -44,6 +46,8 @@ function ready(
   const stopper = clusters.find(({ state }) => state === 'Blocked');
   if (stopper !== undefined) return not('RolloutStopped', `${stopper.name}: ${stopper.message}`);
   if (failure !== undefined) return not('PolicyActionFailed', failure);
+  const unreadable = whyUnreadable(observation, clusters);
+  if (unreadable !== undefined) return not('StandbyCannotRead', unreadable);
   const reason = policy.spec.suspend ? 'Suspended' : 'Scheduled';
   return { type: 'Ready', status: 'True', reason, message: 'the policy is valid and no cluster is blocked' };
 }

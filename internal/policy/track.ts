@@ -4,6 +4,7 @@ import {
   type Target,
   targetsOfOperation,
 } from '../../api/v1alpha1/index.ts';
+import { keepsKey } from '../../api/v1alpha1/key-source.ts';
 import {
   POLICY_LABEL,
   type PolicyClusterStatus,
@@ -138,6 +139,7 @@ function complete(status: PolicyClusterStatus, run: PolicyRun, completedAt: stri
     ...status,
     current: undefined,
     abortedAt: undefined,
+    abortedRevision: undefined,
     lastRuns: [...status.lastRuns, { kind, operation, startedAt, completedAt }],
     ...(revision !== undefined && {
       revision,
@@ -159,12 +161,12 @@ function withoutOperation(status: PolicyClusterStatus, cluster: ObservedCluster,
   if (run === undefined || run.state === 'Claimed') return status;
   if (run.state === 'Committed' && !cluster.isRunUnverified) return complete(status, run, timestamp(now));
   const rolledBack = run.revision !== undefined && { nodes: undefined, migration: undefined };
-  return { ...status, ...rolledBack, current: undefined, abortedAt: timestamp(now) };
+  return { ...status, ...rolledBack, current: undefined, abortedAt: timestamp(now), abortedRevision: run.revision };
 }
 
 function completedRuns(operation: TalosOperation): LastRun[] {
   const { completedAt } = operation.status;
-  if (completedAt === undefined) return [];
+  if (completedAt === undefined || keepsKey(operation.spec)) return [];
   const { name, creationTimestamp } = operation.metadata;
   // An operation that was restored from a backup is younger than its completion.
   const startedAt = timestamp(Math.min(Date.parse(creationTimestamp), Date.parse(completedAt)));

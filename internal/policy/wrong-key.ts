@@ -7,8 +7,15 @@ export function wrongKey(observation: PolicyObservation, tracked: Tracked): Verd
   if (replacedBy !== undefined && observation.policy.spec.etcdEncryption?.keySecretRef !== undefined) {
     return blocked('KeyReplaced', `operation ${replacedBy} replaced the key from spec.etcdEncryption.keySecretRef`);
   }
+  const side = sideOf(observation, tracked);
+  if (side?.status.replacesLeakedKey) {
+    const why = observation.policy.spec.suspend
+      ? 'the policy is suspended'
+      : 'waiting for the Active to issue a revision';
+    return blocked('KeyLeaked', `its encryption key has leaked; ${why}`);
+  }
   // Each side issues its own seed bundle if both were Active while they could not see each other.
-  const other = sideOf(observation, tracked)?.peers.find(
+  const other = side?.peers.find(
     (peer) => peer.phase === 'Active' && peer.revision === revision && peer.checkValue !== checkValue,
   );
   if (other === undefined || checkValue === undefined) return undefined;

@@ -28,7 +28,11 @@ export function mergeLeaks(known: readonly LeakedSecret[], added: readonly Leake
   const merged = new Map<string, LeakedSecret>();
   for (const entry of [...known, ...added]) {
     const first = merged.get(entry.fingerprint) ?? entry;
-    merged.set(entry.fingerprint, entry.revoked ? { ...first, revoked: true } : first);
+    merged.set(entry.fingerprint, {
+      ...first,
+      ...(entry.revoked && { revoked: true }),
+      ...(entry.withRoot && { withRoot: true }),
+    });
   }
   return [...merged.values()];
 }

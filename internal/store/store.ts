@@ -1,6 +1,7 @@
 import type { OperationSpec, OperationStatus, TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { AdminExpiry } from '../../api/v1alpha1/resources/admin-credentials.ts';
 import type { BundleDocument, BundleReplacements, RotationRecord, SecretsBundle } from '../../pkg/bundle/index.ts';
+import type { GoverningPolicy } from '../rotation/keys/pair.ts';
 import type { DocumentStore } from './documents.ts';
 import type { LostRotation } from './lost-rotation.ts';
 
@@ -60,6 +61,8 @@ export type CredentialName = 'talosconfig' | 'talosconfig.new' | 'kubeconfig' | 
 export interface ClusterStore extends DocumentStore {
   /** The addresses in the current context of the talosconfig: where the machines were last known. */
   endpoints(): Promise<readonly string[]>;
+  /** The RotationPolicies that select the cluster. A directory has none. */
+  policies?(): Promise<readonly GoverningPolicy[]>;
 
   /** The bundle with its text. Never made anew: a missing or damaged one is an error. */
   readBundle(): Promise<BundleDocument>;

@@ -12,6 +12,7 @@ import {
 import { draftOperation } from '../../internal/operations/operations.ts';
 import {
   decidePolicy,
+  leaksForSeed,
   type ObservedCluster,
   type ObservedSeed,
   type PolicyAction,
@@ -41,12 +42,13 @@ export function aSeed(revision: number, derivedHere: string = CHECK_VALUE): Obse
     resources: [],
     checkValue: CHECK_VALUE,
   };
-  return { bundle, checkValue: derivedHere, settings: 'first' };
+  return { bundle, checkValue: derivedHere, keyFingerprint: `key-${revision}`, settings: 'first' };
 }
 
 /** A policy over clusters whose operations the test moves by hand. */
 export class PolicyWorld {
   readonly approvals: object[] = [];
+  readonly targets: RunTarget[] = [];
   now = Date.parse(START);
   settings = 'first';
   failure: string | undefined;
@@ -133,9 +135,14 @@ export class PolicyWorld {
 
   #carryOut(action: PolicyAction): void {
     const cluster = this.cluster(action.cluster);
-    if (action.kind === 'create-seed') this.seeds.push(aSeed(action.revision));
-    else if (action.kind === 'create') cluster.operations = [...cluster.operations, this.#operationFor(action.target)];
-    else if (action.kind === 'retarget') {
+    if (action.kind === 'create-seed') {
+      const seed = aSeed(action.revision);
+      const { follows } = action;
+      this.seeds.push({ ...seed, bundle: { ...seed.bundle, follows, leaked: leaksForSeed(this, follows) } });
+    } else if (action.kind === 'create') {
+      cluster.operations = [...cluster.operations, this.#operationFor(action.target)];
+      this.targets.push(action.target);
+    } else if (action.kind === 'retarget') {
       action.operation.metadata.annotations = this.#operationFor(action.target).metadata.annotations;
       action.operation.metadata.generation += 1;
     } else if (action.kind === 'approve') {

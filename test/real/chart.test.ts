@@ -65,6 +65,11 @@ const ALERTS = {
     { 'policy_approval_deadline_timestamp_seconds{': NOW + 610 },
   ],
   IchorStandbyNotPrepared: [{ 'policy_standby_prepared{': 0 }, { 'policy_standby_prepared{': 1 }],
+  IchorStandbyCannotRead: [{ 'policy_standby_cannot_read{': 1 }, { 'policy_standby_cannot_read{': 0 }],
+  IchorSecretsExposed: [
+    { 'cluster_condition{condition="SecretsExposed",': 1 },
+    { 'cluster_condition{condition="SecretsExposed",': 0, 'cluster_condition{condition="Drifted",': 1 },
+  ],
   IchorCAExpiring: [
     { 'cluster_certificate_expiry_timestamp_seconds{': NOW + 29 * 86_400 },
     { 'cluster_certificate_expiry_timestamp_seconds{': NOW + 31 * 86_400 },

@@ -100,7 +100,7 @@ export const TalosClusterStatus = z.object({
     .optional()
     .describe('Rotation records that no operation is working on. Only an operation that resumes one can start.'),
   conditions: Conditions.describe(
-    '`Ready`, `Drifted`, `CertificatesExpiring`, `BundleBackupStale`, `BundleSecretStale` and `EtcdDataEncryptionUpToDate`.',
+    '`Ready`, `Drifted`, `CertificatesExpiring`, `BundleBackupStale`, `BundleSecretStale`, `EtcdDataEncryptionUpToDate` and `SecretsExposed`.',
   ),
 });
 export type TalosClusterStatus = z.infer<typeof TalosClusterStatus>;

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { EncryptedResource, LOCAL_PROVIDERS } from '../key-rotation.ts';
+import { LeakedSecrets } from '../leaked-secrets.ts';
 import { PAIR_PHASES, PAIR_ROLES } from './policy.ts';
 import { DerivationLabel } from './policy-spec.ts';
 
@@ -22,8 +23,18 @@ export const SeedBundle = z.object({
   /** What the Active encrypts although its policy does not list it. The new key covers these too. */
   otherResources: z.array(EncryptedResource).max(64).optional(),
   checkValue: CheckValue,
+  /** The revision that the Active writes with, if that is not the previous one. Those in between are never used. */
+  follows: z.int().nonnegative().optional(),
+  /** The secrets that have leaked since the previous seed bundle. An encryption key among them retires every earlier revision. */
+  leaked: LeakedSecrets.optional(),
 });
 export type SeedBundle = z.infer<typeof SeedBundle>;
+
+const KeyIds = z.array(z.string().max(300)).max(256);
+
+/** The encryption keys on a side's nodes, each as its provider, its name and the start of its fingerprint. */
+export const PairKeys = z.object({ writes: KeyIds, reads: KeyIds });
+export type PairKeys = z.infer<typeof PairKeys>;
 
 /** What one side tells the other about itself. */
 export const PairReport = z.object({
@@ -36,6 +47,9 @@ export const PairReport = z.object({
   revision: z.int().nonnegative(),
   phase: z.enum(PAIR_PHASES).optional(),
   checkValue: CheckValue.optional(),
+  keys: PairKeys.optional(),
+  /** The leaked secrets that no seed bundle lists yet. */
+  leaked: LeakedSecrets.optional(),
   /** When any of the above last changed. */
   changedAt: z.iso.datetime(),
 });

@@ -21,17 +21,23 @@ export const POLICY_REASONS = {
   PolicyActionFailed:
     'The controller could not write an operation, a seed bundle or an export. Fix what the message names; it retries.',
   RoleConflict:
-    'Both sides of the pair are Active, or neither is. Check the standby marker on each. If one side is lost for good, delete its report ConfigMap.',
+    'Both sides of the pair are Active, or neither is. Check the standby marker on each. If one side is lost for good, delete its report ConfigMap, first where its own policy is and then on this side.',
   KeyCheckMismatch:
     'The sides derive different keys. Make the root Secret, `replicationGroupID` and `dimension` the same on both. If the Active had the wrong ones, also delete the pending seed bundle on both sides. If both sides completed the revision with different keys, delete its seed bundle on the Standby and copy the one from the Active.',
   KeyReplaced:
     'A manual rotation replaced the key from `keySecretRef`. The policy does not put that key back, because it may have leaked. Store a new key in the Secret, or remove `keySecretRef`.',
+  KeyLeaked:
+    "The pair's key has leaked, and only the Active can issue the revision that replaces it. Check that this side's report reaches the Active and that its policy is not suspended. If the Active is lost, fail over.",
+  RootLeaked:
+    'The root Secret was stored in a cluster whose secrets leaked. After the rotation of that cluster has completed, put a new random root into the Secret on both sides.',
+  StandbyCannotRead:
+    "After a failover, the objects that the Active wrote with its current key would be unreadable. Check the Standby's policy and the replication of seed bundles and reports. If the Active's key was changed outside its policy, request a revision.",
   SeedBundleMissing:
     'The seed bundle has not arrived. Check the replicator, or use `ichor seed export` and `ichor seed import`.',
   ApprovalPending:
     'The Active has loaded the new key and does not write with it yet. Check that the Standby is Prepared, then run `ichor policy approve`. To halt a timer, set `activationPolicy` to manual.',
   StandbyNotPrepared:
-    "The Standby has not reported that it can read the new key. Check the Standby's policy and the replication of seed bundles and reports.",
+    "The Standby has not reported that it can read the new key. Check the Standby's policy and the replication of seed bundles and reports. If it is unreachable and you cannot wait, `ichor policy approve --force` gives up the failover until it has caught up.",
 } as const;
 
 export type PolicyReason = keyof typeof POLICY_REASONS;

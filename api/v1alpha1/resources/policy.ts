@@ -2,8 +2,7 @@ import { z } from 'zod';
 import { Conditions, conditionColumn, type Resource, type ResourceDefinition, Time } from './common.ts';
 import { RotationPolicySpec } from './policy-spec.ts';
 
-/** Label on the operations, seed bundles and reports of a policy. Its value is the policy's name. */
-export const POLICY_LABEL = 'ichor.maesh.dev/policy';
+export { POLICY_LABEL, REQUEST_ANNOTATION } from '../confirmations.ts';
 
 /** Set on a RotationPolicy to approve a pair's pending revision. Its value is that revision's key check value. */
 export const APPROVE_ANNOTATION = 'ichor.maesh.dev/approve';
@@ -64,6 +63,7 @@ const PairStatus = z.object({
     .enum(['Prepared', 'NotPrepared', 'Mismatch', 'Unknown'])
     .optional()
     .describe('On the Active, until approval: what the Standby reports.'),
+  replacesLeakedKey: z.boolean().optional().describe('The current key has leaked, and the next revision removes it.'),
 });
 export type PairStatus = z.infer<typeof PairStatus>;
 
@@ -84,6 +84,7 @@ const PolicyClusterStatus = z.object({
     .describe('The last completed rotation of each kind, including manual ones.'),
   nextRun: Time.optional().describe('When the next rotation is due and a window is open.'),
   abortedAt: Time.optional().describe('When the last run was deleted before it completed.'),
+  abortedRevision: z.int().optional().describe('The revision of that run.'),
   nodes: z
     .array(
       z.object({

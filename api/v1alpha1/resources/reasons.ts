@@ -17,6 +17,9 @@ export const RESOURCE_REASONS = {
     'etcd on this node still trusts the CA of an aborted rotation. If the cluster is Drifted, run `ichor config apply`. Otherwise reboot these nodes one at a time.',
   InSync: 'Every node uses the secrets in the bundle.',
   ConfigurationDrift: "A node's secrets differ from the bundle. See `ichor cluster status`.",
+  LeakedSecretInUse:
+    'A node uses or trusts a secret that has leaked. `ichor cluster status` names the command that removes it.',
+  NoLeakedSecret: 'No node holds a secret that a `compromised` rotation has listed.',
   Valid: 'No CA expires within 90 days.',
   ExpiresSoon: 'A CA expires within 90 days. Rotate it.',
   Expired: 'A CA has expired, and the certificates that it signed are refused.',

@@ -632,6 +632,9 @@ spec:
                         description: When the last run was deleted before it completed.
                         type: string
                         format: date-time
+                      abortedRevision:
+                        description: The revision of that run.
+                        type: integer
                       nodes:
                         description: Deployment of the encryption key.
                         type: array
@@ -722,6 +725,9 @@ spec:
                               - NotPrepared
                               - Mismatch
                               - Unknown
+                          replacesLeakedKey:
+                            description: The current key has leaked, and the next revision removes it.
+                            type: boolean
                 conditions:
                   description: "`Ready`, `UpToDate` and `BundleBackupStale`."
                   type: array

@@ -283,7 +283,7 @@ spec:
                   items:
                     type: string
                 conditions:
-                  description: "`Ready`, `Drifted`, `CertificatesExpiring`, `BundleBackupStale`, `BundleSecretStale` and `EtcdDataEncryptionUpToDate`."
+                  description: "`Ready`, `Drifted`, `CertificatesExpiring`, `BundleBackupStale`, `BundleSecretStale`, `EtcdDataEncryptionUpToDate` and `SecretsExposed`."
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:

@@ -89,6 +89,22 @@ spec:
           annotations:
             summary: The Standby cluster has not loaded the pending key.
             runbook_url: {{ print $runbook "#ichorstandbynotprepared" | quote }}
+        - alert: IchorStandbyCannotRead
+          expr: |
+            max by (cluster_namespace, policy) (ichor_policy_standby_cannot_read) == 1
+          for: 5m
+          labels: { severity: critical }
+          annotations:
+            summary: The Standby cluster lacks the key that the Active writes with.
+            runbook_url: {{ print $runbook "#ichorstandbycannotread" | quote }}
+        - alert: IchorSecretsExposed
+          expr: |
+            max by (cluster_namespace, cluster) (ichor_cluster_condition{condition="SecretsExposed"}) == 1
+          for: 1m
+          labels: { severity: critical }
+          annotations:
+            summary: A node uses or trusts a leaked secret.
+            runbook_url: {{ print $runbook "#ichorsecretsexposed" | quote }}
         - alert: IchorCAExpiring
           expr: |
             max by (cluster_namespace, cluster, ca) (ichor_cluster_certificate_expiry_timestamp_seconds) - time() < 30 * 86400

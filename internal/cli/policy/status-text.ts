@@ -35,6 +35,7 @@ function pairText({ name, pair, current }: PolicyClusterStatus): string[] {
     `role ${pair.role}`,
     pair.phase && `revision ${pair.revision} is ${pair.phase}`,
     pair.checkValue && `key check value ${pair.checkValue}`,
+    pair.replacesLeakedKey && 'the current key has leaked',
     pair.standby && current?.approveAt && `timed approval at ${current.approveAt}`,
   ];
   return [`${name}: ${parts.filter(Boolean).join(', ')}`];

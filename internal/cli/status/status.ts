@@ -6,6 +6,7 @@ import { isBundleBackupStale } from '../../operations/export/directory.ts';
 import { credentialStanding } from '../../operations/handoff/standing.ts';
 import { failedChecks } from '../../operations/status/check.ts';
 import { driftLines } from '../../operations/status/drift.ts';
+import { exposedLines, exposureCommands } from '../../operations/status/exposed.ts';
 import { type ClusterStatus, clusterStatus } from '../../operations/status/status.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
@@ -41,8 +42,13 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
     credentials: await credentialStanding(cluster.files, await store.readState(), clock.now()),
   };
   const failed = expiresBefore === undefined ? undefined : failedChecks(status, expiresBefore);
-  const { drift, rebootRequired } = status;
+  const { drift, rebootRequired, exposed = [] } = status;
   const lines = [statusText(status, locationOf(cluster))];
+  lines.push(...exposedLines(exposed).map((line) => `EXPOSED: ${line}`));
+  if (live.operation === null)
+    lines.push(
+      ...exposureCommands(exposed).map((words) => `To end that, run: ${commandFor(invocation, cluster, words)}`),
+    );
   if (rebootRequired.length > 0)
     lines.push(`Reboot required, so that etcd reloads its CAs: ${rebootRequired.join(', ')}`);
   if (live.operation === null && drift.length + rebootRequired.length > 0) {

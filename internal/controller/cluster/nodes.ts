@@ -1,5 +1,6 @@
 import { isKubeError } from '../../../pkg/kube/index.ts';
 import { type EncryptionLayout, readLayout } from '../../../pkg/machineconfig/index.ts';
+import { readExposure } from '../../engine/leaks/exposure.ts';
 import { secretDrift } from '../../engine/observe/secret-drift.ts';
 import { type ClusterView, createClusterView } from '../../operations/cluster-view.ts';
 import { draftOperation } from '../../operations/operations.ts';
@@ -21,7 +22,8 @@ export async function readNodes({ connections, clock }: ControllerContext, store
     const seen = await view.observe({ ...draft, status: { ...draft.status, stage: 'Done' } });
     const planes = seen.machines.filter(({ role }) => role === 'controlplane');
     const secrets = await secretDrift(store, view.session, seen.machines);
-    return { ...seen, secrets, layouts: await Promise.all(planes.map((plane) => layoutOf(view, plane))) };
+    const exposure = await readExposure(store, view.session, seen.machines);
+    return { ...seen, secrets, exposure, layouts: await Promise.all(planes.map((plane) => layoutOf(view, plane))) };
   } catch (error) {
     if (isKubeError(error)) throw error;
     // For example, no client certificate can be issued from an expired CA.

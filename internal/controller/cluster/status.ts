@@ -2,8 +2,10 @@ import { CA_TARGETS } from '../../../api/v1alpha1/index.ts';
 import type { TalosClusterStatus } from '../../../api/v1alpha1/resources/index.ts';
 import { caOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import type { EncryptionLayout } from '../../../pkg/machineconfig/index.ts';
+import type { Exposure } from '../../engine/leaks/exposure.ts';
 import type { SecretDriftReport } from '../../engine/observe/secret-drift.ts';
 import { driftOf } from '../../operations/status/drift.ts';
+import { exposedLines } from '../../operations/status/exposed.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import type { ObjectName } from '../../store/kubernetes/index.ts';
 import { type Verdict, verdict } from '../conditions.ts';
@@ -14,6 +16,7 @@ type Certificates = TalosClusterStatus['certificates'];
 export interface Nodes extends Pick<Observation, 'machines' | 'machinesIncomplete'> {
   /** How their keys and join secrets differ from the bundle. */
   readonly secrets?: SecretDriftReport;
+  readonly exposure?: Exposure;
   /** The encryption config of each control plane, `undefined` where it could not be read. */
   readonly layouts?: readonly (EncryptionLayout | undefined)[];
 }
@@ -72,6 +75,15 @@ export function driftVerdict(nodes: Nodes): Verdict {
     return verdict('Unknown', 'Unreachable', 'not every node could be read');
   }
   return verdict('False', 'InSync', 'every node uses the secrets in the bundle');
+}
+
+/** Unlike drift, this also holds during a rotation: a leaked secret works until the last node has dropped it. */
+export function exposureVerdict({ exposure, machinesIncomplete }: Nodes): Verdict {
+  const lines = exposedLines(exposure?.exposed ?? []);
+  if (lines.length > 0) return verdict('True', 'LeakedSecretInUse', firstFew(lines));
+  const isUnread = exposure?.hasLeaked && (exposure.unread.length > 0 || machinesIncomplete !== undefined);
+  if (exposure === undefined || isUnread) return verdict('Unknown', 'Unreachable', 'not every node could be read');
+  return verdict('False', 'NoLeakedSecret', 'no node holds a secret that is listed as leaked');
 }
 
 function firstFew(items: readonly string[], count = 5): string {

@@ -11,7 +11,15 @@ import { rotating, type Verdict, verdict } from '../conditions.ts';
 import { interruptedMessage } from '../operation/interrupted.ts';
 import { encryptionState } from './encryption.ts';
 import type { ClusterKeys } from './keys.ts';
-import { backupVerdict, certificatesOf, driftVerdict, expiryVerdict, type Nodes, readyVerdict } from './status.ts';
+import {
+  backupVerdict,
+  certificatesOf,
+  driftVerdict,
+  expiryVerdict,
+  exposureVerdict,
+  type Nodes,
+  readyVerdict,
+} from './status.ts';
 
 /** What one refresh found. */
 export interface ClusterFacts {
@@ -55,6 +63,7 @@ export function statusOf({ metadata, status: before }: TalosCluster, facts: Clus
     { type: 'BundleBackupStale', ...backup },
     { type: 'BundleSecretStale', ...facts.secret },
     { type: 'EtcdDataEncryptionUpToDate', ...upToDate },
+    { type: 'SecretsExposed', ...exposureVerdict(nodes) },
   ];
   return {
     ...{ certificates, bundleFingerprint },

@@ -1,19 +1,17 @@
 import { randomBytes } from 'node:crypto';
-import { isDeepStrictEqual } from 'node:util';
 import { APPROVAL_ANNOTATION, type KeyRotationSpec } from '../../../api/v1alpha1/index.ts';
 import {
   CLUSTER_LABEL,
   DERIVATION_ALGORITHM,
   JOIN_KINDS,
   POLICY_LABEL,
-  type PolicyClusterStatus,
   SeedBundle,
   TALOS_OPERATION,
 } from '../../../api/v1alpha1/resources/index.ts';
 import type { EncryptionLayout } from '../../../pkg/machineconfig/index.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
-import { createSeedBundle, writeReport } from '../../operations/policy/pair-objects.ts';
-import { derivedRevision, type PolicyAction, type RunTarget, runAnnotations } from '../../policy/index.ts';
+import { createSeedBundle } from '../../operations/policy/pair-objects.ts';
+import { leaksForSeed, type PolicyAction, type RunTarget, runAnnotations } from '../../policy/index.ts';
 import type { DocumentStore } from '../../store/index.ts';
 import { objectsOf, openKubernetesStore } from '../../store/kubernetes/index.ts';
 import { writeTyped } from '../../store/typed-document.ts';
@@ -36,11 +34,7 @@ export async function act(
   switch (action.kind) {
     case 'create-seed': {
       using view = createClusterView({ store, connections, clock });
-      return await createSeedBundle(
-        client,
-        policy.metadata,
-        newSeed(observed, action.revision, await liveLayout(view)),
-      );
+      return await createSeedBundle(client, policy.metadata, newSeed(observed, action, await liveLayout(view)));
     }
     case 'create': {
       const { target, cluster } = action;
@@ -72,12 +66,21 @@ export async function act(
         note: `${operation.metadata.name}: ${approval.text}`,
       });
     }
+    case 'withdraw':
+      await store.deleteOperation(action.operation.metadata.name);
+      return announce('RevisionWithdrawn', `aborting ${action.operation.metadata.name}: ${action.why}`);
     case 'prune':
       return operations.delete(action.operation.metadata.name);
   }
 }
 
-function newSeed({ policy, material }: Observed, revision: number, layout: EncryptionLayout): SeedBundle {
+function newSeed(
+  observed: Observed,
+  { revision, follows }: Extract<PolicyAction, { kind: 'create-seed' }>,
+  layout: EncryptionLayout,
+): SeedBundle {
+  const { policy, material } = observed;
+  const leaked = leaksForSeed(observed, follows);
   const { provider = 'secretbox', resources = [], deterministic } = policy.spec.etcdEncryption ?? {};
   const inputs = { revision, provider, seed: randomBytes(32).toString('hex') };
   const { checkValue } = deriveFor(policy, material, inputs);
@@ -87,6 +90,8 @@ function newSeed({ policy, material }: Observed, revision: number, layout: Encry
     ...inputs,
     resources,
     ...(otherResources.length > 0 && { otherResources }),
+    ...(follows !== revision - 1 && { follows }),
+    ...(leaked.length > 0 && { leaked }),
     checkValue,
     derivationAlgorithm: DERIVATION_ALGORITHM,
   });
@@ -114,7 +119,7 @@ async function operationSpec(store: DocumentStore, observed: Observed, target: R
 async function encryptionSpec(
   store: DocumentStore,
   { policy, material }: Observed,
-  { run, seed, settings }: RunTarget,
+  { run, seed, settings, dropsOldKeys }: RunTarget,
 ): Promise<KeyRotationSpec> {
   const { provider, kms, resources, retainKeys = 1 } = policy.spec.etcdEncryption ?? {};
   const spec: KeyRotationSpec = { targets: ['etcd-encryption'], provider, kms, resources, keepRetiredKeys: retainKeys };
@@ -130,7 +135,8 @@ async function encryptionSpec(
     provider: seed.provider,
     resources: [...seed.resources, ...(seed.otherResources ?? [])],
     keyName: derived?.name,
-    retainKeys: retainKeys - 1,
+    retainKeys: dropsOldKeys ? 0 : retainKeys - 1,
+    ...(dropsOldKeys && { purgeHistory: true }),
     awaitApproval: true,
   };
   return { ...spec, ...pair, keyFrom: { document } };
@@ -145,27 +151,4 @@ export async function removeKeyDocuments(store: DocumentStore, operation: string
   for (const name of await store.listDocuments()) {
     if (name.startsWith(documentPrefix(operation))) await store.removeDocument(name);
   }
-}
-
-/** Tells the other side of a pair about this one. */
-export async function publishReport(
-  { client }: ControllerContext,
-  observed: Observed,
-  status: PolicyClusterStatus,
-): Promise<void> {
-  const side = observed.clusters.find(({ name }) => name === status.name)?.side;
-  if (side === undefined || status.pair === undefined) return;
-  const { revision, phase, checkValue } = status.pair;
-  const facts = {
-    ...side,
-    activeRevision: derivedRevision(status),
-    revision,
-    ...(phase && { phase }),
-    ...(checkValue && { checkValue }),
-  };
-  const before = observed.reports.find(({ member }) => member === side.member);
-  if (isDeepStrictEqual(before, { ...facts, changedAt: before?.changedAt })) return;
-  // Later than the previous report even if the clock went back.
-  const changedAt = new Date(Math.max(observed.now, before ? Date.parse(before.changedAt) + 1 : 0)).toISOString();
-  await writeReport(client, observed.policy.metadata, { ...facts, changedAt });
 }

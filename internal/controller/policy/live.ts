@@ -1,7 +1,14 @@
 import { hash } from 'node:crypto';
-import type { DeterministicSpec, EncryptionPolicy } from '../../../api/v1alpha1/resources/index.ts';
+import type { DeterministicSpec, EncryptionPolicy, PairKeys } from '../../../api/v1alpha1/resources/index.ts';
 import type { KubeClient } from '../../../pkg/kube/index.ts';
-import { type EncryptionLayout, isLocalKey, readLayout } from '../../../pkg/machineconfig/index.ts';
+import {
+  type Cipher,
+  cipherFingerprint,
+  cipherLabel,
+  type EncryptionLayout,
+  isLocalKey,
+  readLayout,
+} from '../../../pkg/machineconfig/index.ts';
 import { type ClusterContext, type ClusterView, firstAnswer } from '../../operations/cluster-view.ts';
 import type { ObservedCluster } from '../../policy/index.ts';
 import { keyedResources, writerFor } from '../../rotation/keys/resources.ts';
@@ -10,7 +17,7 @@ import { objectsOf } from '../../store/kubernetes/index.ts';
 import type { Material } from './material.ts';
 
 /** What a policy reads from a Talos cluster itself. */
-export type LiveFacts = Pick<ObservedCluster, 'side' | 'matchesSettings' | 'kmsKeyChanged' | 'unavailable'>;
+export type LiveFacts = Pick<ObservedCluster, 'side' | 'keys' | 'matchesSettings' | 'kmsKeyChanged' | 'unavailable'>;
 
 async function viaKubernetes<T>({ view }: ClusterContext, work: (client: KubeClient) => Promise<T>): Promise<T> {
   return view.session.anyKube(await view.controlPlanes(), work);
@@ -31,7 +38,20 @@ export async function detectSide(
   const role = marker === undefined || marker.spec?.replicas === 0 ? 'Active' : 'Standby';
   // Under a new name, the cluster would take its own earlier report for a peer's.
   const [firstIdentity] = await readClusterIdDigests(cluster.store, bundle);
-  return { side: { role, member: `${name}-${firstIdentity.slice(0, 8)}` } };
+  const keys = await liveLayout(cluster.view).then(pairKeysOf, () => undefined);
+  return { side: { role, member: `${name}-${firstIdentity.slice(0, 8)}` }, keys };
+}
+
+/** Two keys with the same ID can read each other's ciphertexts. */
+export function pairKeysOf(layout: EncryptionLayout): PairKeys {
+  const idsOf = (ciphers: readonly Cipher[]): string[] => {
+    const keyed = ciphers.filter(({ provider }) => provider !== 'identity');
+    return [...new Set(keyed.map((each) => `${cipherLabel(each)} ${cipherFingerprint(each).slice(0, 16)}`))].sort();
+  };
+  return {
+    writes: idsOf(layout.flatMap(({ ciphers }) => ciphers.slice(0, 1))),
+    reads: idsOf(layout.flatMap(({ ciphers }) => ciphers)),
+  };
 }
 
 /** Whether a cluster can be adopted as it is. */

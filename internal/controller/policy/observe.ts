@@ -7,7 +7,7 @@ import {
   TALOS_OPERATION,
   type TalosCluster,
 } from '../../../api/v1alpha1/resources/index.ts';
-import { type LabelSelector, selects } from '../../../pkg/kube/index.ts';
+import { encryptionKey } from '../../engine/leaks/held.ts';
 import { type ClusterContext, createClusterView } from '../../operations/cluster-view.ts';
 import { OperationError } from '../../operations/error.ts';
 import { readPairObjects } from '../../operations/policy/pair-objects.ts';
@@ -15,6 +15,8 @@ import type { ObservedCluster, PolicyObservation } from '../../policy/index.ts';
 import { readCompletion } from '../../store/cluster-history.ts';
 import { objectsOf, openKubernetesStore } from '../../store/kubernetes/index.ts';
 import { parseUnlessRejected } from '../../store/kubernetes/operations.ts';
+import { selectsCluster } from '../../store/kubernetes/policies.ts';
+import { readLeaks } from '../../store/leaked-secrets.ts';
 import type { PolicyContext } from './context.ts';
 import { compareKmsKey, compareSettings, detectSide, type LiveFacts } from './live.ts';
 import { deriveFor, type Material, readMaterial, settingsDigest } from './material.ts';
@@ -30,7 +32,7 @@ const CLUSTERS_AT_ONCE = 8;
 
 export async function observePolicy(context: PolicyContext, policy: RotationPolicy): Promise<Observed> {
   const inputs = await readInputs(context, policy);
-  const selected = context.clusters.list().filter((cluster) => isSelected(policy, cluster));
+  const selected = context.clusters.list().filter((cluster) => selectsCluster(policy, cluster));
   const names = [
     ...new Set([...(policy.spec.clusters.names ?? []), ...selected.map(({ metadata }) => metadata.name)]),
   ].sort();
@@ -51,24 +53,16 @@ async function readInputs({ client }: PolicyContext, policy: RotationPolicy): Pr
     const inputs = { ...none, material, settings: spec && settingsDigest(spec, material) };
     if (spec?.deterministic === undefined) return inputs;
     const { seeds, reports } = await readPairObjects(client, policy.metadata);
-    const observed = seeds.map((bundle) => ({
-      bundle,
-      checkValue: deriveFor(policy, material, bundle).checkValue,
-      settings: settingsDigest({ ...spec, provider: bundle.provider, resources: bundle.resources }, material),
-    }));
+    const observed = seeds.map((bundle) => {
+      const { checkValue, secret } = deriveFor(policy, material, bundle);
+      const settings = settingsDigest({ ...spec, provider: bundle.provider, resources: bundle.resources }, material);
+      return { bundle, checkValue, settings, keyFingerprint: encryptionKey(secret).fingerprint };
+    });
     return { ...inputs, seeds: observed, reports };
   } catch (error) {
     if (error instanceof OperationError) return { ...none, material: {}, problem: error.message };
     throw error;
   }
-}
-
-function isSelected({ metadata, spec }: RotationPolicy, cluster: TalosCluster): boolean {
-  const { namespace, name, labels = {} } = cluster.metadata;
-  const { names = [], selector } = spec.clusters;
-  return (
-    namespace === metadata.namespace && (names.includes(name) || selects(selector as LabelSelector | undefined, labels))
-  );
 }
 
 /** The oldest policy wins, even while it is suspended. */
@@ -77,7 +71,7 @@ function rivalOf({ policies }: PolicyContext, policy: RotationPolicy, cluster: T
   return policies
     .list()
     .filter((other) => other.metadata.name !== policy.metadata.name && rank(other) < rank(policy))
-    .find((other) => isSelected(other, cluster) && RUN_KINDS.some((kind) => other.spec[kind] && policy.spec[kind]))
+    .find((other) => selectsCluster(other, cluster) && RUN_KINDS.some((kind) => other.spec[kind] && policy.spec[kind]))
     ?.metadata.name;
 }
 
@@ -91,8 +85,10 @@ async function observeCluster(context: PolicyContext, inputs: Inputs, name: stri
   if (cluster === undefined || cluster.metadata.deletionTimestamp !== undefined) {
     return { ...known, unavailable: `TalosCluster ${name} does not exist or is being deleted` };
   }
+  const isPair = policy.spec.etcdEncryption?.deterministic !== undefined;
   return {
     ...known,
+    ...(isPair && { leaked: await readLeaks(openKubernetesStore(context.management, cluster.metadata)) }),
     rival: rivalOf(context, policy, cluster),
     ...(await liveFacts(context, inputs, cluster, operations)),
   };

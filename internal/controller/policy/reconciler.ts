@@ -12,8 +12,9 @@ import { objectsOf, openKubernetesStore } from '../../store/kubernetes/index.ts'
 import type { ControllerContext, Reconciler } from '../context.ts';
 import { startInformer } from '../informer.ts';
 import { keyOf } from '../queue.ts';
-import { act, publishReport, removeKeyDocuments } from './act.ts';
+import { act, removeKeyDocuments } from './act.ts';
 import type { PolicyContext } from './context.ts';
+import { adoptLeaks, publishReport } from './exchange.ts';
 import { exportIfStale } from './export.ts';
 import { registerPolicyMetrics } from './metrics.ts';
 import { type Observed, observePolicy } from './observe.ts';
@@ -110,6 +111,7 @@ async function carryOut(
   if (readyOf(status)?.reason === 'InvalidPolicy') return undefined;
   const steps = [
     ...status.clusters.map((cluster) => () => publishReport(context, observed, cluster)),
+    ...observed.clusters.map((cluster) => () => adoptLeaks(context, observed, cluster)),
     ...observed.clusters.map((cluster) => () => exportIfStale(context, observed.policy, cluster)),
     ...actions.map((action) => () => act(context, observed, action)),
   ];

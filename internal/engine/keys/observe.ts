@@ -66,6 +66,7 @@ export async function observeKeys(input: ObserveInput, base: Observed): Promise<
   const observation: KeyObservation = {
     ...base.observation,
     ...{ machines: all, record, supplied, tokens, earlier, withoutKmsPlugin },
+    policies: stage === 'Pending' ? await store.policies?.() : undefined,
     bundleSigner: bundle.serviceAccount.fingerprint,
     now: memory.time.now(operation),
   };

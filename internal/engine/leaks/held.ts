@@ -12,6 +12,8 @@ import {
 } from '../../../pkg/machineconfig/index.ts';
 import { type Certificate, type EncryptionKey, type JoinSecrets, joinFingerprints } from '../../../pkg/pki/index.ts';
 import type { HeldSecret } from '../../rotation/leaks.ts';
+import type { MachineObservation } from '../../rotation/observation.ts';
+import type { Session } from '../session.ts';
 
 /** By config digest. An entry takes about two kilobytes. */
 const known = new Map<string, readonly HeldSecret[]>();
@@ -26,9 +28,15 @@ export function secretsInConfig(config: string, where: string): readonly HeldSec
   return held;
 }
 
-/** {@link secretsInConfig} for a config that was read before. */
-export function secretsByDigest(configDigest: string): readonly HeldSecret[] | undefined {
-  return known.get(configDigest);
+/** {@link secretsInConfig} for an observed node. A config that was read before costs no call. */
+export async function secretsOnNode(
+  session: Pick<Session, 'talos'>,
+  machine: MachineObservation,
+): Promise<readonly HeldSecret[]> {
+  const held = machine.talos.known ? known.get(machine.talos.value.configDigest) : undefined;
+  if (held !== undefined) return held;
+  const { config } = await session.talos(machine, (client) => client.configuration('active'));
+  return secretsInConfig(config.expose(), `the config of ${machine.name}`);
 }
 
 function readSecrets(config: string, where: string): HeldSecret[] {

@@ -1,13 +1,20 @@
 import { isAtLeast, type OperationStage, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import type { LeakedSecret } from '../../../api/v1alpha1/leaked-secrets.ts';
 import { describeLeaks, type HeldSecret, leakedAmong, leakedTargets, mergeLeaks } from '../../rotation/leaks.ts';
+import type { MachineObservation } from '../../rotation/observation.ts';
 import { readJoinRecord } from '../../store/join-record.ts';
 import { readKeyRecord } from '../../store/key-record.ts';
 import { addLeaks, readLeaks } from '../../store/leaked-secrets.ts';
 import { readCurrentLayout } from '../../store/retired-keys.ts';
 import type { Actor } from '../act/actor.ts';
+import type { EngineStore, Ports } from '../ports.ts';
+import type { Session } from '../session.ts';
+import type { EffectResult } from '../track.ts';
+import { messageOf } from '../unknown.ts';
+import { writeClusterCopy } from './cluster-copy.ts';
+import { knownLeaks, readyPlanes } from './exposure.ts';
 import { LeakedSecretError } from './guard.ts';
-import { secretsInBundle, secretsInConfig, secretsInLayout, secretsInReplacements } from './held.ts';
+import { secretsInBundle, secretsInLayout, secretsInReplacements, secretsOnNode } from './held.ts';
 
 /**
  * Updates the list of leaked secrets before an operation enters a stage. A `compromised` rotation lists the old
@@ -15,25 +22,40 @@ import { secretsInBundle, secretsInConfig, secretsInLayout, secretsInReplacement
  *
  * @throws {LeakedSecretError} if the operation would start with a new secret that is on the list
  */
-export async function rememberLeaks(actor: Actor, entering: OperationStage): Promise<void> {
-  const { store } = actor.ports;
-  const { operation } = actor.observed.observation;
+export async function rememberLeaks(actor: Actor, entering: OperationStage): Promise<EffectResult> {
+  const { ports, session, observed } = actor;
+  const { operation, machines } = observed.observation;
   const isCompromised = operation.spec.rotation?.compromised === true;
-  const known = await readLeaks(store);
-  if (known.length === 0 && !isCompromised) return;
+  const isStart = operation.status.stage === 'Pending';
+  // Whoever has the old credentials can edit the cluster's copy while a rotation runs, so it counts only at the start.
+  const known = isStart ? await knownLeaks(ports.store, session, machines) : await readLeaks(ports.store);
+  if (known.length === 0 && !isCompromised) return {};
 
   const { fresh, oldKeys } = await readRecords(actor);
-  const reused = operation.status.stage === 'Pending' ? leakedAmong(known, fresh) : [];
+  const current = leakedAmong(known, secretsInBundle(observed.state.bundle));
+  const reused = isStart ? leakedAmong(known, fresh).filter((entry) => !current.includes(entry)) : [];
   if (reused.length > 0)
     throw new LeakedSecretError(`a new secret of this rotation has leaked: ${describeLeaks(reused)}`);
 
   const isOld = ({ fingerprint }: HeldSecret): boolean => !fresh.some((each) => each.fingerprint === fingerprint);
-  const listed = mergeLeaks(known, isCompromised ? (await leakedNow(actor, oldKeys)).filter(isOld) : []);
+  const added = isCompromised ? await leakedIn(actor, oldKeys) : [];
   const replaced = isAtLeast(entering, 'Issuing') ? targetsOfOperation(operation) : [];
-  await addLeaks(
-    store,
-    listed.map((entry) => (replaced.includes(entry.target) && isOld(entry) ? { ...entry, revoked: true } : entry)),
+  const listed = mergeLeaks(known, added.filter(isOld)).map((entry) =>
+    replaced.includes(entry.target) && isOld(entry) ? { ...entry, revoked: true } : entry,
   );
+  await addLeaks(ports.store, listed);
+  return publish(actor, listed);
+}
+
+/** A repair must also work while Kubernetes is down, so a failure only goes to the audit log. The next stage tries again. */
+async function publish({ session, observed }: Actor, leaked: readonly LeakedSecret[]): Promise<EffectResult> {
+  const ready = readyPlanes(observed.observation.machines);
+  try {
+    if (ready.length > 0) await session.anyKube(ready, (client) => writeClusterCopy(client, leaked));
+    return {};
+  } catch (error) {
+    return { found: `the cluster's copy of the list of leaked secrets was not updated: ${messageOf(error)}` };
+  }
 }
 
 /** Revokes the listed join secrets that an aborted rotation has replaced, because those are never rolled back. */
@@ -58,33 +80,38 @@ async function readRecords({ ports, observed }: Actor): Promise<{ fresh: HeldSec
   };
 }
 
-async function leakedNow(actor: Actor, oldKeys: readonly HeldSecret[]): Promise<LeakedSecret[]> {
-  const { ports, observed } = actor;
-  const { operation } = observed.observation;
+async function leakedIn({ ports, session, observed }: Actor, oldKeys: readonly HeldSecret[]): Promise<LeakedSecret[]> {
+  const { operation, machines } = observed.observation;
   const { bundle, previous = bundle } = observed.state;
   const targets = leakedTargets(targetsOfOperation(operation));
   const readsNodes = operation.status.stage === 'Pending' && targets.includes('etcd-encryption');
-  const held = [
-    ...secretsInBundle(previous),
-    ...oldKeys,
-    ...(readsNodes
-      ? [...secretsInLayout(await readCurrentLayout(ports.store, previous)), ...(await nodeKeys(actor))]
-      : []),
-  ];
-  const listedAt = new Date(ports.clock.now()).toISOString();
-  return held
-    .filter(({ target }) => targets.includes(target))
-    .map(({ target, fingerprint }) => ({ target, fingerprint, operation: operation.metadata.name, listedAt }));
+  const keys = readsNodes ? await keysInUse(ports.store, session, machines) : [];
+  const held = [...secretsInBundle(previous), ...oldKeys, ...keys].filter(({ target }) => targets.includes(target));
+  return entriesFor(held, ports, operation.metadata.name);
 }
 
-/** A control plane may hold encryption keys that the bundle lacks, such as the pending revision of a pair. */
-async function nodeKeys({ session, observed }: Actor): Promise<HeldSecret[]> {
-  const planes = observed.observation.machines.filter(({ role, talos }) => role === 'controlplane' && talos.known);
-  const held = await Promise.all(
-    planes.map(async (machine) => {
-      const { config } = await session.talos(machine, (client) => client.configuration('active'));
-      return secretsInConfig(config.expose(), `the config of ${machine.name}`);
-    }),
-  );
-  return held.flat().filter(({ target }) => target === 'etcd-encryption');
+/** List entries for secrets that have just been declared as leaked. */
+export function entriesFor(
+  held: readonly HeldSecret[],
+  { store, clock }: Pick<Ports, 'store' | 'clock'>,
+  operation: string,
+): LeakedSecret[] {
+  const listedAt = new Date(clock.now()).toISOString();
+  const isInside = store.isInside?.() === true;
+  return held.map(({ target, fingerprint }) => ({
+    ...{ target, fingerprint, operation, listedAt },
+    ...(isInside && target === 'etcd-encryption' && { withRoot: true }),
+  }));
+}
+
+/** The encryption keys of the patch and the control planes. The bundle holds only the newest. */
+export async function keysInUse(
+  store: EngineStore,
+  session: Pick<Session, 'talos'>,
+  machines: readonly MachineObservation[],
+): Promise<HeldSecret[]> {
+  const planes = machines.filter(({ role, talos }) => role === 'controlplane' && talos.known);
+  const held = await Promise.all(planes.map((machine) => secretsOnNode(session, machine)));
+  const stored = secretsInLayout(await readCurrentLayout(store, (await store.readState()).bundle));
+  return [...stored, ...held.flat().filter(({ target }) => target === 'etcd-encryption')];
 }

@@ -1,6 +1,7 @@
 import { APPROVED_BY_ANNOTATION } from '../../../api/v1alpha1/index.ts';
 import {
   APPROVE_ANNOTATION,
+  type PairStatus,
   type PolicyClusterStatus,
   ROTATION_POLICY,
   type RotationPolicy,
@@ -75,10 +76,15 @@ export function checkApproval(policy: RotationPolicy, { revision, force }: Appro
     throw new OperationError(
       'refused',
       `the Standby has not reported that it prepared revision ${pair.revision}`,
-      `Wait for its report, or confirm on the Standby that it is Prepared with key check value ${pair.checkValue} and use --force.`,
+      `Wait for its report, or confirm on the Standby that it is Prepared with key check value ${pair.checkValue} and use --force.\n${forceWarning(pair)}`,
     );
   }
   return pending;
+}
+
+function forceWarning({ revision, replacesLeakedKey }: PairStatus): string {
+  const choice = replacesLeakedKey ? 'The leaked key stays in use until you approve. ' : '';
+  return `${choice}With --force and a Standby that lacks the key, a failover loses every encrypted object, including all Secrets, until the Standby has loaded revision ${revision}.`;
 }
 
 function nothingPending({ metadata, status }: RotationPolicy): OperationError {

@@ -57,7 +57,7 @@ export async function importSeeds(client: KubeClient, at: ObjectName, exported: 
     throw new OperationError(
       'refused',
       `a different seed bundle for revision ${different.revision} already exists`,
-      'Check that the file is from this pair and that only one side is Active. If both sides issued this revision, delete its seed bundle on the Standby. Nothing was changed.',
+      'Check that the file is from this pair and that only one side is Active. If both sides issued this revision, keep the seed bundle of the key that the Active writes with, and delete the other: a key is named after the start of its check value. Nothing was changed.',
     );
   }
   // Reports go first, so that a role conflict is known before a seed bundle can start anything.

@@ -1,9 +1,10 @@
 import type { FileStanding } from '../handoff/standing.ts';
+import { exposedLines } from './exposed.ts';
 import type { ClusterStatus } from './status.ts';
 
 /** What `ichor cluster status --check` judges. */
 export interface CheckedStatus
-  extends Pick<ClusterStatus, 'certificates' | 'machines' | 'incomplete' | 'drift' | 'strandedRecords'> {
+  extends Pick<ClusterStatus, 'certificates' | 'machines' | 'incomplete' | 'drift' | 'exposed' | 'strandedRecords'> {
   readonly rebootRequired: readonly string[];
   readonly credentials: readonly FileStanding[];
 }
@@ -15,6 +16,7 @@ export function failedChecks(status: CheckedStatus, expiresBefore: number): stri
     ...status.credentials.map(({ file, expires }) => ({ what: `the admin certificate in the ${file}`, expires })),
   ].filter(({ expires }) => expires !== null && Date.parse(expires) < expiresBefore);
   return [
+    ...exposedLines(status.exposed ?? []).map((line) => `exposed: ${line}`),
     ...status.drift,
     ...(status.strandedRecords ?? []).map((name) => `${name} holds an unfinished rotation that has no operation`),
     ...status.rebootRequired.map((name) => `${name} needs a reboot`),

@@ -1,5 +1,6 @@
 import { CA_TARGETS, type CaTarget, type OperationSpec, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { caOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { type ExposedSecret, readExposure } from '../../engine/leaks/exposure.ts';
 import { secretDrift } from '../../engine/observe/secret-drift.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { type ClusterStore, RECORD_DOCUMENTS } from '../../store/index.ts';
@@ -23,6 +24,8 @@ export interface ClusterStatus {
   /** Absent if no worker is missing since a rotation. */
   readonly leftOut?: LeftOut | undefined;
   readonly drift: readonly string[];
+  /** Absent if no node that could be read holds a leaked secret. */
+  readonly exposed?: readonly ExposedSecret[];
   /** Rotation records that no operation is using. Absent if there are none. */
   readonly strandedRecords?: readonly string[];
   readonly operation: OperationSummary | null;
@@ -40,6 +43,7 @@ export async function clusterStatus({ store, view, clock }: ClusterContext): Pro
   const { bundle } = await store.readState();
   const observation = await view.observe(underWay ?? draftOperation(LOOK_AT_ALL, now));
   const secrets = await secretDrift(store, view.session, observation.machines);
+  const { exposed } = await readExposure(store, view.session, observation.machines);
   const stranded = underWay === undefined ? await recordsIn(store) : [];
   return {
     cluster: observation.machines.some((each) => each.talos.known) ? await view.clusterName() : null,
@@ -49,6 +53,7 @@ export async function clusterStatus({ store, view, clock }: ClusterContext): Pro
     staleWorkloads: await currentStaleWorkloads({ store, view }, observation),
     leftOut: leftOutOf(await store.listOperations(), observation.machines),
     drift: [...driftOf(observation), ...secrets.drift.map(({ line }) => line)],
+    ...(exposed.length > 0 && { exposed }),
     ...(stranded.length > 0 && { strandedRecords: stranded }),
     operation: underWay === undefined ? null : operationStatus(underWay),
   };

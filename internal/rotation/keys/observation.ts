@@ -2,6 +2,7 @@ import type { KeyRotationStatus, KeyTarget } from '../../../api/v1alpha1/index.t
 import type { EncryptionLayout, ServiceAccountView } from '../../../pkg/machineconfig/index.ts';
 import type { MachineObservation, Observation, Reading, StaleWorkload } from '../observation.ts';
 import type { PodToEvict } from '../workloads/model.ts';
+import type { GoverningPolicy } from './pair.ts';
 import type { Database } from './room.ts';
 import type { NewKey, Route } from './route.ts';
 import type { ServerFlags } from './server-flags.ts';
@@ -99,6 +100,8 @@ export interface KeyObservation extends Observation {
   /** The key history of the cluster's previous rotation. */
   readonly earlier: KeyRotationStatus['history'];
   readonly tokens: Reading<OldTokens> | undefined;
+  /** The policies that select the cluster. Read until the rotation starts. */
+  readonly policies?: readonly GoverningPolicy[] | undefined;
   /** Control planes that are known not to run the requested KMS plugin. Read before a node gets it. */
   readonly withoutKmsPlugin?: readonly string[] | undefined;
 }

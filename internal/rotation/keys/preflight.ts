@@ -11,6 +11,7 @@ import { firstOf, type KeyContext } from './context.ts';
 import { clusterHealthy, everyNodeRead, noForeignKeys, whyNotLoaded } from './gates.ts';
 import { kmsPluginRuns } from './kms.ts';
 import type { EncryptionPlan } from './observation.ts';
+import { keyIsNotShared } from './pair.ts';
 import { signsWithStray } from './position.ts';
 import { writerFor } from './resources.ts';
 import { finalLayout, layoutAt, type NewKey, planRoute, routeRequest } from './route.ts';
@@ -25,6 +26,7 @@ export const PLACEHOLDER: NewKey['secret'] = Secret.of('encryption-key', Buffer.
 export function preflight(context: KeyContext): Blocker | undefined {
   return firstOf(
     [
+      keyIsNotShared,
       ({ shared }) => noOtherOperation(shared),
       everyNodeRead,
       talosSupportsKeys,

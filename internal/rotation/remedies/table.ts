@@ -149,6 +149,8 @@ export const ADVISERS: Readonly<Record<Reason, Adviser>> = {
   UpgradeInProgress: manual,
   JoinSecretUnsupported: manual,
   KeyConflict: manual,
+  KeySharedWithPair: manual,
+  SecretLeaked: manual,
   KeyOverlapUnsupported: manual,
   KmsPluginMissing: manual,
   KubeletCertificatePending: manual,

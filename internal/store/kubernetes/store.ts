@@ -27,6 +27,7 @@ import { type KeyCustody, keyCustody } from './key-custody.ts';
 import { listForCluster, type ObjectName, objectsOf } from './objects.ts';
 import { operationStore } from './operations.ts';
 import { ageFilesOnly } from './plain-bundle.ts';
+import { governingPolicies } from './policies.ts';
 import { type RetryPolicy, withRetry } from './retry.ts';
 import { readSourceSecret } from './source-secret.ts';
 
@@ -107,6 +108,7 @@ export function openKubernetesStore(
       const overrides = machines.flatMap(({ spec }) => (spec.address ? [[spec.hostname, spec.address] as const] : []));
       return { nodeAddresses: Object.fromEntries(overrides), kubernetesEndpoint: cluster.spec.kubernetesEndpoint };
     },
+    policies: async () => governingPolicies(client, await readCluster()),
     leaseHolder: async () => (await readLease(client, clusterLease(options)))?.holder || undefined,
 
     readArchive: () => openArchive(ageFilesOnly(archive), { ...documents, readBundle: () => secret(readBundleFile) }),

@@ -1,0 +1,63 @@
+import type { LeakedSecret } from '../../../api/v1alpha1/leaked-secrets.ts';
+import { leakedAmong, mergeLeaks } from '../../rotation/leaks.ts';
+import type { MachineObservation } from '../../rotation/observation.ts';
+import type { DocumentStore } from '../../store/index.ts';
+import { readLeaks } from '../../store/leaked-secrets.ts';
+import type { Session } from '../session.ts';
+import { readClusterCopy } from './cluster-copy.ts';
+import { secretsOnNode } from './held.ts';
+
+/** A leaked secret that nodes still use or trust. */
+export interface ExposedSecret extends LeakedSecret {
+  readonly nodes: readonly string[];
+}
+
+/** How the nodes compare with the list of leaked secrets. */
+export interface Exposure {
+  readonly exposed: readonly ExposedSecret[];
+  /** Nodes that may hold a listed secret, because their config could not be read. */
+  readonly unread: readonly string[];
+  /** Whether any secret is listed. */
+  readonly hasLeaked: boolean;
+}
+
+type Reader = Pick<Session, 'talos' | 'anyKube'>;
+
+/** The store's list, together with the cluster's copy if an API server is ready to serve it. */
+export async function knownLeaks(
+  store: Pick<DocumentStore, 'readDocument'>,
+  session: Reader,
+  machines: readonly MachineObservation[],
+): Promise<LeakedSecret[]> {
+  const ready = readyPlanes(machines);
+  const copy = ready.length === 0 ? [] : await session.anyKube(ready, readClusterCopy).catch(() => []);
+  return mergeLeaks(await readLeaks(store), copy);
+}
+
+/** The control planes whose API server is ready. */
+export function readyPlanes(machines: readonly MachineObservation[]): MachineObservation[] {
+  return machines.filter(({ apiServer }) => apiServer?.known === true && apiServer.value.ready);
+}
+
+/** Finds the leaked secrets in the configs of the observed nodes. */
+export async function readExposure(
+  store: Pick<DocumentStore, 'readDocument'>,
+  session: Reader,
+  machines: readonly MachineObservation[],
+): Promise<Exposure> {
+  const leaked = await knownLeaks(store, session, machines);
+  if (leaked.length === 0) return { exposed: [], unread: [], hasLeaked: false };
+  const found = await Promise.all(
+    machines.map(async (machine) => {
+      const held = machine.talos.known ? await secretsOnNode(session, machine).catch(() => undefined) : undefined;
+      return { name: machine.name, entries: held && leakedAmong(leaked, held) };
+    }),
+  );
+  const nodesWith = (entry: LeakedSecret): string[] =>
+    found.filter(({ entries }) => entries?.includes(entry)).map(({ name }) => name);
+  return {
+    exposed: leaked.map((entry) => ({ ...entry, nodes: nodesWith(entry) })).filter(({ nodes }) => nodes.length > 0),
+    unread: found.filter(({ entries }) => entries === undefined).map(({ name }) => name),
+    hasLeaked: true,
+  };
+}

@@ -1,0 +1,58 @@
+import type { LeakedSecret } from '../../api/v1alpha1/leaked-secrets.ts';
+import type { PolicyObservation } from './model.ts';
+
+// A leak retires every revision that was issued before it was known. The seed bundle that first lists a leaked key
+// starts a clean revision, so the sides agree on that without comparing clocks or keys.
+
+type Lists = Pick<PolicyObservation, 'clusters' | 'seeds' | 'reports'>;
+
+/** Every secret that either side of the pair has listed. Each cluster revokes them for itself, so that mark is left out. */
+export function pairLeaks({ clusters, seeds, reports }: Lists): LeakedSecret[] {
+  const all = [...clusters, ...seeds.map(({ bundle }) => bundle), ...reports].flatMap(({ leaked = [] }) => leaked);
+  return [...Map.groupBy(all, ({ fingerprint }) => fingerprint).values()].flatMap((entries) => {
+    const [chosen] = entries.toSorted((a, b) => Number(b.withRoot ?? false) - Number(a.withRoot ?? false));
+    if (chosen === undefined) return [];
+    const { revoked: _revoked, ...entry } = chosen;
+    return [entry];
+  });
+}
+
+/** The leaked secrets that no seed bundle lists yet. Reports carry them until the next one does. */
+export function unpublishedLeaks(lists: Lists): LeakedSecret[] {
+  return pairLeaks(lists).filter((entry) => firstListing(lists, entry) === Number.POSITIVE_INFINITY);
+}
+
+/** The oldest revision that no leak has retired: 0 without a leak, and infinite until the Active has issued one. */
+export function firstCleanRevision(lists: Lists): number {
+  const keys = pairLeaks(lists).filter(({ target }) => target === 'etcd-encryption');
+  return Math.max(0, ...keys.map((entry) => firstListing(lists, entry)));
+}
+
+function firstListing({ seeds }: Lists, { fingerprint }: LeakedSecret): number {
+  const seed = seeds.find(({ bundle }) => bundle.leaked?.some((each) => each.fingerprint === fingerprint));
+  return seed?.bundle.revision ?? Number.POSITIVE_INFINITY;
+}
+
+/** The entry that shows that this side's root has leaked: the root still derives a key that leaked together with it. */
+export function leakedRoot(lists: Lists): LeakedSecret | undefined {
+  return pairLeaks(lists).find(
+    ({ withRoot, fingerprint }) => withRoot && lists.seeds.some(({ keyFingerprint }) => keyFingerprint === fingerprint),
+  );
+}
+
+/** What a new seed bundle lists: the unpublished leaks and, after a leaked key, the keys of the revisions that it skips. */
+export function leaksForSeed(lists: Lists, follows: number): LeakedSecret[] {
+  const unpublished = unpublishedLeaks(lists);
+  const cause = unpublished.find(({ target }) => target === 'etcd-encryption');
+  if (cause === undefined) return unpublished;
+  const known = pairLeaks(lists).map(({ fingerprint }) => fingerprint);
+  const skipped = lists.seeds.filter(
+    ({ bundle, checkValue, keyFingerprint }) =>
+      bundle.revision > follows && checkValue === bundle.checkValue && !known.includes(keyFingerprint),
+  );
+  const { target, operation, listedAt } = cause;
+  return [
+    ...unpublished,
+    ...skipped.map(({ keyFingerprint }) => ({ target, fingerprint: keyFingerprint, operation, listedAt })),
+  ];
+}

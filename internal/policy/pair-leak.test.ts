@@ -1,0 +1,217 @@
+import { describe, expect, it } from 'vitest';
+import { REQUEST_ANNOTATION } from '../../api/v1alpha1/resources/index.ts';
+import { aSeed, CHECK_VALUE, HOUR, PolicyWorld, START } from '../../test/builders/policy.ts';
+
+const leak = (revision, more = {}) => ({
+  target: 'etcd-encryption',
+  fingerprint: `key-${revision}`,
+  operation: 'leak',
+  listedAt: START,
+  ...more,
+});
+const keyOf = (revision) => `secretbox:r${revision}-01234567 ${revision}`;
+const keys = (writes, ...reads) => ({ writes: [keyOf(writes)], reads: [writes, ...reads].map(keyOf) });
+const seed = (revision, fields) => ({ ...aSeed(revision), bundle: { ...aSeed(revision).bundle, ...fields } });
+const ready = (world) => world.policy.status.conditions.find(({ type }) => type === 'Ready').reason;
+
+function member(role, activationPolicy = 'manual') {
+  const deterministic = { rootSecretRef: { name: 'root' }, replicationGroupID: 'group', activationPolicy };
+  const windows = [{ schedule: '0 0 2 3 *', duration: '1m' }];
+  const world = new PolicyWorld({ etcdEncryption: { deterministic }, windows });
+  Object.assign(world.cluster(), { side: { role, member: 'a-1' }, matchesSettings: undefined });
+  return world;
+}
+
+function peerSays(world, fields) {
+  const role = world.cluster().side.role === 'Active' ? 'Standby' : 'Active';
+  const report = { member: 'b-1', role, activeRevision: 1, revision: 1, phase: 'Active', checkValue: CHECK_VALUE };
+  world.reports = [{ ...report, changedAt: START, ...fields }];
+}
+
+/** A side that has completed revision 1. Its only maintenance window has closed. */
+function atRevisionOne(role, activationPolicy?) {
+  const world = member(role, activationPolicy);
+  world.seeds = [aSeed(1)];
+  world.step();
+  world.complete();
+  peerSays(world, {});
+  expect(world.step()).toEqual([]);
+  return world;
+}
+
+function load(world) {
+  world.report('a', { stage: 'Accepting', reason: 'WaitingApproval' });
+  return world.step();
+}
+
+/** The same side with revision 2 loaded for reading. */
+function withPendingRevision(role) {
+  const world = atRevisionOne(role);
+  world.seeds.push(aSeed(2));
+  expect([world.step(), load(world)]).toEqual([['create a'], []]);
+  return world;
+}
+
+describe('the Active', () => {
+  it.each([
+    ['its own list', (world) => Object.assign(world.cluster(), { leaked: [leak(1)] })],
+    ["the Standby's report", (world) => peerSays(world, { leaked: [leak(1)] })],
+  ])('issues one revision that keeps no old key for a leak in %s', (_where, tell) => {
+    const world = atRevisionOne('Active');
+    tell(world);
+
+    expect([world.step(), world.step()]).toEqual([['create-seed a'], ['create a']]);
+    expect(world.seeds.at(-1).bundle).toMatchObject({ revision: 2, leaked: [leak(1)] });
+    expect(world.targets.at(-1).dropsOldKeys).toBe(true);
+    world.complete();
+    expect([world.step(), world.status().state]).toEqual([[], 'UpToDate']);
+  });
+
+  it('issues nothing for a leaked join secret', () => {
+    const world = atRevisionOne('Active');
+    world.cluster().leaked = [leak(1, { target: 'talos-token' })];
+
+    expect(world.step()).toEqual([]);
+  });
+
+  it('withdraws a pending revision even if it was approved, and lists its key', () => {
+    const world = withPendingRevision('Active');
+    world.policy.metadata.annotations = { 'ichor.maesh.dev/approve': CHECK_VALUE };
+    peerSays(world, { revision: 2, phase: 'Prepared', leaked: [leak(1)] });
+
+    expect([world.step(), world.step(), world.step()]).toEqual([['withdraw a'], ['create-seed a'], ['create a']]);
+    expect(world.seeds.at(-1).bundle).toMatchObject({ revision: 3, follows: 1, leaked: [leak(1), leak(2)] });
+  });
+
+  it('finishes a revision that it already writes with, and then replaces it', () => {
+    const world = withPendingRevision('Active');
+    world.policy.metadata.annotations = { 'ichor.maesh.dev/approve': CHECK_VALUE };
+    expect(world.step()).toEqual(['approve a']);
+    world.cluster().leaked = [leak(1), leak(2)];
+
+    expect(world.step()).toEqual([]);
+    world.complete();
+    expect([world.step(), world.seeds.at(-1).bundle.follows]).toEqual([['create-seed a'], 2]);
+  });
+
+  it('leaves it to a person to continue without a report from the Standby', () => {
+    const world = atRevisionOne('Active', 'timed-approval');
+    world.reports = [];
+    world.cluster().leaked = [leak(1)];
+    world.step();
+    world.step();
+
+    expect([load(world), world.step(HOUR)]).toEqual([[], []]);
+    world.policy.metadata.annotations = { 'ichor.maesh.dev/approve': CHECK_VALUE };
+    expect(world.step()).toEqual(['approve a']);
+  });
+
+  it('derives nothing from a root that leaked with the cluster', () => {
+    const world = atRevisionOne('Active');
+    world.cluster().leaked = [leak(1, { withRoot: true })];
+
+    expect([world.step(), world.status().reason]).toEqual([[], 'RootLeaked']);
+    world.seeds = [{ ...aSeed(1, 'ffffffffffffffff'), keyFingerprint: 'from the new root' }];
+    expect(world.step()).toEqual(['create-seed a']);
+  });
+
+  it('keeps no key of a root that was replaced', () => {
+    const world = atRevisionOne('Active');
+    world.seeds = [aSeed(1, 'ffffffffffffffff'), aSeed(2)];
+
+    expect([world.step(), world.targets.at(-1).dropsOldKeys]).toEqual([['create a'], true]);
+  });
+
+  it('starts a requested revision once, and keeps the old keys', () => {
+    const world = atRevisionOne('Active');
+    world.policy.metadata.annotations = { [REQUEST_ANNOTATION]: '2' };
+
+    expect([world.step(), world.step(), world.targets.at(-1).dropsOldKeys]).toEqual([
+      ['create-seed a'],
+      ['create a'],
+      false,
+    ]);
+    world.complete();
+    expect(world.step()).toEqual([]);
+  });
+
+  it.each([
+    [keys(4, 3), { revision: 5, follows: 4 }],
+    [keys(4, 5), { revision: 6, follows: 4 }],
+  ])('continues after the keys on its nodes in a rebuilt management cluster', (held, issued) => {
+    const world = member('Active');
+    world.cluster().keys = held;
+
+    expect(world.step()).toEqual(['create-seed a']);
+    expect(world.seeds.map(({ bundle }) => bundle)).toMatchObject([issued]);
+  });
+});
+
+describe('the Standby', () => {
+  it('does not load a leaked revision again after a manual rotation, and then joins the next', () => {
+    const world = atRevisionOne('Standby');
+    world.rotateManually();
+    world.cluster().leaked = [leak(1)];
+
+    expect([world.step(HOUR), world.status().reason, ready(world)]).toEqual([[], 'KeyLeaked', 'RolloutStopped']);
+    world.seeds.push(seed(2, { leaked: [leak(1)] }));
+    expect(world.step()).toEqual(['create a']);
+    expect(world.targets.at(-1)).toMatchObject({ run: { revision: 2 }, dropsOldKeys: true });
+  });
+
+  it('keeps a pending revision until the Active skips it, and never writes with it', () => {
+    const world = withPendingRevision('Standby');
+    world.cluster().leaked = [leak(1), leak(2)];
+    expect(world.step()).toEqual([]);
+    world.seeds.push(seed(3, { follows: 1, leaked: [leak(1), leak(2)] }));
+    peerSays(world, { activeRevision: 3, revision: 3 });
+
+    expect([world.step(), world.step(), world.status().current.revision]).toEqual([['withdraw a'], ['create a'], 3]);
+  });
+
+  it('finishes a pending revision that the Active wrote with, even after the root was replaced', () => {
+    const world = withPendingRevision('Standby');
+    world.seeds = [aSeed(1, 'ffffffffffffffff'), aSeed(2, 'ffffffffffffffff'), seed(3, { leaked: [leak(2)] })];
+
+    expect(world.step()).toEqual(['approve a']);
+  });
+
+  it.each([
+    ['WaitingApproval', ['withdraw a']],
+    ['Activating', []],
+  ])('with a queued leak response and an Active that is %s', (phase, actions) => {
+    const world = withPendingRevision('Standby');
+    const [running] = world.cluster().operations;
+    world.cluster().operations.push({
+      metadata: { ...running.metadata, name: 'leak', annotations: {} },
+      spec: { type: 'Rotation', rotation: { compromised: true } },
+      status: { ...running.status, phase: 'Pending', completedAt: undefined },
+    });
+    peerSays(world, { revision: 2, phase });
+
+    expect(world.step()).toEqual(actions);
+  });
+});
+
+describe('a pair is Ready only if the Standby can read what the Active writes', () => {
+  const manual = { writes: ['secretbox:key2 0'], reads: ['secretbox:key2 0'] };
+
+  it.each([
+    ['Active', keys(1), { keys: keys(1) }, 'Scheduled'],
+    ['Active', keys(2, 1), { keys: keys(1, 2) }, 'Scheduled'],
+    ['Active', keys(2, 1), { keys: keys(1) }, 'StandbyCannotRead'],
+    ['Active', manual, { keys: keys(1) }, 'StandbyCannotRead'],
+    ['Active', keys(1), { activeRevision: 0, revision: 0 }, 'StandbyCannotRead'],
+    ['Active', keys(1), { activeRevision: 0, phase: 'Prepared' }, 'Scheduled'],
+    ['Standby', keys(1), { keys: manual }, 'StandbyCannotRead'],
+    ['Standby', manual, { keys: keys(1) }, 'StandbyCannotRead'],
+  ])('on the %s with %j and the report %j', (role, own, report, reason) => {
+    const world = atRevisionOne(role);
+    world.cluster().keys = own;
+    peerSays(world, report);
+
+    world.step();
+
+    expect(ready(world)).toBe(reason);
+  });
+});

@@ -1,0 +1,26 @@
+import type { TalosOperation } from '../../api/v1alpha1/index.ts';
+import { firstCleanRevision } from './leaks.ts';
+import type { PolicyObservation, Tracked } from './model.ts';
+import type { Side } from './pair.ts';
+import { bundlesOf, isSkipped, isUsedBy } from './revisions.ts';
+
+/** Why a side must abort the revision that it has loaded and not yet approved, if it must. */
+export function whyWithdrawn(observation: PolicyObservation, tracked: Tracked, side: Side): string | undefined {
+  const { operation, cluster } = tracked;
+  if (operation?.spec.keyRotation?.awaitApproval !== true || operation.metadata.deletionTimestamp) return undefined;
+  const seeds = bundlesOf(observation);
+  if (isSkipped(seeds, side.next)) return `a later revision replaces revision ${side.next}`;
+  const isLoaded = operation.status.stage !== 'Pending';
+  if (isLoaded && isUsedBy(side.peers, seeds, side.next)) return undefined;
+  const queued = cluster.operations.find(isQueuedLeakResponse);
+  if (queued !== undefined) return `${queued.metadata.name} responds to a leak and goes first`;
+  // Until the Active has heard of the leak it may approve the revision, so a Standby keeps the key.
+  const mayDrop = cluster.side?.role === 'Active' || !isLoaded;
+  return mayDrop && side.next < firstCleanRevision(observation)
+    ? `a leak has retired revision ${side.next}`
+    : undefined;
+}
+
+function isQueuedLeakResponse({ metadata, spec, status }: TalosOperation): boolean {
+  return spec.rotation?.compromised === true && status.phase === 'Pending' && metadata.deletionTimestamp === undefined;
+}

@@ -1,0 +1,55 @@
+import { POLICY_LABEL, REQUEST_ANNOTATION } from '../../../api/v1alpha1/confirmations.ts';
+import { type Target, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
+import type { Blocker } from '../decision.ts';
+import { leakedTargets } from '../leaks.ts';
+import type { KeyContext } from './context.ts';
+import { changesEncryption } from './targets.ts';
+
+/** A RotationPolicy that selects a cluster. */
+export interface GoverningPolicy {
+  readonly name: string;
+  readonly namespace: string;
+  /** It takes the encryption key from a Secret. */
+  readonly suppliesKey: boolean;
+  /** Set if the cluster is a member of an Active/Standby pair. `revision` is the last one that it completed. */
+  readonly pair: { readonly role: 'Active' | 'Standby' | 'Unknown'; readonly revision: number } | undefined;
+}
+
+/** The policy that shares a cluster's encryption key with the other side of a pair. */
+export function pairPolicy(policies: readonly GoverningPolicy[] = []): GoverningPolicy | undefined {
+  return policies.find(({ pair }) => pair !== undefined);
+}
+
+/** Only its policy changes the encryption key of a pair, because the Standby must have each key first. */
+export function keyIsNotShared({ observation, targets, record, spec }: KeyContext): Blocker | undefined {
+  const {
+    metadata,
+    spec: { rotation },
+  } = observation.operation;
+  const policy = pairPolicy(observation.policies);
+  if (policy === undefined || !changesEncryption(targets) || POLICY_LABEL in metadata.annotations) return undefined;
+  // An interrupted rotation must finish, and a restore returns to the key that the pair shares.
+  if (record !== undefined || keepsKey({ keyRotation: spec })) return undefined;
+  const { name, namespace, pair } = policy;
+  const member = pair?.role === 'Unknown' ? 'a member' : `the ${pair?.role}`;
+  const instead = rotation?.compromised
+    ? afterLeak(targetsOfOperation(observation.operation))
+    : `To rotate it on both sides, run where the Active's policy is: kubectl -n ${namespace} annotate --overwrite rotationpolicy ${name} ${REQUEST_ANNOTATION}=${(pair?.revision ?? 0) + 1}`;
+  return {
+    reason: 'KeySharedWithPair',
+    message: `this cluster is ${member} of the pair ${name}, and with a key of its own the Standby could not read the Active's data. ${instead}`,
+  };
+}
+
+/** The targets without the encryption key, if a `compromised` rotation of those still lists that key as leaked. */
+export function targetsBesideKey(targets: readonly Target[]): Target[] | undefined {
+  const others = targets.filter((target) => target !== 'etcd-encryption');
+  return leakedTargets(others).includes('etcd-encryption') ? others : undefined;
+}
+
+function afterLeak(targets: readonly Target[]): string {
+  return targetsBesideKey(targets)
+    ? 'Leave etcd-encryption out of the targets: the key is still listed as leaked, and the policy then replaces it on both sides'
+    : 'Rotate any other secret first. Then have the policy replace the key on both sides: ichor cluster rotate --only etcd-encryption --compromised';
+}
