@@ -12,6 +12,7 @@ import { replaceBundle, runStage } from './stages.ts';
 import { withStopFirst } from './stop-first.ts';
 import { askTracks } from './track.ts';
 import { contextOf } from './tracks.ts';
+import { yieldToUpgrades } from './upgraders/wait.ts';
 
 /** In order. The first rule with an answer decides, and the stage decides otherwise. */
 const RULES: readonly Step[] = [
@@ -35,7 +36,8 @@ function decideForOthers(observation: Observation, settings: Settings): Decision
   const context = contextOf(observation, settings);
   const { stage } = observation.operation.status;
   if (stage === 'Done') return over(context);
-  const decision = withStopFirst(context, firstDecision(RULES, context) ?? runStage(context, stage));
+  const next = firstDecision(RULES, context) ?? runStage(context, stage);
+  const decision = withStopFirst(context, yieldToUpgrades(observation, next));
   return askTracks(context, (track) => track.explain?.(context, decision)) ?? decision;
 }
 

@@ -67,7 +67,7 @@ async function listIfServed(client: KubeClient, ...path: [string, string, string
     const request = { path: pathOf('apis', ...path), doing: `list ${path[2]}.${path[0]}` };
     return (await listAll<UpgradeObject>(client, request)).items;
   } catch (error) {
-    if (isKubeError(error, 'not-found')) return [];
+    if (isKubeError(error, 'not-found', 'discovery')) return [];
     throw error;
   }
 }
