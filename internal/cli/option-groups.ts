@@ -2,7 +2,7 @@ import type { Command, OptionSpec } from './command.ts';
 
 /** The headings of a long help text, in order, with the options under each. Any other option comes first. */
 const GROUPS: Readonly<Record<string, string>> = {
-  'What to rotate': 'all only ca key if-older-than',
+  'What to rotate': 'all only to ca key if-older-than',
   'After a leak': 'compromised approve-node keep-trusted',
   Running: 'dry-run yes follow await-approval approve previous-bundle take-over settle',
   'Workloads and clients':

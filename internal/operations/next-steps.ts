@@ -1,5 +1,7 @@
 import type { TalosOperation } from '../../api/v1alpha1/index.ts';
 import { HISTORY_REMAINS } from '../rotation/keys/purged.ts';
+import { matchesNeither } from '../rotation/source/plan.ts';
+import type { SourceOutcome } from './source/outcome.ts';
 import { hasHandoff } from './status/progress.ts';
 
 /** Something that the user must do after a rotation. */
@@ -10,7 +12,10 @@ export interface NextStep {
 }
 
 /** What is left to do after a completed rotation. With a controller, a merge could switch kubectl to another cluster. */
-export function nextSteps(operation: TalosOperation, { merges }: { readonly merges: boolean }): NextStep[] {
+export function nextSteps(
+  operation: TalosOperation,
+  { merges, source }: { readonly merges: boolean; readonly source?: SourceOutcome | undefined },
+): NextStep[] {
   const { needsPatch, purgedAt, history } = operation.status.keyRotation ?? {};
   const oldKey =
     history?.[0]?.from?.provider === 'kms'
@@ -27,11 +32,30 @@ export function nextSteps(operation: TalosOperation, { merges }: { readonly merg
     ...(merges && hasHandoff(operation)
       ? [{ text: 'Update talosctl and kubectl', command: 'cluster credentials --merge' }]
       : []),
-    {
-      text: 'Replace every copy of the bundle, and regenerate saved machine configs. An old config would restore the old secrets.',
-    },
-    { text: 'Back up the new bundle', command: 'cluster bundle-export --to FILE' },
+    ...bundleSteps(source),
     { text: 'Back up etcd', command: 'etcd backup now' },
     ...(needsPatch === undefined ? [] : encryption.map((text) => ({ text }))),
+  ];
+}
+
+function bundleSteps(source: SourceOutcome | undefined): NextStep[] {
+  const command = 'cluster bundle-export --to FILE';
+  const regenerate = 'regenerate saved machine configs. An old config would restore the old secrets.';
+  if (source === undefined)
+    return [
+      { text: `Replace every copy of the bundle, and ${regenerate}` },
+      { text: 'Back up the new bundle', command },
+    ];
+  const { name, remaining, onlyInStore } = source;
+  return [
+    {
+      text:
+        remaining.length > 0
+          ? `The cluster ${matchesNeither(name, remaining)}.`
+          : `Use ${name} in place of the old bundle, and ${regenerate}`,
+    },
+    ...(onlyInStore.length > 0
+      ? [{ text: `Only Ichor holds ${onlyInStore.join(', ')}. To back that up`, command }]
+      : []),
   ];
 }

@@ -9,6 +9,7 @@ import {
   type Target,
   withRotationDefaults,
 } from '../../api/v1alpha1/index.ts';
+import type { SecretsBundle } from '../../pkg/bundle/index.ts';
 import { DEFAULT_SETTINGS, type Settings } from '../rotation/context.ts';
 import type { SpecChange } from './operations.ts';
 
@@ -23,7 +24,9 @@ export interface RotationRequest {
   /** The fields that the user set. A resumed operation takes these and keeps the rest. */
   readonly given?: SpecChange;
   readonly keys?: KeyRotationSpec;
-  readonly rotation?: Pick<RotationSpec, 'compromised' | 'meshInterruptions'>;
+  readonly rotation?: Pick<RotationSpec, 'compromised' | 'meshInterruptions' | 'to'>;
+  /** The bundle that `rotation.to` names. */
+  readonly source?: SecretsBundle;
   /** When resuming after a leak: nodes that may also receive the new secrets. */
   readonly approveNodes?: readonly string[] | undefined;
   /** The shortened settle time of a rehearsal. */

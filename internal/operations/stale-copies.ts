@@ -1,8 +1,15 @@
 import { existsSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import type { TalosOperation } from '../../api/v1alpha1/index.ts';
-import { gitTopOf } from '../../pkg/files/index.ts';
+import { type RotationSource, sourceName, type TalosOperation } from '../../api/v1alpha1/index.ts';
+import {
+  encryptionOf,
+  extractBundle,
+  type SecretsBundle,
+  STATE_LIMITS,
+  secretsFingerprint,
+} from '../../pkg/bundle/index.ts';
+import { gitTopOf, readLimited } from '../../pkg/files/index.ts';
 import { documentPath } from '../store/directory/document-files.ts';
 import { isOwnFile } from '../store/directory/layout.ts';
 import { BUNDLE_NAMES, type EmbeddedStore, ENCRYPTION_PATCH_DOCUMENT } from '../store/index.ts';
@@ -25,6 +32,9 @@ export interface StaleCopy {
   readonly export?: { readonly format: string; readonly to: string };
 }
 
+/** A planned rotation, or a stored one. */
+export type Rotation = Pick<TalosOperation, 'spec'> & Partial<Pick<TalosOperation, 'metadata'>>;
+
 /** Ichor cannot see these. */
 export const COPIES_ELSEWHERE: StaleCopy = {
   what: 'Machine configs, Terraform state, autoscaler and cloud user data, and backups kept elsewhere',
@@ -33,10 +43,11 @@ export const COPIES_ELSEWHERE: StaleCopy = {
 
 /**
  * The copies that are known for a cluster directory: the imported source, and files with one of its secrets below the
- * directory, below the source's directory, or elsewhere in their git work trees. With `after`, also the
- * files that the plan of that operation named, unless they are gone.
+ * directory, below the source's directory, or elsewhere in their git work trees. For a stored operation, also the files
+ * that its plan named, unless they are gone. The bundle that a rotation goes to is not stale.
  */
-export async function staleCopiesOf(store: EmbeddedStore, after?: TalosOperation): Promise<StaleCopy[]> {
+export async function staleCopiesOf(store: EmbeddedStore, rotation?: Rotation): Promise<StaleCopy[]> {
+  const to = rotation?.spec.rotation?.to;
   const { directory } = store;
   const document = await store.readBundle();
   const origin = await readOrigin(directory);
@@ -52,9 +63,17 @@ export async function staleCopiesOf(store: EmbeddedStore, after?: TalosOperation
     own.includes(path) || (dirname(path) === directory && isOwnFile(basename(path)));
   const found = await findFiles({ roots, skips }, await secretsMatcher(store, document.bundle));
   const unused = BUNDLE_NAMES.map((name) => join(directory, name)).filter((path) => existsSync(path) && !skips(path));
-  const files = [...new Set([...plannedFiles(after).filter((path) => existsSync(path)), ...found.files, ...unused])];
+  const files: string[] = [];
+  for (const path of new Set([
+    ...plannedFiles(rotation).filter((path) => existsSync(path)),
+    ...found.files,
+    ...unused,
+  ])) {
+    if (!(to && (await holdsSource(path, document.bundle, to)))) files.push(path);
+  }
   const has = (name: string): boolean => projects.some((project) => existsSync(join(project, name)));
-  const copies = origin === undefined ? [] : [sourceCopy(origin, directory)];
+  const copies =
+    origin === undefined ? [] : [sourceCopy(origin, directory)].map((copy) => (to ? replacedBy(copy, to) : copy));
   if (files.length > 0) {
     const refresh = has('talconfig.yaml')
       ? 'Regenerate machine configs with talhelper genconfig, and update any other copy.'
@@ -92,9 +111,26 @@ export function staleAnnotations(copies: readonly StaleCopy[]): Record<string, s
   return files.length === 0 ? {} : { [STALE_FILES_ANNOTATION]: files.map((path) => pathToFileURL(path)).join(' ') };
 }
 
-function plannedFiles(operation: TalosOperation | undefined): string[] {
-  const urls = operation?.metadata.annotations[STALE_FILES_ANNOTATION]?.split(' ') ?? [];
+function plannedFiles(operation: Rotation | undefined): string[] {
+  const urls = operation?.metadata?.annotations[STALE_FILES_ANNOTATION]?.split(' ') ?? [];
   return urls.filter((url) => url.startsWith('file:///')).map((url) => fileURLToPath(url));
+}
+
+async function holdsSource(path: string, current: SecretsBundle, { fingerprint }: RotationSource): Promise<boolean> {
+  try {
+    const bytes = await readLimited(path, STATE_LIMITS.bytes);
+    if (encryptionOf(bytes, path) !== undefined) return false;
+    const { document } = await extractBundle(bytes, { path, successorOf: current, chosen: fingerprint });
+    return secretsFingerprint(document.bundle) === fingerprint;
+  } catch {
+    // Most of these files hold no whole bundle.
+    return false;
+  }
+}
+
+/** The user already has the new bundle, so there is nothing to export. */
+function replacedBy({ what }: StaleCopy, to: RotationSource): StaleCopy {
+  return { what, refresh: `Apply no config from it. Once the cluster matches ${sourceName(to)}, switch to that.` };
 }
 
 function sourceCopy({ kind, path, resource }: Origin, directory: string): StaleCopy {

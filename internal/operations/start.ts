@@ -1,5 +1,6 @@
 import { ROTATION_FINALIZER, type TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { ClusterStore } from '../store/index.ts';
+import { saveSourceBundle } from '../store/source-bundle.ts';
 import { OperationError } from './error.ts';
 import { operationUnderWay } from './operations.ts';
 import type { RotationPlan } from './plan/plan.ts';
@@ -7,7 +8,7 @@ import type { RotationPlan } from './plan/plan.ts';
 /** Stores the operation for a plan. Errors: `refused` if the plan is blocked or another operation is active. */
 export async function startOperation(
   store: ClusterStore,
-  plan: Pick<RotationPlan, 'blocked' | 'spec'>,
+  plan: Pick<RotationPlan, 'blocked' | 'spec' | 'source'>,
   name: string,
   annotations: Readonly<Record<string, string>> = {},
 ): Promise<TalosOperation> {
@@ -20,5 +21,7 @@ export async function startOperation(
       'Finish or abort it first.',
     );
   }
+  // The controller copies a Secret itself.
+  if (plan.source && plan.spec.rotation?.to?.secretRef === undefined) await saveSourceBundle(store, plan.source);
   return store.createOperation({ name, annotations, spec: plan.spec, finalizers: [ROTATION_FINALIZER] });
 }

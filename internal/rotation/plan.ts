@@ -19,6 +19,7 @@ import { type KeyPlan, planKeys, RESTART_MS } from './keys/plan.ts';
 import { concernsWorkers } from './membership/standing.ts';
 import { type Note, notes } from './notes.ts';
 import type { Observation } from './observation.ts';
+import { type SourceFacts, sourceFacts } from './source/plan.ts';
 import { stagesFor } from './stages.ts';
 import { stageSummary } from './summaries.ts';
 import { contextOf } from './tracks.ts';
@@ -43,6 +44,8 @@ export interface Plan {
   readonly ca?: CaPlan;
   readonly keys?: KeyPlan;
   readonly join: readonly JoinTarget[];
+  /** Absent if Ichor generates the secrets. */
+  readonly source?: SourceFacts | undefined;
 }
 
 /** Combines the facts of every track, from one observation of an operation that has not started. */
@@ -83,6 +86,7 @@ export function planFor(observation: Observation, settings: Context['settings'],
     pointOfNoReturn: { stage, why: abandonableAt(stage, targets).why },
     ...(ca && { ca }),
     ...(keys && { keys }),
+    source: sourceFacts(observation),
     join: join ? joinTargets(observation) : [],
   };
 }

@@ -14,6 +14,7 @@ import { COPIES_ELSEWHERE, type StaleCopy } from '../operations/stale-copies.ts'
 import { RESTART_MS } from '../rotation/keys/plan.ts';
 import { type Note, notes, noteText, ranked } from '../rotation/notes.ts';
 import type { Plan } from '../rotation/plan.ts';
+import { sourceLines } from '../rotation/source/plan.ts';
 
 type Request = Omit<PlanOperationRequest, '$typeName'> & Partial<Pick<CreateOperationRequest, 'approvedNodes'>>;
 
@@ -77,7 +78,7 @@ export function planResponse(
   { value, blocked, workloads, spec }: RotationPlan,
   more: readonly Note[],
 ): PlanOperationResponse {
-  const { targets, nodes, reboots, keys, lastBackupAt } = value;
+  const { targets, nodes, reboots, keys, lastBackupAt, source } = value;
   const outages = value.outages.map(({ what, times, aboutMsEach }) => ({
     service: what,
     times,
@@ -110,6 +111,7 @@ export function planResponse(
       notes: all,
       lastBackupAt: lastBackupAt === null ? undefined : timestampFromMs(Date.parse(lastBackupAt)),
       pointOfNoReturn: value.pointOfNoReturn,
+      source: source && { name: source.name, fingerprint: source.fingerprint, details: sourceLines(source).slice(1) },
       approvedNodes: value.compromised ? nodes.map(({ name, address }) => ({ name, address })) : [],
       blocker: blocked?.message ?? '',
       advice: blocked?.possible ? 'Leave those secrets out. Nothing was changed.' : (blocked?.advice ?? ''),

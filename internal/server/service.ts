@@ -25,6 +25,7 @@ import { accessNotes, clientNotes } from './clients.ts';
 import { createSlots, type Slots } from './limits.ts';
 import { clusterMessage, operationMessage, operationResponse, policyMessage } from './messages.ts';
 import { checkReviewed, planResponse, requestOf, staleCopyNotes } from './plan.ts';
+import { requestWithSource } from './source.ts';
 import { watchCluster, watchClusters, watchOperation } from './watch.ts';
 
 export interface ServiceOptions {
@@ -143,7 +144,7 @@ function lifecycle(shared: Shared) {
     async planOperation(request, context) {
       const call = await gate.admit(request, context, RIGHTS.PlanOperation);
       using live = connect(shared, call, context);
-      const plan = await planRotation(live, requestOf(request, settleMs));
+      const plan = await planRotation(live, await requestWithSource(call, requestOf(request, settleMs), request));
       return planResponse(plan, [
         ...accessNotes(plan.observation.access),
         ...(await clientNotes(live, shared.connections, plan.value.targets)),
@@ -153,7 +154,7 @@ function lifecycle(shared: Shared) {
     async createOperation(request, context) {
       const call = await gate.admit(request, context, RIGHTS.CreateOperation);
       using live = connect(shared, call, context);
-      const asked = requestOf(request, settleMs);
+      const asked = await requestWithSource(call, requestOf(request, settleMs), request);
       const plan = await planRotation(live, asked);
       checkReviewed(plan.value, request);
       // TalosOperations share a namespace with those of other clusters, and a name has at most 63 characters.

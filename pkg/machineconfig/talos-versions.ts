@@ -89,6 +89,8 @@ export const TALOS_FEATURES = {
   etcdDocuments: { since: 15 },
 
   // Behaviour
+  /** Talos reads PKCS #8 keys, and a worker can use a Talos CA that is not Ed25519. */
+  anyKeyType: { since: 11 },
   /** In metal mode, the API does not show the STATE partition. */
   hiddenState: { since: 12 },
   /** A dry run cancels the rollback of a trial. */

@@ -34,6 +34,7 @@ Take an etcd snapshot first (ichor etcd backup now).
 
 Examples:
   ichor cluster rotate --dir prod --all --compromised
+  ichor cluster rotate --dir prod --to next.sops.yaml
   ichor cluster rotate --dir prod --only talos-token,bootstrap-token`,
   argument: { name: '[NAME]', summary: 'the TalosCluster, or the cluster name that the nodes must report' },
   options: [
@@ -43,6 +44,12 @@ Examples:
       summary: `comma-separated secrets to rotate: ${TARGETS.join(', ')}`,
       isList: true,
       listOf: TARGETS,
+    },
+    {
+      flags: '--to <source>',
+      summary:
+        'rotate the secrets that differ to those of your own bundle: FILE[#NAME], - for standard input, or secret/NAME[#KEY] with the controller',
+      completes: 'file',
     },
     {
       flags: '--compromised',

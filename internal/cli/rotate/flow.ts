@@ -26,6 +26,7 @@ import { secondsOf } from '../keys/request.ts';
 import { commandFor, expectedName, openTarget, type Target } from '../open-target.ts';
 import { refuseOwnFile } from '../own-files.ts';
 import { type MetricsFile, openMetricsFile } from '../progress/metrics-file.ts';
+import { requestWithSource } from '../source/request.ts';
 import { checkRunOptions } from './check-options.ts';
 import { dryRunText } from './dry-run-text.ts';
 import { notDue } from './not-due.ts';
@@ -43,8 +44,8 @@ import { summaryOf } from './summary.ts';
 export async function rotate(invocation: Invocation, command: RotateCommand): Promise<ExitName> {
   const { options, environment, output } = invocation;
   const { clock } = environment;
-  const request = readRequest(command, options, environment.workingDirectory);
-  if (request.rotation?.compromised) checkLeakOptions(request);
+  const asked = readRequest(command, options, environment.workingDirectory);
+  if (asked.rotation?.compromised) checkLeakOptions(asked);
   const age = text(options, 'ifOlderThan');
   const leastAgeMs = age === undefined ? 0 : secondsOf('--if-older-than', age) * 1_000;
   const isDryRun = flag(options, 'dryRun');
@@ -56,8 +57,10 @@ export async function rotate(invocation: Invocation, command: RotateCommand): Pr
   await checkRunOptions(invocation, cluster);
   await checkSealing(store);
   using view = createClusterView({ store, connections: await environment.connections(), clock });
-  const starting = { cluster, view, request };
   const underWay = await operationUnderWay(store);
+  const request = await requestWithSource(invocation, cluster, asked, underWay);
+  if (request === undefined) return 'ok';
+  const starting = { cluster, view, request };
   const skipped =
     !underWay && leastAgeMs > 0 && notDue(request, await store.listOperations(), { now: clock.now(), leastAgeMs });
   if (skipped) {
@@ -158,7 +161,11 @@ async function showPlan(
   const isThorough = flag(options, 'dryRun') || Boolean(plan.spec.waitForClientsSeconds) || compromised;
   const connections = await environment.connections();
   const clients = await previewClients({ view, clock }, { connections, targets, isThorough });
-  const { staleCopies, lines: staleLines, annotations } = await staleCopiesFor('plan', invocation, cluster);
+  const {
+    staleCopies,
+    lines: staleLines,
+    annotations,
+  } = await staleCopiesFor('plan', invocation, cluster, { spec: plan.spec });
   const heading = await clusterHeading(cluster, view);
   output.say(`${heading}\n${planText(plan, { verbose: output.verbose, clients, staleLines })}`);
   const json = { ...planJson(request.command, plan), clients, access: plan.observation.access, staleCopies };

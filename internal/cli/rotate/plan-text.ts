@@ -4,6 +4,7 @@ import type { RotationPlan } from '../../operations/plan/plan.ts';
 import { someNames } from '../../rotation/names.ts';
 import { noteText, type Rank } from '../../rotation/notes.ts';
 import type { Plan } from '../../rotation/plan.ts';
+import { sourceLines } from '../../rotation/source/plan.ts';
 import { accessLines, previewLines } from '../clients/text.ts';
 import { duration } from '../progress/render.ts';
 import { checkLines, podsLine, stepLines } from './plan-details.ts';
@@ -30,6 +31,7 @@ export function planText(plan: RotationPlan, extras: PlanExtras): string {
   return [
     head,
     ...stageLines(value, verbose),
+    ...(value.source ? sourceLines(value.source) : []),
     ...keyLines(plan),
     ...nodeLines(value),
     ...warnings,

@@ -62,7 +62,7 @@ function targetsOf(command: RotateCommand, options: OptionValues): readonly Targ
 export function checkNewRequest(request: RotationRequest): void {
   const { command, targets, approveNodes, keys = {} } = request;
   if (command === 'rotate' && targets === undefined)
-    throw new CliError('usage', 'choose the secrets to rotate with --all or --only');
+    throw new CliError('usage', 'choose the secrets to rotate with --all, --only or --to');
   if (approveNodes !== undefined) throw new CliError('usage', '--approve-node: no rotation is in progress');
   const spec = specOf(request);
   if (tracksOf(spec).includes('keys'))

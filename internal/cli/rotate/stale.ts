@@ -1,8 +1,7 @@
 import { existsSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
-import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { shellQuote, trackedByGit, visibleToGit } from '../../../pkg/files/index.ts';
-import { COPIES_ELSEWHERE, staleAnnotations, staleCopiesOf } from '../../operations/stale-copies.ts';
+import { COPIES_ELSEWHERE, type Rotation, staleAnnotations, staleCopiesOf } from '../../operations/stale-copies.ts';
 import { documentPath } from '../../store/directory/document-files.ts';
 import { BUNDLE_NAMES, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
 import type { Invocation } from '../command.ts';
@@ -27,10 +26,10 @@ export async function staleCopiesFor(
   part: keyof typeof HEADINGS,
   invocation: Pick<Invocation, 'options' | 'output'>,
   target: Target,
-  completed?: TalosOperation,
+  rotation?: Rotation,
 ): Promise<StaleCopies> {
   const isLocal = target.kind === 'directory';
-  const local = isLocal ? await staleCopiesOf(target.store, completed) : [];
+  const local = isLocal ? await staleCopiesOf(target.store, rotation) : [];
   const staleCopies = [...local, COPIES_ELSEWHERE].map(({ what, refresh, export: file }) => ({
     what,
     refresh,

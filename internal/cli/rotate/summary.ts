@@ -3,6 +3,7 @@ import { type Completion, completionOf } from '../../operations/completion.ts';
 import { nextSteps } from '../../operations/next-steps.ts';
 import { type SecretRow, secretRows } from '../../operations/report/secret-rows.ts';
 import type { RotateCommand } from '../../operations/request.ts';
+import { sourceOutcome } from '../../operations/source/outcome.ts';
 import { NOT_ROTATED } from '../../rotation/keys/plan.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { readEvidence } from '../../store/evidence.ts';
@@ -49,14 +50,17 @@ export async function summaryOf(
   const secrets = evidence ? secretRows(evidence) : [];
   const { leftToUser = [], oldCredentialUse, accessChanges } = evidence ?? {};
   const { staleCopies, lines } = await staleCopiesFor('summary', invocation, cluster, operation);
+  const source = await sourceOutcome(cluster.store, operation);
   const keys = operation.status.keyRotation;
-  const steps = nextSteps(operation, { merges: cluster.kind === 'directory' }).map(({ text, command: words }) => {
-    const suggest = words?.startsWith('cluster bundle-export') ? storeCommandFor : commandFor;
-    return words === undefined ? text : `${text}: ${suggest(invocation, cluster, words)}`;
-  });
+  const steps = nextSteps(operation, { merges: cluster.kind === 'directory', source }).map(
+    ({ text, command: words }) => {
+      const suggest = words?.startsWith('cluster bundle-export') ? storeCommandFor : commandFor;
+      return words === undefined ? text : `${text}: ${suggest(invocation, cluster, words)}`;
+    },
+  );
   return {
     value: {
-      ...{ ...completion, secrets, leftToUser, staleCopies },
+      ...{ ...completion, secrets, leftToUser, staleCopies, source },
       ...(accessChanges && { oldCredentialUse, accessChanges }),
       ...(command === 'rotate-key' && { notRotated: NOT_ROTATED }),
     },

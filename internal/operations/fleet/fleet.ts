@@ -3,6 +3,7 @@ import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
 import type { PolicyClusterStatus } from '../../../api/v1alpha1/resources/index.ts';
 import { replacementsOf } from '../../engine/report/evidence.ts';
 import type { ClusterStore } from '../../store/index.ts';
+import type { KubernetesStore } from '../../store/kubernetes/index.ts';
 import type { CredentialFiles } from '../handoff/credential-files.ts';
 import { isUnderWay } from '../operations.ts';
 import type { StaleCopy } from '../stale-copies.ts';
@@ -31,6 +32,8 @@ export interface FleetCluster extends ClusterRef {
   readonly store: ClusterStore;
   /** The Secret that holds the bundle, in Kubernetes. */
   readonly bundleSecret?: string;
+  /** Reads a bundle to rotate to from a Secret, in Kubernetes. */
+  readonly readSource?: KubernetesStore['readSource'];
   /** The credentials that a hand-off updates, in a directory. */
   readonly files?: CredentialFiles;
   overview(): Promise<ClusterOverview>;

@@ -99,6 +99,7 @@ function openCluster(
     cluster: name,
     store,
     bundleSecret: resource.spec.bundleSecretRef.name,
+    readSource: store.readSource,
     overview: async () =>
       overviewOf(findCluster(clusters, resource.metadata), operations(), findingsByCluster(policies.list())),
     staleCopies: async () => [COPIES_ELSEWHERE],

@@ -5,6 +5,7 @@ import {
   type Target,
   targetsOfOperation,
 } from '../../../api/v1alpha1/index.ts';
+import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { targetsOf } from '../../rotation/ca/needs.ts';
 import type { Blocker } from '../../rotation/decision.ts';
 import { passesByItself } from '../../rotation/hold.ts';
@@ -13,6 +14,7 @@ import type { Observation } from '../../rotation/observation.ts';
 import { type Plan, planFor } from '../../rotation/plan.ts';
 import { type RefusedTarget, refusedTargets, startBlocker } from '../../rotation/refused-targets.ts';
 import { remediesFor } from '../../rotation/remedies/index.ts';
+import { sourceNotes } from '../../rotation/source/plan.ts';
 import { keyContextOf } from '../../rotation/tracks.ts';
 import type { StaleWorkload } from '../../rotation/workloads/model.ts';
 import { readBackups } from '../../store/backup-catalog.ts';
@@ -49,6 +51,8 @@ export interface RotationPlan {
       }
     | undefined;
   readonly observation: Observation;
+  /** The bundle to rotate to. It holds secrets. */
+  readonly source?: SecretsBundle | undefined;
   /** The pods that have loaded the current Kubernetes CA. */
   readonly podsToRestart: readonly PodsToRestart[];
   /** The workloads that hold the current Kubernetes CA or a token of the current key. */
@@ -85,6 +89,10 @@ export async function planRotation(cluster: ClusterContext, request: RotationReq
   const reboots = plan.reboots.atMost > 0;
   const found = [
     ...notes('risk', ...expiryWarnings((await store.readState()).bundle, clock.now())),
+    ...sourceNotes(
+      observation,
+      (dependents.pods ?? []).map(({ owner }) => owner),
+    ),
     ...plan.notes,
     ...notes('risk', ...untestedTalosWarnings(machines), ...(storage?.warnings ?? [])),
     ...notes('risk', ...(reboots ? await drainWarnings(view, observation) : [])),
@@ -109,6 +117,7 @@ export async function planRotation(cluster: ClusterContext, request: RotationReq
     },
     blocked: blocker && refusal(blocker, observation, plan.targets, problem ? [] : refused),
     observation,
+    source: request.source,
     podsToRestart: dependents.pods ?? [],
     workloads,
   };
@@ -119,9 +128,10 @@ async function observeForPlan({ view, clock }: ClusterContext, request: Rotation
   // Fails with the cause if no control plane answers. rotate-ca was released with a refusal for that.
   if (request.command !== 'rotate-ca') await view.controlPlanes();
   const operation = draftOperation(specOf(request), clock.now());
-  const first = await view.observe(operation);
+  const first = await view.observe(operation, request.source);
   const blocker = startBlocker(first, settingsOf(request));
-  const observation = blocker !== undefined && passesByItself(blocker) ? await view.observe(operation) : first;
+  const observation =
+    blocker !== undefined && passesByItself(blocker) ? await view.observe(operation, request.source) : first;
   return request.command === 'rotate-ca' ? withRecordedTargets(observation, request) : observation;
 }
 
@@ -147,8 +157,8 @@ function refusal(
   refused: readonly RefusedTarget[],
 ): RotationPlan['blocked'] {
   const possible = targets.filter((target) => !refused.some((each) => each.target === target));
-  // A worker that is off stops only some targets, but it is no limit of the cluster.
-  if (refused.length === 0 || possible.length === 0 || blocker.reason === 'MachineUnknown') {
+  // A worker that is off or a bad source stops only some targets, but neither is a limit of the cluster.
+  if (refused.length === 0 || possible.length === 0 || ['MachineUnknown', 'SourceRefused'].includes(blocker.reason)) {
     const remedies = remediesFor(blocker, observation);
     return { message: blocker.message, advice: adviceText({ ...blocker, remedies }), remedies };
   }

@@ -1,5 +1,5 @@
 import { sourceName, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
-import { parseTalosVersion } from '../../../pkg/machineconfig/index.ts';
+import { TALOS_FEATURES, talosHas } from '../../../pkg/machineconfig/talos-versions.ts';
 import { keyFamily } from '../../../pkg/pki/index.ts';
 import { isKnown } from '../context.ts';
 import type { Blocker } from '../decision.ts';
@@ -8,9 +8,6 @@ import type { SourceProblem, SourceReading } from './model.ts';
 
 /** A kubelet's Lease shows a node's clock to about ten seconds. */
 const CLOCK_RESOLUTION_MS = 15_000;
-
-/** The first Talos minor version that reads PKCS #8 keys, and whose workers can use any type of Talos CA. */
-const ANY_KEY_FROM = 11;
 
 /** Why the operation cannot start with its source bundle. */
 export function sourceIsUsable(observation: Observation): Blocker | undefined {
@@ -51,9 +48,8 @@ function clockProblems({ machines, now }: Observation, { cas }: SourceReading): 
 function versionProblems({ machines }: Observation, { cas, pkcs8 }: SourceReading): SourceProblem[] {
   const talos = cas.find((ca) => ca.target === 'talos' && keyFamily(ca.new) !== keyFamily(ca.old));
   return machines.filter(isKnown).flatMap(({ name, role, talos: { value } }) => {
-    const { major, minor } = parseTalosVersion(value.version);
-    if (major > 1 || minor >= ANY_KEY_FROM) return [];
-    const needs = `needs Talos 1.${ANY_KEY_FROM} or later, and ${name} runs ${value.version}`;
+    if (talosHas(value.version, 'anyKeyType')) return [];
+    const needs = `needs Talos 1.${TALOS_FEATURES.anyKeyType.since} or later, and ${name} runs ${value.version}`;
     const keys = pkcs8.map((key) => ({ ...key, problem: `is labelled PRIVATE KEY (PKCS #8), which ${needs}` }));
     return [
       ...(role === 'controlplane' ? keys : []),

@@ -2,6 +2,7 @@ import { type CaTarget, sourceName, type Target, targetsOfOperation } from '../.
 import { isIntermediate, keyFamily } from '../../../pkg/pki/index.ts';
 import { printable } from '../clients/printable.ts';
 import { someNames } from '../names.ts';
+import { type Note, notes } from '../notes.ts';
 import type { Observation } from '../observation.ts';
 import type { SourceCa } from './model.ts';
 
@@ -57,17 +58,18 @@ export function sourceLines({ name, fingerprint, cas }: SourceFacts): string[] {
 
 /** What to say about a cluster that has only some secrets of a source. */
 export function matchesNeither(source: string, remaining: readonly Target[]): string {
-  return `matches neither its old bundle nor ${source} yet. Apply configs from neither until you have also rotated ${remaining.join(', ')} with --to`;
+  return `matches neither its old bundle nor ${source} yet. Apply configs from neither until you have also rotated ${remaining.join(', ')} to it`;
 }
 
 /** What the user must know before rotating to this source. `workloads` are those that mount kube-root-ca.crt. */
-export function sourceWarnings(observation: Observation, workloads: readonly string[]): string[] {
+export function sourceNotes(observation: Observation, workloads: readonly string[]): Note[] {
   const facts = sourceFacts(observation);
   if (facts === undefined) return [];
   const cas = newCas(observation);
   const intermediates = cas.filter((ca) => isIntermediate(ca.new)).map(({ target }) => target);
   const changesKeyType = cas.some((ca) => ca.target === 'talos' && keyFamily(ca.old) !== keyFamily(ca.new));
-  return [
+  return notes(
+    'risk',
     facts.remaining.length > 0 && `After this run the cluster ${matchesNeither(facts.name, facts.remaining)}.`,
     changesKeyType &&
       observation.machines.some(({ role }) => role === 'worker') &&
@@ -76,5 +78,5 @@ export function sourceWarnings(observation: Observation, workloads: readonly str
       `Every control plane gets the key of an intermediate CA (${intermediates.join(', ')}), and can then issue certificates for anything that trusts its root. The nodes trust only the intermediate.`,
     intermediates.includes('kubernetes') &&
       `Pods get the Kubernetes CA without its root. Go clients accept that; clients that use OpenSSL, Node.js or Python fail from Issuing on.${workloads.length > 0 ? ` Check these workloads, which mount the CA: ${someNames(workloads, 20)}.` : ''}`,
-  ].filter((warning) => warning !== false);
+  );
 }

@@ -137,7 +137,7 @@ describe('ichor cluster rotate', () => {
   });
 
   it.each([
-    ['', 'choose the secrets to rotate with --all or --only'],
+    ['', 'choose the secrets to rotate with --all, --only or --to'],
     [' --only token', 'unknown secret "token"'],
     [' --all --only talos', 'cannot be combined'],
     [' --all --compromised --retain-keys 1', '--compromised cannot be combined with --retain-keys'],

@@ -29,6 +29,11 @@ export function PlanView({ plan }: { plan: Plan }): ReactNode {
           <Lines lines={warnings} />
         </Notice>
       )}
+      {plan.source && (
+        <Notice tone="info" icon="lock" title={`The new secrets come from ${plan.source.name}`}>
+          <Lines lines={[`Fingerprint ${plan.source.fingerprint.slice(0, 16)}`, ...plan.source.details]} />
+        </Notice>
+      )}
       {plan.approvedNodes.length > 0 && (
         <Notice
           tone="warning"

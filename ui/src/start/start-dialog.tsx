@@ -5,11 +5,14 @@ import {
   Dialog,
   DialogTrigger,
   Heading,
+  Input,
+  Label,
   Modal,
   Tab,
   TabList,
   TabPanel,
   Tabs,
+  TextField,
 } from 'react-aria-components';
 import { DEFAULT_CA_TARGETS } from '../../../api/v1alpha1/targets.ts';
 import type { PlanOperationResponse } from '../../../proto/generated/ichor/v1/service_pb.ts';
@@ -34,6 +37,7 @@ interface Choice {
   readonly keys: string[];
   readonly secrets: string[];
   readonly compromised: boolean;
+  readonly sourceSecret: string;
   readonly restartWorkloads: boolean;
 }
 
@@ -44,6 +48,7 @@ interface Reviewed {
     keyTargets: string[];
     targets: string[];
     compromised: boolean;
+    sourceSecret: string;
     restartWorkloads: boolean;
   };
   readonly response: PlanOperationResponse;
@@ -72,6 +77,7 @@ function Steps({ target }: { target: ClusterRef }): ReactNode {
     keys: ['etcd-encryption'],
     secrets: SECRETS.map(({ name }) => name),
     compromised: false,
+    sourceSecret: '',
     restartWorkloads: false,
   });
   const [reviewed, setReviewed] = useState<Reviewed>();
@@ -87,6 +93,7 @@ function Steps({ target }: { target: ClusterRef }): ReactNode {
       keyTargets: choice.kind === 'keys' ? choice.keys : [],
       targets: choice.kind === 'secrets' ? choice.secrets : [],
       compromised,
+      sourceSecret: choice.kind === 'secrets' ? choice.sourceSecret.trim() : '',
       restartWorkloads: affectsPods && choice.restartWorkloads,
     };
     setReviewed({ request, response: await api.planOperation(request) });
@@ -120,6 +127,16 @@ function Steps({ target }: { target: ClusterRef }): ReactNode {
           </CheckboxGroup>
         </TabPanel>
       </Tabs>
+      {choice.kind === 'secrets' && target.namespace !== '' && (
+        <TextField
+          className="field"
+          value={choice.sourceSecret}
+          onChange={(sourceSecret) => setChoice({ ...choice, sourceSecret })}
+        >
+          <Label>Secret with your own bundle (optional)</Label>
+          <Input placeholder="Ichor generates the new secrets" />
+        </TextField>
+      )}
       {choice.kind === 'secrets' && (
         <Checkbox
           title="After a leak"
@@ -164,7 +181,11 @@ function Review({ request, response, onBack }: Reviewed & { onBack: () => void }
   // The focus goes to the top of the plan, so that a second Enter cannot start the rotation.
   useEffect(() => top.current?.focus(), []);
   async function start(): Promise<void> {
-    const { operation } = await api.createOperation({ ...request, approvedNodes: response.plan?.approvedNodes ?? [] });
+    const { operation } = await api.createOperation({
+      ...request,
+      approvedNodes: response.plan?.approvedNodes ?? [],
+      sourceFingerprint: response.plan?.source?.fingerprint ?? '',
+    });
     if (operation !== undefined) navigate(operationPath(operation));
   }
   return (

@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file ichor/v1/plan.proto.
  */
 export const file_ichor_v1_plan: GenFile = /*@__PURE__*/
-  fileDesc("ChNpY2hvci92MS9wbGFuLnByb3RvEghpY2hvci52MSLdAwoEUGxhbhIjCgZzdGFnZXMYASADKAsyEy5pY2hvci52MS5QbGFuU3RhZ2USEwoLbWluX3JlYm9vdHMYAiABKAUSEwoLbWF4X3JlYm9vdHMYAyABKAUSGAoQZHVyYXRpb25fc2Vjb25kcxgEIAEoBRIhCgdvdXRhZ2VzGAUgAygLMhAuaWNob3IudjEuT3V0YWdlEiUKCXdvcmtsb2FkcxgGIAMoCzISLmljaG9yLnYxLldvcmtsb2FkEhAKCHdhcm5pbmdzGAcgAygJEjUKEnBvaW50X29mX25vX3JldHVybhgIIAEoCzIZLmljaG9yLnYxLlBvaW50T2ZOb1JldHVybhIPCgdibG9ja2VyGAkgASgJEg4KBmFkdmljZRgKIAEoCRIYChBkb3dudGltZV9zZWNvbmRzGAsgASgFEi4KDmFwcHJvdmVkX25vZGVzGAwgAygLMhYuaWNob3IudjEuQXBwcm92ZWROb2RlEiEKBW5vdGVzGA0gAygLMhIuaWNob3IudjEuUGxhbk5vdGUSMgoObGFzdF9iYWNrdXBfYXQYDiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhcKD3JlYm9vdHNfd29ya2VycxgPIAEoCCI0CghQbGFuTm90ZRIMCgRyYW5rGAEgASgJEgwKBHRleHQYAiABKAkSDAoEaGludBgDIAEoCSItCgxBcHByb3ZlZE5vZGUSDAoEbmFtZRgBIAEoCRIPCgdhZGRyZXNzGAIgASgJIm8KCVBsYW5TdGFnZRIMCgRuYW1lGAEgASgJEg8KB3N1bW1hcnkYAiABKAkSDwoHcmVib290cxgDIAMoCRIdChBkdXJhdGlvbl9zZWNvbmRzGAQgASgFSACIAQFCEwoRX2R1cmF0aW9uX3NlY29uZHMiPgoGT3V0YWdlEg8KB3NlcnZpY2UYASABKAkSDQoFdGltZXMYAiABKAUSFAoMc2Vjb25kc19lYWNoGAMgASgFIjwKCFdvcmtsb2FkEg0KBW93bmVyGAEgASgJEgwKBHBvZHMYAiABKAUSEwoLcmVzdGFydGFibGUYAyABKAgiLQoPUG9pbnRPZk5vUmV0dXJuEg0KBXN0YWdlGAEgASgJEgsKA3doeRgCIAEoCWIGcHJvdG8z", [file_google_protobuf_timestamp]);
+  fileDesc("ChNpY2hvci92MS9wbGFuLnByb3RvEghpY2hvci52MSKDBAoEUGxhbhIjCgZzdGFnZXMYASADKAsyEy5pY2hvci52MS5QbGFuU3RhZ2USEwoLbWluX3JlYm9vdHMYAiABKAUSEwoLbWF4X3JlYm9vdHMYAyABKAUSGAoQZHVyYXRpb25fc2Vjb25kcxgEIAEoBRIhCgdvdXRhZ2VzGAUgAygLMhAuaWNob3IudjEuT3V0YWdlEiUKCXdvcmtsb2FkcxgGIAMoCzISLmljaG9yLnYxLldvcmtsb2FkEhAKCHdhcm5pbmdzGAcgAygJEjUKEnBvaW50X29mX25vX3JldHVybhgIIAEoCzIZLmljaG9yLnYxLlBvaW50T2ZOb1JldHVybhIPCgdibG9ja2VyGAkgASgJEg4KBmFkdmljZRgKIAEoCRIYChBkb3dudGltZV9zZWNvbmRzGAsgASgFEi4KDmFwcHJvdmVkX25vZGVzGAwgAygLMhYuaWNob3IudjEuQXBwcm92ZWROb2RlEiEKBW5vdGVzGA0gAygLMhIuaWNob3IudjEuUGxhbk5vdGUSMgoObGFzdF9iYWNrdXBfYXQYDiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhcKD3JlYm9vdHNfd29ya2VycxgPIAEoCBIkCgZzb3VyY2UYECABKAsyFC5pY2hvci52MS5QbGFuU291cmNlIkAKClBsYW5Tb3VyY2USDAoEbmFtZRgBIAEoCRITCgtmaW5nZXJwcmludBgCIAEoCRIPCgdkZXRhaWxzGAMgAygJIjQKCFBsYW5Ob3RlEgwKBHJhbmsYASABKAkSDAoEdGV4dBgCIAEoCRIMCgRoaW50GAMgASgJIi0KDEFwcHJvdmVkTm9kZRIMCgRuYW1lGAEgASgJEg8KB2FkZHJlc3MYAiABKAkibwoJUGxhblN0YWdlEgwKBG5hbWUYASABKAkSDwoHc3VtbWFyeRgCIAEoCRIPCgdyZWJvb3RzGAMgAygJEh0KEGR1cmF0aW9uX3NlY29uZHMYBCABKAVIAIgBAUITChFfZHVyYXRpb25fc2Vjb25kcyI+CgZPdXRhZ2USDwoHc2VydmljZRgBIAEoCRINCgV0aW1lcxgCIAEoBRIUCgxzZWNvbmRzX2VhY2gYAyABKAUiPAoIV29ya2xvYWQSDQoFb3duZXIYASABKAkSDAoEcG9kcxgCIAEoBRITCgtyZXN0YXJ0YWJsZRgDIAEoCCItCg9Qb2ludE9mTm9SZXR1cm4SDQoFc3RhZ2UYASABKAkSCwoDd2h5GAIgASgJYgZwcm90bzM", [file_google_protobuf_timestamp]);
 
 /**
  * @generated from message ichor.v1.Plan
@@ -106,6 +106,13 @@ export type Plan = Message<"ichor.v1.Plan"> & {
    * @generated from field: bool reboots_workers = 15;
    */
   rebootsWorkers: boolean;
+
+  /**
+   * Absent if Ichor generates the new secrets.
+   *
+   * @generated from field: ichor.v1.PlanSource source = 16;
+   */
+  source?: PlanSource | undefined;
 };
 
 /**
@@ -114,6 +121,37 @@ export type Plan = Message<"ichor.v1.Plan"> & {
  */
 export const PlanSchema: GenMessage<Plan> = /*@__PURE__*/
   messageDesc(file_ichor_v1_plan, 0);
+
+/**
+ * The bundle that a rotation takes its new secrets from.
+ *
+ * @generated from message ichor.v1.PlanSource
+ */
+export type PlanSource = Message<"ichor.v1.PlanSource"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * @generated from field: string fingerprint = 2;
+   */
+  fingerprint: string;
+
+  /**
+   * The key type, expiry and issuer of each new CA.
+   *
+   * @generated from field: repeated string details = 3;
+   */
+  details: string[];
+};
+
+/**
+ * Describes the message ichor.v1.PlanSource.
+ * Use `create(PlanSourceSchema)` to create a new message.
+ */
+export const PlanSourceSchema: GenMessage<PlanSource> = /*@__PURE__*/
+  messageDesc(file_ichor_v1_plan, 1);
 
 /**
  * @generated from message ichor.v1.PlanNote
@@ -144,7 +182,7 @@ export type PlanNote = Message<"ichor.v1.PlanNote"> & {
  * Use `create(PlanNoteSchema)` to create a new message.
  */
 export const PlanNoteSchema: GenMessage<PlanNote> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_plan, 1);
+  messageDesc(file_ichor_v1_plan, 2);
 
 /**
  * @generated from message ichor.v1.ApprovedNode
@@ -166,7 +204,7 @@ export type ApprovedNode = Message<"ichor.v1.ApprovedNode"> & {
  * Use `create(ApprovedNodeSchema)` to create a new message.
  */
 export const ApprovedNodeSchema: GenMessage<ApprovedNode> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_plan, 2);
+  messageDesc(file_ichor_v1_plan, 3);
 
 /**
  * @generated from message ichor.v1.PlanStage
@@ -202,7 +240,7 @@ export type PlanStage = Message<"ichor.v1.PlanStage"> & {
  * Use `create(PlanStageSchema)` to create a new message.
  */
 export const PlanStageSchema: GenMessage<PlanStage> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_plan, 3);
+  messageDesc(file_ichor_v1_plan, 4);
 
 /**
  * @generated from message ichor.v1.Outage
@@ -229,7 +267,7 @@ export type Outage = Message<"ichor.v1.Outage"> & {
  * Use `create(OutageSchema)` to create a new message.
  */
 export const OutageSchema: GenMessage<Outage> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_plan, 4);
+  messageDesc(file_ichor_v1_plan, 5);
 
 /**
  * A workload that must restart to pick up the new CA or key.
@@ -262,7 +300,7 @@ export type Workload = Message<"ichor.v1.Workload"> & {
  * Use `create(WorkloadSchema)` to create a new message.
  */
 export const WorkloadSchema: GenMessage<Workload> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_plan, 5);
+  messageDesc(file_ichor_v1_plan, 6);
 
 /**
  * A stage in which an operation can no longer be abandoned.
@@ -286,5 +324,5 @@ export type PointOfNoReturn = Message<"ichor.v1.PointOfNoReturn"> & {
  * Use `create(PointOfNoReturnSchema)` to create a new message.
  */
 export const PointOfNoReturnSchema: GenMessage<PointOfNoReturn> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_plan, 6);
+  messageDesc(file_ichor_v1_plan, 7);
 

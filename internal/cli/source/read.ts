@@ -1,0 +1,83 @@
+import { existsSync } from 'node:fs';
+import { basename, resolve } from 'node:path';
+import { RotationSource, sourceName, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { secretsFingerprint } from '../../../pkg/bundle/index.ts';
+import { messageOf } from '../../engine/unknown.ts';
+import type { Source } from '../../operations/source/targets.ts';
+import { printable } from '../../rotation/clients/printable.ts';
+import { readPartialRotation, saveSourceBundle } from '../../store/source-bundle.ts';
+import { openBundleInput, readBundleInput } from '../bundle-input.ts';
+import { CliError } from '../cli-error.ts';
+import type { Invocation } from '../command.ts';
+import type { Target } from '../open-target.ts';
+
+const SECRET_PREFIX = 'secret/';
+
+/** Reads the bundle that `--to` names. `chosen` selects among several bundles, as an earlier run did. */
+export async function readSource(
+  invocation: Invocation,
+  cluster: Target,
+  given: string,
+  chosen?: string,
+): Promise<Source> {
+  const { location, part, isFile } = parse(invocation, given);
+  if (!isFile && location.startsWith(SECRET_PREFIX) && cluster.kind === 'controller') {
+    const secretRef = { name: location.slice(SECRET_PREFIX.length), ...(part !== undefined && { key: part }) };
+    if (!RotationSource.safeParse({ secretRef }).success)
+      throw new CliError('usage', `--to: ${printable(given)} is not of the form secret/NAME or secret/NAME#KEY`);
+    return { bundle: await cluster.store.readSource(secretRef), secretRef };
+  }
+  const { bundle, previous = bundle } = await cluster.store.readState();
+  const { document, source } = await openBundleInput(invocation, await readBundleInput(invocation, '--to', location), {
+    successorOf: previous,
+    resource: part,
+    chosen: chosen ?? (await readPartialRotation(cluster.store, bundle))?.fingerprint,
+  });
+  const resource = source.resource === undefined ? '' : ` (${printable(source.resource)})`;
+  return { bundle: document.bundle, name: labelOf(location) + resource };
+}
+
+/** `FILE#NAME` selects one of several bundles, unless a file has that whole name. */
+function parse({ environment }: Invocation, given: string): { location: string; part?: string; isFile: boolean } {
+  const exists = (name: string): boolean => existsSync(resolve(environment.workingDirectory, name));
+  const at = given.lastIndexOf('#');
+  if (at < 1 || exists(given)) return { location: given, isFile: exists(given) };
+  const location = given.slice(0, at);
+  return { location, part: given.slice(at + 1), isFile: exists(location) };
+}
+
+function labelOf(location: string): string {
+  return location === '-' || /^\/(dev|proc)\//.test(location) ? 'the piped bundle' : printable(basename(location));
+}
+
+/** Errors: `refused` if `--to` names other secrets than the operation started with. */
+export async function checkSameSource(
+  invocation: Invocation,
+  cluster: Target,
+  given: string,
+  { metadata, spec, status }: TalosOperation,
+): Promise<void> {
+  const to = spec.rotation?.to;
+  const refusal = (goal: string): CliError =>
+    new CliError(
+      'refused',
+      `operation ${metadata.name} is already rotating to ${goal}`,
+      'Run the command without --to to finish it first, or abort it. Nothing was changed.',
+    );
+  if (to === undefined) throw refusal('secrets that Ichor generated');
+  const { location } = parse(invocation, given);
+  const isSameName = to.secretRef
+    ? location === SECRET_PREFIX + to.secretRef.name
+    : `${to.name} (`.startsWith(`${labelOf(location)} (`);
+  // The controller has not read its Secret yet.
+  if (to.fingerprint === undefined && isSameName) return;
+  const source = await readSource(invocation, cluster, given, to.fingerprint).catch((error: unknown) => {
+    if (!isSameName) throw error;
+    invocation.output.say(`note: ${messageOf(error)}. Resuming with Ichor's copy of ${sourceName(to)}`);
+  });
+  if (source === undefined) return;
+  if (secretsFingerprint(source.bundle) !== to.fingerprint)
+    throw refusal(`${sourceName(to)} as it was at the start, and --to holds other secrets`);
+  // Restores a copy that was lost before the records were written.
+  if (status.stage === 'Pending' && to.secretRef === undefined) await saveSourceBundle(cluster.store, source.bundle);
+}
