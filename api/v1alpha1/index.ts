@@ -30,6 +30,7 @@ export {
 } from './operation.ts';
 export {
   abandonableAt,
+  adoptsTargets,
   caTargetsOf,
   isRepair,
   operationAbandonable,

@@ -85,6 +85,11 @@ const IS_COMBINED: Readonly<Record<OperationSpec['type'], boolean>> = {
   Repair: false,
 };
 
+/** Whether the record of a deleted operation sets this one's targets. A `Rotation` must name the same ones instead. */
+export function adoptsTargets(spec: OperationSpec): boolean {
+  return !IS_COMBINED[spec.type];
+}
+
 /** Whether deleting an operation abandons it now, or is held until it is complete. */
 export function operationAbandonable(
   operation: Operation,

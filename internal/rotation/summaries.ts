@@ -1,5 +1,7 @@
 import {
+  type CaTarget,
   isRepair,
+  OPERATION_STAGES,
   type OperationSpec,
   type OperationStage,
   type TrackName,
@@ -9,7 +11,22 @@ import { descriptorsOf } from './ca/targets/index.ts';
 
 type Summaries = Readonly<Partial<Record<OperationStage, string>>>;
 
-/** What each track does in each stage of a combined rotation. */
+export type OpenStage = Exclude<OperationStage, 'Done'>;
+
+/** The stages that an operation with these CAs passes through. Join secrets and a repair need only Accepting. */
+export function openStages(spec: OperationSpec, cas: readonly CaTarget[]): OpenStage[] {
+  const hasKeys = tracksOf(spec).includes('keys');
+  const hasOverlap = hasKeys || cas.length > 0;
+  const isNeeded: Partial<Record<OperationStage, boolean>> = {
+    AwaitingCredentials: descriptorsOf(cas).some(({ handOff }) => handOff),
+    Issuing: hasOverlap,
+    Rewriting: hasKeys,
+    Dropping: hasOverlap,
+  };
+  return OPERATION_STAGES.filter((stage) => stage !== 'Done').filter((stage) => isNeeded[stage] ?? true);
+}
+
+/** What each track does in each stage. */
 const SUMMARIES: Readonly<Record<TrackName, Summaries>> = {
   ca: {
     Accepting: 'trust the new CAs',
@@ -32,10 +49,8 @@ const COMMON: Summaries = {
   Finalizing: 'update the bundle and verify that the old secrets are refused',
 };
 
-/** What a combined rotation does in a stage. Empty for a stage that it skips. */
+/** What an operation does in one of its stages. */
 export function stageSummary(spec: OperationSpec, stage: OperationStage): string {
-  const handsOff = descriptorsOf(spec.caRotation?.targets ?? []).some(({ handOff }) => handOff);
-  if (stage === 'AwaitingCredentials' && !handsOff) return '';
   return (
     (isRepair(spec) ? undefined : COMMON[stage]) ??
     tracksOf(spec)

@@ -1,3 +1,4 @@
+import { scanCheck } from '../../rotation/keys/purged.ts';
 import { KEY_STEPS } from '../../../api/v1alpha1/index.ts';
 import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
 import type { BundleReplacements } from '../../../pkg/bundle/index.ts';
@@ -64,7 +65,7 @@ export async function releaseKeys(actor: KeyActor, position: Position): Promise<
     lost.length === 0
       ? 'no encryption key is removed'
       : `etcd holds 0 objects under ${lost.map(cipherLabel).join(', ')}`;
-  const scanned = passed(actor, `Scan of etcd before ${position}`, message, { scannedAt: nowOf(actor) });
+  const scanned = passed(actor, scanCheck(position), message, { scannedAt: nowOf(actor) });
   const pruned = position === 'Before' ? undefined : await pruneOldKeys(actor);
   if (pruned === undefined) return scanned;
   const others = (scanned.patch?.evidence ?? []).filter(({ check }) => check !== PRUNED_KEYS_CHECK);

@@ -1,3 +1,4 @@
+import { tokensCheck } from '../../rotation/keys/purged.ts';
 import type { KeyStep } from '../../../api/v1alpha1/index.ts';
 import { acceptsToken, type KubeClient, latestPodCreation, requestToken } from '../../../pkg/kube/index.ts';
 import { claimsOf, isTokenOf, type ServiceAccountKey, signToken } from '../../../pkg/pki/index.ts';
@@ -32,7 +33,7 @@ export async function verifyTokens(actor: KeyActor, step: KeyStep): Promise<Effe
   const answer = (age: Age): string => `${expected.accepts[age] ? 'accept' : 'reject'} tokens of the ${age} key`;
   const message = `the API servers on ${names} sign with the ${expected.signer} key, ${answer('new')} and ${answer('old')}`;
   const patch = step === 'Promote' ? { signingSince: await switchTime(actor, times) } : {};
-  return passed(actor, `Tokens after ${step}`, message, patch);
+  return passed(actor, tokensCheck(step), message, patch);
 }
 
 /**

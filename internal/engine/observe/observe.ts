@@ -1,5 +1,5 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { isAtLeast } from '../../../api/v1alpha1/index.ts';
+import { isAtLeast, tracksOf } from '../../../api/v1alpha1/index.ts';
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { needsOf } from '../../rotation/ca/needs.ts';
@@ -175,16 +175,9 @@ function isSettled({ status }: TalosOperation, needs: { readonly authentication:
   );
 }
 
-/** A key rotation that fails its preflight has changed no node, and repeats the preflight before it does. */
-const YIELDS_IN_PREFLIGHT: Readonly<Record<TalosOperation['spec']['type'], boolean>> = {
-  CARotation: false,
-  KeyRotation: true,
-  Rotation: false,
-  Repair: false,
-};
-
 function isOther(each: TalosOperation, operation: TalosOperation): boolean {
-  if (YIELDS_IN_PREFLIGHT[each.spec.type] && each.status.stage === 'Pending') return false;
+  // A rotation of keys that fails its preflight has changed no node, and repeats the preflight before it does.
+  if (tracksOf(each.spec).join() === 'keys' && each.status.stage === 'Pending') return false;
   return (
     each.metadata.uid !== operation.metadata.uid && each.status.phase !== 'Completed' && each.status.phase !== 'Pending'
   );

@@ -1,4 +1,5 @@
 import { TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
+import { PURGE_CHECK, scanCheck, tokensCheck } from '../../rotation/keys/purged.ts';
 import type { Evidence } from '../../store/evidence.ts';
 
 /** What was done to check that the old value of one secret is worthless. */
@@ -26,12 +27,12 @@ const HOW: Readonly<Record<Target, string>> = {
 };
 
 /** The checks of the key track that try an old key, the strongest first. */
-const KEY_CHECKS: Readonly<Partial<Record<Target, readonly (readonly [check: RegExp, where: string])[]>>> = {
+const KEY_CHECKS: Readonly<Partial<Record<Target, readonly (readonly [check: string, where: string])[]>>> = {
   'etcd-encryption': [
-    [/^Purge/, 'a new etcd snapshot, with old revisions and free pages'],
-    [/^Scan of etcd before Remove$/, 'the live objects in etcd'],
+    [PURGE_CHECK, 'a new etcd snapshot, with old revisions and free pages'],
+    [scanCheck('Remove'), 'the live objects in etcd'],
   ],
-  'service-account': [[/^Tokens after Remove$/, 'every API server']],
+  'service-account': [[tokensCheck('Remove'), 'every API server']],
 };
 
 /** One row for each of the nine secrets. */
@@ -64,7 +65,7 @@ function resultOf(outcomes: ReadonlySet<string>): SecretRow['result'] {
 
 function checked({ checks }: Pick<Evidence, 'checks'>, target: Target): Finding | undefined {
   for (const [name, where] of KEY_CHECKS[target] ?? []) {
-    const found = checks.find(({ check }) => name.test(check));
+    const found = checks.find(({ check }) => check === name);
     if (found !== undefined) return { result: 'refused', how: HOW[target], where, answer: found.message };
   }
   return undefined;

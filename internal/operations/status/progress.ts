@@ -5,12 +5,12 @@ import {
   type OperationStage,
   operationAbandonable,
   rolloutOf,
-  stagesOf,
   type TalosOperation,
   targetsOfOperation,
   tracksOf,
 } from '../../../api/v1alpha1/index.ts';
 import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
+import { openStages } from '../../rotation/summaries.ts';
 import { isUnderWay } from '../operations.ts';
 
 /** `Stopped`: unfinished, and no process runs it. */
@@ -61,20 +61,14 @@ export function hasHandoff(operation: TalosOperation): boolean {
   return descriptorsOf(targetsOfOperation(operation).filter(isCaTarget)).some(({ handOff }) => handOff);
 }
 
-function passesThrough(operation: TalosOperation, stage: OperationStage): boolean {
-  const tracks = tracksOf(operation.spec);
-  if (stage === 'AwaitingCredentials') return hasHandoff(operation);
-  if (stage === 'Rewriting') return tracks.includes('keys');
-  // Join secrets are replaced in one step, and a repair has only that one.
-  return (stage !== 'Issuing' && stage !== 'Dropping') || tracks.includes('ca') || tracks.includes('keys');
+function stagesPassed(operation: TalosOperation): OperationStage[] {
+  return openStages(operation.spec, targetsOfOperation(operation).filter(isCaTarget));
 }
 
 /** The stages that this operation passes through. */
 export function stageProgressOf(operation: TalosOperation): StageProgress[] {
   const { spec, status } = operation;
-  const stages = stagesOf(operation)
-    .filter((name) => name !== 'Pending' && name !== 'Done')
-    .filter((name) => passesThrough(operation, name));
+  const stages = stagesPassed(operation).filter((name) => name !== 'Pending');
   const final = stages.find(
     (stage) => !operationAbandonable({ spec, status: { ...status, stage, conditions: [] } }).abandonable,
   );
@@ -104,6 +98,7 @@ export function nodeProgressOf(
   const affectsWorkers = descriptorsOf(targetsOfOperation(operation).filter(isCaTarget)).some(
     ({ concerns }) => concerns === 'all',
   );
+  const stages = stagesPassed(operation);
   const current = currentCells(operation, nodes);
   const trouble = troubleOf(operation, nodes);
   // Between two config stages, a node in trouble holds up the next one.
@@ -115,7 +110,7 @@ export function nodeProgressOf(
       if (trouble?.name === name && column === heldUp) return trouble.cell;
       const joins =
         column === 'Accepting' && tracksOf(operation.spec).some((track) => track === 'join' || track === 'repair');
-      if (!passesThrough(operation, column) || (role === 'worker' && !affectsWorkers && !joins)) return 'unaffected';
+      if (!stages.includes(column) || (role === 'worker' && !affectsWorkers && !joins)) return 'unaffected';
       if (column === stage) return current.get(name) ?? 'pending';
       return isAtLeast(stage, column) ? 'done' : 'pending';
     }),

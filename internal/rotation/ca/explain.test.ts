@@ -36,7 +36,7 @@ describe('explain', () => {
       next: [
         {
           stage: 'Finalizing',
-          summary: 'update the bundle, remove the old CAs from Kubernetes and verify that old credentials are rejected',
+          summary: 'update the bundle and verify that the old secrets are refused',
         },
       ],
       history,

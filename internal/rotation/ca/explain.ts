@@ -1,8 +1,8 @@
 import {
   adviceText,
-  CA_STAGES,
+  isCaTarget,
+  targetsOfOperation,
   isAtLeast,
-  OPERATION_STAGES,
   type OperationStage,
   type OperationStatus,
   type Reason,
@@ -11,11 +11,8 @@ import {
 } from '../../../api/v1alpha1/index.ts';
 import { type ConfigChange, type Decision, type Effect, machinesOf } from '../decision.ts';
 import { STEP_WORDS, wordsForKeyEffect } from '../keys/effects.ts';
-import { keyStagesAfter } from '../keys/plan.ts';
 import { USERS_TURN } from '../remedies/index.ts';
-import { stageSummary } from '../summaries.ts';
-import { STAGE_SUMMARIES } from './stages/summaries.ts';
-import { descriptorsOf } from './targets/index.ts';
+import { openStages, stageSummary } from '../summaries.ts';
 
 /** Where an operation stands and why, as data: the one account of a decision in words, which `ichor operation explain` lays out and prints. */
 export interface Explanation {
@@ -87,25 +84,9 @@ function sinceOf({ history, stage }: OperationStatus, reason: Reason): string | 
 }
 
 function nextOf({ spec, status }: TalosOperation): Explanation['next'] {
-  switch (spec.type) {
-    case 'CARotation':
-      return caStagesAfter(status);
-    case 'KeyRotation':
-      return keyStagesAfter(status.stage);
-    case 'Rotation':
-    case 'Repair': {
-      const later = OPERATION_STAGES.filter((name) => !isAtLeast(status.stage, name));
-      return later.map((name) => ({ stage: name, summary: stageSummary(spec, name) })).filter(({ summary }) => summary);
-    }
-  }
-}
-
-function caStagesAfter({ stage, caRotation }: OperationStatus): Explanation['next'] {
-  const handOff = descriptorsOf(caRotation.targets).some((target) => target.handOff);
-  return CA_STAGES.filter((name) => name !== 'Done')
-    .filter((name) => name !== stage && isAtLeast(name, stage))
-    .filter((name) => name !== 'AwaitingCredentials' || handOff || caRotation.targets.length === 0)
-    .map((name) => ({ stage: name, summary: STAGE_SUMMARIES[name] }));
+  return openStages(spec, targetsOfOperation({ spec, status }).filter(isCaTarget))
+    .filter((stage) => !isAtLeast(status.stage, stage))
+    .map((stage) => ({ stage, summary: stageSummary(spec, stage) }));
 }
 
 /** What an effect does, in words. */

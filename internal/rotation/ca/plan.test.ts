@@ -34,7 +34,7 @@ describe('the plan', () => {
       stages: [
         {
           name: 'Pending',
-          summary: 'check the cluster, then generate and store the new CAs',
+          summary: 'check the cluster, then generate and store the new secrets',
           done: false,
           told: [],
           reboots: [],
@@ -44,7 +44,7 @@ describe('the plan', () => {
         },
         {
           name: 'Accepting',
-          summary: 'every node trusts the new CA; the old one still issues certificates',
+          summary: 'trust the new CAs',
           done: false,
           told: [['cp1'], ['cp2'], ['cp3']],
           reboots: ['cp1', 'cp2', 'cp3'],
@@ -54,7 +54,7 @@ describe('the plan', () => {
         },
         {
           name: 'Issuing',
-          summary: 'the new CA issues certificates; the old one is still trusted',
+          summary: 'issue with the new CAs',
           done: false,
           told: [['cp1'], ['cp2'], ['cp3']],
           reboots: ['cp1', 'cp2', 'cp3'],
@@ -64,7 +64,7 @@ describe('the plan', () => {
         },
         {
           name: 'Dropping',
-          summary: 'every node stops trusting the old CA',
+          summary: 'stop trusting the old CAs',
           done: false,
           told: [['cp1'], ['cp2'], ['cp3']],
           reboots: ['cp1', 'cp2', 'cp3'],
@@ -74,7 +74,7 @@ describe('the plan', () => {
         },
         {
           name: 'Finalizing',
-          summary: 'update the bundle, remove the old CAs from Kubernetes and verify that old credentials are rejected',
+          summary: 'update the bundle and verify that the old secrets are refused',
           done: false,
           told: [],
           reboots: [],

@@ -28,7 +28,7 @@ import { type Durations, durationsOf, outagesOf, type PlanOutage, tellMs } from 
 import { isPlanned, settleText } from './plan-settles.ts';
 import { caNotes } from './plan-warnings.ts';
 import { bundleInUse } from './stages/root-ca-bundle.ts';
-import { STAGE_SUMMARIES } from './stages/summaries.ts';
+import { stageSummary } from '../summaries.ts';
 
 /** One stage as it is going to be. */
 export interface PlanStage {
@@ -131,7 +131,7 @@ function planStage(context: Context, name: Exclude<CaStage, 'Done'>, durations: 
     Math.max(0, waits.reduce((sum, wait) => sum + wait.ms, 0) - overlapMs(context, name, durations));
   return {
     name,
-    summary: STAGE_SUMMARIES[name],
+    summary: stageSummary(context.observation.operation.spec, name),
     done: context.stage !== name && isAtLeast(context.stage, name),
     ...(toldFirst === undefined ? {} : { toldFirst }),
     told,

@@ -1,17 +1,15 @@
 import {
-  isAtLeast,
   KEY_STAGES,
   KEY_STEPS,
   type KeyStage,
   type KeyStep,
   type KeyTarget,
-  type OperationStage,
 } from '../../../api/v1alpha1/index.ts';
 import { cipherLabel, type EncryptionLayout, layoutDigest } from '../../../pkg/machineconfig/index.ts';
 import type { Blocker } from '../decision.ts';
 import type { Note } from '../notes.ts';
 import type { KeyContext } from './context.ts';
-import { STEP_WORDS } from './effects.ts';
+import { stageSummary } from '../summaries.ts';
 import type { EncryptionPlan } from './observation.ts';
 import { keyNotes } from './plan-notes.ts';
 import { positionsOf } from './position.ts';
@@ -32,23 +30,6 @@ export const NOT_ROTATED: readonly string[] = [
   'the Kubernetes bootstrap token',
   'the cluster secret',
 ];
-
-/** What each stage of a key rotation does. */
-const KEY_STAGE_SUMMARIES: Readonly<Record<Exclude<KeyStage, 'Done'>, string>> = {
-  Pending: 'check the cluster, then create and store the new keys',
-  Accepting: STEP_WORDS.Add,
-  Issuing: STEP_WORDS.Promote,
-  Rewriting: 'rewrite stored objects and wait for tokens, until nothing needs the old keys',
-  Dropping: STEP_WORDS.Remove,
-  Finalizing: 'verify every API server and update the bundle',
-};
-
-/** The stages that follow one, with what each does. */
-export function keyStagesAfter(current: OperationStage): { readonly stage: KeyStage; readonly summary: string }[] {
-  return KEY_STAGES.filter((stage) => stage !== 'Done')
-    .filter((stage) => !isAtLeast(current, stage))
-    .map((stage) => ({ stage, summary: KEY_STAGE_SUMMARIES[stage] }));
-}
 
 /** The key track's part of a plan. Its fields are the JSON of `rotate-key`. It holds no key. */
 export interface KeyPlan {
@@ -94,7 +75,7 @@ export function planKeys(context: KeyContext): KeyPlan {
     controlPlanes,
     stages: KEY_STAGES.filter((name) => name !== 'Done').map((name) => ({
       name,
-      summary: KEY_STAGE_SUMMARIES[name],
+      summary: stageSummary(observation.operation.spec, name),
       steps: steps.filter((step) => STEP_STAGES[step] === name),
     })),
     ...(encryption && { encryption: encryptionOf(encryption, steps) }),

@@ -32,3 +32,13 @@ export function purged(context: KeyContext): Decision | undefined {
     ? startCleanup(context, `retrying; ${remaining}`, attempt + 1)
     : blockedBy({ reason: 'PurgeIncomplete', message: remaining });
 }
+
+/** The name of the evidence of the scan that precedes the removal of keys. */
+export function scanCheck(position: string): string {
+  return `Scan of etcd before ${position}`;
+}
+
+/** The name of the evidence that the API servers accept or refuse tokens as a step requires. */
+export function tokensCheck(step: string): string {
+  return `Tokens after ${step}`;
+}

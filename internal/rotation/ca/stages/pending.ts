@@ -1,4 +1,4 @@
-import type { OperationSpec } from '../../../../api/v1alpha1/index.ts';
+import { adoptsTargets } from '../../../../api/v1alpha1/index.ts';
 import { type Context, firstBlocker } from '../../context.ts';
 import { type Blocker, blockedBy, type Decision } from '../../decision.ts';
 import { certificatesPass } from '../../gates/certificates-pass.ts';
@@ -29,19 +29,11 @@ export function prepare(context: Context): Decision | undefined {
   return blocker === undefined ? adoption(context, adoptedFrom, ADOPTION_MS) : hold(context, blocker);
 }
 
-/** A rotation of chosen secrets does not silently continue with the CAs of an earlier one's record. */
-const NEEDS_SAME_TARGETS: Readonly<Record<OperationSpec['type'], boolean>> = {
-  CARotation: false,
-  KeyRotation: false,
-  Rotation: true,
-  Repair: false,
-};
-
 /** Why the record of an earlier rotation cannot be adopted. */
 export function sameTargets({ observation, targets }: Context): Blocker | undefined {
-  const { type, caRotation } = observation.operation.spec;
+  const { spec } = observation.operation;
   const held = targets.map(({ name }) => name).join(', ');
-  if (!NEEDS_SAME_TARGETS[type] || caRotation?.targets?.join(', ') === held) return undefined;
-  const message = `rotation.yaml belongs to an unfinished rotation of ${held}; finish it with rotate-ca`;
+  if (adoptsTargets(spec) || spec.caRotation?.targets?.join(', ') === held) return undefined;
+  const message = `rotation.yaml belongs to an unfinished rotation of ${held}; rotate exactly those to finish it`;
   return { reason: 'ForeignOperation', message };
 }
