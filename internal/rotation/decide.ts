@@ -44,15 +44,14 @@ function decideForOthers(observation: Observation, settings: Settings): Decision
 /** Done is written before the records are removed, so a crash between the two ends here. */
 function over(context: Context): Decision {
   const { metadata, status } = context.observation.operation;
-  const open = context.tracks.filter((track) => {
-    const { exists, adoptedFrom } = track.record(context);
+  const open = context.tracks
+    .map((track) => track.record(context))
     // A track that saves last may find the record of a later operation.
-    return exists && (adoptedFrom === undefined || track.isVerified === undefined);
-  });
-  const unsaved = open.filter((track) => !track.record(context).isSaved);
-  if (unsaved.some((track) => track.isVerified === undefined)) {
+    .filter(({ exists, adoptedFrom, verification }) => exists && !(adoptedFrom && verification));
+  const unsaved = open.filter(({ isSaved }) => !isSaved);
+  if (unsaved.some(({ verification }) => verification === undefined)) {
     // Someone restored an older bundle, so only the record has what the nodes use.
-    const names = unsaved.flatMap((track) => track.targets(context)).join(', ');
+    const names = unsaved.flatMap(({ targets }) => targets).join(', ');
     return blockedBy({
       reason: 'BundleMismatch',
       message: `the rotation is done, and secrets.yaml does not hold its new secrets (${names}); Ichor keeps the record until it does`,

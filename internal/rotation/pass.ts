@@ -5,6 +5,7 @@ import {
   type Context,
   controlPlanes,
   firstBlocker,
+  firstDecision,
   isKnown,
   type KnownMachine,
   timestamp,
@@ -58,8 +59,11 @@ function passControlPlanes(context: Context): Decision | undefined {
   return gate === undefined ? apply(context, [next]) : hold(context, gate);
 }
 
+/** A node with an earlier config may still have a restart ahead of it. Where a track can tell, it must have loaded that config. */
 function unsettled(context: Context, machine: KnownMachine): Blocker | undefined {
-  return isCutOff(context, machine) ? undefined : askTracks(context, (track) => track.unsettled?.(context, machine));
+  const tracks = context.tracks.filter((track) => track.unloaded !== undefined);
+  if (tracks.length === 0 || isCutOff(context, machine)) return undefined;
+  return unproved({ ...context, tracks, status: { ...context.status, applied: [] } }, machine);
 }
 
 /**
@@ -109,11 +113,13 @@ function isAnyPlaneAlong(context: Context): boolean {
 
 /** One apply for each node, with the changes of every track in `part`. */
 export function apply(context: Context, machines: readonly KnownMachine[], part: Context = context): Decision {
-  const concerned = part.tracks.filter((track) => machines.some((machine) => track.change(part, machine)));
-  const before = askTracks({ ...part, tracks: concerned }, (track) => track.beforeApply?.(part));
+  const changes = machines.flatMap((machine) => changesFor(part, machine));
+  const before = firstDecision(
+    changes.flatMap((change) => change.before ?? []),
+    part,
+  );
   if (before !== undefined) return before;
   const names = machines.map((machine) => machine.name);
-  const changes = machines.flatMap((machine) => changesFor(part, machine));
   const [first] = changes;
   if (first === undefined) throw new Error(`${names.join(', ')} needs no change`);
   return {

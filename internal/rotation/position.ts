@@ -60,7 +60,7 @@ export function furthestStage(context: Context): OperationStage {
 export function abandonableNow(context: Context): Abandonable & { readonly stage: OperationStage } {
   const { spec, status } = context.observation.operation;
   const stage = furthestStage(context);
-  const targets = context.tracks.flatMap((track) => track.targets(context));
+  const targets = context.tracks.flatMap((track) => track.record(context).targets);
   return { ...operationAbandonable({ spec, status: { ...status, stage } }, targets), stage };
 }
 

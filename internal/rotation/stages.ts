@@ -12,9 +12,8 @@ import { pass } from './pass.ts';
 import { roll } from './reboot/roll.ts';
 import { rollUnlessServed } from './reboot/roll-unless-served.ts';
 import { sourceIsUsable } from './source/gate.ts';
+import { type OpenStage, openStages } from './summaries.ts';
 import { askTracks } from './track.ts';
-
-type OpenStage = Exclude<OperationStage, 'Done'>;
 
 const ROLLOUT: readonly Step[] = [pass, roll, proved, settled];
 const ISSUING: readonly Step[] = [alongside, pass, rollUnlessServed, proved, settled];
@@ -37,11 +36,10 @@ export function runStage(context: Context, stage: OpenStage): Decision {
 }
 
 /** The stages that this operation passes through, without Done. */
-export function stagesFor(context: Context): OpenStage[] {
-  return OPERATION_STAGES.filter((stage) => stage !== 'Done').filter(
-    (stage) =>
-      ['Pending', 'Accepting', 'Finalizing'].includes(stage) ||
-      context.tracks.some((track) => track.needs(context, stage)),
+export function stagesFor({ observation, targets }: Context): OpenStage[] {
+  return openStages(
+    observation.operation.spec,
+    targets.map(({ name }) => name),
   );
 }
 
@@ -61,7 +59,7 @@ export function start(context: Context): Decision {
     return enter(context, first);
   return blockedBy({
     reason: 'ForeignOperation',
-    message: 'an earlier rotation of only some of these targets is unfinished; finish it with rotate-ca or rotate-key',
+    message: 'an earlier rotation of only some of these targets is unfinished; rotate exactly those to finish it',
   });
 }
 
@@ -111,14 +109,14 @@ function mostUrgent(decisions: readonly (Decision | undefined)[]): Decision | un
 }
 
 function saved(context: Context): Decision | undefined {
-  const { tracks } = context;
-  const isDue = tracks.every((track) => track.isVerified?.(context) ?? true);
-  return isDue && tracks.some((track) => !track.record(context).isSaved) ? replaceBundle(context) : undefined;
+  const records = context.tracks.map((track) => track.record(context));
+  const isDue = records.every(({ verification }) => verification !== 'pending');
+  return isDue && records.some(({ isSaved }) => !isSaved) ? replaceBundle(context) : undefined;
 }
 
 /** The decision to write the new secrets of every track to the bundle, in one step. */
 export function replaceBundle(context: Context): Decision {
-  const names = context.tracks.flatMap((track) => track.targets(context)).join(', ');
+  const names = context.tracks.flatMap((track) => track.record(context).targets).join(', ');
   return {
     kind: 'act',
     effect: { kind: 'replace-bundle' },
@@ -129,7 +127,7 @@ export function replaceBundle(context: Context): Decision {
 
 /** After the last verification no gate applies, so a node that is lost now cannot keep the operation from completing. */
 function finalRollout(context: Context): Decision | undefined {
-  const isVerified = context.tracks.every((track) => track.isVerified?.(context) ?? false);
+  const isVerified = context.tracks.every((track) => track.record(context).verification === 'passed');
   return isVerified ? undefined : firstDecision(ROLLOUT, context);
 }
 

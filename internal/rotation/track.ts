@@ -20,6 +20,8 @@ export interface Change extends Impact {
   readonly message: (nodes: string) => string;
   /** The node is more than one step behind, so it goes first. */
   readonly isLagging: boolean;
+  /** The last step before the apply. */
+  readonly before?: Step;
   /** Written before the apply. */
   readonly mark?: (nodes: readonly string[]) => StatusPatch;
 }
@@ -40,11 +42,14 @@ export interface BootChange {
 
 /** The state of the record in which a track keeps its new secrets until the bundle has them. */
 export interface RecordState {
+  readonly targets: readonly Target[];
   readonly exists: boolean;
   /** The uid of the operation that wrote it, if that was another one. */
   readonly adoptedFrom?: string | undefined;
   /** Whether the bundle holds the new secrets. */
   readonly isSaved: boolean;
+  /** Set if the bundle is replaced only after the last verification. Otherwise it is replaced as Finalizing starts. */
+  readonly verification?: 'pending' | 'passed';
   /** Why it cannot be used: it is damaged, missing, or holds other secrets than this operation started with. */
   readonly problem?: Blocker | undefined;
 }
@@ -54,10 +59,7 @@ export interface RecordState {
  * (stages.ts) and one rollout (pass.ts). Every method is pure.
  */
 export interface Track {
-  targets(context: Context): readonly Target[];
   record(context: Context): RecordState;
-  /** Whether it needs this stage. Accepting and Finalizing always run. */
-  needs(context: Context, stage: OperationStage): boolean;
   /** Whether any of its changes replaces kube-apiserver. */
   restartsApiServer(context: Context): boolean;
 
@@ -82,10 +84,6 @@ export interface Track {
   bootChange?(context: Context, node: KnownMachine): BootChange | undefined;
   /** The part of the operation that workers get before the remaining control planes, if there is one now. */
   workersFirst?(context: Context): Context | undefined;
-  /** Why a control plane that awaits a change may still have a restart ahead of it. */
-  unsettled?(context: Context, node: KnownMachine): Blocker | undefined;
-  /** The last step before a node gets this track's change. */
-  beforeApply?: Step;
   /** What Talos has rendered on the node in place of the expected secrets. */
   unrendered(context: Context, node: KnownMachine): string | undefined;
   /** What the node's restarted processes use in place of the expected secrets. */
@@ -99,11 +97,6 @@ export interface Track {
   readonly stageGates: readonly Gate[];
   /** What else the stage needs once every node is verified: waits, probes, the rewrite. */
   settle: Step;
-  /**
-   * For a track that is verified before the bundle is replaced: whether it has been. Other tracks are saved at the start
-   * of Finalizing and verified afterwards.
-   */
-  isVerified?(context: Context): boolean;
   /** The last checks and clean-up, after the bundle is replaced. */
   conclude: Step;
   /** The result, for the operation's last message. */

@@ -1,4 +1,3 @@
-import { scanCheck } from '../../rotation/keys/purged.ts';
 import { KEY_STEPS } from '../../../api/v1alpha1/index.ts';
 import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
 import type { BundleReplacements } from '../../../pkg/bundle/index.ts';
@@ -11,6 +10,7 @@ import {
 } from '../../../pkg/machineconfig/index.ts';
 import { ciphersOf, includesCipher } from '../../rotation/keys/adopt.ts';
 import { PRUNED_KEYS_CHECK } from '../../rotation/keys/key-files.ts';
+import { scanCheck } from '../../rotation/keys/purged.ts';
 import { writerFor } from '../../rotation/keys/resources.ts';
 import { finalLayout, keysLost, layoutAt, needsPatch, type Position } from '../../rotation/keys/route.ts';
 import { startOf } from '../../rotation/keys/steps.ts';

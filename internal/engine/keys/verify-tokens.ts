@@ -1,7 +1,7 @@
-import { tokensCheck } from '../../rotation/keys/purged.ts';
 import type { KeyStep } from '../../../api/v1alpha1/index.ts';
 import { acceptsToken, type KubeClient, latestPodCreation, requestToken } from '../../../pkg/kube/index.ts';
 import { claimsOf, isTokenOf, type ServiceAccountKey, signToken } from '../../../pkg/pki/index.ts';
+import { tokensCheck } from '../../rotation/keys/purged.ts';
 import { signerStage } from '../../rotation/keys/signer.ts';
 import type { EffectResult } from '../track.ts';
 import { type KeyActor, passed, storedRecord } from './actor.ts';

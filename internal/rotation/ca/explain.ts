@@ -1,13 +1,13 @@
 import {
   adviceText,
-  isCaTarget,
-  targetsOfOperation,
   isAtLeast,
+  isCaTarget,
   type OperationStage,
   type OperationStatus,
   type Reason,
   type Remedy,
   type TalosOperation,
+  targetsOfOperation,
 } from '../../../api/v1alpha1/index.ts';
 import { type ConfigChange, type Decision, type Effect, machinesOf } from '../decision.ts';
 import { STEP_WORDS, wordsForKeyEffect } from '../keys/effects.ts';

@@ -22,13 +22,13 @@ import { BEFORE_CHANGE, BEFORE_REBOOT, GATE_TEXTS, gatesOfStart, STAGE_PROVED } 
 import { noteText } from '../notes.ts';
 import type { Observation } from '../observation.ts';
 import { drainsNodes } from '../reboot/drain-policy.ts';
+import { stageSummary } from '../summaries.ts';
 import { contextOf } from '../tracks.ts';
 import { droppedFirstByWorkers } from './behind.ts';
 import { type Durations, durationsOf, outagesOf, type PlanOutage, tellMs } from './plan-durations.ts';
 import { isPlanned, settleText } from './plan-settles.ts';
 import { caNotes } from './plan-warnings.ts';
 import { bundleInUse } from './stages/root-ca-bundle.ts';
-import { stageSummary } from '../summaries.ts';
 
 /** One stage as it is going to be. */
 export interface PlanStage {

@@ -17,13 +17,16 @@ import { descriptorsOf } from './targets/index.ts';
 
 /** The four certificate authorities. What differs between them is in `targets/`. */
 export const caTrack: Track = {
-  targets: ({ targets }) => targets.map(({ name }) => name),
   record(context) {
     const { material, adoptedFrom, bundleReplaced } = context.observation.store;
-    return { exists: material !== undefined, adoptedFrom, isSaved: bundleReplaced, problem: recordIsKept(context) };
+    return {
+      targets: context.targets.map(({ name }) => name),
+      exists: material !== undefined,
+      adoptedFrom,
+      isSaved: bundleReplaced,
+      problem: recordIsKept(context),
+    };
   },
-  needs: (context, stage) =>
-    stage === 'AwaitingCredentials' ? anyTarget(context, (target) => target.handOff) : stage !== 'Rewriting',
   restartsApiServer: (context) => anyTarget(context, (target) => target.restartsApiServer),
   preflight: (context) => sameTargets(context) ?? preflight(context),
   prepare,

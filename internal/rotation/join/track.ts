@@ -30,9 +30,7 @@ const ADOPTION_MS = 100_000;
  * node gets the new ones in Accepting, and they are never rolled back.
  */
 export const joinTrack: Track = {
-  targets: ({ observation }) => joinTargets(observation),
   record: recordState,
-  needs: () => false,
   restartsApiServer: ({ observation }) => anyOf(joinTargets(observation), (each) => each.restartsKubernetes),
   preflight,
   prepare(context) {
@@ -76,9 +74,10 @@ function recordState(context: Context): RecordState {
   const problem = message === undefined ? undefined : ({ reason: 'RecordLost', message } as const);
   const secrets = status.joinRotation?.secrets ?? [];
   const isSaved = secrets.length > 0 && secrets.every((each) => bundle[each.name] === each.new);
-  if (record === undefined) return { exists: false, isSaved, problem };
+  const targets = joinTargets(context.observation);
+  if (record === undefined) return { targets, exists: false, isSaved, problem };
   const adoptedFrom = record.owner === metadata.uid ? undefined : (record.owner ?? 'unknown');
-  return { exists: true, adoptedFrom, isSaved, problem };
+  return { targets, exists: true, adoptedFrom, isSaved, problem };
 }
 
 function whyLost(context: Context): string | undefined {

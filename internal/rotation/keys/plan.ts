@@ -1,15 +1,9 @@
-import {
-  KEY_STAGES,
-  KEY_STEPS,
-  type KeyStage,
-  type KeyStep,
-  type KeyTarget,
-} from '../../../api/v1alpha1/index.ts';
+import { KEY_STAGES, KEY_STEPS, type KeyStage, type KeyStep, type KeyTarget } from '../../../api/v1alpha1/index.ts';
 import { cipherLabel, type EncryptionLayout, layoutDigest } from '../../../pkg/machineconfig/index.ts';
 import type { Blocker } from '../decision.ts';
 import type { Note } from '../notes.ts';
-import type { KeyContext } from './context.ts';
 import { stageSummary } from '../summaries.ts';
+import type { KeyContext } from './context.ts';
 import type { EncryptionPlan } from './observation.ts';
 import { keyNotes } from './plan-notes.ts';
 import { positionsOf } from './position.ts';

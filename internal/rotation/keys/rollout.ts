@@ -1,8 +1,8 @@
 import type { Reason } from '../../../api/v1alpha1/index.ts';
 import { type Context, elapsedSince, type KnownMachine } from '../context.ts';
-import { type Blocker, blockedBy, type Decision, PROVING_RECHECK_MS, type StatusPatch, waitFor } from '../decision.ts';
+import { blockedBy, type Decision, PROVING_RECHECK_MS, type StatusPatch, waitFor } from '../decision.ts';
 import { sinceLastChange } from '../hold.ts';
-import { lastApply, unproved } from '../proof.ts';
+import { lastApply } from '../proof.ts';
 import type { Change, Track } from '../track.ts';
 import { type KeyContext, type KeyNode, keysOf, perform } from './context.ts';
 import { STEP_WORDS } from './effects.ts';
@@ -27,17 +27,13 @@ export const UNVERIFIED: StatusPatch = { convergedAt: undefined, storageVerified
 /** How long a scan of etcd permits the removal of keys. etcd may be restored from a backup during a long pause. */
 const SCAN_VALID_MS = 300_000;
 
-type Rollout = Required<
-  Pick<Track, 'restartsApiServer' | 'change' | 'unsettled' | 'beforeApply' | 'unrendered' | 'unloaded' | 'awaitNode'>
->;
+type Rollout = Required<Pick<Track, 'restartsApiServer' | 'change' | 'unrendered' | 'unloaded' | 'awaitNode'>>;
 
 /** The key track's part in the rollout, for the position that the control planes must reach. */
 export function rolloutTo(goalOf: (context: KeyContext) => Position): Rollout {
   return {
     restartsApiServer: () => true,
     change: onNode((keys, node) => changeOf(keys, node, goalOf(keys))),
-    unsettled,
-    beforeApply: (context) => release(keysOf(context), goalOf(keysOf(context))),
     unrendered: onNode(({ targets }, { keys: { value } }) =>
       changesEncryption(targets) && value.file.known && value.file.value.layoutDigest !== value.layoutDigest
         ? 'Talos has not written the encryption config yet'
@@ -88,14 +84,9 @@ function changeOf(context: KeyContext, node: KeyNode, goal: Position): Change | 
     isLagging,
     // An API server that lacks a key in use, or that the new config has broken, only recovers through another config.
     isCutOff: !isReady && !mayBeRestarting && (isSuperseded || !indexes.includes(previous)),
+    before: () => release(context, goal),
     mark: () => ({ ...UNVERIFIED, ...(!isRemoval(goal) && { rewrite: undefined }) }),
   };
-}
-
-/** A node with an earlier config may still have a restart ahead of it, so its API server must have loaded that config. */
-function unsettled(context: Context, machine: KnownMachine): Blocker | undefined {
-  const tracks = context.tracks.filter((track) => track.unsettled === unsettled);
-  return unproved({ ...context, tracks, status: { ...context.status, applied: [] } }, machine);
 }
 
 function release({ record, shared, status }: KeyContext, position: Position): Decision | undefined {

@@ -25,9 +25,7 @@ const ADOPTION_MS = 100_000;
 /** The etcd encryption key and the service-account key. Their configs are the steps in `steps.ts`. */
 export const keyTrack: Track = {
   ...rolloutTo(({ step }) => step),
-  targets: (context) => keysOf(context).targets,
   record: (context) => recordState(keysOf(context)),
-  needs: (_context, stage) => stage !== 'AwaitingCredentials',
   preflight: (context) => preflight(keysOf(context)),
   prepare: asStep(prepare),
   reached: (context) => STEP_STAGES[stepOfNodes(keysOf(context)) ?? 'Add'],
@@ -36,7 +34,6 @@ export const keyTrack: Track = {
   explain: (context, decision) => withUnreadableNamed(keysOf(context), decision),
   stageGates: [],
   settle: asStep(settleStep),
-  isVerified: (context) => keysOf(context).status.verifiedAt !== undefined,
   conclude: asStep((keys) => removeFixture(keys, 'ReplacingBundle')),
   outcome(context) {
     const { status } = keysOf(context);
@@ -56,10 +53,12 @@ function recordState(context: KeyContext): RecordState {
   const { observation, record, status } = context;
   const message = whyLost(context);
   const problem: Blocker | undefined = message === undefined ? undefined : { reason: 'RecordLost', message };
-  if (record === undefined) return { exists: false, isSaved: false, problem };
+  const verification = status.verifiedAt === undefined ? 'pending' : 'passed';
+  const state = { targets: context.targets, verification, problem } as const;
+  if (record === undefined) return { ...state, exists: false, isSaved: false };
   const isOurs = record.owner === observation.operation.metadata.uid;
   const isSaved = record.bundleReplaced && status.saved === true;
-  return { exists: true, adoptedFrom: isOurs ? undefined : (record.owner ?? 'unknown'), isSaved, problem };
+  return { ...state, exists: true, adoptedFrom: isOurs ? undefined : (record.owner ?? 'unknown'), isSaved };
 }
 
 function whyLost({ observation, record, status }: KeyContext): string | undefined {

@@ -50,7 +50,7 @@ export function remainsOf(context: Context, { name, memberID }: RetireRequest): 
 /** Whether the operation has verified its result, so that a lost node no longer matters to it. */
 function isPastNodes(context: Context): boolean {
   const isFinalizing = context.stage === 'Finalizing' || context.stage === 'Done';
-  return isFinalizing && context.tracks.every((track) => track.isVerified?.(context) ?? false);
+  return isFinalizing && context.tracks.every((track) => track.record(context).verification === 'passed');
 }
 
 /** Why a control plane cannot be retired now. */

@@ -33,9 +33,7 @@ import { appliedInBoot, change, LOAD_MS, loadingOn, unrendered } from './restore
 
 /** Brings the nodes back to the bundle. It replaces no secret, and does all of its work in Accepting. */
 export const repairTrack: Track = {
-  targets: () => [],
-  record: () => ({ exists: false, isSaved: true }),
-  needs: () => false,
+  record: () => ({ targets: [], exists: false, isSaved: true, verification: 'passed' }),
   restartsApiServer: () => true,
   preflight(context) {
     const objection = secretObjection(context);
@@ -49,20 +47,14 @@ export const repairTrack: Track = {
       : undefined,
   alongside: (context) =>
     firstDecision([repairable, recordKept, revokeEarly, loaded, reconnect, rejoinKubelet, rebootDown], context),
-  change,
-  bootChange,
-  beforeApply(context) {
-    const blocker = nothingStaged(context);
-    // A node that was just reconnected may still be saving its config.
-    return (
-      blocker &&
-      (context.status.applied.length > 0 && sinceLastChange(context) < LOAD_MS ? waitFor : blockedBy)(blocker)
-    );
+  change(context, node) {
+    const due = change(context, node);
+    return due && { ...due, before: unstaged };
   },
+  bootChange,
   unrendered,
   stageGates: [],
   settle: (context) => firstDecision([revokeTokens, resetAuthentication, rootCaBundleRemoved], context),
-  isVerified: () => true,
   conclude: () => undefined,
   outcome(context) {
     const skipped = needingReboot(context).map(({ name }) => name);
@@ -200,4 +192,11 @@ function resetAuthentication(context: Context): Decision | undefined {
   if (oldPublishedCas(context).length === 0) return undefined;
   const { uid } = authentication.value;
   return { kind: 'act', effect: { kind: 'reset-authentication', uid }, reason, message: `resetting ${name}` };
+}
+
+function unstaged(context: Context): Decision | undefined {
+  const blocker = nothingStaged(context);
+  // A node that was just reconnected may still be saving its config.
+  const maySettle = context.status.applied.length > 0 && sinceLastChange(context) < LOAD_MS;
+  return blocker && (maySettle ? waitFor : blockedBy)(blocker);
 }
