@@ -32,6 +32,14 @@ describe('bundlePartsOf', () => {
     },
   );
 
+  it('names the document that a later Talos may have moved a secret to', async () => {
+    const config = aConfig({ material: await someMaterial() }).replace(/^ +token: .*\n/m, '');
+
+    assert.throws(() => bundlePartsOf(`${config}---\nkind: FutureConfig\njoinToken: abc\n`, 'cp1'), {
+      message: /machine\.token.*it may be in FutureConfig, which this version of Ichor cannot read/,
+    });
+  });
+
   it('refuses a worker', async () => {
     const config = aMachineConfig({ role: 'worker', material: await someMaterial() });
 

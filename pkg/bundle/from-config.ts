@@ -14,7 +14,7 @@ type Tree = Readonly<Record<string, unknown>>;
 
 /**
  * Takes every secret of a cluster out of the configuration of one of its control
- * planes, in the single-document shape, the typed documents of Talos 1.14, or a
+ * planes, in the single-document shape, the typed documents of Talos 1.14 and 1.15, or a
  * mix of both. Only what the configuration signs with is taken, never what it
  * merely accepts.
  *
@@ -76,7 +76,7 @@ function createSource(config: string, file: string, midRotation = false): Source
     return value === undefined ? undefined : Buffer.from(value, 'base64').toString('utf8');
   };
   const missing = (paths: readonly string[]): BundleError =>
-    new BundleError('missing', { path: file, field: paths.join(' or ') }, 'is missing');
+    new BundleError('missing', { path: file, field: paths.join(' or ') }, `is missing${unknownHomes(root)}`);
   return {
     text,
     pem: decoded,
@@ -106,6 +106,19 @@ function createSource(config: string, file: string, midRotation = false): Source
       throw missing(paths);
     },
   };
+}
+
+/** The kinds of document that this file reads. */
+const HOMES =
+  /^(machine|cluster|Kube(APIServerCA|AggregatorCA|ServiceAccount|EtcdEncryption)Config|(DiscoveryIdentity|EtcdCA)Config)$/;
+
+/** Names the other documents that look as if a later Talos had moved a secret there. */
+function unknownHomes(root: Tree): string {
+  const kinds = Object.entries(root)
+    .filter(([kind, value]) => isTree(value) && /^\w+$/.test(kind) && !HOMES.test(kind))
+    .filter(([, value]) => Object.keys(Object(value)).some((key) => /^(issuingCA|\w*(token|secret))$/i.test(key)))
+    .map(([kind]) => kind);
+  return kinds.length === 0 ? '' : `; it may be in ${kinds.join(' or ')}, which this version of Ichor cannot read`;
 }
 
 /** All documents as one tree: the old one at its top, each typed one below its kind. */

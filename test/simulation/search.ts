@@ -9,11 +9,13 @@ import { plain, shortened, swarm, TARGET_SETS, TOPOLOGIES } from './scenarios.ts
 import { shrink } from './shrink.ts';
 import { storyOf } from './story.ts';
 import { failuresOf } from './verdict.ts';
+import { nextTalosSwarm } from './version-scenarios.ts';
 
 const SWARMS: Readonly<Record<string, (seed: number) => Scenario>> = {
   ca: swarm,
   keys: keySwarm,
   combined: rotationSwarm,
+  'talos-1.15': nextTalosSwarm,
 };
 
 /** Searches for a run that breaks a property; `kill-mutants.ts` shows that it would find one. See `docs/development/fault-search.md`. */

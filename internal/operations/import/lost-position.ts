@@ -122,7 +122,8 @@ function casOf(view: MachineConfigView, target: CaTarget): Certificate[] {
 /** What a node works with. A rotation cannot start while that differs from the bundle and is not a known stray. */
 function usedOn(node: Node, target: Target): string[] {
   const { view, config } = node;
-  if (target === 'etcd') return casOf(view, target).map(({ fingerprint }) => fingerprint);
+  if (target === 'etcd')
+    return casOf(view, target).flatMap((ca) => (view.etcd?.accepted?.includes(ca) ? [] : ca.fingerprint));
   if (isCa(target)) {
     const { issuing } = (target === 'kubernetes-aggregator' ? view.aggregator : view[target]) ?? {};
     return issuing ? [issuing.fingerprint] : [];

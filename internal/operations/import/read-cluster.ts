@@ -8,7 +8,12 @@ import {
   type SecretsBundle,
 } from '../../../pkg/bundle/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
-import { isOmniEndpoint, type MachineConfigView, readMachineConfig } from '../../../pkg/machineconfig/index.ts';
+import {
+  type CaView,
+  isOmniEndpoint,
+  type MachineConfigView,
+  readMachineConfig,
+} from '../../../pkg/machineconfig/index.ts';
 import { issueLeaf, talosAdminProfile } from '../../../pkg/pki/index.ts';
 import { addressOfEndpoint, isTalosError, proxyOfContext } from '../../../pkg/talos/index.ts';
 import type { LostRotation } from '../../store/lost-rotation.ts';
@@ -124,8 +129,8 @@ function secretsIn(config: string, where: string, midRotation: boolean): Secrets
 
 /** An extra accepted CA may belong to a rotation or be there on purpose. They look alike, so it is only a warning. */
 function extraCas(view: MachineConfigView, address: string): string[] {
-  return (['talos', 'kubernetes', 'aggregator'] as const).flatMap((target) => {
-    const { accepted = [], issuing } = view[target] ?? {};
+  return (['talos', 'kubernetes', 'etcd', 'aggregator'] as const).flatMap((target) => {
+    const { accepted = [], issuing }: Partial<Pick<CaView, 'accepted' | 'issuing'>> = view[target] ?? {};
     return accepted
       .filter(({ fingerprint }) => fingerprint !== issuing?.fingerprint)
       .map(

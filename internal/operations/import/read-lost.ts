@@ -45,7 +45,9 @@ export async function readLostRotationFrom(
     const { machines, incomplete } = await listMachines(session, [], target.context.endpoints.map(addressOfEndpoint));
     const planes = machines.filter(({ role }) => role === 'controlplane');
     const claim = planes.length === 0 ? undefined : await readingOf(() => session.anyKube(planes, readClaim));
-    const hasTwoEtcdCas = (first.view.etcd?.bundle.length ?? 0) > 1;
+    // An entry in the accepted list of EtcdCAConfig may be the user's, as with the other CAs.
+    const { bundle = [], accepted = [] } = first.view.etcd ?? {};
+    const hasTwoEtcdCas = bundle.length - accepted.length > 1;
     if (!claim?.known) {
       const why = claim?.message ?? incomplete ?? 'Kubernetes lists no control plane';
       if (!hasTwoEtcdCas) return { warnings: [`could not check for an unfinished rotation: ${why}`] };

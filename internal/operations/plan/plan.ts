@@ -9,6 +9,7 @@ import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { targetsOf } from '../../rotation/ca/needs.ts';
 import type { Blocker } from '../../rotation/decision.ts';
 import { passesByItself } from '../../rotation/hold.ts';
+import { newerTalosWarnings } from '../../rotation/newer-talos.ts';
 import { notes, ranked } from '../../rotation/notes.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { type Plan, planFor } from '../../rotation/plan.ts';
@@ -26,7 +27,7 @@ import { type RotationRequest, settingsOf, specOf } from '../request.ts';
 import { workloadNotes } from '../workloads/plan.ts';
 import { drainWarnings } from './drain-warnings.ts';
 import { expiryWarnings } from './expiry-warnings.ts';
-import { SLOW_BOOT_WARNING, untestedTalosWarnings } from './hardware-warnings.ts';
+import { SLOW_BOOT_WARNING } from './hardware-warnings.ts';
 import { dependentsOf, type PodsToRestart } from './in-cluster.ts';
 import { measuredDurations } from './measured.ts';
 import { reachabilityNotes } from './reachability.ts';
@@ -94,7 +95,7 @@ export async function planRotation(cluster: ClusterContext, request: RotationReq
       (dependents.pods ?? []).map(({ owner }) => owner),
     ),
     ...plan.notes,
-    ...notes('risk', ...untestedTalosWarnings(machines), ...(storage?.warnings ?? [])),
+    ...notes('risk', ...newerTalosWarnings(observation), ...(storage?.warnings ?? [])),
     ...notes('risk', ...(reboots ? await drainWarnings(view, observation) : [])),
     ...(listed.length > 0 ? await workloadNotes(view, spec, plan.targets.includes('kubernetes'), workloads) : []),
     ...dependents.notes,

@@ -10,6 +10,7 @@ import {
   workers,
 } from '../context.ts';
 import { type Blocker, blockedBy, type Decision, waitFor } from '../decision.ts';
+import { etcdCasRestartApiServers } from '../etcd-restart.ts';
 import { everyMachineKnown } from '../gates/every-machine-known.ts';
 import { TAKING_BACK } from '../gates/index.ts';
 import { sinceLastChange } from '../hold.ts';
@@ -227,7 +228,8 @@ const STAGE_OF = { Before: 'Pending', Accepting: 'Accepting' } as const;
 
 /** It has what it was told, and its kube-apiserver has not been seen to restart; one that refused it will not restart. */
 function isRestarting(context: Context, machine: MachineObservation): boolean {
-  if (machine.role === 'worker' || !anyTarget(context, (target) => target.restartsApiServer)) return false;
+  const restarts = anyTarget(context, (target) => target.restartsApiServer) || etcdCasRestartApiServers(context);
+  if (machine.role === 'worker' || !restarts) return false;
   const told = context.status.applied.find((each) => each.machine === machine.name);
   if (told === undefined || !isKnown(machine) || told.bootID !== machine.talos.value.bootId) return false;
   if (configStageOf(told.stage) !== standsAt(context, machine)) return false;

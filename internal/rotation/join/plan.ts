@@ -38,7 +38,7 @@ export function joinPlan(context: Context): JoinPlan {
           `With KubeSpan, all nodes try the new cluster identity at once, and ${MESH_INTERRUPTION}. If the tunnels do not come back, Talos restores the old identity. Do not run Ichor on a node or through one. This procedure has been tested only in the simulator.`,
         hasOneTrustd &&
           (isRebooted
-            ? 'After the control plane has the new token, a worker that reboots before its turn has no Talos API and must be reset.'
+            ? 'After the control plane has the new token, a worker that reboots before its turn has no Talos API and must be reset. The same can happen to one that waits for more than 12 hours, so do not leave the rotation paused or blocked.'
             : 'Do not reboot a worker during Accepting. The only control plane changes its Talos token first, and a worker that boots with the other token has no Talos API.'),
       ),
       ...notes(

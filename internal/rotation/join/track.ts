@@ -19,6 +19,7 @@ import { everyNodeRead, noForeignSecrets } from './gates.ts';
 import { startTrial, superviseTrial } from './mesh.ts';
 import { preflight } from './preflight.ts';
 import { anyOf, heldBy, joinOf, joinTargets, nodeJoin, recordOf } from './state.ts';
+import { withStrandingDeadline } from './stranding.ts';
 import { JOIN_DESCRIPTORS } from './targets.ts';
 import { oldTokensRefused, revokeFirst } from './verify.ts';
 
@@ -46,6 +47,7 @@ export const joinTrack: Track = {
     const blocker = everyNodeRead(context) ?? noForeignSecrets(context);
     return blocker && hold(context, blocker);
   },
+  explain: withStrandingDeadline,
   change,
   bootChange,
   workersFirst,

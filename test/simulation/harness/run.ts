@@ -20,7 +20,7 @@ import {
   type ViewFault,
   type ViewFaults,
 } from '../../../internal/simulator/views/view-faults.ts';
-import { createWorld, type World } from '../../../internal/simulator/world.ts';
+import { createWorld, type World, type WorldOptions } from '../../../internal/simulator/world.ts';
 import { afterwards } from './afterwards.ts';
 import { type Aim, aimFaults } from './call-classes.ts';
 import { type Circumstances, mintFor, prepare } from './circumstances.ts';
@@ -35,7 +35,7 @@ export interface Scenario extends Circumstances {
   readonly workers: number;
   readonly targets: readonly CaTarget[];
   readonly talosVersion?: string;
-  readonly shape?: 'legacy' | 'typed';
+  readonly shape?: WorldOptions['shape'];
   readonly spec?: Partial<OperationSpec>;
   readonly faults?: readonly Fault[];
   /** Probability of a fault at every call that `faults` does not name. */

@@ -59,6 +59,18 @@ describe('Talos 1.15', () => {
   });
 });
 
+describe('a node with NTS', () => {
+  it('is not rebooted while NTS fails, although plain NTP works', async () => {
+    const cluster = await aCluster(1);
+    Object.assign(cluster.world.find('cp1').hardware, { timeServers: { 'time.example': true }, ntsFails: true });
+
+    const result = await cluster.ichor('cluster rotate --only etcd --yes');
+
+    exited(result, 'refused');
+    expect(result.stderr).toContain('NTS needs TCP port 4460');
+  });
+});
+
 describe('a document that Ichor does not know', () => {
   const { bundle } = mint.bundle();
 

@@ -1,0 +1,25 @@
+import { expect, it } from 'vitest';
+import { anObservation } from '../../test/builders/rotation.ts';
+import { newerTalosWarnings } from './newer-talos.ts';
+
+const warningsFor = (node, version, targets) =>
+  newerTalosWarnings(anObservation({ targets, except: { [node]: { talos: { version } } } }));
+
+it.each(['1.9.5', '1.14.9'])('says nothing about Talos %s', (version) => {
+  expect(warningsFor('cp1', version, ['talos', 'etcd'])).toEqual([]);
+});
+
+it('says that 1.15 is only simulated, and what it may do to etcd', () => {
+  expect(warningsFor('cp1', '1.15.0-beta.1', ['etcd'])).toEqual([
+    expect.stringMatching(/only in the simulator.*cp1 \(1\.15\.0-beta\.1\)/),
+    expect.stringContaining('may restart etcd'),
+  ]);
+});
+
+it.each(['1.16.0-alpha.0', '2.0.0', 'dirty'])('names the targets that rest on assumptions on Talos %s', (version) => {
+  const [warning, ...others] = warningsFor('w1', version, ['talos', 'etcd']);
+
+  expect(warning).toContain(`newer version: w1 (${version}).`);
+  expect(warning).toMatch(/rest on assumptions\. talos: [^;]*$/);
+  expect(others).toEqual([]);
+});
