@@ -60,7 +60,11 @@ describe('the Active', () => {
     expect([approve(world), world.step(), world.status()?.pair?.phase]).toEqual([['approve a'], [], 'Activating']);
     world.complete();
     expect(world.step()).toEqual([]);
-    expect(world.status()?.pair).toEqual({ role: 'Active', revision: 1, phase: 'Active', checkValue: CHECK_VALUE });
+    const active = { role: 'Active', revision: 1, phase: 'Active', checkValue: CHECK_VALUE };
+    expect(world.status()?.pair).toEqual({ ...active, standbyRevision: 0 });
+    world.reports = peer({ phase: 'Active', activeRevision: 1 });
+    world.step();
+    expect(world.status()?.pair).toEqual({ ...active, standbyRevision: 1 });
   });
 
   it.each([

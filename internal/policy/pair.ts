@@ -37,9 +37,11 @@ export function sideOf(observation: PolicyObservation, tracked: Tracked): Side |
   const common = { role, ...(derivedRevision(status) < clean && { replacesLeakedKey: true }) } as const;
   if (seed === undefined && status.current?.revision === undefined) {
     const { checkValue } = status;
+    const revisions = role === 'Active' ? peers.map(({ activeRevision }) => activeRevision) : [];
+    const standbyRevision = revisions.length > 0 ? Math.min(...revisions) : undefined;
     return {
       ...side,
-      status: { ...common, revision: derivedRevision(status), checkValue, phase: checkValue ? 'Active' : undefined },
+      status: { ...common, standbyRevision, revision: derivedRevision(status), checkValue, phase: checkValue ? 'Active' : undefined },
     };
   }
   const phase = phaseOf(tracked, seed);

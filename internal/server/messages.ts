@@ -25,6 +25,7 @@ import { briefHistory } from '../operations/status/briefly.ts';
 import { type Stop, stageProgressOf, standingOf } from '../operations/status/progress.ts';
 import { clientFields } from './clients.ts';
 import { nodeGrid } from './node-grid.ts';
+import { resultOf } from './result.ts';
 
 function timestampOf(time: string | undefined): Timestamp | undefined {
   return time === undefined ? undefined : timestampFromMs(Date.parse(time));
@@ -116,5 +117,6 @@ export async function operationResponse(
   cluster: FleetCluster,
   operation: TalosOperation,
 ): Promise<{ operation: Operation }> {
-  return { operation: operationMessage(cluster, operation, await cluster.stop(), await cluster.nodes()) };
+  const message = operationMessage(cluster, operation, await cluster.stop(), await cluster.nodes());
+  return { operation: { ...message, result: await resultOf(cluster, operation) } };
 }

@@ -9,6 +9,7 @@ import type {
 import { type ClusterOverview, type FleetCluster, newestFirst } from '../operations/fleet/fleet.ts';
 import { clusterMessage, operationMessage } from './messages.ts';
 import { withActivity } from './node-grid.ts';
+import { resultOf } from './result.ts';
 
 const OPERATION_POLL_MS = 200;
 const CLUSTER_POLL_MS = 500;
@@ -32,7 +33,11 @@ export async function* watchOperation(
     OPERATION_POLL_MS,
     watcher,
   );
-  for await (const state of states) yield state === undefined ? {} : { operation: operationMessage(cluster, ...state) };
+  for await (const state of states) {
+    yield state === undefined
+      ? {}
+      : { operation: { ...operationMessage(cluster, ...state), result: await resultOf(cluster, state[0]) } };
+  }
 }
 
 export async function* watchCluster(

@@ -223,6 +223,7 @@ describe('operations over the API', () => {
 
     const { report } = JSON.parse((await api.getReport(target)).json);
     const { materials } = (await api.getCluster({ cluster })).cluster ?? {};
+    const { result } = (await api.getOperation(target)).operation ?? {};
     await api.deleteOperation(target);
 
     const fingerprint = expect.stringMatching(/^[0-9a-f]{64}$/);
@@ -230,6 +231,8 @@ describe('operations over the API', () => {
     expect(report.replaced[0].old).not.toBe(report.replaced[0].new);
     expect(report.objectsRewritten).toBeGreaterThan(0);
     expect(report.checks).not.toEqual([]);
+    expect(materials?.map(({ fingerprint }) => fingerprint)).toEqual(Array(9).fill(fingerprint));
+    expect(result?.secrets[4]).toMatchObject({ target: 'etcd-encryption', result: 'refused' });
     expect(materials?.[4]).toMatchObject({ fingerprint: report.replaced[0].new, createdAt: expect.anything() });
   });
 

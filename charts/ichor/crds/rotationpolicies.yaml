@@ -725,6 +725,9 @@ spec:
                               - NotPrepared
                               - Mismatch
                               - Unknown
+                          standbyRevision:
+                            description: "On the Active, between revisions: the last one that the Standby reports as completed."
+                            type: integer
                           replacesLeakedKey:
                             description: The current key has leaked, and the next revision removes it.
                             type: boolean

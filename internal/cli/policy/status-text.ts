@@ -36,6 +36,7 @@ function pairText({ name, pair, current }: PolicyClusterStatus): string[] {
     pair.phase && `revision ${pair.revision} is ${pair.phase}`,
     pair.checkValue && `key check value ${pair.checkValue}`,
     pair.replacesLeakedKey && 'the current key has leaked',
+    pair.standbyRevision !== undefined && `the Standby is at revision ${pair.standbyRevision}`,
     pair.standby && current?.approveAt && `timed approval at ${current.approveAt}`,
   ];
   return [`${name}: ${parts.filter(Boolean).join(', ')}`];

@@ -1,22 +1,14 @@
 import { basename } from 'node:path';
-import { CA_TARGETS } from '../../../api/v1alpha1/index.ts';
-import { caOf } from '../../../pkg/bundle/index.ts';
 import { messageOf } from '../../engine/unknown.ts';
 import { createClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { isBundleBackupStale } from '../export/directory.ts';
 import { findOperation } from '../operations.ts';
 import { COPIES_ELSEWHERE, staleCopiesOf } from '../stale-copies.ts';
+import { materialsOf } from '../status/materials.ts';
 import { clusterStatus } from '../status/status.ts';
 import { createDirectoryRunner, type DirectoryOptions } from './directory-runner.ts';
-import {
-  activeOperationOf,
-  type ClusterOverview,
-  type Fleet,
-  type FleetCluster,
-  keyMaterials,
-  type NodeOverview,
-} from './fleet.ts';
+import { activeOperationOf, type ClusterOverview, type Fleet, type FleetCluster, type NodeOverview } from './fleet.ts';
 
 /** What only the nodes can tell. */
 interface Survey extends Pick<ClusterOverview, 'checkedAt' | 'drift' | 'problem'> {
@@ -58,22 +50,13 @@ export function createDirectoryFleet(options: DirectoryOptions): Fleet & AsyncDi
       runner.stop(),
     ]);
     const { checkedAt, drift, problem } = latestSurvey(OVERVIEW_MAX_AGE_MS);
-    const cas = CA_TARGETS.map((target) => {
-      const { fingerprint, notBefore, notAfter } = caOf(bundle, target).certificate;
-      return {
-        target,
-        fingerprint,
-        createdAt: new Date(notBefore).toISOString(),
-        expiresAt: new Date(notAfter).toISOString(),
-      };
-    });
     return {
       namespace: '',
       name,
       checkedAt,
       drift,
       problem,
-      materials: [...cas, ...keyMaterials(operations)],
+      materials: materialsOf(bundle, operations),
       activeOperation: activeOperationOf(operations, stop),
       backupStale: await isBundleBackupStale({ store, directory: store.directory }),
       // Policies need the controller.

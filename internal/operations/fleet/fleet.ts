@@ -1,12 +1,11 @@
-import { KEY_TARGETS, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
-import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
+import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { PolicyClusterStatus } from '../../../api/v1alpha1/resources/index.ts';
-import { replacementsOf } from '../../engine/report/evidence.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import type { KubernetesStore } from '../../store/kubernetes/index.ts';
 import type { CredentialFiles } from '../handoff/credential-files.ts';
 import { isUnderWay } from '../operations.ts';
 import type { StaleCopy } from '../stale-copies.ts';
+import type { Material } from '../status/materials.ts';
 import { type OperationState, type Stop, standingOf } from '../status/progress.ts';
 
 export interface ClusterRef {
@@ -58,13 +57,15 @@ export interface FleetCluster extends ClusterRef {
 export interface ClusterOverview {
   readonly namespace: string;
   readonly name: string;
-  readonly materials: readonly MaterialOverview[];
+  readonly materials: readonly Material[];
   /** When the nodes were last read. Until then, drift is unknown. */
   readonly checkedAt: string | undefined;
   readonly drift: readonly string[];
   readonly problem: string;
   readonly backupStale: boolean;
   readonly nextRunAt?: string | undefined;
+  /** Set for a side of an Active/Standby pair. */
+  readonly pairRole?: string;
   readonly pendingApprovals: readonly PendingApproval[];
   /** The policies that select it and are invalid or blocked on it. */
   readonly policyProblems: readonly { readonly name: string; readonly reason: string; readonly message: string }[];
@@ -101,31 +102,12 @@ export interface PolicyOverview {
   })[];
 }
 
-export interface MaterialOverview {
-  readonly target: string;
-  readonly fingerprint: string;
-  readonly createdAt: string | undefined;
-  readonly expiresAt?: string;
-}
-
 export interface NodeOverview {
   readonly name: string;
   readonly role: string;
   readonly address: string;
   readonly talosVersion: string;
   readonly problem: string;
-}
-
-/** Keys carry no date, so a key is as old as the last operation that rotated it. */
-export function keyMaterials(operations: readonly TalosOperation[]): MaterialOverview[] {
-  const completed = operations
-    .filter(({ spec, status }) => status.completedAt !== undefined && !keepsKey(spec))
-    .sort(newestFirst);
-  return KEY_TARGETS.map((target) => {
-    const last = completed.find((operation) => targetsOfOperation(operation).includes(target));
-    const replaced = last && replacementsOf(last).find((each) => each.target === target);
-    return { target, fingerprint: replaced?.new ?? '', createdAt: last?.status.completedAt };
-  });
 }
 
 export function activeOperationOf(

@@ -11,14 +11,8 @@ import { type Management, type ObjectName, openKubernetesStore, parseOperation }
 import { OperationError } from '../error.ts';
 import { approveRevision, getPolicy, pendingApproval } from '../policy/approve.ts';
 import { COPIES_ELSEWHERE } from '../stale-copies.ts';
-import {
-  activeOperationOf,
-  type ClusterOverview,
-  type Fleet,
-  type FleetCluster,
-  keyMaterials,
-  type NodeOverview,
-} from './fleet.ts';
+import { undatedMaterials } from '../status/materials.ts';
+import { activeOperationOf, type ClusterOverview, type Fleet, type FleetCluster, type NodeOverview } from './fleet.ts';
 import { findingsByCluster, type PolicyFindings, policyOverview } from './policies.ts';
 
 /** A watched copy of all objects of one type. */
@@ -166,7 +160,7 @@ function overviewOf(
   return {
     namespace,
     name,
-    materials: cas.length === 0 ? [] : [...cas, ...keyMaterials(operations)],
+    materials: cas.length === 0 ? [] : [...cas, ...undatedMaterials(operations)],
     checkedAt: status?.observedAt,
     drift: holding('Drifted').map(({ message }) => message),
     // The active operation is shown separately, and is no fault.

@@ -65,7 +65,7 @@ function approvalOn(policy: RotationPolicy, entry: PolicyClusterStatus): Pending
   return { name: policy.metadata.name, revision: pair.revision, message, approvesAt: current?.approveAt };
 }
 
-export type PolicyFindings = Pick<ClusterOverview, 'nextRunAt' | 'pendingApprovals' | 'policyProblems'>;
+export type PolicyFindings = Pick<ClusterOverview, 'nextRunAt' | 'pairRole' | 'pendingApprovals' | 'policyProblems'>;
 
 /** What the policies say about each cluster, by its `namespace/name`. */
 export function findingsByCluster(policies: readonly RotationPolicy[]): Map<string, PolicyFindings> {
@@ -75,12 +75,18 @@ export function findingsByCluster(policies: readonly RotationPolicy[]): Map<stri
     const ready = problemOf(policy);
     for (const entry of policy.status?.clusters ?? []) {
       const key = `${namespace}/${entry.name}`;
-      const { nextRunAt, pendingApprovals = [], policyProblems = [] } = findings.get(key) ?? {};
+      const {
+        nextRunAt,
+        pairRole = entry.pair?.role,
+        pendingApprovals = [],
+        policyProblems = [],
+      } = findings.get(key) ?? {};
       const approval = approvalOn(policy, entry);
       const own = entry.state === 'Blocked' ? entry : undefined;
       const problem = ready?.reason === 'InvalidPolicy' ? ready : own;
       findings.set(key, {
         nextRunAt: [nextRunAt, entry.nextRun].sort()[0],
+        ...(pairRole && { pairRole }),
         pendingApprovals: approval ? [...pendingApprovals, approval] : pendingApprovals,
         policyProblems: problem
           ? [...policyProblems, { name, reason: problem.reason, message: problem.message }]

@@ -74,22 +74,32 @@ describeReal('ichor ui in Chromium', { programs: ['chromium'] }, () => {
     await using tab = await openTab(browser, ui.url);
     const { page } = tab;
     await page.getByRole('link', { name: 'lab', exact: true }).click();
+    await tab.see('Cluster identity');
+    await tab.inspect('cluster');
     await tab.press('Rotate');
-    await page.getByRole('tab', { name: 'All secrets' }).click();
+    await page.getByText('After a leak').click();
     const boxes = page.getByRole('group', { name: 'Targets' }).getByRole('checkbox', { checked: true });
     await expect.poll(() => boxes.count()).toBe(9);
 
-    await page.getByText('After a leak').click();
+    await page.setViewportSize({ width: 1280, height: 860 });
+    await tab.press('Review plan');
+    await tab.see(/^w1 \(127\./);
+    const last = await page.getByText(/^w1 \(127\./).boundingBox();
+    expect(last.y + last.height).toBeLessThan(860);
+    expect(await page.getByRole('dialog').textContent()).not.toMatch(/--[a-z]/);
+    await tab.inspect('plan-leak');
+    await tab.press('Back');
+
     for (const title of ['Talos API CA', 'Kubernetes API CA', 'etcd CA', 'Aggregator CA', 'Service account key'])
       await page.getByRole('dialog').getByText(title, { exact: true }).click();
     await tab.see('Some secrets are not selected');
     await tab.inspect('start-all');
     await tab.press('Review plan');
     await tab.see(/^w1 \(127\./);
-    await tab.inspect('plan-leak');
     await tab.press('Start rotation');
     await tab.see('Rotation after a leak');
     await tab.see('Report (JSON)');
+    await tab.see('Next steps');
     await tab.inspect('completed-leak');
 
     const { report } = JSON.parse(await readFile(await tab.download('Report (JSON)'), 'utf8'));

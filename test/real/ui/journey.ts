@@ -22,7 +22,7 @@ export async function planAndStart(tab: Tab): Promise<void> {
   ]);
   await tab.inspect('start');
   await page.getByRole('button', { name: 'Review plan' }).press('Enter');
-  await tab.see('Your credentials will be replaced');
+  await tab.see('Every talosconfig signed by the old CA stops working');
   await tab.see('You can abort the rotation until Issuing starts');
   const [warnings, start] = await Promise.all(
     [page.getByText(/^\d+ warnings?$/), page.getByRole('button', { name: 'Start rotation' })].map((each) =>
@@ -62,6 +62,8 @@ export async function finish(
   await tab.press('Cancel');
 
   await tab.see('Report (JSON)');
+  await tab.see('Replaced 2 of 9 secrets');
+  await page.getByRole('row', { name: /Talos API CA.*Refused/ }).waitFor();
   await tab.see('Ichor did not restart');
   await tab.inspect('completed');
   const [json, html] = [await tab.download('Report (JSON)'), await tab.download('Report (HTML)')];

@@ -53,7 +53,7 @@ export function ClusterPage({ target }: { target: ClusterRef }): ReactNode {
             <>
               <Notices cluster={data.cluster} target={target} />
               <Card
-                title="CAs and keys"
+                title="Secrets"
                 aside={
                   data.cluster.nextRunAt && <span className="muted">Next run: {dateTime(data.cluster.nextRunAt)}</span>
                 }

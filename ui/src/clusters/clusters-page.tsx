@@ -28,7 +28,7 @@ export function ClustersPage({ hasNamespaces }: { hasNamespaces: boolean }): Rea
     </>
   );
   return (
-    <Page title="Clusters" subtitle="The age and expiry of every CA and key" actions={hasNamespaces && filters}>
+    <Page title="Clusters" subtitle="The age and expiry of every secret" actions={hasNamespaces && filters}>
       <LoadedList remote={remote} namespace={namespace} label="clusters">
         {(clusters) => <Fleet clusters={clusters} filter={filter.trim().toLowerCase()} />}
       </LoadedList>

@@ -28,7 +28,7 @@ function axisOf(materials: readonly Material[], now: number): Axis {
   return { now, at, years: years.filter((year) => fits(at(Date.UTC(year)))) };
 }
 
-/** The lifetime of every CA and key on one axis: solid up to today, pale up to the expiry. */
+/** The lifetime of every secret on one axis: solid up to today, pale up to the expiry. */
 export function Timeline({
   materials,
   scale = materials,

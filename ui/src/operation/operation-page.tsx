@@ -11,12 +11,13 @@ import { Empty, Page } from '../components/layout.tsx';
 import { Loaded } from '../components/loaded.tsx';
 import { count, dateTime, reasonTitle, span } from '../format.ts';
 import { clusterPath } from '../routes.ts';
-import { hasHandoff, kindOf } from '../targets.ts';
+import { hasHandoff } from '../targets.ts';
 import { Actions } from './actions.tsx';
 import { Clients } from './clients.tsx';
 import { Credentials } from './credentials.tsx';
 import { NodeGrid } from './node-grid.tsx';
 import { History, Replacements, Rewrite, Stepper } from './panels.tsx';
+import { NextSteps, Outcome } from './result.tsx';
 
 export function OperationPage({ target }: { target: OperationRef }): ReactNode {
   const watch = useCallback(
@@ -54,31 +55,33 @@ export function OperationPage({ target }: { target: OperationRef }): ReactNode {
 
 function subtitleOf({ targets, compromised, createdAt, completedAt, requestedBy }: Operation): string {
   return [
-    compromised
-      ? 'Rotation after a leak'
-      : targets.length === 0
-        ? 'Drift repair'
-        : { cas: 'CA rotation', keys: 'Key rotation', secrets: 'Rotation' }[kindOf(targets)],
+    compromised ? 'Rotation after a leak' : targets.length === 0 ? 'Drift repair' : 'Rotation',
     `Started ${dateTime(createdAt)}${requestedBy && ` by ${requestedBy}`}`,
     ...(createdAt && completedAt ? [`Took ${span(timestampMs(completedAt) - timestampMs(createdAt))}`] : []),
   ].join(' · ');
 }
 
 function Progress({ operation, may }: { operation: Operation; may: May }): ReactNode {
-  const { state, stage, reason, message, advice } = operation;
+  const { state, stage, reason, message, advice, result } = operation;
   const isHandoff = stage === 'AwaitingCredentials' && state !== 'Abandoning';
   return (
     <>
       <Stepper operation={operation} />
       <div role="status">
-        <Notice {...lookOf(state)} title={reasonTitle(reason)}>
-          <p>{message}</p>
-          {state !== 'Completed' && reason !== 'AwaitingCredentials' && <p className="muted">{advice}</p>}
-        </Notice>
+        {result ? (
+          <Outcome result={result} />
+        ) : (
+          <Notice {...lookOf(state)} title={reasonTitle(reason)}>
+            <p>{message}</p>
+            {state !== 'Completed' && reason !== 'AwaitingCredentials' && <p className="muted">{advice}</p>}
+          </Notice>
+        )}
       </div>
       {isHandoff && <Credentials operation={operation} may={may} />}
       <div className="columns">
         <div className="stack">
+          {result && <Replacements operation={operation} />}
+          {result && <NextSteps result={result} />}
           {operation.rewrite && <Rewrite progress={operation.rewrite} />}
           <NodeGrid operation={operation} />
           {operation.staleWorkloadCount > 0 && (
@@ -88,7 +91,7 @@ function Progress({ operation, may }: { operation: Operation; may: May }): React
             </Notice>
           )}
           <Clients operation={operation} />
-          <Replacements operation={operation} />
+          {!result && <Replacements operation={operation} />}
           {hasHandoff(operation.stages) && stage !== 'AwaitingCredentials' && state !== 'Abandoning' && (
             <Credentials key={stage} operation={operation} may={may} />
           )}

@@ -6,7 +6,8 @@ import { Icon } from '../components/icon.tsx';
 import { Card } from '../components/layout.tsx';
 import { Paged } from '../components/paged.tsx';
 import { count, dateTime, reasonTitle, timeOfDay, words } from '../format.ts';
-import { kindOf, targetTitle } from '../targets.ts';
+import { targetTitle } from '../targets.ts';
+import { Verdict } from './result.tsx';
 
 export function Stepper({ operation }: { operation: Operation }): ReactNode {
   const tones: Readonly<Record<string, string>> = { done: 'success', current: lookOf(operation.state).tone };
@@ -63,19 +64,21 @@ export function Rewrite({ progress: { rewritten, total } }: { progress: RewriteP
   );
 }
 
-export function Replacements({ operation: { targets, replacements } }: { operation: Operation }): ReactNode {
+export function Replacements({ operation: { targets, replacements, result } }: { operation: Operation }): ReactNode {
+  const shown = result?.secrets.map(({ target }) => target) ?? targets;
   return (
-    <Card title={{ cas: 'Certificate authorities', keys: 'Keys', secrets: 'Secrets' }[kindOf(targets)]}>
+    <Card title="Secrets">
       <table>
         <thead>
           <tr>
             <th>Target</th>
             <th className="wide">Old fingerprint</th>
-            <th>New fingerprint</th>
+            <th className={result && 'wide'}>New fingerprint</th>
+            {result && <th>Old value</th>}
           </tr>
         </thead>
         <tbody>
-          {targets.map((target) => {
+          {shown.map((target) => {
             const found = replacements.find((each) => each.target === target);
             return (
               <tr key={target}>
@@ -83,9 +86,14 @@ export function Replacements({ operation: { targets, replacements } }: { operati
                 <td className="wide muted">
                   <Fingerprint value={found?.oldFingerprint} />
                 </td>
-                <td>
+                <td className={result && 'wide'}>
                   <Fingerprint value={found?.newFingerprint} />
                 </td>
+                {result && (
+                  <td>
+                    <Verdict result={result} target={target} />
+                  </td>
+                )}
               </tr>
             );
           })}

@@ -139,8 +139,16 @@ function ClusterRow({ namespace, cluster }: { namespace: string; cluster: Policy
   );
 }
 
-function Revision({ pair: { revision, phase, checkValue, standby } }: { pair: PairSide }): ReactNode {
-  if (phase === '') return <p className="muted">No revision yet</p>;
+function standbyText({ role, phase, revision, standby, standbyRevision }: PairSide): string {
+  if (standby !== '') return ` · ${STANDBY[standby] ?? standby}`;
+  if (role !== 'Active' || (phase !== '' && phase !== 'Active')) return '';
+  if (standbyRevision === undefined) return ` · ${STANDBY.Unknown}`;
+  return standbyRevision === revision ? ' · The Standby is in step' : ` · The Standby is at revision ${standbyRevision}`;
+}
+
+function Revision({ pair }: { pair: PairSide }): ReactNode {
+  const { revision, phase, checkValue } = pair;
+  if (phase === '') return <p className="muted">No revision yet{standbyText(pair)}</p>;
   return (
     <p className="muted">
       Revision {revision}: {words(phase).toLowerCase()}
@@ -149,7 +157,7 @@ function Revision({ pair: { revision, phase, checkValue, standby } }: { pair: Pa
           {' · '}Key check value <code>{checkValue}</code>
         </>
       )}
-      {standby !== '' && ` · ${STANDBY[standby] ?? standby}`}
+      {standbyText(pair)}
     </p>
   );
 }

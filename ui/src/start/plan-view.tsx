@@ -1,86 +1,103 @@
+import { timestampMs } from '@bufbuild/protobuf/wkt';
 import type { ReactNode } from 'react';
-import type { Plan, PlanStage } from '../../../proto/generated/ichor/v1/plan_pb.ts';
+import { JOIN_TARGETS } from '../../../api/v1alpha1/targets.ts';
+import type { Plan, PlanStage, PointOfNoReturn, Workload } from '../../../proto/generated/ichor/v1/plan_pb.ts';
 import { Badge, Lines, Notice } from '../components/feedback.tsx';
 import { Figures } from '../components/layout.tsx';
 import { count, span, words } from '../format.ts';
 import { hasHandoff } from '../targets.ts';
 
-export function PlanView({ plan }: { plan: Plan }): ReactNode {
-  const { minReboots, maxReboots, downtimeSeconds, outages, workloads, warnings, pointOfNoReturn } = plan;
-
-  return (
-    <>
-      {plan.blocker !== '' && (
+/** What changes, what to check, who is cut off, what is interrupted, and the point of no return. */
+export function PlanView({ plan, targets }: { plan: Plan; targets: readonly string[] }): ReactNode {
+  const { minReboots, maxReboots, downtimeSeconds, workloads, pointOfNoReturn, lastBackupAt } = plan;
+  const texts = (...ranks: string[]): string[] =>
+    plan.notes.filter(({ rank }) => ranks.includes(rank)).map(({ text }) => text);
+  const warnings = texts('risk', 'check');
+  const warningList = warnings.length > 0 && (
+    <Notice tone="warning" title={count(warnings.length, 'warning')}>
+      <Lines lines={warnings} />
+    </Notice>
+  );
+  if (plan.blocker !== '')
+    return (
+      <>
         <Notice tone="danger" title="The rotation cannot start">
           <p>{plan.blocker}</p>
           <p>{plan.advice}</p>
         </Notice>
-      )}
+        {warningList}
+      </>
+    );
+  return (
+    <>
       <Figures
         figures={{
           'Expected duration': span(plan.durationSeconds * 1_000),
           Reboots: minReboots === maxReboots ? `${maxReboots}` : `${minReboots}–${maxReboots}`,
           'API downtime': downtimeSeconds === 0 ? 'None' : span(downtimeSeconds * 1_000),
-          'Workloads to restart': `${workloads.length}`,
+          'Last etcd backup': lastBackupAt ? `${span(Date.now() - timestampMs(lastBackupAt))} ago` : 'None',
         }}
       />
-      {warnings.length > 0 && (
-        <Notice tone="warning" title={count(warnings.length, 'warning')}>
-          <Lines lines={warnings} />
-        </Notice>
+      {plan.approvedNodes.length > 0 && (
+        <div className="plan-nodes">
+          <Notice
+            tone="warning"
+            icon="server"
+            title="Only these nodes get the new secrets. Check that each one is yours."
+          >
+            <Lines lines={plan.approvedNodes.map(({ name, address }) => `${name} (${address})`)} />
+          </Notice>
+        </div>
       )}
       {plan.source && (
         <Notice tone="info" icon="lock" title={`The new secrets come from ${plan.source.name}`}>
           <Lines lines={[`Fingerprint ${plan.source.fingerprint.slice(0, 16)}`, ...plan.source.details]} />
         </Notice>
       )}
-      {plan.approvedNodes.length > 0 && (
-        <Notice
-          tone="warning"
-          icon="server"
-          title="Only these nodes get the new secrets. Check that each one is yours."
-        >
-          <Lines lines={plan.approvedNodes.map(({ name, address }) => `${name} (${address})`)} />
+      {warningList}
+      {texts('lockout').length > 0 && (
+        <Notice tone="info" icon="lock" title="Who is cut off">
+          <Lines lines={texts('lockout')} />
         </Notice>
       )}
+      <Notice tone="neutral" title="Interruptions">
+        <Lines lines={[...interruptions(plan), ...texts('interruption')]} />
+      </Notice>
       <ol className="card plan-stages">
         {plan.stages.map((stage) => (
           <StageRow key={stage.name} stage={stage} isFinal={stage.name === pointOfNoReturn?.stage} />
         ))}
       </ol>
-      {pointOfNoReturn && (
-        <p>
-          You can abort the rotation until {pointOfNoReturn.stage} starts. After that, {pointOfNoReturn.why}.
-        </p>
-      )}
-      {hasHandoff(plan.stages) && (
-        <Notice tone="info" icon="lock" title="Your credentials will be replaced">
-          <p>The rotation waits until you download the new talosconfig and kubeconfig.</p>
-        </Notice>
-      )}
-      {outages.length > 0 && (
-        <Notice tone="warning" icon="clock" title="Temporarily unavailable">
-          <Lines
-            lines={outages.map(
-              ({ service, times, secondsEach }) =>
-                `${service}: ${count(times, 'time')}, about ${span(secondsEach * 1_000)} each`,
-            )}
-          />
-        </Notice>
-      )}
-      {workloads.length > 0 && (
+      {pointOfNoReturn && <p>{abortText(pointOfNoReturn, targets)}</p>}
+      {texts('background').length + workloads.length > 0 && (
         <details>
-          <summary>{count(workloads.length, 'workload')} to restart</summary>
-          <Lines
-            lines={workloads.map(
-              ({ owner, pods, restartable }) =>
-                `${owner} (${count(pods, 'pod')})${restartable ? '' : ': Ichor cannot restart it'}`,
-            )}
-          />
+          <summary>More details</summary>
+          <Lines lines={[...texts('background'), ...workloads.map(workloadText)]} />
         </details>
       )}
     </>
   );
+}
+
+function interruptions({ maxReboots, rebootsWorkers, outages }: Plan): string[] {
+  const nodes = rebootsWorkers ? 'Every node reboots' : 'Only control planes reboot';
+  return [
+    maxReboots === 0 ? 'No node reboots.' : `${nodes}, one at a time.`,
+    ...outages.map(
+      ({ service, times, secondsEach }) =>
+        `Unavailable: ${service}: ${count(times, 'time')}, about ${span(secondsEach * 1_000)} each.`,
+    ),
+  ];
+}
+
+function abortText({ stage, why }: PointOfNoReturn, targets: readonly string[]): string {
+  if (stage === 'Accepting') return `You cannot abort the rotation once it starts: ${why}.`;
+  const except = JOIN_TARGETS.some((target) => targets.includes(target)) ? ' An abort keeps the new join secrets.' : '';
+  return `You can abort the rotation until ${stage} starts. After that, ${why}.${except}`;
+}
+
+function workloadText({ owner, pods, restartable }: Workload): string {
+  return `${owner} (${count(pods, 'pod')}) uses an old CA or token${restartable ? '' : ', and Ichor cannot restart it'}.`;
 }
 
 function StageRow({ stage, isFinal }: { stage: PlanStage; isFinal: boolean }): ReactNode {

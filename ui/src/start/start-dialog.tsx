@@ -1,19 +1,5 @@
 import { type ReactNode, useEffect, useRef, useState } from 'react';
-import {
-  Button,
-  CheckboxGroup,
-  Dialog,
-  DialogTrigger,
-  Heading,
-  Input,
-  Label,
-  Modal,
-  Tab,
-  TabList,
-  TabPanel,
-  Tabs,
-  TextField,
-} from 'react-aria-components';
+import { Button, CheckboxGroup, Dialog, DialogTrigger, Heading, Input, Label, Modal, TextField } from 'react-aria-components';
 import { DEFAULT_CA_TARGETS } from '../../../api/v1alpha1/targets.ts';
 import type { PlanOperationResponse } from '../../../proto/generated/ichor/v1/service_pb.ts';
 import { api, type ClusterRef } from '../api/client.ts';
@@ -22,30 +8,14 @@ import { ActionButton, Checkbox } from '../components/controls.tsx';
 import { Failure, Notice } from '../components/feedback.tsx';
 import { Icon } from '../components/icon.tsx';
 import { navigate, operationPath } from '../routes.ts';
-import { CAS, KEYS, SECRETS, targetList } from '../targets.ts';
+import { SECRETS, targetList } from '../targets.ts';
 import { PlanView } from './plan-view.tsx';
 
-const TABS = {
-  cas: { title: 'Certificate authorities', targets: CAS },
-  keys: { title: 'Keys', targets: KEYS },
-  secrets: { title: 'All secrets', targets: SECRETS },
-} as const;
-
-interface Choice {
-  readonly kind: keyof typeof TABS;
-  readonly cas: string[];
-  readonly keys: string[];
-  readonly secrets: string[];
-  readonly compromised: boolean;
-  readonly sourceSecret: string;
-  readonly restartWorkloads: boolean;
-}
+const ALL = SECRETS.map(({ name }) => name);
 
 /** A plan with the request that produced it: what starts is exactly what was reviewed. */
 interface Reviewed {
   readonly request: ClusterRef & {
-    caTargets: string[];
-    keyTargets: string[];
     targets: string[];
     compromised: boolean;
     sourceSecret: string;
@@ -71,81 +41,44 @@ export function StartButton({ target }: { target: ClusterRef }): ReactNode {
 }
 
 function Steps({ target }: { target: ClusterRef }): ReactNode {
-  const [choice, setChoice] = useState<Choice>({
-    kind: 'cas',
-    cas: [...DEFAULT_CA_TARGETS],
-    keys: ['etcd-encryption'],
-    secrets: SECRETS.map(({ name }) => name),
-    compromised: false,
-    sourceSecret: '',
-    restartWorkloads: false,
-  });
+  const [targets, setTargets] = useState<string[]>([...DEFAULT_CA_TARGETS]);
+  const [compromised, setCompromised] = useState(false);
+  const [restartWorkloads, setRestartWorkloads] = useState(false);
+  const [sourceSecret, setSourceSecret] = useState('');
   const [reviewed, setReviewed] = useState<Reviewed>();
   const action = useAction();
-  const compromised = choice.kind === 'secrets' && choice.compromised;
+  const hasAll = targets.length === ALL.length;
   // After a leak every workload restarts anyway.
-  const affectsPods =
-    !compromised && choice[choice.kind].some((name) => name === 'kubernetes' || name === 'service-account');
+  const affectsPods = !compromised && targets.some((name) => name === 'kubernetes' || name === 'service-account');
   async function plan(): Promise<void> {
-    const request = {
-      ...target,
-      caTargets: choice.kind === 'cas' ? choice.cas : [],
-      keyTargets: choice.kind === 'keys' ? choice.keys : [],
-      targets: choice.kind === 'secrets' ? choice.secrets : [],
-      compromised,
-      sourceSecret: choice.kind === 'secrets' ? choice.sourceSecret.trim() : '',
-      restartWorkloads: affectsPods && choice.restartWorkloads,
-    };
+    const request = { ...target, targets, compromised, sourceSecret: sourceSecret.trim(), restartWorkloads: affectsPods && restartWorkloads };
     setReviewed({ request, response: await api.planOperation(request) });
   }
   if (reviewed !== undefined) return <Review {...reviewed} onBack={() => setReviewed(undefined)} />;
   return (
     <>
       <Heading slot="title">Rotate {target.cluster}</Heading>
-      <Tabs
-        className="stack"
-        selectedKey={choice.kind}
-        onSelectionChange={(key) => setChoice({ ...choice, kind: key as Choice['kind'] })}
-      >
-        <TabList aria-label="What to rotate">
-          {Object.entries(TABS).map(([id, { title }]) => (
-            <Tab key={id} id={id}>
-              {title}
-            </Tab>
-          ))}
-        </TabList>
-        <TabPanel key={choice.kind} id={choice.kind}>
-          <CheckboxGroup
-            aria-label="Targets"
-            className="targets"
-            value={choice[choice.kind]}
-            onChange={(names) => setChoice({ ...choice, [choice.kind]: names })}
-          >
-            {TABS[choice.kind].targets.map(({ name, ...text }) => (
-              <Checkbox key={name} value={name} {...text} />
-            ))}
-          </CheckboxGroup>
-        </TabPanel>
-      </Tabs>
-      {choice.kind === 'secrets' && target.namespace !== '' && (
-        <TextField
-          className="field"
-          value={choice.sourceSecret}
-          onChange={(sourceSecret) => setChoice({ ...choice, sourceSecret })}
-        >
+      <Checkbox
+        title="After a leak"
+        description="Selects all nine secrets, invalidates old tokens, restarts every workload and keeps no copy of the old secrets."
+        isSelected={compromised}
+        onChange={(isSelected) => {
+          setCompromised(isSelected);
+          if (isSelected) setTargets(ALL);
+        }}
+      />
+      <CheckboxGroup aria-label="Targets" className="targets" value={targets} onChange={setTargets}>
+        {SECRETS.map(({ name, ...text }) => (
+          <Checkbox key={name} value={name} {...text} />
+        ))}
+      </CheckboxGroup>
+      {target.namespace !== '' && (
+        <TextField className="field" value={sourceSecret} onChange={setSourceSecret}>
           <Label>Secret with your own bundle (optional)</Label>
           <Input placeholder="Ichor generates the new secrets" />
         </TextField>
       )}
-      {choice.kind === 'secrets' && (
-        <Checkbox
-          title="After a leak"
-          description="Invalidates old tokens at once, restarts every workload and keeps no copy of the old secrets."
-          isSelected={compromised}
-          onChange={(isSelected) => setChoice({ ...choice, compromised: isSelected })}
-        />
-      )}
-      {compromised && choice.secrets.length < SECRETS.length && (
+      {compromised && !hasAll && (
         <Notice tone="warning" title="Some secrets are not selected">
           <p>A leaked secret that stays in place may give access to the new ones.</p>
         </Notice>
@@ -153,21 +86,20 @@ function Steps({ target }: { target: ClusterRef }): ReactNode {
       {affectsPods && (
         <Checkbox
           title="Restart all affected workloads"
-          description={
-            choice.kind !== 'keys'
-              ? 'By default, Ichor restarts only system workloads.'
-              : 'Shortens the wait for old tokens to be replaced.'
-          }
-          isSelected={choice.restartWorkloads}
-          onChange={(restartWorkloads) => setChoice({ ...choice, restartWorkloads })}
+          description="Recommended. By default, Ichor restarts only networking and DNS, and waits for other pods' tokens to be renewed."
+          isSelected={restartWorkloads}
+          onChange={setRestartWorkloads}
         />
       )}
       <Failure error={action.error} />
       <div className="row end">
+        <Button className="button" onPress={() => setTargets(hasAll ? [] : ALL)}>
+          {hasAll ? 'Select none' : 'Select all'}
+        </Button>
         <Button slot="close" className="button">
           Cancel
         </Button>
-        <ActionButton action={action} work={plan} variant="primary" isDisabled={choice[choice.kind].length === 0}>
+        <ActionButton action={action} work={plan} variant="primary" isDisabled={targets.length === 0}>
           Review plan
         </ActionButton>
       </div>
@@ -197,7 +129,7 @@ function Review({ request, response, onBack }: Reviewed & { onBack: () => void }
           {request.compromised && ', after a leak'}
         </p>
       </div>
-      {response.plan && <PlanView plan={response.plan} />}
+      {response.plan && <PlanView plan={response.plan} targets={response.targets} />}
       <div className="stack modal-foot">
         <Failure error={action.error} />
         <div className="row end">

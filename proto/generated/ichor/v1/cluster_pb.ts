@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file ichor/v1/cluster.proto.
  */
 export const file_ichor_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChZpY2hvci92MS9jbHVzdGVyLnByb3RvEghpY2hvci52MSKFAwoHQ2x1c3RlchIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCRIlCgltYXRlcmlhbHMYAyADKAsyEi5pY2hvci52MS5NYXRlcmlhbBINCgVkcmlmdBgEIAMoCRIUCgxiYWNrdXBfc3RhbGUYBSABKAgSLwoLbmV4dF9ydW5fYXQYBiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjQKEXBlbmRpbmdfYXBwcm92YWxzGAcgAygLMhkuaWNob3IudjEuUGVuZGluZ0FwcHJvdmFsEjMKEGFjdGl2ZV9vcGVyYXRpb24YCCABKAsyGS5pY2hvci52MS5BY3RpdmVPcGVyYXRpb24SDwoHcHJvYmxlbRgJIAEoCRIuCgpjaGVja2VkX2F0GAogASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIwCg9wb2xpY3lfcHJvYmxlbXMYCyADKAsyFy5pY2hvci52MS5Qb2xpY3lQcm9ibGVtIj4KDVBvbGljeVByb2JsZW0SDAoEbmFtZRgBIAEoCRIOCgZyZWFzb24YAiABKAkSDwoHbWVzc2FnZRgDIAEoCSKPAQoITWF0ZXJpYWwSDgoGdGFyZ2V0GAEgASgJEhMKC2ZpbmdlcnByaW50GAIgASgJEi4KCmNyZWF0ZWRfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi4KCmV4cGlyZXNfYXQYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wInMKD1BlbmRpbmdBcHByb3ZhbBIMCgRuYW1lGAEgASgJEhAKCHJldmlzaW9uGAIgASgFEg8KB21lc3NhZ2UYAyABKAkSLwoLYXBwcm92ZXNfYXQYBCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIj0KD0FjdGl2ZU9wZXJhdGlvbhIMCgRuYW1lGAEgASgJEg0KBXN0YWdlGAIgASgJEg0KBXN0YXRlGAMgASgJIlsKBE5vZGUSDAoEbmFtZRgBIAEoCRIMCgRyb2xlGAIgASgJEg8KB2FkZHJlc3MYAyABKAkSFQoNdGFsb3NfdmVyc2lvbhgEIAEoCRIPCgdwcm9ibGVtGAUgASgJYgZwcm90bzM", [file_google_protobuf_timestamp]);
+  fileDesc("ChZpY2hvci92MS9jbHVzdGVyLnByb3RvEghpY2hvci52MSKYAwoHQ2x1c3RlchIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCRIlCgltYXRlcmlhbHMYAyADKAsyEi5pY2hvci52MS5NYXRlcmlhbBINCgVkcmlmdBgEIAMoCRIUCgxiYWNrdXBfc3RhbGUYBSABKAgSLwoLbmV4dF9ydW5fYXQYBiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjQKEXBlbmRpbmdfYXBwcm92YWxzGAcgAygLMhkuaWNob3IudjEuUGVuZGluZ0FwcHJvdmFsEjMKEGFjdGl2ZV9vcGVyYXRpb24YCCABKAsyGS5pY2hvci52MS5BY3RpdmVPcGVyYXRpb24SDwoHcHJvYmxlbRgJIAEoCRIuCgpjaGVja2VkX2F0GAogASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIwCg9wb2xpY3lfcHJvYmxlbXMYCyADKAsyFy5pY2hvci52MS5Qb2xpY3lQcm9ibGVtEhEKCXBhaXJfcm9sZRgMIAEoCSI+Cg1Qb2xpY3lQcm9ibGVtEgwKBG5hbWUYASABKAkSDgoGcmVhc29uGAIgASgJEg8KB21lc3NhZ2UYAyABKAkijwEKCE1hdGVyaWFsEg4KBnRhcmdldBgBIAEoCRITCgtmaW5nZXJwcmludBgCIAEoCRIuCgpjcmVhdGVkX2F0GAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIuCgpleHBpcmVzX2F0GAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCJzCg9QZW5kaW5nQXBwcm92YWwSDAoEbmFtZRgBIAEoCRIQCghyZXZpc2lvbhgCIAEoBRIPCgdtZXNzYWdlGAMgASgJEi8KC2FwcHJvdmVzX2F0GAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCI9Cg9BY3RpdmVPcGVyYXRpb24SDAoEbmFtZRgBIAEoCRINCgVzdGFnZRgCIAEoCRINCgVzdGF0ZRgDIAEoCSJbCgROb2RlEgwKBG5hbWUYASABKAkSDAoEcm9sZRgCIAEoCRIPCgdhZGRyZXNzGAMgASgJEhUKDXRhbG9zX3ZlcnNpb24YBCABKAkSDwoHcHJvYmxlbRgFIAEoCWIGcHJvdG8z", [file_google_protobuf_timestamp]);
 
 /**
  * @generated from message ichor.v1.Cluster
@@ -84,6 +84,13 @@ export type Cluster = Message<"ichor.v1.Cluster"> & {
    * @generated from field: repeated ichor.v1.PolicyProblem policy_problems = 11;
    */
   policyProblems: PolicyProblem[];
+
+  /**
+   * For a side of an Active/Standby pair: `Active`, `Standby` or `Unknown`.
+   *
+   * @generated from field: string pair_role = 12;
+   */
+  pairRole: string;
 };
 
 /**
@@ -123,14 +130,12 @@ export const PolicyProblemSchema: GenMessage<PolicyProblem> = /*@__PURE__*/
   messageDesc(file_ichor_v1_cluster, 1);
 
 /**
- * The public facts about one CA or key.
+ * The public facts about one of the nine secrets.
  *
  * @generated from message ichor.v1.Material
  */
 export type Material = Message<"ichor.v1.Material"> & {
   /**
-   * A CA target or a key target.
-   *
    * @generated from field: string target = 1;
    */
   target: string;
@@ -141,14 +146,14 @@ export type Material = Message<"ichor.v1.Material"> & {
   fingerprint: string;
 
   /**
-   * Absent for a key that Ichor has not rotated: keys carry no date.
+   * Only CAs carry a date, so it is absent for another secret that Ichor has not rotated.
    *
    * @generated from field: google.protobuf.Timestamp created_at = 3;
    */
   createdAt?: Timestamp | undefined;
 
   /**
-   * Absent for keys.
+   * Only for CAs.
    *
    * @generated from field: google.protobuf.Timestamp expires_at = 4;
    */

@@ -1,0 +1,20 @@
+import { create } from '@bufbuild/protobuf';
+import { isRepair, type TalosOperation } from '../../api/v1alpha1/index.ts';
+import { type Result, ResultSchema } from '../../proto/generated/ichor/v1/operation_pb.ts';
+import type { FleetCluster } from '../operations/fleet/fleet.ts';
+import { nextSteps } from '../operations/next-steps.ts';
+import { secretRows } from '../operations/report/secret-rows.ts';
+import { readEvidence } from '../store/evidence.ts';
+
+/** The verdicts and next steps of a completed rotation. Without its evidence, the page shows the operation's message. */
+export async function resultOf({ store, files }: FleetCluster, operation: TalosOperation): Promise<Result | undefined> {
+  if (operation.status.phase !== 'Completed' || isRepair(operation.spec)) return undefined;
+  const evidence = await readEvidence(store, operation.metadata.name).catch(() => undefined);
+  if (evidence?.uid !== operation.metadata.uid) return undefined;
+  return create(ResultSchema, {
+    secrets: secretRows(evidence),
+    nextSteps: nextSteps(operation, { merges: files !== undefined }),
+    leftToUser: evidence.leftToUser ?? [],
+    gaps: evidence.gaps ?? [],
+  });
+}

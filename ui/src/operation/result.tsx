@@ -1,0 +1,60 @@
+import type { ReactNode } from 'react';
+import type { Result } from '../../../proto/generated/ichor/v1/operation_pb.ts';
+import { Badge, Lines, Notice, type Tone } from '../components/feedback.tsx';
+import { Card } from '../components/layout.tsx';
+import { count } from '../format.ts';
+
+const VERDICTS: Readonly<Record<string, readonly [Tone, string]>> = {
+  refused: ['success', 'Refused'],
+  indirect: ['info', 'Reported gone by the nodes'],
+  'not verified': ['warning', 'Not tried everywhere'],
+};
+
+/** What happened to the old value of one secret. */
+export function Verdict({ result, target }: { result: Result; target: string }): ReactNode {
+  const { result: verdict = '', how } = result.secrets.find((each) => each.target === target) ?? {};
+  const [tone, text] = VERDICTS[verdict] ?? ['neutral', 'Not rotated'];
+  return (
+    <span title={how && `Checked: ${how}`}>
+      <Badge tone={tone}>{text}</Badge>
+    </span>
+  );
+}
+
+export function Outcome({ result: { secrets, gaps } }: { result: Result }): ReactNode {
+  const rotated = secrets.filter(({ result }) => result !== 'not rotated');
+  const open = rotated.filter(({ result }) => result === 'not verified').length;
+  return (
+    <Notice tone={open > 0 ? 'warning' : 'success'} title={`Replaced ${rotated.length} of ${secrets.length} secrets`}>
+      {open > 0 && <p>{count(open, 'old value')} could not be tried everywhere.</p>}
+      {gaps.length > 0 && <Lines lines={gaps} />}
+    </Notice>
+  );
+}
+
+export function NextSteps({ result: { nextSteps, leftToUser } }: { result: Result }): ReactNode {
+  return (
+    <Card title="Next steps">
+      <div className="padded">
+        <ul className="lines">
+          {nextSteps.map(({ text, command }) => (
+            <li key={text}>
+              {text}
+              {command !== '' && (
+                <>
+                  : <code>ichor {command}</code>
+                </>
+              )}
+            </li>
+          ))}
+        </ul>
+        {leftToUser.length > 0 && (
+          <>
+            <h3>Only you can change</h3>
+            <Lines lines={leftToUser} />
+          </>
+        )}
+      </div>
+    </Card>
+  );
+}
