@@ -14,7 +14,7 @@ export const KEY_REASONS = {
   KeysStored: 'The new keys are stored. No node uses them yet.',
   ReadOnlyDeploy: 'The new keys are being added to the API servers, one at a time, for reading only.',
   WaitingApproval:
-    'Every API server accepts the new keys, and none uses them yet. Approve with ichor cluster rotate-key --approve, or set spec.keyRotation.awaitApproval to false. If a policy created the operation, approve it there.',
+    'Every API server accepts the new keys, and none uses them yet. Approve with ichor cluster rotate --approve, or set spec.keyRotation.awaitApproval to false. If a policy created the operation, approve it there.',
   WritePromote: 'The API servers are switching to the new keys, one at a time.',
   Migrating: 'Stored objects are being rewritten with the new key.',
   MigrationFailed:

@@ -41,7 +41,13 @@ export function sideOf(observation: PolicyObservation, tracked: Tracked): Side |
     const standbyRevision = revisions.length > 0 ? Math.min(...revisions) : undefined;
     return {
       ...side,
-      status: { ...common, standbyRevision, revision: derivedRevision(status), checkValue, phase: checkValue ? 'Active' : undefined },
+      status: {
+        ...common,
+        standbyRevision,
+        revision: derivedRevision(status),
+        checkValue,
+        phase: checkValue ? 'Active' : undefined,
+      },
     };
   }
   const phase = phaseOf(tracked, seed);

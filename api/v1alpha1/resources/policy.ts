@@ -63,7 +63,10 @@ const PairStatus = z.object({
     .enum(['Prepared', 'NotPrepared', 'Mismatch', 'Unknown'])
     .optional()
     .describe('On the Active, until approval: what the Standby reports.'),
-  standbyRevision: z.int().optional().describe('On the Active, between revisions: the last one that the Standby reports as completed.'),
+  standbyRevision: z
+    .int()
+    .optional()
+    .describe('On the Active, between revisions: the last one that the Standby reports as completed.'),
   replacesLeakedKey: z.boolean().optional().describe('The current key has leaked, and the next revision removes it.'),
 });
 export type PairStatus = z.infer<typeof PairStatus>;

@@ -89,7 +89,7 @@ Examples:
     { flags: '--approve', summary: 'resume a rotation that is waiting for approval' },
     {
       flags: '--if-older-than <duration>',
-      summary: 'do nothing if the keys were rotated more recently, for example 168h',
+      summary: 'do nothing if the secrets were rotated more recently, for example 168h',
     },
     { flags: '--follow', summary: 'keep running while the rotation waits for approval' },
     { flags: '--settle <duration>', summary: 'labs only: limit the wait for tokens, 1s to 120s' },

@@ -17,8 +17,8 @@ const TARGETS: readonly Target[] = [
   'cluster-identity',
 ];
 
-/** The options with which the two other commands choose their targets, or a schedule. */
-const NOT_SHARED = /^--(ca|key|all|if-older-than)\b(?!-)/;
+/** The options with which the two older commands choose their targets. */
+const NOT_SHARED = /^--(ca|key|all)\b(?!-)/;
 
 const SHARED = [...clusterRotateCa.options, ...clusterRotateKey.options].filter(
   ({ flags }, index, all) => !NOT_SHARED.test(flags) && all.findIndex((other) => other.flags === flags) === index,
@@ -29,8 +29,8 @@ export const clusterRotate: Command = {
   path: ['cluster', 'rotate'],
   summary: 'rotate any or all of the nine secrets together',
   details: `Shows one plan and asks for confirmation. The targets share their config changes and restarts.
-The etcd CA reboots each control plane twice. Run the command again to resume.
-Take an etcd snapshot first (ichor etcd backup now).
+The etcd CA reboots each control plane twice, and a third time if its new certificate cannot be verified.
+Without --all or --only, it resumes the rotation in progress.
 
 Examples:
   ichor cluster rotate --dir prod --all --compromised

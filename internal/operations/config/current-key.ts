@@ -20,7 +20,7 @@ export async function rotationToCurrentKey(ports: ConfigPorts): Promise<Operatio
     throw new OperationError(
       'refused',
       'the control planes still have a retired encryption key, and the current one has leaked',
-      'Run ichor cluster rotate-key --purge-history, which moves the objects to a new key.',
+      'Run ichor cluster rotate --only etcd-encryption --purge-history, which moves the objects to a new key.',
     );
   }
   const keyRotation = rotationToCurrent(current);
@@ -29,7 +29,7 @@ export async function rotationToCurrentKey(ports: ConfigPorts): Promise<Operatio
     throw new OperationError(
       'refused',
       `the control planes still have a retired encryption key, and removing it would decrypt objects of ${decrypted.join(', ')}`,
-      'Run ichor cluster rotate-key --purge-history, and name the resources to keep encrypted with --resources.',
+      'Run ichor cluster rotate --only etcd-encryption --purge-history, and name the resources to keep encrypted with --resources.',
     );
   }
   return { type: 'KeyRotation', keyRotation, paused: false, restartWorkloads: 'Never', previousBundle: 'Archive' };

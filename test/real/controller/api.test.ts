@@ -111,7 +111,9 @@ describeReal("Ichor's API on a real API server", { tools: MANAGEMENT_TOOLS }, ()
     await expect(openKubernetesStore(server, cluster).readState()).rejects.toThrow('Store it decrypted');
   });
 
-  it('accepts the example', async () => {
+  it('accepts the examples', async () => {
+    const all = parse(await readFile('docs/examples/rotate-all.yaml', 'utf8'));
+    expect((await operations.create(all.metadata.name, all)).spec.type).toBe('rotation');
     const example = parse(await readFile('docs/examples/ca-rotation.yaml', 'utf8'));
     expect((await operations.create(example.metadata.name, example)).spec.caRotation?.targets).toHaveLength(4);
   });

@@ -143,7 +143,9 @@ function standbyText({ role, phase, revision, standby, standbyRevision }: PairSi
   if (standby !== '') return ` · ${STANDBY[standby] ?? standby}`;
   if (role !== 'Active' || (phase !== '' && phase !== 'Active')) return '';
   if (standbyRevision === undefined) return ` · ${STANDBY.Unknown}`;
-  return standbyRevision === revision ? ' · The Standby is in step' : ` · The Standby is at revision ${standbyRevision}`;
+  return standbyRevision === revision
+    ? ' · The Standby is in step'
+    : ` · The Standby is at revision ${standbyRevision}`;
 }
 
 function Revision({ pair }: { pair: PairSide }): ReactNode {

@@ -1,5 +1,15 @@
 import { type ReactNode, useEffect, useRef, useState } from 'react';
-import { Button, CheckboxGroup, Dialog, DialogTrigger, Heading, Input, Label, Modal, TextField } from 'react-aria-components';
+import {
+  Button,
+  CheckboxGroup,
+  Dialog,
+  DialogTrigger,
+  Heading,
+  Input,
+  Label,
+  Modal,
+  TextField,
+} from 'react-aria-components';
 import { DEFAULT_CA_TARGETS } from '../../../api/v1alpha1/targets.ts';
 import type { PlanOperationResponse } from '../../../proto/generated/ichor/v1/service_pb.ts';
 import { api, type ClusterRef } from '../api/client.ts';
@@ -51,7 +61,13 @@ function Steps({ target }: { target: ClusterRef }): ReactNode {
   // After a leak every workload restarts anyway.
   const affectsPods = !compromised && targets.some((name) => name === 'kubernetes' || name === 'service-account');
   async function plan(): Promise<void> {
-    const request = { ...target, targets, compromised, sourceSecret: sourceSecret.trim(), restartWorkloads: affectsPods && restartWorkloads };
+    const request = {
+      ...target,
+      targets,
+      compromised,
+      sourceSecret: sourceSecret.trim(),
+      restartWorkloads: affectsPods && restartWorkloads,
+    };
     setReviewed({ request, response: await api.planOperation(request) });
   }
   if (reviewed !== undefined) return <Review {...reviewed} onBack={() => setReviewed(undefined)} />;
