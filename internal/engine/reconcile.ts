@@ -23,6 +23,7 @@ import { newCa } from './act/store.ts';
 import { ClientWatch } from './clients/watch.ts';
 import { countFailure, type Failures, keepsFailing } from './failures.ts';
 import { createIdentities, type Identities, type IssueLeaf } from './identities.ts';
+import { LeakedSecretError } from './leaks/guard.ts';
 import { createMemory, type Memory, type Observed } from './observe/observe.ts';
 import type { ConfigReader } from './observe/standing.ts';
 import type { Ports } from './ports.ts';
@@ -243,7 +244,10 @@ async function failed(
   const count = countFailure(shell.failures, message);
   const recheckAfterMs = Math.min(AFTER_FAILURE_MS * 2 ** (count - 1), BLOCKED_RECHECK_MS);
   const kind = count >= FAILURES_TO_BLOCK || keepsFailing(operation.status, what.decision.message) ? 'blocked' : 'wait';
-  const decision: Decision = { kind, reason: 'CallFailed', message, recheckAfterMs };
+  const decision: Decision =
+    what.failure instanceof LeakedSecretError
+      ? { kind: 'blocked', reason: 'SecretLeaked', message, recheckAfterMs }
+      : { kind, reason: 'CallFailed', message, recheckAfterMs };
   const stored = await write(shell, observation, operation, { decision, patch });
   return { decision, observation, operation: stored, recheckAfterMs };
 }

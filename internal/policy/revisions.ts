@@ -1,3 +1,4 @@
+import { revisionOfKey } from '../../api/v1alpha1/key-source.ts';
 import type { PairReport, PolicyClusterStatus, SeedBundle } from '../../api/v1alpha1/resources/index.ts';
 import { firstCleanRevision } from './leaks.ts';
 import type { ObservedSeed, PolicyObservation, Tracked } from './model.ts';
@@ -12,9 +13,8 @@ export function writtenRevision({ status, cluster }: Pick<Tracked, 'status' | 'c
   return Math.max(derivedRevision(status), newestOf(cluster.keys?.writes));
 }
 
-/** A derived key is named after its revision. */
 function newestOf(keys: readonly string[] = []): number {
-  return Math.max(0, ...keys.map((key) => Number(/^\w+:r(\d{1,9})-[0-9a-f]{8} /.exec(key)?.[1] ?? 0)));
+  return Math.max(0, ...keys.map(revisionOfKey));
 }
 
 /** The revision that the Active wrote with when it issued a seed bundle. */

@@ -23,6 +23,20 @@ export function leakedAmong(
   return leaked.filter(({ fingerprint }) => held.some((each) => each.fingerprint === fingerprint));
 }
 
+/**
+ * Whether a `compromised` rotation only replaces secrets that an earlier one listed and left in use. It then belongs to
+ * the same leak, and the secrets that were replaced since have not leaked.
+ */
+export function continuesLeak(
+  leaked: readonly LeakedSecret[],
+  bundle: readonly HeldSecret[],
+  { name, targets }: { readonly name: string; readonly targets: readonly Target[] },
+): boolean {
+  const earlier = leaked.filter(({ operation }) => operation !== name);
+  const replaced = bundle.filter(({ target }) => targets.includes(target));
+  return replaced.every((secret) => leakedAmong(earlier, [secret]).length > 0);
+}
+
 /** The union of two lists. No entry is ever removed, and a revoked secret stays revoked. */
 export function mergeLeaks(known: readonly LeakedSecret[], added: readonly LeakedSecret[]): LeakedSecret[] {
   const merged = new Map<string, LeakedSecret>();

@@ -31,6 +31,7 @@ import { checkRunOptions } from './check-options.ts';
 import { dryRunText } from './dry-run-text.ts';
 import { notDue } from './not-due.ts';
 import { type Offer, offerBackup, offerRestarts } from './offers.ts';
+import { leaveKeyToPair } from './pair-leak.ts';
 import { dryRunJson, planJson } from './plan-json.ts';
 import { planText } from './plan-text.ts';
 import { checkLeakOptions, checkNewRequest, readRequest } from './request.ts';
@@ -57,8 +58,10 @@ export async function rotate(invocation: Invocation, command: RotateCommand): Pr
   await checkRunOptions(invocation, cluster);
   await checkSealing(store);
   using view = createClusterView({ store, connections: await environment.connections(), clock });
+  const own = await leaveKeyToPair(invocation, { cluster, view }, asked);
+  if (typeof own === 'string') return own;
   const underWay = await operationUnderWay(store);
-  const request = await requestWithSource(invocation, cluster, asked, underWay);
+  const request = await requestWithSource(invocation, cluster, own, underWay);
   if (request === undefined) return 'ok';
   const starting = { cluster, view, request };
   const skipped =

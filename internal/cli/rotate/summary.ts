@@ -1,6 +1,7 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { type Completion, completionOf } from '../../operations/completion.ts';
 import { nextSteps } from '../../operations/next-steps.ts';
+import { keyLeftToPair } from '../../operations/plan/policy-notes.ts';
 import { type SecretRow, secretRows } from '../../operations/report/secret-rows.ts';
 import type { RotateCommand } from '../../operations/request.ts';
 import { sourceOutcome } from '../../operations/source/outcome.ts';
@@ -52,6 +53,7 @@ export async function summaryOf(
   const { staleCopies, lines } = await staleCopiesFor('summary', invocation, cluster, operation);
   const source = await sourceOutcome(cluster.store, operation);
   const keys = operation.status.keyRotation;
+  const leftToPair = keyLeftToPair(await cluster.store.policies?.(), operation);
   const steps = nextSteps(operation, { merges: cluster.kind === 'directory', source }).map(
     ({ text, command: words }) => {
       const suggest = words?.startsWith('cluster bundle-export') ? storeCommandFor : commandFor;
@@ -72,7 +74,7 @@ export async function summaryOf(
       ...(keys ? keyFacts(keys).map(([label, value]) => `  ${label.padEnd(12)}${value}`) : []),
       ...workloadLines(operation),
       ...(keys ? keyWarnings(keys) : []),
-      ...section('Next steps:', steps),
+      ...section('Next steps:', [...(leftToPair ? [leftToPair.join(' ')] : []), ...steps]),
       ...section('Only you can change:', leftToUser),
       ...lines,
       ...(evidence && accessChanges ? ['', ...afterLeakLines(evidence)] : []),

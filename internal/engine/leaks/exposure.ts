@@ -1,15 +1,18 @@
 import type { LeakedSecret } from '../../../api/v1alpha1/leaked-secrets.ts';
 import { leakedAmong, mergeLeaks } from '../../rotation/leaks.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
-import type { DocumentStore } from '../../store/index.ts';
+import type { ClusterStore, DocumentStore } from '../../store/index.ts';
 import { readLeaks } from '../../store/leaked-secrets.ts';
+import { readCurrentLayout } from '../../store/retired-keys.ts';
 import type { Session } from '../session.ts';
 import { readClusterCopy } from './cluster-copy.ts';
-import { secretsOnNode } from './held.ts';
+import { secretsInBundle, secretsInLayout, secretsOnNode } from './held.ts';
 
 /** A leaked secret that nodes still use or trust. */
 export interface ExposedSecret extends LeakedSecret {
   readonly nodes: readonly string[];
+  /** The store holds it too, so only a rotation removes it. */
+  readonly isCurrent: boolean;
 }
 
 /** How the nodes compare with the list of leaked secrets. */
@@ -41,7 +44,7 @@ export function readyPlanes(machines: readonly MachineObservation[]): MachineObs
 
 /** Finds the leaked secrets in the configs of the observed nodes. */
 export async function readExposure(
-  store: Pick<DocumentStore, 'readDocument'>,
+  store: Pick<ClusterStore, 'readDocument' | 'readState'>,
   session: Reader,
   machines: readonly MachineObservation[],
 ): Promise<Exposure> {
@@ -53,10 +56,17 @@ export async function readExposure(
       return { name: machine.name, entries: held && leakedAmong(leaked, held) };
     }),
   );
+  const { bundle } = await store.readState();
+  const current = leakedAmong(leaked, [
+    ...secretsInBundle(bundle),
+    ...secretsInLayout(await readCurrentLayout(store, bundle)),
+  ]);
   const nodesWith = (entry: LeakedSecret): string[] =>
     found.filter(({ entries }) => entries?.includes(entry)).map(({ name }) => name);
   return {
-    exposed: leaked.map((entry) => ({ ...entry, nodes: nodesWith(entry) })).filter(({ nodes }) => nodes.length > 0),
+    exposed: leaked
+      .map((entry) => ({ ...entry, nodes: nodesWith(entry), isCurrent: current.includes(entry) }))
+      .filter(({ nodes }) => nodes.length > 0),
     unread: found.filter(({ entries }) => entries === undefined).map(({ name }) => name),
     hasLeaked: true,
   };

@@ -1,9 +1,10 @@
 import { isRepair } from '../../../api/v1alpha1/index.ts';
+import type { Secret } from '../../../pkg/pki/index.ts';
 import { describeLeaks, revivedBy } from '../../rotation/leaks.ts';
 import { readLeaks } from '../../store/leaked-secrets.ts';
 import type { Actor } from '../act/actor.ts';
 import { EffectRefusedError } from '../act/effect-error.ts';
-import { secretsInConfig } from './held.ts';
+import { secretsInConfig, secretsInReplacements } from './held.ts';
 
 /** An effect would have put a leaked secret into use. Retrying does not help. */
 export class LeakedSecretError extends EffectRefusedError {}
@@ -25,4 +26,15 @@ export async function leakGuard({ ports, observed }: Pick<Actor, 'ports' | 'obse
       `nothing was sent: ${where} would make a leaked secret valid again: ${describeLeaks(revived)}`,
     );
   };
+}
+
+/** A bootstrap token is valid while it has a Secret, whatever the configs hold. Errors: {@link LeakedSecretError}. */
+export async function refuseRevokedToken(
+  { ports }: Pick<Actor, 'ports'>,
+  bootstrapToken: Secret<'token'>,
+): Promise<void> {
+  const after = secretsInReplacements({ join: { bootstrapToken } });
+  const revived = revivedBy(await readLeaks(ports.store), { before: [], after }, false);
+  if (revived.length > 0)
+    throw new LeakedSecretError(`the bundle holds a leaked token, which was not restored: ${describeLeaks(revived)}`);
 }

@@ -1,6 +1,13 @@
 import { isAtLeast, type OperationStage, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import type { LeakedSecret } from '../../../api/v1alpha1/leaked-secrets.ts';
-import { describeLeaks, type HeldSecret, leakedAmong, leakedTargets, mergeLeaks } from '../../rotation/leaks.ts';
+import {
+  continuesLeak,
+  describeLeaks,
+  type HeldSecret,
+  leakedAmong,
+  leakedTargets,
+  mergeLeaks,
+} from '../../rotation/leaks.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { readJoinRecord } from '../../store/join-record.ts';
 import { readKeyRecord } from '../../store/key-record.ts';
@@ -38,9 +45,9 @@ export async function rememberLeaks(actor: Actor, entering: OperationStage): Pro
     throw new LeakedSecretError(`a new secret of this rotation has leaked: ${describeLeaks(reused)}`);
 
   const isOld = ({ fingerprint }: HeldSecret): boolean => !fresh.some((each) => each.fingerprint === fingerprint);
-  const added = isCompromised ? await leakedIn(actor, oldKeys) : [];
+  const added = isCompromised ? await leakedIn(actor, known, { oldKeys, isOld }) : [];
   const replaced = isAtLeast(entering, 'Issuing') ? targetsOfOperation(operation) : [];
-  const listed = mergeLeaks(known, added.filter(isOld)).map((entry) =>
+  const listed = mergeLeaks(known, added).map((entry) =>
     replaced.includes(entry.target) && isOld(entry) ? { ...entry, revoked: true } : entry,
   );
   await addLeaks(ports.store, listed);
@@ -80,14 +87,21 @@ async function readRecords({ ports, observed }: Actor): Promise<{ fresh: HeldSec
   };
 }
 
-async function leakedIn({ ports, session, observed }: Actor, oldKeys: readonly HeldSecret[]): Promise<LeakedSecret[]> {
+async function leakedIn(
+  { ports, session, observed }: Actor,
+  known: readonly LeakedSecret[],
+  { oldKeys, isOld }: { readonly oldKeys: readonly HeldSecret[]; readonly isOld: (secret: HeldSecret) => boolean },
+): Promise<LeakedSecret[]> {
   const { operation, machines } = observed.observation;
+  const { name } = operation.metadata;
   const { bundle, previous = bundle } = observed.state;
-  const targets = leakedTargets(targetsOfOperation(operation));
+  const [old, replaced] = [secretsInBundle(previous).filter(isOld), targetsOfOperation(operation)];
+  if (continuesLeak(known, old, { name, targets: replaced })) return [];
+  const targets = leakedTargets(replaced);
   const readsNodes = operation.status.stage === 'Pending' && targets.includes('etcd-encryption');
   const keys = readsNodes ? await keysInUse(ports.store, session, machines) : [];
-  const held = [...secretsInBundle(previous), ...oldKeys, ...keys].filter(({ target }) => targets.includes(target));
-  return entriesFor(held, ports, operation.metadata.name);
+  const held = [...old, ...oldKeys, ...keys].filter(({ target }) => targets.includes(target));
+  return entriesFor(held.filter(isOld), ports, name);
 }
 
 /** List entries for secrets that have just been declared as leaked. */

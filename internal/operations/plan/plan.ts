@@ -30,6 +30,7 @@ import { expiryWarnings } from './expiry-warnings.ts';
 import { SLOW_BOOT_WARNING } from './hardware-warnings.ts';
 import { dependentsOf, type PodsToRestart } from './in-cluster.ts';
 import { measuredDurations } from './measured.ts';
+import { policyNotes } from './policy-notes.ts';
 import { reachabilityNotes } from './reachability.ts';
 
 /** A planned rotation. `startOperation` takes it as it is. */
@@ -94,6 +95,7 @@ export async function planRotation(cluster: ClusterContext, request: RotationReq
       observation,
       (dependents.pods ?? []).map(({ owner }) => owner),
     ),
+    ...(await policyNotes(store, operation)),
     ...plan.notes,
     ...notes('risk', ...newerTalosWarnings(observation), ...(storage?.warnings ?? [])),
     ...notes('risk', ...(reboots ? await drainWarnings(view, observation) : [])),

@@ -11,9 +11,9 @@ export function exposedLines(exposed: readonly ExposedSecret[]): string[] {
 
 /** The ichor commands that remove the leaked secrets: a repair for those that were replaced, a rotation for the others. */
 export function exposureCommands(exposed: readonly ExposedSecret[]): string[] {
-  const inUse = targetsOf(exposed.filter(({ revoked }) => !revoked));
+  const inUse = targetsOf(exposed.filter(({ isCurrent }) => isCurrent));
   return [
-    ...(exposed.some(({ revoked }) => revoked) ? ['config apply'] : []),
+    ...(exposed.some(({ isCurrent }) => !isCurrent) ? ['config apply'] : []),
     ...(inUse.length > 0 ? [`cluster rotate --only ${inUse.join(',')} --compromised`] : []),
   ];
 }

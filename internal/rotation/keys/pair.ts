@@ -53,3 +53,11 @@ function afterLeak(targets: readonly Target[]): string {
     ? 'Leave etcd-encryption out of the targets: the key is still listed as leaked, and the policy then replaces it on both sides'
     : 'Rotate any other secret first. Then have the policy replace the key on both sides: ichor cluster rotate --only etcd-encryption --compromised';
 }
+
+/** How the shared key is replaced after a leak, and the command for it. */
+export function revisionAfterLeak({ name }: GoverningPolicy): readonly [text: string, hint: string] {
+  return [
+    `The leaked encryption key stays in use on both sides of the pair ${name} until the Active's policy has issued a new revision, the Standby has prepared it, and it is approved.`,
+    `Where the Active's policy is, run: ichor policy approve ${name}`,
+  ];
+}

@@ -1,3 +1,4 @@
+import { POLICY_LABEL } from '../../../api/v1alpha1/confirmations.ts';
 import { adviceFor, type Reason, type Remedy } from '../../../api/v1alpha1/index.ts';
 import { nodesApproved } from '../approved-nodes.ts';
 import type { Context } from '../context.ts';
@@ -34,6 +35,19 @@ function forUnapproved(context: Context): Remedy[] {
   ]);
 }
 
+function forApproval(context: Context): Remedy[] {
+  const { metadata, spec } = context.observation.operation;
+  const policy = spec.keyRotation?.awaitApproval ? metadata.annotations[POLICY_LABEL] : undefined;
+  if (policy !== undefined)
+    return [
+      fix(
+        `Only the pair's policy approves this revision. Where the Active's policy is, run ichor policy approve ${policy}.`,
+      ),
+    ];
+  const approval: Change = { flags: ['--approve'], field: 'spec.keyRotation.awaitApproval' };
+  return [rotateWith(context, 'Let the API servers use the new keys.', approval)];
+}
+
 /** How to find the remedies for each reason. A blocker that knows better carries its own. */
 export const ADVISERS: Readonly<Record<Reason, Adviser>> = {
   // Unhealthy nodes.
@@ -62,16 +76,7 @@ export const ADVISERS: Readonly<Record<Reason, Adviser>> = {
     run('Switch to the new talosconfig and kubeconfig.', ['cluster', 'credentials', '--acknowledge']),
   ],
   PausedByUser: () => [run('Resume the operation.', ['operation', 'resume'], 'spec.paused')],
-  WaitingApproval: (context) => [
-    rotateWith(
-      context,
-      'Let the API servers use the new keys. If a policy created the operation, approve it there instead.',
-      {
-        flags: ['--approve'],
-        field: 'spec.keyRotation.awaitApproval',
-      },
-    ),
-  ],
+  WaitingApproval: forApproval,
 
   // A cause to fix, or an option that skips it.
   AwaitingClients: fixOr(

@@ -1,3 +1,5 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { TARGETS } from '../../../api/v1alpha1/index.ts';
 import { secretsInBundle, secretsInConfig } from '../../../internal/engine/leaks/held.ts';
@@ -9,11 +11,13 @@ import {
   createProcess,
   createSimStore,
   createWorld,
+  storeConfiguration,
 } from '../../../internal/simulator/index.ts';
 import { documentsIn } from '../../../internal/store/index.ts';
 import { addLeaks, readLeaks } from '../../../internal/store/leaked-secrets.ts';
 import { run } from '../harness/index.ts';
 import { rotation } from '../rotation-scenarios.ts';
+import { aCluster, exited } from './cli-cluster.ts';
 
 const mint = await createMint(2);
 
@@ -87,7 +91,38 @@ describe('a CA on the list', () => {
       await world.clock.run(engine.reconcile('rotate'));
     }
 
-    expect(store.operations.get('rotate').status).toMatchObject({ stage, message: expect.stringContaining(message) });
+    expect(store.operations.get('rotate').status).toMatchObject({
+      stage,
+      reason: 'SecretLeaked',
+      message: expect.stringContaining(message),
+    });
     expect(configs()).toEqual(before);
   });
+});
+
+it('reports what is exposed until its advice is followed, even from a directory that lacks the list', async () => {
+  const { world, ichor, path, read, sleep } = await aCluster(1, { workers: 1 });
+  const worker = world.find('w1');
+  const stale = worker.config;
+  const exposure = async () => (await ichor('cluster status')).stdout.match(/^(EXPOSED|To end that).*/gm);
+  exited(await ichor('cluster rotate --only bootstrap-token --compromised --yes'));
+  const list = read('documents/leaked-secrets.yaml');
+  rmSync(join(path, 'documents/leaked-secrets.yaml'));
+
+  const rest = 'cluster rotate --only talos-token,cluster-identity --compromised';
+  expect(await exposure()).toEqual([
+    'EXPOSED: the leaked talos-token, cluster-identity on cp1, w1',
+    expect.stringContaining(`ichor ${rest}`),
+  ]);
+  expect(exited(await ichor('cluster status --check'), 'check-failed')).toContain('Check failed: exposed');
+  exited(await ichor(`${rest} --yes`));
+  expect(await exposure()).toBeNull();
+  expect(read('documents/leaked-secrets.yaml').match(/fingerprint.*/g)).toEqual(list.match(/fingerprint.*/g));
+
+  storeConfiguration(world, worker, stale, { staged: false });
+  await sleep(60_000);
+  expect(await exposure()).toEqual([
+    'EXPOSED: the leaked talos-token, bootstrap-token, cluster-identity on w1',
+    expect.stringContaining('ichor config apply'),
+  ]);
 });
