@@ -1,7 +1,7 @@
 import type { Settings } from './context.ts';
 import { type Act, type Decision, machinesOf } from './decision.ts';
 import { leftOutNote } from './excluded.ts';
-import { concernsWorkers, isExcluded } from './membership/standing.ts';
+import { concernsWorkers, isExcluded, unlistedWorkers } from './membership/standing.ts';
 import type { MachineObservation, Observation } from './observation.ts';
 
 /** Decides for an observation, without the workers that are set aside. */
@@ -17,11 +17,12 @@ export function withExcludedWorkers(observation: Observation, settings: Settings
   const decision = decide(observation);
   const excluded = machines.filter((machine) => isExcluded(operation, machine));
   const recorded = operation.status.caRotation.leftOutNodes ?? [];
-  // A Node without an address may still be a Talos machine.
-  const unaddressed = strayNodes.filter((each) => each.stray === 'no-address' && isExcluded(operation, each));
-  if (excluded.length + unaddressed.length + recorded.length === 0 || !concernsWorkers(operation)) return decision;
+  // These get no change, and may still hold the secrets.
+  const others = [...strayNodes.filter(({ stray }) => stray === 'no-address'), ...unlistedWorkers(observation)];
+  const skipped = others.filter((each) => isExcluded(operation, each));
+  if (excluded.length + skipped.length + recorded.length === 0 || !concernsWorkers(operation)) return decision;
 
-  const leftOut = unaddressed.map(({ name }) => name);
+  const leftOut = skipped.map(({ name }) => name);
   for (const worker of excluded) {
     // Also for one that is unreachable: it may be restarting what Ichor has just changed.
     const own = decide(including(observation, worker));

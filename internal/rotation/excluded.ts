@@ -1,7 +1,7 @@
 import { TALOS_API_TARGETS, type TalosOperation, targetsOfOperation } from '../../api/v1alpha1/index.ts';
 import type { Context } from './context.ts';
 import type { Blocker } from './decision.ts';
-import { concernsWorkers, setAside } from './membership/standing.ts';
+import { concernsWorkers, setAside, unlistedWorkers } from './membership/standing.ts';
 import { someNames } from './names.ts';
 import type { MachineObservation, Observation } from './observation.ts';
 
@@ -19,7 +19,7 @@ export function wrongExclusion({ observation, stage, setAside: aside = [] }: Con
   const { operation, machines, machinesIncomplete, strayNodes = [] } = observation;
   if (stage !== 'Pending' || machinesIncomplete !== undefined) return undefined;
   for (const name of operation.spec.excludeNodes ?? []) {
-    if ([...aside, ...strayNodes].some((each) => each.name === name)) continue;
+    if ([...aside, ...strayNodes, ...unlistedWorkers(observation)].some((each) => each.name === name)) continue;
     const role = machines.find((each) => each.name === name)?.role;
     if (role === 'controlplane') {
       return { reason: 'InvalidExclusion', message: `${name} is a control plane, and only workers can be excluded` };

@@ -62,6 +62,12 @@ export function createSimKube({ world, process, faults, options }: SimKubeOption
     throw errorOf(server, request, failure(403, 'Forbidden', `${user.name} cannot access ${request.path}`));
   }
 
+  /** Every client certificate that an API server accepts is an administrator's here. */
+  async function reviewAdmin(request: KubeRequest): Promise<unknown> {
+    enter(request);
+    return { status: { userInfo: { username: 'admin', groups: ['system:masters'] } } };
+  }
+
   /** The machine whose API server takes us for somebody. */
   function enter(request: KubeRequest): SimMachine {
     const machine = connect(request);
@@ -103,6 +109,7 @@ export function createSimKube({ world, process, faults, options }: SimKubeOption
       if (process.isDead) return never();
       if (options.credentials.kind === 'token')
         return reviewSelf(request, options.credentials.token.expose()) as Promise<T>;
+      if (request.path.endsWith('/selfsubjectreviews')) return reviewAdmin(request) as Promise<T>;
       if (request.method !== 'GET') return write<T>(request);
       if (!asked.has(request.path)) {
         asked.add(request.path);

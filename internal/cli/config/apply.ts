@@ -94,7 +94,8 @@ const AFTER_RESTORE = [
 ];
 
 function summaryLines(plan: ApplyPlan, rebootRequired: readonly string[]): string[] {
-  const others = plan.unapproved.length === 0 ? '' : ` but ${plan.unapproved.map(({ name }) => name).join(', ')}`;
+  const excluded = plan.spec.excludeNodes ?? [];
+  const others = excluded.length === 0 ? '' : ` but ${excluded.join(', ')}`;
   const reboots = rebootRequired.length === 0 ? '' : ` To finish, reboot one at a time: ${rebootRequired.join(', ')}`;
   return [
     `Every node${others} matches the bundle.${reboots}`,

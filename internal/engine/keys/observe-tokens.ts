@@ -31,7 +31,11 @@ export async function readOldTokens(
 ): Promise<OldTokens> {
   const { signingSince, convergedAt } = status.keyRotation ?? {};
   const [entries, secrets] = await Promise.all([
-    listHolders(client, parseTime(signingSince) ?? Number.POSITIVE_INFINITY, Date.parse(metadata.creationTimestamp)),
+    listHolders(client, {
+      createdUntil: parseTime(signingSince) ?? Number.POSITIVE_INFINITY,
+      startedAt: Date.parse(metadata.creationTimestamp),
+      excluded: spec.excludeNodes,
+    }),
     listTokenSecrets(client),
   ]);
   const policy = convergedAt === undefined ? 'Never' : spec.restartWorkloads;
@@ -49,7 +53,14 @@ export async function readOldTokens(
   };
 }
 
-async function listHolders(client: KubeClient, createdUntil: number, startedAt: number): Promise<Entry[]> {
+interface HolderQuery {
+  readonly createdUntil: number;
+  readonly startedAt: number;
+  /** Nodes whose pods nothing waits for. */
+  readonly excluded: readonly string[] | undefined;
+}
+
+async function listHolders(client: KubeClient, { createdUntil, startedAt, excluded }: HolderQuery): Promise<Entry[]> {
   const lifetimes = new Map<string, number[]>();
   const unreadyTimes = new Map<string, number>();
   const failedPods = new Map<string, PodToEvict>();
@@ -57,6 +68,7 @@ async function listHolders(client: KubeClient, createdUntil: number, startedAt: 
   const owners = await groupPodOwners(client, {}, (pod) => {
     const { namespace, name, uid, creationTimestamp, labels } = pod.metadata;
     if (labels?.['app.kubernetes.io/name'] === 'ichor') ichorPods.add(`${namespace}/${name}`);
+    if (excluded?.includes(pod.spec.nodeName ?? '')) return false;
     const own = (parseTime(creationTimestamp) ?? 0) <= createdUntil ? tokenLifetimes(pod) : [];
     lifetimes.set(`${namespace}/${name}`, own);
     const since = unreadySince(pod);

@@ -84,7 +84,8 @@ export function replacementsOf({ metadata, status }: TalosOperation): Evidence['
 function gapsOf({ spec, status }: TalosOperation): string[] {
   const { total = 0, owners = [] } = status.caRotation.staleWorkloads ?? {};
   const apid = apidFailures(status.caRotation.apidRestarts);
-  const { retainKeys = 0, oldTokens, retiredNodes = [] } = spec.keyRotation ?? {};
+  const { retainKeys = 0, oldTokens } = spec.keyRotation ?? {};
+  const retiredNodes = [...new Set(status.caRotation.retiredNodes?.map(({ name }) => name))];
   return [
     total > 0 &&
       `Workloads that were not restarted may still trust the old Kubernetes CA (${total} in total): ${owners.join(', ')}.`,

@@ -1,6 +1,8 @@
-import { isRepair, type OperationSpec, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { adviceText, isRepair, type OperationSpec, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
 import { isApproved } from '../../rotation/approved-nodes.ts';
+import type { Decision } from '../../rotation/decision.ts';
+import { remediesFor } from '../../rotation/remedies/index.ts';
 import { describeLeftovers } from '../../rotation/repair/leftovers.ts';
 import { repairOf, type SecretDrift } from '../../rotation/repair/model.ts';
 import { secretObjection } from '../../rotation/repair/objections.ts';
@@ -78,8 +80,16 @@ function startOf(
     next,
     blocked:
       lacksApproval(report, next === undefined ? [] : unapproved) ??
-      (isBlocked ? (keyAdvice(report) ?? refused(step.message)) : objection(report, request)),
+      (isBlocked ? (keyAdvice(report) ?? blockedBy(step, report)) : objection(report, request)),
   };
+}
+
+/** The message of `RepairRefused` has its own advice. */
+function blockedBy(step: Decision, { observation }: DriftReport): OperationError {
+  const { reason, message } = step;
+  if (reason === 'RepairRefused') return refused(message);
+  const remedies = remediesFor({ reason, message }, observation);
+  return new OperationError('refused', message, `${adviceText({ reason, remedies })}\nNothing was changed.`);
 }
 
 function isEncryption({ target }: SecretDrift): boolean {

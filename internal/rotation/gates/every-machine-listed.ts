@@ -1,5 +1,6 @@
 import { anyTarget, type Context } from '../context.ts';
 import type { Blocker } from '../decision.ts';
+import { isExcluded, unlistedWorkers } from '../membership/standing.ts';
 
 /**
  * No machine of the cluster is without a Node. Machines are listed from Kubernetes: one whose kubelet does not
@@ -8,7 +9,7 @@ import type { Blocker } from '../decision.ts';
  * discovery that could not be asked is not off.
  */
 export function everyMachineListed(context: Context): Blocker | undefined {
-  const { unlisted, join } = context.observation;
+  const { operation, unlisted, join } = context.observation;
   // What only control planes hold is in the list of etcd's members.
   const concernsAll = join !== undefined || anyTarget(context, (target) => target.concerns === 'all');
   if (unlisted === undefined || !concernsAll) return undefined;
@@ -16,7 +17,7 @@ export function everyMachineListed(context: Context): Blocker | undefined {
     const message = `cannot query discovery for machines without a Node: ${unlisted.message}`;
     return unlisted.why === 'unreachable' ? { reason: 'MachineListIncomplete', message } : undefined;
   }
-  const found = unlisted.value.filter(({ answers }) => answers);
+  const found = unlistedWorkers(context.observation).filter((each) => !isExcluded(operation, each));
   if (found.length === 0) return undefined;
   const names = found.map(({ name, address }) => `${name} (${address})`).join(', ');
   return {

@@ -1,7 +1,6 @@
 import { cipherLabel } from '../../../pkg/machineconfig/index.ts';
 import { firstBlocker } from '../context.ts';
 import type { Blocker } from '../decision.ts';
-import { controlPlanePodsReady } from '../gates/control-plane-pods-ready.ts';
 import { everyMachineKnown } from '../gates/every-machine-known.ts';
 import { BEFORE_CHANGE } from '../gates/index.ts';
 import { ciphersOf } from './adopt.ts';
@@ -33,13 +32,6 @@ export function noForeignKeys(context: KeyContext): Blocker | undefined {
 /** etcd has exactly its members, and the API servers and Nodes are ready, except on nodes that need a config to recover. */
 export function clusterHealthy({ shared }: KeyContext, except: readonly KeyNode[] = []): Blocker | undefined {
   return firstBlocker(BEFORE_CHANGE, { ...shared, leftBehind: new Set(except.map(({ name }) => name)) });
-}
-
-/** The control plane pods are Ready. Those of a retired node stay listed until Kubernetes collects them. */
-export function survivingPodsReady({ shared, observation, nodes }: KeyContext): Blocker | undefined {
-  const unready = observation.kubernetes.unreadyControlPlanePods;
-  const isOnSurvivor = (pod: string): boolean => nodes.some(({ name }) => pod.endsWith(`-${name}`));
-  return unready?.known && !unready.value.some(isOnSurvivor) ? undefined : controlPlanePodsReady(shared);
 }
 
 /** Why a node's API server is not verified to run with the keys in the node's config. */

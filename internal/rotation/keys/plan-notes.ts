@@ -1,10 +1,10 @@
 import { layoutDigest } from '../../../pkg/machineconfig/index.ts';
+import { controlPlanePodsReady } from '../gates/control-plane-pods-ready.ts';
 import { someNames } from '../names.ts';
 import { type Note, notes } from '../notes.ts';
 import { ciphersOf } from './adopt.ts';
 import { unreadyWorkloads } from './broken-workloads.ts';
 import type { KeyContext } from './context.ts';
-import { survivingPodsReady } from './gates.ts';
 import { ignoredOptions } from './ignored-options.ts';
 import { pruningWarning, rollbackWarning } from './key-files.ts';
 import type { EncryptionPlan } from './observation.ts';
@@ -15,7 +15,9 @@ import { unpublishedIssuer } from './steps.ts';
 /** What a plan says about the two keys. */
 export function keyNotes(context: KeyContext, encryption: EncryptionPlan | undefined): Note[] {
   const { nodes, record, spec, observation } = context;
-  const unready = observation.kubernetes.unreadyControlPlanePods?.known ? survivingPodsReady(context) : undefined;
+  const unready = observation.kubernetes.unreadyControlPlanePods?.known
+    ? controlPlanePodsReady(context.shared)
+    : undefined;
   const final = encryption === undefined ? [] : finalLayout(encryption.route);
   const before = encryption === undefined ? [] : layoutAt(encryption.route, 'Before');
   return [

@@ -8,10 +8,10 @@ import {
 } from '../../../api/v1alpha1/index.ts';
 import { timestamp } from '../context.ts';
 import { type Act, blockedBy, type Decision, SETTLE_RECHECK_MS, type StatusPatch, waitFor } from '../decision.ts';
+import { controlPlanePodsReady } from '../gates/control-plane-pods-ready.ts';
 import { hold } from '../hold.ts';
 import { acting, firstOf, type KeyContext, type KeyRule, perform } from './context.ts';
 import { STEP_WORDS } from './effects.ts';
-import { survivingPodsReady } from './gates.ts';
 import { kmsKeyShared } from './kms.ts';
 import { indexesOf, positionsOf } from './position.ts';
 import { purged } from './purged.ts';
@@ -54,7 +54,7 @@ export function settleStep(context: KeyContext): Decision | undefined {
   const next = nextStep(context);
   if (next !== undefined) return isAtLeast(stage, STEP_STAGES[next]) ? moveTo(next) : undefined;
   if (stage !== 'Finalizing') return undefined;
-  const unready = survivingPodsReady(context);
+  const unready = controlPlanePodsReady(shared);
   if (unready !== undefined) return hold(shared, unready);
   const unfinished = firstOf(FINAL_RULES, context);
   if (unfinished !== undefined || status.verifiedAt !== undefined) return unfinished;

@@ -4,7 +4,7 @@ import {
   type TalosOperation,
   targetsOfOperation,
 } from '../../../api/v1alpha1/index.ts';
-import type { MachineObservation, Observation } from '../observation.ts';
+import type { MachineObservation, Observation, UnlistedMachine } from '../observation.ts';
 import { pendingRetirements } from './retirements.ts';
 
 type Operation = Pick<TalosOperation, 'spec' | 'status'>;
@@ -54,6 +54,12 @@ export function isExcluded(operation: Operation, node: Node): boolean {
 export function isDispensable(operation: Operation, node: Node): boolean {
   const standing = standingOf(operation, node);
   return standing === 'excluded' || standing === 'unconcerned';
+}
+
+/** The machines without a Node that answer. Each counts as a worker: the etcd gate finds a control plane by its member. */
+export function unlistedWorkers({ unlisted }: Pick<Observation, 'unlisted'>): (UnlistedMachine & Node)[] {
+  const found = unlisted?.known ? unlisted.value.filter(({ answers }) => answers) : [];
+  return found.map((each) => ({ ...each, role: 'worker' }));
 }
 
 type Listed = Pick<Observation, 'operation' | 'machines'>;

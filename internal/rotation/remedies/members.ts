@@ -2,6 +2,7 @@ import type { Remedy } from '../../../api/v1alpha1/index.ts';
 import { type Context, controlPlanes, isKnown } from '../context.ts';
 import { remainsOf } from '../membership/retire.ts';
 import { pendingRetirements } from '../membership/retirements.ts';
+import { isExcluded, unlistedWorkers } from '../membership/standing.ts';
 import { blockingStrays } from '../membership/strays.ts';
 import { fix, isDraft, resumeWith, run } from './remedy.ts';
 
@@ -31,6 +32,14 @@ export function forStrayNode(context: Context): Remedy[] {
     { action: 'remove', node, description: `No machine uses the Node ${node} any more, so ${deletion}` },
     exclude(context, node, `Keep the Node ${node}, and continue without it.`),
   ];
+}
+
+/** The remedy for the first machine that has no Node. Empty if there is none. */
+export function forUnlisted(context: Context): Remedy[] {
+  const { observation } = context;
+  const found = unlistedWorkers(observation).find((each) => !isExcluded(observation.operation, each));
+  if (found === undefined) return [];
+  return [exclude(context, found.name, `If ${found.name} is a worker, continue without it. It keeps the old secrets.`)];
 }
 
 /** The remedies for a control plane that is lost for good. */

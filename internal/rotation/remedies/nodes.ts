@@ -8,6 +8,7 @@ import {
   exclude,
   forReturned,
   forStrayNode,
+  forUnlisted,
   joinConfigArgs,
   removeControlPlane,
   withoutControlPlane,
@@ -28,6 +29,7 @@ export function forHealth(context: Context, blocker: Blocker): Remedy[] {
     ...forLeftBehind(context),
     ...forStrayMembers(context),
     fix(adviceFor(blocker.reason)),
+    ...(blocker.reason === 'MachineListIncomplete' ? forUnlisted(context) : []),
     ...suspects(context).flatMap((machine) => reboot(context, machine)),
   ];
 }

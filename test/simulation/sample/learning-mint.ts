@@ -1,11 +1,16 @@
 import { CA_TARGETS } from '../../../api/v1alpha1/index.ts';
 import { readFullConfiguration, signingCaOf } from '../../../internal/lab/configuration.ts';
+import { readMachineConfig } from '../../../pkg/machineconfig/index.ts';
 import { issueLeaf, keyFingerprint, verifyChain } from '../../../pkg/pki/index.ts';
 
 /** A mint that also issues for the CAs that a real CLI run creates, once a node is sent them. */
 export function learningMint(mint, clockOf) {
   const learned = new Map();
+  const roots = new Map();
   async function learn(config) {
+    const { talos, kubernetes, aggregator, etcd } = readMachineConfig(config, 'a config');
+    const trusted = [talos, kubernetes, aggregator].flatMap((each) => each?.accepted ?? []);
+    for (const root of [...trusted, ...(etcd?.bundle ?? [])]) roots.set(root.fingerprint, root);
     const configuration = readFullConfiguration(config);
     for (const ca of CA_TARGETS.flatMap((target) => signingCaOf(configuration, target) ?? [])) {
       const { fingerprint } = ca.certificate;
@@ -16,8 +21,7 @@ export function learningMint(mint, clockOf) {
   }
   const issuers = new Map();
   function issuerOf(certificate) {
-    const roots = [...learned.values()].map(({ ca }) => ca.certificate);
-    const result = verifyChain(certificate, roots, { now: clockOf().now(), usage: 'client' });
+    const result = verifyChain(certificate, [...roots.values()], { now: clockOf().now(), usage: 'client' });
     return result.ok ? result.root.fingerprint : mint.issuerOf(certificate);
   }
   return {

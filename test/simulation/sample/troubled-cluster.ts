@@ -7,8 +7,12 @@ import { aCluster, mint } from './cli-cluster.ts';
 import { learningMint } from './learning-mint.ts';
 
 /** A cluster with a real directory, whose nodes fail while the CLI rotates it. */
-export async function aTroubledCluster(controlPlanes, workers) {
-  const cluster = await aCluster(controlPlanes, { workers, mint: learningMint(mint, () => cluster.world.clock) });
+export async function aTroubledCluster(controlPlanes, workers, more = {}) {
+  const cluster = await aCluster(controlPlanes, {
+    ...more,
+    workers,
+    mint: learningMint(mint, () => cluster.world.clock),
+  });
   const { world, ichor, path, read, sleep } = cluster;
   const before = read('secrets.yaml');
   const withFlags = (command) => `${command} --yes${command.includes('rotate-key') ? '' : ' --settle 1s'}`;
@@ -53,7 +57,7 @@ export async function aTroubledCluster(controlPlanes, workers) {
       const isDue = () =>
         audit().includes(stage === 'AwaitingCredentials' ? `entering ${stage}` : `"stage":"${stage}"`);
       const run = await until(`${withFlags(command)} --follow`, isDue);
-      expect(isDue(), printed(run)).toBe(true);
+      expect(isDue(), printed(run).slice(-1_500)).toBe(true);
       const machine = world.find(name);
       expect(loseNode(world, machine)).toBe(true);
       await sleep(60_000);
@@ -76,7 +80,7 @@ export async function aTroubledCluster(controlPlanes, workers) {
     },
     async finish(command) {
       const run = await until(`${withFlags(command)} --follow`, within(3_600_000));
-      expect(run.code, printed(run).slice(-3_000)).toBe(0);
+      expect(run.code, printed(run).slice(-2_000)).toBe(0);
       return printed(run);
     },
     /** These are the nodes, each matches the new bundle, and every etcd has loaded only the bundle's CA. */

@@ -5,8 +5,10 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, afterEach, describe, it } from 'vitest';
+import { openBundle } from '../../../../pkg/bundle/index.ts';
 import { aFolder, type CliRun, runInProcess } from '../../../../test/builders/cli.ts';
 import { type LabStatus, readLabRecord } from '../../../lab/index.ts';
+import { writeConfiguration } from '../../../simulator/index.ts';
 
 /** Every lab of this file has one control plane: what is asked here does not depend on the number. */
 const SMALL = ['--control-planes', '1', '--workers', '0', '--boot-seconds', '0.5'];
@@ -56,6 +58,40 @@ function isGone(pid: number): boolean {
 }
 
 describe('ichor lab', () => {
+  it('adds, moves, renames and replaces a node, and refuses what it cannot do', async () => {
+    await up();
+    const isReady = async (name: string) =>
+      (await status()).machines.some((each) => each.name === name && each.state === 'running' && each.node === 'Ready');
+    async function change(name: string, ...argv: string[]): Promise<string> {
+      const run = await lab(...argv, '-o', 'json');
+      assert.equal(run.code, 0, run.stderr);
+      await until(`${name} is Ready`, () => isReady(name));
+      return JSON.parse(run.stdout).address;
+    }
+    const planeConfig = join(directory, 'lab', 'cp1.yaml');
+    const workerConfig = join(folder.path, 'worker.yaml');
+    const { bundle } = await openBundle(readFileSync(join(directory, 'secrets.yaml')), { path: 'secrets.yaml' });
+    writeFileSync(workerConfig, writeConfiguration({ role: 'worker', shape: 'typed', bundle, hostname: 'w1' }));
+
+    assert.match((await lab('add', 'worker', '--config', planeConfig)).stderr, /is that of a controlplane/);
+    assert.match((await lab('replace', 'cp1')).stderr, /etcd would lose its quorum/);
+    const first = await change('w1', 'add', 'worker', '--config', workerConfig);
+    assert.notEqual(await change('w1', 'move', 'w1'), first);
+    await change('w5', 'move', 'w1', 'w5');
+    await change('w6', 'replace', 'w5', 'w6');
+
+    const command = ['cmd/ichor/main.ts', 'cluster', 'status', '--dir', directory, '-o', 'json'];
+    const { machines, incomplete } = JSON.parse((await promisify(execFile)(process.execPath, command)).stdout);
+    assert.deepEqual(
+      machines.map(({ name, problem }) => [name, problem]),
+      [
+        ['cp1', null],
+        ['w6', null],
+      ],
+    );
+    assert.match(incomplete, /Node w1 was left behind.*Node w5 was left behind/);
+  });
+
   it('gives credentials that only their owner reads, and removes everything at the end', async () => {
     const { pid, machines } = await up();
     const modes = ['secrets.yaml', 'talosconfig', 'kubeconfig', join('lab', 'control.sock')].map(
