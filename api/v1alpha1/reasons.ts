@@ -25,7 +25,7 @@ export const REASONS = {
   ClocksDisagree:
     'The clocks of a node and this host differ, so new certificates would not be valid yet on one of them. Compare them with talosctl time, fix the wrong one and start again.',
   RecordLost:
-    'The rotation record is missing or was modified. Restore the original. Ichor changes no node until you do.',
+    'The rotation record is missing or was modified. Restore the original. If it is lost, import the cluster from its nodes into a new directory, and follow the advice of that command.',
   ForeignOperation: 'Another operation is in progress on this cluster. Wait for it to finish, or abort it.',
   ClusterNotFound:
     'spec.clusterRef names no usable TalosCluster in this namespace. Register the cluster, or delete the operation.',

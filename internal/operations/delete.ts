@@ -1,4 +1,12 @@
-import { isRepair, operationAbandonable, type TalosOperation } from '../../api/v1alpha1/index.ts';
+import {
+  isRepair,
+  type JoinTarget,
+  operationAbandonable,
+  REASONS,
+  type TalosOperation,
+} from '../../api/v1alpha1/index.ts';
+import { joinSecretsOf } from '../../pkg/bundle/index.ts';
+import { joinFingerprints } from '../../pkg/pki/index.ts';
 import { abandonableNow } from '../rotation/position.ts';
 import { contextOf } from '../rotation/tracks.ts';
 import type { ClusterStore } from '../store/index.ts';
@@ -14,25 +22,32 @@ export function checkDeletable(operation: TalosOperation): void {
   throw new OperationError(
     'refused',
     `${metadata.name} is in stage ${status.stage}, past its point of no return: ${why}`,
-    'Finish the rotation. You can delete the operation after it completes.',
+    status.reason === 'RecordLost'
+      ? REASONS.RecordLost
+      : 'Finish the rotation. You can delete the operation after it completes.',
   );
 }
 
-/**
- * The same by the nodes, which are ahead of a store that was copied or restored. If they cannot be read, the engine
- * decides later. `resume` is the command that continues the operation.
- */
+/** Whether an abort is possible by the nodes, which are ahead of a copied store. Nothing if they cannot be read. */
+export async function abandonableByNodes(
+  operation: TalosOperation,
+  view: ClusterView,
+): Promise<ReturnType<typeof abandonableNow> | undefined> {
+  if (operation.status.stage === 'Done' || isRepair(operation.spec)) return undefined;
+  const observation = await view.observe(operation).catch(() => undefined);
+  return observation && abandonableNow(contextOf(observation));
+}
+
+/** Errors: `refused` if the nodes are past the point of no return. `resume` is the command that continues the operation. */
 export async function checkNodesAllowAbort(
   operation: TalosOperation,
   view: ClusterView,
   resume: string,
 ): Promise<void> {
-  const { metadata, spec, status } = operation;
-  if (status.stage === 'Done' || isRepair(spec)) return;
-  const observation = await view.observe(operation).catch(() => undefined);
-  if (observation === undefined) return;
-  const { abandonable, why, stage } = abandonableNow(contextOf(observation));
-  if (abandonable) return;
+  const { metadata, status } = operation;
+  const found = await abandonableByNodes(operation, view);
+  if (found === undefined || found.abandonable) return;
+  const { why, stage } = found;
   throw new OperationError(
     'refused',
     `${metadata.name} is stored in stage ${status.stage}, but the nodes have reached ${stage}, past the point of no return: ${why}`,
@@ -48,4 +63,10 @@ export async function requestDeletion(store: ClusterStore, name: string): Promis
   checkDeletable(await findOperation(store, name));
   const marked = await store.deleteOperation(name);
   return marked === undefined || marked.metadata.finalizers.length === 0 ? 'deleted' : 'marked';
+}
+
+/** The secrets that an aborted operation has replaced in the bundle. */
+export async function keptByAbort(store: ClusterStore, { status }: TalosOperation): Promise<JoinTarget[]> {
+  const held = joinFingerprints(joinSecretsOf((await store.readState()).bundle));
+  return (status.joinRotation?.secrets ?? []).filter((each) => held[each.name] === each.new).map(({ name }) => name);
 }

@@ -11,6 +11,11 @@ export interface NextStep {
   readonly command?: string;
 }
 
+/** What is left to do after any change of the bundle. */
+export function afterBundleChange(source?: SourceOutcome): NextStep[] {
+  return [...bundleSteps(source), { text: 'Back up etcd', command: 'etcd backup now' }];
+}
+
 /** What is left to do after a completed rotation. With a controller, a merge could switch kubectl to another cluster. */
 export function nextSteps(
   operation: TalosOperation,
@@ -32,8 +37,7 @@ export function nextSteps(
     ...(merges && hasHandoff(operation)
       ? [{ text: 'Update talosctl and kubectl', command: 'cluster credentials --merge' }]
       : []),
-    ...bundleSteps(source),
-    { text: 'Back up etcd', command: 'etcd backup now' },
+    ...afterBundleChange(source),
     ...(needsPatch === undefined ? [] : encryption.map((text) => ({ text }))),
   ];
 }

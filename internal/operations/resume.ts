@@ -10,8 +10,10 @@ import {
   tracksOf,
 } from '../../api/v1alpha1/index.ts';
 import { routeRequest } from '../rotation/keys/route.ts';
+import type { LostRotation } from '../store/lost-rotation.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { OperationError } from './error.ts';
+import { isEscalation } from './escalate.ts';
 import { resumeCommand, type SpecChange } from './operations.ts';
 import { type RotationRequest, specOf } from './request.ts';
 
@@ -25,9 +27,8 @@ export function checkResumable(operation: TalosOperation, request: RotationReque
   const asked = request.targets?.join(', ') ?? active;
   const fits =
     request.command === 'rotate' ? !isRepair(spec) : tracksOf(spec).join() === tracksOf(specOf(request)).join();
-  const lacksLeak = request.rotation?.compromised === true && spec.rotation?.compromised !== true;
-  if (fits && asked === active && !lacksLeak) return;
-  const doing = isRepair(spec) ? 'repairing drift' : `rotating ${active}${lacksLeak ? ', without --compromised' : ''}`;
+  if (fits && asked === active) return;
+  const doing = isRepair(spec) ? 'repairing drift' : `rotating ${active}`;
   const orAbort = operationAbandonable(operation).abandonable
     ? `, or abort it: ichor operation abort ${metadata.name}`
     : '';
@@ -36,6 +37,22 @@ export function checkResumable(operation: TalosOperation, request: RotationReque
     `the operation ${metadata.name} is already ${doing}${asked === active ? '' : `, but you requested ${asked}`}`,
     `Finish it first: run ${resumeCommand(operation)} without choosing secrets${orAbort}`,
   );
+}
+
+/**
+ * Fills in the secrets of a `rotate` that names none and starts a new operation: all of them when it reports a leak
+ * during an ordinary operation, and those of a lost rotation after an import.
+ */
+export function withImpliedTargets(
+  request: RotationRequest,
+  underWay: TalosOperation | undefined,
+  lost: LostRotation | undefined,
+): RotationRequest {
+  if (request.command !== 'rotate' || request.targets !== undefined) return request;
+  if (underWay !== undefined) return isEscalation(underWay, request) ? { ...request, targets: TARGETS } : request;
+  if (lost === undefined) return request;
+  const rotation = { ...request.rotation, ...(lost.compromised && { compromised: true }) };
+  return { ...request, targets: lost.targets, rotation };
 }
 
 /** What a request changes in the operation that it resumes. Errors: `refused` for a change that comes too late. */

@@ -1,7 +1,7 @@
 import { conditionOf } from './ca/stages/condition.ts';
 import type { Context } from './context.ts';
 import type { Decision } from './decision.ts';
-import { abandonableNow } from './position.ts';
+import { abandonableNow, isSuperseded } from './position.ts';
 import { start } from './stages.ts';
 import { askTracks } from './track.ts';
 
@@ -13,6 +13,10 @@ export function aborted(context: Context): Decision | undefined {
   const { metadata, status } = context.observation.operation;
   if (metadata.deletionTimestamp === undefined) return undefined;
   const { abandonable, why, stage } = abandonableNow(context);
+  if (!abandonable && isSuperseded(context)) {
+    const message = 'its record is gone and the nodes match the bundle, so there is nothing to finish or roll back';
+    return { kind: 'act', effect: { kind: 'abandon', uncordon: [], keepsRecord: true }, reason: 'Abandoning', message };
+  }
   if (!abandonable) return held(context, `in ${stage} it is too late to roll back: ${why}`);
   // Tracks undo nothing in Pending, so a status that was copied before the first apply has to start first.
   if (status.stage === 'Pending' && stage !== 'Pending') return start(context);

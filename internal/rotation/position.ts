@@ -1,6 +1,8 @@
 import {
   type Abandonable,
   isAtLeast,
+  JOIN_TARGETS,
+  type JoinTarget,
   OPERATION_STAGES,
   type OperationStage,
   operationAbandonable,
@@ -9,7 +11,7 @@ import {
 } from '../../api/v1alpha1/index.ts';
 import { type Context, controlPlanes, isKnown, type KnownMachine } from './context.ts';
 import type { Decision } from './decision.ts';
-import { heldBy } from './join/state.ts';
+import { heldBy, joinOf, nodeJoin } from './join/state.ts';
 import { keysOf } from './keys/context.ts';
 import { indexesOf } from './keys/position.ts';
 import { POSITIONS } from './keys/route.ts';
@@ -84,4 +86,37 @@ export function caughtUp(context: Context): Decision | undefined {
     reason: 'StageProved',
     message: `the stored status says ${stored}, but the control planes have reached ${stage}; continuing from there`,
   };
+}
+
+/** Whether a node holds the bundle's secrets of a track, and none that the operation set out to replace. */
+const IS_SETTLED: Readonly<Record<TrackName, (context: Context, node: KnownMachine) => boolean>> = {
+  ca({ targets, status }, { talos }) {
+    const held: unknown[] = Object.values(talos.value.pki).flat();
+    const isForeign = targets.some(({ name }) => talos.value.standing[name].stage === 'Foreign');
+    return !isForeign && !status.certificates.some(({ old }) => held.includes(old));
+  },
+  keys(context, { name, role }) {
+    const { nodes, observation, status } = keysOf(context);
+    const own = nodes.find((each) => each.name === name)?.keys.value;
+    if (own === undefined) return role === 'worker';
+    const { issuer, accepted = [] } = own.serviceAccount ?? {};
+    const hasOneSigner =
+      issuer === observation.bundleSigner && !accepted.some((key) => key === status.serviceAccount?.old);
+    return observation.record.known && hasOneSigner && own.layoutDigest === nodes[0]?.keys.value.layoutDigest;
+  },
+  join(context, node) {
+    const { bundle, record } = joinOf(context);
+    const config = nodeJoin(node)?.config;
+    const isCurrent = (target: JoinTarget): boolean => (config?.[target] ?? bundle[target]) === bundle[target];
+    return record.known && config !== undefined && JOIN_TARGETS.every(isCurrent);
+  },
+  repair: () => false,
+};
+
+/** Whether the operation has lost its records, and the cluster has since been recovered from an import. */
+export function isSuperseded(context: Context): boolean {
+  const { machines, machinesIncomplete, operation } = context.observation;
+  if (machinesIncomplete !== undefined || context.tracks.some((track) => track.record(context).exists)) return false;
+  const tracks = tracksOf(operation.spec);
+  return machines.every((node) => isKnown(node) && tracks.every((track) => IS_SETTLED[track](context, node)));
 }

@@ -12,6 +12,7 @@ import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { holderOf, lockCluster } from '../open-cluster.ts';
 import { commandFor, openTarget, type Target } from '../open-target.ts';
+import { afterAbort } from '../rotate/after-abort.ts';
 import { checkRunOptions } from '../rotate/check-options.ts';
 import { runRotation } from '../rotate/run.ts';
 
@@ -95,14 +96,9 @@ async function rollBack(invocation: Invocation, cluster: Target, name: string): 
   }
   const settled = await settleLeftovers(cluster, environment.clock.now());
   if (settled !== undefined) output.say(settled);
-  if (last?.status.caRotation.targets.includes('etcd')) {
-    output.say(
-      `etcd may trust the new CA until it restarts. To finish, run: ${commandFor(invocation, cluster, 'config apply')}`,
-    );
-  }
-  if (last?.status.joinRotation !== undefined && last.status.stage !== 'Pending')
-    output.say('Join secrets are never rolled back. If any node had the new ones, the bundle now has them too.');
+  const followUp = await afterAbort(invocation, cluster, last);
+  for (const line of followUp.lines) output.say(line);
   const undone = last !== undefined && isRepair(last.spec) ? '; repaired nodes stay repaired' : ' and rolled back';
-  await output.result({ operation: name, deleted: true }, `${name} was aborted${undone}`);
+  await output.result({ operation: name, deleted: true, ...followUp.value }, `${name} was aborted${undone}`);
   return 'ok';
 }

@@ -5,6 +5,7 @@ import { whoAmI } from '../../../pkg/kube/index.ts';
 import { previewClients } from '../../operations/clients/preview.ts';
 import { checkLiveName } from '../../operations/cluster-name.ts';
 import { type ClusterView, createClusterView } from '../../operations/cluster-view.ts';
+import { isEscalation } from '../../operations/escalate.ts';
 import { checkCredentialFiles } from '../../operations/handoff/check-files.ts';
 import { type FinishOptions, finishCredentials, settleLeftovers } from '../../operations/handoff/finish.ts';
 import { refreshTalosconfig } from '../../operations/handoff/refresh.ts';
@@ -13,7 +14,7 @@ import { changeSpec, operationName, operationUnderWay } from '../../operations/o
 import { dryRun } from '../../operations/plan/dry-run.ts';
 import { planRotation, type RotationPlan } from '../../operations/plan/plan.ts';
 import { type RotateCommand, type RotationRequest, settingsOf } from '../../operations/request.ts';
-import { checkResumable, resumedSpec } from '../../operations/resume.ts';
+import { checkResumable, resumedSpec, withImpliedTargets } from '../../operations/resume.ts';
 import type { RunOutcome } from '../../operations/run.ts';
 import { startOperation } from '../../operations/start.ts';
 import { newExclusionWarning } from '../../rotation/excluded.ts';
@@ -27,15 +28,17 @@ import { commandFor, expectedName, openTarget, type Target } from '../open-targe
 import { refuseOwnFile } from '../own-files.ts';
 import { type MetricsFile, openMetricsFile } from '../progress/metrics-file.ts';
 import { requestWithSource } from '../source/request.ts';
+import { afterAbort } from './after-abort.ts';
 import { checkRunOptions } from './check-options.ts';
 import { dryRunText } from './dry-run-text.ts';
+import { endForLeak } from './escalate.ts';
 import { notDue } from './not-due.ts';
 import { type Offer, offerBackup, offerRestarts } from './offers.ts';
 import { leaveKeyToPair } from './pair-leak.ts';
 import { dryRunJson, planJson } from './plan-json.ts';
 import { planText } from './plan-text.ts';
 import { checkLeakOptions, checkNewRequest, readRequest } from './request.ts';
-import { runRotation } from './run.ts';
+import { type RunContext, runRotation } from './run.ts';
 import { checkSealing } from './sealing.ts';
 import { staleCopiesFor } from './stale.ts';
 import { storeCommandFor } from './suggest.ts';
@@ -61,8 +64,10 @@ export async function rotate(invocation: Invocation, command: RotateCommand): Pr
   const own = await leaveKeyToPair(invocation, { cluster, view }, asked);
   if (typeof own === 'string') return own;
   const underWay = await operationUnderWay(store);
-  const request = await requestWithSource(invocation, cluster, own, underWay);
-  if (request === undefined) return 'ok';
+  const resumed = underWay && !isEscalation(underWay, own) ? underWay : undefined;
+  const sourced = await requestWithSource(invocation, cluster, own, resumed);
+  if (sourced === undefined) return 'ok';
+  const request = withImpliedTargets(sourced, underWay, (await store.readState()).lost);
   const starting = { cluster, view, request };
   const skipped =
     !underWay && leastAgeMs > 0 && notDue(request, await store.listOperations(), { now: clock.now(), leastAgeMs });
@@ -85,11 +90,6 @@ export async function rotate(invocation: Invocation, command: RotateCommand): Pr
   const log = logFile === undefined ? createSilentLogger() : await openLog(environment, logFile);
   try {
     const metrics = await openMetrics(invocation);
-    const begun =
-      underWay === undefined
-        ? await start(invocation, starting)
-        : { operation: await resume(invocation, starting, underWay), plan: undefined };
-    if (begun === undefined) return 'declined';
     const flags = { yes: flag(options, 'yes'), follow: flag(options, 'follow') };
     const context = {
       environment,
@@ -102,11 +102,39 @@ export async function rotate(invocation: Invocation, command: RotateCommand): Pr
       ...flags,
       settings: settingsOf(request),
     };
-    const outcome = await runRotation(context, begun.operation.metadata.name);
-    return await conclude(invocation, { ...starting, plan: begun.plan }, outcome);
+    return await startOrResume(invocation, starting, context, underWay);
   } finally {
     await log.close();
   }
+}
+
+/** Runs the operation in progress or a new one. A leak during an ordinary operation first ends that one. */
+async function startOrResume(
+  invocation: Invocation,
+  starting: Starting,
+  context: RunContext,
+  underWay: TalosOperation | undefined,
+): Promise<ExitName> {
+  const { cluster, view, request } = starting;
+  const escalates = underWay !== undefined && isEscalation(underWay, request);
+  if (escalates) {
+    checkNewRequest(request);
+    await checkLiveName(expectedName(cluster, invocation), view);
+    const ended = await endForLeak(invocation, context, underWay, request);
+    if (ended === undefined) return 'declined';
+    if (ended.end === 'detached' || ended.end === 'stopped')
+      return conclude(invocation, { ...starting, plan: undefined }, ended);
+    context.output.say(
+      `${underWay.metadata.name} has ended. If the next rotation does not start, run the same command again.`,
+    );
+  }
+  const begun =
+    underWay === undefined || escalates
+      ? await start(invocation, starting)
+      : { operation: await resume(invocation, starting, underWay), plan: undefined };
+  if (begun === undefined) return 'declined';
+  const outcome = await runRotation(context, begun.operation.metadata.name);
+  return conclude(invocation, { ...starting, plan: begun.plan }, outcome);
 }
 
 /** The log and the metrics must not overwrite a file of the cluster directory. */
@@ -274,7 +302,9 @@ async function conclude(
     output.say(
       `The operation was deleted and the rotation was rolled back${settled === undefined ? '' : `; ${settled}`}`,
     );
-    await output.result({ end }, '');
+    const followUp = await afterAbort(invocation, cluster, operation);
+    for (const line of followUp.lines) output.say(line);
+    await output.result({ end, ...followUp.value }, '');
     return 'abandoned';
   }
   const { files, store } = cluster;

@@ -109,7 +109,8 @@ async function runHere(context: RunContext, name: string): Promise<RunOutcome> {
   }
   try {
     const ports = { clock, connections, store, evacuation };
-    return await driveOperation({ ports, settings, log, signal: interrupted, onLook }, name);
+    const say = (line: string): void => progress.say(line);
+    return await driveOperation({ ports, settings, log, signal: interrupted, say, onLook }, name);
   } finally {
     interrupted.removeEventListener('abort', onLeaving);
     progress.end();

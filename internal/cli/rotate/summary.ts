@@ -1,6 +1,6 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { type Completion, completionOf } from '../../operations/completion.ts';
-import { nextSteps } from '../../operations/next-steps.ts';
+import { type NextStep, nextSteps } from '../../operations/next-steps.ts';
 import { keyLeftToPair } from '../../operations/plan/policy-notes.ts';
 import { type SecretRow, secretRows } from '../../operations/report/secret-rows.ts';
 import type { RotateCommand } from '../../operations/request.ts';
@@ -54,12 +54,7 @@ export async function summaryOf(
   const source = await sourceOutcome(cluster.store, operation);
   const keys = operation.status.keyRotation;
   const leftToPair = keyLeftToPair(await cluster.store.policies?.(), operation);
-  const steps = nextSteps(operation, { merges: cluster.kind === 'directory', source }).map(
-    ({ text, command: words }) => {
-      const suggest = words?.startsWith('cluster bundle-export') ? storeCommandFor : commandFor;
-      return words === undefined ? text : `${text}: ${suggest(invocation, cluster, words)}`;
-    },
-  );
+  const steps = stepLines(invocation, cluster, nextSteps(operation, { merges: cluster.kind === 'directory', source }));
   return {
     value: {
       ...{ ...completion, secrets, leftToUser, staleCopies, source },
@@ -80,6 +75,14 @@ export async function summaryOf(
       ...(evidence && accessChanges ? ['', ...afterLeakLines(evidence)] : []),
     ].join('\n'),
   };
+}
+
+/** Each step, with the command that does it for this cluster. */
+export function stepLines(invocation: Invocation, cluster: Target, steps: readonly NextStep[]): string[] {
+  return steps.map(({ text, command: words }) => {
+    const suggest = words?.startsWith('cluster bundle-export') ? storeCommandFor : commandFor;
+    return words === undefined ? text : `${text}: ${suggest(invocation, cluster, words)}`;
+  });
 }
 
 function fingerprintLines({ certificates, machines }: Completion, verbose: boolean): string[] {

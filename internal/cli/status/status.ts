@@ -51,7 +51,10 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
     );
   if (rebootRequired.length > 0)
     lines.push(`Reboot required, so that etcd reloads its CAs: ${rebootRequired.join(', ')}`);
-  if (live.operation === null && drift.length + rebootRequired.length > 0) {
+  if (live.unfinished !== undefined) {
+    const command = commandFor(invocation, cluster, live.unfinished.args.join(' '));
+    lines.push(`This cluster was imported in the middle of a rotation. To reach a clean state, run: ${command}`);
+  } else if (live.operation === null && drift.length + rebootRequired.length > 0) {
     lines.push(
       'If the cluster was rotated from elsewhere, this bundle is out of date: use the newer one.',
       `Otherwise, bring the nodes back to this bundle: ${commandFor(invocation, cluster, 'config apply')}`,

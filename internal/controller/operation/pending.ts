@@ -23,7 +23,9 @@ export function pendingReconciler(context: ControllerContext): Reconciler {
     const obstacle = obstacleOf(operation, cluster, allowedHooks);
     const next = nextOperation(operations.ofCluster(clusterOf(operation)), cluster, allowedHooks);
     if (obstacle || next === undefined || next.metadata.uid === operation.metadata.uid) return obstacle;
-    return { reason: 'ForeignOperation', message: `waiting for operation ${next.metadata.name} to finish` };
+    const isUrgent = operation.spec.rotation?.compromised && !next.spec.rotation?.compromised;
+    const hint = isUrgent ? '; delete it to abort it, if it has not passed its point of no return' : '';
+    return { reason: 'ForeignOperation', message: `waiting for operation ${next.metadata.name} to finish${hint}` };
   }
 
   return {

@@ -8,6 +8,7 @@ import { repairOf, type SecretDrift } from '../../rotation/repair/model.ts';
 import { secretObjection } from '../../rotation/repair/objections.ts';
 import { firstStep, isUnfinished } from '../../rotation/repair/plan.ts';
 import { contextOf } from '../../rotation/tracks.ts';
+import { replacingArgs } from '../../store/lost-rotation.ts';
 import { claimantOf, claimRefusal, readClaim } from '../claim.ts';
 import { createClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
@@ -46,6 +47,12 @@ export interface ApplyPlan extends DriftReport, Approval {
 export async function planConfigApply(ports: ConfigPorts, request: ApplyRequest): Promise<ApplyPlan> {
   const underWay = await operationUnderWay(ports.store);
   const isMoving = underWay !== undefined && keepsKey(underWay.spec);
+  const { lost } = await ports.store.readState();
+  if (lost !== undefined && underWay === undefined)
+    throw refused(
+      'this cluster was imported in the middle of a rotation',
+      `Run: ichor ${replacingArgs(lost).join(' ')}\n`,
+    );
   if (underWay === undefined ? await hasUnfinishedRotation(ports.store) : !isRepair(underWay.spec) && !isMoving) {
     throw new OperationError('refused', 'a rotation is in progress', 'Finish it or abort it first.');
   }

@@ -72,5 +72,9 @@ export async function isBundleBackupStale({ store, directory }: ClusterDirectory
 async function lastChange(store: ClusterStore): Promise<string | undefined> {
   const rotations = (await store.listOperations()).filter(({ spec }) => !isRepair(spec) && !keepsKey(spec));
   const completed = rotations.flatMap(({ status }) => status.completedAt ?? []);
-  return [...completed, ...(await readRetiredKeys(store)).map(({ retiredAt }) => retiredAt)].sort().at(-1);
+  // An abort can change the bundle too, and its operation is gone.
+  const replaced = (await store.readAudit()).entries
+    .filter(({ effect, outcome }) => effect === 'replace-bundle' && outcome === 'ok')
+    .map(({ time }) => time);
+  return [...completed, ...replaced, ...(await readRetiredKeys(store)).map(({ retiredAt }) => retiredAt)].sort().at(-1);
 }

@@ -36,13 +36,22 @@ export async function backUpRegistered(
     async recordSaved() {
       try {
         await store.markExported(carried);
-        return notes;
+        return [...notes, ...(await releaseNotes(store))];
       } catch (error) {
         if (!isKubeError(error, 'forbidden')) throw error;
         return [...notes, `cannot clear BundleBackupStale: ${error.message}`];
       }
     },
   };
+}
+
+/** The export has the keys of an unfinished rotation, so the controller's finalizers no longer protect anything. */
+async function releaseNotes(store: KubernetesStore): Promise<string[]> {
+  return (await store.releaseTerminating()).map(({ object, finalizer, isReleased }) =>
+    isReleased
+      ? `the namespace is being deleted, so the finalizer ${finalizer} was removed from ${object}`
+      : `if the namespace is being deleted, an administrator must remove the finalizer ${finalizer} from ${object}`,
+  );
 }
 
 /** Whether the keys come from the recovery Secret alone. */

@@ -4,7 +4,10 @@ import type { ClusterStatus } from './status.ts';
 
 /** What `ichor cluster status --check` judges. */
 export interface CheckedStatus
-  extends Pick<ClusterStatus, 'certificates' | 'machines' | 'incomplete' | 'drift' | 'exposed' | 'strandedRecords'> {
+  extends Pick<
+    ClusterStatus,
+    'certificates' | 'machines' | 'incomplete' | 'drift' | 'exposed' | 'strandedRecords' | 'unfinished'
+  > {
   readonly rebootRequired: readonly string[];
   readonly credentials: readonly FileStanding[];
 }
@@ -19,6 +22,7 @@ export function failedChecks(status: CheckedStatus, expiresBefore: number): stri
     ...exposedLines(status.exposed ?? []).map((line) => `exposed: ${line}`),
     ...status.drift,
     ...(status.strandedRecords ?? []).map((name) => `${name} holds an unfinished rotation that has no operation`),
+    ...(status.unfinished ? [`a lost rotation of ${status.unfinished.targets.join(', ')} is unfinished`] : []),
     ...status.rebootRequired.map((name) => `${name} needs a reboot`),
     ...status.machines.filter(({ problem }) => problem !== null).map(({ name }) => `${name} could not be checked`),
     ...(status.incomplete === null ? [] : ['the list of nodes is incomplete']),

@@ -4,6 +4,7 @@ import { type ExposedSecret, readExposure } from '../../engine/leaks/exposure.ts
 import { secretDrift } from '../../engine/observe/secret-drift.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { type ClusterStore, RECORD_DOCUMENTS } from '../../store/index.ts';
+import { replacingArgs } from '../../store/lost-rotation.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { trustedBy } from '../completion.ts';
 import { draftOperation, operationUnderWay } from '../operations.ts';
@@ -28,6 +29,8 @@ export interface ClusterStatus {
   readonly exposed?: readonly ExposedSecret[];
   /** Rotation records that no operation is using. Absent if there are none. */
   readonly strandedRecords?: readonly string[];
+  /** After an import in mid-rotation: the arguments of the ichor command that brings the cluster to a clean state. */
+  readonly unfinished?: { readonly targets: readonly string[]; readonly args: readonly string[] };
   readonly operation: OperationSummary | null;
 }
 
@@ -40,6 +43,7 @@ type OperationSummary = Pick<TalosOperation['status'], 'phase' | 'stage' | 'reas
 export async function clusterStatus({ store, view, clock }: ClusterContext): Promise<ClusterStatus> {
   const now = clock.now();
   const underWay = await operationUnderWay(store);
+  const { lost } = await store.readState();
   const { bundle } = await store.readState();
   const observation = await view.observe(underWay ?? draftOperation(LOOK_AT_ALL, now));
   const secrets = await secretDrift(store, view.session, observation.machines);
@@ -54,6 +58,7 @@ export async function clusterStatus({ store, view, clock }: ClusterContext): Pro
     leftOut: leftOutOf(await store.listOperations(), observation.machines),
     drift: [...driftOf(observation), ...secrets.drift.map(({ line }) => line)],
     ...(exposed.length > 0 && { exposed }),
+    ...(lost && !underWay && { unfinished: { targets: lost.targets, args: replacingArgs(lost) } }),
     ...(stranded.length > 0 && { strandedRecords: stranded }),
     operation: underWay === undefined ? null : operationStatus(underWay),
   };

@@ -14,9 +14,10 @@ import { etcdCasRestartApiServers } from '../etcd-restart.ts';
 import { everyMachineKnown } from '../gates/every-machine-known.ts';
 import { TAKING_BACK } from '../gates/index.ts';
 import { sinceLastChange } from '../hold.ts';
+import { kubeletRestart } from '../kubelet-restart.ts';
 import { CONFIG_STAGES, configStageOf, type MachineObservation } from '../observation.ts';
 import { remember } from '../pass.ts';
-import { apiServerUnclear } from '../proof.ts';
+import { apiServerUnclear, hasPreviousApiServer } from '../proof.ts';
 import { mayStillLand } from '../quiescence.ts';
 import { readmit } from '../reboot/evacuation.ts';
 import { caImpact } from './behind.ts';
@@ -58,7 +59,9 @@ function takeBack(context: Context): Decision | undefined {
   const restarting = context.observation.machines.find((machine) => isRestarting(context, machine));
   if (restarting !== undefined) {
     const message = `${restarting.name}: waiting for its kube-apiserver to restart with the old CAs`;
-    return patiently(context, { reason: 'Reverting', message, machines: [restarting.name] });
+    return (
+      hurried(context, restarting) ?? patiently(context, { reason: 'Reverting', message, machines: [restarting.name] })
+    );
   }
   const machine = furthest(context) ?? strandedWorker(context);
   if (machine === undefined) {
@@ -226,6 +229,13 @@ function standsAt(context: Context, machine: KnownMachine): (typeof CONFIG_STAGE
 /** The stage under which a machine that goes back is remembered. */
 const STAGE_OF = { Before: 'Pending', Accepting: 'Accepting' } as const;
 
+/** Replaces the previous kube-apiserver of a node that has gone back, as the rollout does for one that has advanced. */
+function hurried(context: Context, machine: MachineObservation): Decision | undefined {
+  if (!isKnown(machine)) return undefined;
+  const stage = standsAt(context, machine) === 'Before' ? 'Pending' : 'Accepting';
+  return kubeletRestart({ ...context, stage, tracks: [] }, machine);
+}
+
 /** It has what it was told, and its kube-apiserver has not been seen to restart; one that refused it will not restart. */
 function isRestarting(context: Context, machine: MachineObservation): boolean {
   const restarts = anyTarget(context, (target) => target.restartsApiServer) || etcdCasRestartApiServers(context);
@@ -234,8 +244,7 @@ function isRestarting(context: Context, machine: MachineObservation): boolean {
   if (told === undefined || !isKnown(machine) || told.bootID !== machine.talos.value.bootId) return false;
   if (configStageOf(told.stage) !== standsAt(context, machine)) return false;
   const isReady = machine.apiServer?.known === true && machine.apiServer.value.ready;
-  const { apiServers = [] } = machine.talos.value;
-  return !isReady || (told.apiServerInstance !== undefined && apiServers.includes(told.apiServerInstance));
+  return !isReady || hasPreviousApiServer(machine, told);
 }
 
 /** Without the record nothing can be taken back, but the status still says by what to know who holds a new CA. */

@@ -30,6 +30,7 @@ import { ageFilesOnly } from './plain-bundle.ts';
 import { governingPolicies } from './policies.ts';
 import { type RetryPolicy, withRetry } from './retry.ts';
 import { readSourceSecret } from './source-secret.ts';
+import { type HeldObject, releaseTerminating } from './terminating.ts';
 
 export interface KubernetesStoreOptions extends ObjectName {
   /** The cluster's Lease. Without it, records and the bundle cannot be changed. Once it is lost, nothing can. */
@@ -51,6 +52,8 @@ export interface KubernetesStore extends ClusterStore, KeyCustody, ObjectName {
   isInside(): boolean;
   /** The controller replica that the cluster's Lease names. */
   leaseHolder(): Promise<string | undefined>;
+  /** See {@link releaseTerminating}. */
+  releaseTerminating(): Promise<readonly HeldObject[]>;
 }
 
 /** Makes no call before the first use. */
@@ -100,6 +103,7 @@ export function openKubernetesStore(
     ...documents,
     ...keyCustody(client, options, copies),
     readCluster,
+    releaseTerminating: () => releaseTerminating(client, options),
     endpoints: async () => (await readCluster()).spec.endpoints,
     listMachines,
     readSource: async (ref) => readSourceSecret(client, namespace, ref, (await secret(readBundleFile)).bundle),

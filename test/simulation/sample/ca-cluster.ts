@@ -6,14 +6,11 @@ import { aCluster, mint } from './cli-cluster.ts';
 
 const stock = vi.hoisted(() => ({ take: undefined }));
 
-// Simulated nodes know only the CAs of the mint. A test file must import this module before any other of Ichor's.
-vi.mock('../../../pkg/pki/ca.ts', async (importOriginal) => {
-  const original = await importOriginal();
-  return {
-    ...original,
-    createCa: async (target, options) => stock.take?.(target) ?? original.createCa(target, options),
-  };
-});
+// Simulated nodes know only the CAs of the mint. A test file must import this module before the engine.
+vi.mock('../../../internal/engine/act/store.ts', async (importOriginal) => ({
+  ...(await importOriginal()),
+  newCa: async (target) => stock.take(target),
+}));
 
 // The simulated API server has no access reviews. The lab's tests cover this check.
 vi.mock('../../../internal/operations/handoff/verify.ts', async (importOriginal) => ({
@@ -28,10 +25,10 @@ export async function aCaCluster(controlPlanes: number, more = {}) {
   const cluster = await aCluster(controlPlanes, more);
   return {
     ...cluster,
-    /** Runs a command until `stopsAt` is true. A blocked command waits for ever, so it also stops after three hours. */
+    /** Runs a command until `stopsAt` is true. A blocked command waits for ever, so it also stops after an hour. */
     async run(line: string, stopsAt = () => false) {
       const stop = new AbortController();
-      const deadline = cluster.world.clock.now() + 3 * 3_600_000;
+      const deadline = cluster.world.clock.now() + 3_600_000;
       const check = () => {
         if (stopsAt() || cluster.world.clock.now() > deadline) stop.abort();
         if (!stop.signal.aborted) cluster.world.clock.schedule(250, check);

@@ -40,7 +40,7 @@ export async function expectRecovery(cluster, { path, advised }): Promise<void> 
 
   const run = await cluster.run(`${advised} ${UNATTENDED}`);
 
-  expect(run.code, run.stderr.slice(-3_000)).toBe(0);
+  expect(run.code, run.stdout.slice(-3_000) + run.stderr).toBe(0);
   const { bundle } = await openBundle(readFileSync(join(path, 'secrets.yaml')), { path });
   const expected = secretsInBundle(bundle).map(({ fingerprint }) => fingerprint);
   for (const { name, config } of cluster.world.machines())

@@ -1,11 +1,12 @@
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { aCaCluster } from './ca-cluster.ts';
 import { exited } from './cli-cluster.ts';
+import { expectRecovery, importAfterLoss, stopAfterApplies } from './lost-directory.ts';
 
 describe('a copy of the directory from the hand-off, after the rotation has finished', () => {
-  const rotate = 'cluster rotate --only talos,kubernetes,etcd-encryption --compromised --yes --settle 1s';
+  const rotate = 'cluster rotate --only talos,kubernetes --compromised --yes --settle 1s';
 
   it('cannot abort, and resumes without changing a node or publishing the dropped CA', async () => {
     const cluster = await aCaCluster(1);
@@ -16,12 +17,44 @@ describe('a copy of the directory from the hand-off, after the rotation has fini
 
     const abort = await cluster.run(`operation abort --yes --dir ${copy}`);
     exited(abort, 'refused');
-    expect(abort.stderr).toContain('the nodes have reached Finalizing');
-    const { stderr } = await cluster.run(`${rotate} --follow -v --dir ${copy}`);
+    expect(abort.stderr).toContain('the nodes have reached Dropping');
+    const published = () => readFileSync(join(copy, 'audit.jsonl'), 'utf8').split('publish-root-ca-bundle').length;
+    const before = published();
+    exited(await cluster.run(`${rotate} --follow --dir ${copy}`));
 
-    expect(stderr).not.toContain('writing both Kubernetes CAs');
+    expect([before > 1, published()]).toEqual([true, before]);
     expect(cluster.configs()).toEqual(configs);
     exited(await cluster.run(`cluster status --check --expiry-days 0 --dir ${copy}`));
+  });
+});
+
+describe('two copies of a directory', () => {
+  it('cannot rotate at once, and an abort in the second leaves the claim of the first', async () => {
+    const cluster = await aCaCluster(1);
+    const copy = cluster.copy();
+    exited(await cluster.run('cluster rotate --only etcd-encryption --await-approval --yes'), 'handoff');
+    const configs = cluster.configs();
+    const second = `cluster rotate --only talos-token --yes --dir ${copy}`;
+
+    exited(await cluster.run(second), 'locked');
+    exited(await cluster.run(`operation abort --yes --dir ${copy}`));
+    await cluster.sleep(120_000);
+
+    expect((await cluster.run(second)).stderr).toContain('unfinished rotation from another cluster directory');
+    expect(cluster.configs()).toEqual(configs);
+  });
+});
+
+describe('a lost directory', () => {
+  it('is imported while the worker lags behind, and one more rotation leaves no earlier secret', async () => {
+    const cluster = await aCaCluster(1, { workers: 1 });
+    await stopAfterApplies(cluster, 'cluster rotate --only talos,service-account,talos-token', 3);
+
+    const imported = await importAfterLoss(cluster);
+
+    const check = await cluster.run(`cluster status --check --dir ${imported.path}`);
+    expect(exited(check, 'check-failed')).toContain(`ichor ${imported.advised}`);
+    await expectRecovery(cluster, imported);
   });
 });
 
@@ -33,8 +66,11 @@ describe('operation abort', () => {
       (node, call) => node === 'w1' && call === 'NO_REBOOT',
     );
 
-    exited(await cluster.run('operation abort --yes'));
+    const abort = await cluster.run('operation abort --yes');
 
+    exited(abort);
+    expect(abort.stdout).toMatch(/the bundle now has the new talos-token[\s\S]*bundle-export[\s\S]*now stale/);
+    expect(exited(await cluster.run('cluster status'))).toContain('BundleBackupStale');
     expect(cluster.read('audit.jsonl')).toContain('to refresh apid');
     exited(await cluster.run('cluster status --check --expiry-days 0'));
   });
