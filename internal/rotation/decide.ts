@@ -38,7 +38,7 @@ function decideForOthers(observation: Observation, settings: Settings): Decision
   if (stage === 'Done') return over(context);
   const next = firstDecision(RULES, context) ?? runStage(context, stage);
   const decision = withStopFirst(context, yieldToUpgrades(observation, next));
-  return askTracks(context, (track) => track.explain?.(context, decision)) ?? decision;
+  return context.tracks.reduce((told, track) => track.explain?.(context, told) ?? told, decision);
 }
 
 /** Done is written before the records are removed, so a crash between the two ends here. */

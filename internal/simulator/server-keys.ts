@@ -1,5 +1,6 @@
 import { createPublicKey, hash, type KeyObject, verify } from 'node:crypto';
 import { parseAllDocuments } from 'yaml';
+import { talosMinor } from '../../pkg/machineconfig/index.ts';
 import { parseServiceAccountKey, type ServiceAccountKey, signToken } from '../../pkg/pki/index.ts';
 import { type StorageKey, storageRulesOf } from './encryption.ts';
 import { KUBERNETES_VERSION } from './kube/nodes.ts';
@@ -30,12 +31,12 @@ function providerOf({ provider, name, secret }: StorageKey): object {
 /** Answers the requests that depend on the keys an API server started with: metrics, JWKS and tokens. */
 export function answerWithKeys(
   world: World,
-  { plane }: SimMachine,
+  { plane, version }: SimMachine,
   { method, path, body }: ApiRequest,
 ): ApiReply | undefined {
   if (plane === undefined) return undefined;
   const server = plane.apiServer;
-  if (path === '/metrics') return { status: 200, body: metricsOf(server) };
+  if (path === '/metrics') return { status: 200, body: metricsOf(server, version) };
   if (path === '/openid/v1/jwks') {
     return {
       status: 200,
@@ -61,10 +62,18 @@ function created(kind: string, status: object): ApiReply {
   return { status: 201, body: { apiVersion: 'authentication.k8s.io/v1', kind, status } };
 }
 
-function metricsOf({ config, startedAt }: ApiServer): string {
+/** The newest Kubernetes of the Talos versions that cannot run the simulator's own. Only the metrics show it. */
+const OLDER_KUBERNETES: Readonly<Record<number, string>> = { 9: 'v1.32.4', 10: 'v1.33.6' };
+
+function metricsOf({ config, startedAt }: ApiServer, talos: string): string {
+  const older = OLDER_KUBERNETES[talosMinor(talos)];
   return [
-    `apiserver_encryption_config_controller_last_config_info{hash="sha256:${hash('sha256', encryptionFileOf(config))}"} 1`,
-    `kubernetes_build_info{git_version="${KUBERNETES_VERSION}"} 1`,
+    ...(older
+      ? []
+      : [
+          `apiserver_encryption_config_controller_last_config_info{hash="sha256:${hash('sha256', encryptionFileOf(config))}"} 1`,
+        ]),
+    `kubernetes_build_info{git_version="${older ?? KUBERNETES_VERSION}"} 1`,
     `process_start_time_seconds ${startedAt / 1_000}`,
     '',
   ].join('\n');

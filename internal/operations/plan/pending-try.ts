@@ -1,3 +1,4 @@
+import { talosHas } from '../../../pkg/machineconfig/index.ts';
 import { isTalosError, type TalosMachine } from '../../../pkg/talos/index.ts';
 
 /**
@@ -6,7 +7,7 @@ import { isTalosError, type TalosMachine } from '../../../pkg/talos/index.ts';
  * without being stored is the only sign.
  */
 export async function mayCancelTry(client: Pick<TalosMachine, 'configuration'>, tag: string): Promise<boolean> {
-  if (!/^v?1\.1[23]\./.test(tag) || Number((await client.configuration('active')).version) <= 1) return false;
+  if (!talosHas(tag, 'dryRunEndsTrial') || Number((await client.configuration('active')).version) <= 1) return false;
   try {
     await client.configuration('persistent');
     return false;

@@ -15,7 +15,7 @@ import { keyIsNotShared } from './pair.ts';
 import { signsWithStray } from './position.ts';
 import { writerFor } from './resources.ts';
 import { finalLayout, layoutAt, type NewKey, planRoute, routeRequest } from './route.ts';
-import { talosSupportsKeys } from './signer.ts';
+import { swapsSigner, talosSupportsKeys } from './signer.ts';
 import { changesEncryption, changesSigner } from './targets.ts';
 import { isOlder, memberOf } from './versions.ts';
 
@@ -87,8 +87,10 @@ function oneEtcd({ nodes }: KeyContext, layout: EncryptionLayout): Blocker | und
   return undefined;
 }
 
-function kubernetesSupported({ nodes }: KeyContext): Blocker | undefined {
-  const members = nodes.map(memberOf).filter(({ kubernetes }) => kubernetes !== '');
+/** A swap needs nothing of Kubernetes 1.34, which Talos 1.9 and 1.10 cannot run. */
+function kubernetesSupported(context: KeyContext): Blocker | undefined {
+  if (swapsSigner(context)) return undefined;
+  const members = context.nodes.map(memberOf).filter(({ kubernetes }) => kubernetes !== '');
   if (members.every(({ kubernetes }) => !isOlder(kubernetes, 34) && kubernetes === members[0]?.kubernetes))
     return undefined;
   const found = members.map(({ name, kubernetes }) => `${kubernetes} on ${name}`).join(', ');

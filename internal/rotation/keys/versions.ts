@@ -1,4 +1,5 @@
 import type { KeyRotationStatus } from '../../../api/v1alpha1/index.ts';
+import { talosHas } from '../../../pkg/machineconfig/index.ts';
 import type { Blocker } from '../decision.ts';
 import type { KeyContext, KeyNode } from './context.ts';
 
@@ -29,11 +30,14 @@ export function versionsKept(context: KeyContext): Blocker | undefined {
   return message === undefined ? undefined : { reason: 'MembershipChanged', message };
 }
 
+function hasOverlap({ talos }: Member): boolean {
+  return talosHas(talos, 'kubernetesDocuments');
+}
+
 function changeOf(member: Member, started: readonly Member[], found: readonly Member[]): string | undefined {
   const before = started.find(({ name, memberID }) => name === member.name && memberID === member.memberID);
   if (before === undefined) {
-    const lacksOverlap = isOlder(member.talos, 14) && !started.some(({ talos }) => isOlder(talos, 14));
-    return lacksOverlap || isOlder(member.kubernetes, 34)
+    return started.every(hasOverlap) && (!hasOverlap(member) || isOlder(member.kubernetes, 34))
       ? `${member.name} runs Talos ${member.talos} and Kubernetes ${member.kubernetes || 'of an unknown version'}; this rotation needs 1.14 and 1.34 or later`
       : undefined;
   }

@@ -187,7 +187,7 @@ describe('the service-account key before Talos 1.14', () => {
   const SWAP = 'cluster rotate --only service-account --compromised --yes';
 
   it('replaces pods that exit on 401, although they exhaust their budget, and holds nothing up for them', async () => {
-    const cluster = await aCluster(1, { ...OLD_TALOS, workers: 1 });
+    const cluster = await aCluster(1, { ...OLD_TALOS, talosVersion: '1.9.6', workers: 1 });
     const { clock, kubernetes } = cluster.world;
     for (const each of kubernetes.workloads.deployments) each.exitsOn401 = true;
     const startedAt = clock.now();
