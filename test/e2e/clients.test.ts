@@ -53,7 +53,10 @@ describeReal('clients outside a 1+1 cluster', NEEDS, () => {
     const { admin, talos, token, forgotten } = clients.names;
     const listed: ClientList = JSON.parse(await ichor('cluster clients -o json'));
     // The test cluster's own talosctl and kubectl have the same names as the first two.
-    expect(new Set(listed.clients.map(({ name }) => name))).toEqual(new Set([admin, talos, token, forgotten]));
+    // KubePrism may send a kubelet through the load balancer, whose address is not the node's.
+    const isBalanced = ({ user, address }) =>
+      user.startsWith('system:node:') && address === new URL(cluster.endpoint).hostname;
+    expect(new Set(listed.clients.filter((client) => !isBalanced(client)).map(({ name }) => name))).toEqual(new Set([admin, talos, token, forgotten]));
 
     const rotate = 'cluster rotate --only talos,kubernetes,service-account --compromised --yes --follow --settle 2s';
     expect(await ichor(rotate, 4)).toContain(`trusted, but not in the bundle: ${planted}`);

@@ -18,6 +18,7 @@ describeReal('restoring a backup from before a leak', { tools: RIG_TOOLS, root: 
   let backup: string;
   let before: { bundle: string; cas: string[]; secrets: Record<string, unknown> };
   let rotated: string;
+  let access: string;
 
   const bundle = () => readFile(join(directory.path, 'secrets.yaml'), 'utf8');
   const stillWorking = async () => workingSecrets(await tryLeakedSecrets(cluster, before.bundle));
@@ -42,9 +43,14 @@ describeReal('restoring a backup from before a leak', { tools: RIG_TOOLS, root: 
     await ichor('cluster rotate --all --compromised --yes --follow --settle 2s');
     await directory.handBack();
     rotated = await bundle();
+    access = await ichor('cluster access');
   }, 1_800_000);
 
   afterAll(() => stack.disposeAsync());
+
+  it('does not list the certificates that the kubelets requested in the rotation', () => {
+    expect(access).not.toMatch(/^certificate /m);
+  });
 
   it('brings leaked secrets back, and the status says so', { timeout: 1_200_000 }, async () => {
     await recoverFromBackup(cluster, directory.path, ichor, backup);

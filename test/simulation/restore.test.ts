@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { exited } from './sample/cli-cluster.ts';
+import { createRootCaPolicy, readRootCaPolicy } from '../../pkg/kube/index.ts';
+import { RepairWorld } from './harness/repair-world.ts';
+import { exited, mint } from './sample/cli-cluster.ts';
 import { restoredAfter } from './sample/restored-cluster.ts';
 
 describe('config apply after a restore', () => {
@@ -13,6 +15,15 @@ describe('config apply after a restore', () => {
     exited(await cluster.ichor('config apply --yes'));
 
     await cluster.expectCurrent();
+  });
+
+  it('removes the admission policy of a rotation that was in progress', async () => {
+    const cluster = new RepairWorld(mint);
+    await cluster.kube(createRootCaPolicy);
+
+    expect(await cluster.repair()).toBeUndefined();
+
+    expect(await cluster.kube(readRootCaPolicy)).toBe('absent');
   });
 
   it('resumes after it lost an apply, and does not count as a rotation of the key', async () => {
