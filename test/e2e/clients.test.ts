@@ -56,7 +56,9 @@ describeReal('clients outside a 1+1 cluster', NEEDS, () => {
     // KubePrism may send a kubelet through the load balancer, whose address is not the node's.
     const isBalanced = ({ user, address }) =>
       user.startsWith('system:node:') && address === new URL(cluster.endpoint).hostname;
-    expect(new Set(listed.clients.filter((client) => !isBalanced(client)).map(({ name }) => name))).toEqual(new Set([admin, talos, token, forgotten]));
+    expect(new Set(listed.clients.filter((client) => !isBalanced(client)).map(({ name }) => name))).toEqual(
+      new Set([admin, talos, token, forgotten]),
+    );
 
     const rotate = 'cluster rotate --only talos,kubernetes,service-account --compromised --yes --follow --settle 2s';
     expect(await ichor(rotate, 4)).toContain(`trusted, but not in the bundle: ${planted}`);

@@ -1,10 +1,10 @@
 import { POLICY_LABEL } from '../../../api/v1alpha1/confirmations.ts';
 import { adviceFor, type Reason, type Remedy } from '../../../api/v1alpha1/index.ts';
-import { nodesApproved } from '../approved-nodes.ts';
 import type { Context } from '../context.ts';
 import { forRefusedRetirement, forVacancy } from './members.ts';
 import { forCordon, forHealth } from './nodes.ts';
 import { type Adviser, type Change, fix, resumeWith, rotateWith, run } from './remedy.ts';
+import { forUnapproved } from './unapproved.ts';
 
 /** The reason reports progress, or a wait that ends by itself. */
 const progress: Adviser = (_, { reason }) => [{ action: 'wait', description: adviceFor(reason) }];
@@ -20,20 +20,6 @@ function fixOr(how: string, otherwise: string, change: Change, command: typeof r
 const NO_RESTARTS: Change = { flags: ['--restart-policy', 'never'], field: 'spec.restartWorkloads' };
 const NO_PURGE: Change = { flags: ['--no-purge-history'], field: 'spec.keyRotation.purgeHistory' };
 const INVALIDATE: Change = { flags: ['--old-tokens', 'invalidate'], field: 'spec.keyRotation.oldTokens' };
-
-function forUnapproved(context: Context): Remedy[] {
-  const { observation } = context;
-  const strangers = observation.machines.filter((machine) =>
-    nodesApproved({ ...context, observation: { ...observation, machines: [machine] } }),
-  );
-  return strangers.slice(0, 1).flatMap(({ name: node }) => [
-    rotateWith(context, `If ${node} is yours, let it receive the new secrets.`, {
-      flags: ['--approve-node', node],
-      field: 'spec.rotation.nodes',
-    }),
-    { action: 'remove', node, description: `If you do not know ${node}, run kubectl delete node ${node}.` },
-  ]);
-}
 
 function forApproval(context: Context): Remedy[] {
   const { metadata, spec } = context.observation.operation;
