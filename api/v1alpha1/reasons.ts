@@ -19,7 +19,8 @@ export const REASONS = {
     'An earlier release of Ichor could not rotate the aggregator CA before Talos 1.14. This one can: resume the operation.',
   VersionUnsupported: 'The node runs a Talos version that this rotation does not support. Upgrade it first.',
   CertificateRefused: 'A CA failed validation. The message names the CA and the problem.',
-  BundleMismatch: 'secrets.yaml is not the bundle of this cluster. Find the right file; nothing was changed.',
+  BundleMismatch:
+    'secrets.yaml is not the bundle of this cluster. Find the right file, or import the cluster from its nodes into a new directory. Nothing was changed.',
   ConfigurationRefused:
     'The machine config of a node has a problem that would stop the rotation later. Fix the field named in the message. Nothing was changed.',
   ClocksDisagree:

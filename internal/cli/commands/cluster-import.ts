@@ -7,6 +7,7 @@ export const clusterImport: Command = {
   details: `--secrets accepts a secrets bundle, a Terraform or OpenTofu state, a Cluster API Secret or a
 control plane config, plain or encrypted with SOPS or age. Ichor compares it with a control plane.
 Without --secrets, Ichor reads the bundle from a control plane, which requires the os:admin role.
+In the middle of a rotation it reads every node, and prints the command that leads to a clean state.
 
 A talhelper or topf directory needs no import: pass it to any command with --dir.`,
   argument: { name: '[NAME]', summary: 'cluster name, and the directory to create unless --dir is set' },

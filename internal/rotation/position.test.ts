@@ -1,0 +1,59 @@
+import { describe, expect, it } from 'vitest';
+import { anObservation } from '../../test/builders/rotation.ts';
+import { decide } from './decide.ts';
+
+const decided = (options) =>
+  decide(anObservation({ targets: ['talos', 'etcd'], controlPlanes: 3, workers: 1, ...options }));
+
+describe('a status that is behind the nodes', () => {
+  it.each([
+    ['Issuing', { stands: 'Issuing' }],
+    ['Dropping', { stands: 'Dropping' }],
+    ['Issuing', { stands: 'Issuing', except: { cp1: { stands: 'Dropping' } } }],
+    ['Dropping', { stands: 'Dropping', except: { cp3: { stands: 'Before' }, w1: { stands: 'Before' } } }],
+  ])('moves to %s, which most control planes have reached: %j', (stage, options) => {
+    for (const deleted of [false, true])
+      expect(decided({ stage: 'Accepting', deleted, ...options }).effect).toEqual({ kind: 'enter-stage', stage });
+  });
+
+  it('does not follow a worker, or one control plane of three', () => {
+    const except = { cp1: { stands: 'Dropping' }, w1: { stands: 'Dropping' } };
+
+    expect(decided({ stage: 'Issuing', stands: 'Issuing', except }).message).not.toContain('the stored status says');
+  });
+
+  it.each(['Pending', 'Accepting', 'AwaitingCredentials'])('holds an abort in %s if one of them issues', (stage) => {
+    const options = { stage, deleted: true, stands: 'Accepting', except: { cp2: { stands: 'Issuing' } } };
+
+    expect(decided({ ...options, store: anObservation({ targets: ['talos', 'etcd'] }).store })).toMatchObject({
+      effect: { kind: 'update-status' },
+      conditions: [{ type: 'DeletionHeld', status: 'True' }],
+    });
+  });
+});
+
+describe('a deleted operation whose record is lost, past its point of no return', () => {
+  const { material } = anObservation({ targets: ['talos', 'etcd'] }).store;
+  const lost = (certificates) =>
+    decided({
+      stage: 'Issuing',
+      deleted: true,
+      stands: 'Before',
+      store: { material: undefined },
+      status: { certificates },
+    });
+
+  it('is held while a node has its old CA', () => {
+    const { old, new: next } = material.talos;
+
+    expect(lost([{ name: 'talos', old: old.fingerprint, new: next.fingerprint }]).reason).toBe('PastPointOfNoReturn');
+  });
+
+  it('is released once the nodes match a later bundle', () => {
+    expect(lost([{ name: 'talos', old: 'a'.repeat(64), new: 'b'.repeat(64) }]).effect).toEqual({
+      kind: 'abandon',
+      uncordon: [],
+      keepsRecord: true,
+    });
+  });
+});
