@@ -23,6 +23,8 @@ const ALERTS = {
     'A failover would lose data. Run `ichor policy status` on both sides, and see [StandbyCannotRead](#standbycannotread).',
   IchorSecretsExposed:
     'A node uses or trusts a [leaked secret](guides/leaked-secrets.md#what-ichor-remembers). `ichor cluster status` names the node and the command that removes the secret. The alert also fires while the rotation after a leak runs.',
+  IchorAdminCredentialExpiring:
+    '[Renew the credentials](reference/credentials.md#renewing) with `ichor cluster credentials --merge`.',
   IchorCAExpiring: '[Rotate the CA](guides/rotate-cas.md) before it expires.',
   IchorBackupStale: 'Run `ichor cluster bundle-export --to FILE` and store the file outside the cluster.',
 };

@@ -50,7 +50,8 @@ describeReal('ichor cluster rotate --to', { tools: RIG_TOOLS, root: true, linux:
   function start(line) {
     const flags = ['--dir', directory.path, '--yes', '--follow', '--settle', '2s'];
     const ichor = startIchor(['cluster', 'rotate', ...line.split(' '), ...flags], { home: directory.path });
-    ichor.child.stderr.on('data', (chunk) => process.stderr.write(chunk));
+    for (const stream of [ichor.child.stdout, ichor.child.stderr])
+      stream.on('data', (chunk) => process.stderr.write(chunk));
     stack.defer(() => ichor.kill9());
     return ichor;
   }
@@ -58,7 +59,6 @@ describeReal('ichor cluster rotate --to', { tools: RIG_TOOLS, root: true, linux:
   async function finish(ichor) {
     expect(await ichor.ended, ichor.output().slice(-3_000)).toBe(0);
     await directory.handBack();
-    process.stderr.write(ichor.output().slice(-1_500));
     return bundleIn(directory.path);
   }
 
@@ -82,7 +82,8 @@ describeReal('ichor cluster rotate --to', { tools: RIG_TOOLS, root: true, linux:
 
   afterEach(async ({ task }) => {
     if (task.result?.state !== 'fail') return;
-    for (const machine of cluster.machines) process.stderr.write(`${(await machine.console()).slice(-4_000)}\n`);
+    for (const { message } of task.result.errors ?? []) process.stderr.write(`${task.name}: ${message}\n`);
+    for (const machine of cluster.machines) process.stderr.write(`${(await machine.console()).slice(-2_000)}\n`);
   });
 
   afterAll(() => stack.disposeAsync());

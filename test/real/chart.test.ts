@@ -74,6 +74,10 @@ const ALERTS = {
     { 'cluster_certificate_expiry_timestamp_seconds{': NOW + 29 * 86_400 },
     { 'cluster_certificate_expiry_timestamp_seconds{': NOW + 31 * 86_400 },
   ],
+  IchorAdminCredentialExpiring: [
+    { 'cluster_admin_credential_expiry_timestamp_seconds{': NOW + 29 * 86_400 },
+    { 'cluster_admin_credential_expiry_timestamp_seconds{': NOW + 31 * 86_400 },
+  ],
   IchorBackupStale: [
     { 'cluster_condition{condition="BundleBackupStale",': 1 },
     { 'cluster_condition{condition="BundleBackupStale",': 0, 'cluster_condition{condition="Ready",': 1 },

@@ -27,7 +27,7 @@ spec:
         - alert: IchorRotationFailing
           expr: |
             max by (cluster_namespace, cluster, operation) (ichor_operation_info{phase="Paused", reason!="PausedByUser"}
-            or ichor_operation_info{phase="Pending", reason=~"BundleUnavailable|ClusterNotFound|InvalidSpec|CallFailed"}) == 1
+            or ichor_operation_info{phase="Pending", reason=~"BundleUnavailable|ClusterNotFound|InvalidSpec|SourceRefused|CallFailed"}) == 1
           for: 10m
           labels: { severity: critical }
           annotations:
@@ -113,6 +113,14 @@ spec:
           annotations:
             summary: A CA expires within 30 days.
             runbook_url: {{ print $runbook "#ichorcaexpiring" | quote }}
+        - alert: IchorAdminCredentialExpiring
+          expr: |
+            max by (cluster_namespace, cluster, credential) (ichor_cluster_admin_credential_expiry_timestamp_seconds) - time() < 30 * 86400
+          for: 5m
+          labels: { severity: warning }
+          annotations:
+            summary: An admin talosconfig or kubeconfig expires within 30 days.
+            runbook_url: {{ print $runbook "#ichoradmincredentialexpiring" | quote }}
         - alert: IchorBackupStale
           expr: |
             max by (cluster_namespace, cluster) (ichor_cluster_condition{condition="BundleBackupStale"}) == 1

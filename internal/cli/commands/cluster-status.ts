@@ -9,6 +9,11 @@ export const clusterStatus: Command = {
     ...TARGET_OPTIONS,
     { flags: '--check', summary: 'exit with code 11 on drift, an unreadable node or a certificate near expiry' },
     { flags: '--expiry-days <days>', summary: 'with --check: how near an expiry must be to fail (default: 30)' },
+    {
+      flags: '--metrics-file <file>',
+      summary: 'write the expiry of the CAs and admin credentials for the Prometheus textfile collector',
+      completes: 'file',
+    },
     ...ACCESS_OPTIONS,
     ...BUNDLE_OPTIONS,
     OUTPUT_OPTION,

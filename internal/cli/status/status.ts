@@ -3,17 +3,18 @@ import { checkClusterName } from '../../operations/cluster-name.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { approvalAdvice } from '../../operations/config/approval.ts';
 import { isBundleBackupStale } from '../../operations/export/directory.ts';
-import { credentialStanding } from '../../operations/handoff/standing.ts';
 import { failedChecks } from '../../operations/status/check.ts';
 import { driftLines } from '../../operations/status/drift.ts';
 import { exposedLines, exposureCommands } from '../../operations/status/exposed.ts';
 import { type ClusterStatus, clusterStatus } from '../../operations/status/status.ts';
+import { matchesNeither } from '../../rotation/source/plan.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { commandFor, expectedName, locationOf, openTarget } from '../open-target.ts';
 import { textTable } from '../text-table.ts';
 import { staleWorkloadLines } from '../workloads-text.ts';
 import { driftWithHistory, expiryLimit } from './check.ts';
+import { adminCredentials, writeExpiryMetrics } from './expiry.ts';
 import { conditionTable, nodeTable } from './tables.ts';
 
 /** `ichor cluster status` */
@@ -39,8 +40,9 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
         conditions: cluster.resource.status?.conditions ?? [],
       },
     }),
-    credentials: await credentialStanding(cluster.files, await store.readState(), clock.now()),
+    credentials: await adminCredentials(cluster, clock.now()),
   };
+  await writeExpiryMetrics(invocation, cluster, status);
   const failed = expiresBefore === undefined ? undefined : failedChecks(status, expiresBefore);
   const { drift, rebootRequired, exposed = [] } = status;
   const lines = [statusText(status, locationOf(cluster))];
@@ -105,6 +107,7 @@ function statusText(status: Status, location: string): string {
       ? ['BundleBackupStale: a rotation changed the bundle. Run "ichor cluster bundle-export"']
       : []),
     ...(status.leftOut === undefined ? [] : [`operation ${status.leftOut.operation}: ${status.leftOut.message}`]),
+    ...(status.partial ? [`The cluster ${matchesNeither(status.partial.source, status.partial.remaining)}.`] : []),
     ...staleWorkloadLines(status.staleWorkloads),
     ...credentials.map(({ file, standing }) => `${file}: ${standing}`),
   ].join('\n');

@@ -1,4 +1,5 @@
 import { isCaTarget, type TalosOperation, type Target, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import type { LeakedSecret } from '../../../api/v1alpha1/leaked-secrets.ts';
 import {
   caOf,
   differingTargets,
@@ -8,11 +9,11 @@ import {
   secretFingerprints,
   successorProblems,
 } from '../../../pkg/bundle/index.ts';
-import { leakedAmong, leakedTargets } from '../../rotation/leaks.ts';
+import { continuesLeak, leakedAmong, leakedTargets } from '../../rotation/leaks.ts';
 import type { SourceProblem, SourceReading } from '../../rotation/source/model.ts';
 import { readJoinRecord } from '../../store/join-record.ts';
 import { readKeyRecord } from '../../store/key-record.ts';
-import { readLeaks } from '../../store/leaked-secrets.ts';
+import { knownLeaks } from '../leaks/exposure.ts';
 import { secretsInBundle } from '../leaks/held.ts';
 import type { Memory, Observed, ObserveInput } from '../observe/observe.ts';
 import type { ClusterState, EngineStore } from '../ports.ts';
@@ -31,7 +32,11 @@ export async function observeSource(input: ObserveInput, observed: Observed): Pr
     const next = input.source ?? (await sourceOf(ports.store, operation));
     const used = histories.get(memory) ?? (await readUsedSecrets(ports.store));
     histories.set(memory, used);
-    return compare({ store: ports.store, state: observed.state, operation, next, used }, observed.observation.now);
+    const listed = await knownLeaks(ports.store, input.session, observed.observation.machines);
+    return compare(
+      { store: ports.store, state: observed.state, operation, next, used, listed },
+      observed.observation.now,
+    );
   });
   return { ...observed, observation: { ...observed.observation, source } };
 }
@@ -42,6 +47,7 @@ interface Comparison {
   readonly operation: TalosOperation;
   readonly next: SecretsBundle;
   readonly used: ReadonlySet<string>;
+  readonly listed: readonly LeakedSecret[];
 }
 
 async function compare(comparison: Comparison, now: number): Promise<SourceReading> {
@@ -53,7 +59,7 @@ async function compare(comparison: Comparison, now: number): Promise<SourceReadi
   return {
     differing,
     problems: [
-      ...(await leaked(comparison, current)),
+      ...leaked(comparison, current),
       ...(await inOtherRecords(comparison)),
       ...unchanged(comparison, differing),
       ...secondSource(comparison),
@@ -74,11 +80,12 @@ async function compare(comparison: Comparison, now: number): Promise<SourceReadi
 }
 
 /** A listed secret must not come back. After a leak, the bundle must not even keep one. */
-async function leaked({ store, operation, next }: Comparison, current: SecretsBundle): Promise<SourceProblem[]> {
-  const listed = await readLeaks(store);
+function leaked({ listed, operation, next }: Comparison, current: SecretsBundle): SourceProblem[] {
+  const [held, targets] = [secretsInBundle(current), targetsOfOperation(operation)];
   const refusesBundle = operation.spec.rotation?.compromised === true;
-  const lost = refusesBundle ? leakedTargets(targetsOfOperation(operation)) : [];
-  const leakedNow = secretsInBundle(current).filter(({ target }) => lost.includes(target));
+  const isNewLeak = refusesBundle && !continuesLeak(listed, held, { name: operation.metadata.name, targets });
+  const lost = isNewLeak ? leakedTargets(targets) : [];
+  const leakedNow = held.filter(({ target }) => lost.includes(target));
   return secretsInBundle(next).flatMap((secret) => {
     const [entry] = leakedAmong(listed, [secret]);
     if (entry === undefined && !leakedNow.some(({ fingerprint }) => fingerprint === secret.fingerprint)) return [];

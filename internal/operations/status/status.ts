@@ -5,6 +5,7 @@ import { secretDrift } from '../../engine/observe/secret-drift.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { type ClusterStore, RECORD_DOCUMENTS } from '../../store/index.ts';
 import { replacingArgs } from '../../store/lost-rotation.ts';
+import { type PartialRotation, readPartialRotation } from '../../store/source-bundle.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { trustedBy } from '../completion.ts';
 import { draftOperation, operationUnderWay } from '../operations.ts';
@@ -31,6 +32,8 @@ export interface ClusterStatus {
   readonly strandedRecords?: readonly string[];
   /** After an import in mid-rotation: the arguments of the ichor command that brings the cluster to a clean state. */
   readonly unfinished?: { readonly targets: readonly string[]; readonly args: readonly string[] };
+  /** Present if the last rotation took only some secrets of a source bundle. */
+  readonly partial?: PartialRotation | undefined;
   readonly operation: OperationSummary | null;
 }
 
@@ -60,6 +63,7 @@ export async function clusterStatus({ store, view, clock }: ClusterContext): Pro
     ...(exposed.length > 0 && { exposed }),
     ...(lost && !underWay && { unfinished: { targets: lost.targets, args: replacingArgs(lost) } }),
     ...(stranded.length > 0 && { strandedRecords: stranded }),
+    partial: await readPartialRotation(store, bundle),
     operation: underWay === undefined ? null : operationStatus(underWay),
   };
 }

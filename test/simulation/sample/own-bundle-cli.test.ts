@@ -41,6 +41,10 @@ describe('ichor cluster rotate --to', () => {
 
     const first = exited(await cluster.ichor(`${TO} --only talos-token`));
     for (const part of first.split('Next steps:')) expect(part).toMatch(left);
+    expect(exited(await cluster.ichor('cluster status --metrics-file expiry.prom'))).toMatch(left);
+    expect(cluster.read('expiry.prom')).toMatch(
+      /^ichor_cluster_admin_credential_expiry_\w+\{.*credential="talosconfig"\} \d+$/m,
+    );
     const summary = exited(await cluster.ichor(TO));
 
     expect(differingTargets(await cluster.held(), NEXT)).toEqual([]);
@@ -91,7 +95,8 @@ describe('ichor cluster rotate --to', () => {
         'next.yaml: certs.os.crt: is the same as in the leaked bundle',
       );
     }
-    exited(await cluster.ichor(`${TO} --compromised --only talos-token,bootstrap-token,cluster-identity`));
+    exited(await cluster.ichor(`${TO} --compromised --only talos-token`));
+    exited(await cluster.ichor(`${TO} --compromised --only bootstrap-token,cluster-identity`));
 
     cluster.write({ ...NEXT, trustdToken: OLD.trustdToken });
     expect(await cluster.refusal(TO)).toContain('next.yaml: trustdinfo.token: has leaked');

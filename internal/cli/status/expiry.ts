@@ -1,0 +1,35 @@
+import { basename, resolve } from 'node:path';
+import { adminExpiries } from '../../../api/v1alpha1/resources/admin-credentials.ts';
+import { credentialStanding, type FileStanding } from '../../operations/handoff/standing.ts';
+import type { CheckedStatus } from '../../operations/status/check.ts';
+import { expiryMetrics } from '../../operations/status/metrics.ts';
+import { type Invocation, text } from '../command.ts';
+import type { Target } from '../open-target.ts';
+import { refuseOwnFile } from '../own-files.ts';
+import { openMetricsFile } from '../progress/metrics-file.ts';
+
+/** The admin credentials on this host. For a file that is missing here, what the TalosCluster has noted. */
+export async function adminCredentials(cluster: Target, now: number): Promise<FileStanding[]> {
+  const noted = cluster.kind === 'controller' ? adminExpiries(cluster.resource) : [];
+  return (await credentialStanding(cluster.files, await cluster.store.readState(), now)).map((local) => {
+    const expires = local.expires === null ? noted.find(({ file }) => file === local.file)?.expires : undefined;
+    return expires
+      ? { ...local, expires, standing: `${local.standing}. The newest one is valid until ${expires}` }
+      : local;
+  });
+}
+
+/** Writes `--metrics-file`, if it is set. Errors: `usage`. */
+export async function writeExpiryMetrics(
+  { options, environment, output }: Invocation,
+  cluster: Target,
+  status: CheckedStatus,
+): Promise<void> {
+  const given = text(options, 'metricsFile');
+  if (given === undefined) return;
+  const path = resolve(environment.workingDirectory, given);
+  await refuseOwnFile(path, cluster.directory);
+  // The nodes' own name is unknown while they are unreachable, which is when the series matters most.
+  const name = cluster.kind === 'controller' ? cluster.store.name : basename(cluster.directory);
+  await (await openMetricsFile(path, (line) => output.say(line))).write(expiryMetrics(name, status));
+}
