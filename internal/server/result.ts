@@ -4,6 +4,7 @@ import { type Result, ResultSchema } from '../../proto/generated/ichor/v1/operat
 import type { FleetCluster } from '../operations/fleet/fleet.ts';
 import { nextSteps } from '../operations/next-steps.ts';
 import { secretRows } from '../operations/report/secret-rows.ts';
+import { sourceOutcome } from '../operations/source/outcome.ts';
 import { readEvidence } from '../store/evidence.ts';
 
 /** The verdicts and next steps of a completed rotation. Without its evidence, the page shows the operation's message. */
@@ -13,7 +14,7 @@ export async function resultOf({ store, files }: FleetCluster, operation: TalosO
   if (evidence?.uid !== operation.metadata.uid) return undefined;
   return create(ResultSchema, {
     secrets: secretRows(evidence),
-    nextSteps: nextSteps(operation, { merges: files !== undefined }),
+    nextSteps: nextSteps(operation, { merges: files !== undefined, source: await sourceOutcome(store, operation).catch(() => undefined) }),
     leftToUser: evidence.leftToUser ?? [],
     gaps: evidence.gaps ?? [],
   });

@@ -15,7 +15,7 @@ describe('a control plane that is lost after the point of no return', () => {
 
     const printed = await cluster.ok('operation retire-node --node cp3 --yes');
 
-    expect(printed).toMatch(/each reboot .* interrupts the Kubernetes API.*--replace.*run: ichor cluster rotate-ca/s);
+    expect(printed).toMatch(/each reboot .* interrupts the Kubernetes API.*--replace.*run: ichor cluster rotate/s);
     await cluster.finish(ETCD);
     await cluster.expectRotated(['cp1', 'cp2']);
   });

@@ -7,6 +7,7 @@ import { count } from '../format.ts';
 const VERDICTS: Readonly<Record<string, readonly [Tone, string]>> = {
   refused: ['success', 'Refused'],
   indirect: ['info', 'Reported gone by the nodes'],
+  accepted: ['danger', 'Still accepted'],
   'not verified': ['warning', 'Not tried everywhere'],
 };
 
@@ -24,8 +25,11 @@ export function Verdict({ result, target }: { result: Result; target: string }):
 export function Outcome({ result: { secrets, gaps } }: { result: Result }): ReactNode {
   const rotated = secrets.filter(({ result }) => result !== 'not rotated');
   const open = rotated.filter(({ result }) => result === 'not verified').length;
+  const accepted = rotated.filter(({ result }) => result === 'accepted').length;
+  const tone = open > 0 ? 'warning' : 'success';
   return (
-    <Notice tone={open > 0 ? 'warning' : 'success'} title={`Replaced ${rotated.length} of ${secrets.length} secrets`}>
+    <Notice tone={accepted > 0 ? 'danger' : tone} title={`Replaced ${rotated.length} of ${secrets.length} secrets`}>
+      {accepted > 0 && <p>A node that was left out still accepts {count(accepted, 'old value')}.</p>}
       {open > 0 && <p>{count(open, 'old value')} could not be tried everywhere.</p>}
       {gaps.length > 0 && <Lines lines={gaps} />}
     </Notice>

@@ -248,7 +248,7 @@ export type Verdict = Message<"ichor.v1.Verdict"> & {
   target: string;
 
   /**
-   * What happened to the old value: `refused`, `indirect`, `not verified` or `not rotated`.
+   * What happened to the old value: `refused`, `indirect`, `accepted`, `not verified` or `not rotated`.
    *
    * @generated from field: string result = 2;
    */
