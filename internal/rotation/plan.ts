@@ -117,7 +117,7 @@ function commonNotes({ observation, setAside = [], settings, targets: cas }: Con
         'Someone who uses the old secrets during the rotation can read the new ones. Restrict ports 50000, 50001, 6443, 2379, 2380, 2383 and 10250 first.',
       ...upgraderWarnings(observation),
       settings.tokenWaitLimitMs !== undefined && [
-        `For rehearsals only: every wait is cut to ${settings.tokenWaitLimitMs / 1_000} s. On a real cluster, pods may get 401 until their token is renewed, extension API servers may miss the new aggregator CA, and a late API server may undo the reset of extension-apiserver-authentication.`,
+        `For rehearsals only: settle times and the wait for tokens are cut to ${settings.tokenWaitLimitMs / 1_000} s. On a real cluster, pods may get 401 until their token is renewed, extension API servers may miss the new aggregator CA, and a late API server may undo the reset of extension-apiserver-authentication.`,
         'Leave out --settle there.',
       ],
     ),
@@ -128,7 +128,7 @@ function commonNotes({ observation, setAside = [], settings, targets: cas }: Con
         store.material !== undefined &&
         `rotation.yaml holds an unfinished rotation of ${cas.map(({ name }) => name).join(', ')}. Ichor resumes it with the same CAs and generates no new ones.`,
       ...idleOptionWarnings({ ...spec, restartWorkloads }, effects),
-      'Do not apply generated machine configs, add control planes or upgrade until the rotation is complete.',
+      'Do not apply saved machine configs, add nodes from them or upgrade until the rotation is complete.',
     ),
     ...notes(
       'background',

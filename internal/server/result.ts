@@ -14,7 +14,10 @@ export async function resultOf({ store, files }: FleetCluster, operation: TalosO
   if (evidence?.uid !== operation.metadata.uid) return undefined;
   return create(ResultSchema, {
     secrets: secretRows(evidence),
-    nextSteps: nextSteps(operation, { merges: files !== undefined, source: await sourceOutcome(store, operation).catch(() => undefined) }),
+    nextSteps: nextSteps(operation, {
+      merges: files !== undefined,
+      source: await sourceOutcome(store, operation).catch(() => undefined),
+    }),
     leftToUser: evidence.leftToUser ?? [],
     gaps: evidence.gaps ?? [],
   });

@@ -54,7 +54,8 @@ describe('a cluster imported from Terraform', () => {
     const plan = await sh('ichor cluster rotate-ca --ca talos --dir "$DIR" --yes', 5);
     await sh(suggested(plan, 'cluster credentials'));
     const summary = await sh('ichor cluster rotate-ca --dir "$DIR" --yes --follow');
-    for (const text of [plan, summary]) expect(text).toMatch(/The Terraform state.*controlplane\.yaml.*autoscaler/s);
+    expect(plan).toMatch(/The Terraform state.*controlplane\.yaml.*will be stale/s);
+    expect(summary).toMatch(/The Terraform state.*controlplane\.yaml.*autoscaler/s);
 
     const exported = await sh(suggested(summary, 'cluster bundle-export'));
     await sh(exported.slice(exported.indexOf('# Run this')));

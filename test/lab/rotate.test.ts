@@ -62,3 +62,41 @@ it('replaces all nine secrets after a leak, with shared applies and one write of
   await ichor('cluster status --check --expiry-days 0');
   await ichor(`etcd backup decrypt ${backup.name} --to restored.db`);
 });
+
+it('plans a rotation after a leak in 45 lines and five warnings, and offers a backup', async () => {
+  using home = aFolder();
+  await using _lab = await startLab({
+    directory: home.path,
+    controlPlanes: 3,
+    workers: 1,
+    talosVersion: '1.14.1',
+    bootSeconds: 0.5,
+  });
+  async function ichor(line) {
+    const made = aCliEnvironment({ directory: home.path, connections: createConnections({}) });
+    await runCli(line.split(' '), { ...made.environment, clock: createSystemClock() });
+    return made.printed.stdout + made.printed.stderr;
+  }
+
+  const plan = await ichor('cluster rotate --all --compromised --dry-run');
+
+  expect(plan).toMatch(/Last etcd backup: none.*6 to 9 reboots.*Dry run: the nodes accept/s);
+  expect(plan.trimEnd().split('\n').length, plan).toBeLessThanOrEqual(45);
+  expect(/Warnings:\n(.*?)\n\n/s.exec(plan)?.[1].split('\n').length, plan).toBeLessThanOrEqual(5);
+
+  const start = 'cluster rotate --only kubernetes-aggregator';
+  const stop = new AbortController();
+  const write = (text) => text.startsWith('Backed up') && stop.abort();
+  const made = aCliEnvironment({
+    directory: home.path,
+    connections: createConnections({}),
+    answers: [true, true],
+    interrupted: stop.signal,
+  });
+  const stdout = { ...made.environment.stdout, write };
+  await runCli(start.split(' '), { ...made.environment, stdout, clock: createSystemClock() });
+  await ichor('operation abort --yes');
+
+  expect(made.questions[1]).toContain('Back up etcd first?');
+  expect(await ichor(start)).toMatch(/Last etcd backup: \d{4}-.* ago\./);
+});

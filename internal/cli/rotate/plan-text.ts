@@ -1,6 +1,7 @@
 import { TARGETS } from '../../../api/v1alpha1/index.ts';
 import type { ClientList } from '../../operations/clients/list.ts';
 import type { RotationPlan } from '../../operations/plan/plan.ts';
+import { COPIES_ELSEWHERE } from '../../operations/stale-copies.ts';
 import { someNames } from '../../rotation/names.ts';
 import { noteText, type Rank } from '../../rotation/notes.ts';
 import type { Plan } from '../../rotation/plan.ts';
@@ -13,9 +14,11 @@ import { checkLines, podsLine, stepLines } from './plan-details.ts';
 export interface PlanExtras {
   readonly verbose: boolean;
   readonly clients?: ClientList | undefined;
-  /** About the copies of the secrets that the rotation does not update. */
+  /** Warnings about the copies of the secrets that the rotation does not update. */
   readonly staleLines?: readonly string[];
 }
+
+const STALE_ELSEWHERE = `${COPIES_ELSEWHERE.what} will be stale, and would bring the old secrets back. ${COPIES_ELSEWHERE.refresh}`;
 
 /** What changes, what to check, who is cut off, what is interrupted, and the point of no return. */
 export function planText(plan: RotationPlan, extras: PlanExtras): string {
@@ -24,7 +27,7 @@ export function planText(plan: RotationPlan, extras: PlanExtras): string {
   const texts = (...ranks: Rank[]): string[] => value.notes.filter(({ rank }) => ranks.includes(rank)).map(noteText);
   const what = value.targets.length === TARGETS.length ? 'all nine secrets' : value.targets.join(', ');
   const head = `Plan: rotate ${what}${value.compromised ? ' after a leak' : ''}`;
-  const warnings = section('Warnings:', texts('risk', 'check'));
+  const warnings = section('Warnings:', [...texts('risk', 'check'), ...staleLines]);
   if (plan.blocked !== undefined) return [head, ...warnings].join('\n');
   const { access } = observation;
   const listsAccess = access !== undefined && (verbose || access.items.length + access.unread.length > 0);
@@ -37,7 +40,6 @@ export function planText(plan: RotationPlan, extras: PlanExtras): string {
     ...warnings,
     '',
     backupLine(value.lastBackupAt, observation.now),
-    ...staleLines,
     ...(listsAccess ? ['', 'The rotation does not remove this access:', ...indented(accessLines(access))] : []),
     ...section('Who is cut off:', texts('lockout')),
     ...clientLines(extras),
@@ -45,7 +47,7 @@ export function planText(plan: RotationPlan, extras: PlanExtras): string {
     timeLine(plan),
     ...(verbose
       ? [
-          ...section('Good to know:', texts('background')),
+          ...section('Good to know:', [...texts('background'), STALE_ELSEWHERE]),
           ...section(
             'Pods that have loaded the current Kubernetes CA and may need a restart:',
             podsToRestart.map(podsLine),

@@ -9,22 +9,20 @@ import type { OpenCluster } from '../open-cluster.ts';
 import type { Target } from '../open-target.ts';
 import { storeCommandFor } from './suggest.ts';
 
-const HEADINGS = {
-  plan: 'These copies will be stale after the rotation.',
-  summary: 'These copies are now stale.',
-} as const;
+type Part = 'plan' | 'summary';
 
 interface StaleCopies {
   readonly staleCopies: readonly object[];
+  /** For a plan, one warning for each copy that Ichor has found. For a summary, a section. */
   readonly lines: readonly string[];
   /** For the operation, so that its summary names the same files. */
   readonly annotations: Readonly<Record<string, string>>;
 }
 
-/** The copies of the secrets that the rotation does not update. A plan prints only those that Ichor has found. */
+/** The copies of the secrets that the rotation does not update. */
 export async function staleCopiesFor(
-  part: keyof typeof HEADINGS,
-  invocation: Pick<Invocation, 'options' | 'output'>,
+  part: Part,
+  invocation: Pick<Invocation, 'options'>,
   target: Target,
   rotation?: Rotation,
 ): Promise<StaleCopies> {
@@ -37,29 +35,33 @@ export async function staleCopiesFor(
       file &&
       storeCommandFor(invocation, target, `cluster bundle-export --format ${file.format} --to ${shellQuote(file.to)}`),
   }));
-  const lines = [
+  const warnings = isLocal ? [...(await unusedBundles(target, part)), ...(await gitWarnings(target))] : [];
+  const planned = staleCopies
+    .slice(0, local.length)
+    .map(({ what, refresh, command }) => `${what} will be stale. ${refresh}${command ? ` ${command}` : ''}`);
+  const summary = [
     '',
-    `${HEADINGS[part]} Applying a stale config brings the old CAs and keys back on that node.`,
+    'These copies are now stale. Applying a stale config brings the old CAs and keys back on that node.',
     ...staleCopies.flatMap(({ what, refresh, command }) => [
       `  - ${what}`,
       `    ${refresh}`,
       ...(command ? [`      ${command}`] : []),
     ]),
+    ...warnings.map((warning) => `Warning: ${warning}`),
   ];
-  const isShown = part === 'summary' || local.length > 0 || invocation.output.verbose;
-  const warnings = isLocal ? [...(await unusedBundles(target, part)), ...(await gitWarnings(target))] : [];
-  return { staleCopies, lines: [...(isShown ? lines : []), ...warnings], annotations: staleAnnotations(local) };
+  const lines = part === 'plan' ? [...warnings, ...planned] : summary;
+  return { staleCopies, lines, annotations: staleAnnotations(local) };
 }
 
 /** A decrypted `secrets.yaml` that was left beside a SOPS bundle takes precedence over it. */
-async function unusedBundles({ directory, store }: OpenCluster, part: keyof typeof HEADINGS): Promise<string[]> {
+async function unusedBundles({ directory, store }: OpenCluster, part: Part): Promise<string[]> {
   const used = basename((await store.readBundle()).path);
   const advice =
     part === 'plan'
       ? `If that is your source of truth, stop and move ${used} out of the directory.`
       : `Update it from ${used} before you generate any config from it.`;
   return BUNDLE_NAMES.filter((name) => name !== used && existsSync(join(directory, name))).map(
-    (name) => `Warning: Ichor keeps the new keys in ${used}, not in ${name}. ${advice}`,
+    (name) => `Ichor keeps the new keys in ${used}, not in ${name}. ${advice}`,
   );
 }
 
@@ -75,11 +77,9 @@ async function gitWarnings({ directory, store, files }: OpenCluster): Promise<st
   const isIgnored = existsSync(join(directory, patch)) && (await visibleToGit(directory, [patch])).length === 0;
   const needsPatch = isIgnored && (await trackedByGit(directory, [basename(path)])).length > 0;
   return [
-    ...tracked.map(
-      (name) => `Warning: git tracks ${name}, which holds plain keys. Commit it only if a git filter encrypts it.`,
-    ),
+    ...tracked.map((name) => `Git tracks ${name}, which holds plain keys. Commit it only if a git filter encrypts it.`),
     ...(needsPatch
-      ? [`Warning: git tracks the bundle but ignores ${patch}, which configs generated from that bundle need.`]
+      ? [`Git tracks the bundle but ignores ${patch}, which configs generated from that bundle need.`]
       : []),
   ];
 }

@@ -122,7 +122,9 @@ describe('ichor cluster rotate-key', () => {
 
   it('warns that --settle can leave pods with rejected tokens', async () => {
     const { ichor } = await aCluster(1);
-    expect(exited(await ichor('cluster rotate-key --all --settle 2s --dry-run'))).toContain('every wait is cut to 2 s');
+    expect(exited(await ichor('cluster rotate-key --all --settle 2s --dry-run'))).toContain(
+      'wait for tokens are cut to 2 s',
+    );
   });
 
   it('explains a waiting rotation and abandons it', async () => {
