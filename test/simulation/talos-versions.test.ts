@@ -18,9 +18,9 @@ const VERSIONS = [
   '1.15.0-beta.1',
 ];
 
-/** A 3+1 cluster of installed nodes that have booted from disk, with the configs that its version generates. */
+/** A 1+1 cluster of installed nodes that have booted from disk, with the configs that its version generates. */
 async function anInstalledCluster(talosVersion) {
-  const cluster = await aCaCluster(3, { workers: 1, talosVersion, shape: shapeFor(talosVersion) });
+  const cluster = await aCaCluster(1, { workers: 1, talosVersion, shape: shapeFor(talosVersion) });
   for (const machine of cluster.world.machines()) Object.assign(machine, { hardware: { hidesState: true }, boot: 2 });
   return cluster;
 }

@@ -5,7 +5,7 @@ import { approvalAdvice } from '../../operations/config/approval.ts';
 import { isBundleBackupStale } from '../../operations/export/directory.ts';
 import { failedChecks } from '../../operations/status/check.ts';
 import { driftLines } from '../../operations/status/drift.ts';
-import { exposedLines, exposureCommands } from '../../operations/status/exposed.ts';
+import { exposedLines, exposureSteps } from '../../operations/status/exposed.ts';
 import { type ClusterStatus, clusterStatus } from '../../operations/status/status.ts';
 import { matchesNeither } from '../../rotation/source/plan.ts';
 import type { Invocation } from '../command.ts';
@@ -49,7 +49,10 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
   lines.push(...exposedLines(exposed).map((line) => `EXPOSED: ${line}`));
   if (live.operation === null)
     lines.push(
-      ...exposureCommands(exposed).map((words) => `To end that, run: ${commandFor(invocation, cluster, words)}`),
+      ...exposureSteps(exposed, status.machines).map(
+        ({ words, after }) =>
+          `To end that, ${after === undefined ? '' : `${after} and `}run: ${commandFor(invocation, cluster, words)}`,
+      ),
     );
   if (rebootRequired.length > 0)
     lines.push(`Reboot required, so that etcd reloads its CAs: ${rebootRequired.join(', ')}`);
