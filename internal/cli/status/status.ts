@@ -11,11 +11,10 @@ import { matchesNeither } from '../../rotation/source/plan.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { commandFor, expectedName, locationOf, openTarget } from '../open-target.ts';
-import { textTable } from '../text-table.ts';
 import { staleWorkloadLines } from '../workloads-text.ts';
 import { driftWithHistory, expiryLimit } from './check.ts';
 import { adminCredentials, writeExpiryMetrics } from './expiry.ts';
-import { conditionTable, nodeTable } from './tables.ts';
+import { conditionTable, nodeTable, secretTable } from './tables.ts';
 
 /** `ichor cluster status` */
 export async function showStatus(invocation: Invocation): Promise<ExitName> {
@@ -80,18 +79,13 @@ interface Status extends ClusterStatus {
 }
 
 function statusText(status: Status, location: string): string {
-  const { cluster, certificates, machines, incomplete, drift, operation, credentials } = status;
-  const authorities = certificates.map((each) => [
-    each.name,
-    each.fingerprint.slice(0, 16),
-    each.expires.slice(0, 10),
-    `${each.daysLeft}`,
-  ]);
+  const { cluster, pair, machines, incomplete, drift, operation, credentials } = status;
   return [
     `cluster ${cluster ?? '(no control plane is reachable)'} in ${location}`,
+    ...(pair ? [`pair ${pair.policy}: role ${pair.role}, revision ${pair.revision}`] : []),
     ...(status.talosCluster === undefined ? [] : ['', conditionTable(status.talosCluster.conditions)]),
     '',
-    textTable([['CA', 'FINGERPRINT', 'EXPIRES', 'DAYS'], ...authorities]),
+    secretTable(status),
     '',
     nodeTable(machines),
     ...(incomplete === null ? [] : [`the node list may be incomplete: ${incomplete}`]),

@@ -1,6 +1,6 @@
 import { CA_TARGETS } from '../../../api/v1alpha1/index.ts';
 import type { ResourceCondition } from '../../../api/v1alpha1/resources/index.ts';
-import type { MachineStatus } from '../../operations/status/status.ts';
+import type { ClusterStatus, MachineStatus } from '../../operations/status/status.ts';
 import { textTable } from '../text-table.ts';
 
 const CA_STATES: Readonly<Record<string, string>> = {
@@ -10,6 +10,18 @@ const CA_STATES: Readonly<Record<string, string>> = {
   Dropping: 'rotated',
   Foreign: 'DRIFTED',
 };
+
+/** The nine secrets of the bundle. Only CAs expire. */
+export function secretTable({ secrets, certificates }: Pick<ClusterStatus, 'secrets' | 'certificates'>): string {
+  const rows = secrets.map(({ target, fingerprint, createdAt, expiresAt }) => [
+    target,
+    fingerprint.slice(0, 16) || '-',
+    expiresAt?.slice(0, 10) ?? '-',
+    `${certificates.find(({ name }) => name === target)?.daysLeft ?? '-'}`,
+    createdAt?.slice(0, 10) ?? 'unknown',
+  ]);
+  return textTable([['SECRET', 'FINGERPRINT', 'EXPIRES', 'DAYS', 'CREATED'], ...rows]);
+}
 
 /** One row per node and one column per CA, followed by the problems of the nodes that have any. */
 export function nodeTable(machines: readonly MachineStatus[]): string {

@@ -11,6 +11,8 @@ import { trustedBy } from '../completion.ts';
 import { draftOperation, operationUnderWay } from '../operations.ts';
 import { currentStaleWorkloads, type StaleWorkloads } from '../stale-workloads.ts';
 import { driftOf } from './drift.ts';
+import { pairPolicy } from '../../rotation/keys/pair.ts';
+import { type Material, materialsOf } from './materials.ts';
 import { type LeftOut, leftOutOf } from './left-out.ts';
 
 /** The live state of a cluster. */
@@ -18,6 +20,10 @@ export interface ClusterStatus {
   /** The cluster's name, or `null` if no node is reachable. */
   readonly cluster: string | null;
   readonly certificates: readonly CertificateStatus[];
+  /** All nine. */
+  readonly secrets: readonly Material[];
+  /** Absent unless a policy makes the cluster a side of an Active/Standby pair. */
+  readonly pair?: { readonly policy: string; readonly role: string; readonly revision: number };
   readonly machines: readonly MachineStatus[];
   /** Why the list of nodes may be incomplete. */
   readonly incomplete: string | null;
@@ -51,10 +57,13 @@ export async function clusterStatus({ store, view, clock }: ClusterContext): Pro
   const observation = await view.observe(underWay ?? draftOperation(LOOK_AT_ALL, now));
   const secrets = await secretDrift(store, view.session, observation.machines);
   const { exposed } = await readExposure(store, view.session, observation.machines);
+  const policy = pairPolicy(await store.policies?.());
   const stranded = underWay === undefined ? await recordsIn(store) : [];
   return {
     cluster: observation.machines.some((each) => each.talos.known) ? await view.clusterName() : null,
     certificates: certificatesOf(bundle, now),
+    secrets: materialsOf(bundle, await store.listOperations()),
+    ...(policy?.pair && { pair: { policy: policy.name, ...policy.pair } }),
     machines: observation.machines.map((machine) => machineStatus(machine, secrets.unread.get(machine.name))),
     incomplete: observation.machinesIncomplete ?? null,
     staleWorkloads: await currentStaleWorkloads({ store, view }, observation),

@@ -23,7 +23,9 @@ async function expectNewJoinSecrets(cluster) {
   expect(readdirSync(cluster.path, { recursive: true }).filter((name) => /rotation\.yaml|previous/.test(name))).toEqual(
     [],
   );
-  exited(await cluster.ichor('cluster status --check --expiry-days 0'));
+  const status = exited(await cluster.ichor('cluster status --check --expiry-days 0'));
+  for (const target of TARGETS) expect(status).toMatch(new RegExp(`^${target} +[0-9a-f]{16} `, 'm'));
+  for (const target of JOIN_TARGETS) expect(status).toContain(now[target].slice(0, 16));
 }
 
 function effects({ read }, name) {
