@@ -2,6 +2,7 @@ import { CA_TARGETS, type CaTarget, type OperationSpec, type TalosOperation } fr
 import { caOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { type ExposedSecret, readExposure } from '../../engine/leaks/exposure.ts';
 import { secretDrift } from '../../engine/observe/secret-drift.ts';
+import { pairPolicy } from '../../rotation/keys/pair.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { type ClusterStore, RECORD_DOCUMENTS } from '../../store/index.ts';
 import { replacingArgs } from '../../store/lost-rotation.ts';
@@ -11,9 +12,8 @@ import { trustedBy } from '../completion.ts';
 import { draftOperation, operationUnderWay } from '../operations.ts';
 import { currentStaleWorkloads, type StaleWorkloads } from '../stale-workloads.ts';
 import { driftOf } from './drift.ts';
-import { pairPolicy } from '../../rotation/keys/pair.ts';
-import { type Material, materialsOf } from './materials.ts';
 import { type LeftOut, leftOutOf } from './left-out.ts';
+import { type Material, materialsOf } from './materials.ts';
 
 /** The live state of a cluster. */
 export interface ClusterStatus {
