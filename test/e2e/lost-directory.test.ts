@@ -2,12 +2,14 @@ import { copyFileSync, mkdirSync, rmSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { EXIT_CODES } from '../../internal/cli/exit-codes.ts';
 import { folderOf } from '../support/folder.ts';
 import { describeReal } from '../support/real.ts';
 import { talosCluster } from '../talos/cluster.ts';
 import { RIG_TOOLS } from '../talos/parts.ts';
 import { lockThreeControlPlanes } from '../talos/teardown.ts';
 import { BUSY_ATTEMPT_MS, startTraffic } from '../talos/traffic.ts';
+import { waitFor } from '../talos/wait.ts';
 import { createSecrets } from '../talos/workloads.ts';
 import { operatorDirectory } from './cluster-directory.ts';
 import { expectHealthy } from './end-state.ts';
@@ -72,7 +74,21 @@ describeReal('a directory that is deleted in Issuing', { tools: RIG_TOOLS, root:
 
     const imported = await run(`cluster import --dir ${path} --talosconfig ${talosconfig}`);
     const between = await readFile(join(path, 'secrets.yaml'), 'utf8');
-    await run(`${/^ {2}ichor (.*)$/m.exec(imported)[1]} ${UNATTENDED}`);
+    const advised = `${/^ {2}ichor (.*)$/m.exec(imported)[1]} ${UNATTENDED}`;
+    // The API server that the last apply restarted is not ready yet, and a rotation starts only in a healthy cluster.
+    const ended = await waitFor(
+      'the advised command to be accepted',
+      300_000,
+      async () => {
+        const ichor = start(advised);
+        const code = await ichor.ended;
+        return code !== EXIT_CODES.refused.code && { code, output: ichor.output() };
+      },
+      10_000,
+    );
+    process.stderr.write(ended.output);
+    expect(ended.code).toBe(0);
+    expect(ended.output).not.toMatch(/does not remove that trust|Those stay valid/);
 
     const { requests, retried, failed, failures, lostWrites } = await traffic.stop();
     process.stderr.write(`${JSON.stringify({ requests, retried, failed, failures, lostWrites })}\n`);

@@ -58,12 +58,12 @@ function withoutNode(context: Context): string[] {
 /** Other CAs that the nodes accept. Whoever holds their keys stays trusted. */
 function ownersCas(context: Context, target: TargetDescriptor): string[] {
   const material = context.material[target.name];
-  const found = new Set<Fingerprint>();
-  for (const machine of controlPlanes(context).filter(isKnown)) {
-    const { pki } = machine.talos.value;
-    const ours = [target.issuing(pki), material?.old.fingerprint, material?.new.fingerprint];
-    for (const each of target.accepted(pki)) if (!ours.includes(each)) found.add(each);
-  }
+  const readings = controlPlanes(context)
+    .filter(isKnown)
+    .map(({ talos }) => talos.value.pki);
+  const { strays = [] } = context.observation.store;
+  const ours = [...readings.map(target.issuing), material?.old.fingerprint, material?.new.fingerprint, ...strays];
+  const found = new Set<Fingerprint>(readings.flatMap(target.accepted).filter((each) => !ours.includes(each)));
   if (found.size === 0) return [];
   return [
     `Besides the ${target.title}, nodes also trust ${[...found].map(short).join(', ')}. The rotation does not remove that trust.`,

@@ -60,6 +60,7 @@ function tokenNotes(context: KeyContext): Note[] {
   const issuer = unpublishedIssuer(context);
   const [invalidates, swaps] = [context.spec.oldTokens === 'Invalidate', swapsSigner(context)];
   const policy = operation.spec.restartWorkloads;
+  const ownSigners = [context.observation.bundleSigner, ...(context.observation.store.strays ?? [])];
   return [
     ...notes(
       'risk',
@@ -82,7 +83,9 @@ function tokenNotes(context: KeyContext): Note[] {
       issuer &&
         `Tokens name the external issuer ${issuer}. The rotation waits after Accepting, so that you can publish the new JWKS there.`,
       context.record === undefined &&
-        context.nodes.some(({ keys }) => keys.value.serviceAccount?.accepted.length) &&
+        context.nodes.some(({ keys }) =>
+          keys.value.serviceAccount?.accepted.some((key) => !ownSigners.includes(key)),
+        ) &&
         'The control planes accept other service-account keys too. Those stay valid.',
     ),
     ...notes(
