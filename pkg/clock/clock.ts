@@ -25,7 +25,7 @@ export function createSystemClock(): Clock {
     async sleep(ms, signal) {
       let leftMs = ms;
       do {
-        const partMs = Math.min(leftMs, LONGEST_TIMER_MS);
+        const partMs = Math.max(0, Math.min(leftMs, LONGEST_TIMER_MS));
         await pause(partMs, signal);
         leftMs -= partMs;
       } while (leftMs > 0);
