@@ -13,7 +13,8 @@ export function keyPictureOf({ operation, observation, decision }: Look): Pictur
   const { stage } = operation.status;
   const { targets, step = 'Add', nodes = [], rewrite } = keyStatusOf(operation);
   const at = POSITIONS.indexOf(step);
-  const stepsLeft = Math.max(0, positionsOf(keyContextOf(observation).record).length - 1 - at);
+  const last = positionsOf(keyContextOf(observation).record).length - 1;
+  const restarts = Math.max(0, last - at) * nodes.length + nodes.filter(({ state }) => state !== 'Success').length;
   const cellOf = (column: KeyStep, state: keyof typeof CELLS): Cell => {
     if (column === step) return CELLS[state];
     return POSITIONS.indexOf(column) < at ? 'done' : 'todo';
@@ -36,7 +37,8 @@ export function keyPictureOf({ operation, observation, decision }: Look): Pictur
         ? progressBar(rewrite.done, rewrite.total)
         : decision.message,
     isBlocked: decision.kind === 'blocked',
-    leftMs: (stepsLeft * nodes.length + nodes.filter(({ state }) => state !== 'Success').length) * RESTART_MS,
+    leftMs: restarts * RESTART_MS,
+    finalRestarts: Math.min(restarts, Math.max(0, last - POSITIONS.indexOf('Remove')) * nodes.length),
   };
 }
 

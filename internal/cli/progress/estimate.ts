@@ -1,4 +1,4 @@
-import type { CaTarget } from '../../../api/v1alpha1/index.ts';
+import type { Target } from '../../../api/v1alpha1/index.ts';
 import { DEFAULT_SETTINGS } from '../../rotation/context.ts';
 import { type Cell, COLUMNS, type Picture } from './picture.ts';
 
@@ -10,10 +10,13 @@ type Step = 'plane' | 'worker' | 'roll';
  * until its new kube-apiserver is ready, a worker until it is proved, a control
  * plane from its drain until the cluster is whole again (measured on real Talos).
  */
-const TYPICAL_MS: Readonly<Record<Step, number>> = { plane: 23_000, worker: 5_000, roll: 60_000 };
+const TYPICAL_MS: Readonly<Record<Step, number>> = { plane: 15_000, worker: 5_000, roll: 45_000 };
 
 /** The proofs at the end. */
 const PROOFS_MS = 15_000;
+
+/** The restarts of apid after a new Talos CA, and the last scans of etcd after a new encryption key. */
+const CLEAN_UP_MS: Readonly<Partial<Record<Target, number>>> = { talos: 15_000, 'etcd-encryption': 20_000 };
 
 /** Tells how long a rotation will still take, from how long its steps took so far. */
 export interface Estimator {
@@ -23,7 +26,7 @@ export interface Estimator {
 
 /** What is known before anything was measured in this run, in ms. */
 export interface KnownDurations {
-  /** How long each of the two settles is watched; two minutes if absent. */
+  /** The settle period of Accepting; two minutes if absent. */
   readonly settleMs?: number | undefined;
   /** How long a control plane of this cluster took for its reboot before. */
   readonly rebootMs?: number | undefined;
@@ -39,8 +42,9 @@ export function createEstimator({
   let before: { readonly counts: Record<Step, number>; readonly at: number } | undefined;
 
   function costOf(step: Step): number {
-    const times = measured[step];
-    return times.length === 0 ? typical[step] : times.reduce((sum, time) => sum + time, 0) / times.length;
+    // The median, because the first step after a wait includes that wait.
+    const times = measured[step].toSorted((a, b) => a - b);
+    return times[Math.floor((times.length - 1) / 2)] ?? typical[step];
   }
 
   function measure(counts: Record<Step, number>, now: number): void {
@@ -72,7 +76,7 @@ export function createEstimator({
         picture.reason === 'AwaitingClients' ||
         picture.reason === 'PausedByUser';
       const steps = (['plane', 'worker', 'roll'] as const).map((step) => counts[step] * costOf(step));
-      // Each settle period runs during one round of reboots.
+      // The settle period runs during the first round of reboots.
       const planes = picture.rows.filter(({ role }) => role === 'controlplane').length;
       const overlapMs = picture.targets.includes('etcd') ? planes * costOf('roll') : 0;
       return steps.reduce((sum, each) => sum + each, 0) + settles(picture, Math.max(0, settleMs - overlapMs));
@@ -81,9 +85,10 @@ export function createEstimator({
 }
 
 /** How many steps of each kind are still to be done. */
-export function remaining({ rows, targets, stages }: Picture): Record<Step, number> {
+export function remaining({ rows, targets, stages, finalRestarts = 0 }: Picture): Record<Step, number> {
   const counts: Record<Step, number> = { plane: 0, worker: 0, roll: 0 };
   if (stages.every(({ state }) => state === 'done')) return counts;
+  counts.plane = finalRestarts;
   const onWorkers = targets.some((target) => target === 'talos' || target === 'kubernetes');
   for (const row of rows) {
     const open = COLUMNS.filter((column) => row.cells[column] !== 'done');
@@ -104,10 +109,8 @@ const TOLD: ReadonlySet<Cell> = new Set(['told', 'draining', 'rebooting']);
 
 function settles({ targets, stages }: Picture, settleMs: number): number {
   const isOver = (stage: string) => stages.find((each) => each.stage === stage)?.state === 'done';
-  const has = (target: CaTarget) => targets.includes(target);
-  const accepting = has('kubernetes-aggregator') && !isOver('Accepting') ? settleMs : 0;
-  const finalizing = isOver('Finalizing')
-    ? 0
-    : PROOFS_MS + (has('kubernetes-aggregator') || has('kubernetes') ? settleMs : 0);
-  return accepting + finalizing;
+  const waits = targets.includes('kubernetes-aggregator') || targets.includes('kubernetes');
+  const accepting = waits && !isOver('Accepting') ? settleMs : 0;
+  const finalizing = targets.reduce((sum, target) => sum + (CLEAN_UP_MS[target] ?? 0), PROOFS_MS);
+  return accepting + (isOver('Finalizing') ? 0 : finalizing);
 }

@@ -34,9 +34,9 @@ describe('progress in plain lines', () => {
 
     assert.equal(
       printed.stdout,
-      `12:00:00 stage Accepting, about 4 min 43 s left
+      `12:00:00 stage Accepting, about 4 min 10 s left
 12:00:00   waiting for kube-apiserver on cp1
-12:00:00 stage Issuing, about 3 min 29 s left
+12:00:00 stage Issuing, about 1 min 20 s left
 12:00:00   blocked, ProvingMachine: cp2 does not answer
 12:00:00     ${adviceFor('ProvingMachine')}
 `,
@@ -163,8 +163,8 @@ describe('the estimate', () => {
     const before = estimator.look(onePlane(0), 0);
     const after = estimator.look(onePlane(1), 100_000);
 
-    assert.equal(before, 3 * 23_000 + 15_000);
-    assert.equal(after, 2 * 100_000 + 15_000);
+    assert.equal(before, 3 * 15_000 + 30_000);
+    assert.equal(after, 2 * 100_000 + 30_000);
   });
 
   it('starts from what reboots of this cluster took before, and from the settles of this run', () => {
@@ -173,9 +173,15 @@ describe('the estimate', () => {
 
     assert.equal(
       createEstimator({ rebootMs: 90_000, settleMs: 2_000 }).look(rolled, 0),
-      // The reboots take 30 s more each, and no part of a settle period outlasts them.
-      left + 2 * 30_000 - 2 * 60_000,
+      // The reboots take 45 s more each, and no part of the settle period outlasts them.
+      left + 2 * 45_000 - 75_000,
     );
+  });
+
+  it('counts the restarts that give the encryption key its final name', () => {
+    const picture = { ...onePlane(3), targets: ['talos', 'etcd-encryption'], finalRestarts: 6 } as const;
+
+    assert.equal(createEstimator().look(picture, 0), 6 * 15_000 + 50_000);
   });
 
   it('gives no estimate while a key rotation waits for old tokens', () => {
@@ -191,7 +197,7 @@ describe('the estimate', () => {
 
     const after = estimator.look(onePlane(1), 3_600_000);
 
-    assert.equal(after, 2 * 23_000 + 15_000);
+    assert.equal(after, 2 * 15_000 + 30_000);
   });
 });
 

@@ -43,6 +43,8 @@ export interface Picture {
   readonly targets: readonly Target[];
   /** The time left, if the operation type estimates it itself. */
   readonly leftMs?: number;
+  /** The API server restarts that remain in Finalizing, which has no column. */
+  readonly finalRestarts?: number;
   readonly stages: readonly StageMark[];
   readonly rows: readonly Row[];
   readonly reason: Reason;

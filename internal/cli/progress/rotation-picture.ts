@@ -26,6 +26,7 @@ export function rotationPictureOf(look: Look): Picture {
         ? { ...row, cells: { ...row.cells, Accepting: 'todo' } }
         : row,
     ),
+    finalRestarts: keys?.finalRestarts ?? 0,
     message: keys?.message ?? base.message,
   };
 }
