@@ -10,6 +10,7 @@ import { startManagementCluster } from '../../real/controller/management.ts';
 import { startReplica } from '../../real/controller/replica.ts';
 import { applyPolicy, exampleSpec } from '../../real/policy/applied-policy.ts';
 import { builtIchor } from '../../support/built-ichor.ts';
+import { sayOnStderr } from '../../support/clock-lines.ts';
 
 const MARKERS = '/api/v1/namespaces/kube-system/configmaps';
 
@@ -48,7 +49,7 @@ export async function startSyncedPair() {
         ])
           await carry(server, from, to, sync.errors);
       sync.rounds += 1;
-      await sleep(1_000);
+      await sleep(3_000);
     }
   })();
   stack.defer(() => {
@@ -56,6 +57,7 @@ export async function startSyncedPair() {
     return running;
   });
 
+  sayOnStderr('the pair is set up');
   const pair = { server, replica, east, west, sync };
   await approve(east, 1);
   await Promise.all([east, west].map(({ policy }) => policy.until({ revision: 1, state: 'UpToDate' })));
@@ -91,10 +93,10 @@ async function carry(server, from, to, errors: string[]): Promise<void> {
 }
 
 /** Approves a revision on the Active as soon as the Standby is Prepared. */
-export function approve({ policy }, revision: number): Promise<void> {
-  return eventually(async () =>
-    expect(await policy.ichor(`policy approve keys --revision ${revision}`)).toMatchObject({ stderr: '', code: 0 }),
-  );
+export async function approve({ policy }, revision: number): Promise<void> {
+  await policy.until({ state: 'Waiting', pair: { revision, phase: 'WaitingApproval', standby: 'Prepared' } });
+  expect(await policy.ichor(`policy approve keys --revision ${revision}`)).toMatchObject({ stderr: '', code: 0 });
+  sayOnStderr(`approved revision ${revision}`);
 }
 
 /** The keys that a side's running API server has loaded, the one that it writes with first. */
