@@ -80,3 +80,15 @@ export function exited({ code, stdout, stderr }: CliRun, expected: keyof typeof 
   expect(code, stderr).toBe(EXIT_CODES[expected].code);
   return stdout;
 }
+
+/** The arguments of a check whose result `failedChecksOf` reads. */
+export const CHECK = 'cluster status --check --expiry-days 0 -o json';
+
+/** The failed checks, split into the leaked secrets that are still in use and everything else. */
+export function failedChecksOf({ stdout }: CliRun): { exposed: string[]; others: string[] } {
+  const { exposed = [], failedChecks } = JSON.parse(stdout);
+  return {
+    exposed: exposed.map(({ target }) => target),
+    others: failedChecks.filter((line) => !line.startsWith('exposed: ')),
+  };
+}

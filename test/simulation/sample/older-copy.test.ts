@@ -1,8 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { TARGETS } from '../../../api/v1alpha1/index.ts';
 import { aCaCluster } from './ca-cluster.ts';
-import { exited } from './cli-cluster.ts';
+import { CHECK, exited, failedChecksOf } from './cli-cluster.ts';
 import { expectRecovery, importAfterLoss, stopAfterApplies } from './lost-directory.ts';
 
 describe('a copy of the directory from the hand-off, after the rotation has finished', () => {
@@ -24,7 +25,10 @@ describe('a copy of the directory from the hand-off, after the rotation has fini
 
     expect([before > 1, published()]).toEqual([true, before]);
     expect(cluster.configs()).toEqual(configs);
-    exited(await cluster.run(`cluster status --check --expiry-days 0 --dir ${copy}`));
+    expect(failedChecksOf(await cluster.run(`${CHECK} --dir ${copy}`))).toEqual({
+      exposed: TARGETS.slice(2),
+      others: [],
+    });
   });
 });
 

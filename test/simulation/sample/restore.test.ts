@@ -1,6 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { TARGETS } from '../../../api/v1alpha1/index.ts';
 import { hasBootstrapSecret } from '../../../internal/simulator/index.ts';
 import { exited } from './cli-cluster.ts';
 import { restoredAfter } from './restored-cluster.ts';
@@ -23,5 +24,5 @@ it('removes what a snapshot from before a leak brings back, without the operatio
   const { client, requestheader } = world.kubernetes.authentication;
   const trusted = [...client, ...requestheader].map(({ fingerprint }) => fingerprint);
   expect(trusted).not.toContain(aggregator.certificate.fingerprint);
-  await expectCurrent();
+  await expectCurrent(TARGETS.filter((target) => !only.split(',').includes(target)));
 });

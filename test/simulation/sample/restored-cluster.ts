@@ -5,7 +5,7 @@ import { etcdKeyOf, storeUnder, unreadableObjects } from '../../../internal/simu
 import { SECRETS } from '../../../internal/simulator/kube/config-maps.ts';
 import { bootstrapSecretName } from '../../../pkg/kube/index.ts';
 import { layoutFrom, readLayout, renderLayout } from '../../../pkg/machineconfig/index.ts';
-import { aCluster, exited } from './cli-cluster.ts';
+import { aCluster, CHECK, exited, failedChecksOf } from './cli-cluster.ts';
 
 /**
  * A cluster that was backed up, changed by these commands, and then restored by the guide up to `config apply`. A
@@ -42,7 +42,7 @@ export async function restoredAfter(commands: readonly string[], { controlPlanes
     ...cluster,
     patched,
     /** Nothing from before the commands works or is trusted, every object is readable, and the bundle is unchanged. */
-    async expectCurrent() {
+    async expectCurrent(exposed = []) {
       const keys = (rules) => rules.map(({ resources, ciphers }) => [resources, ciphers.filter(({ name }) => name)]);
       for (const plane of world.planes()) {
         expect(keys(readLayout(plane.config, 'the config'))).toEqual(keys(layout));
@@ -50,7 +50,7 @@ export async function restoredAfter(commands: readonly string[], { controlPlanes
       }
       expect(storedObjects(world).length).toBeGreaterThanOrEqual(objects.length - 1);
       expect(cluster.read('secrets.yaml')).toBe(secrets);
-      expect(exited(await ichor('cluster status --check --expiry-days 0'))).toContain('no drift');
+      expect(failedChecksOf(await ichor(CHECK))).toEqual({ exposed, others: [] });
     },
   };
 }

@@ -1,12 +1,12 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { JOIN_TARGETS, TARGETS } from '../../../api/v1alpha1/index.ts';
+import { CA_TARGETS, JOIN_TARGETS, KEY_TARGETS, TARGETS } from '../../../api/v1alpha1/index.ts';
 import { hasBootstrapSecret } from '../../../internal/simulator/bootstrap-tokens.ts';
 import { storeConfiguration } from '../../../internal/simulator/index.ts';
 import { joinSecretsOf, openBundle } from '../../../pkg/bundle/index.ts';
 import { joinFingerprints } from '../../../pkg/pki/index.ts';
-import { aCluster, exited, mint } from './cli-cluster.ts';
+import { aCluster, CHECK, exited, failedChecksOf, mint } from './cli-cluster.ts';
 
 const OLD = joinSecretsOf(mint.bundle().bundle);
 
@@ -15,7 +15,7 @@ async function joinInBundle({ read }) {
   return joinFingerprints(joinSecretsOf(bundle));
 }
 
-async function expectNewJoinSecrets(cluster) {
+async function expectNewJoinSecrets(cluster, exposed = []) {
   const now = await joinInBundle(cluster);
   for (const target of JOIN_TARGETS) expect(now[target], target).not.toBe(joinFingerprints(OLD)[target]);
   for (const machine of cluster.world.machines()) expect(machine.join.fingerprints, machine.name).toEqual(now);
@@ -23,9 +23,10 @@ async function expectNewJoinSecrets(cluster) {
   expect(readdirSync(cluster.path, { recursive: true }).filter((name) => /rotation\.yaml|previous/.test(name))).toEqual(
     [],
   );
-  const status = exited(await cluster.ichor('cluster status --check --expiry-days 0'));
+  const status = exited(await cluster.ichor('cluster status'));
   for (const target of TARGETS) expect(status).toMatch(new RegExp(`^${target} +[0-9a-f]{16} `, 'm'));
   for (const target of JOIN_TARGETS) expect(status).toContain(now[target].slice(0, 16));
+  expect(failedChecksOf(await cluster.ichor(CHECK))).toEqual({ exposed, others: [] });
 }
 
 function effects({ read }, name) {
@@ -76,7 +77,7 @@ describe('ichor cluster rotate', () => {
     exited(await cluster.ichor('operation abort --yes'));
 
     expect(keys(cluster.read('secrets.yaml'))).toEqual(before);
-    await expectNewJoinSecrets(cluster);
+    await expectNewJoinSecrets(cluster, [...CA_TARGETS, ...KEY_TARGETS]);
   });
 
   it('sends no new secret to a node that appears after a leak until the user approves it', async () => {
