@@ -47,7 +47,7 @@ function reportError(error: unknown, { stderr, env }: CliEnvironment): ExitName 
 const FIRST_STEPS = `First steps:
   ichor lab up DIR                                start a simulated cluster to rehearse on
   ichor cluster import --dir DIR                  create a cluster directory from your talosconfig
-  ichor cluster status --dir DIR                  show CAs, nodes and drift
+  ichor cluster status --dir DIR                  show secrets, nodes and drift
   ichor cluster rotate --dir DIR --all --dry-run  show the plan without changing anything
 
 Run ichor COMMAND --help for more. ichor exit-codes lists the exit codes.`;

@@ -3,7 +3,7 @@ import { ACCESS_OPTIONS, BUNDLE_OPTIONS, type Command, OUTPUT_OPTION, TARGET_OPT
 /** `ichor cluster status` */
 export const clusterStatus: Command = {
   path: ['cluster', 'status'],
-  summary: 'show CAs, nodes, drift and the operation in progress',
+  summary: 'show secrets, nodes, drift and the operation in progress',
   argument: { name: '[NAME]', summary: 'the TalosCluster, or the cluster name that the nodes must report' },
   options: [
     ...TARGET_OPTIONS,
