@@ -91,7 +91,8 @@ export function foundInstead(context: Context, machine: KnownMachine, target: Ta
   const material = context.material[target.name];
   if (stage === 'Before' || material === undefined) return undefined;
   if (target.concerns === 'controlplane' && machine.role === 'worker') return undefined;
-  return target.prove({ pki: machine.talos.value.pki, role: machine.role, stage, material });
+  const isAhead = stage !== configStageOf(context.stage);
+  return target.prove({ pki: machine.talos.value.pki, role: machine.role, stage, material, isAhead });
 }
 
 /** The operation's stage, or the node's own if that is later, as it is after an older status was restored. */

@@ -19,6 +19,8 @@ export interface ProofInput {
   readonly role: 'controlplane' | 'worker';
   readonly stage: ConfigStage;
   readonly material: TargetMaterial;
+  /** The node's config is at a later stage than the operation. */
+  readonly isAhead?: boolean;
 }
 
 /** One thing that can be replaced, as data: nothing outside `targets/` asks which target it has. */

@@ -124,3 +124,11 @@ describe('a machine with a Talos that is too old', () => {
     expect(versionsSupported(contextOf(anObservation({ stage: 'Pending', targets: [target] })))).toBeUndefined();
   });
 });
+
+it('lets a worker that joined with the final config accept the old Talos CA until Dropping', () => {
+  const pki = { ...pkiAt('Dropping', ['talos']), talosAccepted: [OLD.talos, NEW.talos] };
+  const input = { pki, role: 'worker', stage: 'Dropping', material: material(['talos']).talos };
+
+  expect(TARGETS.talos.prove({ ...input, isAhead: true })).toBeUndefined();
+  expect(TARGETS.talos.prove(input)).toMatch(/^apid accepts .*; expected only/);
+});

@@ -20,7 +20,8 @@ export const talos: TargetDescriptor = {
   minimumTalos: [1, 9],
   tooOld: 'VersionUnsupported',
   prove: (input) =>
-    proveAccepted('apid', input.pki.talosAccepted, input) ??
+    // A worker that joined with the final config accepts the old CA for as long as trustd does.
+    (input.role === 'worker' && input.isAhead ? undefined : proveAccepted('apid', input.pki.talosAccepted, input)) ??
     (input.role === 'controlplane' ? proveIssuing('the Talos API', input.pki.talosIssuing, input) : undefined) ??
     proveIssuing("apid's certificate", input.pki.apidIssuer, input) ??
     // What a worker's apid holds may be ahead of what its own controllers have made of its configuration.
