@@ -57,7 +57,7 @@ describeReal(
       await run([...retire, '--yes']);
       const files = {
         '--from': join(cluster.directory, 'controlplane.yaml'),
-        '--to': join(directory.path, 'join.yaml'),
+        '--to': join(cluster.directory, 'join.yaml'),
       };
       const prepare = await advised(/join-config/);
       await run(prepare.map((word, index) => files[prepare[index - 1]] ?? word));
