@@ -35,7 +35,7 @@ export async function writeJoinConfig(invocation: Invocation): Promise<ExitName>
   await output.result(
     { path, role, stage },
     [
-      `Wrote a ${role} config for stage ${stage} to ${path}. It holds secrets: delete it when the node has joined.`,
+      `Wrote a ${role} config with the current secrets to ${path}. It holds secrets: delete it when the node has joined.`,
       'Boot the node in maintenance mode, then run:',
       `  talosctl apply-config --insecure --nodes ADDRESS --file ${shellQuote(path)}`,
     ].join('\n'),
