@@ -4,6 +4,7 @@ import type { CaTarget } from '../../api/v1alpha1/index.ts';
 import { createMint, type Mint } from '../../internal/simulator/index.ts';
 import { checkersFor, type RunResult, recoveryFaults, run, type Scenario, singleFaults } from './harness/index.ts';
 import { keySwarm } from './key-scenarios.ts';
+import { nodeSwarm } from './node-scenarios.ts';
 import { rotationSwarm } from './rotation-scenarios.ts';
 import { plain, shortened, swarm, TARGET_SETS, TOPOLOGIES } from './scenarios.ts';
 import { shrink } from './shrink.ts';
@@ -16,6 +17,7 @@ const SWARMS: Readonly<Record<string, (seed: number) => Scenario>> = {
   keys: keySwarm,
   combined: rotationSwarm,
   'talos-1.15': nextTalosSwarm,
+  nodes: nodeSwarm,
 };
 
 /** Searches for a run that breaks a property; `kill-mutants.ts` shows that it would find one. See `docs/development/fault-search.md`. */
@@ -61,7 +63,7 @@ for await (const scenario of scenarios(mint)) {
   if (totals.failed >= Number(values.stop) || totals.runs >= Number(values.runs)) break;
 }
 say(
-  `${totals.runs} runs, ${totals.fired} faults fired, ${totals.looks} looks, ${totals.helped} with a person's help, ${totals.failed} failed, ${Math.round(process.cpuUsage().user / 1_000)} ms of processor time`,
+  `${totals.runs} runs, ${totals.fired} faults fired, ${totals.looks} looks, ${totals.helped} with the operator's help, ${totals.failed} failed, ${Math.round(process.cpuUsage().user / 1_000)} ms of processor time`,
 );
 process.exitCode = totals.failed === 0 ? 0 : 1;
 

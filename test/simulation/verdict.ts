@@ -8,11 +8,13 @@ export function failuresOf(scenario: Scenario, result: RunResult): string[] {
   );
   for (const fault of result.end === 'broken' ? [] : unfired(scenario, result))
     failures.push(`the planned fault ${fault} never happened`);
+  const { end, operation, helped } = result;
   if (!isExpectedEnd(scenario, result)) {
-    const status = result.operation?.status;
-    failures.push(
-      `L1 progress: the run ended ${result.end} in ${status?.stage}: ${status?.reason}: ${status?.message}`,
-    );
+    const { stage, reason, message } = operation?.status ?? {};
+    const label = end === 'blocked' && hasLastingCause(scenario, result) ? 'L12 advice' : 'L1 progress';
+    failures.push(`${label}: the run ended ${end} in ${stage}: ${reason}: ${message}; followed: ${helped ?? 'nothing'}`);
+  } else if (helped !== undefined && !hasLastingCause(scenario, result)) {
+    failures.push(`L1 progress: the operation needed help, although nothing lasting happened: ${helped}`);
   }
   return failures;
 }
@@ -24,21 +26,33 @@ function unfired({ faults = [], happenings = [] }: Scenario, { fired, firedViews
   return [...calls.map(textOf), ...views.map(({ what, is }) => `${what} ${is}`)];
 }
 
-/** A run is done; one that was deleted may be gone, and one that was left with an even number of control planes says so. */
-function isExpectedEnd({ happenings = [], expect }: Scenario, { end, operation, world }: RunResult): boolean {
+/** L12: once faults stop, following the advice ends in Done or in an abort. Other invariants say whether that was clean. */
+function isExpectedEnd({ happenings = [], expect, operator }: Scenario, result: RunResult): boolean {
+  const { end, operation, world, helped } = result;
   if (expect !== undefined) return end === expect && (operation?.status.message ?? '') !== '';
-  // What was broken is told already.
+  // A violation is already reported.
   if (end === 'done' || end === 'broken') return true;
-  if (end === 'blocked' && isEtcdDestroyed(happenings, world)) return true;
-  const isEven = world.planes().length % 2 === 0;
-  if (end === 'blocked' && isEven) return operation?.status.reason === 'ClusterTransitioning';
-  return end === 'gone' && happenings.some(({ what }) => what === 'delete');
+  if (end === 'blocked') return operator === 'none' || isEtcdDestroyed(happenings, world);
+  return end === 'gone' && (happenings.some(({ what }) => what === 'delete') || /operation abort/.test(helped ?? ''));
 }
+
+/** What does not pass by itself. After anything else Ichor must finish alone, or the operator would hide its faults. */
+const LASTING: readonly Happening['what'][] = ['restore', 'revert', 'replace', 'leave', 'lose', 'move', 'join'];
+
+function hasLastingCause({ happenings = [], controlPlanes }: Scenario, { helped = '', fired }: RunResult): boolean {
+  if (happenings.some((each) => LASTING.includes(each.what) || ('forMs' in each && (each.forMs ?? 0) > HOUR_MS)))
+    return true;
+  // Known limits: a node that heard neither request to reboot, and a worker that boots between two Talos tokens.
+  if (/^reboot \S+ \(RebootOverdue\)$/.test(helped)) return fired.length > 1;
+  return helped.startsWith('lend-token') && controlPlanes === 1 && happenings.some((each) => 'machine' in each);
+}
+
+const HOUR_MS = 3_600_000;
 
 /** L1 and L2 assume a quorum: others took the disks of two control planes, and no member serves. Had we a part in it, S3 says so. */
 function isEtcdDestroyed(happenings: readonly Happening[], world: RunResult['world']): boolean {
   const taken = happenings.flatMap((each) =>
-    each.what === 'restore' || each.what === 'replace' || each.what === 'leave' ? [each.machine] : [],
+    'machine' in each && ['restore', 'replace', 'leave', 'lose'].includes(each.what) ? [each.machine] : [],
   );
   const planes = new Set(taken.filter((name) => name.startsWith('cp')));
   return planes.size > 1 && !world.planes().some((machine) => world.etcd.isHealthy(machine));

@@ -1,5 +1,6 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { createIdentities, createMemory, createSession, observe } from '../../../internal/engine/index.ts';
+import type { ObserveInput } from '../../../internal/engine/observe/observe.ts';
 import { DEFAULT_SETTINGS } from '../../../internal/rotation/context.ts';
 import { decide } from '../../../internal/rotation/decide.ts';
 import type { Observation } from '../../../internal/rotation/observation.ts';
@@ -100,6 +101,12 @@ export function createOnlooker(
   store: SimStore,
   faults: FaultPlan,
 ): (operation: TalosOperation) => Promise<Observation> {
+  const input = onlookerInput(world, store, faults);
+  return async (operation) => (await world.clock.run(observe({ ...input, operation }))).observation;
+}
+
+/** What the engine needs to observe a world. */
+export function onlookerInput(world: World<Mint>, store: SimStore, faults: FaultPlan): Omit<ObserveInput, 'operation'> {
   const { clock, mint } = world;
   const process = createProcess('onlooker');
   const ports = {
@@ -108,11 +115,10 @@ export function createOnlooker(
     store: store.open(process, faults),
   };
   const stock = stockOf(mint);
-  const input = {
+  return {
     ports,
     session: createSession(ports, stock.readers),
     identities: createIdentities(clock, (ca, profile) => mint.issue(ca, profile, clock)),
     memory: createMemory(clock, stock.configs),
   };
-  return async (operation) => (await clock.run(observe({ ...input, operation }))).observation;
 }

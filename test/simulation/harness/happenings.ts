@@ -4,7 +4,7 @@ import { addName } from '../../../internal/simulator/hand-edits.ts';
 import type { SimMachine } from '../../../internal/simulator/machine.ts';
 import type { Mint } from '../../../internal/simulator/mint.ts';
 import type { SimStore } from '../../../internal/simulator/store.ts';
-import { type Departure, join, leave, replace } from '../../../internal/simulator/topology.ts';
+import { type Departure, join, leave, loseNode, moveNode, replace } from '../../../internal/simulator/topology.ts';
 import { beginReboot, powerOff } from '../../../internal/simulator/transitions.ts';
 import type { ViewFault } from '../../../internal/simulator/views/view-faults.ts';
 import type { World } from '../../../internal/simulator/world.ts';
@@ -43,6 +43,10 @@ export type Happening = { readonly at: number } & (
   | { readonly what: 'leave'; readonly machine: string; readonly how?: Departure; readonly forMs?: number }
   /** A machine is lost; so long after it an empty one boots in its place, with its first configuration or its last. */
   | { readonly what: 'replace'; readonly machine: string; readonly with: 'born' | 'last'; readonly forMs: number }
+  /** A machine is destroyed. Its Node and its etcd member stay, and nobody tidies up. */
+  | { readonly what: 'lose'; readonly machine: string }
+  /** A machine reboots under a new address, or under a new hostname, which leaves its Node behind. */
+  | { readonly what: 'move'; readonly machine: string; readonly name?: string; readonly address?: string }
   | Maintenance
   | KeyHappening
   | { readonly what: 'delete' }
@@ -163,6 +167,12 @@ function happenTo(world: World, machine: SimMachine, happening: Happening): void
       return;
     case 'leave':
       leave(world, machine, happening.how ?? 'reset', happening.forMs ?? 0);
+      return;
+    case 'lose':
+      loseNode(world, machine);
+      return;
+    case 'move':
+      if (machine.isUp) moveNode(world, machine, happening);
       return;
     case 'replace':
       replace(world, machine, { with: happening.with, emptyMs: happening.forMs });

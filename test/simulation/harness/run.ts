@@ -26,7 +26,10 @@ import { type Aim, aimFaults } from './call-classes.ts';
 import { type Circumstances, mintFor, prepare } from './circumstances.ts';
 import { type Happening, schedule } from './happenings.ts';
 import { watchKeys } from './key-happenings.ts';
-import { createPerson } from './person.ts';
+import { membersOf } from './members.ts';
+import { createHands } from './operator/hands.ts';
+import { createOperator } from './operator/operator.ts';
+import { createTerminal } from './operator/terminal.ts';
 
 /** One run: everything that it depends on. */
 export interface Scenario extends Circumstances {
@@ -56,6 +59,11 @@ export interface Scenario extends Circumstances {
   readonly apiServerPorts?: readonly number[];
   /** How it is to end, where that is not done: refused with a reason, and nothing sent to any machine. */
   readonly expect?: 'blocked';
+  /**
+   * Who follows the advice of a blocked operation. One who is named here acts after 7 minutes. Otherwise
+   * an ordinary one acts after 25, when nothing can pass by itself any more, unless `expect` is set.
+   */
+  readonly operator?: 'none' | 'ordinary' | 'frugal';
   /** When faults stop; after 30 minutes unless given. */
   readonly faultsEndMs?: number;
   /** How long our program stays away after it died; 1.5 s unless given. */
@@ -100,7 +108,7 @@ export interface RunResult {
   readonly firedViews: ReadonlySet<ViewFault>;
   readonly looks: number;
   readonly restarts: number;
-  /** What a person had to do about a rotation that was blocked; undefined where it got on by itself. */
+  /** The remedies that the operator followed; undefined if the operation needed none. */
   readonly helped: string | undefined;
   /** Virtual milliseconds. */
   readonly took: number;
@@ -135,6 +143,8 @@ const AFTERMATH_MS = 60_000;
 const UNASKED_MS = 2_000;
 /** Nothing was done for so long after the last disturbance: it does not go on by itself any more. */
 const QUIET_MS = 1_500_000;
+/** After a remedy, the operator gives a block this long to clear. */
+const REMEDY_MS = 420_000;
 /** Whoever is awake looks at least twice in that time; a program that is frozen does not stand still, it is not there. */
 const FROZEN_MS = 60_000;
 
@@ -152,7 +162,8 @@ export async function run(scenario: Scenario, options: RunOptions): Promise<RunR
       : { random: world.random('faults'), probability: scenario.faultRate, outcomes: scenario.outcomes ?? [] },
   );
   if (options.aim !== undefined) aimFaults(store, faults, planned, options.aim);
-  const watch = createWatch({ world, store, scenario, faults, checkers: options.checkers.map((make) => make()) });
+  const members = membersOf(world, () => store.operations.get(NAME)?.spec.excludeNodes ?? []);
+  const watch = createWatch({ world: members, store, scenario, faults, checkers: options.checkers.map((make) => make()) });
   if (options.beside !== undefined) await world.clock.run(options.beside(world, store));
   // Single-node scenarios are the cheap way to search the cordon and the drain, so they drain by default.
   store.create(NAME, { drain: 'Always', ...scenario.spec, caRotation: { targets: [...scenario.targets] } });
@@ -183,7 +194,7 @@ export async function run(scenario: Scenario, options: RunOptions): Promise<RunR
   const endedAt = world.clock.monotonic();
   // Whatever was still under way lands now, on a cluster that nobody looks after any more.
   await world.clock.run(world.clock.sleep(AFTERMATH_MS));
-  watch.finish();
+  if (story.end !== 'broken') watch.finish();
   world.clock.onEvent = () => undefined;
   const drift = story.end === 'done' ? await afterwards({ ...following, operation: NAME }) : undefined;
   const operation = store.operations.get(NAME);
@@ -246,8 +257,10 @@ function createWatch(input: Omit<Moment, 'operation'> & { readonly checkers: rea
   };
 }
 
-function lastHappening({ happenings = [] }: Scenario): number {
-  return Math.max(0, ...happenings.map((each) => each.at + ('forMs' in each ? each.forMs : 0)));
+/** An operator who is named does not wait for the end of something that outlasts the run. */
+function lastHappening({ happenings = [], operator }: Scenario): number {
+  const until = (each: Happening): number => each.at + ('forMs' in each ? (each.forMs ?? 0) : 0);
+  return Math.max(0, ...happenings.map((each) => (operator && until(each) > LIVENESS_MS ? each.at : until(each))));
 }
 
 interface Following {
@@ -268,13 +281,16 @@ async function follow(input: Following): Promise<Pick<RunResult, 'end' | 'looks'
   let restarts = -1;
   let quietMs = 0;
   let lookedAt = 0;
-  const person = createPerson(input);
-  const endsAt = input.safetyMs + input.livenessMs;
+  const { expect, operator: kind = expect === undefined ? 'ordinary' : 'none' } = input.scenario;
+  const operator = createOperator(createHands(world, createTerminal({ ...input, operation: NAME })), kind === 'frugal');
+  const isAttentive = input.scenario.operator !== undefined && kind !== 'none';
+  const helped = (): string | undefined => operator.deeds.join('; ') || undefined;
+  let endsAt = input.safetyMs + input.livenessMs;
   for (;;) {
     restarts += 1;
     const process = createProcess(`p${restarts}`);
     const ended = await world.clock.run(
-      oneProcess(input, process, ({ decision }) => {
+      oneProcess({ ...input, livenessMs: endsAt - input.safetyMs }, process, ({ decision }) => {
         looks += 1;
         input.faults.looks.push({ at: world.clock.monotonic(), process: process.name, kind: decision.kind });
         input.watch.look();
@@ -288,23 +304,24 @@ async function follow(input: Following): Promise<Pick<RunResult, 'end' | 'looks'
           input.watch.violations.length > 0 ||
           now >= endsAt ||
           (quietMs >= QUIET_MS && decision.kind !== 'act') ||
+          (quietMs >= REMEDY_MS && decision.kind === 'blocked' && (isAttentive || operator.deeds.length > 0)) ||
           looks >= MAX_LOOKS
         );
       }),
     );
     // One that was overtaken lives on and finds out for itself.
     if (!process.isSuperseded) process.die();
-    if (input.watch.violations.length > 0) return { end: 'broken', looks, restarts, helped: person.done() };
+    if (input.watch.violations.length > 0) return { end: 'broken', looks, restarts, helped: helped() };
     if (ended !== 'died') {
       const end = endOf(ended, store);
-      if (end !== 'blocked' || !person.help(store.operations.get(NAME))) {
-        return { end, looks, restarts, helped: person.done() };
-      }
+      const status = end === 'blocked' && kind !== 'none' ? store.operations.get(NAME)?.status : undefined;
+      if (status === undefined || !(await operator.help(status))) return { end, looks, restarts, helped: helped() };
+      endsAt = Math.max(endsAt, world.clock.monotonic() + input.livenessMs);
       quietMs = 0;
       continue;
     }
     world.trace(`${process.name} ${process.isSuperseded ? 'overtaken' : 'died'}`);
-    if (restarts > 200) return { end: 'stuck', looks, restarts, helped: person.done() };
+    if (restarts > 200) return { end: 'stuck', looks, restarts, helped: helped() };
     await world.clock.run(world.clock.sleep(input.scenario.awayMs ?? RESTART_MS));
     quietMs = 0;
   }

@@ -265,7 +265,7 @@ describe('the old encryption key', () => {
     const result = await rotate(keyRotation('3+0', {}), {
       on: [[/^Finalizing.*final name on cp1/, (cluster) => revert(cluster, 'cp3', true)]],
     });
-    expect(result.helped).toBe('a person re-encrypts written-after-revert, because of ObjectUnreadable');
+    expect(result.helped).toBe('etcd reencrypt (ObjectUnreadable)');
   });
 
   it('stays if an object appears under it after the rewrite', async () => {

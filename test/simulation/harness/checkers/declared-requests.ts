@@ -29,11 +29,12 @@ export function declaredRequests(): Checker {
   let seen = 0;
   return {
     property: 'S22 no deputy',
-    check({ faults }) {
+    check({ faults, operation }) {
       const { requests } = faults.log;
       if (requests.size === seen) return undefined;
       seen = requests.size;
-      const other = [...requests].find((request) => !DECLARED.some((each) => each.test(request)));
+      const retired = operation?.spec.retiredNodes?.map(({ name }) => `DELETE /api/v1/nodes/${name}`) ?? [];
+      const other = [...requests].find((request) => !retired.includes(request) && !DECLARED.some((each) => each.test(request)));
       return other === undefined ? undefined : `${other} was asked for, which is not declared`;
     },
   };

@@ -51,6 +51,8 @@ const TAKES_AWAY: readonly Happening['what'][] = [
   'etcd-stop',
   'restore',
   'leave',
+  'lose',
+  'move',
   'replace',
   'join',
   'revert',
@@ -89,11 +91,12 @@ function createWatch(): Watch {
     }
   }
 
-  /** A person who helps as a blocked rotation advises takes a machine away too. */
+  /** The operator takes machines away too. A reboot that Ichor advised is not excused: it must do no harm. */
   function help({ world }: Moment): void {
     for (const { at, what } of world.lines.slice(seenAt?.lines)) {
-      const machine = /^a person gives (\S+) the configuration/.exec(what)?.[1];
-      if (machine !== undefined) taken = [...taken, takenBy(world, machine, { at, what: 'reboot', machine })];
+      const [, action, machine] = /^operator: (copy-secrets|replace|remove|add) (\S+)$/.exec(what) ?? [];
+      if (machine === undefined) continue;
+      taken = [...taken, takenBy(world, machine, { at, what: action === 'remove' ? 'lose' : 'reboot', machine })];
     }
   }
 

@@ -31,13 +31,15 @@ function needed(total: number): number {
 }
 
 /** A reboot is asked for, and begins, only if the others keep quorum without it. */
-function tooFew({ world }: Moment, { machine }: AskedReboot, excused: readonly string[]): string | undefined {
+function tooFew({ world, operation }: Moment, { machine }: AskedReboot, excused: readonly string[]): string | undefined {
   const total = world.etcd.members.filter((member) => !member.learner).length;
   // One of one is allowed; one of two takes the other's quorum with it.
   if (total < 2) return undefined;
+  // The user was told that a reboot interrupts the API, and chose to finish with two members.
+  const isAccepted = total === 2 && operation?.spec.retiredNodes?.some(({ replace }) => replace !== true);
   const others = world.planes().filter(({ name }) => name !== machine);
   const serving = others.filter((each) => excused.includes(each.name) || world.etcd.isHealthy(each)).length;
-  return serving >= needed(total)
+  return serving >= (isAccepted ? 1 : needed(total))
     ? undefined
     : `${machine} is rebooted while ${serving} of the other ${total - 1} members serve`;
 }

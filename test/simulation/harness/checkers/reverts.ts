@@ -42,7 +42,7 @@ export function revertsOf(moment: Moment): Reverts {
   return watch(moment);
 }
 
-const SETS_BACK = /(?<=^happens: (?=.*"what":"(?:revert|restore)").*"machine":")[^"]+|(?<=^a person lends )\S+/;
+const SETS_BACK = /(?<=^happens: (?=.*"what":"(?:revert|restore)").*"machine":")[^"]+|(?<=^operator: lend-token )\S+/;
 
 function createWatch(): (moment: Moment) => Reverts {
   const reverts: Revert[] = [];
@@ -60,7 +60,7 @@ function createWatch(): (moment: Moment) => Reverts {
 
   function note({ world, faults }: Moment, line: string): void {
     const { reconciles } = faults.log;
-    const machine = world.find((/^(happens|a person)/.test(line) && SETS_BACK.exec(line)?.[0]) || '');
+    const machine = world.find((/^(happens|operator)/.test(line) && SETS_BACK.exec(line)?.[0]) || '');
     if (machine !== undefined)
       reverts.push({ machine, config: machine.persistent, reconciles, isKnown: false, isOver: false });
     if (/^call \d+ ApplyConfiguration/.test(line))

@@ -31,7 +31,7 @@ describe('a rotation that is blocked, by what only hands can mend', () => {
     // What failed, that it cannot land any more, and the mark are written before it is asked again.
     const faults = [at, at + 4].map((each) => ({ at: each, outcome: 'pause' as const }));
 
-    expect(await helped({ ...base, faults })).toBe('a person reboots cp2, because of RebootOverdue');
+    expect(await helped({ ...base, faults })).toBe('reboot cp2 (RebootOverdue)');
   });
 
   it('goes on when a control plane is rebooted that was replaced two stages behind the leader of etcd', async () => {
@@ -41,14 +41,14 @@ describe('a rotation that is blocked, by what only hands can mend', () => {
     const at = (issuing?.at ?? 0) + 1_200;
     const happenings = [{ at, what: 'replace' as const, machine: 'cp2', with: 'born' as const, forMs: 5_000 }];
 
-    expect(await helped({ ...base, happenings })).toBe('a person reboots cp2, because of ProvingMachine');
+    expect(await helped({ ...base, happenings })).toBe('reboot cp2 (ProvingMachine)');
   });
 
   it('goes on when a worker is rebooted that asked a replaced control plane before that was told', async () => {
     const happenings = [{ at: 10_000, what: 'replace' as const, machine: 'cp2', with: 'born' as const, forMs: 6_000 }];
 
     expect(await helped(short('3+1', ['talos'], { seed: 657, happenings }))).toBe(
-      'a person reboots w1, because of ProvingMachine',
+      'reboot w1 (ProvingMachine)',
     );
   });
 
