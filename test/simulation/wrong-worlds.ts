@@ -59,8 +59,8 @@ export const WRONG_WORLDS: readonly WrongWorld[] = [
     edits: [
       edit(
         TRANSITIONS,
-        'for (const process of [plane.apiServer, plane.controllerManager, plane.scheduler]) {',
-        'for (const process of [plane.apiServer, plane.controllerManager]) {',
+        'of [plane.controllerManager, plane.scheduler]) startProcess',
+        'of [plane.controllerManager]) startProcess',
       ),
       edit(
         TRANSITIONS,
@@ -122,8 +122,8 @@ export const WRONG_WORLDS: readonly WrongWorld[] = [
     edits: [
       edit(
         'internal/rotation/pass.ts',
-        'return passControlPlanes(context) ?? passWorkers(context);',
-        'return passWorkers(context) ?? passControlPlanes(context);',
+        'passControlPlanes(context) ?? passWorkers(context, context);',
+        'passWorkers(context, context) ?? passControlPlanes(context);',
       ),
     ],
     shows: /ended in Accepting .*w1: apid accepts/,
@@ -131,11 +131,7 @@ export const WRONG_WORLDS: readonly WrongWorld[] = [
   {
     name: 'the engine replaces the bundle last',
     edits: [
-      edit(
-        'internal/rotation/ca/stages/finalizing.ts',
-        'steps: [replaceBundle, pass, roll, proved, settled, oldCredentialsRefused,',
-        'steps: [pass, roll, proved, settled, replaceBundle, oldCredentialsRefused,',
-      ),
+      edit('internal/rotation/stages.ts', 'Finalizing: [saved, finalRollout,', 'Finalizing: [finalRollout, saved,'),
     ],
     shows: /recorded replace-bundle in Finalizing, replayed remove-root-ca-bundle in Finalizing/,
   },

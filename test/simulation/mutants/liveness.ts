@@ -98,4 +98,10 @@ export const LIVENESS_MUTANTS: readonly Mutant[] = [
     edits: [edit('internal/rotation/stages.ts', 'repaired, acknowledged,', 'repaired,')],
     scenarios: [TALOS],
   },
+  {
+    invariant: 'L12',
+    name: 'a lost control plane has no remedy',
+    edits: [edit('internal/rotation/remedies/nodes.ts', ': withoutControlPlane(context, node);', ': [];')],
+    scenarios: [{ ...ETCD, operator: 'ordinary', happenings: [{ at: 70_000, what: 'lose', machine: 'cp2' }] }],
+  },
 ];

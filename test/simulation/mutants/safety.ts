@@ -1,4 +1,5 @@
 import { JOIN_TARGETS } from '../../../api/v1alpha1/index.ts';
+import { BRISK } from '../../../internal/simulator/index.ts';
 import { keyRotation, TOKEN_WAIT } from '../key-scenarios.ts';
 import { rotation } from '../rotation-scenarios.ts';
 import { brisk, plain } from '../scenarios.ts';
@@ -13,7 +14,7 @@ const TALOS = brisk('1+0', ['talos']);
 const ETCD = brisk('3+0', ['etcd']);
 const ENCRYPTION = keyRotation('1+0', { targets: ['etcd-encryption'] });
 
-/** One mutant for each safety invariant. */
+/** At least one mutant for each safety invariant. */
 export const SAFETY_MUTANTS: readonly Mutant[] = [
   {
     invariant: 'S1',
@@ -32,6 +33,16 @@ export const SAFETY_MUTANTS: readonly Mutant[] = [
     name: 'every control plane changes its token before the workers',
     edits: [edit('internal/rotation/join/track.ts', '  workersFirst,\n', '')],
     scenarios: [rotation('3+1', JOIN_TARGETS)],
+  },
+  {
+    invariant: 'S2',
+    name: 'a container that restarts in the old pod passes for the new API server',
+    edits: [edit('internal/rotation/proof.ts', '[...apiServers, ...apiServerPods].some(', 'apiServers.some(')],
+    scenarios: [
+      brisk('3+0', ['kubernetes-aggregator'], {
+        timing: { ...BRISK, apiServerExit: [500, 500], staticPodPoll: [8_000, 8_000] },
+      }),
+    ],
   },
   {
     invariant: 'S3',
@@ -167,8 +178,8 @@ export const SAFETY_MUTANTS: readonly Mutant[] = [
     edits: [
       edit(
         'internal/engine/identities.ts',
-        'const trust = authorities.map((ca) => ca.certificate);',
-        'const trust = [...authorities, state.bundle.kubernetes].map((ca) => ca.certificate);',
+        "const trust = authoritiesOf(state, 'talos');",
+        "const trust = [...authoritiesOf(state, 'talos'), state.bundle.kubernetes.certificate];",
       ),
     ],
     scenarios: [TALOS],
@@ -237,7 +248,7 @@ export const SAFETY_MUTANTS: readonly Mutant[] = [
   {
     invariant: 'S23',
     name: 'a damaged record does not block',
-    edits: [edit('internal/rotation/decide.ts', ' recorded, ', ' ')],
+    edits: [edit('internal/rotation/decide.ts', '  recorded,\n', '')],
     scenarios: [1_000, 3_000, 5_000].map((at) =>
       brisk('3+0', ['talos'], { happenings: [{ at, what: 'damage', to: 'gone', forMs: 120_000 }] }),
     ),
