@@ -42,7 +42,10 @@ describe('a control plane that leaves in mid-rotation', () => {
   });
 
   it('and nobody takes its place: it says how many there are and how many there should be', async () => {
-    const scenario = { ...aRotation('3+0', [{ at: 10_000, what: 'leave', machine: 'cp2', how: 'reset', forMs: 10_000 }]), operator: 'none' };
+    const scenario = {
+      ...aRotation('3+0', [{ at: 10_000, what: 'leave', machine: 'cp2', how: 'reset', forMs: 10_000 }]),
+      operator: 'none',
+    };
 
     const result = await simulate(scenario);
 

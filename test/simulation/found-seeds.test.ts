@@ -126,7 +126,7 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
   ],
   [
     'a control plane is reset a second after we asked another one to reboot',
-    'blocked',
+    'done',
     { ...plain('3+2', ['etcd'], 7_686), happenings: [{ at: 7_542, what: 'leave', machine: 'cp2', forMs: 39_779 }] },
   ],
   [
@@ -134,6 +134,7 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
     'blocked',
     {
       ...plain('3+0', ['etcd', 'kubernetes-aggregator'], 7_733),
+      operator: 'none',
       happenings: [
         { at: 368_034, what: 'restore', machine: 'cp3' },
         { at: 336_795, what: 'leave', machine: 'cp2', forMs: 24_740 },

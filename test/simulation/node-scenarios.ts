@@ -38,7 +38,10 @@ function changesOf(random: Random, { controlPlanes, spec }: Scenario): Pick<Scen
   const ofPlanes: Happening[][] = [
     [{ at, what: 'lose', machine: plane }],
     [{ at, what: 'lose', machine: plane }],
-    [{ at, what: 'lose', machine: plane }, { at: later, what: 'delete' }],
+    [
+      { at, what: 'lose', machine: plane },
+      { at: later, what: 'delete' },
+    ],
     [{ at, what: 'lose', machine: plane }, off(DAY_MS, later)],
     [{ at, what: 'replace', machine: plane, with: random.pick(['born', 'last'] as const), forMs: later - at }],
     [{ at, what: 'leave', machine: plane, how: random.pick(['reset', 'lost'] as const), forMs: later - at }],

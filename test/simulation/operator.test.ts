@@ -28,8 +28,9 @@ describe('a rotation that is blocked, by what only hands can mend', () => {
     const base = short('3+0', ['etcd']);
     const { calls } = await simulate(base);
     const at = calls.indexOf('Reboot cp2');
-    // What failed, that it cannot land any more, and the mark are written before it is asked again.
-    const faults = [at, at + 4].map((each) => ({ at: each, outcome: 'pause' as const }));
+    const first = { at, outcome: 'pause' as const };
+    const again = (await simulate({ ...base, faults: [first] })).calls.indexOf('Reboot cp2', at + 1);
+    const faults = [first, { ...first, at: again }];
 
     expect(await helped({ ...base, faults })).toBe('reboot cp2 (RebootOverdue)');
   });
@@ -47,9 +48,7 @@ describe('a rotation that is blocked, by what only hands can mend', () => {
   it('goes on when a worker is rebooted that asked a replaced control plane before that was told', async () => {
     const happenings = [{ at: 10_000, what: 'replace' as const, machine: 'cp2', with: 'born' as const, forMs: 6_000 }];
 
-    expect(await helped(short('3+1', ['talos'], { seed: 657, happenings }))).toBe(
-      'reboot w1 (ProvingMachine)',
-    );
+    expect(await helped(short('3+1', ['talos'], { seed: 657, happenings }))).toBe('reboot w1 (ProvingMachine)');
   });
 
   it('needs nobody where nothing is wrong', async () => {

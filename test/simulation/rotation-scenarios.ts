@@ -49,8 +49,7 @@ export function rotationSwarm(seed: number): Scenario {
   const targets = random.pick(TARGET_SETS);
   const compromised = random.chance(0.4);
   const lastsMs = 60_000 + controlPlanes * (targets === JOIN_TARGETS ? 15_000 : 150_000);
-  // After a leak, a node that joins blocks the rotation until the user approves it.
-  const drawn = withFixedPlanes(timed(happenings, lastsMs)).filter(({ what }) => !compromised || what !== 'join');
+  const drawn = withFixedPlanes(timed(happenings, lastsMs));
   const forKeys = keyHappeningsOf(random, controlPlanes, lastsMs).filter(
     ({ what }) => what !== 'stale-key-files' || targets.includes('etcd-encryption'),
   );

@@ -12,7 +12,9 @@ export function failuresOf(scenario: Scenario, result: RunResult): string[] {
   if (!isExpectedEnd(scenario, result)) {
     const { stage, reason, message } = operation?.status ?? {};
     const label = end === 'blocked' && hasLastingCause(scenario, result) ? 'L12 advice' : 'L1 progress';
-    failures.push(`${label}: the run ended ${end} in ${stage}: ${reason}: ${message}; followed: ${helped ?? 'nothing'}`);
+    failures.push(
+      `${label}: the run ended ${end} in ${stage}: ${reason}: ${message}; followed: ${helped ?? 'nothing'}`,
+    );
   } else if (helped !== undefined && !hasLastingCause(scenario, result)) {
     failures.push(`L1 progress: the operation needed help, although nothing lasting happened: ${helped}`);
   }

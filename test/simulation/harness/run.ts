@@ -1,35 +1,24 @@
 import type { CaTarget, OperationSpec, TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { type Engine, type Reconciled, runOperation } from '../../../internal/engine/index.ts';
 import type { Settings } from '../../../internal/rotation/context.ts';
-import { acknowledge, createSimEngine } from '../../../internal/simulator/engine.ts';
 import {
   createFaultPlan,
   createProcess,
   type Fault,
   type FaultPlan,
   type Outcome,
-  type SimProcess,
 } from '../../../internal/simulator/faults.ts';
-import { keySourceOf } from '../../../internal/simulator/key-source.ts';
 import type { Mint } from '../../../internal/simulator/mint.ts';
 import { createSimStore, type SimStore } from '../../../internal/simulator/store.ts';
 import type { Timing } from '../../../internal/simulator/timing.ts';
-import {
-  createViewFaults,
-  isViewFault,
-  type ViewFault,
-  type ViewFaults,
-} from '../../../internal/simulator/views/view-faults.ts';
+import { createViewFaults, isViewFault, type ViewFault } from '../../../internal/simulator/views/view-faults.ts';
 import { createWorld, type World, type WorldOptions } from '../../../internal/simulator/world.ts';
 import { afterwards } from './afterwards.ts';
 import { type Aim, aimFaults } from './call-classes.ts';
 import { type Circumstances, mintFor, prepare } from './circumstances.ts';
+import { AFTERMATH_MS, follow, LIVENESS_MS, NAME, oneProcess } from './follow.ts';
 import { type Happening, schedule } from './happenings.ts';
 import { watchKeys } from './key-happenings.ts';
 import { membersOf } from './members.ts';
-import { createHands } from './operator/hands.ts';
-import { createOperator } from './operator/operator.ts';
-import { createTerminal } from './operator/terminal.ts';
 
 /** One run: everything that it depends on. */
 export interface Scenario extends Circumstances {
@@ -61,7 +50,7 @@ export interface Scenario extends Circumstances {
   readonly expect?: 'blocked';
   /**
    * Who follows the advice of a blocked operation. One who is named here acts after 7 minutes. Otherwise
-   * an ordinary one acts after 25, when nothing can pass by itself any more, unless `expect` is set.
+   * an ordinary one acts after 25, when nothing can pass by itself any more, if the run has faults and no `expect`.
    */
   readonly operator?: 'none' | 'ordinary' | 'frugal';
   /** When faults stop; after 30 minutes unless given. */
@@ -131,22 +120,9 @@ export interface RunOptions {
   readonly beside?: (world: World<Mint>, store: SimStore) => Promise<void>;
 }
 
-const NAME = 'rotate';
-/** A person starts the program again this long after it died. */
-const RESTART_MS = 1_500;
 const SAFETY_MS = 1_800_000;
-const LIVENESS_MS = 3_600_000;
-/** Ten times what a long rotation takes: whoever looks more often goes round in circles. */
-const MAX_LOOKS = 6_000;
-const AFTERMATH_MS = 60_000;
 /** Checkers are asked at least this often, whether anything has happened or not. */
 const UNASKED_MS = 2_000;
-/** Nothing was done for so long after the last disturbance: it does not go on by itself any more. */
-const QUIET_MS = 1_500_000;
-/** After a remedy, the operator gives a block this long to clear. */
-const REMEDY_MS = 420_000;
-/** Whoever is awake looks at least twice in that time; a program that is frozen does not stand still, it is not there. */
-const FROZEN_MS = 60_000;
 
 /** Runs one rotation to its end, with production's engine, renderers, records and decisions. */
 export async function run(scenario: Scenario, options: RunOptions): Promise<RunResult> {
@@ -162,8 +138,16 @@ export async function run(scenario: Scenario, options: RunOptions): Promise<RunR
       : { random: world.random('faults'), probability: scenario.faultRate, outcomes: scenario.outcomes ?? [] },
   );
   if (options.aim !== undefined) aimFaults(store, faults, planned, options.aim);
-  const members = membersOf(world, () => store.operations.get(NAME)?.spec.excludeNodes ?? []);
-  const watch = createWatch({ world: members, store, scenario, faults, checkers: options.checkers.map((make) => make()) });
+  // Tests change the world through their checkers, and some of the simulator's state is keyed by the world itself.
+  const losesNodes = scenario.operator !== undefined && scenario.happenings !== undefined;
+  const members = losesNodes ? membersOf(world, () => store.operations.get(NAME)?.spec.excludeNodes ?? []) : world;
+  const watch = createWatch({
+    world: members,
+    store,
+    scenario,
+    faults,
+    checkers: options.checkers.map((make) => make()),
+  });
   if (options.beside !== undefined) await world.clock.run(options.beside(world, store));
   // Single-node scenarios are the cheap way to search the cordon and the drain, so they drain by default.
   store.create(NAME, { drain: 'Always', ...scenario.spec, caRotation: { targets: [...scenario.targets] } });
@@ -213,7 +197,8 @@ export async function run(scenario: Scenario, options: RunOptions): Promise<RunR
   };
 }
 
-interface Watch {
+/** Asks the checkers, and collects what they find. */
+export interface Watch {
   readonly violations: Violation[];
   look(): void;
   finish(): void;
@@ -254,129 +239,5 @@ function createWatch(input: Omit<Moment, 'operation'> & { readonly checkers: rea
       if (!isNothingNew()) ask(always, (checker, moment) => checker.check?.(moment));
     },
     finish: () => ask(checkers, (checker, moment) => checker.end?.(moment)),
-  };
-}
-
-/** An operator who is named does not wait for the end of something that outlasts the run. */
-function lastHappening({ happenings = [], operator }: Scenario): number {
-  const until = (each: Happening): number => each.at + ('forMs' in each ? (each.forMs ?? 0) : 0);
-  return Math.max(0, ...happenings.map((each) => (operator && until(each) > LIVENESS_MS ? each.at : until(each))));
-}
-
-interface Following {
-  readonly world: World<Mint>;
-  readonly store: SimStore;
-  readonly scenario: Scenario;
-  readonly faults: FaultPlan;
-  readonly views: ViewFaults;
-  readonly watch: Watch;
-  readonly safetyMs: number;
-  readonly livenessMs: number;
-}
-
-/** Starts the program, and again whenever it dies, until the operation is over or time is. */
-async function follow(input: Following): Promise<Pick<RunResult, 'end' | 'looks' | 'restarts' | 'helped'>> {
-  const { world, store } = input;
-  let looks = 0;
-  let restarts = -1;
-  let quietMs = 0;
-  let lookedAt = 0;
-  const { expect, operator: kind = expect === undefined ? 'ordinary' : 'none' } = input.scenario;
-  const operator = createOperator(createHands(world, createTerminal({ ...input, operation: NAME })), kind === 'frugal');
-  const isAttentive = input.scenario.operator !== undefined && kind !== 'none';
-  const helped = (): string | undefined => operator.deeds.join('; ') || undefined;
-  let endsAt = input.safetyMs + input.livenessMs;
-  for (;;) {
-    restarts += 1;
-    const process = createProcess(`p${restarts}`);
-    const ended = await world.clock.run(
-      oneProcess({ ...input, livenessMs: endsAt - input.safetyMs }, process, ({ decision }) => {
-        looks += 1;
-        input.faults.looks.push({ at: world.clock.monotonic(), process: process.name, kind: decision.kind });
-        input.watch.look();
-        const now = world.clock.monotonic();
-        // A rotation that is blocked by unreadable objects keeps looking for them.
-        const isProgress = decision.kind === 'act' && decision.effect.kind !== 'find-unreadable';
-        const isActive = isProgress || lastHappening(input.scenario) > now;
-        quietMs = isActive ? 0 : quietMs + Math.min(now - lookedAt, FROZEN_MS);
-        lookedAt = now;
-        return (
-          input.watch.violations.length > 0 ||
-          now >= endsAt ||
-          (quietMs >= QUIET_MS && decision.kind !== 'act') ||
-          (quietMs >= REMEDY_MS && decision.kind === 'blocked' && (isAttentive || operator.deeds.length > 0)) ||
-          looks >= MAX_LOOKS
-        );
-      }),
-    );
-    // One that was overtaken lives on and finds out for itself.
-    if (!process.isSuperseded) process.die();
-    if (input.watch.violations.length > 0) return { end: 'broken', looks, restarts, helped: helped() };
-    if (ended !== 'died') {
-      const end = endOf(ended, store);
-      const status = end === 'blocked' && kind !== 'none' ? store.operations.get(NAME)?.status : undefined;
-      if (status === undefined || !(await operator.help(status))) return { end, looks, restarts, helped: helped() };
-      endsAt = Math.max(endsAt, world.clock.monotonic() + input.livenessMs);
-      quietMs = 0;
-      continue;
-    }
-    world.trace(`${process.name} ${process.isSuperseded ? 'overtaken' : 'died'}`);
-    if (restarts > 200) return { end: 'stuck', looks, restarts, helped: helped() };
-    await world.clock.run(world.clock.sleep(input.scenario.awayMs ?? RESTART_MS));
-    quietMs = 0;
-  }
-}
-
-function endOf(ended: 'done' | 'gone' | 'stopped', store: SimStore): RunResult['end'] {
-  if (ended !== 'stopped') return ended;
-  return store.operations.get(NAME)?.status.phase === 'Paused' ? 'blocked' : 'stuck';
-}
-
-async function oneProcess(
-  { world, store, scenario, faults, views, safetyMs, livenessMs }: Following,
-  process: SimProcess,
-  onLook: (reconciled: Reconciled) => boolean,
-): Promise<'done' | 'gone' | 'stopped' | 'died'> {
-  const { clock } = world;
-  const overMs = safetyMs + livenessMs + AFTERMATH_MS - clock.monotonic();
-  const newCa = keySourceOf(world, scenario.keySource);
-  const engine = createSimEngine({ world, store, faults, process, views, newCa, settings: scenario.settings });
-  const tell = createTeller(world);
-  const reconcile: Engine['reconcile'] = (name) => {
-    faults.log.reconciles += 1;
-    return engine.reconcile(name);
-  };
-  const running = runOperation({
-    engine: { ...engine, reconcile },
-    clock,
-    name: NAME,
-    onLook: (reconciled) => {
-      tell(reconciled);
-      watchKeys(world, reconciled.operation);
-      acknowledge(world, store, reconciled.operation);
-      return onLook(reconciled);
-    },
-  });
-  // A store that fails ends the program, as it ends the command line.
-  const ended = running.then(
-    (end) => (end === 'detached' ? 'stopped' : end),
-    (error: unknown) => {
-      world.trace(`program ended: ${error instanceof Error ? error.name : 'error'}`);
-      return 'died' as const;
-    },
-  );
-  // A program that does not look any more would otherwise run for ever.
-  const isOver = clock.sleep(overMs).then(() => 'stopped' as const);
-  return Promise.race([ended, process.died.then(() => 'died' as const), isOver]);
-}
-
-/** Only what is the same everywhere: fingerprints and messages differ from process to process. */
-function createTeller(world: World): (reconciled: Reconciled) => void {
-  let last = '';
-  return ({ decision, operation }) => {
-    const effect = decision.kind === 'act' ? ` ${JSON.stringify(decision.effect)}` : '';
-    const line = `${operation.status.stage}: ${decision.kind} ${decision.reason}${effect}`;
-    if (line !== last) world.trace(line);
-    last = line;
   };
 }

@@ -262,9 +262,12 @@ describe('deleting the operation', () => {
 
 describe('the old encryption key', () => {
   it('is needed for a repair if a reverted node writes a Secret with it after its removal', async () => {
-    const result = await rotate(keyRotation('3+0', {}), {
-      on: [[/^Finalizing.*final name on cp1/, (cluster) => revert(cluster, 'cp3', true)]],
-    });
+    const result = await rotate(
+      { ...keyRotation('3+0', {}), operator: 'ordinary' },
+      {
+        on: [[/^Finalizing.*final name on cp1/, (cluster) => revert(cluster, 'cp3', true)]],
+      },
+    );
     expect(result.helped).toBe('etcd reencrypt (ObjectUnreadable)');
   });
 

@@ -34,7 +34,9 @@ export function declaredRequests(): Checker {
       if (requests.size === seen) return undefined;
       seen = requests.size;
       const retired = operation?.spec.retiredNodes?.map(({ name }) => `DELETE /api/v1/nodes/${name}`) ?? [];
-      const other = [...requests].find((request) => !retired.includes(request) && !DECLARED.some((each) => each.test(request)));
+      const other = [...requests].find(
+        (request) => !retired.includes(request) && !DECLARED.some((each) => each.test(request)),
+      );
       return other === undefined ? undefined : `${other} was asked for, which is not declared`;
     },
   };

@@ -31,7 +31,11 @@ function needed(total: number): number {
 }
 
 /** A reboot is asked for, and begins, only if the others keep quorum without it. */
-function tooFew({ world, operation }: Moment, { machine }: AskedReboot, excused: readonly string[]): string | undefined {
+function tooFew(
+  { world, operation }: Moment,
+  { machine }: AskedReboot,
+  excused: readonly string[],
+): string | undefined {
   const total = world.etcd.members.filter((member) => !member.learner).length;
   // One of one is allowed; one of two takes the other's quorum with it.
   if (total < 2) return undefined;

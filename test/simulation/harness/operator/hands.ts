@@ -14,7 +14,7 @@ export interface Terminal {
   configFor(machine: Pick<SimMachine, 'name' | 'role' | 'born'>, args: readonly string[] | undefined): Promise<string>;
 }
 
-const HOSTNAME = /^(?<start> *hostname: ).*$/m;
+const HOSTNAME = /^(?<start>hostname: )\S+/m;
 
 /** A config under another hostname. */
 export function renamed(config: string, name: string): string {

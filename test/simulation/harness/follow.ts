@@ -1,0 +1,168 @@
+import { type Engine, type Reconciled, runOperation } from '../../../internal/engine/index.ts';
+import { acknowledge, createSimEngine } from '../../../internal/simulator/engine.ts';
+import { createProcess, type FaultPlan, type SimProcess } from '../../../internal/simulator/faults.ts';
+import { keySourceOf } from '../../../internal/simulator/key-source.ts';
+import type { Mint } from '../../../internal/simulator/mint.ts';
+import type { SimStore } from '../../../internal/simulator/store.ts';
+import type { ViewFaults } from '../../../internal/simulator/views/view-faults.ts';
+import type { World } from '../../../internal/simulator/world.ts';
+import type { Happening } from './happenings.ts';
+import { watchKeys } from './key-happenings.ts';
+import { createHands } from './operator/hands.ts';
+import { createOperator } from './operator/operator.ts';
+import { createTerminal } from './operator/terminal.ts';
+
+import type { RunResult, Scenario, Watch } from './run.ts';
+
+export const NAME = 'rotate';
+/** A person starts the program again this long after it died. */
+const RESTART_MS = 1_500;
+export const LIVENESS_MS = 3_600_000;
+/** Ten times what a long rotation takes: whoever looks more often goes round in circles. */
+const MAX_LOOKS = 6_000;
+export const AFTERMATH_MS = 60_000;
+/** Nothing was done for so long after the last disturbance: it does not go on by itself any more. */
+const QUIET_MS = 1_500_000;
+/** After a remedy, the operator gives a block this long to clear. */
+const REMEDY_MS = 420_000;
+/** Whoever is awake looks at least twice in that time; a program that is frozen does not stand still, it is not there. */
+const FROZEN_MS = 60_000;
+
+/** An operator who is named does not wait for the end of something that outlasts the run. */
+function lastHappening({ happenings = [], operator }: Scenario): number {
+  const until = (each: Happening): number => each.at + ('forMs' in each ? (each.forMs ?? 0) : 0);
+  return Math.max(0, ...happenings.map((each) => (operator && until(each) > LIVENESS_MS ? each.at : until(each))));
+}
+
+interface Following {
+  readonly world: World<Mint>;
+  readonly store: SimStore;
+  readonly scenario: Scenario;
+  readonly faults: FaultPlan;
+  readonly views: ViewFaults;
+  readonly watch: Watch;
+  readonly safetyMs: number;
+  readonly livenessMs: number;
+}
+
+/** Starts the program, and again whenever it dies, until the operation is over or time is. */
+export async function follow(input: Following): Promise<Pick<RunResult, 'end' | 'looks' | 'restarts' | 'helped'>> {
+  const { world, store } = input;
+  let looks = 0;
+  let restarts = -1;
+  let quietMs = 0;
+  let lookedAt = 0;
+  const kind = operatorOf(input.scenario);
+  const operator = createOperator(createHands(world, createTerminal({ ...input, operation: NAME })), kind === 'frugal');
+  const isAttentive = input.scenario.operator !== undefined && kind !== 'none';
+  const helped = (): string | undefined => operator.deeds.join('; ') || undefined;
+  async function isHelped(end: RunResult['end']): Promise<boolean> {
+    const status = store.operations.get(NAME)?.status;
+    return end === 'blocked' && kind !== 'none' && status !== undefined && operator.help(status);
+  }
+  let endsAt = input.safetyMs + input.livenessMs;
+  for (;;) {
+    restarts += 1;
+    const process = createProcess(`p${restarts}`);
+    const ended = await world.clock.run(
+      oneProcess({ ...input, livenessMs: endsAt - input.safetyMs }, process, ({ decision }) => {
+        looks += 1;
+        input.faults.looks.push({ at: world.clock.monotonic(), process: process.name, kind: decision.kind });
+        input.watch.look();
+        const now = world.clock.monotonic();
+        // A rotation that is blocked by unreadable objects keeps looking for them.
+        const isProgress = decision.kind === 'act' && decision.effect.kind !== 'find-unreadable';
+        const isActive = isProgress || lastHappening(input.scenario) > now;
+        quietMs = isActive ? 0 : quietMs + Math.min(now - lookedAt, FROZEN_MS);
+        lookedAt = now;
+        return (
+          input.watch.violations.length > 0 ||
+          now >= endsAt ||
+          (quietMs >= QUIET_MS && decision.kind !== 'act') ||
+          (quietMs >= REMEDY_MS && decision.kind === 'blocked' && (isAttentive || operator.deeds.length > 0)) ||
+          looks >= MAX_LOOKS
+        );
+      }),
+    );
+    // One that was overtaken lives on and finds out for itself.
+    if (!process.isSuperseded) process.die();
+    if (input.watch.violations.length > 0) return { end: 'broken', looks, restarts, helped: helped() };
+    if (ended !== 'died') {
+      const end = endOf(ended, store);
+      if (!(await isHelped(end))) return { end, looks, restarts, helped: helped() };
+      endsAt = Math.max(endsAt, world.clock.monotonic() + input.livenessMs);
+      quietMs = 0;
+      continue;
+    }
+    world.trace(`${process.name} ${process.isSuperseded ? 'overtaken' : 'died'}`);
+    if (restarts > 200) return { end: 'stuck', looks, restarts, helped: helped() };
+    await world.clock.run(world.clock.sleep(input.scenario.awayMs ?? RESTART_MS));
+    quietMs = 0;
+  }
+}
+
+function operatorOf({
+  operator,
+  expect,
+  happenings = [],
+  faults = [],
+  faultRate,
+}: Scenario): NonNullable<Scenario['operator']> {
+  const isDisturbed = happenings.length + faults.length > 0 || faultRate !== undefined;
+  return operator ?? (isDisturbed && expect === undefined ? 'ordinary' : 'none');
+}
+
+function endOf(ended: 'done' | 'gone' | 'stopped', store: SimStore): RunResult['end'] {
+  if (ended !== 'stopped') return ended;
+  return store.operations.get(NAME)?.status.phase === 'Paused' ? 'blocked' : 'stuck';
+}
+
+/** Runs one process until it ends, dies, or `onLook` returns true. */
+export async function oneProcess(
+  { world, store, scenario, faults, views, safetyMs, livenessMs }: Following,
+  process: SimProcess,
+  onLook: (reconciled: Reconciled) => boolean,
+): Promise<'done' | 'gone' | 'stopped' | 'died'> {
+  const { clock } = world;
+  const overMs = safetyMs + livenessMs + AFTERMATH_MS - clock.monotonic();
+  const newCa = keySourceOf(world, scenario.keySource);
+  const engine = createSimEngine({ world, store, faults, process, views, newCa, settings: scenario.settings });
+  const tell = createTeller(world);
+  const reconcile: Engine['reconcile'] = (name) => {
+    faults.log.reconciles += 1;
+    return engine.reconcile(name);
+  };
+  const running = runOperation({
+    engine: { ...engine, reconcile },
+    clock,
+    name: NAME,
+    onLook: (reconciled) => {
+      tell(reconciled);
+      watchKeys(world, reconciled.operation);
+      acknowledge(world, store, reconciled.operation);
+      return onLook(reconciled);
+    },
+  });
+  // A store that fails ends the program, as it ends the command line.
+  const ended = running.then(
+    (end) => (end === 'detached' ? 'stopped' : end),
+    (error: unknown) => {
+      world.trace(`program ended: ${error instanceof Error ? error.name : 'error'}`);
+      return 'died' as const;
+    },
+  );
+  // A program that does not look any more would otherwise run for ever.
+  const isOver = clock.sleep(overMs).then(() => 'stopped' as const);
+  return Promise.race([ended, process.died.then(() => 'died' as const), isOver]);
+}
+
+/** Only what is the same everywhere: fingerprints and messages differ from process to process. */
+function createTeller(world: World): (reconciled: Reconciled) => void {
+  let last = '';
+  return ({ decision, operation }) => {
+    const effect = decision.kind === 'act' ? ` ${JSON.stringify(decision.effect)}` : '';
+    const line = `${operation.status.stage}: ${decision.kind} ${decision.reason}${effect}`;
+    if (line !== last) world.trace(line);
+    last = line;
+  };
+}
