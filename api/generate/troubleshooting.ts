@@ -38,7 +38,7 @@ const SECTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 
 const INTRODUCTION = `# Troubleshooting
 
-Start with \`ichor operation explain\`. It prints the reason, the node concerned and what to do. With the controller, \`kubectl describe\` shows the same reason.
+Start with \`ichor operation explain\`. It prints the reason, the node concerned and what to do. Where there are several ways out, it numbers them, best first; one is enough. With the controller, \`kubectl describe\` shows the same reason and \`status.remedies\`. This page has only the general advice for each reason.
 
 A blocked operation resumes when you fix the cause. Do not delete \`rotation.yaml\`, \`keyrotation.yaml\` or \`joinrotation.yaml\`: during a rotation they may hold the only copy of the new keys.
 `;

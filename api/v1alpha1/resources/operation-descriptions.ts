@@ -52,6 +52,8 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'status.stage': 'The stage that the cluster is being brought to.',
   'status.reason': 'Reason code for the current step or wait.',
   'status.message': 'What the operation is doing or waiting for.',
+  'status.remedies':
+    'The ways out while the operation needs you, best first. Each has a `description`. One with `args` names an ichor command, and `field` is the field that the command sets.',
   'status.conditions':
     '`Complete` is true once the rotation is verified. `DeletionHeld` is true if a delete came too late to abort it. The others track single steps.',
   'status.caRotation': 'Progress of a CA rotation.',

@@ -499,6 +499,7 @@ spec:
                   description: What the operation is doing or waiting for.
                   type: string
                 remedies:
+                  description: The ways out while the operation needs you, best first. Each has a `description`. One with `args` names an ichor command, and `field` is the field that the command sets.
                   type: array
                   items:
                     type: object
