@@ -16,6 +16,7 @@ import { joinTargets } from './join/state.ts';
 import { joinTrack } from './join/track.ts';
 import { keysOf } from './keys/context.ts';
 import { type KeyPlan, planKeys, RESTART_MS } from './keys/plan.ts';
+import { changesSigner } from './keys/targets.ts';
 import { concernsWorkers } from './membership/standing.ts';
 import { type Note, notes } from './notes.ts';
 import type { Observation } from './observation.ts';
@@ -104,8 +105,8 @@ function commonNotes({ observation, setAside = [], settings, targets: cas }: Con
   const targets = targetsOfOperation(operation);
   const isLeak = spec.rotation?.compromised === true;
   const effects = {
-    changesRootCa: targets.includes('kubernetes'),
-    changesSigner: targets.includes('service-account'),
+    changesRootCa: cas.some(({ published }) => published === 'client'),
+    changesSigner: changesSigner(targets),
     reboots,
   };
   // After a leak, Rolling is the default and no choice of the user's.

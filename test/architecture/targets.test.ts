@@ -7,7 +7,9 @@ function targetNamesOutside(sources: readonly Source[]): string[] {
   const names = TARGETS;
   return sources
     .filter((source) => !source.path.startsWith('internal/rotation/ca/targets/') && !source.path.endsWith('.test.ts'))
-    .filter((source) => !/^internal\/rotation\/(access|clients|keys|join)\/targets\.ts$/.test(source.path))
+    .filter(
+      (source) => !/^internal\/rotation\/(access|clients|keys|join|newer-talos|source)\/targets\.ts$/.test(source.path),
+    )
     .flatMap((source) =>
       names
         .filter((name) => withoutComments(source.text).includes(`'${name}'`))

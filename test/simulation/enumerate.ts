@@ -5,7 +5,7 @@ import { parseArgs } from 'node:util';
 import { createMint } from '../../internal/simulator/index.ts';
 import { coverClasses, type Shard } from './class-cover.ts';
 import { enumeration, type Part, partsOf, SELECTION, shareOf } from './enumeration.ts';
-import { checkersFor, type RunResult, run } from './harness/index.ts';
+import { checkersFor, type RunResult, run, type Scenario } from './harness/index.ts';
 import { failuresOf } from './verdict.ts';
 
 /** What came of an enumeration, or of one process's share of it. */

@@ -9,7 +9,7 @@ import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { targetsOf } from '../../rotation/ca/needs.ts';
 import type { Blocker } from '../../rotation/decision.ts';
 import { passesByItself } from '../../rotation/hold.ts';
-import { newerTalosWarnings } from '../../rotation/newer-talos.ts';
+import { newerTalosWarnings } from '../../rotation/newer-talos/warnings.ts';
 import { notes, ranked } from '../../rotation/notes.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { type Plan, planFor } from '../../rotation/plan.ts';

@@ -12,6 +12,7 @@ import { delivered, dueOn } from './delivery.ts';
 import { everyNodeRead, noForeignSecrets } from './gates.ts';
 import type { MeshReading, NodeJoin } from './observation.ts';
 import { heldBy, joinOf, nodeJoin } from './state.ts';
+import { hasLoadedIdentity } from './targets.ts';
 
 // The cluster secret is KubeSpan's preshared key, so nodes with different identities cannot reach each other. All nodes
 // get the new one at once, in try mode. Unless Ichor commits it, Talos restores the old one by itself.
@@ -81,10 +82,7 @@ export function meshIsUp(context: Context): Blocker | undefined {
 
 /** The same, with a handshake under the identity in the node's config. A tunnel counts as up for minutes after its last one. */
 function meshIsRenewed(context: Context): Blocker | undefined {
-  return missingTunnel(
-    context,
-    ({ config, loaded }, { isCurrent }) => isCurrent && loaded['cluster-identity'] === config['cluster-identity'],
-  );
+  return missingTunnel(context, (join, { isCurrent }) => isCurrent && hasLoadedIdentity(join));
 }
 
 function missingTunnel(

@@ -4,6 +4,7 @@ import { drainsNodes } from '../reboot/drain-policy.ts';
 import { delivered } from './delivery.ts';
 import { MESH_INTERRUPTION } from './mesh.ts';
 import { joinTargets } from './state.ts';
+import { changesTrustdToken } from './targets.ts';
 
 /** What the join secrets add to a plan on this cluster. */
 export interface JoinPlan {
@@ -26,8 +27,7 @@ export function joinPlan(context: Context): JoinPlan {
   const drain = drainsNodes(observation)
     ? ' Each is drained first, which deletes emptyDir data and pods without a controller.'
     : '';
-  const hasOneTrustd =
-    planes === 1 && observation.machines.length > 1 && joinTargets(observation).includes('talos-token');
+  const hasOneTrustd = planes === 1 && observation.machines.length > 1 && changesTrustdToken(joinTargets(observation));
   return {
     reboots,
     aboutMs: reboots * REBOOT_MS + (isMeshed ? MESH_MS : 0),

@@ -1,4 +1,4 @@
-import type { JoinTarget } from '../../../api/v1alpha1/index.ts';
+import type { JoinTarget, Target } from '../../../api/v1alpha1/index.ts';
 import { talosHas } from '../../../pkg/machineconfig/index.ts';
 import type { KnownMachine } from '../context.ts';
 import type { NodeJoin } from './observation.ts';
@@ -47,3 +47,13 @@ export const JOIN_DESCRIPTORS: Readonly<Record<JoinTarget, JoinDescriptor>> = {
     delivery: (_node, { usesKubeSpan }) => (usesKubeSpan ? 'mesh' : undefined),
   },
 };
+
+/** Whether these targets replace the token with which workers get their Talos API certificate. */
+export function changesTrustdToken(targets: readonly Target[]): boolean {
+  return targets.includes('talos-token');
+}
+
+/** Whether discovery runs with the cluster identity of the node's config. */
+export function hasLoadedIdentity({ config, loaded }: Pick<NodeJoin, 'config' | 'loaded'>): boolean {
+  return loaded['cluster-identity'] === config['cluster-identity'];
+}

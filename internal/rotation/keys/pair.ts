@@ -44,8 +44,8 @@ export function keyIsNotShared({ observation, targets, record, spec }: KeyContex
 
 /** The targets without the encryption key, if a `compromised` rotation of those still lists that key as leaked. */
 export function targetsBesideKey(targets: readonly Target[]): Target[] | undefined {
-  const others = targets.filter((target) => target !== 'etcd-encryption');
-  return leakedTargets(others).includes('etcd-encryption') ? others : undefined;
+  const others = targets.filter((target) => !changesEncryption([target]));
+  return changesEncryption(leakedTargets(others)) ? others : undefined;
 }
 
 function afterLeak(targets: readonly Target[]): string {

@@ -1,12 +1,12 @@
-import type { KeyRotationSpec, KeyTarget } from '../../../api/v1alpha1/index.ts';
+import type { KeyRotationSpec, KeyTarget, Target } from '../../../api/v1alpha1/index.ts';
 
 /** Whether these targets change how stored objects are encrypted. */
-export function changesEncryption(targets: readonly KeyTarget[]): boolean {
+export function changesEncryption(targets: readonly Target[]): boolean {
   return targets.includes('etcd-encryption');
 }
 
 /** Whether these targets change the key that signs tokens. */
-export function changesSigner(targets: readonly KeyTarget[]): boolean {
+export function changesSigner(targets: readonly Target[]): boolean {
   return targets.includes('service-account');
 }
 

@@ -1,6 +1,7 @@
 import { type Context, controlPlanes, isKnown } from '../context.ts';
 import type { ConfigChange } from '../decision.ts';
 import { heldBy, joinTargets } from '../join/state.ts';
+import { JOIN_DESCRIPTORS } from '../join/targets.ts';
 import { keysOf } from '../keys/context.ts';
 import { isKeyObservation } from '../keys/observation.ts';
 import { indexesOf } from '../keys/position.ts';
@@ -19,7 +20,7 @@ export function joinChange(context: Context, role: MachineObservation['role']): 
   const isRevoked = observation.operation.status.joinRotation?.bootstrapTokenRevokedAt !== undefined;
   const join = joinTargets(observation).filter(
     (target) =>
-      (target === 'bootstrap-token' && isRevoked) ||
+      (JOIN_DESCRIPTORS[target].hasSecret && isRevoked) ||
       planes.some((plane) => heldBy(context, plane, 'new').includes(target)),
   );
   const position = role === 'controlplane' ? furthestPosition(context) : undefined;

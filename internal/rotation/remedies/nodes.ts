@@ -2,6 +2,7 @@ import { adviceFor, isRepair, type Remedy } from '../../../api/v1alpha1/index.ts
 import { isBehind, isLeftBehind } from '../ca/behind.ts';
 import { type Context, controlPlanes, isKnown } from '../context.ts';
 import type { Blocker } from '../decision.ts';
+import { changesTrustdToken } from '../join/targets.ts';
 import type { MachineObservation } from '../observation.ts';
 import { unproved } from '../proof.ts';
 import {
@@ -71,7 +72,8 @@ function withoutWorker(context: Context, node: string): Remedy[] {
 /** A worker that boots while the only control plane has another Talos token gets no certificate for its Talos API. */
 function lendToken(context: Context, { name: node, role }: MachineObservation): Remedy[] {
   const [plane, ...others] = controlPlanes(context);
-  const changesToken = context.observation.operation.spec.rotation?.targets?.includes('talos-token') ?? true;
+  const targets = context.observation.operation.spec.rotation?.targets;
+  const changesToken = targets === undefined || changesTrustdToken(targets);
   const isPossible = context.observation.join !== undefined && changesToken && context.stage === 'Accepting';
   if (role !== 'worker' || plane === undefined || others.length > 0 || !isPossible) return [];
   const description = `If ${node} has rebooted and runs without a Talos API, set its machine.token on ${plane.name} until it answers, then restore the token of ${plane.name}.`;

@@ -85,7 +85,7 @@ export const ADVISERS: Readonly<Record<Reason, Adviser>> = {
     { flags: ['--evacuation-hook', '/usr/bin/true'], field: 'spec.evacuationHook' },
   ),
   ObjectUnreadable: () => [
-    run('If a retired key opens the objects, store them under the current key.', ['etcd', 'reencrypt']),
+    run('If a retired key opens the objects, store them under the current key.', 'etcd reencrypt'.split(' ')),
     fix(
       'Otherwise fix the cause that the message gives. An API server that restarts before then may never become ready.',
     ),

@@ -5,6 +5,7 @@ import { isKnown } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 import type { Observation } from '../observation.ts';
 import type { SourceProblem, SourceReading } from './model.ts';
+import { changesTalosKeyType } from './targets.ts';
 
 /** A kubelet's Lease shows a node's clock to about ten seconds. */
 const CLOCK_RESOLUTION_MS = 15_000;
@@ -46,7 +47,7 @@ function clockProblems({ machines, now }: Observation, { cas }: SourceReading): 
 }
 
 function versionProblems({ machines }: Observation, { cas, pkcs8 }: SourceReading): SourceProblem[] {
-  const talos = cas.find((ca) => ca.target === 'talos' && keyFamily(ca.new) !== keyFamily(ca.old));
+  const talos = cas.find(changesTalosKeyType);
   return machines.filter(isKnown).flatMap(({ name, role, talos: { value } }) => {
     if (talosHas(value.version, 'anyKeyType')) return [];
     const needs = `needs Talos 1.${TALOS_FEATURES.anyKeyType.since} or later, and ${name} runs ${value.version}`;

@@ -1,10 +1,11 @@
 import { type CaTarget, sourceName, type Target, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
-import { isIntermediate, keyFamily } from '../../../pkg/pki/index.ts';
+import { isIntermediate } from '../../../pkg/pki/index.ts';
 import { printable } from '../clients/printable.ts';
 import { someNames } from '../names.ts';
 import { type Note, notes } from '../notes.ts';
 import type { Observation } from '../observation.ts';
 import type { SourceCa } from './model.ts';
+import { changesTalosKeyType, isGivenToPods } from './targets.ts';
 
 /** What a plan says about the bundle that it rotates to. */
 export interface SourceFacts {
@@ -67,7 +68,7 @@ export function sourceNotes(observation: Observation, workloads: readonly string
   if (facts === undefined) return [];
   const cas = newCas(observation);
   const intermediates = cas.filter((ca) => isIntermediate(ca.new)).map(({ target }) => target);
-  const changesKeyType = cas.some((ca) => ca.target === 'talos' && keyFamily(ca.old) !== keyFamily(ca.new));
+  const changesKeyType = cas.some(changesTalosKeyType);
   return notes(
     'risk',
     facts.remaining.length > 0 && `After this run the cluster ${matchesNeither(facts.name, facts.remaining)}.`,
@@ -76,7 +77,7 @@ export function sourceNotes(observation: Observation, workloads: readonly string
       'The Talos CA changes its key type. Do not reboot a worker during Issuing: until it has its new config it gets no certificate, and so has no Talos API.',
     intermediates.length > 0 &&
       `Every control plane gets the key of an intermediate CA (${intermediates.join(', ')}), and can then issue certificates for anything that trusts its root. The nodes trust only the intermediate.`,
-    intermediates.includes('kubernetes') &&
+    isGivenToPods(intermediates) &&
       `Pods get the Kubernetes CA without its root. Go clients accept that; clients that use OpenSSL, Node.js or Python fail from Issuing on.${workloads.length > 0 ? ` Check these workloads, which mount the CA: ${someNames(workloads, 20)}.` : ''}`,
   );
 }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { anObservation, NOW } from '../../../test/builders/rotation.ts';
 import { DEFAULT_SETTINGS } from '../context.ts';
-import { restartWarnings } from './plan.ts';
+import { restartNotes } from './plan.ts';
 import { restartStale } from './restart.ts';
 
 const workload = (name, more = {}) => ({ owner: `ceph/Deployment/${name}`, pods: 1, restartable: true, ...more });
@@ -30,8 +30,6 @@ describe('restarts', () => {
 });
 
 describe('the plan', () => {
-  const effects = { changesRootCa: true, changesSigner: false, reboots: false };
-
   it.each([
     ['Rolling', [], /matches no workload/],
     ['System', [workload('web')], /matches no CNI/],
@@ -42,6 +40,8 @@ describe('the plan', () => {
     ],
     ['System', [workload('cni', { restartable: false, system: 'network' })], /leaves these running: .*cni/],
   ])('warns about %s with %j', (restartWorkloads, workloads, warning) => {
-    expect(restartWarnings({ restartWorkloads }, effects, workloads)).toEqual([expect.stringMatching(warning)]);
+    const found = restartNotes({ restartWorkloads }, false, workloads).filter(({ rank }) => rank !== 'interruption');
+
+    expect(found.map(({ text }) => text)).toEqual([expect.stringMatching(warning)]);
   });
 });

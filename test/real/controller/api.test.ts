@@ -9,7 +9,7 @@ import {
   TALOS_OPERATION,
 } from '../../../api/v1alpha1/resources/index.ts';
 import { changeSpec } from '../../../internal/operations/operations.ts';
-import { rotationSpec } from '../../../internal/operations/rotation/plan.ts';
+import { specOf } from '../../../internal/operations/request.ts';
 import {
   connectManagement,
   type Objects,
@@ -43,7 +43,7 @@ describeReal("Ichor's API on a real API server", { tools: MANAGEMENT_TOOLS }, ()
   it('takes a rotation of all secrets from the CLI or the UI, and returns it unchanged', async () => {
     const cluster = await newCluster();
     await registerCluster(server.client, { ...cluster, bundle: await (await aBundleDocument()).write() });
-    const spec = rotationSpec({ compromised: true }, { keyRotation: { provider: 'aescbc' } });
+    const spec = specOf({ command: 'rotate', rotation: { compromised: true }, keys: { provider: 'aescbc' } });
     const store = openKubernetesStore(server, cluster);
 
     const created = await store.createOperation({ name: 'all', spec, finalizers: [], annotations: {} });

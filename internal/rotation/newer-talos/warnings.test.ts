@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { anObservation } from '../../test/builders/rotation.ts';
-import { newerTalosWarnings } from './newer-talos.ts';
+import { anObservation } from '../../../test/builders/rotation.ts';
+import { newerTalosWarnings } from './warnings.ts';
 
 const warningsFor = (node, version, targets) =>
   newerTalosWarnings(anObservation({ targets, except: { [node]: { talos: { version } } } }));
