@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
-import { copyFile, rm } from 'node:fs/promises';
+import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { folderOf } from '../support/folder.ts';
 import { succeeded } from '../talos/clients.ts';
 import type { TalosCluster } from '../talos/cluster.ts';
 import { regenerateConfiguration } from '../talos/configuration.ts';
@@ -13,24 +14,22 @@ export type Ichor = (line: string) => Promise<string>;
  * Destroys every control plane with its etcd, and follows docs/guides/disaster-recovery.md until the Kubernetes API is
  * back. The workers keep running.
  */
-export async function recoverFromBackup(cluster: TalosCluster, directory: string, ichor: Ichor, backup: string) {
-  const [snapshot, current] = [join(directory, 'restore.db'), join(directory, 'current.yaml')];
+export async function recoverFromBackup(cluster: TalosCluster, ichor: Ichor, backup: string) {
+  // These files hold keys, so they stay out of the cluster directory, which the tests scan for keys.
+  await using folder = await folderOf({});
+  const [snapshot, current] = [join(folder.path, 'restore.db'), join(folder.path, 'current.yaml')];
   const patch = `${snapshot}.patch.yaml`;
-  try {
-    await ichor(`etcd backup decrypt ${backup} --to ${snapshot}`);
-    await ichor(`cluster bundle-export --format talosctl --to ${current}`);
-    await copyFile(current, cluster.secretsFile);
-    const config = await regenerateConfiguration(cluster.directory, [patch]);
-    for (const plane of cluster.controlPlanes) await plane.powerOff();
-    for (const plane of cluster.controlPlanes) await plane.replace(config);
-    const bootstrap = async () =>
-      succeeded('talosctl bootstrap', await cluster.talosctl(['bootstrap', '--recover-from', snapshot])) !== undefined;
-    await waitFor('Talos to accept the snapshot', 300_000, bootstrap, 2_000);
-    const isReady = async () => (await cluster.kubectl(['get', '--raw', '/readyz'])).stdout === 'ok';
-    await waitFor('the Kubernetes API', 600_000, isReady, 1_000);
-  } finally {
-    for (const file of [snapshot, patch, current]) await rm(file, { force: true });
-  }
+  await ichor(`etcd backup decrypt ${backup} --to ${snapshot}`);
+  await ichor(`cluster bundle-export --format talosctl --to ${current}`);
+  await copyFile(current, cluster.secretsFile);
+  const config = await regenerateConfiguration(cluster.directory, [patch]);
+  for (const plane of cluster.controlPlanes) await plane.powerOff();
+  for (const plane of cluster.controlPlanes) await plane.replace(config);
+  const bootstrap = async () =>
+    succeeded('talosctl bootstrap', await cluster.talosctl(['bootstrap', '--recover-from', snapshot])) !== undefined;
+  await waitFor('Talos to accept the snapshot', 300_000, bootstrap, 2_000);
+  const isReady = async () => (await cluster.kubectl(['get', '--raw', '/readyz'])).stdout === 'ok';
+  await waitFor('the Kubernetes API', 600_000, isReady, 1_000);
 }
 
 /** The SHA-256 of each CA in extension-apiserver-authentication. */

@@ -53,10 +53,10 @@ export async function readAccess(input: InventoryInput): Promise<AccessList> {
   const inKubernetes = (kind: AccessKind, what: string, list: (client: KubeClient) => Promise<AccessItem[]>) =>
     check([kind], what, () => session.anyKube(planes, list));
   const names = machines.map(({ name }) => name);
-  const evidence = {
-    holds: heldByNodes(session, machines),
-    authorities: authoritiesOf(await store.readState(), 'kubernetes'),
-  };
+  // The bundle is replaced only after the nodes have dropped the old CA, so the previous one does not count.
+  const { bundle, record } = await store.readState();
+  const authorities = [bundle.kubernetes, record?.targets.kubernetes].flatMap((ca) => ca?.certificate ?? []);
+  const evidence = { holds: heldByNodes(session, machines), authorities };
   // What cannot be checked on a node that the operation does without is listed, and blocks nothing.
   const trustOf = (machine: ListedMachine): Promise<NodeTrust[] | undefined> => {
     const standing = operation ? standingOf(operation, machine) : 'member';
