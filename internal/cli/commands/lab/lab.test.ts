@@ -248,7 +248,7 @@ describe('ichor lab', () => {
   });
 
   it.each([
-    [['--talos', '1.15'], '--talos: a lab supports Talos 1.9 to 1.14, not "1.15"'],
+    [['--talos', '1.16'], '--talos: a lab supports Talos 1.9 to 1.15, not "1.16"'],
     [['--boot-seconds', 'soon'], '--boot-seconds: "soon" is not a number'],
     [['--control-planes', '0'], 'a lab has 1 to 9 control planes, not 0'],
     [['--replace-keys'], '--replace-keys needs --from: a new lab has new keys'],
