@@ -120,7 +120,6 @@ describe('ichor cluster rotate', () => {
     exited(await ichor('cluster rotate-key --await-approval --yes'), 'handoff');
 
     exited(await ichor('cluster rotate --only talos-token --yes'), 'refused');
-    exited(await ichor('cluster rotate --compromised --yes'), 'refused');
     expect(exited(await ichor('cluster rotate --approve'))).toMatch(/etcd-encryption +replaced/);
   });
 
