@@ -84,9 +84,10 @@ export async function untilAudit(
 ): Promise<AuditEntry | undefined> {
   const path = join(directory, 'audit.jsonl');
   let over = false;
-  void ichor.ended.then(() => {
+  const end = (): void => {
     over = true;
-  });
+  };
+  ichor.ended.then(end, end);
   for (let size = -1; ; ) {
     const ended = over;
     const now = statSync(path, { throwIfNoEntry: false })?.size ?? 0;

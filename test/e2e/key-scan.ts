@@ -49,7 +49,8 @@ export function keysIn(directory: string): string[] {
 }
 
 /** Files whose purpose is to hold keys, and temporary ones of theirs. */
-const HOLDS_KEYS = /^(secrets|rotation|keyrotation|joinrotation|talosconfig|kubeconfig|archive|documents\/source-|\.)/;
+const HOLDS_KEYS =
+  /^(secrets|rotation|keyrotation|joinrotation|talosconfig|kubeconfig|archive|documents\/source-|lab\/[^/]+\.yaml$|\.)/;
 
 /** What is written for people to read: trail, operations, logs, reports; by name. */
 export function writtenIn(directory: string): Record<string, string> {
