@@ -30,7 +30,9 @@ export async function startSyncedPair() {
   const labs = [];
   const root = { data: { 'root-key': randomBytes(32).toString('base64') } };
   for (const role of ['Active', 'Standby'] as const) {
-    const managed = stack.use(await startManagedLab(server, { controlPlanes: 1, workers: 0 }));
+    const managed = stack.use(
+      await startManagedLab(server, { controlPlanes: 1, workers: 0 }, role === 'Active' ? 'east' : 'west'),
+    );
     if (role === 'Standby') setRole(managed, role);
     await managed.secrets.create('derivation-root', root);
     labs.push(managed);
@@ -74,7 +76,7 @@ async function sideOf(server, managed) {
     policy,
     /** Runs the built program on this side's cluster. */
     async ichor(line: string) {
-      const at = ['--kubeconfig', server.kubeconfig, '-n', managed.store.namespace, '--cluster', 'lab'];
+      const at = ['--kubeconfig', server.kubeconfig, '-n', managed.store.namespace, '--cluster', managed.store.name];
       const child = startIchor([...line.split(' '), ...at], { home, program });
       return { code: await child.ended, output: child.output() };
     },

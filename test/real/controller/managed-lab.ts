@@ -49,11 +49,12 @@ export function conditionOf(
 export async function startManagedLab(
   server: ManagementCluster,
   size = { controlPlanes: 1, workers: 1 },
+  clusterName = 'lab',
 ): Promise<ManagedLab> {
   const { client } = server;
   const directory = await mkdtemp(join(server.plane.directory, 'lab-'));
   const lab = await startLab({ directory, ...size, talosVersion: '1.14.1', bootSeconds: 0.5 });
-  const cluster = { namespace: await server.newNamespace(), name: 'lab' };
+  const cluster = { namespace: await server.newNamespace(), name: clusterName };
   const endpoints = lab.world.planes().map(({ address }) => address);
   await registerCluster(client, { ...cluster, endpoints, bundle: await readFile(join(directory, 'secrets.yaml')) });
   const store = openKubernetesStore({ client }, cluster);
@@ -71,7 +72,7 @@ export async function startManagedLab(
     apply: (name, spec, metadata = {}) =>
       operations.create(name, {
         metadata,
-        spec: { clusterRef: { name: 'lab' }, type: 'ca-rotation', caRotation: { targets: ['talos'] }, ...spec },
+        spec: { clusterRef: { name: clusterName }, type: 'ca-rotation', caRotation: { targets: ['talos'] }, ...spec },
       }),
     untilGone: (name) => eventually(async () => expect(await operations.get(name)).toBeUndefined()),
     untilCondition: (type, reason) =>
