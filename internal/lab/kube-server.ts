@@ -52,7 +52,8 @@ export function serveKubernetes(lab: LabWorld, machine: SimMachine): Served {
   function awaitReadiness(): void {
     const { isRunning, instance, readyAt } = machine.plane?.apiServer ?? { isRunning: false, instance: 0, readyAt: 0 };
     const left = readyAt - world.clock.monotonic();
-    if (!isRunning || awaited === instance || left <= 0) return;
+    // One that is stopping never becomes ready.
+    if (!isRunning || awaited === instance || left <= 0 || !Number.isFinite(left)) return;
     awaited = instance;
     world.clock.schedule(left, lab.changed);
   }

@@ -172,12 +172,14 @@ describe('ichor etcd backup', () => {
     await retireKeys(store, [parseEncryptionKey('secretbox', 'key2', key)], { now: 1, operation: 'first' });
     await retireKeys(store, [createEncryptionKey('secretbox', 'key2')], { now: 2, operation: 'second' });
     await replaceKey(folder);
+    // The patch starts with the current key, so it differs from the first one.
+    await json(folder, `etcd backup decrypt ${folder.backup.name} --to again.db`);
 
     for (const name of ['talosctl.db', 'copy.db']) {
       const { keys } = folder.backup;
       expect(await json(folder, `etcd backup decrypt ${name}`)).toMatchObject({ keys, retiredKeys: keys });
       const patch = await readFile(join(folder.path, `${name}.patch.yaml`), 'utf8');
-      expect(patch).toBe(await readFile(join(folder.path, 'plain.db.patch.yaml'), 'utf8'));
+      expect(patch).toBe(await readFile(join(folder.path, 'again.db.patch.yaml'), 'utf8'));
     }
   });
 

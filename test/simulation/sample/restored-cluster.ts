@@ -27,7 +27,8 @@ export async function restoredAfter(commands: readonly string[], { controlPlanes
   const patch = cluster.read('restore.db.patch.yaml').split('---\n').at(-1);
   const patched = withPatch ? layoutFrom(parse(patch).config.resources, 'the patch') : oldLayout;
   if (!hasBootstrapSecret(world, bundle.bootstrapToken.expose())) SECRETS.create(world, token);
-  for (const object of storedObjects(world))
+  // Only Secrets are encrypted here.
+  for (const object of storedObjects(world).filter((each) => etcdKeyOf(each).startsWith('/registry/secrets/')))
     storeUnder(
       world,
       objects.find((each) => etcdKeyOf(each) === etcdKeyOf(object)) ?? { ...object, key: objects[0].key },
