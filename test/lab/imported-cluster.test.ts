@@ -57,7 +57,9 @@ describe('a cluster imported from Terraform', () => {
     expect(plan).toMatch(/The Terraform state.*controlplane\.yaml.*will be stale/s);
     expect(summary).toMatch(/The Terraform state.*controlplane\.yaml.*autoscaler/s);
 
-    const exported = await sh(suggested(summary, 'cluster bundle-export'));
+    const exported = await sh(
+      suggested(summary.slice(summary.indexOf('The Terraform state')), 'cluster bundle-export'),
+    );
     await sh(exported.slice(exported.indexOf('# Run this')));
     const [resource, file] = ['module.talos.talos_machine_secrets.this["prod"]', at(DIRECTORY, 'export.yaml')];
     expect(readFileSync(at('terraform.log'), 'utf8')).toBe(

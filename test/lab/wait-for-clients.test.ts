@@ -57,10 +57,10 @@ it('blocks on a planted CA, waits for clients until they switch or are waived, a
   const planted = certificate.fingerprint.slice(0, 16);
   const rotate = 'cluster rotate --only talos,kubernetes --compromised --yes --follow --settle 1s';
 
-  const plan = await ichor(rotate, 4);
+  expect(await ichor(rotate, 4)).toContain(`trusted, but not in the bundle: ${planted} (talos CA`);
+  const plan = await ichor(`${rotate} --keep-trusted ${planted} --dry-run`);
   expect(plan).toMatch(/admin\/argocd@\S+ +kubernetes +certificate +\S+ +old\n/);
   expect(plan).toMatch(/os:admin\/backup@\S+ +talos +certificate +\S+ +old\n/);
-  expect(plan).toContain(`trusted, but not in the bundle: ${planted} (talos CA`);
 
   const rotation = start(`${rotate} --keep-trusted ${planted} --wait-for-clients 4s`);
   const waitsFor = (names) =>
