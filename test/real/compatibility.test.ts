@@ -236,19 +236,25 @@ function releaseSuite(commit: (typeof RELEASES)[number]) {
   it.concurrent.each(commit === 'fa625ab' ? [] : [commit])(
     'answers the commands and routes of %s with the same exit codes and JSON fields',
     async () => {
-      await using lab = await aLab();
+      // A release cannot read what a later one has stored, so each has its own lab.
+      await using theirs = await aLab();
+      await using ours = await aLab();
+      const differences = [];
       const commands = RELEASES.slice(0, RELEASES.indexOf(commit) + 1).flatMap((each) => COMMANDS_SINCE[each]);
       for (const command of commands) {
         const [line, code = 0] = [command].flat();
-        const before = await lab.ask(released, line);
-        const now = await lab.ask(CURRENT, line);
-        expect([before.code, now.code], `${line}: ${before.stderr}${now.stderr}`).toEqual([code, code]);
-        expect(missingFrom(fieldsOf(now.json), fieldsOf(before.json)), line).toEqual([]);
+        const [before, now] = await Promise.all([theirs.ask(released, line), ours.ask(CURRENT, line)]);
+        if (before.code !== code || now.code !== code)
+          differences.push(`${line}: exit codes ${before.code} and ${now.code}: ${before.stderr}${now.stderr}`);
+        differences.push(...missingFrom(fieldsOf(now.json), fieldsOf(before.json)).map((each) => `${line}: ${each}`));
       }
 
-      const options = { directory: lab.directory, hasTargets: commit !== '049db94' };
-      const before = await apiAnswers(released, options);
-      expect(missingFrom(fieldsOf(await apiAnswers(CURRENT, options)), fieldsOf(before))).toEqual([]);
+      const hasTargets = commit !== '049db94';
+      const [before, now] = await Promise.all([
+        apiAnswers(released, { directory: theirs.directory, hasTargets }),
+        apiAnswers(CURRENT, { directory: ours.directory, hasTargets }),
+      ]);
+      expect([...differences, ...missingFrom(fieldsOf(now), fieldsOf(before))]).toEqual([]);
     },
     900_000,
   );
