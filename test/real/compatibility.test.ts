@@ -249,10 +249,9 @@ function releaseSuite(commit: (typeof RELEASES)[number]) {
         differences.push(...missingFrom(fieldsOf(now.json), fieldsOf(before.json)).map((each) => `${line}: ${each}`));
       }
 
-      const hasTargets = commit !== '049db94';
       const [before, now] = await Promise.all([
-        apiAnswers(released, { directory: theirs.directory, hasTargets }),
-        apiAnswers(CURRENT, { directory: ours.directory, hasTargets }),
+        apiAnswers(released, { directory: theirs.directory, commit }),
+        apiAnswers(CURRENT, { directory: ours.directory, commit }),
       ]);
       expect([...differences, ...missingFrom(fieldsOf(now), fieldsOf(before))]).toEqual([]);
     },

@@ -4,8 +4,8 @@ import { startIchor } from '../e2e/ichor-process.ts';
 
 const PATIENT = { timeout: 120_000, interval: 250 };
 
-/** Calls the unary routes of `ichor ui` on a lab, through a rotation that it aborts, and returns each JSON answer. */
-export async function apiAnswers(program: string, { directory, hasTargets }) {
+/** Calls a release's unary routes of `ichor ui` on a lab, through a rotation that it aborts. Returns each JSON answer. */
+export async function apiAnswers(program: string, { directory, commit }) {
   const ui = startIchor(['ui', '--dir', directory, '--settle', '1s'], { home: directory, program });
   try {
     await Promise.race([once(ui.child.stdout, 'data'), ui.ended]);
@@ -23,13 +23,15 @@ export async function apiAnswers(program: string, { directory, hasTargets }) {
     }
 
     const cluster = (await call('ListClusters', {})).clusters[0].name;
-    for (const method of ['GetSession', 'ListPolicies']) await call(method, {});
-    for (const method of ['GetCluster', 'GetPermissions']) await call(method, { cluster });
+    await call('GetSession', {});
+    await call('GetCluster', { cluster });
     const { operations } = await call('ListOperations', { cluster });
     await call('GetReport', { cluster, name: operations[0].name });
     await call('PlanOperation', { cluster, caTargets: ['kubernetes', 'etcd'] }, 'CA plan');
     await call('PlanOperation', { cluster, keyTargets: ['etcd-encryption', 'service-account'] }, 'key plan');
-    if (hasTargets) {
+    if (commit !== '049db94') {
+      await call('ListPolicies', {});
+      await call('GetPermissions', { cluster });
       const targets = ['kubernetes', 'etcd', 'service-account', 'talos-token'];
       await call('PlanOperation', { cluster, targets, compromised: true }, 'plan after a leak');
     }
