@@ -1,7 +1,8 @@
-// client PORT reload|once [INTERVAL]: a pod that uses the Kubernetes API all the time,
-// with its projected token and kube-root-ca.crt. With "reload" it reads the CA
+// client PORT reload|once|exit [INTERVAL]: a pod that uses the Kubernetes API all the
+// time, with its projected token and kube-root-ca.crt. With "reload" it reads the CA
 // bundle before every request, with "once" at its start only, as many programs
-// do. What happened is told on http://:PORT/stats.
+// do. With "exit" it ends when its token is refused. What happened is told on
+// http://:PORT/stats.
 package main
 
 import (
@@ -38,9 +39,11 @@ type stats struct {
 	Causes map[string]int `json:"causes"`
 }
 
+var errUnauthorized = errors.New("401 Unauthorized")
+
 func main() {
-	if len(os.Args) < 3 || (os.Args[2] != "reload" && os.Args[2] != "once") {
-		log.Fatal("usage: client PORT reload|once [INTERVAL]")
+	if len(os.Args) < 3 || (os.Args[2] != "reload" && os.Args[2] != "once" && os.Args[2] != "exit") {
+		log.Fatal("usage: client PORT reload|once|exit [INTERVAL]")
 	}
 
 	interval := 200 * time.Millisecond
@@ -79,6 +82,9 @@ func main() {
 		}
 
 		err := ask(bundle)
+		if now.Mode == "exit" && errors.Is(err, errUnauthorized) {
+			log.Fatal(err)
+		}
 
 		mutex.Lock()
 
@@ -156,6 +162,10 @@ func ask(bundle []byte) error {
 	body, err := io.ReadAll(response.Body)
 	if err != nil {
 		return err
+	}
+
+	if response.StatusCode == http.StatusUnauthorized {
+		return errUnauthorized
 	}
 
 	if response.StatusCode != http.StatusOK {
