@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { expect } from 'vitest';
+import { expect, vi } from 'vitest';
 import { startIchor } from '../e2e/ichor-process.ts';
 
 const PATIENT = { timeout: 120_000, interval: 250 };
@@ -38,12 +38,13 @@ export async function apiAnswers(program: string, { directory, commit }) {
 
     const { name } = (await call('CreateOperation', { cluster, caTargets: ['talos'] })).operation;
     const state = async () => (await call('GetOperation', { cluster, name })).operation.state;
-    await expect.poll(state, PATIENT).toBe('ActionRequired');
+    // Concurrent tests call this, and the global expect.poll does not know which of them is running.
+    await vi.waitFor(async () => expect(await state()).toBe('ActionRequired'), PATIENT);
     await call('GetCredentials', { cluster, name });
     for (const method of ['PauseOperation', 'ContinueOperation', 'DeleteOperation'])
       await call(method, { cluster, name });
     const count = async () => (await call('ListOperations', { cluster })).operations.length;
-    await expect.poll(count, PATIENT).toBe(operations.length);
+    await vi.waitFor(async () => expect(await count()).toBe(operations.length), PATIENT);
     return answers;
   } finally {
     ui.child.kill('SIGINT');
