@@ -1,27 +1,10 @@
-// Public: the simulated world.
-
 export { stopApiServer } from './api-server-stop.ts';
 export { bootstrapUser, hasBootstrapSecret } from './bootstrap-tokens.ts';
 export { type ConfigurationOptions, writeConfiguration } from './configuration.ts';
-export { createSimConnections } from './connections.ts';
 export { editConfiguration, isEdited, setCutOff, startEtcd, stopEtcd } from './disturbances.ts';
 export { etcdEntries, etcdSnapshot } from './etcd-contents.ts';
-export {
-  createFaultPlan,
-  createProcess,
-  type Fault,
-  type FaultPlan,
-  OUTCOMES,
-  type Outcome,
-  outcomesOf,
-  STORE_OUTCOMES,
-} from './faults.ts';
-export { createFleetCluster, type FleetCluster, type FleetOptions } from './fleet.ts';
-export { BUNDLE_TEXTS } from './hand-edits.ts';
-// Internal: for the lab and for tests of the world itself.
 export type { CertificateUse, Holder, Issuer } from './issuer.ts';
 export { discoveredBy, peersOf, restartApid } from './join.ts';
-export { KEY_FLAWS, type KeyFlaw } from './key-source.ts';
 export { addSecrets, storedObjects, unreadableObjects } from './kube/at-rest.ts';
 export { type ApiReply, type ApiRequest, answer } from './kube-api.ts';
 export type { SimMachine } from './machine.ts';
@@ -29,7 +12,6 @@ export type { OtherInputs } from './material.ts';
 export { createMint, type Mint, WORLD_START } from './mint.ts';
 export { createRandom, type Random } from './random.ts';
 export { specOf } from './resources.ts';
-export { createSimStore, type SimStore } from './store.ts';
 export {
   applyConfiguration,
   checkApidRestart,
@@ -58,7 +40,6 @@ export {
   servingIssuer,
   storeConfiguration,
 } from './transitions.ts';
-export { isViewFault, KUBE_VIEWS, TALOS_VIEWS, type ViewFault } from './views/view-faults.ts';
 export { createVirtualClock, sleepOn, type VirtualClock } from './virtual-clock.ts';
 export type { SimDeployment } from './workloads.ts';
 export {

@@ -1,7 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { createFleetCluster, createMint } from '../../internal/simulator/index.ts';
+import { createMint } from '../../internal/simulator/index.ts';
 import { CHECKERS, run as rotate } from '../simulation/harness/index.ts';
+import { createFleetCluster } from '../simulation/ports/index.ts';
 import { plain, TARGET_SETS } from '../simulation/scenarios.ts';
 import type { BenchRow } from './pki.ts';
 import { measureProductShare } from './product-share.ts';

@@ -3,15 +3,8 @@ import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { EXIT_CODES } from '../../internal/cli/exit-codes.ts';
 import { runCli } from '../../internal/cli/run-cli.ts';
-import {
-  addSecrets,
-  BRISK,
-  createFaultPlan,
-  createProcess,
-  createSimConnections,
-  createWorld,
-  type Mint,
-} from '../../internal/simulator/index.ts';
+import { addSecrets, BRISK, createWorld, type Mint } from '../../internal/simulator/index.ts';
+import { createFaultPlan, createProcess, createSimConnections } from '../simulation/ports/index.ts';
 import { aCliEnvironment, aFolder, type CliRun } from './cli.ts';
 import { aTalosconfig } from './talosconfig.ts';
 

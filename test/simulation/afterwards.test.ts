@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { CA_TARGETS } from '../../api/v1alpha1/index.ts';
 import { driftOf } from '../../internal/operations/status/drift.ts';
-import { BRISK, createFaultPlan } from '../../internal/simulator/index.ts';
+import { BRISK } from '../../internal/simulator/index.ts';
 import { createOnlooker, type Happening, type RunResult, type Scenario } from './harness/index.ts';
 import { simulations } from './one-world.ts';
+import { createFaultPlan } from './ports/index.ts';
 import { plain } from './scenarios.ts';
 import { failuresOf } from './verdict.ts';
 

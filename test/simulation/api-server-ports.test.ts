@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { unreachableEndpoints } from '../../internal/engine/index.ts';
-import { createFaultPlan, createProcess, createSimConnections, createWorld } from '../../internal/simulator/index.ts';
+import { createWorld } from '../../internal/simulator/index.ts';
 import type { Scenario } from './harness/index.ts';
 import { simulations } from './one-world.ts';
+import { createFaultPlan, createProcess, createSimConnections } from './ports/index.ts';
 import { plain } from './scenarios.ts';
 import { failuresOf } from './verdict.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { KEY_FLAWS } from '../../internal/simulator/index.ts';
 import type { Scenario } from './harness/index.ts';
 import { simulations } from './one-world.ts';
+import { KEY_FLAWS } from './ports/index.ts';
 import { brisk } from './scenarios.ts';
 import { DATES } from './swarm-circumstances.ts';
 

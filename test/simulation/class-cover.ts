@@ -1,8 +1,9 @@
 import { CA_TARGETS, TARGETS } from '../../api/v1alpha1/index.ts';
-import { type Mint, type Outcome, outcomesOf } from '../../internal/simulator/index.ts';
+import type { Mint } from '../../internal/simulator/index.ts';
 import type { Aim, CallClass } from './harness/call-classes.ts';
 import { checkersFor, type RunResult, run, type Scenario } from './harness/index.ts';
 import { keyRotation } from './key-scenarios.ts';
+import { type Outcome, outcomesOf } from './ports/index.ts';
 import { rotation } from './rotation-scenarios.ts';
 import { brisk } from './scenarios.ts';
 

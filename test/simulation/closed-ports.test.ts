@@ -1,13 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { unreachableEndpoints } from '../../internal/engine/index.ts';
-import {
-  createFaultPlan,
-  createProcess,
-  createSimConnections,
-  createWorld,
-  OUTCOMES,
-} from '../../internal/simulator/index.ts';
+import { createWorld } from '../../internal/simulator/index.ts';
 import { simulations } from './one-world.ts';
+import { createFaultPlan, createProcess, createSimConnections, OUTCOMES } from './ports/index.ts';
 import { plain } from './scenarios.ts';
 import { failuresOf } from './verdict.ts';
 

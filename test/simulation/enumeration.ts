@@ -1,5 +1,5 @@
 import { type CaTarget, TARGETS } from '../../api/v1alpha1/index.ts';
-import { BRISK, createRandom, type Fault, type Mint } from '../../internal/simulator/index.ts';
+import { BRISK, createRandom, type Mint } from '../../internal/simulator/index.ts';
 import type { Shard, Subject } from './class-cover.ts';
 import {
   type Happening,
@@ -11,6 +11,7 @@ import {
   singleFaults,
 } from './harness/index.ts';
 import { keyRotation } from './key-scenarios.ts';
+import type { Fault } from './ports/index.ts';
 import { rotation } from './rotation-scenarios.ts';
 import { OTHER_TARGET_SETS, plain, TARGET_SETS } from './scenarios.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { type Fault, OUTCOMES } from '../../internal/simulator/index.ts';
 import { type RunResult, recoveryFaults, singleFaults } from './harness/index.ts';
 import { simulations } from './one-world.ts';
+import { type Fault, OUTCOMES } from './ports/index.ts';
 import { plain, shortened, swarm } from './scenarios.ts';
 import { failuresOf } from './verdict.ts';
 

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import type { Hardware } from '../../internal/simulator/hardware.ts';
 import type { SimMachine } from '../../internal/simulator/machine.ts';
-import type { SimStore } from '../../internal/simulator/store.ts';
 import { BRISK } from '../../internal/simulator/timing.ts';
 import { beginReboot, storeConfiguration, tryConfiguration } from '../../internal/simulator/transitions.ts';
 import type { World } from '../../internal/simulator/world.ts';
 import { CHECKERS, run, type Scenario } from './harness/index.ts';
 import { simulations } from './one-world.ts';
+import type { SimStore } from './ports/store.ts';
 import { plain } from './scenarios.ts';
 import { failuresOf } from './verdict.ts';
 

@@ -1,16 +1,9 @@
-import {
-  createFaultPlan,
-  createMint,
-  createProcess,
-  createSimConnections,
-  type Mint,
-  type SimStore,
-  type World,
-} from '../../internal/simulator/index.ts';
+import { createMint, type Mint, type World } from '../../internal/simulator/index.ts';
 import { differences } from '../recordings/compare.ts';
 import { type Recorder, type RecorderOptions, startRecorder, UnfinishedError } from '../recordings/recorder.ts';
 import type { Recording, WatchedRecording } from '../recordings/recording.ts';
 import { checkersFor, type RunOptions, type RunResult, run, type Scenario } from './harness/index.ts';
+import { createFaultPlan, createProcess, createSimConnections, type SimStore } from './ports/index.ts';
 
 /** Virtual time, and looks that take none: often enough to come between any two effects on one machine. */
 const TICK_MS = 250;

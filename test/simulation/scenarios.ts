@@ -1,6 +1,7 @@
 import type { CaTarget } from '../../api/v1alpha1/index.ts';
-import { BRISK, createRandom, OUTCOMES, type Random } from '../../internal/simulator/index.ts';
+import { BRISK, createRandom, type Random } from '../../internal/simulator/index.ts';
 import type { Happening, Scenario } from './harness/index.ts';
+import { OUTCOMES } from './ports/index.ts';
 import { circumstancesOf } from './swarm-circumstances.ts';
 import { withMaintenance } from './swarm-maintenance.ts';
 import { viewFaultsOf } from './swarm-views.ts';

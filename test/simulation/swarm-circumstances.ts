@@ -1,5 +1,6 @@
-import { BUNDLE_TEXTS, createRandom, KEY_FLAWS } from '../../internal/simulator/index.ts';
+import { createRandom } from '../../internal/simulator/index.ts';
 import type { Circumstances, Scenario } from './harness/index.ts';
+import { BUNDLE_TEXTS, KEY_FLAWS } from './ports/index.ts';
 
 /** Just before a leap day, the end of 32-bit seconds, and the end of UTCTime. */
 export const DATES = ['2028-02-28T23:59:50Z', '2038-01-19T03:14:00Z', '2049-12-31T23:59:50Z'] as const;

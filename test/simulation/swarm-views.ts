@@ -1,5 +1,6 @@
-import { createRandom, KUBE_VIEWS, TALOS_VIEWS, type ViewFault } from '../../internal/simulator/index.ts';
+import { createRandom } from '../../internal/simulator/index.ts';
 import type { Scenario } from './harness/index.ts';
+import { KUBE_VIEWS, TALOS_VIEWS, type ViewFault } from './ports/index.ts';
 
 /** One kind of reading alone is what shows an unknown that is taken for an answer; the empty name is all of them. */
 const TALOS_CALLS = ['', '', '', 'bootId', 'active', 'persistent', 'services', 'containers', 'get', 'list', 'etcd'];

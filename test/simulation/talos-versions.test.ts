@@ -5,7 +5,7 @@ import { aCaCluster } from './sample/ca-cluster.ts';
 const { TARGETS } = await import('../../api/v1alpha1/index.ts');
 const { secretsInBundle, secretsInConfig } = await import('../../internal/engine/leaks/held.ts');
 const { shapeFor } = await import('../../internal/simulator/configuration.ts');
-const { upgrade } = await import('../../internal/simulator/upgrade.ts');
+const { upgrade } = await import('./ports/upgrade.ts');
 const { TALOS_MINORS, talosHas } = await import('../../pkg/machineconfig/index.ts');
 const { exited } = await import('./sample/cli-cluster.ts');
 

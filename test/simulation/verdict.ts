@@ -1,5 +1,5 @@
-import { type Fault, isViewFault } from '../../internal/simulator/index.ts';
 import type { Happening, RunResult, Scenario } from './harness/index.ts';
+import { type Fault, isViewFault } from './ports/index.ts';
 
 /** Why a run failed; empty where it passed. */
 export function failuresOf(scenario: Scenario, result: RunResult): string[] {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { KUBE_VIEWS, TALOS_VIEWS } from '../../internal/simulator/index.ts';
 import type { Happening, Scenario } from './harness/index.ts';
 import { simulations } from './one-world.ts';
+import { KUBE_VIEWS, TALOS_VIEWS } from './ports/index.ts';
 import { brisk } from './scenarios.ts';
 import { failuresOf } from './verdict.ts';
 

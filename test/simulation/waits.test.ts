@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { watchedFor } from '../../internal/engine/waiting.ts';
-import { createFleetCluster, createMint, type FleetCluster } from '../../internal/simulator/index.ts';
+import { createMint } from '../../internal/simulator/index.ts';
+import { createFleetCluster, type FleetCluster } from './ports/index.ts';
 
 const NOTHING = { kind: 'done', reason: 'Completed', message: '' } as const;
 

@@ -2,15 +2,9 @@ import { loadavg } from 'node:os';
 import { CA_TARGETS } from '../../../api/v1alpha1/index.ts';
 import { createEngine, runOperation } from '../../../internal/engine/index.ts';
 import { specOf } from '../../../internal/operations/request.ts';
-import { acknowledge } from '../../../internal/simulator/engine.ts';
-import {
-  createFaultPlan,
-  createMint,
-  createProcess,
-  createSimConnections,
-  createSimStore,
-  createWorld,
-} from '../../../internal/simulator/index.ts';
+import { createMint, createWorld } from '../../../internal/simulator/index.ts';
+import { acknowledge } from '../../simulation/ports/engine.ts';
+import { createFaultPlan, createProcess, createSimConnections, createSimStore } from '../../simulation/ports/index.ts';
 import { type Counts, underLoad } from './load.ts';
 
 // Rotates all four CAs of one simulated cluster and prints the figures as JSON. Arguments: NODES [BATCH_SIZE].

@@ -5,13 +5,13 @@ import { DEFAULT_SETTINGS } from '../../../internal/rotation/context.ts';
 import { decide } from '../../../internal/rotation/decide.ts';
 import type { Observation } from '../../../internal/rotation/observation.ts';
 import { writeConfiguration } from '../../../internal/simulator/configuration.ts';
-import { createSimConnections } from '../../../internal/simulator/connections.ts';
-import { createProcess, type FaultPlan } from '../../../internal/simulator/faults.ts';
 import { type SimMachine, viewOf } from '../../../internal/simulator/machine.ts';
 import type { Mint } from '../../../internal/simulator/mint.ts';
-import { stockOf } from '../../../internal/simulator/stock.ts';
-import type { SimStore } from '../../../internal/simulator/store.ts';
 import type { World } from '../../../internal/simulator/world.ts';
+import { createSimConnections } from '../ports/connections.ts';
+import { createProcess, type FaultPlan } from '../ports/faults.ts';
+import { stockOf } from '../ports/stock.ts';
+import type { SimStore } from '../ports/store.ts';
 import { schedule } from './happenings.ts';
 import type { Scenario, Violation } from './run.ts';
 

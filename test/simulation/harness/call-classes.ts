@@ -1,6 +1,6 @@
 import type { OperationStatus } from '../../../api/v1alpha1/index.ts';
-import type { Fault, FaultPlan, Outcome } from '../../../internal/simulator/faults.ts';
-import type { SimStore } from '../../../internal/simulator/store.ts';
+import type { Fault, FaultPlan, Outcome } from '../ports/faults.ts';
+import type { SimStore } from '../ports/store.ts';
 
 /** A mutating call, without what tells it apart from the other calls that the same code makes in the same stage. */
 export interface CallClass {

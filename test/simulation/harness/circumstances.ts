@@ -1,13 +1,13 @@
 import type { CaTarget } from '../../../api/v1alpha1/index.ts';
 import { runOperation } from '../../../internal/engine/index.ts';
-import { acknowledge, createSimEngine } from '../../../internal/simulator/engine.ts';
-import { createFaultPlan, createProcess } from '../../../internal/simulator/faults.ts';
-import { plantRecord } from '../../../internal/simulator/foreign-records.ts';
-import { type BundleText, rewriteEtcdBundle } from '../../../internal/simulator/hand-edits.ts';
-import type { KeySourceFault } from '../../../internal/simulator/key-source.ts';
 import { createMint, type Mint, WORLD_START } from '../../../internal/simulator/mint.ts';
-import type { SimStore } from '../../../internal/simulator/store.ts';
 import type { World } from '../../../internal/simulator/world.ts';
+import { acknowledge, createSimEngine } from '../ports/engine.ts';
+import { createFaultPlan, createProcess } from '../ports/faults.ts';
+import { plantRecord } from '../ports/foreign-records.ts';
+import { type BundleText, rewriteEtcdBundle } from '../ports/hand-edits.ts';
+import type { KeySourceFault } from '../ports/key-source.ts';
+import type { SimStore } from '../ports/store.ts';
 import type { Scenario } from './run.ts';
 
 /** What is unusual about a cluster before its rotation begins. */

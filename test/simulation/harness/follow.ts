@@ -1,11 +1,11 @@
 import { type Engine, type Reconciled, runOperation } from '../../../internal/engine/index.ts';
-import { acknowledge, createSimEngine } from '../../../internal/simulator/engine.ts';
-import { createProcess, type FaultPlan, type SimProcess } from '../../../internal/simulator/faults.ts';
-import { keySourceOf } from '../../../internal/simulator/key-source.ts';
 import type { Mint } from '../../../internal/simulator/mint.ts';
-import type { SimStore } from '../../../internal/simulator/store.ts';
-import type { ViewFaults } from '../../../internal/simulator/views/view-faults.ts';
 import type { World } from '../../../internal/simulator/world.ts';
+import { acknowledge, createSimEngine } from '../ports/engine.ts';
+import { createProcess, type FaultPlan, type SimProcess } from '../ports/faults.ts';
+import { keySourceOf } from '../ports/key-source.ts';
+import type { SimStore } from '../ports/store.ts';
+import type { ViewFaults } from '../ports/views/view-faults.ts';
 import type { Happening } from './happenings.ts';
 import { watchKeys } from './key-happenings.ts';
 import { createHands } from './operator/hands.ts';

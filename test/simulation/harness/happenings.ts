@@ -1,13 +1,13 @@
 import type { CaTarget } from '../../../api/v1alpha1/index.ts';
 import { editConfiguration, setCutOff, startEtcd, stopEtcd } from '../../../internal/simulator/disturbances.ts';
-import { addName } from '../../../internal/simulator/hand-edits.ts';
 import type { SimMachine } from '../../../internal/simulator/machine.ts';
 import type { Mint } from '../../../internal/simulator/mint.ts';
-import type { SimStore } from '../../../internal/simulator/store.ts';
 import { type Departure, join, leave, loseNode, moveNode, replace } from '../../../internal/simulator/topology.ts';
 import { beginReboot, powerOff } from '../../../internal/simulator/transitions.ts';
-import type { ViewFault } from '../../../internal/simulator/views/view-faults.ts';
 import type { World } from '../../../internal/simulator/world.ts';
+import { addName } from '../ports/hand-edits.ts';
+import type { SimStore } from '../ports/store.ts';
+import type { ViewFault } from '../ports/views/view-faults.ts';
 import { happenToKeys, type KeyHappening } from './key-happenings.ts';
 import { type Maintenance, maintain } from './maintenance.ts';
 import { happenToOperation } from './operation-happenings.ts';

@@ -1,8 +1,8 @@
-import { cordonByOthers } from '../../../internal/simulator/foreign-cordon.ts';
 import { newNode, type SimMachine } from '../../../internal/simulator/machine.ts';
-import type { SimStore } from '../../../internal/simulator/store.ts';
-import { upgrade } from '../../../internal/simulator/upgrade.ts';
 import type { World } from '../../../internal/simulator/world.ts';
+import { cordonByOthers } from '../ports/foreign-cordon.ts';
+import type { SimStore } from '../ports/store.ts';
+import { upgrade } from '../ports/upgrade.ts';
 import type { Happening } from './happenings.ts';
 import { rotateStorageKey } from './manual-key-rotation.ts';
 

@@ -1,8 +1,8 @@
 import { HANDOFF_ANNOTATION } from '../../../api/v1alpha1/index.ts';
-import { swapRecord } from '../../../internal/simulator/foreign-records.ts';
 import type { Mint } from '../../../internal/simulator/mint.ts';
-import type { SimStore } from '../../../internal/simulator/store.ts';
 import type { World } from '../../../internal/simulator/world.ts';
+import { swapRecord } from '../ports/foreign-records.ts';
+import type { SimStore } from '../ports/store.ts';
 import type { Happening } from './happenings.ts';
 
 /** What people do to the operation and to what the store holds, and not to a machine. */

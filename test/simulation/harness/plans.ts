@@ -1,4 +1,4 @@
-import { type Fault, outcomesOf } from '../../../internal/simulator/faults.ts';
+import { type Fault, outcomesOf } from '../ports/faults.ts';
 
 /** Every single fault over the calls of a run without any. */
 export function singleFaults(calls: readonly string[]): Fault[][] {

@@ -5,26 +5,22 @@ import { createEngine, digestOf, type Ports, type Reconciled, runOperation } fro
 import { createSession, type Session } from '../../../internal/engine/session.ts';
 import { REPAIR } from '../../../internal/operations/config/inspect.ts';
 import type { Decision } from '../../../internal/rotation/decision.ts';
-import { acknowledge, createSimEngine } from '../../../internal/simulator/engine.ts';
 import {
   beginReboot,
-  createFaultPlan,
-  createProcess,
-  createSimConnections,
-  createSimStore,
   createWorld,
   hasBootstrapSecret,
   type Mint,
   powerOff,
   powerOn,
   type SimMachine,
-  type SimStore,
   storeConfiguration,
   type World,
 } from '../../../internal/simulator/index.ts';
 import type { KubeClient } from '../../../pkg/kube/index.ts';
 import { renderJoinSecrets } from '../../../pkg/machineconfig/index.ts';
 import { JOIN_TARGETS, newJoinSecrets } from '../../../pkg/pki/index.ts';
+import { acknowledge, createSimEngine } from '../ports/engine.ts';
+import { createFaultPlan, createProcess, createSimConnections, createSimStore, type SimStore } from '../ports/index.ts';
 
 interface RepairOptions {
   readonly trustRetired?: boolean;

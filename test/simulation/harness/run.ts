@@ -1,17 +1,11 @@
 import type { CaTarget, OperationSpec, TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { Settings } from '../../../internal/rotation/context.ts';
-import {
-  createFaultPlan,
-  createProcess,
-  type Fault,
-  type FaultPlan,
-  type Outcome,
-} from '../../../internal/simulator/faults.ts';
 import type { Mint } from '../../../internal/simulator/mint.ts';
-import { createSimStore, type SimStore } from '../../../internal/simulator/store.ts';
 import type { Timing } from '../../../internal/simulator/timing.ts';
-import { createViewFaults, isViewFault, type ViewFault } from '../../../internal/simulator/views/view-faults.ts';
 import { createWorld, type World, type WorldOptions } from '../../../internal/simulator/world.ts';
+import { createFaultPlan, createProcess, type Fault, type FaultPlan, type Outcome } from '../ports/faults.ts';
+import { createSimStore, type SimStore } from '../ports/store.ts';
+import { createViewFaults, isViewFault, type ViewFault } from '../ports/views/view-faults.ts';
 import { afterwards } from './afterwards.ts';
 import { type Aim, aimFaults } from './call-classes.ts';
 import { type Circumstances, mintFor, prepare } from './circumstances.ts';

@@ -3,17 +3,10 @@ import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { EXIT_CODES } from '../../../internal/cli/exit-codes.ts';
 import { runCli } from '../../../internal/cli/run-cli.ts';
-import {
-  addSecrets,
-  BRISK,
-  createFaultPlan,
-  createMint,
-  createProcess,
-  createSimConnections,
-  createWorld,
-} from '../../../internal/simulator/index.ts';
+import { addSecrets, BRISK, createMint, createWorld } from '../../../internal/simulator/index.ts';
 import { aCliEnvironment, aFolder, type CliOptions, type CliRun } from '../../builders/cli.ts';
 import { aTalosconfig } from '../../builders/talosconfig.ts';
+import { createFaultPlan, createProcess, createSimConnections } from '../ports/index.ts';
 
 export const mint = await createMint(4);
 

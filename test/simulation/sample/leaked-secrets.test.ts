@@ -4,18 +4,12 @@ import { describe, expect, it } from 'vitest';
 import { TARGETS } from '../../../api/v1alpha1/index.ts';
 import { secretsInBundle, secretsInConfig } from '../../../internal/engine/leaks/held.ts';
 import { leakedAmong } from '../../../internal/rotation/leaks.ts';
-import { createSimEngine } from '../../../internal/simulator/engine.ts';
-import {
-  createFaultPlan,
-  createMint,
-  createProcess,
-  createSimStore,
-  createWorld,
-  storeConfiguration,
-} from '../../../internal/simulator/index.ts';
+import { createMint, createWorld, storeConfiguration } from '../../../internal/simulator/index.ts';
 import { documentsIn } from '../../../internal/store/index.ts';
 import { addLeaks, readLeaks } from '../../../internal/store/leaked-secrets.ts';
 import { run } from '../harness/index.ts';
+import { createSimEngine } from '../ports/engine.ts';
+import { createFaultPlan, createProcess, createSimStore } from '../ports/index.ts';
 import { rotation } from '../rotation-scenarios.ts';
 import { aCluster, exited } from './cli-cluster.ts';
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { OUTCOMES } from '../../../internal/simulator/faults.ts';
 import { BRISK } from '../../../internal/simulator/timing.ts';
 import { isApiServerReady } from '../../../internal/simulator/transitions.ts';
 import { checkersFor, run, type Scenario } from '../harness/index.ts';
 import { simulations } from '../one-world.ts';
+import { OUTCOMES } from '../ports/faults.ts';
 import { failuresOf } from '../verdict.ts';
 
 const simulate = simulations();

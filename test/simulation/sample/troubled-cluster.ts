@@ -1,8 +1,8 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { createFaultPlan, createProcess, createSimConnections } from '../../../internal/simulator/index.ts';
 import { loseNode, replaceNode } from '../../../internal/simulator/topology.ts';
+import { createFaultPlan, createProcess, createSimConnections } from '../ports/index.ts';
 import { aCluster, mint } from './cli-cluster.ts';
 import { learningMint } from './learning-mint.ts';
 

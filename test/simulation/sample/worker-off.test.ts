@@ -1,12 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import type { OperationStage } from '../../../api/v1alpha1/index.ts';
-import { createFaultPlan, createProcess, type SimStore, type World } from '../../../internal/simulator/index.ts';
+import type { World } from '../../../internal/simulator/index.ts';
 import type { SimMachine } from '../../../internal/simulator/machine.ts';
 import { BRISK } from '../../../internal/simulator/timing.ts';
 import { powerOff, powerOn, tryConfiguration } from '../../../internal/simulator/transitions.ts';
 import { readEvidence } from '../../../internal/store/evidence.ts';
 import { run, type Scenario } from '../harness/index.ts';
 import { simulations } from '../one-world.ts';
+import { createFaultPlan, createProcess, type SimStore } from '../ports/index.ts';
 import { plain } from '../scenarios.ts';
 import { aCluster, exited } from './cli-cluster.ts';
 

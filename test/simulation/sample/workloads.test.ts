@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { OperationStage } from '../../../api/v1alpha1/index.ts';
-import type { SimStore, World } from '../../../internal/simulator/index.ts';
+import type { World } from '../../../internal/simulator/index.ts';
 import { ADMISSION } from '../../../internal/simulator/kube/admission.ts';
 import { BRISK } from '../../../internal/simulator/timing.ts';
 import { CHECKERS, type RunResult, run, type Scenario } from '../harness/index.ts';
 import { simulations } from '../one-world.ts';
+import type { SimStore } from '../ports/index.ts';
 import { failuresOf } from '../verdict.ts';
 
 const simulate = simulations();

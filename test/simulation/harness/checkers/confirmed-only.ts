@@ -1,6 +1,6 @@
 import { CA_TARGETS } from '../../../../api/v1alpha1/index.ts';
-import type { Transmission } from '../../../../internal/simulator/wire.ts';
 import { RECORD_DOCUMENTS } from '../../../../internal/store/index.ts';
+import type { Transmission } from '../../ports/wire.ts';
 import type { Checker, Moment } from '../run.ts';
 
 /** A join token, or a key in base64. A fingerprint, which is hexadecimal, is neither. */

@@ -1,7 +1,7 @@
 import { CA_TARGETS, type CaTarget, type TalosOperation } from '../../../../api/v1alpha1/index.ts';
-import { isCordonedByUs } from '../../../../internal/simulator/foreign-cordon.ts';
 import type { SimMachine } from '../../../../internal/simulator/machine.ts';
 import { caOf } from '../../../../pkg/bundle/index.ts';
+import { isCordonedByUs } from '../../ports/foreign-cordon.ts';
 import type { Checker, Moment } from '../run.ts';
 import { watchGivenUp } from './given-up.ts';
 import { acceptedBy, issuerOf, pairOf } from './material.ts';

@@ -1,6 +1,6 @@
 import { writeConfiguration } from '../../../../internal/simulator/configuration.ts';
-import { hasAddedName, withoutAddedName } from '../../../../internal/simulator/hand-edits.ts';
 import { viewOf } from '../../../../internal/simulator/machine.ts';
+import { hasAddedName, withoutAddedName } from '../../ports/hand-edits.ts';
 import { withoutKeyRotation } from '../manual-key-rotation.ts';
 import type { Checker } from '../run.ts';
 

@@ -2,10 +2,10 @@ import { CA_TARGETS, type CaTarget, type OperationStage } from '../../../../api/
 import type { SimMachine } from '../../../../internal/simulator/machine.ts';
 import { prints } from '../../../../internal/simulator/material.ts';
 import type { Mint } from '../../../../internal/simulator/mint.ts';
-import type { SimStore } from '../../../../internal/simulator/store.ts';
 import type { World } from '../../../../internal/simulator/world.ts';
 import { caOf, type SecretsBundle } from '../../../../pkg/bundle/index.ts';
 import type { Fingerprint } from '../../../../pkg/pki/index.ts';
+import type { SimStore } from '../../ports/store.ts';
 import type { Moment } from '../run.ts';
 import { rotatedBy } from './targets.ts';
 

@@ -1,6 +1,6 @@
-import type { AskedReboot } from '../../../../internal/simulator/call-log.ts';
 import type { SimMachine } from '../../../../internal/simulator/machine.ts';
 import { isApiServerReady } from '../../../../internal/simulator/transitions.ts';
+import type { AskedReboot } from '../../ports/call-log.ts';
 import type { Checker, Moment } from '../run.ts';
 import { registered, required } from './material.ts';
 import { watchReboots } from './reboots.ts';

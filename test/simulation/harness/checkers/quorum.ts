@@ -1,4 +1,4 @@
-import type { AskedReboot } from '../../../../internal/simulator/call-log.ts';
+import type { AskedReboot } from '../../ports/call-log.ts';
 import type { Checker, Moment } from '../run.ts';
 import { ELECTION_MS, mayHaveLostQuorum, othersOf } from './others.ts';
 import { watchReboots } from './reboots.ts';

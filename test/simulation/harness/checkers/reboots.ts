@@ -1,4 +1,4 @@
-import type { AskedReboot } from '../../../../internal/simulator/call-log.ts';
+import type { AskedReboot } from '../../ports/call-log.ts';
 import type { Moment } from '../run.ts';
 
 /** Tells each reboot that a program of ours asks for, at the moment of the request and at that of its beginning. */

@@ -1,6 +1,6 @@
-import { isCordonedByUs } from '../../../../internal/simulator/foreign-cordon.ts';
 import { prints } from '../../../../internal/simulator/material.ts';
 import { caOf } from '../../../../pkg/bundle/index.ts';
+import { isCordonedByUs } from '../../ports/foreign-cordon.ts';
 import type { Checker, Moment } from '../run.ts';
 import { pairOf } from './material.ts';
 

@@ -1,4 +1,4 @@
-import type { Look } from '../../../../internal/simulator/faults.ts';
+import type { Look } from '../../ports/faults.ts';
 
 /** Whoever is alive looks at least twice in that time; longer silence is that of a program that is dead or frozen. */
 const AWAY_MS = 60_000;

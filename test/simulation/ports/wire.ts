@@ -1,6 +1,6 @@
-import { splitAddress } from '../../pkg/net/index.ts';
-import { Secret } from '../../pkg/pki/index.ts';
-import type { Connections } from '../engine/index.ts';
+import type { Connections } from '../../../internal/engine/index.ts';
+import { splitAddress } from '../../../pkg/net/index.ts';
+import { Secret } from '../../../pkg/pki/index.ts';
 import type { CallLog } from './call-log.ts';
 
 /** One call as the network sees it. */

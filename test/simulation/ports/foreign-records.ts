@@ -1,7 +1,7 @@
-import { parseRotationRecord, type RotationRecord, writeRotationRecord } from '../../pkg/bundle/index.ts';
-import type { Mint } from './mint.ts';
+import type { Mint } from '../../../internal/simulator/mint.ts';
+import type { World } from '../../../internal/simulator/world.ts';
+import { parseRotationRecord, type RotationRecord, writeRotationRecord } from '../../../pkg/bundle/index.ts';
 import type { SimStore } from './store.ts';
-import type { World } from './world.ts';
 
 /** Somebody exchanges the new Talos CA in the record for another sound one, and mends the checksum. */
 export function swapRecord(world: World<Mint>, store: SimStore, forMs: number): void {

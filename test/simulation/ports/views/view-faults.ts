@@ -1,5 +1,5 @@
-import type { Random } from '../random.ts';
-import type { World } from '../world.ts';
+import type { Random } from '../../../../internal/simulator/random.ts';
+import type { World } from '../../../../internal/simulator/world.ts';
 
 /**
  * What becomes of a reading of the Talos API. The first five are errors of that kind. `hung`: no

@@ -1,9 +1,9 @@
-import type { Certificate } from '../../pkg/pki/index.ts';
-import type { TalosErrorKind } from '../../pkg/talos/index.ts';
-import { servesUntimely } from './hardware.ts';
-import type { SimMachine } from './machine.ts';
-import type { Mint } from './mint.ts';
-import type { World } from './world.ts';
+import { servesUntimely } from '../../../internal/simulator/hardware.ts';
+import type { SimMachine } from '../../../internal/simulator/machine.ts';
+import type { Mint } from '../../../internal/simulator/mint.ts';
+import type { World } from '../../../internal/simulator/world.ts';
+import type { Certificate } from '../../../pkg/pki/index.ts';
+import type { TalosErrorKind } from '../../../pkg/talos/index.ts';
 
 /** Why a handshake with apid fails although each side trusts the other's CA: each judges dates by its own clock. */
 export function refusalForTime(

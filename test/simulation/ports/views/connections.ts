@@ -1,4 +1,4 @@
-import type { Connections } from '../../engine/index.ts';
+import type { Connections } from '../../../../internal/engine/index.ts';
 import type { Viewer } from './delay.ts';
 import { withKubeViews } from './kube.ts';
 import { withTalosViews } from './talos.ts';

@@ -1,6 +1,6 @@
-import { type KubeClient, KubeError, type KubeErrorKind, type KubeRequest } from '../../../pkg/kube/index.ts';
+import { withoutStack } from '../../../../internal/simulator/without-stack.ts';
+import { type KubeClient, KubeError, type KubeErrorKind, type KubeRequest } from '../../../../pkg/kube/index.ts';
 import { KUBE_DEADLINE_MS } from '../kube-client.ts';
-import { withoutStack } from '../without-stack.ts';
 import { delay, slowly, type Viewer } from './delay.ts';
 import type { ViewFault } from './view-faults.ts';
 

@@ -1,4 +1,11 @@
 import { isIP } from 'node:net';
+import { bootstrapUser } from '../../../internal/simulator/bootstrap-tokens.ts';
+import { type ApiReply, answer, failure } from '../../../internal/simulator/kube-api.ts';
+import type { SimMachine } from '../../../internal/simulator/machine.ts';
+import type { Mint } from '../../../internal/simulator/mint.ts';
+import { isListening, servingIssuer } from '../../../internal/simulator/transitions.ts';
+import { withoutStack } from '../../../internal/simulator/without-stack.ts';
+import type { World } from '../../../internal/simulator/world.ts';
 import {
   type KubeClient,
   type KubeClientOptions,
@@ -6,15 +13,8 @@ import {
   type KubeErrorKind,
   type KubeRequest,
   type StatusCause,
-} from '../../pkg/kube/index.ts';
-import { bootstrapUser } from './bootstrap-tokens.ts';
+} from '../../../pkg/kube/index.ts';
 import { type FaultPlan, never, type SimProcess } from './faults.ts';
-import { type ApiReply, answer, failure } from './kube-api.ts';
-import type { SimMachine } from './machine.ts';
-import type { Mint } from './mint.ts';
-import { isListening, servingIssuer } from './transitions.ts';
-import { withoutStack } from './without-stack.ts';
-import type { World } from './world.ts';
 
 /** Everything that a client of a simulated API server needs. */
 export interface SimKubeOptions {

@@ -1,18 +1,18 @@
-import { HANDOFF_ANNOTATION, handoffToken, type TalosOperation } from '../../api/v1alpha1/index.ts';
-import { createEngine, type Engine } from '../engine/index.ts';
-import { DEFAULT_SETTINGS, type Settings } from '../rotation/context.ts';
+import { HANDOFF_ANNOTATION, handoffToken, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { createEngine, type Engine } from '../../../internal/engine/index.ts';
+import { DEFAULT_SETTINGS, type Settings } from '../../../internal/rotation/context.ts';
+import type { Mint } from '../../../internal/simulator/mint.ts';
+import type { World } from '../../../internal/simulator/world.ts';
 import { createSimConnections } from './connections.ts';
 import type { FaultPlan, SimProcess } from './faults.ts';
 import { joinToolsOf } from './join-tools.ts';
 import type { KeySource } from './key-source.ts';
 import { keyToolsOf } from './key-tools.ts';
-import type { Mint } from './mint.ts';
 import { stockOf } from './stock.ts';
 import { createSimHook } from './storage.ts';
 import type { SimStore } from './store.ts';
 import { withViews } from './views/connections.ts';
 import type { ViewFaults } from './views/view-faults.ts';
-import type { World } from './world.ts';
 
 /** What an engine in a simulated world is made of. */
 export interface SimEngineOptions {

@@ -1,10 +1,10 @@
 import { hash } from 'node:crypto';
-import { layoutDigest } from '../../pkg/machineconfig/index.ts';
-import { createEncryptionKey, type ServiceAccountKey } from '../../pkg/pki/index.ts';
-import { KEY_TOOLS, type KeyTools } from '../engine/keys/tools.ts';
-import { once } from './kube/shared.ts';
-import type { Mint } from './mint.ts';
-import type { World } from './world.ts';
+import { KEY_TOOLS, type KeyTools } from '../../../internal/engine/keys/tools.ts';
+import { once } from '../../../internal/simulator/kube/shared.ts';
+import type { Mint } from '../../../internal/simulator/mint.ts';
+import type { World } from '../../../internal/simulator/world.ts';
+import { layoutDigest } from '../../../pkg/machineconfig/index.ts';
+import { createEncryptionKey, type ServiceAccountKey } from '../../../pkg/pki/index.ts';
 
 const keysMade = new WeakMap<World, number>();
 const signers: Promise<ServiceAccountKey>[] = [];

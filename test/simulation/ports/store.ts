@@ -5,20 +5,25 @@ import {
   pendingStatus,
   ROTATION_FINALIZER,
   type TalosOperation,
-} from '../../api/v1alpha1/index.ts';
+} from '../../../api/v1alpha1/index.ts';
+import {
+  type AuditEntry,
+  type ClusterState,
+  type EngineStore,
+  StaleOperationError,
+} from '../../../internal/engine/index.ts';
+import type { Mint } from '../../../internal/simulator/mint.ts';
+import type { World } from '../../../internal/simulator/world.ts';
+import { checkCondition } from '../../../internal/store/index.ts';
 import {
   type BundleDocument,
   bundleFingerprint,
   type SecretsBundle,
   writeRotationRecord,
-} from '../../pkg/bundle/index.ts';
-import { type AuditEntry, type ClusterState, type EngineStore, StaleOperationError } from '../engine/index.ts';
-import { checkCondition } from '../store/index.ts';
+} from '../../../pkg/bundle/index.ts';
 import { type FaultPlan, never, type SimProcess } from './faults.ts';
-import type { Mint } from './mint.ts';
 import { type Documents, stockOf } from './stock.ts';
 import type { SimStorage } from './storage.ts';
-import type { World } from './world.ts';
 
 /** What is durable of one cluster: it outlives every process. */
 export interface SimStore {

@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, it } from 'vitest';
+import { createMint, type Mint } from '../../../internal/simulator/mint.ts';
+import { storeConfiguration } from '../../../internal/simulator/transitions.ts';
+import { createWorld, type World } from '../../../internal/simulator/world.ts';
 import { resourceOf } from './kept-resources.ts';
-import { createMint, type Mint } from './mint.ts';
-import { storeConfiguration } from './transitions.ts';
-import { createWorld, type World } from './world.ts';
 
 const ASKED = { type: 'OSRootSecrets.secrets.talos.dev', namespace: 'secrets', id: 'os' };
 

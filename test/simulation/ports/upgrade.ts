@@ -1,7 +1,7 @@
+import type { SimMachine } from '../../../internal/simulator/machine.ts';
+import { beginReboot, isApiServerReady } from '../../../internal/simulator/transitions.ts';
+import type { World } from '../../../internal/simulator/world.ts';
 import { cordonByOthers } from './foreign-cordon.ts';
-import type { SimMachine } from './machine.ts';
-import { beginReboot, isApiServerReady } from './transitions.ts';
-import type { World } from './world.ts';
 
 /** Talos drains for so long at most. */
 const DRAIN_MS = 300_000;

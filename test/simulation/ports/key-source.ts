@@ -1,7 +1,7 @@
-import type { CaTarget } from '../../api/v1alpha1/index.ts';
-import { type CertificateAndKey, createCa, readX509 } from '../../pkg/pki/index.ts';
-import type { Mint } from './mint.ts';
-import type { World } from './world.ts';
+import type { CaTarget } from '../../../api/v1alpha1/index.ts';
+import type { Mint } from '../../../internal/simulator/mint.ts';
+import type { World } from '../../../internal/simulator/world.ts';
+import { type CertificateAndKey, createCa, readX509 } from '../../../pkg/pki/index.ts';
 
 /** Where an engine gets its new CAs. */
 export type KeySource = (target: CaTarget) => Promise<CertificateAndKey>;

@@ -1,6 +1,6 @@
-import { CORDONED_BY } from '../../pkg/kube/index.ts';
-import type { SimMachine } from './machine.ts';
-import type { World } from './world.ts';
+import type { SimMachine } from '../../../internal/simulator/machine.ts';
+import type { World } from '../../../internal/simulator/world.ts';
+import { CORDONED_BY } from '../../../pkg/kube/index.ts';
 
 /** Somebody else cordons a Node; of a cordon of ours they remove the annotation, and it is theirs. Returns how they undo it. */
 export function cordonByOthers(world: World, { name, node }: SimMachine): () => void {

@@ -1,6 +1,6 @@
-import { Secret } from '../../../pkg/pki/index.ts';
-import { type CallOptions, TalosError, type TalosErrorKind, type TalosMachine } from '../../../pkg/talos/index.ts';
-import { withoutStack } from '../without-stack.ts';
+import { withoutStack } from '../../../../internal/simulator/without-stack.ts';
+import { Secret } from '../../../../pkg/pki/index.ts';
+import { type CallOptions, TalosError, type TalosErrorKind, type TalosMachine } from '../../../../pkg/talos/index.ts';
 import { delay, slowly, type Viewer } from './delay.ts';
 import type { ViewFault } from './view-faults.ts';
 

@@ -1,17 +1,17 @@
-import { type EtcdClient, EtcdError, type EtcdOptions } from '../../pkg/etcd/index.ts';
-import type { Certificate, TokenProbe } from '../../pkg/pki/index.ts';
-import type { TlsProbe, TlsProbeOptions, TrustdProbeOptions } from '../../pkg/talos/index.ts';
-import type { Connections, HttpsOutcome, HttpsProbe } from '../engine/index.ts';
-import { compactEtcd } from './etcd-disk.ts';
-import { etcdGet, etcdPut } from './etcd-kv.ts';
+import type { Connections, HttpsOutcome, HttpsProbe } from '../../../internal/engine/index.ts';
+import { compactEtcd } from '../../../internal/simulator/etcd-disk.ts';
+import { etcdGet, etcdPut } from '../../../internal/simulator/etcd-kv.ts';
+import type { SimMachine } from '../../../internal/simulator/machine.ts';
+import type { Mint } from '../../../internal/simulator/mint.ts';
+import { isListening, servingIssuer } from '../../../internal/simulator/transitions.ts';
+import type { World } from '../../../internal/simulator/world.ts';
+import { type EtcdClient, EtcdError, type EtcdOptions } from '../../../pkg/etcd/index.ts';
+import type { Certificate, TokenProbe } from '../../../pkg/pki/index.ts';
+import type { TlsProbe, TlsProbeOptions, TrustdProbeOptions } from '../../../pkg/talos/index.ts';
 import { type FaultPlan, never, type SimProcess } from './faults.ts';
 import { createSimKube } from './kube-client.ts';
-import type { SimMachine } from './machine.ts';
-import type { Mint } from './mint.ts';
 import { createSimTalos } from './talos-client.ts';
-import { isListening, servingIssuer } from './transitions.ts';
 import { tapped } from './wire.ts';
-import type { World } from './world.ts';
 
 /** The connections of one process of ours into a simulated world. */
 export function createSimConnections(world: World<Mint>, process: SimProcess, faults: FaultPlan): Connections {

@@ -1,5 +1,5 @@
-import type { OperationStage } from '../../api/v1alpha1/index.ts';
-import type { Certificate, Fingerprint } from '../../pkg/pki/index.ts';
+import type { OperationStage } from '../../../api/v1alpha1/index.ts';
+import type { Certificate, Fingerprint } from '../../../pkg/pki/index.ts';
 import type { Transmission } from './wire.ts';
 
 /** A configuration that was sent, and to whom. */

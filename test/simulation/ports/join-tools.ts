@@ -1,9 +1,9 @@
 import { hash } from 'node:crypto';
-import { joinFingerprints, newJoinSecrets } from '../../pkg/pki/index.ts';
-import { JOIN_TOOLS, type JoinTools } from '../engine/join/tools.ts';
+import { JOIN_TOOLS, type JoinTools } from '../../../internal/engine/join/tools.ts';
+import { once } from '../../../internal/simulator/kube/shared.ts';
+import type { World } from '../../../internal/simulator/world.ts';
+import { joinFingerprints, newJoinSecrets } from '../../../pkg/pki/index.ts';
 import { rendered } from './key-tools.ts';
-import { once } from './kube/shared.ts';
-import type { World } from './world.ts';
 
 const valuesMade = new WeakMap<World, number>();
 const readConfig = once((config) => JOIN_TOOLS.readConfig(config, 'a simulated configuration'));

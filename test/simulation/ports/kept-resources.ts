@@ -1,8 +1,8 @@
-import type { Resource } from '../../pkg/talos/index.ts';
-import { HARDWARE_RESOURCES } from './hardware.ts';
-import type { SimMachine } from './machine.ts';
-import { specOf } from './resources.ts';
-import type { World } from './world.ts';
+import { HARDWARE_RESOURCES } from '../../../internal/simulator/hardware.ts';
+import type { SimMachine } from '../../../internal/simulator/machine.ts';
+import { specOf } from '../../../internal/simulator/resources.ts';
+import type { World } from '../../../internal/simulator/world.ts';
+import type { Resource } from '../../../pkg/talos/index.ts';
 
 /** Which resource is asked for. */
 export interface ResourceAsked {

@@ -1,11 +1,11 @@
-import type { CaTarget } from '../../api/v1alpha1/index.ts';
-import type { Reconciled } from '../engine/index.ts';
+import type { CaTarget } from '../../../api/v1alpha1/index.ts';
+import type { Reconciled } from '../../../internal/engine/index.ts';
+import type { Mint } from '../../../internal/simulator/mint.ts';
+import { createWorld } from '../../../internal/simulator/world.ts';
 import type { CallLog } from './call-log.ts';
 import { acknowledge, createSimEngine } from './engine.ts';
 import { createFaultPlan, createProcess } from './faults.ts';
-import type { Mint } from './mint.ts';
 import { createSimStore } from './store.ts';
-import { createWorld } from './world.ts';
 
 /** One cluster of many under one process, looked at step by step. */
 export interface FleetCluster {

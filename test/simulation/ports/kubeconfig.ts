@@ -1,6 +1,6 @@
-import { Secret, writeCertificates } from '../../pkg/pki/index.ts';
-import type { CaMaterial } from './material.ts';
-import type { Mint } from './mint.ts';
+import type { CaMaterial } from '../../../internal/simulator/material.ts';
+import type { Mint } from '../../../internal/simulator/mint.ts';
+import { Secret, writeCertificates } from '../../../pkg/pki/index.ts';
 
 /**
  * The kubeconfig that a control plane issues: trusts what it accepts, shows a leaf of what it signs with. The same for

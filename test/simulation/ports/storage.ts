@@ -1,6 +1,6 @@
-import type { EvacuationHook, HookCall } from '../engine/index.ts';
+import type { EvacuationHook, HookCall } from '../../../internal/engine/index.ts';
+import type { World } from '../../../internal/simulator/world.ts';
 import type { FaultPlan, SimProcess } from './faults.ts';
-import type { World } from './world.ts';
 
 /** What becomes of the storage of one machine: it goes, is away, comes back. */
 export interface SimEvacuation {

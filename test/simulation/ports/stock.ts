@@ -1,14 +1,20 @@
 import {
+  type ConfigReader,
+  createConfigReader,
+  digestOf,
+  type EngineOptions,
+  type Readers,
+} from '../../../internal/engine/index.ts';
+import type { Mint } from '../../../internal/simulator/mint.ts';
+import {
   type BundleDocument,
   parseRotationRecord,
   type RotationRecord,
   type SecretsBundle,
-} from '../../pkg/bundle/index.ts';
-import { fromKubeconfig, type KubeClientOptions } from '../../pkg/kube/index.ts';
-import { type Change, readApiServerPort, renderStage } from '../../pkg/machineconfig/index.ts';
-import { Secret } from '../../pkg/pki/index.ts';
-import { type ConfigReader, createConfigReader, digestOf, type EngineOptions, type Readers } from '../engine/index.ts';
-import type { Mint } from './mint.ts';
+} from '../../../pkg/bundle/index.ts';
+import { fromKubeconfig, type KubeClientOptions } from '../../../pkg/kube/index.ts';
+import { type Change, readApiServerPort, renderStage } from '../../../pkg/machineconfig/index.ts';
+import { Secret } from '../../../pkg/pki/index.ts';
 
 /** What every world over one mint shares: the same configurations come up in all of them. */
 export interface Stock {

@@ -1,33 +1,12 @@
-import { talosHas, talosLacks } from '../../pkg/machineconfig/index.ts';
-import { type Certificate, type Fingerprint, writeCertificates } from '../../pkg/pki/index.ts';
-import {
-  type CallOptions,
-  CONTROLLER_LOG,
-  type Identity,
-  KUBESPAN_PEER,
-  MEMBER,
-  type Member,
-  type Resource,
-  type ResourceKind,
-  type ServiceStatus,
-  TalosError,
-  type TalosErrorKind,
-  type TalosMachine,
-} from '../../pkg/talos/index.ts';
-import { stopApiServer } from './api-server-stop.ts';
-import type { Read } from './call-log.ts';
-import { controllerLogOf } from './controller-log.ts';
-import { etcdSnapshot } from './etcd-contents.ts';
-import { etcdCommandLine } from './etcd-disk.ts';
-import { evidenceSince, type FaultPlan, never, type SimProcess } from './faults.ts';
-import { discoveredBy, isRouted, peersOf, restartApid } from './join.ts';
-import { resourceOf } from './kept-resources.ts';
-import { shared, sharedByAll } from './kube/shared.ts';
-import { issueKubeconfig } from './kubeconfig.ts';
-import type { SimMachine } from './machine.ts';
-import type { Mint } from './mint.ts';
-import { ENCRYPTION_FILE, encryptionFileOf } from './server-keys.ts';
-import { stockOf } from './stock.ts';
+import { stopApiServer } from '../../../internal/simulator/api-server-stop.ts';
+import { controllerLogOf } from '../../../internal/simulator/controller-log.ts';
+import { etcdSnapshot } from '../../../internal/simulator/etcd-contents.ts';
+import { etcdCommandLine } from '../../../internal/simulator/etcd-disk.ts';
+import { discoveredBy, isRouted, peersOf, restartApid } from '../../../internal/simulator/join.ts';
+import { shared, sharedByAll } from '../../../internal/simulator/kube/shared.ts';
+import type { SimMachine } from '../../../internal/simulator/machine.ts';
+import type { Mint } from '../../../internal/simulator/mint.ts';
+import { ENCRYPTION_FILE, encryptionFileOf } from '../../../internal/simulator/server-keys.ts';
 import {
   applyConfiguration,
   checkApidRestart,
@@ -42,11 +21,32 @@ import {
   removeEtcdMember,
   type ServiceFact,
   serviceFacts,
-} from './talos-answers.ts';
-import { beginReboot, restartKubelet } from './transitions.ts';
+} from '../../../internal/simulator/talos-answers.ts';
+import { beginReboot, restartKubelet } from '../../../internal/simulator/transitions.ts';
+import { withoutStack } from '../../../internal/simulator/without-stack.ts';
+import type { World } from '../../../internal/simulator/world.ts';
+import { talosHas, talosLacks } from '../../../pkg/machineconfig/index.ts';
+import { type Certificate, type Fingerprint, writeCertificates } from '../../../pkg/pki/index.ts';
+import {
+  type CallOptions,
+  CONTROLLER_LOG,
+  type Identity,
+  KUBESPAN_PEER,
+  MEMBER,
+  type Member,
+  type Resource,
+  type ResourceKind,
+  type ServiceStatus,
+  TalosError,
+  type TalosErrorKind,
+  type TalosMachine,
+} from '../../../pkg/talos/index.ts';
+import type { Read } from './call-log.ts';
+import { evidenceSince, type FaultPlan, never, type SimProcess } from './faults.ts';
+import { resourceOf } from './kept-resources.ts';
+import { issueKubeconfig } from './kubeconfig.ts';
+import { stockOf } from './stock.ts';
 import { refusalForTime } from './validity.ts';
-import { withoutStack } from './without-stack.ts';
-import type { World } from './world.ts';
 
 /** Everything that a client of a simulated machine needs. */
 export interface TalosClientOptions {

@@ -1,6 +1,6 @@
+import type { Random } from '../../../internal/simulator/random.ts';
+import type { World } from '../../../internal/simulator/world.ts';
 import { type CallLog, createCallLog } from './call-log.ts';
-import type { Random } from './random.ts';
-import type { World } from './world.ts';
 
 /** How one mutating call ends, and where the process that makes it dies. */
 export const OUTCOMES = [

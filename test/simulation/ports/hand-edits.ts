@@ -1,6 +1,6 @@
-import type { SimMachine } from './machine.ts';
-import { storeConfiguration } from './transitions.ts';
-import type { World } from './world.ts';
+import type { SimMachine } from '../../../internal/simulator/machine.ts';
+import { storeConfiguration } from '../../../internal/simulator/transitions.ts';
+import type { World } from '../../../internal/simulator/world.ts';
 
 /** Ways to write one certificate that Go reads as that certificate. */
 export const BUNDLE_TEXTS = ['twice', 'crlf', 'no-final-newline', 'trailing-text'] as const;

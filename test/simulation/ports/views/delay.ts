@@ -1,5 +1,5 @@
+import type { World } from '../../../../internal/simulator/world.ts';
 import { type FaultPlan, never, type SimProcess } from '../faults.ts';
-import type { World } from '../world.ts';
 import type { ViewFaults } from './view-faults.ts';
 
 /** Whose view is at fault. */
