@@ -8,7 +8,7 @@ const THOROUGH = [
   'internal/cli/operation/operation.test.ts',
   'internal/lab/*.test.ts',
   'internal/lab/talos/reboot.test.ts',
-  'internal/rotation/ca/{loop,properties}.test.ts',
+  'internal/rotation/ca/properties.test.ts',
   'internal/store/directory/{crash,embedded-store}.test.ts',
   'pkg/bundle/envelope.test.ts',
   'pkg/kube/{client,kubeconfig}.test.ts',
