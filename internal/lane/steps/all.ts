@@ -2,6 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
 import { exportFingerprint } from '../../../pkg/bundle/index.ts';
+import { talosHas } from '../../../pkg/machineconfig/index.ts';
 import { untilAudit } from '../audit.ts';
 import type { Checks } from '../checks.ts';
 import { lastLine } from '../ichor.ts';
@@ -54,9 +55,9 @@ export const all: Step = {
 };
 
 function targetsFor({ machines }: LaneContext): readonly Target[] {
-  const minorOf = (version: string): number => Number(version.split('.')[1]);
   const isOlder = machines.some(
-    ({ role, talos, kubelet }) => role === 'controlplane' && (minorOf(talos) < 14 || minorOf(kubelet) < 34),
+    ({ role, talos, kubelet }) =>
+      role === 'controlplane' && (!talosHas(talos, 'kubernetesDocuments') || Number(kubelet.split('.')[1]) < 34),
   );
   return isOlder ? TARGETS.filter((each) => each !== 'etcd-encryption' && each !== 'service-account') : TARGETS;
 }

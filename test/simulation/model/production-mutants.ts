@@ -21,11 +21,7 @@ const FOUND: readonly Followed[] = [
     mutant: {
       name: 'a refused repetition of a reboot takes the marker away',
       edits: [
-        edit(
-          'internal/engine/reconcile.ts',
-          'mark?.etcdRebooting !== undefined',
-          'mark?.etcdRestartedAt !== undefined',
-        ),
+        edit('internal/engine/perform.ts', 'mark?.etcdRebooting !== undefined', 'mark?.etcdRestartedAt !== undefined'),
       ],
     },
     // The second reboot of cp2 is asked for while it takes seven minutes to go down.

@@ -6,7 +6,7 @@ import { brisk, plain } from '../scenarios.ts';
 import { edit, type Mutant } from './mutant.ts';
 
 const APPLY = 'internal/engine/act/apply.ts';
-const RECONCILE = 'internal/engine/reconcile.ts';
+const PERFORM = 'internal/engine/perform.ts';
 const ROLL = 'internal/rotation/reboot/roll.ts';
 const RENDER = 'const config = rendered(() => render(before, options));';
 
@@ -94,15 +94,17 @@ export const SAFETY_MUTANTS: readonly Mutant[] = [
   },
   {
     invariant: 'S9',
-    name: 'no node is verified after an apply',
+    name: 'nodes are not read again for ten seconds',
     edits: [
       edit(
-        'internal/rotation/proof.ts',
-        'export function unproved(context: Context, machine: KnownMachine): Blocker | undefined {\n',
-        'export function unproved(context: Context, machine: KnownMachine): Blocker | undefined {\n  if (context.stage !== "Pending") return undefined;\n',
+        'internal/engine/observe/observe.ts',
+        '  const machines = await Promise.all(inScope.map(read));\n',
+        `  const at = Math.floor(ports.clock.monotonic() / 10_000) + inScope.map(({ name }) => name).join();
+  if (memory.cached?.at !== at) memory.cached = { at, machines: await Promise.all(inScope.map(read)) };
+  const { machines } = memory.cached;\n`,
       ),
     ],
-    scenarios: [plain('3+1', ['talos']), plain('3+1', ['kubernetes'])],
+    scenarios: [brisk('3+1', ['talos'])],
   },
   {
     invariant: 'S10',
@@ -121,12 +123,12 @@ export const SAFETY_MUTANTS: readonly Mutant[] = [
     name: 'a process that lost its lock continues',
     edits: [
       edit(
-        RECONCILE,
+        PERFORM,
         '  const machine = machineNameOf(decision.effect);\n  await shell',
         "  if (entry.phase === 'before' || entry.phase === 'after') return;\n  const machine = machineNameOf(decision.effect);\n  await shell",
       ),
       edit(
-        RECONCILE,
+        'internal/engine/shell.ts',
         '  return shell.ports.store.updateOperation(operation, change);',
         '  return shell.ports.store.updateOperation(operation, change).catch(() => operation);',
       ),
@@ -165,7 +167,7 @@ export const SAFETY_MUTANTS: readonly Mutant[] = [
     name: 'the audit log contains a key',
     edits: [
       edit(
-        RECONCILE,
+        PERFORM,
         'message: failure === undefined ? (answer?.found ?? decision.message) : messageOf(failure),',
         'message: decision.message + observed.state.bundle.talos.key.expose(),',
       ),

@@ -1,0 +1,59 @@
+import type { OperationStage, TalosOperation } from '../../api/v1alpha1/index.ts';
+import type { Settings } from '../rotation/context.ts';
+import type { Decision, StatusPatch } from '../rotation/decision.ts';
+import type { Observation } from '../rotation/observation.ts';
+import type { Render } from './act/actor.ts';
+import type { newCa } from './act/store.ts';
+import type { ClientWatch } from './clients/watch.ts';
+import type { Failures } from './failures.ts';
+import type { Identities } from './identities.ts';
+import type { Memory } from './observe/observe.ts';
+import type { Ports } from './ports.ts';
+import { changeOf, isNews, statusOf } from './report/report.ts';
+import type { Session } from './session.ts';
+import type { Waiting } from './waiting.ts';
+
+/** The result of one reconcile. */
+export interface Reconciled {
+  readonly decision: Decision;
+  /** What the decision was based on. During a wait for one node, the readings of the others are up to five seconds old. */
+  readonly observation: Observation;
+  /** As it is stored now. */
+  readonly operation: TalosOperation;
+  /** How soon to look again; `undefined` when it is over. */
+  readonly recheckAfterMs: number | undefined;
+}
+
+/** What an engine keeps between reconciles. */
+export interface Shell {
+  readonly ports: Ports;
+  readonly session: Session;
+  readonly identities: Identities;
+  readonly memory: Memory;
+  readonly settings: Settings;
+  readonly newCa: typeof newCa;
+  readonly render: Render;
+  readonly failures: Failures;
+  readonly clients: ClientWatch;
+  waiting: Waiting | undefined;
+}
+
+interface Written {
+  readonly decision: Decision;
+  readonly patch: StatusPatch | undefined;
+  readonly stage?: OperationStage | undefined;
+}
+
+/** Stores the status that follows from a decision, if it is new. */
+export async function write(
+  shell: Shell,
+  observation: Observation,
+  operation: TalosOperation,
+  what: Written,
+): Promise<TalosOperation> {
+  const status = statusOf({ operation, observation, ...what });
+  const change = changeOf(operation, what.decision, status);
+  const isMore = change.dropHandoff === true || change.finalizers !== undefined;
+  if (!isMore && !isNews(operation.status, status)) return operation;
+  return shell.ports.store.updateOperation(operation, change);
+}
