@@ -31,9 +31,9 @@ export const LIVENESS_MUTANTS: readonly Mutant[] = [
   },
   {
     invariant: 'L4',
-    name: 'a wait polls without a pause',
-    edits: [edit('internal/rotation/decision.ts', 'export const RECHECK_MS = 1_500;', 'export const RECHECK_MS = 0;')],
-    scenarios: [TALOS],
+    name: 'a wait polls twenty times a second',
+    edits: [edit('internal/engine/waiting.ts', 'return Math.max(decision.recheckAfterMs, ', 'return Math.max(50, ')],
+    scenarios: [ETCD],
   },
   {
     invariant: 'L5',

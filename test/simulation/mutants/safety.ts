@@ -228,18 +228,9 @@ export const SAFETY_MUTANTS: readonly Mutant[] = [
   },
   {
     invariant: 'S21',
-    name: 'an abort is accepted in any stage',
-    edits: [
-      edit(
-        'api/v1alpha1/abandonable.ts',
-        "return { abandonable: false, why: 'nodes no longer trust the old CAs' };",
-        "return { abandonable: true, why: 'mutant' };",
-      ),
-    ],
-    scenarios: [150_000, 200_000, 250_000].map((at) => ({
-      ...plain('3+0', ['etcd']),
-      happenings: [{ at, what: 'delete' }],
-    })),
+    name: 'an abort removes the record without rolling back',
+    edits: [edit('internal/rotation/abort.ts', 'askTracks(undoing, (track) => track.abort(context)) ?? ', '')],
+    scenarios: [{ ...ETCD, happenings: [{ at: 5_000, what: 'delete' }] }],
   },
   {
     invariant: 'S22',
