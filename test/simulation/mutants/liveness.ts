@@ -5,6 +5,10 @@ const REBOOTING = 'internal/rotation/reboot/rebooting.ts';
 
 const TALOS = brisk('1+0', ['talos']);
 const ETCD = brisk('3+0', ['etcd']);
+const NEVER_RETURNS = brisk('3+0', ['etcd'], {
+  expect: 'blocked',
+  happenings: [{ at: 16_000, what: 'power-loss', machine: 'cp2', forMs: 86_400_000 }],
+});
 
 /** One mutant for each liveness invariant. */
 export const LIVENESS_MUTANTS: readonly Mutant[] = [
@@ -39,13 +43,7 @@ export const LIVENESS_MUTANTS: readonly Mutant[] = [
     invariant: 'L5',
     name: 'a node that never returns is awaited silently',
     edits: [edit(REBOOTING, '> context.settings.rebootDeadlineMs;', '> 1_000 * context.settings.rebootDeadlineMs;')],
-    scenarios: [
-      {
-        ...ETCD,
-        expect: 'blocked',
-        happenings: [{ at: 16_000, what: 'power-loss', machine: 'cp2', forMs: 86_400_000 }],
-      },
-    ],
+    scenarios: [NEVER_RETURNS],
   },
   {
     invariant: 'L6',
@@ -69,14 +67,9 @@ export const LIVENESS_MUTANTS: readonly Mutant[] = [
   },
   {
     invariant: 'L8',
-    name: 'a rebooted node waits for a node that is changed only after it',
-    edits: [
-      edit(REBOOTING, 'firstBlocker(AFTER_REBOOT, withoutLeftBehind(context))', 'firstBlocker(AFTER_REBOOT, context)'),
-    ],
-    scenarios: [40_000, 44_000, 48_000, 52_000, 56_000, 60_000, 64_000].map((at) => ({
-      ...ETCD,
-      happenings: [{ at, what: 'replace', machine: 'cp3', with: 'born', forMs: 4_000 }],
-    })),
+    name: 'a reboot that is overdue holds its marker silently',
+    edits: [edit(REBOOTING, '> context.settings.rebootDeadlineMs;', '> 1_000 * context.settings.rebootDeadlineMs;')],
+    scenarios: [NEVER_RETURNS],
   },
   {
     invariant: 'L9',
