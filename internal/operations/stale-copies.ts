@@ -77,7 +77,7 @@ export async function staleCopiesOf(store: EmbeddedStore, rotation?: Rotation): 
   if (files.length > 0) {
     const refresh = has('talconfig.yaml')
       ? 'Regenerate machine configs with talhelper genconfig, and update any other copy.'
-      : 'Regenerate them from the new bundle.';
+      : `Regenerate ${files.length === 1 ? 'it' : 'them'} from the new bundle.`;
     const more = files.length > LISTED_FILES ? ` and ${files.length - LISTED_FILES} more` : '';
     copies.push({ what: files.slice(0, LISTED_FILES).join(', ') + more, refresh, files });
   }

@@ -198,7 +198,8 @@ async function showPlan(
     annotations,
   } = await staleCopiesFor('plan', invocation, cluster, { spec: plan.spec });
   const heading = await clusterHeading(cluster, view);
-  output.say(`${heading}\n${planText(plan, { verbose: output.verbose, clients, staleLines })}`);
+  const backupCommand = commandFor(invocation, cluster, 'etcd backup now');
+  output.say(`${heading}\n${planText(plan, { verbose: output.verbose, clients, staleLines, backupCommand })}`);
   const json = { ...planJson(request.command, plan), clients, access: plan.observation.access, staleCopies };
   return { plan, json, heading, annotations };
 }

@@ -27,6 +27,18 @@ describe('planText', () => {
     assert.match(text, /^Plan: rotate talos, etcd\n.*\nControl planes: cp1, cp2, cp3\. Workers: w1\.\n/s);
   });
 
+  it('names the leaked secrets that a partial rotation leaves valid', () => {
+    const observation = anObservation({ stage: 'Pending', targets: ['talos'] });
+    const spec = {
+      ...observation.operation.spec,
+      type: 'Rotation',
+      rotation: { targets: ['talos'], compromised: true },
+    };
+    const { notes } = planOf({ ...observation, operation: { ...observation.operation, spec } }, DEFAULT_SETTINGS, {});
+
+    assert.match(JSON.stringify(notes), /stay valid unless you have replaced them since: kubernetes, etcd, /);
+  });
+
   it('shows the steps and the checks only with --verbose', () => {
     const text = planFor({ targets: ['talos', 'kubernetes', 'etcd', 'kubernetes-aggregator'] }, false);
 
@@ -40,21 +52,21 @@ describe('planText', () => {
   it('says that the control planes of an etcd rotation reboot, and the workers do not', () => {
     const text = planFor({ targets: ['etcd'] });
 
-    assert.ok(text.includes('6 to 9 reboots, one at a time: control planes only.\n'), text);
+    assert.ok(text.includes('6 to 9 reboots, one at a time: control planes only. The estimates assume 6.\n'), text);
     assert.ok(
       text.includes(
         '    then reboot one at a time: cp1, cp2, cp3; the etcd leader last (skipped for a node that already serves the new certificate)\n',
       ),
       text,
     );
-    assert.ok(!text.includes('hand-off'), text);
+    assert.ok(!text.includes('your switch'), text);
   });
 
   it('says that no machine reboots for the Talos and the Kubernetes CA, and that the hand-off takes a person', () => {
     const text = planFor({ targets: ['talos', 'kubernetes'] });
 
     assert.ok(text.includes('No node reboots.\n'), text);
-    assert.ok(text.includes(' in total, plus the hand-off.\n'), text);
+    assert.ok(text.includes(' in total, plus your switch to the new credentials.\n'), text);
   });
 
   it('says at which steps the evacuation hook is asked, and that its time is not known', () => {

@@ -16,6 +16,8 @@ export interface PlanExtras {
   readonly clients?: ClientList | undefined;
   /** Warnings about the copies of the secrets that the rotation does not update. */
   readonly staleLines?: readonly string[];
+  /** With the flags that select this cluster. */
+  readonly backupCommand?: string;
 }
 
 const STALE_ELSEWHERE = `${COPIES_ELSEWHERE.what} will be stale, and would bring the old secrets back. ${COPIES_ELSEWHERE.refresh}`;
@@ -23,7 +25,7 @@ const STALE_ELSEWHERE = `${COPIES_ELSEWHERE.what} will be stale, and would bring
 /** What changes, what to check, who is cut off, what is interrupted, and the point of no return. */
 export function planText(plan: RotationPlan, extras: PlanExtras): string {
   const { value, observation, podsToRestart } = plan;
-  const { verbose, staleLines = [] } = extras;
+  const { verbose, staleLines = [], backupCommand = 'ichor etcd backup now' } = extras;
   const texts = (...ranks: Rank[]): string[] => value.notes.filter(({ rank }) => ranks.includes(rank)).map(noteText);
   const what = value.targets.length === TARGETS.length ? 'all nine secrets' : value.targets.join(', ');
   const head = `Plan: rotate ${what}${value.compromised ? ' after a leak' : ''}`;
@@ -39,8 +41,8 @@ export function planText(plan: RotationPlan, extras: PlanExtras): string {
     ...nodeLines(value),
     ...warnings,
     '',
-    backupLine(value.lastBackupAt, observation.now),
-    ...(listsAccess ? ['', 'The rotation does not remove this access:', ...indented(accessLines(access))] : []),
+    backupLine(value.lastBackupAt, observation.now, backupCommand),
+    ...(listsAccess ? ['', 'Access that the rotation does not remove:', ...indented(accessLines(access))] : []),
     ...section('Who is cut off:', texts('lockout')),
     ...clientLines(extras),
     ...section('Interruptions:', [rebootLine(value), ...outageLines(value), ...texts('interruption')]),
@@ -57,7 +59,7 @@ export function planText(plan: RotationPlan, extras: PlanExtras): string {
       : []),
     '',
     abortLine(value),
-    ...(verbose ? [] : ['--verbose shows every step and check, and what applies to any cluster.']),
+    ...(verbose ? [] : ['--verbose adds every step and check, and general advice.']),
   ].join('\n');
 }
 
@@ -72,9 +74,12 @@ function keyLines({ value, spec }: RotationPlan): string[] {
   const encryption = value.keys?.encryption;
   if (encryption === undefined) return [];
   const { to, resources, removes } = encryption;
-  const history = spec.keyRotation?.purgeHistory ? 'is purged' : 'keeps the old values (see --purge-history)';
+  const history = spec.keyRotation?.purgeHistory
+    ? 'Earlier revisions are purged from etcd'
+    : "etcd's history keeps the old values (see --purge-history)";
+  const name = removes.includes(to) ? `takes over the name ${to}` : `is named ${to}`;
   return [
-    `New encryption key: ${to}, for ${resources.join(', ')}. Old keys removed: ${removes.join(', ') || 'none'}. etcd's history ${history}.`,
+    `A new key encrypts ${resources.join(', ')}, and ${name}. Old keys removed: ${removes.join(', ') || 'none'}. ${history}.`,
   ];
 }
 
@@ -89,8 +94,8 @@ function nodeLines({ nodes, compromised }: Plan): string[] {
   return [`Control planes: ${named('controlplane')}. Workers: ${named('worker') || 'none affected'}.`];
 }
 
-function backupLine(takenAt: string | null, now: number): string {
-  if (takenAt === null) return 'Last etcd backup: none by Ichor. To take one, run ichor etcd backup now.';
+function backupLine(takenAt: string | null, now: number, command: string): string {
+  if (takenAt === null) return `Last etcd backup: none by Ichor. To take one, run: ${command}`;
   return `Last etcd backup: ${takenAt.slice(0, 16)}Z, ${duration(Math.max(0, now - Date.parse(takenAt)))} ago.`;
 }
 
@@ -103,7 +108,8 @@ function clientLines({ clients, verbose }: PlanExtras): string[] {
 function rebootLine({ reboots: { atLeast, atMost }, rebootsWorkers }: Plan): string {
   if (atMost === 0) return 'No node reboots.';
   const count = `${atLeast === atMost ? atMost : `${atLeast} to ${atMost}`} reboot${atMost === 1 ? '' : 's'}`;
-  return `${count}, one at a time: ${rebootsWorkers ? 'every node, workers included' : 'control planes only'}.`;
+  const expected = atLeast === atMost ? '' : ` The estimates assume ${atLeast}.`;
+  return `${count}, one at a time: ${rebootsWorkers ? 'every node, workers included' : 'control planes only'}.${expected}`;
 }
 
 function outageLines({ outages }: Plan): string[] {
@@ -115,21 +121,22 @@ function outageLines({ outages }: Plan): string[] {
 
 function timeLine({ value: { aboutMs, stages, keys, reboots }, spec }: RotationPlan): string {
   const extras = [
-    stages.some(({ name }) => name === 'AwaitingCredentials') && 'the hand-off',
+    stages.some(({ name }) => name === 'AwaitingCredentials') && 'your switch to the new credentials',
     spec.evacuationHook !== undefined && reboots.atMost > 0 && 'the evacuation hook',
     keys?.encryption && 'the rewriting',
     keys &&
       keys.tokenWaitMs > 0 &&
       `up to ${duration(keys.tokenWaitMs)} for old tokens${spec.restartWorkloads === 'Rolling' ? '' : ' (--restart-workloads shortens that)'}`,
   ].filter((each) => typeof each === 'string');
-  return `About ${duration(aboutMs)} in total${extras.length === 0 ? '' : `, plus ${extras.join(' and ')}`}.`;
+  const total = aboutMs < 120_000 ? duration(aboutMs) : `${Math.round(aboutMs / 60_000)} min`;
+  return `About ${total} in total${extras.length === 0 ? '' : `, plus ${extras.join(' and ')}`}.`;
 }
 
 function abortLine({ pointOfNoReturn: { stage, why }, stages, join }: Plan): string {
   if (stage === 'Accepting') return `Point of no return: the start (${why}).`;
   const asks = stage === 'Issuing' && stages.some(({ name }) => name === 'AwaitingCredentials');
   const moment = asks ? ', which follows your switch to the new credentials' : ` (${why})`;
-  const except = join.length > 0 ? ', except the join secrets, which it finishes replacing' : '';
+  const except = join.length > 0 ? `, except ${join.join(', ')}, which it finishes replacing` : '';
   return `Point of no return: ${stage}${moment}.\nUntil then, ichor operation abort rolls everything back${except}.`;
 }
 

@@ -91,7 +91,7 @@ function leaked({ listed, operation, next }: Comparison, current: SecretsBundle)
     if (entry === undefined && !leakedNow.some(({ fingerprint }) => fingerprint === secret.fingerprint)) return [];
     const problem = entry
       ? `has leaked, as the operation ${entry.operation} recorded`
-      : 'is the same as in the leaked bundle';
+      : 'is the same as in the leaked bundle. Generate a new one';
     return { ...problemAt(secret.target, problem), refusesBundle };
   });
 }
