@@ -62,6 +62,19 @@ function holdKeyFiles(world: World, machine: SimMachine, forMs: number): void {
   server.staleKeyFiles = machine.config;
   world.clock.schedule(forMs, () => {
     server.staleKeyFiles = undefined;
-    if (server.config !== machine.config) restartStaticPods(world, machine);
+    if (server.config === machine.config) return;
+    if (!server.isRunning) writtenWhileStopped.set(machine, world.clock.monotonic());
+    restartStaticPods(world, machine);
   });
+}
+
+const writtenWhileStopped = new WeakMap<SimMachine, number>();
+const UNSEEN_RESTART_MS = 30_000;
+
+/**
+ * A known limit. If Talos writes overdue key files while the API server is stopped, the next one has the right keys,
+ * and Talos restarts it once more all the same. Nothing that Ichor reads announces that restart.
+ */
+export function isRestartedUnseen(world: World, machine: SimMachine): boolean {
+  return world.clock.monotonic() - (writtenWhileStopped.get(machine) ?? -UNSEEN_RESTART_MS) < UNSEEN_RESTART_MS;
 }

@@ -36,6 +36,8 @@ export interface Fault {
 export interface Call<T> {
   /** `apply cp1`, `reboot cp1`, `patch node`, `store record`. */
   readonly name: string;
+  /** It changes nothing, so it needs no lock. */
+  readonly isDryRun?: boolean;
   readonly deadlineMs: number;
   /** Does it; throws what the other side answers. */
   readonly perform: () => T;
@@ -250,7 +252,7 @@ export function createFaultPlan(
       if (process.isDead) return never();
       if (process.isSuperseded) {
         if (call.fenced !== undefined) throw call.fenced();
-        if (isTrespass(call.name, world.clock.monotonic() - (supersededAt.get(process) ?? 0)))
+        if (!call.isDryRun && isTrespass(call.name, world.clock.monotonic() - (supersededAt.get(process) ?? 0)))
           trespasses.push(call.name);
       }
       calls.push(call.name);

@@ -95,6 +95,7 @@ export function createSimKube({ world, process, faults, options }: SimKubeOption
       new KubeError({ kind: 'timeout', server, doing: request.doing, found: 'no reply', outcome: 'unknown' });
     return faults.make(process, {
       name: `${request.method} ${kindOf(request.path)}`,
+      isDryRun: request.query?.dryRun === 'All',
       deadlineMs: request.deadlineMs ?? KUBE_DEADLINE_MS,
       perform: () => perform(request) as T,
       canLand: () => world.at(address)?.isUp === true,

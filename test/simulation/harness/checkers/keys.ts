@@ -1,5 +1,6 @@
 import { isAtLeast } from '../../../../api/v1alpha1/index.ts';
 import { isApiServerReady, type SimMachine } from '../../../../internal/simulator/index.ts';
+import { isRestartedUnseen } from '../key-happenings.ts';
 import type { Checker, Moment } from '../run.ts';
 import { keysReplaced, keysRestored } from './keys-replaced.ts';
 import { othersOf } from './others.ts';
@@ -51,7 +52,7 @@ function tokensOverlap(): Checker {
 /** The kubelet renews a mounted token after 80% of 3,607 seconds. */
 const RENEWAL_MS = 2_886_000;
 
-/** No API server drops the old key while a pod may still hold a token that the key signed. */
+/** No API server drops the old key while a pod on a node that is not excluded may still hold a token that the key signed. */
 function tokensRenewed(): Checker {
   let signed: { readonly at: number; readonly wallAt: number; readonly pods: ReadonlySet<string> } | undefined;
   let isDropped = false;
@@ -70,7 +71,10 @@ function tokensRenewed(): Checker {
       if (!isDropped || signed === undefined) return undefined;
       // A resumed rotation has only the wall clock to go by.
       const waitedMs = Math.max(clock.monotonic() - signed.at, clock.now() - signed.wallAt);
-      const holder = pods.find(({ uid, leaving }) => !leaving && signed?.pods.has(uid));
+      const { excludeNodes = [] } = operation.spec;
+      const holder = pods.find(
+        ({ uid, leaving, node = '' }) => !leaving && signed?.pods.has(uid) && !excludeNodes.includes(node),
+      );
       return holder === undefined || waitedMs >= (scenario.settings?.tokenWaitLimitMs ?? RENEWAL_MS)
         ? undefined
         : `the old key was dropped after ${waitedMs / 1_000} s, and ${holder.name} still has a token of it`;
@@ -92,7 +96,8 @@ export function oneRestart(): Checker {
       const down = world
         .planes()
         .filter((machine) => world.etcd.isHealthy(machine) && !isApiServerReady(world, machine))
-        .filter((machine) => !away.has(machine.name) && !reverts.isHarmed(machine));
+        .filter((machine) => !away.has(machine.name) && !reverts.isHarmed(machine))
+        .filter((machine) => !isRestartedUnseen(world, machine));
       return down.length > 1
         ? `the API servers of ${down.map(({ name }) => name).join(' and ')} are both down`
         : undefined;
