@@ -18,7 +18,7 @@ import { BEFORE_CHANGE, BEFORE_ETCD_RESTART } from './gates/index.ts';
 import { hold } from './hold.ts';
 import { kubeletRestart } from './kubelet-restart.ts';
 import { merged } from './merged.ts';
-import { apiServerUnclear, appliedTo, awaitsReboot, unproved } from './proof.ts';
+import { apiServerUnclear, appliedTo, awaitsReboot, restartDue, unproved } from './proof.ts';
 import { askTracks, type Change, changesFor, type Impact, isCutOff, isPending, withoutLeftBehind } from './track.ts';
 
 /**
@@ -61,8 +61,10 @@ function passControlPlanes(context: Context): Decision | undefined {
 
 /** A node with an earlier config may still have a restart ahead of it. Where a track can tell, it must have loaded that config. */
 function unsettled(context: Context, machine: KnownMachine): Blocker | undefined {
+  if (isCutOff(context, machine)) return undefined;
   const tracks = context.tracks.filter((track) => track.unloaded !== undefined);
-  if (tracks.length === 0 || isCutOff(context, machine)) return undefined;
+  const due = restartDue(context, machine);
+  if (due !== undefined || tracks.length === 0) return due;
   return unproved({ ...context, tracks, status: { ...context.status, applied: [] } }, machine);
 }
 

@@ -1,6 +1,6 @@
 import type { CaRotationStatus } from '../../api/v1alpha1/index.ts';
 import type { TargetDescriptor } from './ca/targets/descriptor.ts';
-import type { Context, KnownMachine } from './context.ts';
+import { type Context, type KnownMachine, waitedSince } from './context.ts';
 import type { Blocker } from './decision.ts';
 import { nothingStaged } from './gates/nothing-staged.ts';
 import { UNKNOWN_DIGEST } from './node-disk.ts';
@@ -127,6 +127,23 @@ export function hasPreviousApiServer(
   return (
     bootID === bootId && [...apiServers, ...apiServerPods].some((id) => id === apiServerInstance || id === apiServerPod)
   );
+}
+
+/** The kubelet reads its static pods every 20 s, and gives the previous one 30 s to end. */
+const RESTART_DUE_MS = 90_000;
+
+/**
+ * Whether Talos has yet to replace the API server for an apply that is no longer the goal, as after an abort. A stopped
+ * container that starts again in the previous pod is ready and has the new files, so it looks finished. The wait has a
+ * limit, because someone's edit after an apply that was lost looks the same.
+ */
+export function restartDue(context: Context, machine: KnownMachine): Blocker | undefined {
+  const applied = context.status.applied.find((each) => each.machine === machine.name);
+  if (applied?.configDigest === undefined || applied.configDigest === machine.talos.value.configDigest)
+    return undefined;
+  return hasPreviousApiServer(machine, applied) && waitedSince(context, applied.appliedAt) < RESTART_DUE_MS
+    ? proving(machine, 'its kube-apiserver has yet to restart for the previous config')
+    : undefined;
 }
 
 function apiServerUnproved(context: Context, machine: KnownMachine): Blocker | undefined {

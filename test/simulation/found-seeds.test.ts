@@ -1,6 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { CA_TARGETS, KEY_TARGETS } from '../../api/v1alpha1/index.ts';
+import { MEASURED } from '../../internal/simulator/index.ts';
 import { checkersFor, run, type Scenario } from './harness/index.ts';
 import { simulations } from './one-world.ts';
+import { rotation } from './rotation-scenarios.ts';
 import { brisk, plain } from './scenarios.ts';
 import { failuresOf } from './verdict.ts';
 
@@ -153,6 +156,15 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
         keyRotation: { targets: ['etcd-encryption', 'service-account'], provider: 'aesgcm', resources: ['configmaps'] },
       },
       happenings: [{ at: 24_614, what: 'delete' }],
+    },
+  ],
+  [
+    'an abort finds an API server that has restarted in its previous pod',
+    'gone',
+    {
+      ...rotation('5+0', [...CA_TARGETS, ...KEY_TARGETS]),
+      ...{ seed: 7_046, timing: MEASURED },
+      happenings: [{ at: 35_650, what: 'delete' }],
     },
   ],
   [

@@ -1,16 +1,19 @@
+import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
 import type { SimMachine } from '../../../internal/simulator/machine.ts';
 import type { Mint } from '../../../internal/simulator/mint.ts';
 import type { World } from '../../../internal/simulator/world.ts';
 
 /**
  * The world as the checkers see it: without machines that are destroyed, and without excluded workers that have been
- * unreachable. Ichor promises nothing about either.
+ * unreachable or, after a leak, are sent no secrets. Ichor promises nothing about either.
  */
-export function membersOf(world: World<Mint>, excluded: () => readonly string[]): World<Mint> {
+export function membersOf(world: World<Mint>, spec: () => OperationSpec | undefined): World<Mint> {
   const missed = new WeakSet<SimMachine>();
   function isMember(machine: SimMachine): boolean {
     const isAway = !machine.isUp || machine.isCutOff || machine.apid.state === 'no-certificate';
-    if (isAway && excluded().includes(machine.name)) missed.add(machine);
+    const { excludeNodes = [], rotation } = spec() ?? {};
+    const isDenied = rotation?.compromised === true && !rotation.nodes?.some(({ name }) => name === machine.name);
+    if ((isAway || isDenied) && excludeNodes.includes(machine.name)) missed.add(machine);
     return !missed.has(machine) && !world.lost.has(machine);
   }
   return Object.assign(Object.create(world) as World<Mint>, {
