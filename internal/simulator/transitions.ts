@@ -270,7 +270,8 @@ function stopPods({ plane, podsReady }: SimMachine): void {
 
 function startPods(world: World, machine: SimMachine): void {
   const { plane } = machine;
-  if (plane === undefined) return;
+  // After an apply during the boot, both ask for the pods. The kubelet starts them once.
+  if (plane === undefined || plane.apiServer.pod !== undefined) return;
   if (!machine.kubelet.isRunning) {
     later(world, machine, [1_000, 1_000], () => startPods(world, machine));
     return;
