@@ -30,6 +30,9 @@ export async function joinWorker(cluster: TalosCluster, secretsFile: string, tim
   await worker.powerOn();
   const isReady = async () => / Ready /.test((await cluster.kubectl(['get', 'node', name, '--no-headers'])).stdout);
   await waitFor(`${name} to be Ready`, timeoutMs, isReady, 1_000);
+  // The kubelet creates its Lease a few seconds later, and Ichor does not count a Node as Ready without one.
+  const hasLease = async () => (await cluster.kubectl(['-n', 'kube-node-lease', 'get', 'lease', name])).code === 0;
+  await waitFor(`the Lease of ${name}`, timeoutMs, hasLease, 1_000);
   const answers = async () => (await cluster.talosctl(['version', '--short'], { node: worker.address })).code === 0;
   await waitFor(`the Talos API of ${name}`, timeoutMs, answers, 1_000);
   return worker;

@@ -104,12 +104,15 @@ function tokensRefusedFirst(): Checker {
 
 /** S21: Ichor never gives a node an old value back, even in an abort. */
 function oldValuesStayOut(): Checker {
-  const replaced = new Set<string>();
+  // By machine, not by name: someone may put another one with an old config in its place.
+  const replacedOn = new WeakMap<object, Set<string>>();
   return {
     property: 'S21 old join secrets do not return',
     check(moment) {
       const { wasReverted } = revertsOf(moment);
       for (const machine of moment.world.machines().filter((each) => !wasReverted(each))) {
+        const replaced = replacedOn.get(machine) ?? new Set<string>();
+        replacedOn.set(machine, replaced);
         for (const target of targetsOf(moment)) {
           const entry = `${machine.name} has the old ${target} again`;
           if (!hasOld(moment, machine, target)) replaced.add(entry);
