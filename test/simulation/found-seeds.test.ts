@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CA_TARGETS, KEY_TARGETS } from '../../api/v1alpha1/index.ts';
+import { CA_TARGETS, JOIN_TARGETS, KEY_TARGETS } from '../../api/v1alpha1/index.ts';
 import { MEASURED } from '../../internal/simulator/index.ts';
 import { checkersFor, run, type Scenario } from './harness/index.ts';
 import { simulations } from './one-world.ts';
@@ -156,6 +156,14 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
         keyRotation: { targets: ['etcd-encryption', 'service-account'], provider: 'aesgcm', resources: ['configmaps'] },
       },
       happenings: [{ at: 24_614, what: 'delete' }],
+    },
+  ],
+  [
+    'a control plane is replaced by one whose bootstrap token has been revoked',
+    'done',
+    {
+      ...rotation('3+1', JOIN_TARGETS),
+      happenings: [{ at: 15_000, what: 'replace', machine: 'cp1', with: 'born', forMs: 20_000 }],
     },
   ],
   [

@@ -1,5 +1,6 @@
 import { type Context, controlPlanes, isKnown } from '../context.ts';
 import type { Blocker } from '../decision.ts';
+import { anyOf, heldBy } from '../join/state.ts';
 import { configStageOf, type MachineObservation } from '../observation.ts';
 
 /** Every machine has a Node that is Ready with a fresh heartbeat, in the boot that the machine itself reports. */
@@ -8,7 +9,8 @@ export function nodesReady(context: Context): Blocker | undefined {
   const planes = controlPlanes(context);
   if (planes.length > 0 && planes.every(({ name }) => context.leftBehind?.has(name))) return undefined;
   for (const machine of context.observation.machines) {
-    if (context.leftBehind?.has(machine.name) || isShutOut(context, machine)) continue;
+    if (context.leftBehind?.has(machine.name) || isShutOut(context, machine) || cannotRegister(context, machine))
+      continue;
     if (!machine.node.known)
       return { reason: 'KubernetesUnknown', message: `the Node of ${machine.name}: ${machine.node.message}` };
     const node = machine.node.value;
@@ -24,6 +26,14 @@ export function nodesReady(context: Context): Blocker | undefined {
     }
   }
   return undefined;
+}
+
+/** A replaced or reset node whose config has the revoked bootstrap token cannot register until it gets the new one. */
+function cannotRegister(context: Context, machine: MachineObservation): boolean {
+  if (context.observation.operation.status.joinRotation?.bootstrapTokenRevokedAt === undefined) return false;
+  const { talos, node } = machine;
+  if (!talos.known || !node.known || node.value?.bootId === talos.value.bootId) return false;
+  return anyOf(heldBy(context, machine, 'old'), ({ hasSecret }) => hasSecret);
 }
 
 /**
