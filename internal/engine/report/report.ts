@@ -32,8 +32,8 @@ export interface StatusInput {
 /** Renders a decision as status: the one place in which people's words for it are made. */
 export function statusOf(input: StatusInput): OperationStatus {
   const { operation, decision, observation, patch } = input;
-  const { remedies: _previous, ...status } = operation.status;
-  const remedies = remediesOf(decision, observation);
+  const { remedies: previous, ...status } = operation.status;
+  const remedies = retriesBlock(status, decision) ? previous : remediesOf(decision, observation);
   const now = new Date(observation.now).toISOString();
   const stage = input.stage ?? status.stage;
   const update = { operation, decision, observation, patch, stage, now };
@@ -43,7 +43,7 @@ export function statusOf(input: StatusInput): OperationStatus {
   return {
     ...status,
     observedGeneration: operation.metadata.generation,
-    phase: phaseOf(decision, stage),
+    phase: phaseOf(status, decision, stage),
     stage,
     reason: decision.reason,
     message: decision.message,
@@ -77,9 +77,23 @@ const KEPT_ELSEWHERE: Readonly<Record<TalosOperation['spec']['type'], object>> =
 
 const CA_STATUS = TalosOperation.shape.status.shape.caRotation;
 
-function phaseOf(decision: Decision, stage: OperationStage): OperationStatus['phase'] {
+/** Another try of the step that the operation is blocked on, such as an eviction that a budget refuses, is no progress. */
+function retriesBlock({ phase, reason, message }: OperationStatus, decision: Decision): boolean {
+  return (
+    decision.kind === 'act' &&
+    phase === 'Paused' &&
+    reason === decision.reason &&
+    saysTheSame(message, decision.message)
+  );
+}
+
+function isBlocked(status: OperationStatus, decision: Decision): boolean {
+  return decision.kind === 'blocked' || retriesBlock(status, decision);
+}
+
+function phaseOf(status: OperationStatus, decision: Decision, stage: OperationStage): OperationStatus['phase'] {
   if (stage === 'Done') return 'Completed';
-  if (decision.kind === 'blocked' || decision.reason === 'PausedByUser') return 'Paused';
+  if (isBlocked(status, decision) || decision.reason === 'PausedByUser') return 'Paused';
   return 'InProgress';
 }
 
@@ -94,7 +108,7 @@ function conditionsOf(
   const wanted = [
     {
       type: spec.type,
-      status: decision.kind === 'blocked' ? ('False' as const) : isDone ? ('True' as const) : ('Unknown' as const),
+      status: isBlocked(status, decision) ? ('False' as const) : isDone ? ('True' as const) : ('Unknown' as const),
       reason,
       message,
     },
