@@ -167,6 +167,15 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
     },
   ],
   [
+    'a budget holds the drain of the only node that is left, and the operation stays blocked between tries',
+    'done',
+    {
+      ...rotation('1+1'),
+      ...{ seed: 7_113, operator: 'frugal' },
+      happenings: [{ at: 52_271, what: 'lose', machine: 'w1' }],
+    },
+  ],
+  [
     'an abort finds an API server that has restarted in its previous pod',
     'gone',
     {

@@ -65,13 +65,14 @@ export async function follow(input: Following): Promise<Pick<RunResult, 'end' | 
     restarts += 1;
     const process = createProcess(`p${restarts}`);
     const ended = await world.clock.run(
-      oneProcess({ ...input, livenessMs: endsAt - input.safetyMs }, process, ({ decision }) => {
+      oneProcess({ ...input, livenessMs: endsAt - input.safetyMs }, process, ({ decision, operation }) => {
         looks += 1;
         input.faults.looks.push({ at: world.clock.monotonic(), process: process.name, kind: decision.kind });
         input.watch.look();
         const now = world.clock.monotonic();
-        // A rotation that is blocked by unreadable objects keeps looking for them.
-        const isProgress = decision.kind === 'act' && decision.effect.kind !== 'find-unreadable';
+        // A blocked rotation keeps looking for unreadable objects, and retries a drain.
+        const isProgress =
+          decision.kind === 'act' && decision.effect.kind !== 'find-unreadable' && operation.status.phase !== 'Paused';
         const isActive = isProgress || lastHappening(input.scenario) > now;
         quietMs = isActive ? 0 : quietMs + Math.min(now - lookedAt, FROZEN_MS);
         lookedAt = now;

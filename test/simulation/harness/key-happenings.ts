@@ -2,6 +2,7 @@ import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { storageKeysOf, writeSecret } from '../../../internal/simulator/encryption.ts';
 import { addSecrets, isListening, type SimMachine, type World } from '../../../internal/simulator/index.ts';
 import { restartStaticPods, storeConfiguration } from '../../../internal/simulator/transitions.ts';
+import { noteForeignRestart } from './foreign-restarts.ts';
 import type { Happening } from './happenings.ts';
 
 /** Faults that concern the encryption and service-account keys. */
@@ -63,18 +64,8 @@ function holdKeyFiles(world: World, machine: SimMachine, forMs: number): void {
   world.clock.schedule(forMs, () => {
     server.staleKeyFiles = undefined;
     if (server.config === machine.config) return;
-    if (!server.isRunning) writtenWhileStopped.set(machine, world.clock.monotonic());
+    // A known limit: the next API server has the right keys, and Talos restarts it once more all the same.
+    if (!server.isRunning) noteForeignRestart(world, machine);
     restartStaticPods(world, machine);
   });
-}
-
-const writtenWhileStopped = new WeakMap<SimMachine, number>();
-const UNSEEN_RESTART_MS = 30_000;
-
-/**
- * A known limit. If Talos writes overdue key files while the API server is stopped, the next one has the right keys,
- * and Talos restarts it once more all the same. Nothing that Ichor reads announces that restart.
- */
-export function isRestartedUnseen(world: World, machine: SimMachine): boolean {
-  return world.clock.monotonic() - (writtenWhileStopped.get(machine) ?? -UNSEEN_RESTART_MS) < UNSEEN_RESTART_MS;
 }

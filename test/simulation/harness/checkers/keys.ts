@@ -1,6 +1,6 @@
 import { isAtLeast } from '../../../../api/v1alpha1/index.ts';
 import { isApiServerReady, type SimMachine } from '../../../../internal/simulator/index.ts';
-import { isRestartedUnseen } from '../key-happenings.ts';
+import { isInForeignRestart } from '../foreign-restarts.ts';
 import type { Checker, Moment } from '../run.ts';
 import { keysReplaced, keysRestored } from './keys-replaced.ts';
 import { othersOf } from './others.ts';
@@ -97,7 +97,7 @@ export function oneRestart(): Checker {
         .planes()
         .filter((machine) => world.etcd.isHealthy(machine) && !isApiServerReady(world, machine))
         .filter((machine) => !away.has(machine.name) && !reverts.isHarmed(machine))
-        .filter((machine) => !isRestartedUnseen(world, machine));
+        .filter((machine) => !isInForeignRestart(world, machine));
       return down.length > 1
         ? `the API servers of ${down.map(({ name }) => name).join(' and ')} are both down`
         : undefined;

@@ -39,11 +39,11 @@ function unmarked({ operation }: Moment, machine: SimMachine, rebooting: Readonl
 
 /** What is asked before a reboot, seen from outside: pods are gone, the configuration is kept, everybody else is well. */
 function unprepared(moment: Moment, { machine: name }: AskedReboot): string | undefined {
-  const { world, scenario } = moment;
+  const { world } = moment;
   const machine = world.find(name);
   if (machine === undefined) return undefined;
   const why = (what: string): string => `${name} is to reboot ${what}`;
-  const undrained = whyUndrained({ world, scenario }, machine);
+  const undrained = whyUndrained(moment, machine);
   if (undrained !== undefined) return why(undrained);
   if (machine.persistent !== machine.config) return why('and keeps another configuration than it runs');
   if (world.etcd.alarms.length > 0) return why(`while etcd raises ${world.etcd.alarms.join()}`);
@@ -59,12 +59,12 @@ function unprepared(moment: Moment, { machine: name }: AskedReboot): string | un
   return lost === undefined ? undefined : why(`while the Node of ${lost.name} is lost`);
 }
 
-/** A node must be drained unless the scenario says `Never`, or `Auto` on a single node. */
+/** A node must be drained unless the spec says `Never`, or `Auto` on a single node. */
 function whyUndrained(
-  { world, scenario }: Pick<Moment, 'world' | 'scenario'>,
+  { world, operation }: Pick<Moment, 'world' | 'operation'>,
   { name, node }: SimMachine,
 ): string | undefined {
-  const drain = scenario.spec?.drain;
+  const drain = operation?.spec.drain;
   if (drain === 'Never' || (drain === 'Auto' && registered(world).length === 1)) return undefined;
   if (node?.unschedulable !== true) return 'and was not cordoned';
   const pod = world.kubernetes.workloads.pods.find((each) => each.owner === 'Deployment' && each.node === name);
