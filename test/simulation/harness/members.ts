@@ -5,7 +5,8 @@ import type { World } from '../../../internal/simulator/world.ts';
 
 /**
  * The world as the checkers see it: without machines that are destroyed, and without excluded workers that have been
- * unreachable or, after a leak, are sent no secrets. Ichor promises nothing about either.
+ * unreachable or, after a leak, are sent no secrets. A worker that comes too late to join with the old bootstrap
+ * token is not a member either. Ichor promises nothing about any of these.
  */
 export function membersOf(world: World<Mint>, spec: () => OperationSpec | undefined): World<Mint> {
   const missed = new WeakSet<SimMachine>();
@@ -14,7 +15,8 @@ export function membersOf(world: World<Mint>, spec: () => OperationSpec | undefi
     const { excludeNodes = [], rotation } = spec() ?? {};
     const isDenied = rotation?.compromised === true && !rotation.nodes?.some(({ name }) => name === machine.name);
     if ((isAway || isDenied) && excludeNodes.includes(machine.name)) missed.add(machine);
-    return !missed.has(machine) && !world.lost.has(machine);
+    const isShutOut = machine.role === 'worker' && !machine.node && rotation?.targets?.includes('bootstrap-token');
+    return !isShutOut && !missed.has(machine) && !world.lost.has(machine);
   }
   return Object.assign(Object.create(world) as World<Mint>, {
     machines: () => world.machines().filter(isMember),

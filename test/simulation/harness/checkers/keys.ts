@@ -5,6 +5,7 @@ import type { Checker, Moment } from '../run.ts';
 import { keysReplaced, keysRestored } from './keys-replaced.ts';
 import { othersOf } from './others.ts';
 import { revertsOf } from './reverts.ts';
+import { awaitedPods } from './workloads.ts';
 
 /** The properties of the encryption key and the service-account key. */
 export const KEY_TRACK_CHECKERS: readonly (() => Checker)[] = [
@@ -71,10 +72,7 @@ function tokensRenewed(): Checker {
       if (!isDropped || signed === undefined) return undefined;
       // A resumed rotation has only the wall clock to go by.
       const waitedMs = Math.max(clock.monotonic() - signed.at, clock.now() - signed.wallAt);
-      const { excludeNodes = [] } = operation.spec;
-      const holder = pods.find(
-        ({ uid, leaving, node = '' }) => !leaving && signed?.pods.has(uid) && !excludeNodes.includes(node),
-      );
+      const holder = awaitedPods(moment).find(({ uid }) => signed?.pods.has(uid));
       return holder === undefined || waitedMs >= (scenario.settings?.tokenWaitLimitMs ?? RENEWAL_MS)
         ? undefined
         : `the old key was dropped after ${waitedMs / 1_000} s, and ${holder.name} still has a token of it`;

@@ -1,5 +1,6 @@
 import { servingIssuer } from '../../../../internal/simulator/index.ts';
 import { once } from '../../../../internal/simulator/kube/shared.ts';
+import type { SimPod } from '../../../../internal/simulator/workloads.ts';
 import { type Fingerprint, parseCertificates } from '../../../../pkg/pki/index.ts';
 import type { Checker, Moment } from '../run.ts';
 import { pairOf } from './material.ts';
@@ -26,6 +27,12 @@ export function restartBudget(): Checker {
   };
 }
 
+/** The pods that Ichor answers for: those that are not ending, on nodes that are not excluded. */
+export function awaitedPods({ world, operation }: Moment): SimPod[] {
+  const { excludeNodes = [] } = operation?.spec ?? {};
+  return world.kubernetes.workloads.pods.filter(({ leaving, node = '' }) => !leaving && !excludeNodes.includes(node));
+}
+
 /** S6: after a leak, every pod has started since its `ca.crt` last held the old CA. None lacked the CA that it needed. */
 export function oldCaDistrusted(): Checker {
   /** The `ca.crt` that each pod read at its start. */
@@ -44,14 +51,12 @@ export function oldCaDistrusted(): Checker {
       for (const { uid, namespace } of workloads.pods)
         if (!loaded.has(uid)) loaded.set(uid, rootCas.get(namespace) ?? '');
       const served = moment.world.planes().map(servingIssuer);
-      const pod = workloads.pods.find(({ uid, leaving }) => !leaving && !served.every((ca) => trusts(uid, ca)));
+      const pod = awaitedPods(moment).find(({ uid }) => !served.every((ca) => trusts(uid, ca)));
       return pod && `${pod.name} does not trust the certificate of an API server`;
     },
     end(moment) {
       if (!applies(moment, revertsOf(moment)) || moment.operation?.status.stage !== 'Done') return undefined;
-      const pod = moment.world.kubernetes.workloads.pods.find(({ uid }) =>
-        trusts(uid, pairOf(moment, 'kubernetes').old),
-      );
+      const pod = awaitedPods(moment).find(({ uid }) => trusts(uid, pairOf(moment, 'kubernetes').old));
       return pod && `${pod.name} still trusts the old Kubernetes CA`;
     },
   };
