@@ -2,6 +2,7 @@ import type { TalosOperation } from '../../api/v1alpha1/index.ts';
 import { type Explanation, explain } from '../rotation/ca/explain.ts';
 import { DEFAULT_SETTINGS } from '../rotation/context.ts';
 import { decide } from '../rotation/decide.ts';
+import { blockedBy, type Decision } from '../rotation/decision.ts';
 import { remediesOf } from '../rotation/remedies/index.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { isUnderWay } from './operations.ts';
@@ -17,13 +18,20 @@ export interface Diagnosis {
   };
 }
 
+/** A new process waits out the grace period again, and retries a drain. The status knows that neither has helped. */
+function stillBlocked({ status }: TalosOperation, decision: Decision): Decision {
+  const wasBlocked = status.phase === 'Paused' && status.reason !== 'PausedByUser';
+  const isUndecided = decision.kind === 'wait' || (decision.kind === 'act' && decision.effect.kind === 'drain');
+  return wasBlocked && isUndecided && decision.reason === status.reason ? blockedBy(decision) : decision;
+}
+
 /** Explains what the engine would do now. Falls back to the stored status without a view, or if the cluster cannot be read. */
 export async function diagnoseOperation(operation: TalosOperation, view?: ClusterView): Promise<Diagnosis> {
   if (view === undefined || !isUnderWay(operation))
     return { explanation: explain(operation), source: { looked: 'stored' } };
   try {
     const observation = await view.observe(operation);
-    const decision = decide(observation, DEFAULT_SETTINGS);
+    const decision = stillBlocked(operation, decide(observation, DEFAULT_SETTINGS));
     return { explanation: explain(operation, decision, remediesOf(decision, observation)), source: { looked: 'now' } };
   } catch (error) {
     const problem = error instanceof Error ? error.message : String(error);

@@ -168,10 +168,19 @@ function refusal(
   const causes = [...Map.groupBy(refused, ({ message }) => message)].map(
     ([message, group]) => `${group.map(({ target }) => target).join(', ')}: ${message}`,
   );
+  // Unlike a Talos version, the number of control planes is quickly changed.
+  const cures = refused
+    .filter(({ reason }) => reason === 'ClusterTransitioning')
+    .slice(0, 1)
+    .flatMap((each) => remediesFor(each, observation));
   return {
     message: `this cluster cannot rotate ${causes.join('; ')}`,
-    advice: `Nothing was changed. To rotate the other secrets, use --only ${possible.join(',')}`,
-    remedies: [{ action: 'fix', description: `Rotate only the other secrets: ${possible.join(', ')}.` }],
+    advice: [
+      'Nothing was changed.',
+      ...cures.map(({ description }) => description),
+      `To rotate the other secrets, use --only ${possible.join(',')}`,
+    ].join(' '),
+    remedies: [{ action: 'fix', description: `Rotate only the other secrets: ${possible.join(', ')}.` }, ...cures],
     possible,
   };
 }
