@@ -1,0 +1,54 @@
+import { join } from 'node:path';
+import { expect, it, onTestFailed } from 'vitest';
+import { runCli } from '../../../internal/cli/run-cli.ts';
+import { createConnections } from '../../../internal/engine/index.ts';
+import { createSystemClock } from '../../../pkg/clock/index.ts';
+import { aCliEnvironment, aFolder } from '../../builders/cli.ts';
+import { eventually, startManagedLab } from '../../real/controller/managed-lab.ts';
+import { MANAGEMENT_TOOLS, startManagementCluster } from '../../real/controller/management.ts';
+import { startReplica } from '../../real/controller/replica.ts';
+import { describeReal } from '../../support/real.ts';
+
+const REPLICA = ['--settle', '1s', '--resync', '5s'];
+
+describeReal("the controller's Secrets, lost past the point of no return", { tools: MANAGEMENT_TOOLS }, () => {
+  it('are replaced by following the guide', { timeout: 900_000 }, async () => {
+    await using server = await startManagementCluster();
+    await using managed = await startManagedLab(server, { controlPlanes: 1, workers: 0 });
+    using home = aFolder();
+    async function ichor(line) {
+      const { environment, printed } = aCliEnvironment({
+        ...{ directory: home.path, home: home.path },
+        env: { KUBECONFIG: server.kubeconfig },
+        connections: createConnections(),
+      });
+      expect(await runCli(line.split(' '), { ...environment, clock: createSystemClock() }), printed.stderr).toBe(0);
+      return printed.stdout + printed.stderr;
+    }
+    {
+      await using _first = await startReplica(server.kubeconfig, REPLICA);
+      const rotation = { targets: ['kubernetes', 'etcd-encryption', 'bootstrap-token'] };
+      await managed.apply('rotate', { type: 'rotation', caRotation: undefined, rotation });
+      await managed.acknowledge('rotate');
+      await managed.until('rotate', { stage: 'Dropping' });
+    }
+    for (const { metadata } of await managed.secrets.list()) {
+      await managed.secrets.patch(metadata.name, { metadata: { finalizers: null } });
+      await managed.secrets.delete(metadata.name);
+    }
+    await using replica = await startReplica(server.kubeconfig, REPLICA);
+    onTestFailed(() => console.log(replica.log().slice(-6_000)));
+
+    const imported = await ichor(
+      `cluster import --dir prod --talosconfig ${join(managed.lab.directory, 'talosconfig')}`,
+    );
+    await eventually(() => expect(managed.lab.status().machines[0].apiServer).toBe('ready'));
+    await ichor(`${/^ {2}ichor (.*)$/m.exec(imported)[1]} --yes --follow --settle 1s`);
+    await ichor(`cluster register lab --dir prod -n ${managed.store.namespace} --yes`);
+    await managed.operations.delete('rotate');
+
+    await managed.untilGone('rotate');
+    await managed.untilCondition('Drifted', 'InSync');
+    await managed.untilCondition('Ready', 'Healthy');
+  });
+});
