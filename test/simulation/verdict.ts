@@ -41,9 +41,14 @@ function isExpectedEnd({ happenings = [], expect, operator }: Scenario, result: 
 /** What does not pass by itself. After anything else Ichor must finish alone, or the operator would hide its faults. */
 const LASTING: readonly Happening['what'][] = ['restore', 'revert', 'replace', 'leave', 'lose', 'move', 'join'];
 
-function hasLastingCause({ happenings = [], controlPlanes }: Scenario, { helped = '', fired }: RunResult): boolean {
+function hasLastingCause(
+  { happenings = [], controlPlanes, spec }: Scenario,
+  { helped = '', fired }: RunResult,
+): boolean {
   if (happenings.some((each) => LASTING.includes(each.what) || ('forMs' in each && (each.forMs ?? 0) > HOUR_MS)))
     return true;
+  // With the only worker excluded, the pods of a control plane that must be drained have nowhere to go.
+  if (spec?.excludeNodes && controlPlanes === 1 && helped.endsWith('(DrainingControlPlane)')) return true;
   // Known limits: a node that heard neither request to reboot, and a worker that boots between two Talos tokens.
   if (/^reboot \S+ \(RebootOverdue\)$/.test(helped)) return fired.length > 1;
   return helped.startsWith('lend-token') && controlPlanes === 1 && happenings.some((each) => 'machine' in each);

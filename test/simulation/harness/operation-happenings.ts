@@ -92,6 +92,11 @@ function damageOtherRecord(world: World, store: SimStore, to: string, forMs: num
   const name = store.texts.has('joinrotation.yaml') ? 'joinrotation.yaml' : 'keyrotation.yaml';
   const record = store.texts.get(name);
   if (record === undefined) return;
+  // Before the start no node has its secrets, and Ichor writes a new one.
+  if (to === 'gone' && [...store.operations.values()].every(({ status }) => status.stage === 'Pending')) {
+    store.texts.delete(name);
+    return;
+  }
   store.isDamaged = true;
   if (to === 'gone') store.texts.delete(name);
   else store.texts.set(name, record.slice(0, record.length / 2));

@@ -133,7 +133,9 @@ export async function run(scenario: Scenario, options: RunOptions): Promise<RunR
   );
   if (options.aim !== undefined) aimFaults(store, faults, planned, options.aim);
   // Tests change the world through their checkers, and some of the simulator's state is keyed by the world itself.
-  const losesNodes = scenario.operator !== undefined && scenario.happenings !== undefined;
+  const losesNodes = scenario.happenings?.some(
+    ({ what }) => scenario.operator !== undefined || (what === 'join' && scenario.spec?.rotation),
+  );
   const members = losesNodes ? membersOf(world, () => store.operations.get(NAME)?.spec) : world;
   const watch = createWatch({
     world: members,

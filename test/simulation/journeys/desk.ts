@@ -71,12 +71,18 @@ export function aDesk(cluster, isFrugal) {
     );
   }
 
-  /** Runs a command. If it is refused, runs the first command that the refusal names. */
+  /** Runs a command. If it is refused, runs the first command that the refusal names, or adds the flag that it names. */
   async function follow(line, tried) {
     if (line === undefined || tried.has(line)) return false;
     tried.add(line);
     const { code, stderr } = await ichor(line);
-    if (code !== 0) await follow(commandsIn(stderr.slice(stderr.indexOf('error:')))[0], tried);
+    const refusal = code === 0 ? '' : stderr.slice(stderr.indexOf('error:'));
+    const flag = /Otherwise use (--[a-z-]+)/.exec(refusal)?.[1];
+    if (refusal.includes('Add a control plane') && (await hands({ action: 'add-control-plane', description: '' }))) {
+      await cluster.sleep(120_000);
+      tried.delete(line);
+    }
+    await follow(commandsIn(refusal)[0] ?? (flag && `${line} ${flag}`), tried);
     return true;
   }
 

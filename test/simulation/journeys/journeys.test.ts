@@ -59,14 +59,10 @@ describe('following what the CLI prints', () => {
         expect((await desk.ichor('cluster status --check --expiry-days 0')).code).toBe(0);
         expect([...violations]).toEqual([]);
         const { bundle } = await openBundle(Buffer.from(cluster.read('secrets.yaml')), { path: 'secrets.yaml' });
-        const held = world.machines().flatMap(heldBy);
+        const members = world.machines().filter((each) => !world.lost.has(each));
+        const held = members.flatMap(heldBy);
         expect(held.filter((each) => !printsOf(secretsInBundle(bundle)).includes(each))).toEqual([]);
-        expect(
-          world
-            .machines()
-            .filter(({ node }) => node?.unschedulable !== false)
-            .map(({ name }) => name),
-        ).toEqual([]);
+        expect(members.filter(({ node }) => node?.unschedulable !== false).map(({ name }) => name)).toEqual([]);
         const isAborted = /abort/.test([...story, ...world.lines.map(({ what }) => what)].join());
         if (
           story.at(-1) === 'escalation' ||

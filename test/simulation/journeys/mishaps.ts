@@ -14,10 +14,11 @@ export async function travel({ options, mishaps, copiedAt }, cluster, desk) {
   let command = `cluster rotate ${options}`;
   let hasStarted = false;
 
+  const isOver = async () => !/"phase": ?"(?!Completed)/.test((await desk.ichor('operation list -o json')).stdout);
+
   /** Starts or resumes the rotation, unless it is over. */
   async function rotateFor(ms) {
-    if (hasStarted && (await desk.ichor('operation list -o json')).stdout.match(/"phase": ?"(?!Completed)/) === null)
-      return;
+    if (hasStarted && (await isOver())) return;
     await desk.ichor(hasStarted ? 'cluster rotate' : command, ms);
     hasStarted = true;
   }
@@ -57,6 +58,8 @@ export async function travel({ options, mishaps, copiedAt }, cluster, desk) {
     },
     async 'lost-control-plane'(afterMs) {
       await rotateFor(afterMs);
+      // Ichor has no part in replacing a node between rotations.
+      if (await isOver()) return;
       loseNode(world, world.planes()[afterMs % 3]);
       await cluster.sleep(60_000);
     },

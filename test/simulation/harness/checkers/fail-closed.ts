@@ -5,8 +5,15 @@ export function failClosed(): Checker {
   let damage: { readonly at: number; readonly sent: number; readonly reboots: number } | undefined;
   return {
     property: 'S23 fail closed',
-    check({ world, faults: { log }, store }) {
-      if (!store.isDamaged) {
+    check({ world, faults: { log }, store, operation }) {
+      // Without the record of the CAs, an abort still undoes the tracks whose records are intact.
+      const hasOthers = store.texts.has('keyrotation.yaml') || store.texts.has('joinrotation.yaml');
+      const undoesOthers =
+        operation?.metadata.deletionTimestamp &&
+        operation.status.caRotation.targets.length > 0 &&
+        !store.record &&
+        hasOthers;
+      if (!store.isDamaged || undoesOthers) {
         damage = undefined;
         return undefined;
       }

@@ -9,6 +9,7 @@ import type { JoinSecrets } from '../../../../pkg/pki/index.ts';
 import type { Checker, Moment } from '../run.ts';
 import { isCompleted, wasDamaged } from './keys-replaced.ts';
 import { issuerOf, pairOf, registered } from './material.ts';
+import { othersOf } from './others.ts';
 import { revertsOf } from './reverts.ts';
 
 /** The properties of the two join tokens and the cluster identity. */
@@ -70,6 +71,8 @@ function trustdFound(): Checker {
       const { world } = moment;
       const planes = world.planes();
       if (planes.length === 1 || world.machines().some(revertsOf(moment).wasReverted)) return undefined;
+      // Someone else may take away the only one that has the worker's token so far.
+      if ([...othersOf(moment).away].some((name) => name.startsWith('cp'))) return undefined;
       // One that joins during the rotation brings whatever token it was given.
       const worker = world
         .machines()

@@ -20,7 +20,11 @@ export function restartBudget(): Checker {
         const unanswered = faults.fired.filter(({ at }) =>
           /^PATCH .*(deployments|daemonsets)/.test(faults.calls[at] ?? ''),
         ).length;
-        if (length > 2 + unanswered) return `${name} was restarted ${length} times`;
+        // A DaemonSet's rollout never finishes with an excluded node, so a new process repeats the request.
+        const repeated = moment.scenario.spec?.excludeNodes
+          ? world.lines.filter(({ what }) => / (died|overtaken)$/.test(what)).length
+          : 0;
+        if (length > 2 + unanswered + repeated) return `${name} was restarted ${length} times`;
       }
       return undefined;
     },
