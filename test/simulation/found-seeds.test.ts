@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CA_TARGETS, JOIN_TARGETS, KEY_TARGETS } from '../../api/v1alpha1/index.ts';
+import { CA_TARGETS, JOIN_TARGETS, KEY_TARGETS, TARGETS } from '../../api/v1alpha1/index.ts';
 import { MEASURED } from '../../internal/simulator/index.ts';
 import { checkersFor, run, type Scenario } from './harness/index.ts';
 import { simulations } from './one-world.ts';
@@ -173,6 +173,15 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
       ...rotation('1+1'),
       ...{ seed: 7_113, operator: 'frugal' },
       happenings: [{ at: 52_271, what: 'lose', machine: 'w1' }],
+    },
+  ],
+  [
+    'a control plane with its first config arrives after the others have removed the leaked keys',
+    'done',
+    {
+      ...rotation('3+1', TARGETS, { compromised: true }),
+      seed: 8_125,
+      happenings: [{ at: 148_342, what: 'replace', machine: 'cp2', with: 'born', forMs: 56_233 }],
     },
   ],
   [

@@ -12,7 +12,7 @@ describe('a directory that is lost in a rotation of all nine secrets on 3+1', ()
     ['Accepting, during the reboots', 4, 40_000],
     ['Issuing, after one control plane', 5],
     ['Issuing, before the worker', 7],
-    ['Rewriting', 8, 20_000],
+    ['Issuing, while the workloads restart', 8, 20_000],
     ['Dropping, after the worker dropped the Kubernetes CA', 9],
     ['Dropping, after one control plane', 10],
     ['Dropping, during the reboots', 13, 40_000],

@@ -10,6 +10,7 @@ import {
 } from '../../../pkg/machineconfig/index.ts';
 import { ciphersOf, includesCipher } from '../../rotation/keys/adopt.ts';
 import { PRUNED_KEYS_CHECK } from '../../rotation/keys/key-files.ts';
+import { hasRemovedLeakedKeys } from '../../rotation/keys/position.ts';
 import { scanCheck } from '../../rotation/keys/purged.ts';
 import { writerFor } from '../../rotation/keys/resources.ts';
 import { finalLayout, keysLost, layoutAt, needsPatch, type Position } from '../../rotation/keys/route.ts';
@@ -49,7 +50,7 @@ async function refuseIfUsed(actor: KeyActor, keys: readonly Cipher[]): Promise<v
   if (used !== undefined) throw new EffectRefusedError(`the new key cannot be withdrawn; ${used}`);
 }
 
-/** The last check before keys leave the nodes. If an object still needs one, the rotation returns to the rewrite. */
+/** The last check before keys leave the nodes. If an object still needs one, the rotation returns to the rewrite, or blocks if it cannot. */
 export async function releaseKeys(actor: KeyActor, position: Position): Promise<EffectResult> {
   const route = routeOf(actor);
   const from = position === 'Before' ? 'Add' : (KEY_STEPS[KEY_STEPS.indexOf(position) - 1] ?? position);
@@ -58,6 +59,11 @@ export async function releaseKeys(actor: KeyActor, position: Position): Promise<
     await refuseIfUsed(actor, lost);
   } else {
     const used = await objectsNeeding(actor, lost);
+    if (used !== undefined && position === 'Remove' && hasRemovedLeakedKeys(actor.context)) {
+      // The remedy needs the old key in the store, which an older copy of it lacks.
+      await saveOldKeys(actor);
+      return { found: used, patch: { unreadable: { time: nowOf(actor), message: used } } };
+    }
     if (used !== undefined) return { found: used, patch: startOf(from) };
     await saveOldKeys(actor);
   }
@@ -65,7 +71,7 @@ export async function releaseKeys(actor: KeyActor, position: Position): Promise<
     lost.length === 0
       ? 'no encryption key is removed'
       : `etcd holds 0 objects under ${lost.map(cipherLabel).join(', ')}`;
-  const scanned = passed(actor, scanCheck(position), message, { scannedAt: nowOf(actor) });
+  const scanned = passed(actor, scanCheck(position), message, { scannedAt: nowOf(actor), unreadable: undefined });
   const pruned = position === 'Before' ? undefined : await pruneOldKeys(actor);
   if (pruned === undefined) return scanned;
   const others = (scanned.patch?.evidence ?? []).filter(({ check }) => check !== PRUNED_KEYS_CHECK);

@@ -37,6 +37,13 @@ function hasSigner({ serviceAccount: change }: KeyRecord, { serviceAccount }: Co
   return serviceAccount?.issuer === signer && serviceAccount.accepted.some((key) => key === other) === overlaps;
 }
 
+/** Whether a node has removed leaked keys. It never gets them back, so the rotation cannot return to an earlier step. */
+export function hasRemovedLeakedKeys(context: KeyContext): boolean {
+  const removal = POSITIONS.indexOf('Remove');
+  const hasRemoved = (node: KeyNode): boolean => (indexesOf(context, node)[0] ?? 0) >= removal;
+  return context.observation.operation.spec.rotation?.compromised === true && context.nodes.some(hasRemoved);
+}
+
 /** The indexes in `POSITIONS` that a node's config matches. Empty if someone else changed its keys. */
 export function indexesOf(context: KeyContext, node: KeyNode): number[] {
   const found = positionsOf(context.record).flatMap((position, index) =>

@@ -8,6 +8,7 @@ import { type KeyContext, type KeyNode, keysOf, perform } from './context.ts';
 import { STEP_WORDS } from './effects.ts';
 import { whyNotLoaded } from './gates.ts';
 import { indexesOf, isAt } from './position.ts';
+import { isRetryDue } from './retry.ts';
 import { isRemoval, POSITIONS, type Position } from './route.ts';
 import { changesEncryption } from './targets.ts';
 
@@ -89,8 +90,12 @@ function changeOf(context: KeyContext, node: KeyNode, goal: Position): Change | 
   };
 }
 
-function release({ record, shared, status }: KeyContext, position: Position): Decision | undefined {
+function release(context: KeyContext, position: Position): Decision | undefined {
+  const { record, shared, status } = context;
   if (record?.encryption === undefined || !(isRemoval(position) || position === 'Before')) return undefined;
   if (elapsedSince(shared, status.scannedAt) < SCAN_VALID_MS) return undefined;
+  const { unreadable } = status;
+  if (unreadable?.message !== undefined && position === 'Remove' && !isRetryDue(context, unreadable, SCAN_VALID_MS))
+    return blockedBy({ reason: 'ObjectUnreadable', message: unreadable.message });
   return perform({ kind: 'release-keys', position }, position === 'Before' ? 'Reverting' : 'VerifyingKeys');
 }

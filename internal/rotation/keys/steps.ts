@@ -13,7 +13,7 @@ import { hold } from '../hold.ts';
 import { acting, firstOf, type KeyContext, type KeyRule, perform } from './context.ts';
 import { STEP_WORDS } from './effects.ts';
 import { kmsKeyShared } from './kms.ts';
-import { indexesOf, positionsOf } from './position.ts';
+import { hasRemovedLeakedKeys, indexesOf, positionsOf } from './position.ts';
 import { purged } from './purged.ts';
 import { rewritten } from './rewritten.ts';
 import { ROLLOUT_REASONS, UNVERIFIED } from './rollout.ts';
@@ -109,7 +109,8 @@ function moveTo(step: KeyStep, patch: StatusPatch = {}): Act {
 /**
  * The step that the nodes' configs call for, or `undefined` if they are too far apart. Nodes are ahead of the status
  * after the store was restored, and behind it after a node was. In both cases, a removal that is not complete starts
- * again from the step before it, because objects may have been written with the old key since.
+ * again from the step before it, because objects may have been written with the old key since. The removal of
+ * leaked keys only goes forward.
  */
 export function stepOfNodes(context: KeyContext): KeyStep | undefined {
   const indexes = context.nodes.map((node) => indexesOf(context, node));
@@ -117,6 +118,8 @@ export function stepOfNodes(context: KeyContext): KeyStep | undefined {
   const furthest = Math.max(...indexes.map((each) => Math.min(...each)));
   const recorded = POSITIONS.indexOf(context.step);
   const stepAt = (index: number): KeyStep | undefined => KEY_STEPS[index - 1];
+  const isFirstRemoval = stepAt(Math.max(furthest, recorded)) === 'Remove';
+  if (isFirstRemoval && hasRemovedLeakedKeys(context)) return 'Remove';
   if (furthest <= recorded) return stepAt(isRemoval(context.step) && slowest < recorded - 1 ? recorded - 1 : recorded);
   const isUnfinished = isRemoval(stepAt(furthest)) && slowest < furthest;
   const found = isUnfinished ? furthest - 1 : furthest;
