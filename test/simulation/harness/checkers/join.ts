@@ -9,7 +9,7 @@ import type { JoinSecrets } from '../../../../pkg/pki/index.ts';
 import type { Checker, Moment } from '../run.ts';
 import { isCompleted, wasDamaged } from './keys-replaced.ts';
 import { issuerOf, pairOf, registered } from './material.ts';
-import { othersOf } from './others.ts';
+import { isAnyPlaneRemoved, isAnyPlaneSetBack } from './others.ts';
 import { revertsOf } from './reverts.ts';
 
 /** The properties of the two join tokens and the cluster identity. */
@@ -72,7 +72,7 @@ function trustdFound(): Checker {
       const planes = world.planes();
       if (planes.length === 1 || world.machines().some(revertsOf(moment).wasReverted)) return undefined;
       // Someone else may take away the only one that has the worker's token so far.
-      if ([...othersOf(moment).away].some((name) => name.startsWith('cp'))) return undefined;
+      if (isAnyPlaneRemoved(moment)) return undefined;
       // One that joins during the rotation brings whatever token it was given.
       const worker = world
         .machines()
@@ -92,7 +92,7 @@ function tokensRefusedFirst(): Checker {
       const issuing = (['talos', 'kubernetes'] as const).find((ca) =>
         planes.some((plane) => issuerOf(plane, ca) === pairOf(moment, ca).new),
       );
-      if (issuing === undefined) return undefined;
+      if (issuing === undefined || isAnyPlaneSetBack(moment)) return undefined;
       const targets = targetsOf(moment);
       if (targets.includes('bootstrap-token') && hasBootstrapSecret(world, inBundle(world.bundle, 'bootstrap-token')))
         return `the new ${issuing} CA issues while the old bootstrap token is valid`;

@@ -20,7 +20,10 @@ export function oneGate(): Checker {
   return {
     property: 'S11 one gate',
     check(moment) {
-      for (const name of rebooting) if (moment.world.find(name)?.isRebooting !== true) rebooting.delete(name);
+      for (const name of rebooting) {
+        const machine = moment.world.find(name);
+        if (machine?.isRebooting !== true || moment.world.lost.has(machine)) rebooting.delete(name);
+      }
       return reboots.look(moment);
     },
   };

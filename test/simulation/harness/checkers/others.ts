@@ -41,6 +41,16 @@ export function isAnyPlaneSetBack(moment: Moment): boolean {
   return setBack.size > 0 && moment.world.planes().some(({ name }) => setBack.has(name));
 }
 
+/** Whether someone has destroyed, removed or replaced a control plane by now. */
+export function isAnyPlaneRemoved({ scenario: { happenings = [] }, world }: Moment): boolean {
+  return happenings.some(
+    (each) =>
+      ['lose', 'leave', 'replace'].includes(each.what) &&
+      nameOf(each)?.startsWith('cp') &&
+      each.at <= world.clock.monotonic(),
+  );
+}
+
 const watches = new WeakMap<World, Watch>();
 
 const TAKES_AWAY: readonly Happening['what'][] = [

@@ -41,9 +41,13 @@ export function awaitedPods({ world, operation }: Moment): SimPod[] {
 export function oldCaDistrusted(): Checker {
   /** The `ca.crt` that each pod read at its start. */
   const loaded = new Map<string, string>();
-  const applies = ({ scenario: { spec, targets }, world }: Moment, reverts: Reverts): boolean =>
+  const applies = (
+    { scenario: { spec, targets, happenings = [] }, operation, world }: Moment,
+    reverts: Reverts,
+  ): boolean =>
     spec?.rotation?.compromised === true &&
-    spec.restartWorkloads === 'Rolling' &&
+    (operation?.spec ?? spec).restartWorkloads === 'Rolling' &&
+    !happenings.some((each) => each.what === 'replace' && each.with === 'born' && each.machine.startsWith('cp')) &&
     targets.includes('kubernetes') &&
     !world.planes().some(reverts.wasReverted);
   const trusts = (uid: string, ca: Fingerprint): boolean => printsIn(loaded.get(uid) ?? '').includes(ca);
