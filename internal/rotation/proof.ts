@@ -129,6 +129,12 @@ export function hasPreviousApiServer(
   );
 }
 
+/** Whether the node still runs the kubelet or the API server that its last apply should have replaced. */
+export function awaitsRestart(context: Context, machine: KnownMachine): boolean {
+  const applied = lastApply(context, machine);
+  return applied !== undefined && (isSameKubelet(machine, applied) || hasPreviousApiServer(machine, applied));
+}
+
 /** The kubelet reads its static pods every 20 s, and gives the previous one 30 s to end. */
 const RESTART_DUE_MS = 90_000;
 

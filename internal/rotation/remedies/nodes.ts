@@ -4,7 +4,7 @@ import { type Context, controlPlanes, isKnown } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 import { changesTrustdToken } from '../join/targets.ts';
 import type { MachineObservation } from '../observation.ts';
-import { unproved } from '../proof.ts';
+import { awaitsRestart, unproved } from '../proof.ts';
 import {
   exclude,
   forReturned,
@@ -114,6 +114,7 @@ function suspects(context: Context): MachineObservation[] {
     ...machines.filter(({ name }) => name === context.status.etcdRebooting),
     ...controlPlanes(context).filter(({ apiServer }) => apiServer?.known !== true || !apiServer.value.ready),
     ...machines.filter(isKnown).filter((each) => isVerifying && !isBehind(context, each) && unproved(context, each)),
+    ...machines.filter(isKnown).filter((each) => !isVerifying && awaitsRestart(context, each)),
     ...machines.filter(({ node }) => node.known && node.value?.ready === false),
   ];
   return [...new Set(found)].slice(0, MOST_SUSPECTS);
