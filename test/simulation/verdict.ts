@@ -34,6 +34,9 @@ function isExpectedEnd({ happenings = [], expect, operator }: Scenario, result: 
   if (expect !== undefined) return end === expect && (operation?.status.message ?? '') !== '';
   // A violation is already reported.
   if (end === 'done' || end === 'broken') return true;
+  // Only a person can judge an object that a webhook has changed.
+  const isMutated = happenings.some((each) => 'is' in each && each.is === 'mutated');
+  if (end === 'blocked' && isMutated && operation?.status.reason === 'ObjectChanged') return true;
   if (end === 'blocked') return operator === 'none' || isEtcdDestroyed(happenings, world);
   return end === 'gone' && (happenings.some(({ what }) => what === 'delete') || /operation abort/.test(helped ?? ''));
 }
