@@ -64,8 +64,9 @@ function holdKeyFiles(world: World, machine: SimMachine, forMs: number): void {
   world.clock.schedule(forMs, () => {
     server.staleKeyFiles = undefined;
     if (server.config === machine.config) return;
-    // A known limit: the next API server has the right keys, and Talos restarts it once more all the same.
-    if (!server.isRunning) noteForeignRestart(world, machine);
+    // A known limit: an API server that is starting, or that differs only in the key it signs with, looks current.
+    const looksCurrent = JSON.stringify(storageKeysOf(server.config)) === JSON.stringify(storageKeysOf(machine.config));
+    if (!server.isRunning || looksCurrent) noteForeignRestart(world, machine);
     restartStaticPods(world, machine);
   });
 }

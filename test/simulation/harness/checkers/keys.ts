@@ -70,8 +70,12 @@ function tokensRenewed(): Checker {
       if (!isDropped && servers.some(({ issuer }) => issuer === old))
         signed = { at: clock.monotonic(), wallAt: clock.now(), pods: new Set(pods.map(({ uid }) => uid)) };
       if (!isDropped || signed === undefined) return undefined;
-      // A resumed rotation has only the wall clock to go by.
-      const waitedMs = Math.max(clock.monotonic() - signed.at, clock.now() - signed.wallAt);
+      // A resumed rotation has only the wall clock to go by, and cannot tell that it was set forward.
+      const isResumed = world.lines.some(({ at, what }) => at >= (signed?.at ?? 0) && / (died|overtaken)$/.test(what));
+      const jumpedMs = (scenario.happenings ?? []).map((each) =>
+        isResumed && each.what === 'clock' && each.at < clock.monotonic() ? each.byMs : 0,
+      );
+      const waitedMs = Math.max(clock.monotonic() - signed.at + Math.max(0, ...jumpedMs), clock.now() - signed.wallAt);
       const holder = awaitedPods(moment).find(({ uid }) => signed?.pods.has(uid));
       return holder === undefined || waitedMs >= (scenario.settings?.tokenWaitLimitMs ?? RENEWAL_MS)
         ? undefined
