@@ -41,6 +41,12 @@ export function withoutKeyRotation(world: World, config: string): string {
   return theirs === undefined ? config : config.replace(textOf(theirs), textOf([bornKey(world)]));
 }
 
+/** A saved config with the keys that the person has given the control planes so far. */
+export function withKeyRotation(world: World, config: string): string {
+  const peer = world.planes().find((each) => each.isUp && each.config.includes(NEW_KEY.secret));
+  return peer === undefined ? config : config.replace(textOf([bornKey(world)]), textOf(storageKeysOf(peer.config)));
+}
+
 function bornKey({ bundle }: World): StorageKey {
   return { provider: 'secretbox', name: 'key2', secret: bundle.secretboxEncryptionSecret?.expose() ?? '' };
 }

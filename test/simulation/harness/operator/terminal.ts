@@ -8,6 +8,7 @@ import { storageKeysOf } from '../../../../internal/simulator/encryption.ts';
 import { storedObjects, storeUnder } from '../../../../internal/simulator/kube/at-rest.ts';
 import { parseCommand } from '../../../support/parse-command.ts';
 import { type Finished, onlookerInput } from '../afterwards.ts';
+import { withKeyRotation } from '../manual-key-rotation.ts';
 import { happenToOperation } from '../operation-happenings.ts';
 import type { Terminal } from './hands.ts';
 
@@ -60,7 +61,7 @@ export function createTerminal(run: Finished): Terminal {
         return writeConfiguration({ role, hostname, shape: scenario.shape ?? 'typed', bundle: store.document.bundle });
       await parseCommand(args);
       const input = { ...onlookerInput(world, store, faults), operation };
-      return (await world.clock.run(renderJoinConfig(input, born, 'its usual config'))).text;
+      return (await world.clock.run(renderJoinConfig(input, withKeyRotation(world, born), 'its usual config'))).text;
     },
   };
 }
