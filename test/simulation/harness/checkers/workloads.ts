@@ -13,7 +13,7 @@ export function restartBudget(): Checker {
     end(moment) {
       const { world, faults } = moment;
       // After a revert, pods may have started with the old CA or key again.
-      if (world.planes().some(revertsOf(moment).wasReverted)) return undefined;
+      if (world.planes().some(revertsOf(moment).wasReverted) || bringsOldPlane(moment.scenario)) return undefined;
       const restarts = world.lines.flatMap(({ what }) => /^(coredns|web|kube-proxy) restarted$/.exec(what)?.[1] ?? []);
       for (const [name, { length }] of Map.groupBy(restarts, (each) => each)) {
         // A request without an answer is repeated, and both may take effect.
@@ -31,6 +31,11 @@ export function restartBudget(): Checker {
   };
 }
 
+/** Whether a control plane is replaced by one with the first config, which has the same effect as a revert. */
+function bringsOldPlane({ happenings = [] }: Moment['scenario']): boolean {
+  return happenings.some((each) => each.what === 'replace' && each.with === 'born' && each.machine.startsWith('cp'));
+}
+
 /** The pods that Ichor answers for: those that are not ending, on nodes that are not excluded. */
 export function awaitedPods({ world, operation }: Moment): SimPod[] {
   const { excludeNodes = [] } = operation?.spec ?? {};
@@ -41,13 +46,10 @@ export function awaitedPods({ world, operation }: Moment): SimPod[] {
 export function oldCaDistrusted(): Checker {
   /** The `ca.crt` that each pod read at its start. */
   const loaded = new Map<string, string>();
-  const applies = (
-    { scenario: { spec, targets, happenings = [] }, operation, world }: Moment,
-    reverts: Reverts,
-  ): boolean =>
+  const applies = ({ scenario, scenario: { spec, targets }, operation, world }: Moment, reverts: Reverts): boolean =>
     spec?.rotation?.compromised === true &&
     (operation?.spec ?? spec).restartWorkloads === 'Rolling' &&
-    !happenings.some((each) => each.what === 'replace' && each.with === 'born' && each.machine.startsWith('cp')) &&
+    !bringsOldPlane(scenario) &&
     targets.includes('kubernetes') &&
     !world.planes().some(reverts.wasReverted);
   const trusts = (uid: string, ca: Fingerprint): boolean => printsIn(loaded.get(uid) ?? '').includes(ca);
