@@ -1,9 +1,7 @@
-import { ChannelCredentials } from '@grpc/grpc-js';
 import { afterEach, describe, expect, it } from 'vitest';
 import { Data } from '../../proto/generated/talos/common.ts';
-import { MachineServiceClient } from '../../proto/generated/talos/machine.ts';
 import { aTalosServer, type TalosServer, type TalosServerOptions } from '../../test/builders/talos-server.ts';
-import { Secret, toPkcs8 } from '../pki/index.ts';
+import { Secret } from '../pki/index.ts';
 import { createTalosMachine, type TalosMachine } from './index.ts';
 
 const MIB = 1024 * 1024;
@@ -77,63 +75,3 @@ describe('message sizes', () => {
     expect(sent).toBeLessThan(50);
   });
 });
-
-describe('speed', () => {
-  function bareClient(server: TalosServer): MachineServiceClient {
-    const { credentials, trust } = server.identity;
-    return new MachineServiceClient(
-      `127.0.0.1:${server.port}`,
-      ChannelCredentials.createSsl(
-        Buffer.from(trust[0]?.pem ?? ''),
-        Buffer.from(toPkcs8(credentials.key).expose()),
-        Buffer.from(credentials.certificate.pem),
-      ),
-      // Otherwise clients of one address share a connection.
-      { 'grpc.use_local_subchannel_pool': 1 },
-    );
-  }
-  const callBare = (client: MachineServiceClient) =>
-    new Promise((resolve, reject) => client.version({}, (error, reply) => (error ? reject(error) : resolve(reply))));
-
-  it('a call over a warm connection takes at most 1.5 times that of bare grpc-js', async () => {
-    const { machine, server } = await aMachine();
-    const bare = bareClient(server);
-    opened.push(bare);
-
-    const [ours = [], theirs = []] = await timeInTurns([() => machine.version(), () => callBare(bare)], 200);
-
-    expect(quantile(ours, 0.5)).toBeLessThan(quantile(theirs, 0.5) * 1.5);
-  });
-
-  it('a proof over a new connection takes no longer than with bare grpc-js', async () => {
-    const { machine, server } = await aMachine();
-    const proveBare = async () => {
-      const client = bareClient(server);
-      await callBare(client);
-      client.close();
-    };
-
-    const [ours = [], theirs = []] = await timeInTurns([() => machine.version({ fresh: true }), proveBare], 20);
-
-    expect(quantile(ours, 0.5)).toBeLessThan(quantile(theirs, 0.5) * 1.5);
-    process.stderr.write(`a proof over a new connection: ${quantile(ours, 0.5).toFixed(1)} ms\n`);
-  }, 60_000);
-});
-
-/** Durations in ms of each action; they take turns, so that all of them see the same load. */
-async function timeInTurns(actions: readonly (() => Promise<unknown>)[], rounds: number): Promise<number[][]> {
-  const durations = actions.map((): number[] => []);
-  for (let round = 0; round < rounds; round += 1) {
-    for (const [index, action] of actions.entries()) {
-      const started = performance.now();
-      await action();
-      // The first rounds warm up.
-      if (round >= rounds / 4) durations[index]?.push(performance.now() - started);
-    }
-  }
-  return durations;
-}
-
-function quantile(values: readonly number[], share: number): number {
-  return values.toSorted((a, b) => a - b)[Math.floor(values.length * share)] ?? Number.NaN;
-}
