@@ -72,7 +72,9 @@ describe('a reading that fails is no answer', () => {
     ['a machine without a Node', { what: 'talos-view', is: 'refused', of: 'w2', at: 0, forMs: 120_000 }],
     ['one that answered a moment ago', { what: 'power-loss', machine: 'w2', at: 10_000, forMs: 120_000 }],
   ])('of %s', async (_what, happening) => {
-    const result = await simulate(brisk('3+2', ['talos'], { standalone: ['w2'], happenings: [happening] }));
+    const result = await simulate(
+      brisk('3+2', ['talos'], { standalone: ['w2'], happenings: [happening], expect: 'blocked' }),
+    );
 
     expect(result.operation?.status).toMatchObject({ stage: 'Pending', reason: 'MachineListIncomplete' });
   });

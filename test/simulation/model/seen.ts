@@ -65,7 +65,7 @@ function seeProcesses(moment: Moment, machine: SimMachine, pair: Pair): Omit<See
     config,
     took: machine.isUp ? stageOf(machine.taken.etcd, pair) : config,
     pool: hasEtcd ? poolOf(plane?.etcd.pool ?? [], pair) : POOL.none,
-    apiPool: hasApi ? poolOf(plane?.apiServer.etcdPool ?? [], pair) : POOL.none,
+    apiPool: hasApi ? poolOf(apiPoolOf(machine), pair) : POOL.none,
   };
 }
 
@@ -84,11 +84,27 @@ function phaseOf({ world }: Moment, machine: SimMachine): Machine['phase'] {
   const now = world.clock.monotonic();
   const runs = (process: { readonly isRunning: boolean; readonly readyAt: number } | undefined): boolean =>
     process?.isRunning === true && now >= process.readyAt;
-  if (plane?.etcd.isRunning !== true) return plane?.apiServer.isRunning === true ? PHASE.etcdDown : PHASE.booting;
-  if (plane.podsDue && plane.apiServer.isRunning) return PHASE.due;
-  const isWell = runs(plane.apiServer) && runs(kubelet) && node?.bootId === machine.bootId;
+  const isStopped = isStoppedFirst(machine);
+  const hasApi = isStopped || plane?.apiServer.isRunning === true;
+  if (plane?.etcd.isRunning !== true) return hasApi ? PHASE.etcdDown : PHASE.booting;
+  if (plane.podsDue && hasApi) return PHASE.due;
+  const isWell = (isStopped || runs(plane.apiServer)) && runs(kubelet) && node?.bootId === machine.bootId;
   if (isWell) return PHASE.serving;
-  return plane.apiServer.isRunning ? PHASE.starting : PHASE.podsDown;
+  return hasApi ? PHASE.starting : PHASE.podsDown;
+}
+
+/** The model has no step for the stop before an apply or a reboot, so that API server counts as unchanged until its pod ends. */
+function isStoppedFirst({ plane }: SimMachine): boolean {
+  const { pod, instance, readyAt } = plane?.apiServer ?? {};
+  return pod !== undefined && (instance !== pod || readyAt === Number.POSITIVE_INFINITY);
+}
+
+const poolsBeforeStop = new WeakMap<SimMachine, readonly Fingerprint[]>();
+
+function apiPoolOf(machine: SimMachine): readonly Fingerprint[] {
+  const pool = machine.plane?.apiServer.etcdPool ?? [];
+  if (!isStoppedFirst(machine)) poolsBeforeStop.set(machine, pool);
+  return poolsBeforeStop.get(machine) ?? pool;
 }
 
 /** The stage that a configuration of etcd's CA stands at: who signs, and who else is in the bundle. */

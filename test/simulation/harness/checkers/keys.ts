@@ -2,10 +2,11 @@ import { isAtLeast } from '../../../../api/v1alpha1/index.ts';
 import { isApiServerReady, type SimMachine } from '../../../../internal/simulator/index.ts';
 import { isInForeignRestart } from '../foreign-restarts.ts';
 import type { Checker, Moment } from '../run.ts';
+import { skippedMs } from './clock-jumps.ts';
 import { keysReplaced, keysRestored } from './keys-replaced.ts';
 import { othersOf } from './others.ts';
 import { revertsOf } from './reverts.ts';
-import { awaitedPods } from './workloads.ts';
+import { awaitedPods, bringsOldPlane } from './workloads.ts';
 
 /** The properties of the encryption key and the service-account key. */
 export const KEY_TRACK_CHECKERS: readonly (() => Checker)[] = [
@@ -70,12 +71,8 @@ function tokensRenewed(): Checker {
       if (!isDropped && servers.some(({ issuer }) => issuer === old))
         signed = { at: clock.monotonic(), wallAt: clock.now(), pods: new Set(pods.map(({ uid }) => uid)) };
       if (!isDropped || signed === undefined) return undefined;
-      // A resumed rotation has only the wall clock to go by, and cannot tell that it was set forward.
-      const isResumed = world.lines.some(({ at, what }) => at >= (signed?.at ?? 0) && / (died|overtaken)$/.test(what));
-      const jumpedMs = (scenario.happenings ?? []).map((each) =>
-        isResumed && each.what === 'clock' && each.at < clock.monotonic() ? each.byMs : 0,
-      );
-      const waitedMs = Math.max(clock.monotonic() - signed.at + Math.max(0, ...jumpedMs), clock.now() - signed.wallAt);
+      // A resumed rotation has only the wall clock to go by.
+      const waitedMs = Math.max(clock.monotonic() - signed.at + skippedMs(moment), clock.now() - signed.wallAt);
       const holder = awaitedPods(moment).find(({ uid }) => signed?.pods.has(uid));
       return holder === undefined || waitedMs >= (scenario.settings?.tokenWaitLimitMs ?? RENEWAL_MS)
         ? undefined
@@ -94,11 +91,12 @@ export function oneRestart(): Checker {
     property: 'S2 one API server at a time',
     check(moment) {
       const { world } = moment;
-      const [{ away }, reverts] = [othersOf(moment), revertsOf(moment)];
+      const [{ away, setBack }, reverts] = [othersOf(moment), revertsOf(moment)];
       const down = world
         .planes()
         .filter((machine) => world.etcd.isHealthy(machine) && !isApiServerReady(world, machine))
         .filter((machine) => !away.has(machine.name) && !reverts.isHarmed(machine))
+        .filter((machine) => !setBack.has(machine.name) || !bringsOldPlane(moment.scenario))
         .filter((machine) => !isInForeignRestart(world, machine));
       return down.length > 1
         ? `the API servers of ${down.map(({ name }) => name).join(' and ')} are both down`

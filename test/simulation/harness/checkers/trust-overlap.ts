@@ -2,6 +2,7 @@ import type { SimMachine } from '../../../../internal/simulator/machine.ts';
 import { prints } from '../../../../internal/simulator/material.ts';
 import { isListening, servingIssuer } from '../../../../internal/simulator/transitions.ts';
 import type { Checker, Moment } from '../run.ts';
+import { skippedMs } from './clock-jumps.ts';
 import { isAnyPlaneSetBack, type Others, othersOf } from './others.ts';
 
 /** S1: whoever must verify a certificate that is shown anywhere accepts its issuer, over a new connection, at every instant. */
@@ -46,7 +47,7 @@ function createExtensionServer(): (moment: Moment, others: Others) => string | u
   let trusted: readonly string[] = [];
   let readAt = Number.NEGATIVE_INFINITY;
   return ({ world, scenario }, { setBack }) => {
-    const settleMs = scenario.settings?.aggregatorSettleMs ?? 120_000;
+    const settleMs = (scenario.settings?.aggregatorSettleMs ?? 120_000) - skippedMs({ world, scenario });
     const map = world.kubernetes.authentication;
     if (map !== undefined && world.clock.monotonic() - readAt >= settleMs - REREAD_MARGIN_MS) {
       trusted = prints(map.requestheader);

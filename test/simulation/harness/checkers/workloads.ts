@@ -32,7 +32,7 @@ export function restartBudget(): Checker {
 }
 
 /** Whether a control plane is replaced by one with the first config, which has the same effect as a revert. */
-function bringsOldPlane({ happenings = [] }: Moment['scenario']): boolean {
+export function bringsOldPlane({ happenings = [] }: Moment['scenario']): boolean {
   return happenings.some((each) => each.what === 'replace' && each.with === 'born' && each.machine.startsWith('cp'));
 }
 
