@@ -49,15 +49,19 @@ export async function uncordonNode(
   request: CordonRequest,
   options: CallOptions = {},
 ): Promise<UncordonResult> {
+  let wasOpen = false;
   try {
     return await onLatest(client, request.node, options, async (node) => {
       if (node.metadata.annotations?.[CORDONED_BY] !== request.owner) return 'not-ours';
+      // Cordoned again since the first write, as by a process that has taken the operation over.
+      if (wasOpen && node.spec.unschedulable === true) return 'not-ours';
       const to = { doing: 'uncordon', unschedulable: null };
       // The note goes last: admission may keep the cordon, and one without a note is somebody else's for ever.
       const open =
         node.spec.unschedulable === true
           ? await patchNode(client, node, { ...to, annotation: request.owner }, options)
           : node;
+      wasOpen = true;
       await patchNode(client, open, { ...to, annotation: null }, options);
       return 'uncordoned';
     });
