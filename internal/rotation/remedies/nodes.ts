@@ -112,6 +112,7 @@ function suspects(context: Context): MachineObservation[] {
   const found = [
     ...controlPlanes(context).filter((machine) => !hasHealthyEtcd(machine)),
     ...machines.filter(({ name }) => name === context.status.etcdRebooting),
+    ...machines.filter(({ talos }) => talos.known && talos.value.etcdRestart?.isDue),
     ...controlPlanes(context).filter(({ apiServer }) => apiServer?.known !== true || !apiServer.value.ready),
     ...machines.filter(isKnown).filter((each) => isVerifying && !isBehind(context, each) && unproved(context, each)),
     ...machines.filter(isKnown).filter((each) => !isVerifying && awaitsRestart(context, each)),
