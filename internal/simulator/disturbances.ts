@@ -1,4 +1,4 @@
-import type { SimMachine } from './machine.ts';
+import { bump, type SimMachine } from './machine.ts';
 import { prints } from './material.ts';
 import { storeConfiguration } from './transitions.ts';
 import type { World } from './world.ts';
@@ -21,11 +21,13 @@ export function stopEtcd(world: World, { plane }: SimMachine): void {
 }
 
 /** etcd is started again, and reads its trust and arguments as at every start. */
-export function startEtcd(world: World, { plane, taken, others }: SimMachine): void {
+export function startEtcd(world: World, machine: SimMachine): void {
+  const { plane, taken, others } = machine;
   if (plane === undefined) return;
   plane.etcd.isRunning = true;
   plane.etcd.pool = prints(taken.etcd?.bundle ?? []);
   plane.etcd.startedWith = others?.etcd;
+  bump(machine, 'EtcdServiceSpec');
   world.etcd.update();
 }
 

@@ -50,6 +50,8 @@ function hasLastingCause(
 ): boolean {
   if (happenings.some((each) => LASTING.includes(each.what) || ('forMs' in each && (each.forMs ?? 0) > HOUR_MS)))
     return true;
+  // A key rotation waits for an upgrade that has reached only some control planes.
+  if (happenings.some(({ what }) => what === 'upgrade') && helped.endsWith('(MembershipChanged)')) return true;
   // With the only worker excluded, the pods of a control plane that must be drained have nowhere to go.
   if (spec?.excludeNodes && controlPlanes === 1 && helped.endsWith('(DrainingControlPlane)')) return true;
   // Known limits: a node that heard neither request to reboot, and a worker that boots between two Talos tokens.

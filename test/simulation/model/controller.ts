@@ -54,10 +54,13 @@ function rebooting(state: State, { rules }: Model): readonly Decision[] {
   const { marker } = state;
   const machine = machineAt(state, marker);
   if (!isKnown(machine)) return [];
-  const isReady = isWhole(state) && isLoaded(state, { isBehindAsked: !rules.passNotWaitedFor });
+  const hasFiles = isLoaded(state, { isBehindAsked: !rules.passNotWaitedFor });
+  const isReady = hasFiles && isWhole(state);
   if (state.markerHere) return rules.retry && (isReady || !rules.gateBeforeRetry) ? [decide(DOING.retry, marker)] : [];
   if (stagesBehind(state, machine) > 0) return rules.rearm ? [decide(DOING.back, marker)] : [];
-  return isReady || !rules.gateAfterReboot ? [decide(DOING.back, marker)] : [];
+  // A node that is two stages behind gets its config only after the marker is released.
+  const isBack = hasFiles && isWhole(state, (each) => stagesBehind(state, each) > 1);
+  return isBack || !rules.gateAfterReboot ? [decide(DOING.back, marker)] : [];
 }
 
 function ofStage(state: State, model: Model): readonly Decision[] {

@@ -25,7 +25,7 @@ const FOUND: readonly Followed[] = [
       ],
     },
     // The second reboot of cp2 is asked for while it takes seven minutes to go down.
-    scenarios: [{ ...SLOW, faults: [{ at: 25, outcome: 'refused' }] }],
+    scenarios: [{ ...SLOW, faults: [{ at: 27, outcome: 'refused' }] }],
   },
   {
     mutant: {

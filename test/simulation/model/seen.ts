@@ -78,7 +78,7 @@ function runsApiServer(phase: Machine['phase']): boolean {
 }
 
 function phaseOf({ world }: Moment, machine: SimMachine): Machine['phase'] {
-  const { plane, kubelet, node } = machine;
+  const { plane, node } = machine;
   if (!machine.isUp) return PHASE.down;
   if (machine.isRebooting) return PHASE.stopping;
   const now = world.clock.monotonic();
@@ -88,7 +88,7 @@ function phaseOf({ world }: Moment, machine: SimMachine): Machine['phase'] {
   const hasApi = isStopped || plane?.apiServer.isRunning === true;
   if (plane?.etcd.isRunning !== true) return hasApi ? PHASE.etcdDown : PHASE.booting;
   if (plane.podsDue && hasApi) return PHASE.due;
-  const isWell = (isStopped || runs(plane.apiServer)) && runs(kubelet) && node?.bootId === machine.bootId;
+  const isWell = (isStopped || runs(plane.apiServer)) && node?.bootId === machine.bootId;
   if (isWell) return PHASE.serving;
   return hasApi ? PHASE.starting : PHASE.podsDown;
 }
