@@ -133,6 +133,6 @@ export const WRONG_WORLDS: readonly WrongWorld[] = [
     edits: [
       edit('internal/rotation/stages.ts', 'Finalizing: [saved, finalRollout,', 'Finalizing: [finalRollout, saved,'),
     ],
-    shows: /recorded replace-bundle in Finalizing, replayed remove-root-ca-bundle in Finalizing/,
+    shows: /recorded replace-bundle in Finalizing, replayed restart-apid w1 in Finalizing/,
   },
 ];
