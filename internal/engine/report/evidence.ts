@@ -2,6 +2,7 @@ import { REQUESTED_BY_ANNOTATION, type TalosOperation } from '../../../api/v1alp
 import { apidFailures } from '../../rotation/ca/stages/apid-restarted.ts';
 import { oldCredentialUse } from '../../rotation/clients/report.ts';
 import { leftOutNote } from '../../rotation/excluded.ts';
+import { changesSigner } from '../../rotation/keys/targets.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import type { Evidence } from '../../store/evidence.ts';
 import { confirmationsOf } from './confirmations.ts';
@@ -91,7 +92,9 @@ function gapsOf({ spec, status }: TalosOperation): string[] {
       `Workloads that were not restarted may still trust the old Kubernetes CA (${total} in total): ${owners.join(', ')}.`,
     apid !== undefined && `${apid}.`,
     retainKeys > 0 && `Previous encryption keys stay on the control planes for reading (up to ${retainKeys}).`,
-    oldTokens === 'Invalidate' && 'The rotation did not wait for clients to stop using old service account tokens.',
+    oldTokens === 'Invalidate' &&
+      changesSigner(status.keyRotation?.targets ?? []) &&
+      'The rotation did not wait for clients to stop using old service account tokens.',
     retiredNodes.length > 0 && `Retired nodes may still hold the old keys on disk: ${retiredNodes.join(', ')}.`,
   ].filter((gap) => gap !== false);
 }
