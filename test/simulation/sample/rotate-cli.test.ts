@@ -109,7 +109,9 @@ describe('ichor cluster rotate', () => {
     const plan = exited(await ichor('cluster rotate --all --compromised --dry-run'));
     const verbose = exited(await ichor('cluster rotate --all --compromised --dry-run --verbose'));
 
-    expect(plan).toMatch(/is yours:.*Who is cut off:.*6 to 9 reboots.*Point of no return: Issuing.*except talos-token/s);
+    expect(plan).toMatch(
+      /is yours:.*Who is cut off:.*6 to 9 reboots.*Point of no return: Issuing.*except talos-token/s,
+    );
     expect(plan).not.toMatch(/talos\.dev|PodDisruptionBudget|metrics-server/);
     expect(verbose).toMatch(/talos\.dev.*PodDisruptionBudget/s);
     expect(verbose.match(/Point of no return|no reboot|No node reboots/g)).toEqual(['Point of no return']);
