@@ -2,7 +2,7 @@ import type { TalosOperation } from '../../api/v1alpha1/index.ts';
 import { type Explanation, explain } from '../rotation/ca/explain.ts';
 import { DEFAULT_SETTINGS } from '../rotation/context.ts';
 import { decide } from '../rotation/decide.ts';
-import { blockedBy, type Decision } from '../rotation/decision.ts';
+import { blockedBy, type Decision, retriesBlock } from '../rotation/decision.ts';
 import { remediesOf } from '../rotation/remedies/index.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { isUnderWay } from './operations.ts';
@@ -18,11 +18,11 @@ export interface Diagnosis {
   };
 }
 
-/** A new process waits out the grace period again, and retries a drain. The status knows that neither has helped. */
+/** A new process waits out the grace period again, and retries the step. The status knows that neither has helped. */
 function stillBlocked({ status }: TalosOperation, decision: Decision): Decision {
   const wasBlocked = status.phase === 'Paused' && status.reason !== 'PausedByUser';
-  const isUndecided = decision.kind === 'wait' || (decision.kind === 'act' && decision.effect.kind === 'drain');
-  return wasBlocked && isUndecided && decision.reason === status.reason ? blockedBy(decision) : decision;
+  const waitsAgain = wasBlocked && decision.kind === 'wait' && decision.reason === status.reason;
+  return waitsAgain || retriesBlock(status, decision) ? blockedBy(decision) : decision;
 }
 
 /** Explains what the engine would do now. Falls back to the stored status without a view, or if the cluster cannot be read. */

@@ -7,6 +7,7 @@ import type {
   KeyTarget,
   OperationCondition,
   OperationStage,
+  OperationStatus,
   Reason,
   Remedies,
   RepairStatus,
@@ -121,6 +122,8 @@ export type Decision =
       readonly effect: Effect;
       readonly reason: Reason;
       readonly message: string;
+      /** Another try of a step that has failed or is late. It does not end a block. */
+      readonly isRetry?: true;
       /** Sent after `mark` is written, and before the effect. */
       readonly stop?: ApiServerStop;
       /** Written durably before the effect. */
@@ -189,4 +192,9 @@ export function waitOut(blocker: Blocker, leftMs: number): Decision {
 /** A stop that needs a person, or at least more time than anybody should watch. */
 export function blockedBy({ reason, message, remedies }: Blocker): Decision {
   return { kind: 'blocked', reason, message, ...(remedies && { remedies }), recheckAfterMs: BLOCKED_RECHECK_MS };
+}
+
+/** Whether the decision tries the step again that the operation is blocked on. That is no progress. */
+export function retriesBlock({ phase, reason }: OperationStatus, decision: Decision): boolean {
+  return decision.kind === 'act' && decision.isRetry === true && phase === 'Paused' && reason === decision.reason;
 }

@@ -1,6 +1,36 @@
 import { describe, expect, it } from 'vitest';
 import { type OperationStatus, pendingStatus } from '../../../api/v1alpha1/index.ts';
-import { isNews } from './report.ts';
+import { anObservation } from '../../../test/builders/rotation.ts';
+import { isNews, statusOf } from './report.ts';
+
+describe('the status during another try of a drain', () => {
+  const reason = 'DrainingControlPlane';
+  const remedies = [{ description: 'Relax the budget.' }];
+  function statusAfter(phase, decision) {
+    const observation = anObservation({ targets: ['etcd'], stage: 'Accepting' });
+    const status = { ...observation.operation.status, phase, reason, message: 'cp1: 2 pods to evict', remedies };
+    return statusOf({
+      operation: { ...observation.operation, status },
+      decision: { kind: 'act', effect: { kind: 'drain', machine: 'cp1' }, reason, message: 'cp1: 1 pod', ...decision },
+      observation,
+      patch: undefined,
+    });
+  }
+
+  it('stays blocked and keeps its remedies, even if the message has changed', () => {
+    expect(statusAfter('Paused', { isRetry: true })).toMatchObject({ phase: 'Paused', remedies });
+  });
+
+  it.each([
+    ['the drain is not late', 'Paused', {}],
+    ['it was not blocked before', 'InProgress', { isRetry: true }],
+    ['it was blocked on something else', 'Paused', { isRetry: true, reason: 'EvacuationHookRefused' }],
+  ])('is in progress if %s', (_when, phase, decision) => {
+    const status = statusAfter(phase, decision);
+
+    expect([status.phase, status.remedies]).toEqual(['InProgress', undefined]);
+  });
+});
 
 describe('what is worth a write of the status', () => {
   const status: OperationStatus = {

@@ -8,7 +8,7 @@ import {
   TalosOperation,
 } from '../../../api/v1alpha1/index.ts';
 import { bounded } from '../../rotation/clients/summary.ts';
-import type { Decision, StatusPatch } from '../../rotation/decision.ts';
+import { type Decision, retriesBlock, type StatusPatch } from '../../rotation/decision.ts';
 import { merged } from '../../rotation/merged.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { remediesOf } from '../../rotation/remedies/index.ts';
@@ -76,16 +76,6 @@ const KEPT_ELSEWHERE: Readonly<Record<TalosOperation['spec']['type'], object>> =
 };
 
 const CA_STATUS = TalosOperation.shape.status.shape.caRotation;
-
-/** Another try of the step that the operation is blocked on, such as an eviction that a budget refuses, is no progress. */
-function retriesBlock({ phase, reason, message }: OperationStatus, decision: Decision): boolean {
-  return (
-    decision.kind === 'act' &&
-    phase === 'Paused' &&
-    reason === decision.reason &&
-    saysTheSame(message, decision.message)
-  );
-}
 
 function isBlocked(status: OperationStatus, decision: Decision): boolean {
   return decision.kind === 'blocked' || retriesBlock(status, decision);

@@ -86,7 +86,7 @@ describe('before a control plane is cordoned for its reboot', () => {
         'cp1: /opt/storage evacuate is not done yet: exit code 75: 3 volumes left; expected it to be done by now',
       recheckAfterMs: 30_000,
     });
-    expect(decide(late(3_601, 30))).toMatchObject({ kind: 'act', effect: { kind: 'evacuate' } });
+    expect(decide(late(3_601, 30))).toMatchObject({ kind: 'act', effect: { kind: 'evacuate' }, isRetry: true });
   });
 
   it('is blocked where the hook failed, with its last words, and asks again by itself', () => {
@@ -101,6 +101,7 @@ describe('before a control plane is cordoned for its reboot', () => {
       kind: 'act',
       effect: { kind: 'evacuate', machine: 'cp1' },
       reason: 'EvacuationHookRefused',
+      isRetry: true,
     });
   });
 

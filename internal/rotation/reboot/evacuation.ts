@@ -56,6 +56,7 @@ function ask(context: Context, machine: string, call: Call): Decision | undefine
     kind: 'act',
     effect: { kind: call, machine },
     ...blocker,
+    ...(needsSomebody && { isRetry: true }),
     // From here on it is owed to this machine that its storage is let back, whatever the hook answers.
     mark: { ...(call === 'evacuate' ? { etcdDraining: machine } : {}), evacuation: asked },
   };

@@ -315,6 +315,7 @@ describe('a drain', () => {
       reason: 'DrainingControlPlane',
       message:
         'cp1: 1 pod to evict, including default/db-0, held by PodDisruptionBudget db; expected it to be empty by now',
+      isRetry: true,
       mark: { drainTriedAt: '2026-11-05T12:00:00.000Z' },
     });
   });

@@ -168,6 +168,7 @@ function drain(context: Context, name: string): Decision | undefined {
     kind: 'act',
     effect: { kind: 'drain', machine: name },
     ...blocker,
+    ...(isLate && { isRetry: true }),
     mark: { drainTriedAt: timestamp(context) },
   };
 }
