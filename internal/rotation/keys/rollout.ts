@@ -7,7 +7,7 @@ import type { Change, Track } from '../track.ts';
 import { type KeyContext, type KeyNode, keysOf, perform } from './context.ts';
 import { STEP_WORDS } from './effects.ts';
 import { whyNotLoaded } from './gates.ts';
-import { indexesOf, isAt } from './position.ts';
+import { hasRemovedLeakedKeys, indexesOf, isAt } from './position.ts';
 import { isRetryDue } from './retry.ts';
 import { isRemoval, POSITIONS, type Position } from './route.ts';
 import { changesEncryption } from './targets.ts';
@@ -95,7 +95,9 @@ function release(context: KeyContext, position: Position): Decision | undefined 
   if (record?.encryption === undefined || !(isRemoval(position) || position === 'Before')) return undefined;
   if (elapsedSince(shared, status.scannedAt) < SCAN_VALID_MS) return undefined;
   const { unreadable } = status;
-  if (unreadable?.message !== undefined && position === 'Remove' && !isRetryDue(context, unreadable, SCAN_VALID_MS))
+  // Any other rotation returns to the rewrite when the scan finds an object.
+  const cannotReturn = position === 'Remove' && hasRemovedLeakedKeys(context);
+  if (cannotReturn && unreadable?.message !== undefined && !isRetryDue(context, unreadable, SCAN_VALID_MS))
     return blockedBy({ reason: 'ObjectUnreadable', message: unreadable.message });
   return perform({ kind: 'release-keys', position }, position === 'Before' ? 'Reverting' : 'VerifyingKeys');
 }
