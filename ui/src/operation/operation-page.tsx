@@ -69,7 +69,7 @@ function Progress({ operation, may }: { operation: Operation; may: May }): React
       <Stepper operation={operation} />
       <div role="status">
         {result ? (
-          <Outcome result={result} />
+          <Outcome result={result} isAfterLeak={operation.compromised} />
         ) : (
           <Notice {...lookOf(state)} title={reasonTitle(reason)}>
             <p>{message}</p>

@@ -22,15 +22,18 @@ export function Verdict({ result, target }: { result: Result; target: string }):
   );
 }
 
-export function Outcome({ result: { secrets, gaps } }: { result: Result }): ReactNode {
+export function Outcome({ result, isAfterLeak }: { result: Result; isAfterLeak: boolean }): ReactNode {
+  const { secrets, gaps } = result;
   const rotated = secrets.filter(({ result }) => result !== 'not rotated');
   const open = rotated.filter(({ result }) => result === 'not verified').length;
   const accepted = rotated.filter(({ result }) => result === 'accepted').length;
-  const tone = open > 0 ? 'warning' : 'success';
+  const left = isAfterLeak ? secrets.length - rotated.length : 0;
+  const tone = open > 0 || left > 0 ? 'warning' : 'success';
   return (
     <Notice tone={accepted > 0 ? 'danger' : tone} title={`Replaced ${rotated.length} of ${secrets.length} secrets`}>
       {accepted > 0 && <p>A node that was left out still accepts {count(accepted, 'old value')}.</p>}
       {open > 0 && <p>{count(open, 'old value')} could not be tried everywhere.</p>}
+      {left > 0 && <p>This rotation left out {count(left, 'secret')}. Replace any that leaked too.</p>}
       {gaps.length > 0 && <Lines lines={gaps} />}
     </Notice>
   );
