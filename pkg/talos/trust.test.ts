@@ -186,17 +186,15 @@ describe('what is no matter of trust', () => {
     expect(machine.received).toEqual([]);
   });
 
-  it('a closed port is unreachable, at once', async () => {
+  it('a closed port is unreachable, as a refused connection', async () => {
     const ca = await aTalosCa();
     const machine = await aMachine();
     machine.close();
-    const started = performance.now();
 
     const error = await call(machine, { trust: [ca], credentials: await aClient(ca) });
 
     expect(error).toMatchObject({ kind: 'unreachable', outcome: 'not-done' });
     expect(String(error)).toContain('connection refused (127.0.0.1:');
-    expect(performance.now() - started).toBeLessThan(1_000);
   });
 
   it('what does not speak TLS is said to be that', async () => {

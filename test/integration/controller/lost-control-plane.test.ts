@@ -1,14 +1,11 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, onTestFailed } from 'vitest';
-import { runCli } from '../../../internal/cli/run-cli.ts';
-import { createConnections } from '../../../internal/engine/index.ts';
-import { createSystemClock } from '../../../pkg/clock/index.ts';
-import { aCliEnvironment } from '../../builders/cli.ts';
 import { eventually, startManagedLab } from '../../real/controller/managed-lab.ts';
 import { MANAGEMENT_TOOLS, startManagementCluster } from '../../real/controller/management.ts';
 import { startReplica } from '../../real/controller/replica.ts';
 import { describeReal } from '../../support/real.ts';
+import { runIchor } from '../../support/real-cli.ts';
 
 describeReal('an operation of the controller that loses a control plane', { tools: MANAGEMENT_TOOLS }, () => {
   it('retires it, and completes with a replacement under a new name', { timeout: 900_000 }, async () => {
@@ -18,13 +15,8 @@ describeReal('an operation of the controller that loses a control plane', { tool
     await using managed = await startManagedLab(server, { controlPlanes: 3, workers: 0 });
     const { lab, store } = managed;
     const directory = join(lab.directory, 'lab');
-    async function ichor(line) {
-      const env = { KUBECONFIG: server.kubeconfig };
-      const connections = createConnections();
-      const { environment, printed } = aCliEnvironment({ directory, home: directory, env, connections });
-      const argv = [...line.split(' '), '--namespace', store.namespace];
-      expect(await runCli(argv, { ...environment, clock: createSystemClock() }), printed.stderr).toBe(0);
-    }
+    const user = { directory, home: directory, env: { KUBECONFIG: server.kubeconfig } };
+    const ichor = (line) => runIchor(`${line} --namespace ${store.namespace}`, user);
     await managed.apply('rotate', {
       type: 'rotation',
       caRotation: undefined,

@@ -1,13 +1,11 @@
 import { join } from 'node:path';
 import { expect, it, onTestFailed } from 'vitest';
-import { runCli } from '../../../internal/cli/run-cli.ts';
-import { createConnections } from '../../../internal/engine/index.ts';
-import { createSystemClock } from '../../../pkg/clock/index.ts';
-import { aCliEnvironment, aFolder } from '../../builders/cli.ts';
+import { aFolder } from '../../builders/cli.ts';
 import { eventually, startManagedLab } from '../../real/controller/managed-lab.ts';
 import { MANAGEMENT_TOOLS, startManagementCluster } from '../../real/controller/management.ts';
 import { startReplica } from '../../real/controller/replica.ts';
 import { describeReal } from '../../support/real.ts';
+import { runIchor } from '../../support/real-cli.ts';
 
 const REPLICA = ['--settle', '1s', '--resync', '5s'];
 
@@ -16,15 +14,8 @@ describeReal("the controller's Secrets, lost past the point of no return", { too
     await using server = await startManagementCluster();
     await using managed = await startManagedLab(server, { controlPlanes: 1, workers: 0 });
     using home = aFolder();
-    async function ichor(line) {
-      const { environment, printed } = aCliEnvironment({
-        ...{ directory: home.path, home: home.path },
-        env: { KUBECONFIG: server.kubeconfig },
-        connections: createConnections(),
-      });
-      expect(await runCli(line.split(' '), { ...environment, clock: createSystemClock() }), printed.stderr).toBe(0);
-      return printed.stdout + printed.stderr;
-    }
+    const user = { directory: home.path, home: home.path, env: { KUBECONFIG: server.kubeconfig } };
+    const ichor = (line) => runIchor(line, user).then(({ stdout, stderr }) => stdout + stderr);
     {
       await using _first = await startReplica(server.kubeconfig, REPLICA);
       const rotation = { targets: ['kubernetes', 'etcd-encryption', 'bootstrap-token'] };

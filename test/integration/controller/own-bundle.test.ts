@@ -2,16 +2,14 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, onTestFailed } from 'vitest';
 import { TARGETS } from '../../../api/v1alpha1/index.ts';
-import { runCli } from '../../../internal/cli/run-cli.ts';
-import { createConnections } from '../../../internal/engine/index.ts';
 import { differingTargets } from '../../../pkg/bundle/index.ts';
-import { createSystemClock } from '../../../pkg/clock/index.ts';
-import { aCliEnvironment, aFolder } from '../../builders/cli.ts';
+import { aFolder } from '../../builders/cli.ts';
 import { aNewBundle, bundleText } from '../../builders/own-bundle.ts';
 import { eventually, startManagedLab } from '../../real/controller/managed-lab.ts';
 import { MANAGEMENT_TOOLS, startManagementCluster } from '../../real/controller/management.ts';
 import { startReplica } from '../../real/controller/replica.ts';
 import { describeReal } from '../../support/real.ts';
+import { runIchor } from '../../support/real-cli.ts';
 
 const dataOf = (bundle) => ({ data: { 'secrets.yaml': Buffer.from(bundleText(bundle)).toString('base64') } });
 
@@ -22,16 +20,8 @@ describeReal('a rotation to a bundle in a Secret', { tools: MANAGEMENT_TOOLS }, 
     onTestFailed(() => console.log(replica.log()));
     await using lab = await startManagedLab(server, { controlPlanes: 1, workers: 0 });
     using home = aFolder();
-    async function ichor(line) {
-      const { environment, printed } = aCliEnvironment({
-        ...{ directory: home.path, home: home.path },
-        env: { KUBECONFIG: server.kubeconfig },
-        connections: createConnections(),
-      });
-      const argv = [...line.split(' '), '-n', lab.store.namespace, '--cluster', 'lab'];
-      expect(await runCli(argv, { ...environment, clock: createSystemClock() }), printed.stderr).toBe(0);
-      return printed.stdout;
-    }
+    const user = { directory: home.path, home: home.path, env: { KUBECONFIG: server.kubeconfig } };
+    const ichor = async (line) => (await runIchor(`${line} -n ${lab.store.namespace} --cluster lab`, user)).stdout;
     const next = await aNewBundle();
     await lab.secrets.create('first', dataOf(next));
 

@@ -1,15 +1,13 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { runCli } from '../../../internal/cli/run-cli.ts';
-import { createConnections } from '../../../internal/engine/index.ts';
 import { secretsInBundle, secretsInConfig } from '../../../internal/engine/leaks/held.ts';
 import { startLab } from '../../../internal/lab/index.ts';
-import { createSystemClock } from '../../../pkg/clock/index.ts';
-import { aCliEnvironment, aFolder } from '../../builders/cli.ts';
+import { aFolder } from '../../builders/cli.ts';
 import { aNewBundle, bundleText, withIntermediates } from '../../builders/own-bundle.ts';
 import { aTerraformState } from '../../builders/terraform.ts';
 import { describeReal } from '../../support/real.ts';
+import { runIchor } from '../../support/real-cli.ts';
 import { output } from '../../support/run.ts';
 import { aSopsUser } from '../../support/sops.ts';
 
@@ -23,15 +21,7 @@ async function aLab() {
     await lab.close();
     home[Symbol.dispose]();
   });
-  async function ichor(line, options = {}) {
-    const { environment, printed } = aCliEnvironment({
-      directory: home.path,
-      connections: createConnections({}),
-      ...options,
-    });
-    expect(await runCli(line.split(' '), { ...environment, clock: createSystemClock() }), printed.stderr).toBe(0);
-    return printed.stdout;
-  }
+  const ichor = async (line, options) => (await runIchor(line, { directory: home.path, ...options })).stdout;
   async function expectOn(bundle) {
     const sorted = (secrets) => secrets.map(({ target, fingerprint }) => `${target} ${fingerprint}`).sort();
     expect(sorted(secretsInConfig(lab.world.planes()[0].config, 'cp1'))).toEqual(sorted(secretsInBundle(bundle)));

@@ -4,6 +4,7 @@ import type { SimPod } from '../../../../internal/simulator/workloads.ts';
 import { type Fingerprint, parseCertificates } from '../../../../pkg/pki/index.ts';
 import type { Checker, Moment } from '../run.ts';
 import { pairOf } from './material.ts';
+import { processEnds } from './process-ends.ts';
 import { type Reverts, revertsOf } from './reverts.ts';
 
 /** S13: a workload is restarted at most twice, once for the Kubernetes CA and once for its tokens. */
@@ -21,9 +22,7 @@ export function restartBudget(): Checker {
           /^PATCH .*(deployments|daemonsets)/.test(faults.calls[at] ?? ''),
         ).length;
         // A DaemonSet's rollout never finishes with an excluded node, so a new process repeats the request.
-        const repeated = moment.scenario.spec?.excludeNodes
-          ? world.lines.filter(({ what }) => / (died|overtaken)$/.test(what)).length
-          : 0;
+        const repeated = moment.scenario.spec?.excludeNodes ? processEnds(world).length : 0;
         if (length > 2 + unanswered + repeated) return `${name} was restarted ${length} times`;
       }
       return undefined;
