@@ -13,7 +13,7 @@ const RENDER_MS = 1_500;
  */
 export function kubeletRestart(context: Context, machine: KnownMachine): Decision | undefined {
   const applied = lastApply(context, machine);
-  if (applied?.apiServerInstance === undefined || applied.kubeletRestarted === true) return undefined;
+  if (applied === undefined || applied.kubeletRestarted === true) return undefined;
   const changedCas = applied.configDigest === undefined;
   if (applied.kubeletStartedAt !== undefined || (changedCas && anyTarget(context, (ca) => ca.restartsKubelet)))
     return undefined;

@@ -176,9 +176,9 @@ export function remember(
     machine: machine.name,
     stage: context.stage,
     bootID: bootId,
-    ...(apiServerInstance !== undefined && impact.restartsApiServer
-      ? { apiServerInstance, ...(apiServerPod !== undefined && { apiServerPod }) }
-      : {}),
+    ...(impact.restartsApiServer && apiServerInstance !== undefined && { apiServerInstance }),
+    // Also without a running container, since the kubelet is about to start one in this pod.
+    ...(impact.restartsApiServer && apiServerPod !== undefined && { apiServerPod }),
     ...(kubelet.startedAt !== undefined && impact.restartsKubelet
       ? { kubeletStartedAt: new Date(kubelet.startedAt).toISOString() }
       : {}),

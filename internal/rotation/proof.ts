@@ -157,9 +157,9 @@ function apiServerUnproved(context: Context, machine: KnownMachine): Blocker | u
   const before = lastApply(context, machine);
   const restarts = anyRestartsApiServer(context);
   // After a reboot everything is new, whatever the container is called.
-  if (restarts && before?.apiServerInstance !== undefined && before.bootID === bootId) {
+  if (restarts && before?.bootID === bootId && (before.apiServerInstance ?? before.apiServerPod) !== undefined) {
     if (apiServers.length === 0) return proving(machine, 'its kube-apiserver is not running');
-    if (apiServers.includes(before.apiServerInstance)) {
+    if (before.apiServerInstance !== undefined && apiServers.includes(before.apiServerInstance)) {
       const old = before.apiServerInstance.slice(0, 12);
       return proving(
         machine,

@@ -194,6 +194,25 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
     },
   ],
   [
+    'an abort applies a config between a late stop and the next container in the previous pod',
+    'gone',
+    {
+      ...rotation('3+2', TARGETS),
+      ...{ seed: 32_349, timing: MEASURED },
+      faults: [
+        { at: 6, outcome: 'twice' },
+        { at: 14, outcome: 'taken-over' },
+        { at: 26, outcome: 'dropped' },
+        { at: 30, outcome: 'taken-over' },
+        { at: 45, outcome: 'taken-over' },
+        { at: 47, outcome: 'dropped' },
+        { at: 53, outcome: 'taken-over' },
+        { at: 59, outcome: 'crash-late' },
+      ],
+      happenings: [{ at: 50_836, what: 'delete' }],
+    },
+  ],
+  [
     'someone rotates the encryption key by hand, with a bootstrap Secret stored',
     'done',
     brisk('1+0', ['etcd'], {
