@@ -118,9 +118,10 @@ export function createWorkloads(): Workloads {
     if (old === undefined || world.find(old.node ?? '')?.isUp !== true) return;
     made += 1;
     remove(old);
+    const { namespace, app, owner, node } = old;
     workloads.pods.push({
-      ...old,
-      template,
+      ...{ namespace, app, owner, node, template },
+      leaving: false,
       name: `kube-proxy-${made}`,
       uid: `pod-${made}`,
       startedAt: world.clock.now(),
