@@ -1,5 +1,5 @@
 import { prints } from '../../../../internal/simulator/material.ts';
-import type { Checker } from '../run.ts';
+import type { Checker, Moment } from '../run.ts';
 import { pairOf } from './material.ts';
 
 /** S17: a configuration, which holds keys, goes only to the machine that is meant, behind a certificate by the old or the new Talos CA. */
@@ -14,7 +14,8 @@ export function authenticatedPeer(): Checker {
       for (; seen < sent.length; seen += 1) {
         const each = sent[seen];
         if (each === undefined) continue;
-        if (each.machine !== each.reached) return `the configuration of ${each.machine} was sent to ${each.reached}`;
+        if (each.machine !== each.reached && !isRenamed(moment, each.machine, each.reached))
+          return `the configuration of ${each.machine} was sent to ${each.reached}`;
         const stranger = [each.issuer, ...prints(each.trust)].find((ca) => ca !== pair.old && ca !== pair.new);
         if (stranger !== undefined) {
           return `the configuration of ${each.machine} would have been sent to whoever shows a certificate by ${stranger.slice(0, 12)}`;
@@ -23,4 +24,9 @@ export function authenticatedPeer(): Checker {
       return undefined;
     },
   };
+}
+
+/** A machine with a new hostname is still the one that was meant. It goes by its old Node until it has registered again. */
+function isRenamed({ scenario: { happenings = [] } }: Moment, from: string, to: string): boolean {
+  return happenings.some((each) => each.what === 'move' && each.machine === from && each.name === to);
 }

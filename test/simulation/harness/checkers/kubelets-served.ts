@@ -18,11 +18,11 @@ export function kubeletsServed(): Checker {
     check(moment) {
       const { world } = moment;
       const now = world.clock.monotonic();
-      const isAny = world.planes().some((plane) => isApiServerReady(world, plane));
+      const { setBack } = othersOf(moment);
+      const isAny = world.planes().some((plane) => isApiServerReady(world, plane) && !setBack.has(plane.name));
       for (const machine of world.machines()) {
         const { name, node, isUp, isCutOff, kubelet } = machine;
         if (node === undefined) continue;
-        const { setBack } = othersOf(moment);
         // Whoever comes with an old configuration shuts out, and is shut out, until a program of ours that runs tells it.
         const isShutOut =
           setBack.has(name) || setBack.has(kubelet.upstream?.name ?? '') || isSignedByThePast(moment, machine);
