@@ -139,6 +139,19 @@ function withRebooted({ name }: KnownMachine, blocker: Blocker): Blocker {
   return machines === undefined || machines.includes(name) ? blocker : { ...blocker, machines: [name, ...machines] };
 }
 
+/** The reboot's long deadline is for the node that boots. Once that is healthy, other trouble gets the usual grace time. */
+function outlastsReboot(context: Context, machine: KnownMachine, blocker: Blocker): boolean {
+  const { bootId, kubelet } = machine.talos.value;
+  const { node, apiServer } = machine;
+  const isReady = node.known && node.value?.ready === true && node.value.bootId === bootId;
+  const isServing = apiServer === undefined || (apiServer.known && apiServer.value.ready);
+  if (!isReady || !isServing || blocker.machines?.includes(machine.name)) return false;
+  const { now } = context.observation;
+  // The kubelet's start is by the node's clock, which may be behind.
+  const upMs = Math.min(now - (kubelet.startedAt ?? now), elapsedSince(context, context.status.etcdRestartedAt));
+  return upMs >= context.settings.graceMs;
+}
+
 function back(context: Context, machine: KnownMachine): Decision {
   const node = machine.node.known ? machine.node.value : undefined;
   const uncordon = node?.cordonedByUs === true;
@@ -163,8 +176,8 @@ function back(context: Context, machine: KnownMachine): Decision {
   const blocker = firstBlocker(AFTER_REBOOT, withoutLeftBehind(context));
   if (blocker !== undefined) {
     const message = `${machine.name} is back; ${blocker.message}`;
-    return isOverdue(context) || !passesByItself(blocker)
-      ? blockedBy({ reason: blocker.reason, message })
+    return isOverdue(context) || !passesByItself(blocker) || outlastsReboot(context, machine, blocker)
+      ? blockedBy({ ...blocker, message })
       : waitFor(withRebooted(machine, { ...blocker, reason: 'RebootingEtcd', message }));
   }
   // Storage first: pods that are let back may ask for it at once.
