@@ -1,5 +1,6 @@
 import { isSameKey, type StorageKey, storageKeysOf } from '../../../../internal/simulator/encryption.ts';
 import { type SimMachine, storedObjects, type World } from '../../../../internal/simulator/index.ts';
+import type { Happening } from '../happenings.ts';
 import type { Moment } from '../run.ts';
 
 /** The harm that follows from someone else putting an older config on a node. Everything else is Ichor's doing. */
@@ -47,6 +48,8 @@ const SETS_BACK = /(?<=^happens: (?=.*"what":"(?:revert|restore)").*"machine":")
 function createWatch(): (moment: Moment) => Reverts {
   const reverts: Revert[] = [];
   let excuses: Excuse[] = [];
+  /** The machine that each replacement has yet to replace. */
+  const replaced = new Map<Happening, SimMachine | undefined>();
   let seen = 0;
   /** How many reconciles had begun when the nodes were last checked. */
   let checked = Number.POSITIVE_INFINITY;
@@ -57,6 +60,20 @@ function createWatch(): (moment: Moment) => Reverts {
     mayLack: (machine, key) => excuses.some((each) => each.machine === machine && isSameKey(each.key, key)),
     isHarmed: (machine) => excuses.some((each) => each.machine === machine),
   };
+
+  /** A control plane that is replaced with the first config is reverted as soon as the new machine exists. */
+  function noteReplacements({ world, faults, scenario }: Moment): void {
+    for (const each of scenario.happenings ?? []) {
+      if (each.what !== 'replace' || each.with !== 'born') continue;
+      const machine = world.find(each.machine);
+      if (each.at > world.clock.monotonic()) replaced.set(each, machine);
+      else if (machine?.role === 'controlplane' && replaced.has(each) && replaced.get(each) !== machine) {
+        replaced.delete(each);
+        const { reconciles } = faults.log;
+        reverts.push({ machine, config: machine.persistent, reconciles, isKnown: false, isOver: false });
+      }
+    }
+  }
 
   function note({ world, faults }: Moment, line: string): void {
     const { reconciles } = faults.log;
@@ -69,6 +86,7 @@ function createWatch(): (moment: Moment) => Reverts {
 
   return (moment) => {
     const { world } = moment;
+    noteReplacements(moment);
     for (; seen < world.lines.length; seen += 1) note(moment, world.lines[seen]?.what ?? '');
     const { operation, faults } = moment;
     const isVerified = moment.scenario.targets.length === 0 && operation?.status.keyRotation?.verifiedAt !== undefined;
@@ -80,14 +98,14 @@ function createWatch(): (moment: Moment) => Reverts {
     for (const revert of reverts) {
       revert.isOver ||= !configsOf(revert.machine).includes(revert.config);
       if (revert.isKnown || revert.isOver) continue;
-      excuses.push(...harmOf(world, revert).filter(({ machine, key }) => !view.mayLack(machine, key)));
+      excuses.push(...harmOf(moment, revert).filter(({ machine, key }) => !view.mayLack(machine, key)));
     }
     return view;
   };
 }
 
 /** The node cannot read what the others write, and they cannot read what it writes. */
-function harmOf(world: World, { machine, config }: Revert): Excuse[] {
+function harmOf({ world, operation }: Moment, { machine, config }: Revert): Excuse[] {
   const planes = world.planes();
   const writers = planes.flatMap(configsOf).flatMap((each) => storageKeysOf(each).slice(0, 1));
   const inUse = [...writers, ...storedObjects(world).map(({ key }) => key)];
@@ -96,7 +114,8 @@ function harmOf(world: World, { machine, config }: Revert): Excuse[] {
   if (own === undefined) return unreadable;
   const lacking = planes.filter((plane) => configsOf(plane).some((each) => !holds(each, own)));
   // Once all the others have removed its key, only a repair recovers what it writes: the key's name is in use again.
-  const isRetired = planes.length > 1 && planes.every((plane) => plane === machine || !holds(plane.config, own));
+  const hasRemoved = planes.length > 1 || operation?.status.stage === 'Finalizing';
+  const isRetired = hasRemoved && planes.every((plane) => plane === machine || !holds(plane.config, own));
   const retired = isRetired ? [{ machine, key: own, isRetired }] : [];
   return [...retired, ...unreadable, ...lacking.map((plane) => ({ machine: plane, key: own }))];
 }
