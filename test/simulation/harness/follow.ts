@@ -67,7 +67,12 @@ export async function follow(input: Following): Promise<Pick<RunResult, 'end' | 
     const ended = await world.clock.run(
       oneProcess({ ...input, livenessMs: endsAt - input.safetyMs }, process, ({ decision, operation }) => {
         looks += 1;
-        input.faults.looks.push({ at: world.clock.monotonic(), process: process.name, kind: decision.kind });
+        input.faults.looks.push({
+          at: world.clock.monotonic(),
+          process: process.name,
+          kind: decision.kind,
+          reason: decision.reason,
+        });
         input.watch.look();
         const now = world.clock.monotonic();
         // A blocked rotation keeps looking for unreadable objects, and retries a drain.
@@ -96,7 +101,8 @@ export async function follow(input: Following): Promise<Pick<RunResult, 'end' | 
       continue;
     }
     world.trace(`${process.name} ${process.isSuperseded ? 'overtaken' : 'died'}`);
-    if (restarts > 200) return { end: 'stuck', looks, restarts, helped: helped() };
+    // While faults go on, any number of processes may die.
+    if (restarts > 200 && world.clock.monotonic() > endsAt) return { end: 'stuck', looks, restarts, helped: helped() };
     await world.clock.run(world.clock.sleep(input.scenario.awayMs ?? RESTART_MS));
     quietMs = 0;
   }

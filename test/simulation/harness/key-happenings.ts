@@ -38,14 +38,19 @@ export function watchKeys(world: World, operation: TalosOperation | undefined): 
 export function happenToKeys(world: World, operation: TalosOperation | undefined, happening: Happening): void {
   if (happening.what === 'missed-secret') missing.add(world);
   const machine = 'machine' in happening ? world.find(happening.machine) : undefined;
+  if (machine !== undefined) revertedTo.delete(machine);
   if (machine?.isUp !== true || operation === undefined) return;
   if (happening.what === 'revert') revert(world, machine, happening);
   if (happening.what === 'stale-key-files') holdKeyFiles(world, machine, happening.forMs);
 }
 
+/** The config that the last happening put back on a node. With STATE full, it is not the one on disk. */
+export const revertedTo: WeakMap<SimMachine, string> = new WeakMap();
+
 function revert(world: World, machine: SimMachine, { steps, writes }: Extract<KeyHappening, { what: 'revert' }>): void {
   const config = histories.get(machine)?.at(-1 - steps) ?? machine.born;
   if (config === machine.config) return;
+  revertedTo.set(machine, config);
   storeConfiguration(world, machine, config, { staged: false });
   const isRunningIt = (): boolean => machine.plane?.apiServer.config === config && isListening(world, machine);
   const write = (): void => {

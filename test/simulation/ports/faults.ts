@@ -106,6 +106,7 @@ export interface Look {
   readonly at: number;
   readonly process: string;
   readonly kind: 'act' | 'wait' | 'blocked' | 'done';
+  readonly reason: string;
 }
 
 /** Every mutating call of a run, and what the plan does to it. */

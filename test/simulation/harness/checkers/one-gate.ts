@@ -1,6 +1,5 @@
 import type { SimMachine } from '../../../../internal/simulator/machine.ts';
 import { isApiServerReady } from '../../../../internal/simulator/transitions.ts';
-import type { AskedReboot } from '../../ports/call-log.ts';
 import type { Checker, Moment } from '../run.ts';
 import { registered, required } from './material.ts';
 import { watchReboots } from './reboots.ts';
@@ -9,8 +8,11 @@ import { watchReboots } from './reboots.ts';
 export function oneGate(): Checker {
   /** Machines that reboot because we asked for it. */
   const rebooting = new Set<string>();
+  /** When the node that the marker names was last ready for its reboot. Its API server is stopped in between. */
+  let prepared: { readonly name: string; readonly at: number } | undefined;
   const reboots = watchReboots({
-    asked: unprepared,
+    asked: (moment, { machine, seenAt }) =>
+      prepared?.name === machine && prepared.at >= seenAt ? undefined : unprepared(moment, machine),
     begun(moment, { machine: name }) {
       rebooting.add(name);
       const machine = moment.world.find(name);
@@ -24,6 +26,9 @@ export function oneGate(): Checker {
         const machine = moment.world.find(name);
         if (machine?.isRebooting !== true || moment.world.lost.has(machine)) rebooting.delete(name);
       }
+      const { etcdRebooting: name, etcdRebootBootID } = moment.operation?.status.caRotation ?? {};
+      const isDue = name !== undefined && moment.world.find(name)?.bootId === etcdRebootBootID;
+      if (isDue && unprepared(moment, name) === undefined) prepared = { name, at: moment.world.clock.monotonic() };
       return reboots.look(moment);
     },
   };
@@ -41,7 +46,7 @@ function unmarked({ operation }: Moment, machine: SimMachine, rebooting: Readonl
 }
 
 /** What is asked before a reboot, seen from outside: pods are gone, the configuration is kept, everybody else is well. */
-function unprepared(moment: Moment, { machine: name }: AskedReboot): string | undefined {
+function unprepared(moment: Moment, name: string): string | undefined {
   const { world } = moment;
   const machine = world.find(name);
   if (machine === undefined) return undefined;

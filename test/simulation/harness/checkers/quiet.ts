@@ -9,8 +9,13 @@ export function quiet(): Checker {
       const { callsAtDone } = faults.log;
       if (callsAtDone === undefined) return undefined;
       const wasOvertaken = faults.fired.some(({ outcome }) => outcome === 'taken-over' || outcome === 'pause');
-      const later = faults.calls.slice(callsAtDone).filter((call) => !(wasOvertaken && isProbe(call)));
+      const later = faults.calls.slice(callsAtDone).filter((call) => !(wasOvertaken && isFinishing(call)));
       return later.length === 0 ? undefined : `after the end: ${later.join(', ')}`;
     },
   };
+}
+
+/** What a process that lost its lock may still send. A rewrite changes no content, and S12 limits how long it goes on. */
+function isFinishing(call: string): boolean {
+  return isProbe(call) || /^PUT .*\/secrets\//.test(call);
 }

@@ -19,7 +19,8 @@ export function recovery(): Checker {
       for (const process of processes.filter((name) => name !== 'p0' && name !== 'again')) {
         const mine = looks.filter((look) => look.process === process);
         const from = mine[0]?.at ?? 0;
-        const until = mine.find((look) => look.kind !== 'wait')?.at ?? mine.at(-1)?.at ?? 0;
+        const until =
+          mine.find(({ kind, reason }) => kind !== 'wait' || reason === 'CallFailed')?.at ?? mine.at(-1)?.at ?? 0;
         const took = until - from - excusedMs(moment, from, until);
         if (took > (unheard.has(process) ? RETRY_MS : RECOVERY_MS))
           return `${process} did and said nothing for ${took / 1_000} s`;

@@ -1,6 +1,7 @@
 import { isSameKey, type StorageKey, storageKeysOf } from '../../../../internal/simulator/encryption.ts';
 import { type SimMachine, storedObjects, type World } from '../../../../internal/simulator/index.ts';
 import type { Happening } from '../happenings.ts';
+import { revertedTo } from '../key-happenings.ts';
 import type { Moment } from '../run.ts';
 
 /** The harm that follows from someone else putting an older config on a node. Everything else is Ichor's doing. */
@@ -20,6 +21,8 @@ export interface Reverts {
 interface Revert {
   readonly machine: SimMachine;
   readonly config: string;
+  /** The config on disk, which stands for the revert until the node has taken it. */
+  readonly stored: string;
   /** How many reconciles had begun before it, and so may not have seen it. */
   readonly reconciles: number;
   /** Set once Ichor has applied a config although it could have seen the revert. */
@@ -61,6 +64,10 @@ function createWatch(): (moment: Moment) => Reverts {
     isHarmed: (machine) => excuses.some((each) => each.machine === machine),
   };
 
+  function begin(machine: SimMachine, reconciles: number, config: string = machine.persistent): void {
+    reverts.push({ machine, config, stored: machine.persistent, reconciles, isKnown: false, isOver: false });
+  }
+
   /** A control plane that is replaced with the first config is reverted as soon as the new machine exists. */
   function noteReplacements({ world, faults, scenario }: Moment): void {
     for (const each of scenario.happenings ?? []) {
@@ -69,8 +76,7 @@ function createWatch(): (moment: Moment) => Reverts {
       if (each.at > world.clock.monotonic()) replaced.set(each, machine);
       else if (machine?.role === 'controlplane' && replaced.has(each) && replaced.get(each) !== machine) {
         replaced.delete(each);
-        const { reconciles } = faults.log;
-        reverts.push({ machine, config: machine.persistent, reconciles, isKnown: false, isOver: false });
+        begin(machine, faults.log.reconciles);
       }
     }
   }
@@ -79,7 +85,7 @@ function createWatch(): (moment: Moment) => Reverts {
     const { reconciles } = faults.log;
     const machine = world.find((/^(happens|operator)/.test(line) && SETS_BACK.exec(line)?.[0]) || '');
     if (machine !== undefined)
-      reverts.push({ machine, config: machine.persistent, reconciles, isKnown: false, isOver: false });
+      begin(machine, reconciles, line.includes('"revert"') ? revertedTo.get(machine) : undefined);
     if (/^call \d+ ApplyConfiguration/.test(line))
       for (const each of reverts) each.isKnown ||= reconciles > each.reconciles;
   }
@@ -96,7 +102,7 @@ function createWatch(): (moment: Moment) => Reverts {
       ({ machine, key, isRetired }) => isRetired || !configsOf(machine).every((config) => holds(config, key)),
     );
     for (const revert of reverts) {
-      revert.isOver ||= !configsOf(revert.machine).includes(revert.config);
+      revert.isOver ||= !configsOf(revert.machine).some((each) => each === revert.config || each === revert.stored);
       if (revert.isKnown || revert.isOver) continue;
       excuses.push(...harmOf(moment, revert).filter(({ machine, key }) => !view.mayLack(machine, key)));
     }
