@@ -43,6 +43,8 @@ function isUnheard({ world, operation }: Moment): boolean {
 const FROZEN_MS = 600_000;
 /** From the end of a disturbance until the machine is well again. */
 const AFTERMATH_MS = 60_000;
+/** An abort waits five minutes for what is in its way, which is two more than a rotation does. */
+const ABORT_MS = 120_000;
 
 /** How much of that time it was frozen, paused by a person, or waited for what somebody else had disturbed. */
 function excusedMs({ scenario, world, faults }: Moment, from: number, until: number): number {
@@ -51,7 +53,8 @@ function excusedMs({ scenario, world, faults }: Moment, from: number, until: num
     return outcome === 'pause' && began >= from && began <= until;
   });
   const disturbed = (scenario.happenings ?? []).map((each) => {
-    const ends = each.at + ('forMs' in each ? (each.forMs ?? 0) : 0) + AFTERMATH_MS;
+    const ends =
+      each.at + ('forMs' in each ? (each.forMs ?? 0) : 0) + (each.what === 'delete' ? ABORT_MS : AFTERMATH_MS);
     return Math.max(0, Math.min(ends, until) - Math.max(each.at, from));
   });
   return frozen.length * FROZEN_MS + disturbed.reduce((total, each) => total + each, 0);
