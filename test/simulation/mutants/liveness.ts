@@ -5,9 +5,10 @@ const REBOOTING = 'internal/rotation/reboot/rebooting.ts';
 
 const TALOS = brisk('1+0', ['talos']);
 const ETCD = brisk('3+0', ['etcd']);
+/** cp3 loses power during its own reboot. */
 const NEVER_RETURNS = brisk('3+0', ['etcd'], {
   expect: 'blocked',
-  happenings: [{ at: 16_000, what: 'power-loss', machine: 'cp2', forMs: 86_400_000 }],
+  happenings: [{ at: 17_000, what: 'power-loss', machine: 'cp3', forMs: 86_400_000 }],
 });
 
 /** One mutant for each liveness invariant. */
