@@ -22,6 +22,13 @@ describe('restarts', () => {
     expect(progress(stale).decision?.kind).toBe(kind);
   });
 
+  it('say why a workload is not ready for its restart', () => {
+    const stale = [workload('a', { restart }), workload('b', { restart: { message: '1 of 2 pods are ready' } })];
+    expect(progress(stale).decision?.message).toBe(
+      'restarting ceph/Deployment/a, ceph/Deployment/b (once it is ready: 1 of 2 pods are ready); 2 workloads left',
+    );
+  });
+
   it('wait for new pods after the old ones are gone, but not beyond the deadline', () => {
     const stale = [workload('a', { pods: 0, restart })];
     expect(progress(stale, 19).decision?.kind).toBe('wait');

@@ -39,8 +39,15 @@ export function restartStale(context: Context, round: RestartRound): RestartProg
     return { held, decision: { kind: 'act', effect, reason, message } };
   }
   if (rolling.length === 0) return { held };
-  const message = `restarting ${someNames(rolling.map(({ owner }) => owner))}; ${counted(left.length, 'workload')} left`;
+  const message = `restarting ${someNames(rolling.map(rollingText))}; ${counted(left.length, 'workload')} left`;
   return { held, decision: waitFor({ reason, message }) };
+}
+
+/** A rollout that Ichor did not request may be stuck, for example on a node that is off, so its state is shown. */
+function rollingText({ owner, restart }: StaleWorkload): string {
+  return restart === undefined || restart.since !== undefined
+    ? owner
+    : `${owner} (once it is ready: ${restart.message})`;
 }
 
 /** Each system role finishes before the next begins: new pods need the network and DNS. */

@@ -3,6 +3,9 @@ import type { Checker, Moment } from '../run.ts';
 /** A call in flight may land for 40 s; kube-apiserver and a boot take what they take: the grace time is three minutes. */
 const RECOVERY_MS = 240_000;
 
+/** These waits name the call or the rollout that is in the way. L5 limits how long they last. */
+const NAMED_WAITS: readonly string[] = ['CallFailed', 'RestartingWorkloads'];
+
 /** L3, L10: the next process goes on, or says what is in the way, within bounded time of its start. */
 export function recovery(): Checker {
   /** Processes that have looked at the marker of a reboot that had not begun. */
@@ -20,7 +23,7 @@ export function recovery(): Checker {
         const mine = looks.filter((look) => look.process === process);
         const from = mine[0]?.at ?? 0;
         const until =
-          mine.find(({ kind, reason }) => kind !== 'wait' || reason === 'CallFailed')?.at ?? mine.at(-1)?.at ?? 0;
+          mine.find(({ kind, reason }) => kind !== 'wait' || NAMED_WAITS.includes(reason))?.at ?? mine.at(-1)?.at ?? 0;
         const took = until - from - excusedMs(moment, from, until);
         if (took > (unheard.has(process) ? RETRY_MS : RECOVERY_MS))
           return `${process} did and said nothing for ${took / 1_000} s`;
