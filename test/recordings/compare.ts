@@ -6,6 +6,7 @@ import type { Facts, RecordedEnd, RecordedStep, Recording, WatchedRecording } fr
  *
  * - every effect by stage, kind and machine, in one order over all machines: production leaves none of it open (within a
  *   group by name, workers one first and then a few at a time, which is one effect);
+ * - whether kube-apiserver was stopped before the effect;
  * - what each configuration and each reboot moved on its machine;
  * - what the machine then held, served and let in;
  * - the end: bundle, boots, Nodes, configurations, facts and what Kubernetes publishes.
@@ -101,7 +102,9 @@ function nameOf({ stage, effect, machine }: RecordedStep): string {
 /** The first place where the order is another one: what follows from there is told by it. */
 function orderDifferences(recorded: Recording, replayed: Recording): string[] {
   const names = ({ steps, machines }: Recording): string[] =>
-    whoeverLeads(rollsByName(resetInFinalizing(steps.filter(isCompared))), planesOf(machines)).map(nameOf);
+    whoeverLeads(rollsByName(resetInFinalizing(steps.filter(isCompared))), planesOf(machines)).map(
+      (step) => `${nameOf(step)}${step.stopsFirst ? ' after a stop' : ''}`,
+    );
   const [before, now] = [names(recorded), names(replayed)];
   const at = before.findIndex((name, index) => name !== now[index]);
   if (at < 0 && before.length === now.length) return [];

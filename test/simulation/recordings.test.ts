@@ -8,22 +8,13 @@ import { replay } from './replay.ts';
 const FOLDER = 'test/simulation/recordings';
 const FILES = readdirSync(FOLDER).filter((name) => name.endsWith('.json'));
 
-/** This recording is from a release that did not restart apid as its last step. Everything before that must match. */
-const KNOWN_DIFFERENCES = {
-  '3+1-all-typed-1.14.1.json': [
-    'after reset-authentication in Finalizing: recorded enter-stage in Finalizing, replayed restart-apid w1 in Finalizing',
-    'apply-config w1 in Dropping moved service:apid in the replay alone',
-  ],
-};
-
 describe('a recorded rotation, replayed in the world by production code,', () => {
   const simulate = simulations();
 
   it.each(FILES)('%s is the same', async (file) => {
     const recording = parseRecording(readFileSync(join(FOLDER, file), 'utf8'), file);
 
-    for (const seed of [1, 2])
-      expect(await replay(recording, seed, simulate.mint())).toEqual(KNOWN_DIFFERENCES[file] ?? []);
+    for (const seed of [1, 2]) expect(await replay(recording, seed, simulate.mint())).toEqual([]);
   });
 
   it.each(FILES)('%s holds names and roles, and is laid out for people', (file) => {
