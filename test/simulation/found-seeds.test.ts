@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { CA_TARGETS, JOIN_TARGETS, KEY_TARGETS, TARGETS } from '../../api/v1alpha1/index.ts';
 import { MEASURED } from '../../internal/simulator/index.ts';
 import { checkersFor, run, type Scenario } from './harness/index.ts';
+import { keyRotation } from './key-scenarios.ts';
 import { simulations } from './one-world.ts';
 import { rotation } from './rotation-scenarios.ts';
 import { brisk, plain } from './scenarios.ts';
@@ -232,5 +233,20 @@ describe('what the swarm found', () => {
 
     expect(failuresOf(scenario, result)).toEqual([]);
     expect(result.end).toBe(end);
+  });
+
+  it('the only control plane is reverted while the new keys are saved: done', async () => {
+    const undisturbed = keyRotation('1+0', { targets: ['etcd-encryption'] });
+    const { world } = await run(undisturbed, { mint: mint(), checkers: [] });
+    const saving = world.lines.find(({ what }) => what.endsWith('store bundle'));
+    const scenario = {
+      ...undisturbed,
+      faults: [{ at: Number(saving.what.split(' ')[1]), outcome: 'pause' }],
+      happenings: [{ at: saving.at + 60_000, what: 'revert', machine: 'cp1', steps: 9, writes: false }],
+    };
+    const result = await run(scenario, { mint: mint(), checkers: checkersFor(scenario) });
+
+    expect(failuresOf(scenario, result)).toEqual([]);
+    expect(result.end).toBe('done');
   });
 });

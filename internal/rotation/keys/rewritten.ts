@@ -1,4 +1,5 @@
 import type { KeyRotationStatus } from '../../../api/v1alpha1/index.ts';
+import { timestamp } from '../context.ts';
 import { blockedBy, type Decision } from '../decision.ts';
 import { hold } from '../hold.ts';
 import { cleanUp, startCleanup } from './cleanup.ts';
@@ -26,7 +27,11 @@ export function rewritten(context: KeyContext): Decision | undefined {
   if (finishedAt === undefined)
     return roomMade(context) ?? acting(effect, 'Migrating', `${rewrite.done} of ${rewrite.total} objects rewritten`);
   const hasChanged = failed.some(({ kind }) => kind === 'Changed');
-  if (remaining === undefined && !hasChanged) return perform({ kind: 'verify-storage', step }, 'VerifyingKeys');
+  if (remaining === undefined && !hasChanged) {
+    // The check writes test Secrets, which must be removed again if it is repeated after their removal.
+    const fixtureWrittenAt = status.fixtureWrittenAt ?? timestamp(context.shared);
+    return perform({ kind: 'verify-storage', step }, 'VerifyingKeys', { fixtureWrittenAt });
+  }
   const message = [remaining, ...causesOf(failed)].filter(Boolean).join('; ');
   // Each automatic retry would let the webhook change one more object.
   const retryMs = hasChanged ? NEVER : Math.min(FIRST_RETRY_MS * 2 ** (round - 1), LONGEST_RETRY_MS);

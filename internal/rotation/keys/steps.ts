@@ -58,9 +58,11 @@ export function settleStep(context: KeyContext): Decision | undefined {
   if (unready !== undefined) return hold(shared, unready);
   const unfinished = firstOf(FINAL_RULES, context);
   if (unfinished !== undefined || status.verifiedAt !== undefined) return unfinished;
-  return acting({ kind: 'update-status' }, 'VerifyingKeys', 'every API server uses the new keys', {
-    verifiedAt: timestamp(shared),
-  });
+  const verified = { verifiedAt: timestamp(shared) };
+  // Nothing repairs a node after this, so the last call that needs an API server comes first.
+  if (status.fixtureWrittenAt !== undefined)
+    return perform({ kind: 'remove-fixture' }, 'VerifyingKeys', { ...verified, fixtureWrittenAt: undefined });
+  return acting({ kind: 'update-status' }, 'VerifyingKeys', 'every API server uses the new keys', verified);
 }
 
 function nextStep({ step, record }: KeyContext): KeyStep | undefined {
