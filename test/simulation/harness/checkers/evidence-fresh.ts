@@ -1,6 +1,9 @@
-import type { OperationStage } from '../../../../api/v1alpha1/index.ts';
+import { KEY_TARGETS, type OperationStage } from '../../../../api/v1alpha1/index.ts';
 import type { Checker, Moment } from '../run.ts';
 import { readable } from './material.ts';
+import { rotatedBy } from './targets.ts';
+
+const KEYS: readonly string[] = KEY_TARGETS;
 
 /** Readings that the proofs of a stage are made of, over the machine's own API. */
 const PROOFS = ['Get BootIDs', 'Get MachineConfigs', 'ServiceList', 'Get KubeletSecrets.secrets.talos.dev'];
@@ -20,6 +23,8 @@ export function evidenceFresh(): Checker {
       if (now === stage) return undefined;
       const from = stage;
       stage = now;
+      // A rotation of keys alone ends without the nodes once its last verification has passed.
+      if (now === 'Done' && rotatedBy(moment.scenario).every((target) => KEYS.includes(target))) return undefined;
       // Pending proves nothing of machines: what the preflight saw is asked again before anybody is told.
       return from === 'Pending' ? undefined : unread(moment, from);
     },
