@@ -29,19 +29,23 @@ function count({ faults }: Moment, name: string): number {
 /** How often a call of this name came to a bad end, and may have to be made again. */
 function again(moment: Moment, name: string): number {
   const { faults } = moment;
-  return faults.fired.filter(({ at }) => faults.calls[at] === name).length + refusedInUpgrade(moment, name);
+  return faults.fired.filter(({ at }) => faults.calls[at] === name).length + refusedOnItsWayDown(moment, name);
 }
 
-/** A machine that Talos drains for an upgrade looks well, and refuses every change for as long as that takes. */
-function refusedInUpgrade({ world, scenario }: Moment, call: string): number {
+/** A machine that someone else upgrades or reboots can look well, and refuses every change until it is down. */
+function refusedOnItsWayDown({ world, scenario }: Moment, call: string): number {
   const [, machine] = call.split(' ');
-  if (!scenario.happenings?.some((each) => each.what === 'upgrade' && each.machine === machine)) return 0;
-  let isUpgrading = false;
+  const begins = (scenario.happenings ?? []).flatMap((each) =>
+    (each.what === 'upgrade' || each.what === 'reboot') && each.machine === machine
+      ? `${machine} ${each.what} begins`
+      : [],
+  );
+  let isGoingDown = false;
   let refused = 0;
   for (const { what } of world.lines) {
-    if (what === `${machine} upgrade begins`) isUpgrading = true;
-    if (what === `${machine} down`) isUpgrading = false;
-    if (isUpgrading && what.startsWith('call ') && what.endsWith(call)) refused += 1;
+    if (begins.includes(what)) isGoingDown = true;
+    if (what === `${machine} down`) isGoingDown = false;
+    if (isGoingDown && what.startsWith('call ') && what.endsWith(call)) refused += 1;
   }
   return refused;
 }

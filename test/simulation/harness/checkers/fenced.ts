@@ -3,6 +3,9 @@ import type { Checker } from '../run.ts';
 
 const CREATE_SECRET = /^POST .*\/kube-system\/secrets$/;
 
+/** It names the UID of the ConfigMap, so a late attempt on another API server cannot delete a newer one. */
+const RESET = 'DELETE configmaps';
+
 /**
  * S12: a process that lost its lock changes nothing more. The store checks the lock before every write, and a write
  * precedes every effect. The effect that was in progress ends within its deadline, and the next process waits for it.
@@ -13,7 +16,7 @@ export function fenced(): Checker {
   return {
     property: 'S12 fencing',
     check({ faults, world }) {
-      const call = faults.trespasses.find((each) => !isProbe(each));
+      const call = faults.trespasses.find((each) => !isProbe(each) && each !== RESET);
       if (call !== undefined) return `${call} was sent by a process that had lost its lock`;
       if (!faults.fired.some(({ outcome }) => outcome === 'taken-over')) return undefined;
       // The name of a call does not say which Secret it creates.
