@@ -1,7 +1,7 @@
 import { isAtLeast } from '../../../api/v1alpha1/index.ts';
 import { cipherFingerprint } from '../../../pkg/machineconfig/index.ts';
 import { goingDown } from '../ca/abandon.ts';
-import { type Context, type Step, timestamp } from '../context.ts';
+import { type Context, elapsedSince, isKnown, type Step, timestamp } from '../context.ts';
 import { type Blocker, blockedBy, type Decision, waitFor } from '../decision.ts';
 import { hold } from '../hold.ts';
 import { pass } from '../pass.ts';
@@ -94,7 +94,7 @@ function revert(context: KeyContext): Decision | undefined {
   if (shared.stage === 'Pending' || record === undefined) return undefined;
   const late = quiescence(shared);
   if (late !== undefined) return late;
-  const reboot = goingDown(shared);
+  const reboot = goingDown(shared) ?? comingUp(shared);
   if (reboot !== undefined) return waitFor(reboot);
   const unread = everyNodeRead(context) ?? noForeignKeys(context);
   if (unread !== undefined) return hold(shared, unread);
@@ -102,6 +102,15 @@ function revert(context: KeyContext): Decision | undefined {
   if (stepOfNodes(context) !== 'Add') return followNodes(context);
   const unhealthy = clusterHealthy(context);
   return pass(alone(shared, revertingTrack)) ?? (unhealthy && hold(shared, unhealthy));
+}
+
+/** A kubelet that has just booted may start the static pod that it read before an apply, and replace it later. */
+function comingUp(context: Context): Blocker | undefined {
+  const { etcdRebooting, etcdRestartedAt } = context.status;
+  const node = context.observation.machines.filter(isKnown).find(({ name }) => name === etcdRebooting);
+  if (node?.talos.value.apiServers?.length !== 0) return undefined;
+  if (elapsedSince(context, etcdRestartedAt) >= context.settings.rebootRetryMs) return undefined;
+  return { reason: 'RebootingEtcd', message: `${node.name} has rebooted; waiting for its kube-apiserver to start` };
 }
 
 function inStep(context: KeyContext): Decision | undefined {
