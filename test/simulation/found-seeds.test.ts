@@ -214,6 +214,27 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
     },
   ],
   [
+    'an abort of keys begins while the kubelet of a rebooted control plane starts its static pods',
+    'gone',
+    {
+      ...rotation('3+0', [...CA_TARGETS, ...KEY_TARGETS], { compromised: true, restartWorkloads: 'Rolling' }),
+      ...{ seed: 100_292, timing: MEASURED },
+      happenings: [
+        { at: 219_838, what: 'delete' },
+        { what: 'talos-view', is: 'throws', call: 'active', at: 41_205, forMs: 140_866, share: 1 },
+      ],
+    },
+  ],
+  [
+    'the record of the join secrets is deleted before the rotation starts',
+    'done',
+    {
+      ...rotation('1+0', [...KEY_TARGETS, ...JOIN_TARGETS]),
+      faults: [{ at: 4, outcome: 'pause' }],
+      happenings: [{ at: 100_000, what: 'damage', to: 'gone', forMs: 100_000 }],
+    },
+  ],
+  [
     'someone rotates the encryption key by hand, with a bootstrap Secret stored',
     'done',
     brisk('1+0', ['etcd'], {

@@ -51,9 +51,8 @@ export const joinTrack: EngineTrack = {
       const [old, next] = [record?.old[name], record?.new[name]];
       return old === undefined || next === undefined ? [] : [{ name, old, new: next }];
     });
-    return {
-      joinRotation: patched(current.secrets.length > 0 ? current : { secrets }, partOf(patch, JoinRotationStatus)),
-    };
+    const isOpen = current.secrets.length === 0 || (operation.status.stage === 'Pending' && record !== undefined);
+    return { joinRotation: patched(isOpen ? { ...current, secrets } : current, partOf(patch, JoinRotationStatus)) };
   },
 };
 

@@ -91,6 +91,8 @@ function whyLost(context: Context): string | undefined {
   const { new: values } = record.value;
   const [held, wanted] = [Object.keys(values).join(', '), joinTargets(context.observation).join(', ')];
   if (held !== wanted) return `joinrotation.yaml belongs to a rotation of ${held}; rotate those targets to finish it`;
+  // In Pending no node has the secrets, and a record that went missing has been replaced.
+  if (status.stage === 'Pending') return undefined;
   return (status.joinRotation?.secrets ?? []).every((each) => values[each.name] === each.new)
     ? undefined
     : 'joinrotation.yaml does not hold the secrets that this rotation started with';
