@@ -77,6 +77,10 @@ function damage(world: World<Mint>, store: SimStore, { to, forMs }: Extract<Happ
     damageOtherRecord(world, store, to, forMs);
     return;
   }
+  if (to === 'gone' && isBeforeStart(store)) {
+    store.record = undefined;
+    return;
+  }
   store.isDamaged = true;
   if (to === 'gone') store.record = undefined;
   else if (to === 'cut') store.record = record.slice(0, record.length / 2);
@@ -88,12 +92,16 @@ function damage(world: World<Mint>, store: SimStore, { to, forMs }: Extract<Happ
   });
 }
 
+/** No node has the secrets of a record yet, so Ichor replaces one that is missing. */
+function isBeforeStart({ operations }: SimStore): boolean {
+  return [...operations.values()].every(({ status }) => status.stage === 'Pending');
+}
+
 function damageOtherRecord(world: World, store: SimStore, to: string, forMs: number): void {
   const name = store.texts.has('joinrotation.yaml') ? 'joinrotation.yaml' : 'keyrotation.yaml';
   const record = store.texts.get(name);
   if (record === undefined) return;
-  // Before the start no node has its secrets, and Ichor writes a new one.
-  if (to === 'gone' && [...store.operations.values()].every(({ status }) => status.stage === 'Pending')) {
+  if (to === 'gone' && isBeforeStart(store)) {
     store.texts.delete(name);
     return;
   }

@@ -45,7 +45,9 @@ function awaitsApproval({ world }: Moment, { kubelet }: SimMachine): boolean {
 /** A control plane that somebody set back signs for kubelets by the old CA, also for one that has dropped that. */
 function isSignedByThePast({ scenario, world }: Moment, { kubelet }: SimMachine): boolean {
   const isAny = (scenario.happenings ?? []).some(
-    (each) => (each.what === 'restore' || each.what === 'replace') && world.find(each.machine)?.role === 'controlplane',
+    (each) =>
+      (each.what === 'restore' || each.what === 'replace' || each.what === 'revert') &&
+      world.find(each.machine)?.role === 'controlplane',
   );
   return isAny && kubelet.clientIssuer !== undefined && !kubelet.trust.includes(kubelet.clientIssuer);
 }
