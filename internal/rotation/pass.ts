@@ -18,7 +18,7 @@ import { BEFORE_CHANGE, BEFORE_ETCD_RESTART } from './gates/index.ts';
 import { hold } from './hold.ts';
 import { kubeletRestart } from './kubelet-restart.ts';
 import { merged } from './merged.ts';
-import { apiServerUnclear, appliedTo, awaitsReboot, restartDue, unproved } from './proof.ts';
+import { apiServerUnclear, appliedTo, awaitsReboot, restartDue, startedTooEarly, unproved } from './proof.ts';
 import { askTracks, type Change, changesFor, type Impact, isCutOff, isPending, withoutLeftBehind } from './track.ts';
 
 /**
@@ -182,7 +182,7 @@ export function remember(
     ...(kubelet.startedAt !== undefined && impact.restartsKubelet
       ? { kubeletStartedAt: new Date(kubelet.startedAt).toISOString() }
       : {}),
-    ...(impact.isCutOff ? { leftBehind: true } : {}),
+    ...(impact.isCutOff || startedTooEarly(context, machine) ? { leftBehind: true } : {}),
     // An apply that did not happen is sent again for CAs. Other tracks may withdraw theirs, and verify the node as it is.
     ...(impact.changesCas && tracksOf(context.observation.operation.spec).length === 1 ? {} : { configDigest }),
     // The key track adds changes after the stage's reboot.

@@ -27,6 +27,11 @@ export function awaitsReboot(context: Context, machine: KnownMachine): boolean {
   return applied?.bootID === machine.talos.value.bootId && applied.rebooted !== true;
 }
 
+/** Whether the node came back two stages behind and has not rebooted since its update. Its etcd has the old trust list. */
+export function startedTooEarly(context: Context, machine: KnownMachine): boolean {
+  return appliedTo(context, machine)?.leftBehind === true && awaitsReboot(context, machine);
+}
+
 /** What Talos has rendered on a node in place of the secrets that a track expects. */
 export function unrendered(context: Context, machine: KnownMachine): string | undefined {
   return askTracks(context, (track) => track.unrendered(context, machine));

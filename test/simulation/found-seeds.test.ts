@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { CA_TARGETS, JOIN_TARGETS, KEY_TARGETS, TARGETS } from '../../api/v1alpha1/index.ts';
 import { MEASURED } from '../../internal/simulator/index.ts';
 import { checkersFor, run, type Scenario } from './harness/index.ts';
-import { keyRotation } from './key-scenarios.ts';
+import { keyRotation, TOKEN_WAIT } from './key-scenarios.ts';
 import { simulations } from './one-world.ts';
 import { rotation } from './rotation-scenarios.ts';
 import { brisk, plain } from './scenarios.ts';
@@ -232,6 +232,20 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
       ...rotation('1+0', [...KEY_TARGETS, ...JOIN_TARGETS]),
       faults: [{ at: 4, outcome: 'pause' }],
       happenings: [{ at: 100_000, what: 'damage', to: 'gone', forMs: 100_000 }],
+    },
+  ],
+  [
+    'a restored control plane has been updated, and its etcd refuses one that someone reboots',
+    'done',
+    {
+      ...rotation('3+1', [...CA_TARGETS, ...KEY_TARGETS]),
+      ...{ seed: 120_265, timing: MEASURED, settings: TOKEN_WAIT },
+      happenings: [
+        { what: 'talos-view', is: 'throws', call: 'services', at: 23_457, forMs: 47_143, share: 1, of: 'cp2' },
+        { at: 287_832, what: 'restore', machine: 'cp1' },
+        { at: 295_083, what: 'cut-etcd' },
+        { at: 331_846, what: 'upgrade', machine: 'cp2', to: '1.14.1' },
+      ],
     },
   ],
   [

@@ -2,7 +2,8 @@ import { anyTarget, type Context, controlPlanes, isKnown } from '../context.ts';
 import { type Decision, waitFor } from '../decision.ts';
 import { sinceLastChange } from '../hold.ts';
 import type { MachineObservation } from '../observation.ts';
-import { rollOf, startedTooEarly } from './roll.ts';
+import { startedTooEarly } from '../proof.ts';
+import { rollOf } from './roll.ts';
 
 /** How long a probe that cannot connect is repeated before the reboots are done instead. */
 const PROBE_PATIENCE_MS = 30_000;

@@ -14,7 +14,7 @@ import { BEFORE_REBOOT } from '../gates/index.ts';
 import { hold } from '../hold.ts';
 import type { MachineObservation } from '../observation.ts';
 import { remember } from '../pass.ts';
-import { appliedTo, awaitsReboot } from '../proof.ts';
+import { appliedTo, awaitsReboot, startedTooEarly } from '../proof.ts';
 import { bootChangeFor, withoutLeftBehind } from '../track.ts';
 import { drainsNodes } from './drain-policy.ts';
 import { evacuate, readmit } from './evacuation.ts';
@@ -63,14 +63,6 @@ export function rollOf(context: Context, among: readonly MachineObservation[]): 
   const blocker = change?.blocker ?? firstBlocker(BEFORE_REBOOT, { ...gated, rebooted: next.name });
   if (blocker !== undefined) return hold(context, blocker);
   return prepare(context, next) ?? reboot(context, next);
-}
-
-/**
- * Whether its etcd is of no stage that the others understand: the machine came back two
- * stages behind (an old disk, another machine in its place), was told, and is in that boot yet.
- */
-export function startedTooEarly(context: Context, machine: KnownMachine): boolean {
-  return appliedTo(context, machine)?.leftBehind === true && awaitsReboot(context, machine);
 }
 
 /**

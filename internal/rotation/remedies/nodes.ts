@@ -1,10 +1,10 @@
 import { adviceFor, isRepair, type Remedy } from '../../../api/v1alpha1/index.ts';
 import { isBehind, isLeftBehind } from '../ca/behind.ts';
-import { type Context, controlPlanes, isKnown } from '../context.ts';
+import { anyTarget, type Context, controlPlanes, isKnown } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 import { changesTrustdToken } from '../join/targets.ts';
 import type { MachineObservation } from '../observation.ts';
-import { awaitsRestart, unproved } from '../proof.ts';
+import { awaitsRestart, startedTooEarly, unproved } from '../proof.ts';
 import {
   exclude,
   forReturned,
@@ -28,6 +28,7 @@ export function forHealth(context: Context, blocker: Blocker): Remedy[] {
   return [
     ...forReturned(context),
     ...forLeftBehind(context),
+    ...forOldEtcd(context),
     ...forStrayMembers(context),
     fix(adviceFor(blocker.reason)),
     ...(blocker.reason === 'MachineListIncomplete' ? forUnlisted(context) : []),
@@ -92,6 +93,19 @@ function forLeftBehind(context: Context): Remedy[] {
       node,
       controlPlane: model.name,
       description: `${node} is back on old CAs. Copy the secrets from the config of ${model.name} into its config, and reboot it. etcd may lack quorum until it is back.`,
+    }));
+}
+
+/** Such a node's etcd refuses the others even after its update, and no gate lets Ichor reboot it while one is unhealthy. */
+function forOldEtcd(context: Context): Remedy[] {
+  const planes = controlPlanes(context).filter(isKnown);
+  if (!anyTarget(context, ({ rolled }) => rolled) || planes.every(hasHealthyEtcd)) return [];
+  return planes
+    .filter((machine) => startedTooEarly(context, machine))
+    .map(({ name: node }) => ({
+      action: 'reboot',
+      node,
+      description: `etcd on ${node} started with old CAs and may refuse other members. Reboot ${node} with talosctl reboot. etcd may lack quorum until it is back.`,
     }));
 }
 
