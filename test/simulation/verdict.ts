@@ -3,9 +3,10 @@ import { type Fault, isViewFault } from './ports/index.ts';
 
 /** Why a run failed; empty where it passed. */
 export function failuresOf(scenario: Scenario, result: RunResult): string[] {
-  const failures = result.violations.map(
-    ({ property, at, message }) => `${property} at ${(at / 1_000).toFixed(1)} s: ${message}`,
-  );
+  const driftAt = driftBeforeDone(scenario, result);
+  const failures = result.violations
+    .filter(({ at, property }) => at < driftAt || property === 'L9 drift')
+    .map(({ property, at, message }) => `${property} at ${(at / 1_000).toFixed(1)} s: ${message}`);
   for (const fault of result.end === 'broken' ? [] : unfired(scenario, result))
     failures.push(`the planned fault ${fault} never happened`);
   const { end, operation, helped } = result;
@@ -19,6 +20,21 @@ export function failuresOf(scenario: Scenario, result: RunResult): string[] {
     failures.push(`L1 progress: the operation needed help, although nothing lasting happened: ${helped}`);
   }
   return failures;
+}
+
+/**
+ * When Done was written, if someone set a node back while the process was frozen in that write. No process can notice
+ * that, so it counts as drift after the end. Infinity in any other run.
+ */
+function driftBeforeDone({ happenings = [] }: Scenario, { world: { lines } }: RunResult): number {
+  const done = lines.findIndex(({ what }) => what.startsWith('Done: act'));
+  const decided = lines.slice(0, Math.max(done, 0)).findLastIndex(({ what }) => /^\w+: (act|wait|blocked) /.test(what));
+  const frozen = lines.slice(decided + 1, Math.max(done, 0)).find(({ what }) => what.endsWith(' pause'));
+  const [from, to] = [frozen?.at ?? Number.POSITIVE_INFINITY, lines[done]?.at ?? 0];
+  const isSetBack = happenings.some(
+    ({ what, at }) => ['restore', 'revert', 'replace'].includes(what) && at > from && at < to,
+  );
+  return isSetBack ? to : Number.POSITIVE_INFINITY;
 }
 
 /** Faults that were planned for certain and met no call, in words. */

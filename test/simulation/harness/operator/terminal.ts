@@ -57,8 +57,10 @@ export function createTerminal(run: Finished): Terminal {
     },
     async configFor({ name: hostname, role, born }, args) {
       const operation = store.operations.get(name);
-      if (args === undefined || operation === undefined)
-        return writeConfiguration({ role, hostname, shape: scenario.shape ?? 'typed', bundle: store.document.bundle });
+      if (args === undefined || operation === undefined) {
+        const { bundle } = store.document;
+        return withKeyRotation(world, writeConfiguration({ role, hostname, shape: scenario.shape ?? 'typed', bundle }));
+      }
       await parseCommand(args);
       const input = { ...onlookerInput(world, store, faults), operation };
       return (await world.clock.run(renderJoinConfig(input, withKeyRotation(world, born), 'its usual config'))).text;
