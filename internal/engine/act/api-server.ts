@@ -27,7 +27,7 @@ export async function stopApiServer(actor: Actor, stop: ApiServerStop): Promise<
   const before = await readEndpoints(actor, stop.machine);
   const sentAt = clock.monotonic();
   const call: { outcome?: EffectOutcome; error?: unknown } = {};
-  const reply = send(actor, stop)
+  const reply = send(actor, stop, sentAt + LEAVE_DEADLINE_MS)
     .then(
       () => ({ outcome: 'ok' as const }),
       (error: unknown) => ({ outcome: outcomeOf(error), error }),
@@ -47,9 +47,11 @@ export async function stopApiServer(actor: Actor, stop: ApiServerStop): Promise<
   return { outcome: call.outcome ?? 'unknown', message, reply };
 }
 
-async function send(actor: Actor, { machine, container }: ApiServerStop): Promise<void> {
+async function send(actor: Actor, { machine, container }: ApiServerStop, until: number): Promise<void> {
   await actor.session.talos(machineOf(actor, machine), async (client) => {
     const found = (await client.containers()).find(({ id }) => id.endsWith(`:${container}`));
+    // After a slow listing, the effect that was to follow has already begun.
+    if (actor.ports.clock.monotonic() >= until) return;
     // The ID makes a late or repeated call harmless to the next API server.
     if (found !== undefined) await client.stopContainer(found.id, { deadlineMs: timeLeft(actor, machine) });
   });

@@ -70,6 +70,13 @@ describe('kube-apiserver is stopped first', () => {
     expect((await rotate({ timing })).end).toBe('done');
   });
 
+  it('but never after the effect that it should precede', async () => {
+    const slow = { what: 'talos-view', is: 'slow', call: 'containers', at: 0, forMs: 1_200_000, share: 1 };
+    const { calls, end } = await rotate({ happenings: [slow] });
+
+    expect([end, calls.filter((call) => call.startsWith('Restart kube-apiserver'))]).toEqual(['done', []]);
+  });
+
   it('whatever becomes of that call', async () => {
     const at = (await rotate({})).calls.findIndex((call) => call.startsWith('Restart kube-apiserver'));
 
