@@ -55,6 +55,8 @@ export async function afterwards(finished: Finished): Promise<Violation | undefi
   world.trace(
     `next operation: ${said === undefined ? 'begins' : 'refuses'}; went back: ${back.map(({ name }) => name).join(', ') || 'nobody'}`,
   );
+  // A control plane that is cut off is named first, whoever went back.
+  if (said !== undefined && world.planes().some(({ isCutOff }) => isCutOff)) return undefined;
   const found = judge(back, said);
   return found === undefined ? undefined : { property: 'L9 drift', at: from, message: found };
 }

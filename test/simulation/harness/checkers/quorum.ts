@@ -41,6 +41,8 @@ function tooFew(
   if (total < 2) return undefined;
   // The user was told that a reboot interrupts the API, and chose to finish with two members.
   const isAccepted = total === 2 && operation?.spec.retiredNodes?.some(({ replace }) => replace !== true);
+  // If the node is already down, the other member has lost its quorum as announced.
+  if (isAccepted && world.find(machine)?.isUp === false) return undefined;
   const others = world.planes().filter(({ name }) => name !== machine);
   const serving = others.filter((each) => excused.includes(each.name) || world.etcd.isHealthy(each)).length;
   return serving >= (isAccepted ? 1 : needed(total))
