@@ -48,9 +48,10 @@ export async function afterwards(finished: Finished): Promise<Violation | undefi
   await clock.run(clock.sleep(overMs + SETTLE_MS));
   // With an even number of control planes nothing begins, whoever went back.
   if (world.planes().length % 2 === 0) return undefined;
-  const back = wentBack(finished);
+  const before = wentBack(finished);
   const said = await beginNext(finished);
   // Somebody may have left meanwhile.
+  const back = before.filter((machine) => said !== undefined || world.machines().includes(machine));
   if (world.planes().length % 2 === 0) return undefined;
   world.trace(
     `next operation: ${said === undefined ? 'begins' : 'refuses'}; went back: ${back.map(({ name }) => name).join(', ') || 'nobody'}`,

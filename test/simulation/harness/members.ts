@@ -10,9 +10,12 @@ import type { World } from '../../../internal/simulator/world.ts';
  */
 export function membersOf(world: World<Mint>, spec: () => OperationSpec | undefined): World<Mint> {
   const missed = new WeakSet<SimMachine>();
+  let lastSpec: OperationSpec | undefined;
   function isMember(machine: SimMachine): boolean {
     const isAway = !machine.isUp || machine.isCutOff || machine.apid.state === 'no-certificate';
-    const { excludeNodes = [], rotation } = spec() ?? {};
+    // An operation that was deleted too late is gone as soon as it completes.
+    lastSpec = spec() ?? lastSpec;
+    const { excludeNodes = [], rotation } = lastSpec ?? {};
     const isDenied = rotation?.compromised === true && !rotation.nodes?.some(({ name }) => name === machine.name);
     if ((isAway || isDenied) && excludeNodes.includes(machine.name)) missed.add(machine);
     const isShutOut = machine.role === 'worker' && !machine.node && rotation?.targets?.includes('bootstrap-token');

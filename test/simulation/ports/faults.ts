@@ -133,7 +133,8 @@ export interface FaultPlan {
  * time of one call. Machines get nothing at all any more.
  */
 function isTrespass(call: string, sinceMs: number): boolean {
-  return /^(ApplyConfiguration|Reboot|Restart kube-apiserver)/.test(call) || sinceMs > EFFECT_MS;
+  // The applies for a batch of workers are sent at the same instant.
+  return (sinceMs > 0 && /^(ApplyConfiguration|Reboot|Restart kube-apiserver)/.test(call)) || sinceMs > EFFECT_MS;
 }
 
 const EFFECT_MS = 30_000;

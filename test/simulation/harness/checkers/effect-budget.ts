@@ -14,7 +14,8 @@ export function effectBudget(): Checker {
         if (why !== undefined) return why;
       }
       const records = count(moment, 'store record');
-      const allowed = 1 + again(moment, 'store record');
+      const deleted = moment.scenario.happenings?.filter((each) => each.what === 'damage' && each.to === 'gone') ?? [];
+      const allowed = 1 + deleted.length + again(moment, 'store record');
       return records > allowed
         ? `the record was written ${records} times; at most ${allowed} are needed`
         : writes(moment);
