@@ -79,6 +79,9 @@ function damage(world: World<Mint>, store: SimStore, { to, forMs }: Extract<Happ
   }
   if (to === 'gone' && isBeforeStart(store)) {
     store.record = undefined;
+    world.clock.schedule(forMs, () => {
+      if (isBeforeStart(store)) store.record ??= record;
+    });
     return;
   }
   store.isDamaged = true;
@@ -94,7 +97,7 @@ function damage(world: World<Mint>, store: SimStore, { to, forMs }: Extract<Happ
 
 /** No node has the secrets of a record yet, so Ichor replaces one that is missing. */
 function isBeforeStart({ operations }: SimStore): boolean {
-  return [...operations.values()].every(({ status }) => status.stage === 'Pending');
+  return operations.size > 0 && [...operations.values()].every(({ status }) => status.stage === 'Pending');
 }
 
 function damageOtherRecord(world: World, store: SimStore, to: string, forMs: number): void {
@@ -103,6 +106,9 @@ function damageOtherRecord(world: World, store: SimStore, to: string, forMs: num
   if (record === undefined) return;
   if (to === 'gone' && isBeforeStart(store)) {
     store.texts.delete(name);
+    world.clock.schedule(forMs, () => {
+      if (isBeforeStart(store) && !store.texts.has(name)) store.texts.set(name, record);
+    });
     return;
   }
   store.isDamaged = true;

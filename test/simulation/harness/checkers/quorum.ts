@@ -10,9 +10,10 @@ import { watchReboots } from './reboots.ts';
 export function quorum(): Checker {
   let lostAt: number | undefined;
   const reboots = watchReboots({
-    asked: (moment, reboot) => tooFew(moment, reboot, []),
+    asked: (moment, reboot) => (isLostUnseen(moment, reboot) ? undefined : tooFew(moment, reboot, [])),
     // Whoever went by other hands between the request and the reboot could not be waited for.
-    begun: (moment, reboot) => tooFew(moment, reboot, [...othersOf(moment).away]),
+    begun: (moment, reboot) =>
+      isLostUnseen(moment, reboot) ? undefined : tooFew(moment, reboot, [...othersOf(moment).away]),
   });
   return {
     property: 'S3 quorum',
@@ -24,6 +25,18 @@ export function quorum(): Checker {
       return lostAt === undefined || isByOthers(moment, lostAt) ? undefined : found;
     },
   };
+}
+
+/** Whether another control plane went down after the gates were checked, as during the stop of the API server. */
+function isLostUnseen({ scenario: { happenings = [] } }: Moment, { machine, seenAt, askedAt }: AskedReboot): boolean {
+  return happenings.some(
+    (each) =>
+      (each.what === 'lose' || each.what === 'leave' || each.what === 'power-loss') &&
+      each.machine.startsWith('cp') &&
+      each.machine !== machine &&
+      each.at > seenAt &&
+      each.at <= askedAt,
+  );
 }
 
 function needed(total: number): number {

@@ -22,7 +22,7 @@ export function restartBudget(): Checker {
           /^PATCH .*(deployments|daemonsets)/.test(faults.calls[at] ?? ''),
         ).length;
         // A DaemonSet's rollout never finishes with an excluded node, so a new process repeats the request.
-        const repeated = moment.scenario.spec?.excludeNodes ? processEnds(world).length : 0;
+        const repeated = (moment.operation ?? moment.scenario).spec?.excludeNodes ? processEnds(world).length : 0;
         if (length > 2 + unanswered + repeated) return `${name} was restarted ${length} times`;
       }
       return undefined;
