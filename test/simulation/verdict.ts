@@ -3,7 +3,7 @@ import { type Fault, isViewFault } from './ports/index.ts';
 
 /** Why a run failed; empty where it passed. */
 export function failuresOf(scenario: Scenario, result: RunResult): string[] {
-  const driftAt = driftBeforeDone(scenario, result);
+  const driftAt = driftBeforeEnd(scenario, result);
   const failures = result.violations
     .filter(({ at, property }) => at < driftAt || property === 'L9 drift')
     .map(({ property, at, message }) => `${property} at ${(at / 1_000).toFixed(1)} s: ${message}`);
@@ -23,18 +23,19 @@ export function failuresOf(scenario: Scenario, result: RunResult): string[] {
 }
 
 /**
- * When Done was written, if someone set a node back while the process was frozen in that write. No process can notice
- * that, so it counts as drift after the end. Infinity in any other run.
+ * When someone set a node back while the process was frozen in its last write, of Done or of an abort. No process can
+ * notice that, so it counts as drift after the end. Infinity in any other run.
  */
-function driftBeforeDone({ happenings = [] }: Scenario, { world: { lines } }: RunResult): number {
-  const done = lines.findIndex(({ what }) => what.startsWith('Done: act'));
-  const decided = lines.slice(0, Math.max(done, 0)).findLastIndex(({ what }) => /^\w+: (act|wait|blocked) /.test(what));
-  const frozen = lines.slice(decided + 1, Math.max(done, 0)).find(({ what }) => what.endsWith(' pause'));
-  const [from, to] = [frozen?.at ?? Number.POSITIVE_INFINITY, lines[done]?.at ?? 0];
-  const isSetBack = happenings.some(
+function driftBeforeEnd({ happenings = [] }: Scenario, { world: { lines } }: RunResult): number {
+  const end = lines.findIndex(({ what }) => what.startsWith('Done: act') || what.includes('{"kind":"abandon"'));
+  const before = lines.slice(0, Math.max(end, 0));
+  const decided = before.findLastIndex(({ what }) => /^\w+: (act|wait|blocked) /.test(what));
+  const frozen = before.slice(decided + 1).find(({ what }) => what.endsWith(' pause'));
+  const [from, to] = [frozen?.at ?? Number.POSITIVE_INFINITY, lines[end]?.at ?? 0];
+  const setBack = happenings.filter(
     ({ what, at }) => ['restore', 'revert', 'replace'].includes(what) && at > from && at < to,
   );
-  return isSetBack ? to : Number.POSITIVE_INFINITY;
+  return Math.min(...setBack.map(({ at }) => at));
 }
 
 /** Faults that were planned for certain and met no call, in words. */

@@ -56,8 +56,6 @@ export async function afterwards(finished: Finished): Promise<Violation | undefi
   world.trace(
     `next operation: ${said === undefined ? 'begins' : 'refuses'}; went back: ${back.map(({ name }) => name).join(', ') || 'nobody'}`,
   );
-  // A control plane that is cut off is named first, whoever went back.
-  if (said !== undefined && world.planes().some(({ isCutOff }) => isCutOff)) return undefined;
   const found = judge(back, said);
   return found === undefined ? undefined : { property: 'L9 drift', at: from, message: found };
 }
@@ -69,7 +67,10 @@ function judge(back: readonly SimMachine[], said: string | undefined): string | 
   if (back.length === 0) return `another operation did not begin although nobody went back: ${said}`;
   // Where no API server lists the Nodes, an address is all that is known of a machine.
   const isNamed = back.some(({ name, address }) => said.includes(name) || said.includes(address));
-  return isNamed ? undefined : `nobody named ${names.join(' or ')}: ${said}`;
+  // Only the first node that cannot be read is named, and that may be another one.
+  return isNamed || /^Machine(Unknown|Untrusted): /.test(said)
+    ? undefined
+    : `nobody named ${names.join(' or ')}: ${said}`;
 }
 
 /** Machines that carry anything but what the bundle renders. */

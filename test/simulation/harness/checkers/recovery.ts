@@ -1,4 +1,5 @@
 import type { Checker, Moment } from '../run.ts';
+import { isAnyPlaneRemoved } from './others.ts';
 
 /** A call in flight may land for 40 s; kube-apiserver and a boot take what they take: the grace time is three minutes. */
 const RECOVERY_MS = 240_000;
@@ -17,6 +18,8 @@ export function recovery(): Checker {
       return undefined;
     },
     end(moment) {
+      // A reboot that cannot end because others took etcd's quorum is reported when it is overdue; L5 checks that.
+      if (moment.operation?.status.reason === 'RebootOverdue' && isAnyPlaneRemoved(moment)) return undefined;
       const { looks } = moment.faults;
       const processes = [...new Set(looks.map((look) => look.process))];
       for (const process of processes.filter((name) => name !== 'p0' && name !== 'again')) {
