@@ -32,6 +32,7 @@ export function optionGroups({ options }: Command): (readonly [heading: string, 
   return [[UNGROUPED, others] as const, ...grouped].filter(([, members]) => members.length > 0);
 }
 
-function longNameOf({ flags }: OptionSpec): string | undefined {
+/** `output` for `-o, --output <format>`. */
+export function longNameOf({ flags }: OptionSpec): string | undefined {
   return /--([\w-]+)/.exec(flags)?.[1];
 }

@@ -10,7 +10,7 @@ export function referenceText(commands: readonly Command[]): string {
   const blocks = [
     '<!-- Generated from internal/cli/commands by `npm run generate`. Do not edit. -->',
     '# CLI reference',
-    '[CLI conventions](cli-conventions.md) explains how commands find a cluster, print results and take locks.',
+    '[CLI conventions](cli-conventions.md) explains how commands find a cluster, print results and take locks. In a terminal, `-h` shows the common options of a command and `--help` shows all of them.',
     table(['Command', 'Description'], index),
     '## Cluster options',
     table(['Option', 'Description'], TARGET_OPTIONS.map(optionRow)),

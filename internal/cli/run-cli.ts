@@ -7,6 +7,7 @@ import type { CliEnvironment } from './environment.ts';
 import { type ExitName, exitCode } from './exit-codes.ts';
 import { optionGroups } from './option-groups.ts';
 import { createOutput, mayColor, type OutputFormat } from './output.ts';
+import { shortHelp } from './short-help.ts';
 
 /**
  * Runs one command line.
@@ -155,6 +156,11 @@ function addCommand(parent: CommanderCommand, command: Command, { environment, e
   for (const [heading, specs] of optionGroups(command)) {
     for (const spec of specs) addOption(added, spec, `${heading}:`);
   }
+  added.helpOption('--help', 'show this help').option('-h', 'show only the common options');
+  added.on('option:h', () => {
+    environment.stdout.write(shortHelp(command));
+    throw new CommanderError(0, 'commander.helpDisplayed', '');
+  });
   added.action(async () => {
     refuseEmpty(added);
     const options = added.opts();
