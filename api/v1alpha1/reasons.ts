@@ -41,7 +41,7 @@ export const REASONS = {
   MachineUntrusted:
     'The node rejects the client certificate, or serves a certificate from an unknown CA. Compare the fingerprints with ichor cluster status.',
   MachineInMaintenance:
-    'The node is in maintenance mode. Apply a config generated from the current bundle, or remove the node.',
+    'The node is in maintenance mode. Give it a config, or remove it. During a rotation, prepare that config with ichor operation join-config; otherwise generate it from the current bundle.',
   MachineListIncomplete:
     'Kubernetes, etcd and discovery list different nodes. Wait, or remove the nodes that no longer exist. Ichor cannot rotate a node without a Node object (skipNodeRegistration): let it register, or remove it from the cluster.',
   KubernetesUnknown:
