@@ -30,6 +30,8 @@ export const Remedy = z.strictObject({
   args: z.array(z.string()).optional(),
   /** The field of the operation that the command sets. */
   field: z.string().optional(),
+  /** The JSON merge patch of the operation that sets that field as the command does. */
+  patch: z.string().optional(),
 });
 
 /** See the schema of the same name. */

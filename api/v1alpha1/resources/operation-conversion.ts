@@ -47,7 +47,7 @@ export function specForResource(spec: OperationSpec): OperationSpec {
   return { ...rest, ...(Object.keys(keyOptions).length > 0 && { keyRotation: keyOptions }) };
 }
 
-function withoutDerived(status: OperationResourceStatus): unknown {
+function withoutDerived({ advice: _advice, ...status }: OperationResourceStatus): unknown {
   const { apiServerInstances: _instances, appliedAt: _appliedAt, ...caRotation } = status.caRotation;
   return { ...status, caRotation, conditions: status.conditions.filter(({ type }) => type !== COMPLETE) };
 }

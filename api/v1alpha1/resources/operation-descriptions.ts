@@ -53,7 +53,9 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'status.reason': 'Reason code for the current step or wait.',
   'status.message': 'What the operation is doing or waiting for.',
   'status.remedies':
-    'The ways out while the operation needs you, best first. Each has a `description`. One with `args` names an ichor command, and `field` is the field that the command sets.',
+    'The ways out while the operation needs you, best first. Each has a `description`. One with `args` names an ichor command, `field` is the field that the command sets, and `patch` is a JSON merge patch that does the same.',
+  'status.advice':
+    'While the operation needs you: the reason, the message and the remedies as text, with commands that can be pasted.',
   'status.conditions':
     '`Complete` is true once the rotation is verified. `DeletionHeld` is true if a delete came too late to abort it. The others track single steps.',
   'status.caRotation': 'Progress of a CA rotation.',

@@ -42,6 +42,7 @@ export type OperationResourceSpec = z.infer<typeof OperationResourceSpec>;
 /** The engine's status, with fields derived from it. Reasons are open, so that a new one needs no CRD upgrade. */
 export const OperationResourceStatus = z.object({
   ...status.shape,
+  advice: z.string().optional(),
   reason: z.string(),
   conditions: Conditions,
   history: z.array(status.shape.history.element.extend({ reason: z.string() })),

@@ -499,7 +499,7 @@ spec:
                   description: What the operation is doing or waiting for.
                   type: string
                 remedies:
-                  description: The ways out while the operation needs you, best first. Each has a `description`. One with `args` names an ichor command, and `field` is the field that the command sets.
+                  description: The ways out while the operation needs you, best first. Each has a `description`. One with `args` names an ichor command, `field` is the field that the command sets, and `patch` is a JSON merge patch that does the same.
                   type: array
                   items:
                     type: object
@@ -533,6 +533,8 @@ spec:
                         items:
                           type: string
                       field:
+                        type: string
+                      patch:
                         type: string
                 conditions:
                   description: "`Complete` is true once the rotation is verified. `DeletionHeld` is true if a delete came too late to abort it. The others track single steps."
@@ -1522,3 +1524,6 @@ spec:
                   description: When the rotation completed.
                   type: string
                   format: date-time
+                advice:
+                  description: "While the operation needs you: the reason, the message and the remedies as text, with commands that can be pasted."
+                  type: string

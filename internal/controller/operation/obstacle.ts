@@ -1,12 +1,13 @@
-import { adviceFor, pendingStatus } from '../../../api/v1alpha1/index.ts';
+import { adviceFor, pendingStatus, type Remedy } from '../../../api/v1alpha1/index.ts';
 import {
   type OperationResource,
   stampConditions,
   TALOS_OPERATION,
   TYPE_ALIASES,
 } from '../../../api/v1alpha1/resources/index.ts';
-import { objectsOf } from '../../store/kubernetes/index.ts';
+import { objectsOf, statusAdvice } from '../../store/kubernetes/index.ts';
 import type { ControllerContext } from '../context.ts';
+import { clusterOf } from '../informer.ts';
 import type { Obstacle } from './order.ts';
 
 /** Shows why the engine cannot run in the operation's status and as an Event. The recorded progress is left alone. */
@@ -21,13 +22,15 @@ export async function reportObstacle(
   const types = [TYPE_ALIASES[spec.type] ?? spec.type, 'Complete'];
   const blocked = types.map((type) => ({ type, status: 'False' as const, reason, message }));
   const others = status.conditions.filter(({ type }) => !types.includes(type));
+  const remedies: Remedy[] = [{ action: 'fix', description: adviceFor(reason) }];
   await objectsOf(client, TALOS_OPERATION, metadata.namespace).replaceStatus(operation, {
     ...status,
     observedGeneration: metadata.generation,
     phase: status.phase === 'Pending' ? 'Pending' : 'Paused',
     reason,
     message,
-    remedies: [{ action: 'fix', description: adviceFor(reason) }],
+    remedies,
+    advice: statusAdvice(clusterOf(operation), metadata.name, { ...status, reason, message, remedies }),
     conditions: stampConditions(status.conditions, [...others, ...blocked], clock.now()),
   });
   events.record(operation, { type: 'Warning', reason, note: message });

@@ -4,12 +4,16 @@ import { remainsOf } from '../membership/retire.ts';
 import { pendingRetirements } from '../membership/retirements.ts';
 import { isExcluded, unlistedWorkers } from '../membership/standing.ts';
 import { blockingStrays } from '../membership/strays.ts';
-import { fix, isDraft, resumeWith, run } from './remedy.ts';
+import { fix, isDraft, resumeWith, run, type Setting } from './remedy.ts';
 
 /** Continues without a worker or a stray Node. */
 export function exclude(context: Context, node: string, description: string): Remedy {
   const names = [...(context.observation.operation.spec.excludeNodes ?? []), node];
-  return resumeWith(context, description, { flags: ['--exclude-node', names.join(',')], field: 'spec.excludeNodes' });
+  return resumeWith(context, description, {
+    flags: ['--exclude-node', names.join(',')],
+    field: 'spec.excludeNodes',
+    value: names,
+  });
 }
 
 /** The remedies for the first Node that has no machine of its own. Empty if there is none. */
@@ -20,7 +24,9 @@ export function forStrayNode(context: Context): Remedy[] {
   const deletion = `run kubectl delete node ${node}.`;
   if (stray.stray === 'no-address') {
     return [
-      fix(`If ${node} is a Talos machine, pass its address with --node-address ${node}=ADDRESS.`),
+      fix(
+        `If ${node} is a Talos machine, give its address with --node-address ${node}=ADDRESS or in spec.address of its TalosMachine.`,
+      ),
       exclude(context, node, `If ${node} is a virtual node, continue without it.`),
       { action: 'remove', node, description: `If ${node} is gone for good, ${deletion}` },
     ];
@@ -53,7 +59,7 @@ export function withoutControlPlane(context: Context, node: string): Remedy[] {
   if (isDraft(context) || context.stage === 'Pending') return [removeControlPlane(node, condition)];
   const replace = `${condition}, remove it from etcd and Kubernetes, and wait for a replacement.`;
   return [
-    run(replace, [...retireArgs(node), '--replace'], 'spec.retiredNodes'),
+    run(replace, [...retireArgs(node), '--replace'], retirement(context, node, { replace: true })),
     finishWithout(context, node, `${condition}, remove it and finish without a replacement.`),
   ];
 }
@@ -68,10 +74,17 @@ function retireArgs(node: string): string[] {
   return ['operation', 'retire-node', '--node', node];
 }
 
+/** The list of retirements with this node's request. Without `options`, the request is withdrawn. */
+function retirement(context: Context, name: string, options?: { readonly replace?: true }): Setting {
+  const others = (context.observation.operation.spec.retiredNodes ?? []).filter((each) => each.name !== name);
+  const memberID = remainsOf(context, { name }).member?.id;
+  return { field: 'spec.retiredNodes', value: options ? [...others, { name, memberID, ...options }] : others };
+}
+
 function finishWithout(context: Context, node: string, description: string): Remedy {
   const others = controlPlanes(context).filter(({ name }) => name !== node);
   const cost = others.length === 2 ? ' With two control planes, any reboot interrupts the Kubernetes API.' : '';
-  return run(`${description}${cost}`, retireArgs(node), 'spec.retiredNodes');
+  return run(`${description}${cost}`, retireArgs(node), retirement(context, node, {}));
 }
 
 /** The command that prepares a config for the current stage. The file names are examples. */
@@ -107,7 +120,7 @@ export function forRefusedRetirement(context: Context): Remedy[] {
   const [request] = pendingRetirements(context.observation.operation);
   if (request === undefined) return [];
   const description = `Withdraw the request. If ${request.name} stays unreachable, Ichor then says what else is in the way.`;
-  return [run(description, [...retireArgs(request.name), '--cancel'], 'spec.retiredNodes')];
+  return [run(description, [...retireArgs(request.name), '--cancel'], retirement(context, request.name))];
 }
 
 /** A retired control plane that runs again has the data of a removed etcd member, and no reboot lets it rejoin. */

@@ -46,7 +46,7 @@ function forUnreadable(context: Context, machine: MachineObservation): Remedy[] 
     const wipe = `If ${node} has returned with old secrets, reset it at its console and apply`;
     return [fix(compare), configure(context, machine, wipe), ...without];
   }
-  const description = `Power on ${node}, or open its TCP port 50000 to this host or to a control plane. If it has another address, pass --node-address.`;
+  const description = `Power on ${node}, or open its TCP port 50000 to this host or to a control plane. If it has another address, pass --node-address, or with the controller set spec.address of its TalosMachine.`;
   const lockedOut = `If ${node} is running and has booted with an old Talos CA or Talos token, it has no Talos API, so no command can repair it. Reset it at its console and apply`;
   return [
     { action: 'power-on', node, description },

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { adviceText, REASONS, TARGETS } from '../../../api/v1alpha1/index.ts';
-import { anObservation } from '../../../test/builders/rotation.ts';
+import { adviceText, REASONS, TARGETS, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { anObservation, anOperation } from '../../../test/builders/rotation.ts';
 import { parseCommand } from '../../../test/support/parse-command.ts';
 import { decide } from '../decide.ts';
 import { remediesFor, remediesOf } from './index.ts';
@@ -44,6 +44,20 @@ describe('remedies', () => {
     expect(remediesIn(observation)).toContain('operation resume --exclude-node w9,w1');
   });
 
+  it('carry a patch that keeps the earlier entries of a list', () => {
+    const spec = { excludeNodes: ['w9'], retiredNodes: [{ name: 'cp9' }] };
+    const patchesFor = (node) =>
+      remediesFor({ reason: 'MachineUnknown', message: '' }, withOperation(off(node, 'Dropping'), { spec })).flatMap(
+        ({ patch }) => (patch === undefined ? [] : [JSON.parse(patch).spec]),
+      );
+
+    expect(patchesFor('w1')).toEqual([{ excludeNodes: ['w9', 'w1'] }]);
+    expect(patchesFor('cp2')).toMatchObject([
+      { retiredNodes: [{ name: 'cp9' }, { name: 'cp2', replace: true }] },
+      { retiredNodes: [{ name: 'cp9' }, { name: 'cp2' }] },
+    ]);
+  });
+
   it('name no operation command before the operation exists', () => {
     const observation = withOperation(off('w1', 'Pending'), { metadata: { uid: DRAFT_UID } });
     const blocker = { reason: 'MachineUnknown', message: 'w1 is unreachable' };
@@ -85,6 +99,10 @@ describe('remedies', () => {
 
     expect(remedies.filter(({ description }) => !/\.$/.test(description))).toEqual([]);
     expect(new Set(lines).size).toBeGreaterThan(15);
-    for (const line of new Set(lines)) await parseCommand(line.split(' '));
+    for (const line of new Set(lines)) await parseCommand([...line.split(' '), '-n', 'ichor', '--cluster', 'prod']);
+    for (const { field, patch } of remedies.filter(({ action, field }) => action === 'run' && field !== undefined)) {
+      const { spec } = JSON.parse(patch, (_, value) => value ?? undefined);
+      expect(TalosOperation.shape.spec.safeParse({ ...anOperation().spec, ...spec }).error, field).toBeUndefined();
+    }
   });
 });

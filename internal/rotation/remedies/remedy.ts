@@ -18,15 +18,23 @@ export function fix(description: string): Remedy {
   return { action: 'fix', description };
 }
 
-/** An ichor command. */
-export function run(description: string, args: readonly string[], field?: string): Remedy {
-  return { action: 'run', description, args: [...args], ...(field && { field }) };
+/** A field of the operation and its new value. `null` removes the field. */
+export interface Setting {
+  readonly field: `spec.${keyof OperationSpec}${string}`;
+  readonly value: unknown;
+}
+
+/** An ichor command, and the field of the operation that it sets. */
+export function run(description: string, args: readonly string[], setting?: Setting): Remedy {
+  const remedy: Remedy = { action: 'run', description, args: [...args] };
+  if (setting === undefined) return remedy;
+  const patch = setting.field.split('.').reduceRight((inner, key) => ({ [key]: inner }), setting.value);
+  return { ...remedy, field: setting.field, patch: JSON.stringify(patch) };
 }
 
 /** A change of the operation's options, as flags and as the field that they set. */
-export interface Change {
+export interface Change extends Setting {
   readonly flags: readonly string[];
-  readonly field: `spec.${keyof OperationSpec}${string}`;
 }
 
 /** Changes an option that `ichor operation resume` accepts. */
@@ -42,7 +50,7 @@ export function rotateWith(context: Context, description: string, change: Change
 function withOptions(context: Context, command: readonly string[], description: string, change: Change): Remedy {
   const { flags, field } = change;
   if (isDraft(context)) return { action: 'rerun', description, args: [...flags], field };
-  return run(description, [...command, ...flags], field);
+  return run(description, [...command, ...flags], change);
 }
 
 /** The list, or the fallback if it is empty. */

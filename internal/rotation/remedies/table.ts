@@ -17,9 +17,13 @@ function fixOr(how: string, otherwise: string, change: Change, command: typeof r
   return (context) => [fix(how), command(context, otherwise, change)];
 }
 
-const NO_RESTARTS: Change = { flags: ['--restart-policy', 'never'], field: 'spec.restartWorkloads' };
-const NO_PURGE: Change = { flags: ['--no-purge-history'], field: 'spec.keyRotation.purgeHistory' };
-const INVALIDATE: Change = { flags: ['--old-tokens', 'invalidate'], field: 'spec.keyRotation.oldTokens' };
+const NO_RESTARTS: Change = { flags: ['--restart-policy', 'never'], field: 'spec.restartWorkloads', value: 'Never' };
+const NO_PURGE: Change = { flags: ['--no-purge-history'], field: 'spec.keyRotation.purgeHistory', value: false };
+const INVALIDATE: Change = {
+  flags: ['--old-tokens', 'invalidate'],
+  field: 'spec.keyRotation.oldTokens',
+  value: 'Invalidate',
+};
 
 function forApproval(context: Context): Remedy[] {
   const { metadata, spec } = context.observation.operation;
@@ -30,7 +34,7 @@ function forApproval(context: Context): Remedy[] {
         `Only the pair's policy approves this revision. Where the Active's policy is, run ichor policy approve ${policy}.`,
       ),
     ];
-  const approval: Change = { flags: ['--approve'], field: 'spec.keyRotation.awaitApproval' };
+  const approval: Change = { flags: ['--approve'], field: 'spec.keyRotation.awaitApproval', value: false };
   return [rotateWith(context, 'Let the API servers use the new keys.', approval)];
 }
 
@@ -61,28 +65,29 @@ export const ADVISERS: Readonly<Record<Reason, Adviser>> = {
   AwaitingCredentials: () => [
     run('Switch to the new talosconfig and kubeconfig.', ['cluster', 'credentials', '--acknowledge']),
   ],
-  PausedByUser: () => [run('Resume the operation.', ['operation', 'resume'], 'spec.paused')],
+  PausedByUser: () => [run('Resume the operation.', ['operation', 'resume'], { field: 'spec.paused', value: false })],
   WaitingApproval: forApproval,
 
   // A cause to fix, or an option that skips it.
   AwaitingClients: fixOr(
     'Give the clients new credentials; ichor cluster clients shows who has switched. To continue without one, run ichor operation resume --waive-client NAME.',
     'Stop waiting for clients. Those with old credentials will lose access.',
-    { flags: ['--wait-for-clients', '0s'], field: 'spec.waitForClientsSeconds' },
+    { flags: ['--wait-for-clients', '0s'], field: 'spec.waitForClientsSeconds', value: 0 },
   ),
   AwaitingWorkloadRestarts: fixOr('Restart the workloads that ichor cluster status lists.', 'Let Ichor restart them.', {
     flags: ['--restart-policy', 'rolling'],
     field: 'spec.restartWorkloads',
+    value: 'Rolling',
   }),
   DrainingControlPlane: fixOr(
     'Move the pods that the message names, or change the PodDisruptionBudget that blocks them.',
     'Reboot without a drain. The pods on the node stop until it is back.',
-    { flags: ['--drain', 'never'], field: 'spec.drain' },
+    { flags: ['--drain', 'never'], field: 'spec.drain', value: 'Never' },
   ),
   EvacuationHookRefused: fixOr(
     'Fix the cause, and Ichor retries the hook. To replace it, run ichor operation resume --evacuation-hook PROGRAM.',
     'Skip the hook. Storage then stays where it is.',
-    { flags: ['--evacuation-hook', '/usr/bin/true'], field: 'spec.evacuationHook' },
+    { flags: ['--evacuation-hook', '/usr/bin/true'], field: 'spec.evacuationHook', value: null },
   ),
   ObjectUnreadable: () => [
     run('If a retired key opens the objects, store them under the current key.', 'etcd reencrypt'.split(' ')),
@@ -99,12 +104,12 @@ export const ADVISERS: Readonly<Record<Reason, Adviser>> = {
   ProvingRefusal: fixOr(
     'Check the service that the message names, or open its port to this host.',
     'If the port is unreachable, skip its check and list it in the report.',
-    { flags: ['--unreachable-endpoints', 'report'], field: 'spec.unreachableEndpoints' },
+    { flags: ['--unreachable-endpoints', 'report'], field: 'spec.unreachableEndpoints', value: 'Report' },
   ),
   PublishingRootCABundle: fixOr(
     'Exempt the ConfigMap kube-root-ca.crt from the webhook or controller that rejects or reverts the change.',
     'Continue without publishing both CAs. Pods then get the new CA only after it is in use.',
-    { flags: ['--root-ca-bundle', 'skip'], field: 'spec.rootCaBundle' },
+    { flags: ['--root-ca-bundle', 'skip'], field: 'spec.rootCaBundle', value: 'Skip' },
   ),
   PurgeIncomplete: fixOr(
     'Find what writes the objects that the message names, stop it, and resume.',

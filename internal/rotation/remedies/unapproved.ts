@@ -1,28 +1,39 @@
 import { isRepair, type Remedy } from '../../../api/v1alpha1/index.ts';
 import { isApproved } from '../approved-nodes.ts';
 import type { Context } from '../context.ts';
+import type { MachineObservation } from '../observation.ts';
 import { fix, isDraft, rotateWith, run } from './remedy.ts';
 
 /** The remedies for the first node that may not receive secrets. */
 export function forUnapproved(context: Context): Remedy[] {
   const { observation } = context;
-  const node = observation.machines.find((machine) => !isApproved(observation, machine))?.name;
-  if (node === undefined) return [];
+  const machine = observation.machines.find((each) => !isApproved(observation, each));
+  if (machine === undefined) return [];
+  const node = machine.name;
   return [
-    approval(context, node),
+    approval(context, machine),
     { action: 'remove', node, description: `If you do not know ${node}, run kubectl delete node ${node}.` },
   ];
 }
 
 /** No rotation starts with a node that lacks the current secrets, so before the start a repair approves it. */
-function approval(context: Context, node: string): Remedy {
+function approval(context: Context, { name: node, address }: MachineObservation): Remedy {
+  const { observation, stage } = context;
+  const { spec } = observation.operation;
   const flags = ['--approve-node', node];
-  if (isDraft(context) || isRepair(context.observation.operation.spec))
-    return run(`If ${node} is yours, give it the current secrets.`, ['config', 'apply', ...flags], 'spec.repair.nodes');
-  if (context.observation.operation.spec.rotation?.compromised !== true)
+  if (isDraft(context) || isRepair(spec))
+    return run(`If ${node} is yours, give it the current secrets.`, ['config', 'apply', ...flags], {
+      field: 'spec.repair.nodes',
+      value: [...(spec.repair?.nodes ?? []), { name: node, address }],
+    });
+  if (spec.rotation?.compromised !== true)
     return fix(`If ${node} is yours, give it a config from ichor operation join-config, with talosctl apply-config.`);
+  // Before the start, a list in the spec replaces the nodes that are approved by default.
+  const approved = stage === 'Pending' ? observation.machines.filter((each) => isApproved(observation, each)) : [];
+  const listed = spec.rotation.nodes ?? approved.map((each) => ({ name: each.name, address: each.address }));
   return rotateWith(context, `If ${node} is yours, let it receive the new secrets.`, {
     flags,
     field: 'spec.rotation.nodes',
+    value: [...listed, { name: node, address }],
   });
 }

@@ -1,3 +1,4 @@
+export { clusterSelection, controllerCommands, kubectlAcknowledge, statusAdvice } from './advice.ts';
 export {
   bundleDigest,
   clusterLease,

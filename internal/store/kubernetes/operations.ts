@@ -22,6 +22,7 @@ import { isKubeError, type KubeClient } from '../../../pkg/kube/index.ts';
 import { routeRequest } from '../../rotation/keys/route.ts';
 import { StaleOperationError, StoreError } from '../error.ts';
 import type { ClusterStore, OperationChange } from '../store.ts';
+import { statusAdvice } from './advice.ts';
 import { withConfirmingUser } from './confirming-user.ts';
 import { listForCluster, type ObjectName, type Objects, objectsOf } from './objects.ts';
 
@@ -66,7 +67,7 @@ export function operationStore(client: KubeClient, cluster: ObjectName): Operati
       const { name } = operation.metadata;
       checkPairRevision(operation, change, `TalosOperation ${cluster.namespace}/${name}`);
       try {
-        return await update(objects, operation, await withConfirmingUser(client, operation, change));
+        return await update(objects, cluster, operation, await withConfirmingUser(client, operation, change));
       } catch (error) {
         throw isKubeError(error, 'conflict', 'not-found') ? new StaleOperationError(name) : translate(error, name);
       }
@@ -99,6 +100,7 @@ function checkPairRevision({ metadata, spec }: TalosOperation, change: Operation
  */
 async function update(
   objects: Objects<OperationResource>,
+  cluster: ObjectName,
   seen: TalosOperation,
   change: OperationChange,
 ): Promise<TalosOperation> {
@@ -110,8 +112,9 @@ async function update(
     current = parseOperation(await objects.patch(current, { metadata: { annotations }, spec }));
   }
   if (change.status) {
+    const advice = statusAdvice(cluster, current.metadata.name, change.status);
     const status = statusForResource(change.status, current.metadata.creationTimestamp);
-    current = parseOperation(await objects.replaceStatus(current, status));
+    current = parseOperation(await objects.replaceStatus(current, { ...status, advice }));
   }
   if (change.finalizers) {
     const present = (await objects.get(current.metadata.name))?.metadata.finalizers ?? [];

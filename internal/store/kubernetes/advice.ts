@@ -1,0 +1,51 @@
+import { HANDOFF_ANNOTATION, handoffToken, type OperationStatus, type Remedy } from '../../../api/v1alpha1/index.ts';
+import { shellQuote } from '../../../pkg/files/index.ts';
+import type { ObjectName } from './objects.ts';
+
+type AdvisedStatus = Pick<OperationStatus, 'reason' | 'message' | 'remedies' | 'caRotation'>;
+
+/** The options with which an ichor command selects a TalosCluster. */
+export function clusterSelection({ namespace, name }: ObjectName): string[] {
+  return ['-n', namespace, '--cluster', name];
+}
+
+function kubectl({ namespace }: ObjectName, verb: string, operation: string, ...args: string[]): string {
+  return ['kubectl', '-n', namespace, verb, 'talosoperation', operation, ...args].map(shellQuote).join(' ');
+}
+
+/** The kubectl command that carries out a remedy, if there is one. It needs no right on Secrets. */
+function kubectlRemedy(cluster: ObjectName, operation: string, { args, patch }: Remedy): string | undefined {
+  if (patch !== undefined) return kubectl(cluster, 'patch', operation, '--type', 'merge', '-p', patch);
+  const [group, verb, named = operation] = args ?? [];
+  return group === 'operation' && verb === 'abort' ? kubectl(cluster, 'delete', named) : undefined;
+}
+
+/** The commands that each carry out a remedy on an operation of the controller: one with ichor, one with kubectl. */
+export function controllerCommands(cluster: ObjectName, operation: string, remedy: Remedy): string[] {
+  // The controller runs only the hooks that its administrator allows, so a hook is skipped by removing the field.
+  const args = remedy.field === 'spec.evacuationHook' ? undefined : remedy.args;
+  const ichor = args && ['ichor', ...args, ...clusterSelection(cluster)].map(shellQuote).join(' ');
+  return [ichor, kubectlRemedy(cluster, operation, remedy)].filter((command) => command !== undefined);
+}
+
+/** The kubectl command that acknowledges a hand-off. It issues no credentials. */
+export function kubectlAcknowledge(
+  cluster: ObjectName,
+  operation: string,
+  { caRotation }: Pick<OperationStatus, 'caRotation'>,
+): string {
+  return kubectl(cluster, 'annotate', operation, '--overwrite', `${HANDOFF_ANNOTATION}=${handoffToken(caRotation)}`);
+}
+
+/** The text of `status.advice`. Each command has a line of its own, so that it can be pasted. */
+export function statusAdvice(cluster: ObjectName, operation: string, status: AdvisedStatus): string | undefined {
+  const { reason, message, remedies } = status;
+  if (remedies === undefined) return undefined;
+  const ways = remedies.map((remedy) => [remedy.description, ...controllerCommands(cluster, operation, remedy)]);
+  if (reason === 'AwaitingCredentials') {
+    const description = 'If an administrator already has the new credentials, only acknowledge them.';
+    ways.push([description, kubectlAcknowledge(cluster, operation, status)]);
+  }
+  const lines = ways.map((way, index) => `${ways.length > 1 ? `${index + 1}. ` : ''}${way.join('\n     ')}`);
+  return [`${reason}: ${message}`, ...(ways.length > 1 ? ['Do one of these:'] : []), ...lines].join('\n');
+}
