@@ -82,6 +82,7 @@ export const ROTATION_DESCRIPTIONS = {
   'spec.rotation.to.fingerprint':
     'The fingerprint that the plan showed. A Secret with other contents is refused. Without `secretRef`, it names the copy that `ichor cluster rotate --to` stored.',
   'spec.rotation.to.name': 'The file that the bundle was read from, for messages.',
+  'spec.rotation.to.path': 'The full path of that file, for suggested commands. The controller never reads it.',
   'status.source': 'The fingerprint of the bundle in `spec.rotation.to`, and the secrets that the operation replaces.',
   'status.joinRotation': 'Fingerprints of the old and new join secrets.',
   'status.caRotation.apidRestarts': 'The restarts of apid that end connections opened under the old Talos CA.',

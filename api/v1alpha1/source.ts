@@ -23,6 +23,12 @@ export const RotationSource = z.strictObject({
     .max(512)
     .regex(/^\P{C}*$/u)
     .optional(),
+  /** The value for `--to` that reads the same file again. */
+  path: z
+    .string()
+    .max(4_096)
+    .regex(/^\P{C}*$/u)
+    .optional(),
 });
 
 /** See the schema of the same name. */

@@ -77,14 +77,16 @@ export interface ViewOptions {
   readonly clock: Clock;
   /** Where to ask instead of the endpoints of the talosconfig; with the port of the Talos API or without it. */
   readonly endpoints?: readonly string[] | undefined;
+  /** Archived bundles, whose Talos CAs a repair also tries. */
+  readonly retired?: readonly SecretsBundle[] | undefined;
 }
 
 /** How often the machines are listed when an API server fails, and answers right after. */
 const LISTINGS = 3;
 
 /** Opens nothing before the first question. */
-export function createClusterView({ store, connections, clock, endpoints: given }: ViewOptions): ClusterView {
-  const ports = { store, connections, clock };
+export function createClusterView({ store, connections, clock, endpoints: given, retired }: ViewOptions): ClusterView {
+  const ports = { store, connections, clock, ...(retired && { retired }) };
   const session = createSession(ports);
   const identities = createIdentities(clock);
   const memory = createMemory(ports.clock);

@@ -1,6 +1,13 @@
 import { stringify } from 'yaml';
 import { z } from 'zod';
-import { CA_TARGETS, type CaTarget, TARGETS, type Target } from '../../api/v1alpha1/index.ts';
+import {
+  CA_TARGETS,
+  type CaTarget,
+  KeptOptions,
+  rotationStep,
+  TARGETS,
+  type Target,
+} from '../../api/v1alpha1/index.ts';
 import { type Certificate, parseCertificates } from '../../pkg/pki/index.ts';
 import type { DocumentStore } from './documents.ts';
 import { readTyped } from './typed-document.ts';
@@ -12,7 +19,7 @@ export const LOST_ROTATION_DOCUMENT = 'lost-rotation.yaml';
  * A rotation whose store is gone. The imported bundle has one secret for each target. The other ones that nodes still
  * use or trust are strays, and the next rotation of that target removes them together with the bundle's.
  */
-export interface LostRotation {
+export interface LostRotation extends Readonly<KeptOptions> {
   /** What must be rotated before the cluster is clean. */
   readonly targets: readonly Target[];
   readonly compromised: boolean;
@@ -24,7 +31,7 @@ export interface LostRotation {
   readonly certificates: Readonly<Partial<Record<CaTarget, readonly Certificate[]>>>;
 }
 
-const Stored = z.object({
+const Stored = KeptOptions.extend({
   targets: z.array(z.enum(TARGETS)),
   compromised: z.boolean(),
   owners: z.array(z.string()),
@@ -67,8 +74,7 @@ export function straysOf(lost: LostRotation | undefined): string[] {
   return Object.values(lost?.strays ?? {}).flat();
 }
 
-/** The arguments of the ichor command that brings the cluster to a clean state. */
-export function replacingArgs({ targets, compromised }: LostRotation): string[] {
-  const chosen = targets.length === TARGETS.length ? ['--all'] : ['--only', targets.join()];
-  return ['cluster', 'rotate', ...chosen, ...(compromised ? ['--compromised'] : [])];
+/** The rotation that brings the cluster to a clean state. */
+export function replacingStep(lost: LostRotation): ReturnType<typeof rotationStep> {
+  return rotationStep('Start the lost rotation again. That also removes what it left on the nodes.', lost);
 }

@@ -68,6 +68,11 @@ export async function readRetiredKeys(store: Reader): Promise<RetiredKey[]> {
   return keysIn(await readTyped(store, RETIRED_KEYS_DOCUMENT, RetiredKeys));
 }
 
+/** The keys that a rotation replaced. A backup also saves unknown keys here, and those may be newer than the bundle's. */
+export async function readReplacedKeys(store: Reader): Promise<RetiredKey[]> {
+  return (await readRetiredKeys(store)).filter(({ operation }) => !/^etcd-\d{8}-\d{6}-[0-9a-f]{6}$/.test(operation));
+}
+
 function keysIn(document: z.infer<typeof RetiredKeys> | undefined): RetiredKey[] {
   return (document?.keys ?? []).map((key) => ({
     ...key,

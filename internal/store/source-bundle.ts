@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { TARGETS, type TalosOperation } from '../../api/v1alpha1/index.ts';
+import { KeptOptions, TARGETS, type TalosOperation } from '../../api/v1alpha1/index.ts';
 import { bundleFromParts, differingTargets, type SecretsBundle, secretsFingerprint } from '../../pkg/bundle/index.ts';
 import type { DocumentStore } from './documents.ts';
 import { StoreError } from './error.ts';
@@ -20,6 +20,9 @@ const PartialRotation = z.object({
   bundle: z.string(),
 });
 export type PartialRotation = z.infer<typeof PartialRotation>;
+
+/** After an abort or without a source, only the options are left to keep. */
+const Document = PartialRotation.partial().required({ bundle: true }).extend(KeptOptions.shape);
 
 function copyOf(fingerprint: string): string {
   return `source-${fingerprint.slice(0, 16)}.yaml`;
@@ -50,24 +53,39 @@ export async function removeSourceBundles(store: DocumentStore, open: readonly T
   }
 }
 
-/** Records the secrets in which the cluster's bundle still differs from a source. */
+/** Records the options that the next rotation must keep, and the secrets in which the bundle differs from a source. */
 export function notePartialRotation(
   store: DocumentStore,
   bundle: SecretsBundle,
-  source: { readonly name: string; readonly bundle: SecretsBundle },
+  kept: KeptOptions,
+  source?: { readonly name: string; readonly bundle: SecretsBundle },
 ): Promise<void> {
-  const remaining = differingTargets(bundle, source.bundle);
-  if (remaining.length === 0) return store.removeDocument(PARTIAL_DOCUMENT);
+  const remaining = source && differingTargets(bundle, source.bundle);
+  if (remaining?.length === 0 || !(kept.to ?? kept.excludeNodes)) return store.removeDocument(PARTIAL_DOCUMENT);
   return writeTyped(store, PARTIAL_DOCUMENT, {
-    source: source.name,
-    fingerprint: secretsFingerprint(source.bundle),
-    remaining,
+    ...(source && { source: source.name, fingerprint: secretsFingerprint(source.bundle), remaining }),
     bundle: secretsFingerprint(bundle),
+    ...kept,
   });
 }
 
 /** Nothing once the bundle has changed again. */
 export async function readPartialRotation(store: Reader, bundle: SecretsBundle): Promise<PartialRotation | undefined> {
-  const partial = await readTyped(store, PARTIAL_DOCUMENT, PartialRotation);
-  return partial?.bundle === secretsFingerprint(bundle) ? partial : undefined;
+  return PartialRotation.safeParse(await readCurrent(store, bundle)).data;
+}
+
+/** The source and the exclusions of a split or aborted rotation. Nothing once the bundle has changed again. */
+export async function readKeptOptions(store: Reader, bundle: SecretsBundle): Promise<KeptOptions> {
+  const {
+    source: name,
+    fingerprint,
+    to = name && { name, fingerprint },
+    excludeNodes,
+  } = (await readCurrent(store, bundle)) ?? {};
+  return { ...(to && { to }), ...(excludeNodes && { excludeNodes }) };
+}
+
+async function readCurrent(store: Reader, bundle: SecretsBundle): Promise<z.infer<typeof Document> | undefined> {
+  const stored = await readTyped(store, PARTIAL_DOCUMENT, Document);
+  return stored?.bundle === secretsFingerprint(bundle) ? stored : undefined;
 }

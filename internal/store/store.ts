@@ -59,6 +59,8 @@ export type CredentialName = 'talosconfig' | 'talosconfig.new' | 'kubeconfig' | 
  * files that cannot be understood.
  */
 export interface ClusterStore extends DocumentStore {
+  /** The path of a cluster directory. */
+  readonly directory?: string;
   /** The addresses in the current context of the talosconfig: where the machines were last known. */
   endpoints(): Promise<readonly string[]>;
   /** The RotationPolicies that select the cluster. A directory has none. */

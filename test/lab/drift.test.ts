@@ -43,14 +43,17 @@ describe('drift in keys and join secrets', () => {
       'secrets.yaml',
       (text) => text.replace(trustdToken.expose(), 'abcdef.0123456789abcdef'),
       async () => {
-        expect((await applyPlan()).blocked).toContain("no control plane has the bundle's talos-token");
+        expect((await applyPlan()).blocked).toContain('the control planes use another talos-token');
       },
     );
     await withFile(
       'secrets.yaml',
       (text) => text.replace(secretboxEncryptionSecret?.expose() ?? '', btoa('k'.repeat(32))),
       async () => {
-        expect(await failed()).toEqual(['cp1, etcd-encryption: does not have the current key']);
+        expect(await failed()).toEqual([
+          'the bundle is out of date: the control planes use another etcd-encryption',
+          'cp1, etcd-encryption: does not have the current key',
+        ]);
         expect((await applyPlan()).blocked).toContain('etcd-encryption');
       },
     );

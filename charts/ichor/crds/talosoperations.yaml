@@ -295,6 +295,11 @@ spec:
                           type: string
                           maxLength: 512
                           pattern: ^\P{C}*$
+                        path:
+                          description: The full path of that file, for suggested commands. The controller never reads it.
+                          type: string
+                          maxLength: 4096
+                          pattern: ^\P{C}*$
                 repair:
                   description: Settings for the type `repair`, which restores the secrets of the bundle on the nodes.
                   type: object

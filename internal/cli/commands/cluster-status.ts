@@ -7,11 +7,11 @@ export const clusterStatus: Command = {
   argument: { name: '[NAME]', summary: 'the TalosCluster, or the cluster name that the nodes must report' },
   options: [
     ...TARGET_OPTIONS,
-    { flags: '--check', summary: 'exit with code 11 on drift, an unreadable node or a certificate near expiry' },
+    { flags: '--check', summary: 'exit with code 11 on any finding or a certificate near expiry' },
     { flags: '--expiry-days <days>', summary: 'with --check: how near an expiry must be to fail (default: 30)' },
     {
       flags: '--metrics-file <file>',
-      summary: 'write the expiry of the CAs and admin credentials for the Prometheus textfile collector',
+      summary: 'write the findings and the expiry of certificates for the Prometheus textfile collector',
       completes: 'file',
     },
     ...ACCESS_OPTIONS,

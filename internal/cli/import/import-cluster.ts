@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path';
 import { shellQuote } from '../../../pkg/files/index.ts';
 import { checkNoBundle, createClusterDirectory } from '../../operations/import/create-directory.ts';
-import { replacingArgs } from '../../store/lost-rotation.ts';
+import { replacingStep } from '../../store/lost-rotation.ts';
 import { CliError } from '../cli-error.ts';
 import { type Invocation, list, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
@@ -18,7 +18,7 @@ export async function importCluster(invocation: Invocation): Promise<ExitName> {
   checkNoBundle(directory);
   const source = await readImportSource(invocation);
   const { cluster, context, talosconfigPath, origin, lost } = source;
-  const next = lost && [...replacingArgs(lost), '--dir', directory];
+  const next = lost && [...replacingStep(lost).args, '--dir', directory];
   const recipients = list(options, 'recipient');
   const { encrypted, fingerprint, certificates } = await createClusterDirectory(directory, { ...source, recipients });
   await output.result(

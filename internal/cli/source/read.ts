@@ -12,6 +12,7 @@ import type { Invocation } from '../command.ts';
 import type { Target } from '../open-target.ts';
 
 const SECRET_PREFIX = 'secret/';
+const PIPED = 'the piped bundle';
 
 /** Reads the bundle that `--to` names. `chosen` selects among several bundles, as an earlier run did. */
 export async function readSource(
@@ -34,7 +35,9 @@ export async function readSource(
     chosen: chosen ?? (await readPartialRotation(cluster.store, bundle))?.fingerprint,
   });
   const resource = source.resource === undefined ? '' : ` (${printable(source.resource)})`;
-  return { bundle: document.bundle, name: labelOf(location) + resource };
+  const path = resolve(invocation.environment.workingDirectory, location) + (part === undefined ? '' : `#${part}`);
+  const isLasting = labelOf(location) !== PIPED && RotationSource.safeParse({ path }).success;
+  return { bundle: document.bundle, name: labelOf(location) + resource, ...(isLasting && { path }) };
 }
 
 /** `FILE#NAME` selects one of several bundles, unless a file has that whole name. */
@@ -47,7 +50,7 @@ function parse({ environment }: Invocation, given: string): { location: string; 
 }
 
 function labelOf(location: string): string {
-  return location === '-' || /^\/(dev|proc)\//.test(location) ? 'the piped bundle' : printable(basename(location));
+  return location === '-' || /^\/(dev|proc)\//.test(location) ? PIPED : printable(basename(location));
 }
 
 /** Errors: `refused` if `--to` names other secrets than the operation started with. */

@@ -2,7 +2,7 @@ import { basename, resolve } from 'node:path';
 import { adminExpiries } from '../../../api/v1alpha1/resources/admin-credentials.ts';
 import { credentialStanding, type FileStanding } from '../../operations/handoff/standing.ts';
 import type { CheckedStatus } from '../../operations/status/check.ts';
-import { expiryMetrics } from '../../operations/status/metrics.ts';
+import { statusMetrics } from '../../operations/status/metrics.ts';
 import { type Invocation, text } from '../command.ts';
 import type { Target } from '../open-target.ts';
 import { refuseOwnFile } from '../own-files.ts';
@@ -20,7 +20,7 @@ export async function adminCredentials(cluster: Target, now: number): Promise<Fi
 }
 
 /** Writes `--metrics-file`, if it is set. Errors: `usage`. */
-export async function writeExpiryMetrics(
+export async function writeStatusMetrics(
   { options, environment, output }: Invocation,
   cluster: Target,
   status: CheckedStatus,
@@ -31,5 +31,5 @@ export async function writeExpiryMetrics(
   await refuseOwnFile(path, cluster.directory);
   // The nodes' own name is unknown while they are unreachable, which is when the series matters most.
   const name = cluster.kind === 'controller' ? cluster.store.name : basename(cluster.directory);
-  await (await openMetricsFile(path, (line) => output.say(line))).write(expiryMetrics(name, status));
+  await (await openMetricsFile(path, (line) => output.say(line))).write(statusMetrics(name, status));
 }

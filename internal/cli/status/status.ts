@@ -1,19 +1,17 @@
 import type { ResourceCondition } from '../../../api/v1alpha1/resources/index.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
-import { approvalAdvice } from '../../operations/config/approval.ts';
 import { isBundleBackupStale } from '../../operations/export/directory.ts';
 import { failedChecks } from '../../operations/status/check.ts';
 import { driftLines } from '../../operations/status/drift.ts';
-import { exposedLines, exposureSteps } from '../../operations/status/exposed.ts';
 import { type ClusterStatus, clusterStatus } from '../../operations/status/status.ts';
-import { matchesNeither } from '../../rotation/source/plan.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { commandFor, expectedName, locationOf, openTarget } from '../open-target.ts';
+import { expectedName, locationOf, openTarget } from '../open-target.ts';
 import { staleWorkloadLines } from '../workloads-text.ts';
-import { driftWithHistory, expiryLimit } from './check.ts';
-import { adminCredentials, writeExpiryMetrics } from './expiry.ts';
+import { expiryLimit } from './check.ts';
+import { adminCredentials, writeStatusMetrics } from './expiry.ts';
+import { assessmentLines } from './findings.ts';
 import { conditionTable, nodeTable, secretTable } from './tables.ts';
 
 /** `ichor cluster status` */
@@ -23,13 +21,13 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
   const expiresBefore = expiryLimit(invocation.options, clock.now());
   await using cluster = await openTarget(invocation, { readOnly: true, bundle: true });
   const { store } = cluster;
-  using view = createClusterView({ store, connections: await environment.connections(), clock });
-  const live = await clusterStatus({ store, view, clock });
+  const ports = { store, connections: await environment.connections(), clock };
+  using view = createClusterView(ports);
+  const live = await clusterStatus({ ...ports, view });
   if (live.cluster !== null)
     checkClusterName(expectedName(cluster, invocation), [{ name: live.cluster, by: 'its control planes' }]);
   const status = {
     ...live,
-    ...(await driftWithHistory({ store, connections: await environment.connections(), clock }, live)),
     directory: cluster.directory,
     ...(cluster.kind === 'directory' && (await isBundleBackupStale(cluster)) && { bundleBackupStale: true }),
     ...(cluster.kind === 'controller' && {
@@ -41,32 +39,15 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
     }),
     credentials: await adminCredentials(cluster, clock.now()),
   };
-  await writeExpiryMetrics(invocation, cluster, status);
+  await writeStatusMetrics(invocation, cluster, status);
   const failed = expiresBefore === undefined ? undefined : failedChecks(status, expiresBefore);
-  const { drift, rebootRequired, exposed = [] } = status;
-  const lines = [statusText(status, locationOf(cluster))];
-  lines.push(...exposedLines(exposed).map((line) => `EXPOSED: ${line}`));
-  if (live.operation === null)
-    lines.push(
-      ...exposureSteps(exposed, status.machines).map(
-        ({ words, after }) =>
-          `To end that, ${after === undefined ? '' : `${after} and `}run: ${commandFor(invocation, cluster, words)}`,
-      ),
-    );
-  if (rebootRequired.length > 0)
-    lines.push(`Reboot required, so that etcd reloads its CAs: ${rebootRequired.join(', ')}`);
-  if (live.unfinished !== undefined) {
-    const command = commandFor(invocation, cluster, live.unfinished.args.join(' '));
-    lines.push(`This cluster was imported in the middle of a rotation. To reach a clean state, run: ${command}`);
-  } else if (live.operation === null && drift.length + rebootRequired.length > 0) {
-    lines.push(
-      'If the cluster was rotated from elsewhere, this bundle is out of date: use the newer one.',
-      `Otherwise, bring the nodes back to this bundle: ${commandFor(invocation, cluster, 'config apply')}`,
-    );
-  }
-  if (status.unapproved !== undefined)
-    lines.push(`Not confirmed after a leak: ${status.unapproved.join(', ')}. ${approvalAdvice(status.unapproved)}`);
-  lines.push(...(failed ?? []).map((line) => `Check failed: ${line}`));
+  // The drift has a section of its own, and with --check each finding is a failed check.
+  const findings = failed ? [] : live.findings.filter(({ kind }) => kind !== 'Drift');
+  const lines = [
+    statusText(status, locationOf(cluster)),
+    ...(failed ?? []).map((line) => `Check failed: ${line}`),
+    ...assessmentLines(invocation, cluster, { findings, next: live.next }),
+  ];
   await output.result({ ...status, failedChecks: failed }, lines.join('\n'));
   if (failed?.length) return 'check-failed';
   return live.cluster === null ? 'unreachable' : 'ok';
@@ -97,14 +78,10 @@ function statusText(status: Status, location: string): string {
     operation === null
       ? 'no operation is in progress'
       : `operation ${operation.name}: ${operation.paused ? 'Paused' : operation.phase} in ${operation.stage}, ${operation.reason}: ${operation.message}`,
-    ...(status.strandedRecords ?? []).map(
-      (name) => `${name} holds an unfinished rotation. Run its rotate command again to resume`,
-    ),
     ...(status.bundleBackupStale
       ? ['BundleBackupStale: a rotation changed the bundle. Run "ichor cluster bundle-export"']
       : []),
     ...(status.leftOut === undefined ? [] : [`operation ${status.leftOut.operation}: ${status.leftOut.message}`]),
-    ...(status.partial ? [`The cluster ${matchesNeither(status.partial.source, status.partial.remaining)}.`] : []),
     ...staleWorkloadLines(status.staleWorkloads),
     ...credentials.map(({ file, standing }) => `${file}: ${standing}`),
   ].join('\n');

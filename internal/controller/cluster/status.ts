@@ -4,8 +4,8 @@ import { caOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import type { EncryptionLayout } from '../../../pkg/machineconfig/index.ts';
 import type { Exposure } from '../../engine/leaks/exposure.ts';
 import type { SecretDriftReport } from '../../engine/observe/secret-drift.ts';
+import { exposureFindings } from '../../operations/status/assess.ts';
 import { driftOf } from '../../operations/status/drift.ts';
-import { exposedLines } from '../../operations/status/exposed.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import type { ObjectName } from '../../store/kubernetes/index.ts';
 import { type Verdict, verdict } from '../conditions.ts';
@@ -79,7 +79,7 @@ export function driftVerdict(nodes: Nodes): Verdict {
 
 /** Unlike drift, this also holds during a rotation: a leaked secret works until the last node has dropped it. */
 export function exposureVerdict({ exposure, machinesIncomplete }: Nodes): Verdict {
-  const lines = exposedLines(exposure?.exposed ?? []);
+  const lines = exposureFindings(exposure?.exposed ?? []).map(({ message }) => message);
   if (lines.length > 0) return verdict('True', 'LeakedSecretInUse', firstFew(lines));
   const isUnread = exposure?.hasLeaked && (exposure.unread.length > 0 || machinesIncomplete !== undefined);
   if (exposure === undefined || isUnread) return verdict('Unknown', 'Unreachable', 'not every node could be read');

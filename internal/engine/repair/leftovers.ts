@@ -8,7 +8,7 @@ import { planesWithOldKeys } from '../../rotation/repair/leftovers.ts';
 import type { RepairObservation } from '../../rotation/repair/model.ts';
 import type { DocumentStore } from '../../store/index.ts';
 import { readLeaks } from '../../store/leaked-secrets.ts';
-import { readCurrentKeys, readCurrentLayout, readRetiredKeys } from '../../store/retired-keys.ts';
+import { readCurrentKeys, readCurrentLayout, readReplacedKeys } from '../../store/retired-keys.ts';
 import { viaAny } from '../observe/kubernetes.ts';
 import type { Observed, ObserveInput } from '../observe/observe.ts';
 import { readRootCaBundle } from '../observe/root-ca.ts';
@@ -67,7 +67,7 @@ async function withOldKeysOf(
   const isCurrent = (keys: readonly string[]): boolean =>
     keys[0] === current[0] && keys.every((key) => current.includes(key));
   if ([...nodes.values()].every(isCurrent)) return [];
-  const retired = (await readRetiredKeys(store)).map(cipherFingerprint);
+  const retired = (await readReplacedKeys(store)).map(cipherFingerprint);
   const stored = (await readCurrentKeys(store, bundle)).map(cipherFingerprint);
   return planesWithOldKeys({ nodes, current, retired, stored });
 }

@@ -15,7 +15,7 @@ import { ciphersOf } from '../../rotation/keys/adopt.ts';
 import { NO_NEEDS } from '../../rotation/observation.ts';
 import type { RepairObservation } from '../../rotation/repair/model.ts';
 import { type DocumentStore, readRepairRecord } from '../../store/index.ts';
-import { readCurrentLayout, readRetiredKeys } from '../../store/retired-keys.ts';
+import { readCurrentLayout, readReplacedKeys } from '../../store/retired-keys.ts';
 import type { Identities } from '../identities.ts';
 import { type Observed, type ObserveInput, observe } from '../observe/observe.ts';
 import { secretDrift } from '../observe/secret-drift.ts';
@@ -89,7 +89,7 @@ async function expendableKeysOf(
   bundle: SecretsBundle,
   operations: readonly TalosOperation[],
 ): Promise<string[]> {
-  const ciphers = [...ciphersOf(await readCurrentLayout(store, bundle)), ...(await readRetiredKeys(store))];
+  const ciphers = [...ciphersOf(await readCurrentLayout(store, bundle)), ...(await readReplacedKeys(store))];
   const signers = operations
     .filter(({ status }) => status.stage === 'Done')
     .flatMap(({ status }) => status.keyRotation?.serviceAccount?.old ?? []);

@@ -1,6 +1,11 @@
 import { sourceName, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import { differingTargets, type SecretsBundle } from '../../../pkg/bundle/index.ts';
-import { notePartialRotation, readSourceBundle, removeSourceBundles } from '../../store/source-bundle.ts';
+import {
+  notePartialRotation,
+  readPartialRotation,
+  readSourceBundle,
+  removeSourceBundles,
+} from '../../store/source-bundle.ts';
 import type { Actor } from '../act/actor.ts';
 import type { EngineStore } from '../ports.ts';
 import { readingOf } from '../unknown.ts';
@@ -22,13 +27,15 @@ export async function givenBundle({
 /** Notes what is left to rotate, and removes the copy of the source. Safe to repeat. */
 export async function releaseSource({ ports: { store }, observed }: Actor): Promise<void> {
   const { operation } = observed.observation;
-  const to = operation.spec.rotation?.to;
-  if (to === undefined) return;
-  // A copy that is missing or damaged must not keep the operation from ending.
-  const source = await readingOf(() => sourceOf(store, operation));
   const { bundle } = observed.state;
-  if (source.known && hasAnyOf(bundle, source.value, operation))
-    await notePartialRotation(store, bundle, { name: sourceName(to), bundle: source.value });
+  const { excludeNodes, rotation: { to, compromised } = {} } = operation.spec;
+  if (to === undefined && !compromised) return;
+  // A copy that is missing or damaged must not keep the operation from ending.
+  const source = to && (await readingOf(() => sourceOf(store, operation)));
+  const kept = { ...(to && { to }), ...(excludeNodes && { excludeNodes }) };
+  if (source?.known && hasAnyOf(bundle, source.value, operation))
+    await notePartialRotation(store, bundle, kept, { name: sourceName(to), bundle: source.value });
+  else if (compromised && !(await readPartialRotation(store, bundle))) await notePartialRotation(store, bundle, kept);
   const others = (await store.listOperations()).filter(
     ({ metadata, status }) => metadata.uid !== operation.metadata.uid && status.phase !== 'Completed',
   );

@@ -1,25 +1,30 @@
 import { secretFingerprints } from '../../../pkg/bundle/index.ts';
 import { readEvidence } from '../../store/evidence.ts';
-import { readRetiredKeys } from '../../store/retired-keys.ts';
+import { readReplacedKeys } from '../../store/retired-keys.ts';
 import { encryptionKey, secretsInBundle } from '../leaks/held.ts';
 import type { EngineStore } from '../ports.ts';
 import { replacementsOf } from '../report/evidence.ts';
 
 /**
  * The fingerprints of the secrets that the store shows this cluster to have used. The new secrets of an aborted
- * rotation are not among them, so the same bundle can be tried again.
+ * rotation are not among them, so the same bundle can be tried again. With `readable`, an archive that cannot be opened
+ * counts as empty.
  */
-export async function readUsedSecrets(store: EngineStore): Promise<ReadonlySet<string>> {
+export async function readUsedSecrets(
+  store: EngineStore,
+  archives: 'all' | 'readable' = 'all',
+): Promise<ReadonlySet<string>> {
   const completed = (await store.listOperations()).filter(({ status }) => status.phase === 'Completed');
   const replaced = completed.flatMap(replacementsOf);
   for (const name of await store.listDocuments()) {
     const operation = /^evidence-(.+)\.yaml$/.exec(name)?.[1];
     if (operation !== undefined) replaced.push(...((await readEvidence(store, operation))?.replaced ?? []));
   }
-  const archived = (await store.readArchive?.()) ?? [];
+  const archived =
+    (await store.readArchive?.().catch((error) => (archives === 'all' ? Promise.reject(error) : []))) ?? [];
   const held = [
     ...archived.flatMap(secretsInBundle),
-    ...(await readRetiredKeys(store)).map(({ secret }) => encryptionKey(secret)),
+    ...(await readReplacedKeys(store)).map(({ secret }) => encryptionKey(secret)),
   ];
   return new Set([
     ...replaced.flatMap((each) => [each.old ?? each.new, each.new]),

@@ -1,5 +1,6 @@
 import { adviceText, isRepair, type OperationSpec, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
+import { shellQuote } from '../../../pkg/files/index.ts';
 import { isApproved } from '../../rotation/approved-nodes.ts';
 import type { Decision } from '../../rotation/decision.ts';
 import { remediesFor } from '../../rotation/remedies/index.ts';
@@ -8,11 +9,12 @@ import { repairOf, type SecretDrift } from '../../rotation/repair/model.ts';
 import { secretObjection } from '../../rotation/repair/objections.ts';
 import { firstStep, isUnfinished } from '../../rotation/repair/plan.ts';
 import { contextOf } from '../../rotation/tracks.ts';
-import { replacingArgs } from '../../store/lost-rotation.ts';
+import { replacingStep } from '../../store/lost-rotation.ts';
 import { claimantOf, claimRefusal, readClaim } from '../claim.ts';
-import { createClusterView } from '../cluster-view.ts';
+import { type ClusterView, createClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { hasUnfinishedRotation, operationUnderWay } from '../operations.ts';
+import { outdatedError, readOutdated } from '../status/outdated.ts';
 import { type Approval, approvalAdvice, unapprovedText, withApprovals } from './approval.ts';
 import { type ConfigPorts, type DriftReport, inspectDrift, REPAIR } from './inspect.ts';
 
@@ -47,18 +49,20 @@ export interface ApplyPlan extends DriftReport, Approval {
 export async function planConfigApply(ports: ConfigPorts, request: ApplyRequest): Promise<ApplyPlan> {
   const underWay = await operationUnderWay(ports.store);
   const isMoving = underWay !== undefined && keepsKey(underWay.spec);
+  const { directory } = ports.store;
   const { lost } = await ports.store.readState();
   if (lost !== undefined && underWay === undefined)
     throw refused(
       'this cluster was imported in the middle of a rotation',
-      `Run: ichor ${replacingArgs(lost).join(' ')}\n`,
+      `Run: ichor ${[...replacingStep(lost).args, ...(directory ? ['--dir', directory] : [])].map(shellQuote).join(' ')}\n`,
     );
   if (underWay === undefined ? await hasUnfinishedRotation(ports.store) : !isRepair(underWay.spec) && !isMoving) {
     throw new OperationError('refused', 'a rotation is in progress', 'Finish it or abort it first.');
   }
-  const elsewhere = await rotationElsewhere(ports, request.owner);
+  using view = createClusterView(ports);
+  const elsewhere = await rotationElsewhere(ports, view, request.owner);
   if (elsewhere !== undefined) throw refused(elsewhere);
-  const found = await inspectDrift(ports, { ...REPAIR, ...request.spec });
+  const found = await inspectDrift(ports, view, { ...REPAIR, ...request.spec });
   const { spec, unapproved } = withApprovals(found.observation, request.approved ?? [], underWay?.spec);
   const report = {
     ...found,
@@ -68,6 +72,9 @@ export async function planConfigApply(ports: ConfigPorts, request: ApplyRequest)
   const looksRestored =
     isMoving || (describeLeftovers(report).length > 0 && repairOf(report).secrets.every(isEncryption));
   const plan = { ...report, spec, unapproved, underWay, movesData, looksRestored };
+  const { targets } = await readOutdated(ports.store, view.session, found.observation.machines);
+  if (targets.length > 0)
+    return { ...plan, repairs: false, next: undefined, blocked: outdatedError(targets, directory) };
   if (isMoving) return { ...plan, repairs: false, next: `resuming ${underWay.metadata.name}`, blocked: undefined };
   return { ...plan, ...startOf(plan, request) };
 }
@@ -116,8 +123,7 @@ function keyAdvice(report: DriftReport): OperationError | undefined {
   return found && refused(found.problem, found.advice);
 }
 
-async function rotationElsewhere(ports: ConfigPorts, owner: string): Promise<string | undefined> {
-  using view = createClusterView(ports);
+async function rotationElsewhere(ports: ConfigPorts, view: ClusterView, owner: string): Promise<string | undefined> {
   try {
     const claimant = await claimantOf(ports.store, owner, (await operationUnderWay(ports.store))?.metadata.name);
     return claimRefusal(await view.session.anyKube(await view.controlPlanes(), readClaim), claimant, ports.clock.now());

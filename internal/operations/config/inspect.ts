@@ -1,17 +1,13 @@
 import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
 import { readMachineConfig } from '../../../pkg/machineconfig/index.ts';
-import { createIdentities } from '../../engine/identities.ts';
 import type { Ports } from '../../engine/index.ts';
-import { createMemory } from '../../engine/observe/observe.ts';
-import { createSession, type Session } from '../../engine/session.ts';
-import { observeOperation } from '../../engine/tracks.ts';
 import { isKnown } from '../../rotation/context.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { describeRevoked, needingReboot } from '../../rotation/repair/drift.ts';
 import { describeLeftovers } from '../../rotation/repair/leftovers.ts';
 import { repairOf } from '../../rotation/repair/model.ts';
 import type { ClusterStore } from '../../store/index.ts';
-import type { ClusterIdentity } from '../cluster-view.ts';
+import { type ClusterIdentity, type ClusterView, createClusterView } from '../cluster-view.ts';
 import { draftOperation } from '../operations.ts';
 import { driftOf } from '../status/drift.ts';
 
@@ -24,6 +20,8 @@ export interface ConfigPorts extends Ports {
 export interface DriftReport {
   readonly observation: Observation;
   readonly identity: ClusterIdentity | undefined;
+  /** The observation with the bundle's Talos CA alone. */
+  readonly first: Observation;
   /** One line per difference. */
   readonly drift: readonly string[];
   readonly rebootRequired: readonly string[];
@@ -40,26 +38,22 @@ export const REPAIR: OperationSpec = {
 };
 
 /** Compares every node with the bundle. Nodes that refuse its Talos CA are read with the archived ones. Only reads. */
-export async function inspectDrift(ports: ConfigPorts, spec: OperationSpec = REPAIR): Promise<DriftReport> {
-  const report = await inspectWith(ports, spec);
-  const isUntrusted = report.observation.machines.some(({ talos }) => !talos.known && talos.why === 'untrusted');
+export async function inspectDrift(
+  ports: ConfigPorts,
+  view: ClusterView,
+  spec: OperationSpec = REPAIR,
+): Promise<DriftReport> {
+  const operation = draftOperation(spec, ports.clock.now());
+  const first = await view.observe(operation);
+  const isUntrusted = first.machines.some(({ talos }) => !talos.known && talos.why === 'untrusted');
   const retired = isUntrusted ? await ports.store.readArchive() : [];
-  return retired.length === 0 ? report : inspectWith({ ...ports, retired }, spec);
+  if (retired.length === 0) return { ...(await reportOf(view, first)), first, onRetiredCa: [] };
+  using wider = createClusterView({ ...ports, retired });
+  return { ...(await reportOf(wider, await wider.observe(operation))), first };
 }
 
-async function inspectWith(ports: ConfigPorts, spec: OperationSpec): Promise<DriftReport> {
-  const { clock } = ports;
-  const session = createSession(ports);
-  using _open = { [Symbol.dispose]: () => session.close() };
-  const operation = draftOperation(spec, clock.now());
-  const seen = await observeOperation({
-    ports,
-    session,
-    identities: createIdentities(clock),
-    memory: createMemory(clock),
-    operation,
-  });
-  const { observation } = seen;
+async function reportOf(view: ClusterView, observation: Observation): Promise<Omit<DriftReport, 'first'>> {
+  const seen = { observation };
   const { current, secrets } = repairOf(seen);
   const revoked = describeRevoked(seen);
   const subjects = new Set(revoked.map((line) => line.split(': ')[0]));
@@ -68,7 +62,7 @@ async function inspectWith(ports: ConfigPorts, spec: OperationSpec): Promise<Dri
     .filter(({ talos }) => talos.value.pki.apidIssuer !== current.talos);
   return {
     observation,
-    identity: await identityOf(session, observation),
+    identity: await identityOf(view, observation),
     drift: [
       ...revoked,
       ...driftOf(observation).filter((line) => !subjects.has(line.split(': ')[0])),
@@ -76,11 +70,11 @@ async function inspectWith(ports: ConfigPorts, spec: OperationSpec): Promise<Dri
       ...describeLeftovers(seen),
     ],
     rebootRequired: needingReboot(seen).map(({ name }) => name),
-    onRetiredCa: ports.retired === undefined ? [] : distrusting.map(({ name }) => name),
+    onRetiredCa: distrusting.map(({ name }) => name),
   };
 }
 
-async function identityOf(session: Session, { machines }: Observation): Promise<ClusterIdentity | undefined> {
+async function identityOf({ session }: ClusterView, { machines }: Observation): Promise<ClusterIdentity | undefined> {
   const plane = machines.filter(isKnown).find(({ talos }) => talos.value.apiServerPort !== undefined);
   if (plane === undefined) return undefined;
   const { config } = await session.talos(plane, (client) => client.configuration('active'));

@@ -1,22 +1,20 @@
-import { CA_TARGETS, type CaTarget, type OperationSpec, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { type Assessment, CA_TARGETS, type CaTarget, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { caOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
-import { type ExposedSecret, readExposure } from '../../engine/leaks/exposure.ts';
-import { secretDrift } from '../../engine/observe/secret-drift.ts';
+import type { ExposedSecret } from '../../engine/leaks/exposure.ts';
 import { pairPolicy } from '../../rotation/keys/pair.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
-import { type ClusterStore, RECORD_DOCUMENTS } from '../../store/index.ts';
-import { replacingArgs } from '../../store/lost-rotation.ts';
-import { type PartialRotation, readPartialRotation } from '../../store/source-bundle.ts';
-import type { ClusterContext } from '../cluster-view.ts';
+import { replacingStep } from '../../store/lost-rotation.ts';
+import type { PartialRotation } from '../../store/source-bundle.ts';
+import type { ClusterView } from '../cluster-view.ts';
 import { trustedBy } from '../completion.ts';
-import { draftOperation, operationUnderWay } from '../operations.ts';
+import type { ConfigPorts } from '../config/inspect.ts';
 import { currentStaleWorkloads, type StaleWorkloads } from '../stale-workloads.ts';
-import { driftOf } from './drift.ts';
-import { type LeftOut, leftOutOf } from './left-out.ts';
+import type { LeftOut } from './left-out.ts';
 import { type Material, materialsOf } from './materials.ts';
+import { assessCluster } from './read-assessment.ts';
 
 /** The live state of a cluster. */
-export interface ClusterStatus {
+export interface ClusterStatus extends Assessment {
   /** The cluster's name, or `null` if no node is reachable. */
   readonly cluster: string | null;
   readonly certificates: readonly CertificateStatus[];
@@ -32,6 +30,9 @@ export interface ClusterStatus {
   /** Absent if no worker is missing since a rotation. */
   readonly leftOut?: LeftOut | undefined;
   readonly drift: readonly string[];
+  readonly rebootRequired: readonly string[];
+  /** Absent if no node needs approval after a leak. */
+  readonly unapproved?: readonly string[];
   /** Absent if no node that could be read holds a leaked secret. */
   readonly exposed?: readonly ExposedSecret[];
   /** Rotation records that no operation is using. Absent if there are none. */
@@ -49,47 +50,32 @@ type OperationSummary = Pick<TalosOperation['status'], 'phase' | 'stage' | 'reas
 };
 
 /** Reads every node and compares it with the bundle. Changes nothing. */
-export async function clusterStatus({ store, view, clock }: ClusterContext): Promise<ClusterStatus> {
-  const now = clock.now();
-  const underWay = await operationUnderWay(store);
-  const { lost } = await store.readState();
+export async function clusterStatus({ view, ...ports }: ConfigPorts & { view: ClusterView }): Promise<ClusterStatus> {
+  const { store, clock } = ports;
+  const { assessment, stored, compared, observation, secrets } = await assessCluster(ports, view);
+  const { underWay, lost, stranded, partial } = stored;
+  const { drift, rebootRequired, exposed, unconfirmed, leftOut } = compared;
   const { bundle } = await store.readState();
-  const observation = await view.observe(underWay ?? draftOperation(LOOK_AT_ALL, now));
-  const secrets = await secretDrift(store, view.session, observation.machines);
-  const { exposed } = await readExposure(store, view.session, observation.machines);
   const policy = pairPolicy(await store.policies?.());
-  const stranded = underWay === undefined ? await recordsIn(store) : [];
   return {
     cluster: observation.machines.some((each) => each.talos.known) ? await view.clusterName() : null,
-    certificates: certificatesOf(bundle, now),
+    ...assessment,
+    certificates: certificatesOf(bundle, clock.now()),
     secrets: materialsOf(bundle, await store.listOperations()),
     ...(policy?.pair && { pair: { policy: policy.name, ...policy.pair } }),
     machines: observation.machines.map((machine) => machineStatus(machine, secrets.unread.get(machine.name))),
     incomplete: observation.machinesIncomplete ?? null,
-    staleWorkloads: await currentStaleWorkloads({ store, view }, observation),
-    leftOut: leftOutOf(await store.listOperations(), observation.machines),
-    drift: [...driftOf(observation), ...secrets.drift.map(({ line }) => line)],
+    staleWorkloads: await currentStaleWorkloads({ store, view }, underWay ? await view.observe(underWay) : observation),
+    ...{ leftOut, drift, rebootRequired, partial },
+    ...(unconfirmed.length > 0 && { unapproved: unconfirmed }),
     ...(exposed.length > 0 && { exposed }),
-    ...(lost && !underWay && { unfinished: { targets: lost.targets, args: replacingArgs(lost) } }),
-    ...(stranded.length > 0 && { strandedRecords: stranded }),
-    partial: await readPartialRotation(store, bundle),
+    ...(lost && !underWay && { unfinished: { targets: lost.targets, args: replacingStep(lost).args } }),
+    ...(stranded.length > 0 && { strandedRecords: stranded.map(({ name }) => name) }),
     operation: underWay === undefined ? null : operationStatus(underWay),
   };
 }
 
-async function recordsIn(store: ClusterStore): Promise<string[]> {
-  const documents = (await store.listDocuments()).filter((name) => RECORD_DOCUMENTS.includes(name));
-  return (await store.readState()).record === undefined ? documents : ['rotation.yaml', ...documents];
-}
-
-/** Every target is looked at; nothing of this is ever stored. */
-export const LOOK_AT_ALL: OperationSpec = {
-  type: 'CARotation',
-  caRotation: { targets: [...CA_TARGETS] },
-  paused: false,
-  restartWorkloads: 'Never',
-  previousBundle: 'Archive',
-};
+export { LOOK_AT_ALL } from './read-assessment.ts';
 
 /** One CA of the bundle. */
 export interface CertificateStatus {

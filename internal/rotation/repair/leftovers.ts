@@ -28,13 +28,14 @@ export function oldPublishedCas(seen: Seen): { readonly target: CaTarget; readon
 
 /** One line for each old secret that is still in effect in Kubernetes or etcd, as after the restore of a snapshot. */
 export function describeLeftovers(seen: Seen): string[] {
-  const { oldTokenIds, withOldKeys = [] } = repairOf(seen);
+  const { oldTokenIds, revoked, withOldKeys = [] } = repairOf(seen);
   const tokens = oldTokenIds?.known ? oldTokenIds.value : [];
   const hasRootCaPolicy = seen.observation.kubernetes.rootCaBundle?.known === true;
   return [
     ...tokens.map((id) => `kube-system/bootstrap-token-${id}, bootstrap-token: an old token is still valid`),
     ...oldPublishedCas(seen).map(
-      ({ target, fingerprint }) => `${AUTHENTICATION}, ${target}: still trusts the old CA ${fingerprint.slice(0, 16)}`,
+      ({ target, fingerprint }) =>
+        `${AUTHENTICATION}, ${target}: still trusts the ${revoked.get(fingerprint) === 'abandoned' ? 'abandoned' : 'old'} CA ${fingerprint.slice(0, 16)}`,
     ),
     ...(hasRootCaPolicy ? ["kube-root-ca.crt, kubernetes: an earlier rotation's admission policy keeps two CAs"] : []),
     ...withOldKeys.map((name) => `${name}, etcd-encryption: has a retired key, which objects in etcd may need`),

@@ -98,7 +98,7 @@ it('reports what is exposed until its advice is followed, even from a directory 
   const { world, ichor, path, read, sleep } = await aCluster(1, { workers: 1 });
   const worker = world.find('w1');
   const stale = worker.config;
-  const exposure = async () => (await ichor('cluster status')).stdout.match(/^(EXPOSED|To end that).*/gm);
+  const exposure = async () => (await ichor('cluster status')).stdout.match(/^(EXPOSED|Next).*/gm);
   exited(await ichor('cluster rotate --only bootstrap-token --compromised --yes'));
   const list = read('documents/leaked-secrets.yaml');
   rmSync(join(path, 'documents/leaked-secrets.yaml'));

@@ -1,0 +1,75 @@
+import { z } from 'zod';
+import { Remedy } from './remedy.ts';
+import { RotationSpec, TARGETS } from './rotation.ts';
+import type { RotationSource } from './source.ts';
+
+/** What can be wrong with a cluster, most serious first. */
+export const FINDING_KINDS = [
+  'Exposed',
+  'StoreOutdated',
+  'Blocked',
+  'Unfinished',
+  'Drift',
+  'Unconfirmed',
+  'RebootRequired',
+  'Unreadable',
+] as const;
+
+/** One thing that is wrong with a cluster. It holds no secret. */
+export const Finding = z.strictObject({
+  kind: z.enum(FINDING_KINDS),
+  /** One clause for people, without a final period. */
+  message: z.string(),
+  targets: z.array(z.enum(TARGETS)).optional(),
+  nodes: z.array(z.string()).optional(),
+  operation: z.string().optional(),
+});
+export type Finding = z.infer<typeof Finding>;
+
+/** The options of a rotation that its successor must keep. */
+export const KeptOptions = RotationSpec.pick({ to: true }).extend({ excludeNodes: z.array(z.string()).optional() });
+export type KeptOptions = z.infer<typeof KeptOptions>;
+
+/** What to do next. A step that starts a rotation also has it as the fields of a TalosOperation's spec. */
+export const NextStep = Remedy.extend({
+  rotation: RotationSpec.optional(),
+  excludeNodes: KeptOptions.shape.excludeNodes,
+  /** The operation that the step acts on. */
+  operation: z.string().optional(),
+});
+export type NextStep = z.infer<typeof NextStep>;
+
+/** How a store compares with its nodes. A cluster is healthy only if there are no findings. */
+export const Assessment = z.strictObject({
+  /** In the order of `FINDING_KINDS`. */
+  findings: z.array(Finding),
+  /** Present whenever there is a finding. */
+  next: NextStep.optional(),
+});
+export type Assessment = z.infer<typeof Assessment>;
+
+/** The step that starts a rotation. */
+export function rotationStep(
+  description: string,
+  request: Pick<RotationSpec, 'compromised'> & KeptOptions & { readonly targets: readonly (typeof TARGETS)[number][] },
+): NextStep & { readonly args: string[] } {
+  const { targets, compromised, to, excludeNodes = [] } = request;
+  return {
+    action: 'run',
+    description,
+    args: [
+      ...['cluster', 'rotate', ...(targets.length === TARGETS.length ? ['--all'] : ['--only', targets.join()])],
+      ...(compromised ? ['--compromised'] : []),
+      ...(to ? ['--to', sourceArgument(to)] : []),
+      ...(excludeNodes.length > 0 ? ['--exclude-node', excludeNodes.join()] : []),
+    ],
+    rotation: { targets: [...targets], ...(compromised && { compromised }), ...(to && { to }) },
+    ...(excludeNodes.length > 0 && { excludeNodes }),
+  };
+}
+
+/** A piped bundle has no path, and earlier releases stored only the name of a file. */
+function sourceArgument({ secretRef, path, name = '' }: RotationSource): string {
+  if (secretRef) return `secret/${secretRef.name}${secretRef.key === undefined ? '' : `#${secretRef.key}`}`;
+  return path ?? (/^\S+$/.test(name) ? name : 'FILE');
+}

@@ -1,0 +1,187 @@
+import {
+  type Assessment,
+  FINDING_KINDS,
+  type Finding,
+  KEY_TARGETS,
+  type KeptOptions,
+  type NextStep,
+  resumeArgs,
+  rotationStep,
+  TARGETS,
+  type TalosOperation,
+  type Target,
+} from '../../../api/v1alpha1/index.ts';
+import type { ExposedSecret } from '../../engine/leaks/exposure.ts';
+import { someNames } from '../../rotation/names.ts';
+import { fix, run } from '../../rotation/remedies/remedy.ts';
+import { matchesNeither } from '../../rotation/source/plan.ts';
+import { type LostRotation, replacingStep } from '../../store/lost-rotation.ts';
+import type { PartialRotation } from '../../store/source-bundle.ts';
+import type { LeftOut } from './left-out.ts';
+import { importStep, outdatedText } from './outdated.ts';
+import { standingOf } from './progress.ts';
+
+/** What the store says about its cluster. */
+export interface Stored {
+  /** Absent for a TalosCluster. */
+  readonly directory?: string | undefined;
+  readonly underWay?: TalosOperation | undefined;
+  /** The rotation records that no operation is using. */
+  readonly stranded: readonly { readonly name: string; readonly targets: readonly Target[] }[];
+  readonly lost?: LostRotation | undefined;
+  readonly partial?: PartialRotation | undefined;
+  /** The options of the last rotation, if it left something to rotate. */
+  readonly kept?: KeptOptions | undefined;
+}
+
+/** How the nodes differ from the store. */
+export interface Compared {
+  /** The secrets for which the control planes have a value that the store has never had. */
+  readonly outdated: readonly Target[];
+  readonly exposed: readonly ExposedSecret[];
+  /** One line for each difference. One about a node starts with its name. */
+  readonly drift: readonly string[];
+  readonly rebootRequired: readonly string[];
+  readonly unconfirmed: readonly string[];
+  readonly unread: readonly { readonly name: string; readonly role: string }[];
+  /** Why the list of nodes may be incomplete. */
+  readonly incomplete?: string | undefined;
+  readonly leftOut?: LeftOut | undefined;
+  /** Whether every control plane can accept an old and a new key at once. */
+  readonly hasKeyOverlap: boolean;
+}
+
+/** The findings for a cluster and its next step. Every status, check, condition and summary shows this. */
+export function assess(stored: Stored, nodes: Compared): Assessment {
+  const findings = [...storeFindings(stored), ...nodeFindings(nodes)].sort(
+    (a, b) => FINDING_KINDS.indexOf(a.kind) - FINDING_KINDS.indexOf(b.kind),
+  );
+  return findings.length === 0 ? { findings } : { findings, next: nextStep(stored, nodes) };
+}
+
+/** One finding for each group of nodes that hold the same leaked secrets. */
+export function exposureFindings(exposed: readonly ExposedSecret[]): Finding[] {
+  return [...Map.groupBy(exposed, ({ nodes }) => someNames(nodes))].map(([names, group]) => ({
+    kind: 'Exposed',
+    message: `the leaked ${targetsOf(group).join(', ')} on ${names}`,
+    targets: targetsOf(group),
+    nodes: [...new Set(group.flatMap(({ nodes }) => nodes))],
+  }));
+}
+
+function storeFindings({ underWay, stranded, lost, partial }: Stored): Finding[] {
+  if (underWay !== undefined) {
+    const { state, message } = standingOf(underWay);
+    const operation = underWay.metadata.name;
+    return state === 'Blocked'
+      ? [{ kind: 'Blocked', message: `operation ${operation} is blocked: ${message}`, operation }]
+      : [];
+  }
+  const unfinished = (message: string, targets: readonly Target[]): Finding[] => [
+    { kind: 'Unfinished', message, targets: [...targets] },
+  ];
+  return [
+    ...stranded.flatMap(({ name, targets }) =>
+      unfinished(`${name} holds an unfinished rotation that has no operation`, targets),
+    ),
+    ...(lost ? unfinished(`a lost rotation of ${lost.targets.join(', ')} is unfinished`, lost.targets) : []),
+    ...(partial
+      ? unfinished(`the cluster ${matchesNeither(partial.source, partial.remaining)}`, partial.remaining)
+      : []),
+  ];
+}
+
+function nodeFindings(nodes: Compared): Finding[] {
+  const { outdated, exposed, drift, rebootRequired, unconfirmed, unread, incomplete } = nodes;
+  const each = (kind: Finding['kind'], names: readonly string[], state: string): Finding[] =>
+    names.map((name) => ({ kind, message: `${name} ${state}`, nodes: [name] }));
+  return [
+    ...(outdated.length > 0
+      ? [{ kind: 'StoreOutdated' as const, message: outdatedText(outdated), targets: [...outdated] }]
+      : []),
+    ...exposureFindings(exposed),
+    ...drift.map((message): Finding => ({ kind: 'Drift', message })),
+    ...each('Unconfirmed', unconfirmed, 'is not confirmed after a leak'),
+    ...each('RebootRequired', rebootRequired, 'needs a reboot'),
+    ...each(
+      'Unreadable',
+      unread.map(({ name }) => name),
+      'could not be checked',
+    ),
+    ...(incomplete === undefined ? [] : [{ kind: 'Unreadable' as const, message: 'the list of nodes is incomplete' }]),
+  ];
+}
+
+/** Each step is one that the steps after it would be refused without. */
+function nextStep(stored: Stored, nodes: Compared): NextStep {
+  const { directory, underWay, stranded, lost, partial, kept } = stored;
+  const { outdated, exposed, drift, rebootRequired, unconfirmed, unread, leftOut, incomplete } = nodes;
+  if (outdated.length > 0) return importStep(outdated, directory);
+  if (underWay !== undefined) return { ...operationStep(underWay, directory), operation: underWay.metadata.name };
+  if (stranded.length > 0) {
+    const targets = TARGETS.filter((target) => stranded.some((record) => record.targets.includes(target)));
+    const description = 'Resume the rotation from its record.';
+    if (targets.length === 0) return fix('Restore the damaged record from a backup, and resume its rotation.');
+    const compromised = exposed.some(({ target, isCurrent }) => isCurrent && targets.includes(target));
+    return rotationStep(description, { targets, compromised });
+  }
+  if (lost !== undefined) return replacingStep(lost);
+
+  const away = unread.filter(({ role }) => role === 'worker').map(({ name }) => name);
+  const skipped = away.filter((name) => leftOut?.nodes.includes(name));
+  const repair = (description: string, ...flags: string[]): NextStep =>
+    run(description, ['config', 'apply', ...flags, ...(away.length > 0 ? ['--exclude-node', away.join()] : [])]);
+  const isRepairable = (node: string): boolean => !unconfirmed.includes(node) && !away.includes(node);
+  const hasStale = exposed.some(({ isCurrent, nodes: names }) => !isCurrent && names.some(isRepairable));
+  if (drift.some((line) => isRepairable(line.split(/[,:] /)[0] ?? '')))
+    return repair('Bring the nodes back to the bundle.');
+
+  const excludeNodes = [...new Set([...(kept?.excludeNodes ?? []), ...skipped, ...unconfirmed])];
+  const leaked = targetsOf(exposed.filter(({ isCurrent }) => isCurrent));
+  if (leaked.length > 0)
+    return rotation('Replace the leaked secrets.', leaked, { ...kept, excludeNodes, compromised: true }, nodes);
+  if (partial !== undefined)
+    return rotation(`Rotate the rest to ${partial.source}.`, partial.remaining, { ...kept, excludeNodes }, nodes);
+  if (hasStale) return repair('Remove the leaked secrets from the nodes.');
+  if (rebootRequired.length > 0) return repair('Reboot the control planes, so that etcd reloads its CAs.');
+  if (unconfirmed.length > 0) {
+    const doubt = 'Whoever has the leaked secrets could be running such a node. Delete its Node unless you trust it.';
+    return repair(`${doubt} If you do, approve it.`, '--approve-node', unconfirmed.join());
+  }
+  if (leftOut !== undefined) return fix(`${leftOut.message}.`);
+  const names = someNames(unread.map(({ name }) => name));
+  return fix(
+    incomplete === undefined
+      ? `Make ${names} reachable. If a node is gone for good, delete its Node.`
+      : `Fix the list of nodes: ${incomplete}.`,
+  );
+}
+
+function operationStep({ metadata, spec, status }: TalosOperation, directory: string | undefined): NextStep {
+  if (status.remedies?.[0] !== undefined) return status.remedies[0];
+  if (spec.paused)
+    return run('Resume the operation.', ['operation', 'resume', metadata.name], { field: 'spec.paused', value: false });
+  return directory === undefined
+    ? { action: 'wait', description: `Wait for the controller to finish operation ${metadata.name}.` }
+    : run(`Finish operation ${metadata.name}, unless another process is running it.`, resumeArgs(spec));
+}
+
+/** Before Talos 1.14, the service-account key needs a rotation of its own, and the encryption key cannot be rotated. */
+function rotation(
+  description: string,
+  wanted: readonly Target[],
+  options: KeptOptions & { readonly compromised?: boolean },
+  { hasKeyOverlap }: Compared,
+): NextStep {
+  const others = wanted.filter((target) => !KEY_TARGETS.some((key) => key === target));
+  const signer = wanted.filter((target) => target === 'service-account');
+  const targets = hasKeyOverlap ? wanted : ([others, signer].find((part) => part.length > 0) ?? []);
+  const upgrade = 'control planes to Talos 1.14, which etcd-encryption needs.';
+  if (targets.length === 0) return fix(`Upgrade the ${upgrade}`);
+  const later = !hasKeyOverlap && wanted.includes('etcd-encryption') ? ` Afterwards, upgrade the ${upgrade}` : '';
+  return rotationStep(description + later, { ...options, targets });
+}
+
+function targetsOf(exposed: readonly ExposedSecret[]): Target[] {
+  return TARGETS.filter((target) => exposed.some((each) => each.target === target));
+}

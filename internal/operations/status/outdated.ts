@@ -1,0 +1,114 @@
+import { join } from 'node:path';
+import { CA_TARGETS, type NextStep, TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
+import { caOf } from '../../../pkg/bundle/index.ts';
+import { shellQuote } from '../../../pkg/files/index.ts';
+import { knownLeaks } from '../../engine/leaks/exposure.ts';
+import { encryptionKey, secretsInBundle, secretsOnNode } from '../../engine/leaks/held.ts';
+import { secretDrift } from '../../engine/observe/secret-drift.ts';
+import type { Session } from '../../engine/session.ts';
+import { readUsedSecrets } from '../../engine/source/used.ts';
+import { HELD_CAS } from '../../rotation/ca/targets/repair.ts';
+import { isKnown, type KnownMachine } from '../../rotation/context.ts';
+import { leakedAmong } from '../../rotation/leaks.ts';
+import type { MachineObservation } from '../../rotation/observation.ts';
+import { run } from '../../rotation/remedies/remedy.ts';
+import { type ClusterStore, readRepairRecord } from '../../store/index.ts';
+import { readKeyRecord } from '../../store/key-record.ts';
+import { straysOf } from '../../store/lost-rotation.ts';
+import { readCurrentKeys } from '../../store/retired-keys.ts';
+import { OperationError } from '../error.ts';
+
+/** How a store lags behind its control planes. */
+export interface Outdated {
+  readonly targets: readonly Target[];
+  /** The only difference is an encryption key in front of the store's, which a key rotation can start from. */
+  readonly isKeyAdded: boolean;
+}
+
+/**
+ * Finds the secrets for which most control planes have a value that this store has never had. A value that it has had,
+ * or that was revoked after a leak, is drift: the node went back, and the store is right.
+ */
+export async function readOutdated(
+  store: ClusterStore,
+  session: Pick<Session, 'talos' | 'anyKube'>,
+  machines: readonly MachineObservation[],
+): Promise<Outdated> {
+  const planes = machines.filter(({ role }) => role === 'controlplane');
+  const isMost = (count: number): boolean => count * 2 > planes.length;
+  const refusing = planes.filter(({ talos }) => !talos.known && talos.why === 'untrusted' && !talos.blamesClock);
+  if (isMost(refusing.length)) return { targets: ['talos'], isKeyAdded: false };
+
+  const { bundle, lost, record } = await store.readState();
+  const { drift } = await secretDrift(store, session, planes);
+  const stored = (await readCurrentKeys(store, bundle)).map(({ secret }) => encryptionKey(secret).fingerprint);
+  const isRekeying = await readKeyRecord(store, bundle).then(Boolean, () => true);
+  /** The values that a node works with and the store lacks. A CA has two fingerprints: its certificate's and its key's. */
+  async function differences(plane: KnownMachine): Promise<{ target: Target; ids: readonly string[] }[]> {
+    const { standing, pki } = plane.talos.value;
+    const held = await secretsOnNode(session, plane).catch(() => []);
+    const inUse = (target: Target): string =>
+      held.find((each) => each.target === target && !each.isReadOnly)?.fingerprint ?? '';
+    const cas = CA_TARGETS.flatMap((target) => {
+      const [issuing = ''] = HELD_CAS[target](pki);
+      const ours: unknown[] = [caOf(bundle, target), record?.targets[target]].map((ca) => ca?.certificate.fingerprint);
+      const isOther = standing[target].stage === 'Foreign' && issuing !== '' && !ours.includes(issuing);
+      return isOther ? { target, ids: [issuing, inUse(target)] } : [];
+    });
+    const others = drift
+      .filter(({ machine, found }) => machine === plane.name && found.length > 0)
+      .map(({ target, found }) => ({ target, ids: found.slice(0, 1) }));
+    // A rotation that retains the previous key leaves the store's on the nodes, so that is no drift.
+    const writer = inUse('etcd-encryption');
+    const isAdded =
+      writer !== '' && stored.length > 0 && !stored.includes(writer) && !isRekeying && !others.some(isEncryption);
+    return [...cas, ...others, ...(isAdded ? [{ target: 'etcd-encryption' as const, ids: [writer] }] : [])];
+  }
+  const found = (await Promise.all(planes.filter(isKnown).map(differences))).flat();
+  const agreed = [...Map.groupBy(found, ({ target, ids }) => `${target} ${ids[0]}`).values()]
+    .filter(({ length }) => isMost(length))
+    .flatMap((group) => group.slice(0, 1));
+  if (agreed.length === 0) return { targets: [], isKeyAdded: false };
+
+  const revoked = (await knownLeaks(store, session, machines)).filter((entry) => entry.revoked);
+  const earlier = new Set([
+    ...(await readUsedSecrets(store, 'readable')),
+    ...(await readRepairRecord(store)).abandoned,
+    ...straysOf(lost),
+    ...revoked.map(({ fingerprint }) => fingerprint),
+  ]);
+  const superseded = leakedAmong(revoked, secretsInBundle(bundle)).map(({ target }) => target);
+  const targets = agreed
+    .filter(({ target, ids }) => superseded.includes(target) || !ids.some((id) => earlier.has(id)))
+    .map(({ target }) => target);
+  const isKeyAdded = targets.join() === 'etcd-encryption' && !drift.some(isEncryption);
+  return { targets: TARGETS.filter((target) => targets.includes(target)), isKeyAdded };
+}
+
+function isEncryption({ target }: { readonly target: Target }): boolean {
+  return target === 'etcd-encryption';
+}
+
+/** Says that a store is outdated in these secrets. */
+export function outdatedText(targets: readonly Target[]): string {
+  return `the bundle is out of date: the control planes use another ${targets.join(', ')}`;
+}
+
+/** The step for an outdated store. It keeps its files, because its backups and retired keys exist nowhere else. */
+export function importStep(targets: readonly Target[], directory: string | undefined): NextStep & { args: string[] } {
+  const isLockedOut = directory === undefined || targets.includes('talos');
+  const talosconfig = isLockedOut ? 'CURRENT_TALOSCONFIG' : join(directory, 'talosconfig');
+  const how =
+    directory === undefined
+      ? 'If the cluster was rotated elsewhere, take the bundle from there. Otherwise import it from the nodes. Then put its secrets.yaml into the bundle Secret.'
+      : 'If the cluster was rotated from another directory, use that one. Otherwise import it into a new one, and keep this one for its backups.';
+  const args = ['cluster', 'import', '--dir', directory ? `${directory}-new` : 'NEW_DIRECTORY'];
+  return { ...run(how, []), args: [...args, '--talosconfig', talosconfig] };
+}
+
+/** The refusal of a command that would write with an outdated store. */
+export function outdatedError(targets: readonly Target[], directory: string | undefined): OperationError {
+  const { description, args } = importStep(targets, directory);
+  const advice = `Nothing was changed. ${description} Run: ichor ${args.map(shellQuote).join(' ')}`;
+  return new OperationError('refused', outdatedText(targets), advice);
+}

@@ -1,0 +1,105 @@
+import type { Assessment, OperationSpec, Target } from '../../../api/v1alpha1/index.ts';
+import { CA_TARGETS, JOIN_TARGETS } from '../../../api/v1alpha1/index.ts';
+import { talosHas } from '../../../pkg/machineconfig/index.ts';
+import { type Exposure, readExposure } from '../../engine/leaks/exposure.ts';
+import { secretsInReplacements } from '../../engine/leaks/held.ts';
+import { type SecretDriftReport, secretDrift } from '../../engine/observe/secret-drift.ts';
+import { isKnown } from '../../rotation/context.ts';
+import type { Observation } from '../../rotation/observation.ts';
+import { JOIN_RECORD_DOCUMENT, KEY_RECORD_DOCUMENT } from '../../store/documents.ts';
+import type { ClusterStore } from '../../store/index.ts';
+import { readJoinRecord } from '../../store/join-record.ts';
+import { readKeyRecord } from '../../store/key-record.ts';
+import { readKeptOptions, readPartialRotation } from '../../store/source-bundle.ts';
+import type { ClusterView } from '../cluster-view.ts';
+import { type ConfigPorts, inspectDrift } from '../config/inspect.ts';
+import { draftOperation, operationUnderWay } from '../operations.ts';
+import { assess, type Compared, type Stored } from './assess.ts';
+import { driftOf } from './drift.ts';
+import { leftOutOf } from './left-out.ts';
+import { readOutdated } from './outdated.ts';
+
+/** An assessment, with the readings behind it. */
+export interface Assessed {
+  readonly assessment: Assessment;
+  readonly stored: Stored;
+  readonly compared: Compared;
+  /** Every node, whatever the operation in progress concerns. */
+  readonly observation: Observation;
+  readonly secrets: SecretDriftReport;
+  readonly exposure: Exposure;
+}
+
+/** A spec under which an observation covers every node and every CA. It is never stored. */
+export const LOOK_AT_ALL: OperationSpec = {
+  type: 'CARotation',
+  caRotation: { targets: [...CA_TARGETS] },
+  paused: false,
+  restartWorkloads: 'Never',
+  previousBundle: 'Archive',
+};
+
+/** Reads the store and all the nodes, and assesses them. Changes nothing. `view` must be one of the same store. */
+export async function assessCluster(ports: ConfigPorts, view: ClusterView): Promise<Assessed> {
+  const { store, clock } = ports;
+  const stored = await readStored(store);
+  const isIdle = !stored.underWay && !stored.lost && stored.stranded.length === 0;
+  const report = isIdle ? await inspectDrift(ports, view) : undefined;
+  const draft = draftOperation(LOOK_AT_ALL, clock.now());
+  // In the stage Done, an observation reads the nodes and no pods or namespaces.
+  const seen = report?.first ?? (await view.observe({ ...draft, status: { ...draft.status, stage: 'Done' } }));
+  // Without a list of Nodes, a repair reads the endpoints in their place.
+  const observation = seen.machinesIncomplete && report ? { ...seen, machines: seen.machines.filter(isListed) } : seen;
+  const secrets = await secretDrift(store, view.session, seen.machines);
+  const exposure = await readExposure(store, view.session, seen.machines);
+  const planes = seen.machines.filter(isKnown).filter(({ role }) => role === 'controlplane');
+  const { machines, unconfirmed = [] } = report?.observation ?? seen;
+  const isRead = (name: string): boolean => machines.some((each) => each.name === name && isKnown(each));
+  const compared: Compared = {
+    outdated: (await readOutdated(store, view.session, machines)).targets,
+    exposed: exposure.exposed,
+    drift: report?.drift ?? [...driftOf(seen), ...secrets.drift.map(({ line }) => line)],
+    rebootRequired: report?.rebootRequired ?? [],
+    unconfirmed: report ? unconfirmed : [],
+    unread: observation.machines.filter(({ name }) => !isRead(name) || secrets.unread.has(name)),
+    incomplete: seen.machinesIncomplete,
+    leftOut: leftOutOf(await store.listOperations(), observation.machines),
+    hasKeyOverlap: planes.every(({ talos }) => talosHas(talos.value.version, 'kubernetesDocuments')),
+  };
+  // An excluded Node that has since been deleted would be refused by name.
+  const excludeNodes = stored.kept?.excludeNodes?.filter((name) => seen.machines.some((each) => each.name === name));
+  const assessment = assess({ ...stored, kept: { ...stored.kept, excludeNodes } }, compared);
+  return { assessment, stored, compared, observation, secrets, exposure };
+}
+
+function isListed({ name, address }: Observation['machines'][number]): boolean {
+  return name !== address;
+}
+
+async function readStored(store: ClusterStore): Promise<Stored> {
+  const underWay = await operationUnderWay(store);
+  const { bundle, lost } = await store.readState();
+  return {
+    directory: store.directory,
+    underWay,
+    stranded: underWay === undefined ? await readRecords(store) : [],
+    lost,
+    partial: await readPartialRotation(store, bundle),
+    kept: await readKeptOptions(store, bundle),
+  };
+}
+
+/** A damaged record has no targets. */
+async function readRecords(store: ClusterStore): Promise<Stored['stranded']> {
+  const { bundle, record } = await store.readState();
+  const documents = await store.listDocuments();
+  const keys = await readKeyRecord(store, bundle).catch(() => undefined);
+  const join = await readJoinRecord(store, bundle).catch(() => undefined);
+  const held = secretsInReplacements({ ...record?.targets, join: join?.new ?? {} }).map(({ target }) => target);
+  const among = (targets: readonly Target[]): Target[] => targets.filter((target) => held.includes(target));
+  return [
+    { name: 'rotation.yaml', targets: among(CA_TARGETS) },
+    { name: JOIN_RECORD_DOCUMENT, targets: among(JOIN_TARGETS) },
+    { name: KEY_RECORD_DOCUMENT, targets: keys?.targets ?? [] },
+  ].filter(({ name }) => (name === 'rotation.yaml' ? record !== undefined : documents.includes(name)));
+}
