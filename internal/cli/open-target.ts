@@ -1,5 +1,6 @@
 import type { CommandText } from '../../api/v1alpha1/index.ts';
 import { shellQuote } from '../../pkg/files/index.ts';
+import { isKubeError } from '../../pkg/kube/index.ts';
 import type { Runner } from '../operations/operations.ts';
 import { StoreError } from '../store/index.ts';
 import { CliError } from './cli-error.ts';
@@ -65,11 +66,24 @@ export function locationOf(target: Target): string {
   return target.kind === 'directory' ? target.directory : target.location;
 }
 
-/** Who is working on the cluster now. */
+/** Who is working on the cluster now. The chart's roles may not read the Lease that names the replica. */
 export async function runnerOf(target: Target): Promise<Runner | undefined> {
-  return target.kind === 'directory'
-    ? holderOf(target.store)
-    : { controller: (await target.store.leaseHolder()) ?? null };
+  if (target.kind === 'directory') return holderOf(target.store);
+  try {
+    return { controller: (await target.store.leaseHolder()) ?? null };
+  } catch (error) {
+    if (isKubeError(error, 'forbidden')) return { controller: 'unknown' };
+    throw error;
+  }
+}
+
+/** Whether the user may read the cluster's keys. The chart's roles may not. */
+export async function mayReadKeys(target: Target): Promise<boolean> {
+  if (target.kind === 'directory') return true;
+  return target.store.readBundle().then(
+    () => true,
+    (error: unknown) => !isKubeError(error, 'forbidden'),
+  );
 }
 
 /** The options that select the same cluster again. */

@@ -12,14 +12,25 @@ import { CliError } from '../cli-error.ts';
 import { clientLines } from '../clients/text.ts';
 import { flag, type Invocation, list } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { commandFor, directoryOption, expectedName, openTarget, runnerOf, type Target } from '../open-target.ts';
+import {
+  commandFor,
+  directoryOption,
+  expectedName,
+  mayReadKeys,
+  openTarget,
+  runnerOf,
+  type Target,
+} from '../open-target.ts';
 import { workloadLines } from '../workloads-text.ts';
+import { acknowledgeOnly } from './acknowledge-only.ts';
 import { switchedLines } from './switched.ts';
 
 /** `ichor cluster credentials` */
 export async function showCredentials(invocation: Invocation): Promise<ExitName> {
   const { options, environment, output } = invocation;
   await using cluster = await openTarget(invocation, { bundle: true });
+  if (cluster.kind === 'controller' && flag(options, 'acknowledge') && !(await mayReadKeys(cluster)))
+    return await acknowledgeOnly(invocation, cluster);
   const connections = await environment.connections();
   using view = createClusterView({
     store: cluster.store,

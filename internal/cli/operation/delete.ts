@@ -11,7 +11,7 @@ import { flag, type Invocation } from '../command.ts';
 import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { holderOf, lockCluster } from '../open-cluster.ts';
-import { commandFor, openTarget, type Target } from '../open-target.ts';
+import { commandFor, mayReadKeys, openTarget, type Target } from '../open-target.ts';
 import { afterAbort } from '../rotate/after-abort.ts';
 import { checkRunOptions } from '../rotate/check-options.ts';
 import { runRotation } from '../rotate/run.ts';
@@ -79,6 +79,14 @@ async function rollBack(invocation: Invocation, cluster: Target, name: string): 
       'refused',
       `${name} passed its point of no return before it could be aborted; it is in ${last?.status.stage ?? 'an unknown stage'}`,
     );
+  }
+  if (cluster.kind === 'controller' && !(await mayReadKeys(cluster))) {
+    const status = `kubectl -n ${cluster.store.namespace} get taloscluster ${cluster.store.name} -o wide`;
+    await output.result(
+      { operation: name, deleted: true },
+      `${name} was aborted. To see what is left to do, run: ${status}`,
+    );
+    return 'ok';
   }
   if ((await store.readState()).record !== undefined) {
     await output.result(

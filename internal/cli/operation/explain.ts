@@ -6,7 +6,7 @@ import type { Explanation } from '../../rotation/ca/explain.ts';
 import { clientLines } from '../clients/text.ts';
 import { flag, type Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { openTarget, remedyCommands, runnerOf } from '../open-target.ts';
+import { mayReadKeys, openTarget, remedyCommands, runnerOf } from '../open-target.ts';
 import { textTable } from '../text-table.ts';
 import { factsOf } from './get.ts';
 
@@ -20,16 +20,20 @@ export async function explainOperation(invocation: Invocation): Promise<ExitName
   const operation = await findOperation(cluster.store, invocation.argument);
   const holder = (await runnerOf(cluster)) ?? null;
   const { clock, connections } = invocation.environment;
-  using view = isStored
-    ? undefined
-    : createClusterView({ store: cluster.store, connections: await connections(), clock });
+  using view =
+    isStored || !(await mayReadKeys(cluster))
+      ? undefined
+      : createClusterView({ store: cluster.store, connections: await connections(), clock });
   const { explanation, source } = await diagnoseOperation(operation, view);
   const { uid } = operation.metadata;
   const { phase, conditions, clients } = operation.status;
   const value = { ...explanation, uid, phase, conditions, clients, runner: holder, ...source };
+  const [title = '', ...facts] = factsOf(operation);
+  const advice = adviceText(explanation, remedyCommands(invocation, cluster));
   const text = [
-    ...factsOf(operation),
-    ...whyText({ ...explanation, advice: adviceText(explanation, remedyCommands(invocation, cluster)) }, source),
+    title,
+    ...whyText({ ...explanation, advice }, source),
+    ...facts,
     runnerText(holder, operation),
     '',
     ...(clients === undefined ? [] : [...clientLines(operation), '']),

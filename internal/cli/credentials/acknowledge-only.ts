@@ -1,0 +1,40 @@
+import { acknowledgeHandoff } from '../../operations/handoff/handoff.ts';
+import { findOperation } from '../../operations/operations.ts';
+import { kubectlAcknowledge } from '../../store/kubernetes/index.ts';
+import { CliError } from '../cli-error.ts';
+import { flag, type Invocation } from '../command.ts';
+import { clusterHeading } from '../confirm.ts';
+import type { ExitName } from '../exit-codes.ts';
+import type { RegisteredCluster } from '../kubernetes/open-registered.ts';
+import { commandFor } from '../open-target.ts';
+
+/**
+ * The hand-off of a user who may not read the bundle Secret, and so gets no credentials. It always asks first: if nobody
+ * has the new ones, everyone loses access to the cluster.
+ */
+export async function acknowledgeOnly(invocation: Invocation, cluster: RegisteredCluster): Promise<ExitName> {
+  const { environment, options, output } = invocation;
+  const { metadata, status } = await findOperation(cluster.store, undefined);
+  if (status.stage !== 'AwaitingCredentials') {
+    const problem = `the operation ${metadata.name} is in stage ${status.stage}; credentials can only be acknowledged in stage AwaitingCredentials`;
+    throw new CliError('refused', problem);
+  }
+  const problem = `you may not read the Secret ${cluster.resource.spec.bundleSecretRef.name}, so Ichor cannot issue credentials to you`;
+  const advice = `An administrator gets them with: ${commandFor(invocation, cluster, 'cluster credentials')}`;
+  if (environment.ask === undefined || flag(options, 'merge')) {
+    const command = kubectlAcknowledge(cluster.store, metadata.name, status);
+    throw new CliError('refused', problem, `${advice}\nThen acknowledge them with: ${command}\nNothing was changed.`);
+  }
+  output.say(`Note: ${problem}. ${advice}`);
+  const question = 'Has an administrator saved the new credentials? The old ones will stop working.';
+  if (!(await environment.ask.confirm(`${await clusterHeading(cluster)}: ${question}`))) {
+    output.say('Nothing was changed.');
+    return 'declined';
+  }
+  await acknowledgeHandoff(cluster.store, metadata.name);
+  await output.result(
+    { directory: cluster.directory, files: [], merged: [] },
+    'acknowledged: the controller continues',
+  );
+  return 'ok';
+}
