@@ -1,10 +1,13 @@
 import { create } from '@bufbuild/protobuf';
 import { type Timestamp, timestampFromMs } from '@bufbuild/protobuf/wkt';
 import {
+  adviceText,
+  handoffToken,
   isCaTarget,
   KEY_TARGETS,
   operationAbandonable,
   REQUESTED_BY_ANNOTATION,
+  type Remedy,
   type TalosOperation,
   targetsOfOperation,
 } from '../../api/v1alpha1/index.ts';
@@ -14,7 +17,6 @@ import { type Policy, PolicySchema } from '../../proto/generated/ichor/v1/policy
 import { replacementsOf } from '../engine/report/evidence.ts';
 import type {
   ClusterOverview,
-  ClusterRef,
   FleetCluster,
   NodeOverview,
   PendingApproval,
@@ -71,7 +73,7 @@ export function policyMessage(policy: PolicyOverview): Policy {
 
 /** With `nodes`, the message also holds the grid and the history. */
 export function operationMessage(
-  { namespace, cluster }: ClusterRef,
+  { namespace, cluster, commandsFor }: Pick<FleetCluster, 'namespace' | 'cluster' | 'commandsFor'>,
   operation: TalosOperation,
   stop: Stop | undefined,
   nodes?: readonly NodeOverview[],
@@ -79,6 +81,17 @@ export function operationMessage(
   const { metadata, status } = operation;
   const targets = targetsOfOperation(operation);
   const rewrite = status.keyRotation?.rewrite;
+  const standing = standingOf(operation, stop);
+  const remedies = standing.remedies.map((remedy) => ({
+    description: remedy.description,
+    commands: commandsFor(metadata.name, remedy),
+  }));
+  const described = remedies.map(
+    ({ description, commands: [command] }): Remedy => ({
+      action: 'fix',
+      description: command === undefined ? description : `${description} Run: ${command}`,
+    }),
+  );
   return create(OperationSchema, {
     namespace,
     cluster,
@@ -87,7 +100,10 @@ export function operationMessage(
     keyTargets: KEY_TARGETS.filter((target) => targets.includes(target)),
     targets: [...targets],
     compromised: operation.spec.rotation?.compromised === true,
-    ...standingOf(operation, stop),
+    ...standing,
+    remedies,
+    advice: remedies.length === 0 ? standing.advice : adviceText({ reason: status.reason, remedies: described }),
+    handoffToken: status.stage === 'AwaitingCredentials' ? handoffToken(status.caRotation) : '',
     stage: status.stage,
     requestedBy: metadata.annotations[REQUESTED_BY_ANNOTATION] ?? '',
     createdAt: timestampOf(metadata.creationTimestamp),

@@ -1,5 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import { isRepair, type TalosOperation } from '../../api/v1alpha1/index.ts';
+import { shellQuote } from '../../pkg/files/index.ts';
 import { type Result, ResultSchema } from '../../proto/generated/ichor/v1/operation_pb.ts';
 import type { FleetCluster } from '../operations/fleet/fleet.ts';
 import { nextSteps } from '../operations/next-steps.ts';
@@ -8,7 +9,10 @@ import { sourceOutcome } from '../operations/source/outcome.ts';
 import { readEvidence } from '../store/evidence.ts';
 
 /** The verdicts and next steps of a completed rotation. Without its evidence, the page shows the operation's message. */
-export async function resultOf({ store, files }: FleetCluster, operation: TalosOperation): Promise<Result | undefined> {
+export async function resultOf(
+  { store, files, selection }: FleetCluster,
+  operation: TalosOperation,
+): Promise<Result | undefined> {
   if (operation.status.phase !== 'Completed' || isRepair(operation.spec)) return undefined;
   const evidence = await readEvidence(store, operation.metadata.name).catch(() => undefined);
   if (evidence?.uid !== operation.metadata.uid) return undefined;
@@ -17,7 +21,10 @@ export async function resultOf({ store, files }: FleetCluster, operation: TalosO
     nextSteps: nextSteps(operation, {
       merges: files !== undefined,
       source: await sourceOutcome(store, operation).catch(() => undefined),
-    }),
+    }).map(({ text, command }) => ({
+      text,
+      command: command ? [command, ...selection.map(shellQuote)].join(' ') : '',
+    })),
     leftToUser: evidence.leftToUser ?? [],
     gaps: evidence.gaps ?? [],
   });

@@ -1,4 +1,5 @@
 import { basename } from 'node:path';
+import { shellQuote } from '../../../pkg/files/index.ts';
 import { messageOf } from '../../engine/unknown.ts';
 import { createClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
@@ -65,12 +66,15 @@ export function createDirectoryFleet(options: DirectoryOptions): Fleet & AsyncDi
     };
   }
 
+  const selection = ['--dir', store.directory];
   const cluster: FleetCluster = {
     ...runner,
     namespace: '',
     cluster: name,
     store,
     files: options.files,
+    selection,
+    commandsFor: (_, { args }) => (args ? [['ichor', ...args, ...selection].map(shellQuote).join(' ')] : []),
     overview,
     staleCopies: async () => [...(await staleCopiesOf(store)), COPIES_ELSEWHERE],
     nodes: async () => latestSurvey(NODE_LIST_MAX_AGE_MS).nodes,

@@ -1,4 +1,4 @@
-import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import type { Remedy, TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { PolicyClusterStatus } from '../../../api/v1alpha1/resources/index.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import type { KubernetesStore } from '../../store/kubernetes/index.ts';
@@ -35,6 +35,10 @@ export interface FleetCluster extends ClusterRef {
   readonly readSource?: KubernetesStore['readSource'];
   /** The credentials that a hand-off updates, in a directory. */
   readonly files?: CredentialFiles;
+  /** The options with which an ichor command selects this cluster. */
+  readonly selection: readonly string[];
+  /** The command lines that each carry out a remedy of an operation. */
+  commandsFor(operation: string, remedy: Remedy): string[];
   overview(): Promise<ClusterOverview>;
   /** The copies of the secrets that a rotation does not update. */
   staleCopies(): Promise<readonly StaleCopy[]>;
@@ -114,9 +118,11 @@ export function activeOperationOf(
   operations: readonly TalosOperation[],
   stop?: Stop,
 ): ClusterOverview['activeOperation'] {
-  const unfinished = operations.filter(isUnderWay);
-  const active = unfinished.find(({ status }) => status.stage !== 'Pending') ?? unfinished[0];
-  return active && { name: active.metadata.name, stage: active.status.stage, state: standingOf(active, stop).state };
+  const open = operations
+    .filter(isUnderWay)
+    .map((each) => ({ name: each.metadata.name, stage: each.status.stage, state: standingOf(each, stop).state }))
+    .filter(({ state }) => state !== 'Refused');
+  return open.find(({ stage }) => stage !== 'Pending') ?? open.find(({ state }) => state !== 'Queued') ?? open[0];
 }
 
 export function newestFirst(a: TalosOperation, b: TalosOperation): number {

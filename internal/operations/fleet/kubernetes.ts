@@ -7,7 +7,14 @@ import type {
   TalosMachine,
 } from '../../../api/v1alpha1/resources/index.ts';
 import { StoreError } from '../../store/index.ts';
-import { type Management, type ObjectName, openKubernetesStore, parseOperation } from '../../store/kubernetes/index.ts';
+import {
+  clusterSelection,
+  controllerCommands,
+  type Management,
+  type ObjectName,
+  openKubernetesStore,
+  parseOperation,
+} from '../../store/kubernetes/index.ts';
 import { OperationError } from '../error.ts';
 import { approveRevision, getPolicy, pendingApproval } from '../policy/approve.ts';
 import { COPIES_ELSEWHERE } from '../stale-copies.ts';
@@ -94,6 +101,8 @@ function openCluster(
     store,
     bundleSecret: resource.spec.bundleSecretRef.name,
     readSource: store.readSource,
+    selection: clusterSelection({ namespace, name }),
+    commandsFor: (operation, remedy) => controllerCommands({ namespace, name }, operation, remedy),
     overview: async () =>
       overviewOf(findCluster(clusters, resource.metadata), operations(), findingsByCluster(policies.list())),
     staleCopies: async () => [COPIES_ELSEWHERE],

@@ -97,6 +97,14 @@ describe('standingOf', () => {
     ['Running', anOperation({ stage: 'Dropping', deleted: true })],
     ['Running', withStatus(anOperation(), { phase: 'Paused', reason: 'PausedByUser' })],
     ['Blocked', withStatus(anOperation(), { phase: 'Paused', reason: 'EtcdAlarm' })],
+    [
+      'Refused',
+      withStatus(anOperation(), { phase: 'Pending', reason: 'SourceRefused', remedies: [{ action: 'fix' }] }),
+    ],
+    [
+      'Queued',
+      withStatus(anOperation(), { phase: 'Pending', reason: 'ForeignOperation', remedies: [{ action: 'fix' }] }),
+    ],
     ['ActionRequired', withStatus(anOperation(), { reason: 'AwaitingCredentials' })],
   ])('is %s in case %#', (state, operation) => {
     expect(standingOf(operation).state).toBe(state);

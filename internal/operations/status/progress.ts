@@ -1,9 +1,10 @@
 import {
-  adviceText,
+  adviceFor,
   isAtLeast,
   isCaTarget,
   type OperationStage,
   operationAbandonable,
+  type Remedy,
   rolloutOf,
   type TalosOperation,
   targetsOfOperation,
@@ -13,8 +14,10 @@ import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
 import { openStages } from '../../rotation/summaries.ts';
 import { isUnderWay } from '../operations.ts';
 
-/** `Stopped`: unfinished, and no process runs it. */
+/** `Stopped`: unfinished, and no process runs it. `Queued` and `Refused`: the controller has not started it. */
 export type OperationState =
+  | 'Queued'
+  | 'Refused'
   | 'Running'
   | 'ActionRequired'
   | 'Blocked'
@@ -32,16 +35,21 @@ export interface Stop {
 export interface Standing extends Stop {
   readonly state: OperationState;
   readonly reason: string;
+  /** They take the place of `advice`, which is only the general advice for the reason. */
+  readonly remedies: readonly Remedy[];
 }
 
 /** What an operation is doing or waiting for, from the stored operation alone. */
 export function standingOf(operation: TalosOperation, stop?: Stop): Standing {
   const { metadata, spec, status } = operation;
-  const stored = { reason: status.reason, message: status.message, advice: adviceText(status) };
+  const { reason, message, remedies = [] } = status;
+  const stored = { reason, message, remedies, advice: adviceFor(reason) };
   const isAbandoning = metadata.deletionTimestamp !== undefined && operationAbandonable(operation).abandonable;
   if (!isUnderWay(operation)) return { ...stored, state: 'Completed' };
+  if (status.phase === 'Pending' && remedies.length > 0)
+    return { ...stored, state: reason === 'ForeignOperation' ? 'Queued' : 'Refused' };
   if (spec.paused && !isAbandoning) return { ...stored, state: 'Paused' };
-  if (stop !== undefined) return { ...stop, state: 'Stopped', reason: 'Stopped' };
+  if (stop !== undefined) return { ...stop, state: 'Stopped', reason: 'Stopped', remedies: [] };
   if (status.phase === 'Paused' && status.reason !== 'PausedByUser') return { ...stored, state: 'Blocked' };
   if (isAbandoning) return { ...stored, state: 'Abandoning' };
   return {

@@ -78,6 +78,23 @@ const FIND_PROBLEMS = `axe.run({ resultTypes: ['violations'], preload: false }).
   ...(document.documentElement.scrollWidth > innerWidth ? ['scrolls sideways'] : []),
 ])`;
 
+/** Words that are split over two lines. Digests and other long tokens may be. */
+const FIND_SPLIT_WORDS = `(() => {
+  const found = [];
+  const walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
+  while (walker.nextNode()) {
+    for (const word of walker.currentNode.data.matchAll(/(?<![A-Za-z0-9])[A-Za-z0-9]{2,24}(?![A-Za-z0-9])/g)) {
+      const range = new Range();
+      range.setStart(walker.currentNode, word.index);
+      range.setEnd(walker.currentNode, word.index + word[0].length);
+      const tops = [...range.getClientRects()].filter(({ width }) => width > 0).map(({ top }) => top);
+      if (Math.max(...tops) - Math.min(...tops) > 8) found.push('splits the word ' + word[0]);
+    }
+  }
+  const cut = [...document.querySelectorAll('.card')].filter((card) => card.scrollWidth > card.clientWidth + 1);
+  return [...found, ...cut.map((card) => 'cuts off the card ' + card.textContent.slice(0, 20))];
+})()`;
+
 async function inspect(page: Page, name: string): Promise<string[]> {
   const problems: string[] = [];
   const directory = process.env.ICHOR_SCREENSHOTS;
@@ -87,7 +104,8 @@ async function inspect(page: Page, name: string): Promise<string[]> {
     await page.emulateMedia({ colorScheme: look === 'dark' ? 'dark' : 'light' });
     if (directory)
       await page.screenshot({ path: join(directory, `${name}-${look}.png`), fullPage: true, caret: 'initial' });
-    problems.push(...(await page.evaluate<string[]>(FIND_PROBLEMS)).map((problem) => `${name} (${look}): ${problem}`));
+    for (const script of [FIND_PROBLEMS, FIND_SPLIT_WORDS])
+      problems.push(...(await page.evaluate<string[]>(script)).map((problem) => `${name} (${look}): ${problem}`));
   }
   return problems;
 }

@@ -281,6 +281,53 @@ describeReal("the controller's web UI", { tools: MANAGEMENT_TOOLS, programs: ['c
       expect(tab.problems).toEqual([]);
     });
 
+    it('shows the way out of a block as commands to copy, and a refused operation as refused', async () => {
+      const at = { namespace: await server.newNamespace(), name: 'prod' };
+      const node = 'worker-large-eu-central-1a-07.nodes.internal.example.com';
+      await createCluster(server.client, at);
+      for (const name of ['cp1', node]) await createMachine(server.client, at, name);
+      const store = openKubernetesStore(server, at);
+      const createIn = async (name: string, status: object) => {
+        const created = await store.createOperation({ name, spec: anOperation().spec });
+        await store.updateOperation(created, { status: { ...created.status, ...status } });
+      };
+      const token = await createUser(server.client, { namespace: at.namespace, name: 'operator' }, OPERATOR);
+      await using tab = await openTab(browser, `${ui.url}/clusters/${at.namespace}/prod#token=${token}`);
+      const { page } = tab;
+
+      const fix = { action: 'fix', description: 'Name a Secret that exists.' };
+      await createIn('typo', { reason: 'SourceRefused', message: 'Secret missing not found', remedies: [fix] });
+      await page.getByRole('row', { name: /typo.*Refused/ }).waitFor();
+      await page.getByRole('button', { name: 'Rotate', exact: true }).waitFor();
+      await tab.inspect('refused');
+
+      const patch = `{"spec":{"excludeNodes":["${node}"]}}`;
+      const args = ['operation', 'resume', '--exclude-node', node];
+      await createIn('rotate-20260101-120000', {
+        ...{ phase: 'Paused', stage: 'Dropping', reason: 'MachineUnknown', message: `cannot reach ${node}` },
+        remedies: [
+          { action: 'power-on', description: `Power on ${node}.` },
+          { action: 'run', description: `Continue without ${node}.`, args, patch },
+        ],
+      });
+      await page.getByRole('link', { name: 'View rotation' }).click();
+      await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
+      const copied = [];
+      for (const index of [0, 1]) {
+        await page.locator('.command button').nth(index).click();
+        await page.locator('.command').nth(index).getByText('Copied').waitFor();
+        copied.push(await page.evaluate('navigator.clipboard.readText()'));
+      }
+
+      expect(copied).toEqual([
+        `ichor ${args.join(' ')} -n ${at.namespace} --cluster prod`,
+        `kubectl -n ${at.namespace} patch talosoperation rotate-20260101-120000 --type merge -p '${patch}'`,
+      ]);
+      expect(await page.getByRole('button', { name: 'Abort' }).count()).toBe(0);
+      await tab.inspect('blocked');
+      expect(tab.problems).toEqual([]);
+    });
+
     it('shows findings as text, approves a revision and follows a rewrite', async () => {
       const token = await createUser(server.client, { namespace, name: 'approver' }, OPERATOR);
       await using tab = await openTab(browser, `${ui.url}/#token=${token}`);

@@ -52,14 +52,8 @@ export async function finish(
   lab.break('power-loss', 'w1');
   await page.getByRole('row', { name: /w1.*Unreachable/ }).waitFor();
   expect(await page.getByRole('status').first().textContent()).toMatch(/w1[\s\S]*(power|running)/i);
-  await tab.confirm('Abort');
-  await page
-    .getByRole('alert')
-    .getByText(/Issuing|Dropping/)
-    .waitFor();
+  expect(await page.getByRole('button', { name: 'Abort' }).count()).toBe(0);
   lab.mend();
-  await tab.inspect('refused');
-  await tab.press('Cancel');
 
   await tab.see('Report (JSON)');
   await tab.see('Replaced 2 of 9 secrets');

@@ -31,14 +31,17 @@ export function ClusterPage({ target }: { target: ClusterRef }): ReactNode {
   const mayRotate = usePermissions(target)('CreateOperation');
   const cluster = remote.data?.cluster;
   const active = cluster?.activeOperation;
-  const action =
-    active === undefined ? (
-      mayRotate && <StartButton target={target} />
-    ) : (
-      <Link className="button primary" href={operationPath({ ...target, name: active.name })}>
-        View rotation
-      </Link>
-    );
+  // The button stays mounted, so that an open dialog survives when another operation starts or ends.
+  const action = (
+    <>
+      {mayRotate && <StartButton target={target} isLeakOnly={active !== undefined} />}
+      {active !== undefined && (
+        <Link className="button primary" href={operationPath({ ...target, name: active.name })}>
+          View rotation
+        </Link>
+      )}
+    </>
+  );
   return (
     <Page
       title={target.cluster}

@@ -1,5 +1,6 @@
 import type { ReactNode } from 'react';
 import type { Node } from '../../../proto/generated/ichor/v1/cluster_pb.ts';
+import { Breakable } from '../components/command.tsx';
 import { Badge, type Look, Notice } from '../components/feedback.tsx';
 import { Empty } from '../components/layout.tsx';
 import { Paged } from '../components/paged.tsx';
@@ -55,7 +56,9 @@ export function Nodes({ nodes, clusterProblem }: { nodes: readonly Node[]; clust
             <tbody>
               {page.map(({ name, role, address, talosVersion, problem }) => (
                 <tr key={name}>
-                  <th scope="row">{name}</th>
+                  <th scope="row">
+                    <Breakable text={name} />
+                  </th>
                   <td>{roleTitle(role)}</td>
                   <td className="wide">
                     <code>{address}</code>

@@ -72,6 +72,8 @@ export function Failure({ error }: { error: ConnectError | undefined }): ReactNo
 }
 
 const STATES: Readonly<Record<string, Look>> = {
+  Queued: { tone: 'neutral' },
+  Refused: { tone: 'danger' },
   Running: { tone: 'info', icon: 'spinner' },
   ActionRequired: { tone: 'warning' },
   Blocked: { tone: 'danger' },

@@ -13,6 +13,7 @@ const PATHS = {
   play: 'M6 4v12l10-6z',
   dash: 'M6 10h8',
   download: 'M10 3v10M6 9l4 4 4-4M4 17h12',
+  copy: 'M7 7h10v10H7zM13 4V3H3v10h1',
   rotate: 'M16.5 12a6.8 6.8 0 1 1-.4-5M16.5 2.5V7H12',
   lock: 'M4.5 9h11v8h-11zM7 9V6a3 3 0 0 1 6 0v3',
   server: 'M3 3.5h14v5H3zM3 11.5h14v5H3zM6 6h.1M6 14h.1',

@@ -16,6 +16,15 @@ export function Actions({ operation, action, may }: { operation: Operation; acti
     download(`${target.name}-report.${format}`, (await api.getReport(target))[format]);
   }
   if (state === 'Abandoning') return null;
+  if (state === 'Queued' || state === 'Refused') {
+    return (
+      may('DeleteOperation') && (
+        <ConfirmButton label="Delete" variant="destructive" question="Delete this operation?" work={remove}>
+          It has not started, so the cluster does not change.
+        </ConfirmButton>
+      )
+    );
+  }
   if (state === 'Completed') {
     return (
       <>
@@ -50,11 +59,11 @@ export function Actions({ operation, action, may }: { operation: Operation; acti
               Pause
             </ActionButton>
           )}
-      {may('DeleteOperation') && (
+      {abandonable && may('DeleteOperation') && (
         <ConfirmButton label="Abort" variant="destructive" question="Abort this rotation?" work={remove}>
-          {abandonable
-            ? `The cluster keeps its current CAs and keys, and the new ones are discarded.${hasJoinSecrets ? ' The join secrets are still replaced.' : ''}`
-            : 'This rotation has passed the point of no return, so Ichor will refuse. You can pause it instead.'}
+          The cluster keeps its current CAs and keys, and the new ones are discarded.
+          {hasJoinSecrets && ' The join secrets are still replaced.'}
+          {operation.compromised && ' The leaked CAs and keys then still work.'}
         </ConfirmButton>
       )}
     </>

@@ -1,5 +1,6 @@
 import type { ReactNode } from 'react';
 import type { Operation } from '../../../proto/generated/ichor/v1/operation_pb.ts';
+import { Breakable } from '../components/command.tsx';
 import { Badge, Lines, type Look } from '../components/feedback.tsx';
 import { Card } from '../components/layout.tsx';
 import { Paged } from '../components/paged.tsx';
@@ -41,7 +42,9 @@ export function Clients({ operation: { clients, clientCount, clientLimits } }: {
                   return (
                     <tr key={`${api} ${name}`}>
                       <th scope="row" title={`${api} API, ${credential}`}>
-                        <code>{name}</code>
+                        <code>
+                          <Breakable text={name} />
+                        </code>
                       </th>
                       <td className="wide muted">{dateTime(lastSeen)}</td>
                       <td>

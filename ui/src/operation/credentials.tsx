@@ -12,13 +12,14 @@ import { download } from '../download.ts';
 
 const FILES = ['talosconfig', 'kubeconfig'] as const;
 
-/** The hand-off. The user can continue only after downloading both files. */
+/** The hand-off. A user who may download the files can continue only after downloading both. */
 export function Credentials({ operation, may }: { operation: Operation; may: May }): ReactNode {
   const [issued, setIssued] = useState<GetCredentialsResponse>();
   const [saved, setSaved] = useState<readonly string[]>([]);
   const action = useAction();
   const target = refOf(operation);
   const handoff = operation.stages.find(({ name }) => name === 'AwaitingCredentials')?.state;
+  const isLeftToAdmin = may('GetCredentials') === false;
   async function save(file: (typeof FILES)[number]): Promise<void> {
     const credentials = issued ?? (await api.getCredentials(target));
     setIssued(credentials);
@@ -39,7 +40,7 @@ export function Credentials({ operation, may }: { operation: Operation; may: May
       <div className="padded stack">
         <p>
           {handoff === 'current' &&
-            'Download both files to continue. Credentials from the old CAs stop working in the next stages. '}
+            `${isLeftToAdmin ? 'Ask an administrator to download both files, then continue' : 'Download both files to continue'}. Credentials from the old CAs stop working in the next stages. `}
           These files grant admin access, and the download is audited.
         </p>
         <Failure error={action.error} />
@@ -58,13 +59,17 @@ export function Credentials({ operation, may }: { operation: Operation; may: May
           ))}
           {handoff === 'current' &&
             may('AcknowledgeCredentials') &&
-            issued !== undefined &&
-            FILES.every((file) => saved.includes(file)) && (
+            (isLeftToAdmin || FILES.every((file) => saved.includes(file))) && (
               <ConfirmButton
                 label="Continue rotation"
                 variant="primary"
-                question="Have you saved the new credentials?"
-                work={() => api.acknowledgeCredentials({ ...target, handoffToken: issued.handoffToken })}
+                question={`${isLeftToAdmin ? 'Has an administrator' : 'Have you'} saved the new credentials?`}
+                work={() =>
+                  api.acknowledgeCredentials({
+                    ...target,
+                    handoffToken: issued?.handoffToken ?? operation.handoffToken,
+                  })
+                }
               >
                 Everyone who uses a talosconfig or kubeconfig from the old CAs will lose access.
                 {operation.stages.some((stage) => stage.name === 'Issuing' && stage.pointOfNoReturn) &&
@@ -72,7 +77,7 @@ export function Credentials({ operation, may }: { operation: Operation; may: May
               </ConfirmButton>
             )}
         </div>
-        {may('GetCredentials') === false && <MissingRight to="download them" right="get on the bundle Secret" />}
+        {isLeftToAdmin && <MissingRight to="download them" right="get on the bundle Secret" />}
         {handoff === 'current' && may('AcknowledgeCredentials') === false && (
           <MissingRight to="continue the rotation" right="acknowledge on talosoperations" />
         )}

@@ -1,6 +1,7 @@
 import { type ReactNode, useState } from 'react';
 import { Input, SearchField } from 'react-aria-components';
 import type { NodeProgress, Operation } from '../../../proto/generated/ichor/v1/operation_pb.ts';
+import { Breakable } from '../components/command.tsx';
 import { Badge, type Look } from '../components/feedback.tsx';
 import { Card } from '../components/layout.tsx';
 import { Paged } from '../components/paged.tsx';
@@ -62,7 +63,7 @@ export function NodeGrid({ operation }: { operation: Operation }): ReactNode {
                 {page.map(({ name, role, cells }) => (
                   <tr key={name}>
                     <th scope="row">
-                      {name} <span className="muted">{roleTitle(role)}</span>
+                      <Breakable text={name} /> <span className="muted">{roleTitle(role)}</span>
                     </th>
                     {nodeStages.map((stage, column) => (
                       <Cell key={stage} cell={cells[column] ?? 'pending'} />

@@ -6,6 +6,7 @@ import type { Operation } from '../../../proto/generated/ichor/v1/operation_pb.t
 import { api, type OperationRef } from '../api/client.ts';
 import { useAction, useStream } from '../api/hooks.ts';
 import { type May, usePermissions } from '../api/permissions.ts';
+import { Remedies } from '../components/command.tsx';
 import { Failure, Lines, lookOf, Notice, StateBadge } from '../components/feedback.tsx';
 import { Empty, Page } from '../components/layout.tsx';
 import { Loaded } from '../components/loaded.tsx';
@@ -53,30 +54,31 @@ export function OperationPage({ target }: { target: OperationRef }): ReactNode {
   );
 }
 
-function subtitleOf({ targets, compromised, createdAt, completedAt, requestedBy }: Operation): string {
+function subtitleOf({ state, targets, compromised, createdAt, completedAt, requestedBy }: Operation): string {
   return [
     compromised ? 'Rotation after a leak' : targets.length === 0 ? 'Drift repair' : 'Rotation',
-    `Started ${dateTime(createdAt)}${requestedBy && ` by ${requestedBy}`}`,
+    `${state === 'Queued' || state === 'Refused' ? 'Created' : 'Started'} ${dateTime(createdAt)}${requestedBy && ` by ${requestedBy}`}`,
     ...(createdAt && completedAt ? [`Took ${span(timestampMs(completedAt) - timestampMs(createdAt))}`] : []),
   ].join(' · ');
 }
 
 function Progress({ operation, may }: { operation: Operation; may: May }): ReactNode {
-  const { state, stage, reason, message, advice, result } = operation;
+  const { state, stage, reason, message, advice, remedies, result } = operation;
   const isHandoff = stage === 'AwaitingCredentials' && state !== 'Abandoning';
+  const isAdvised = state !== 'Completed' && reason !== 'AwaitingCredentials';
   return (
     <>
-      <Stepper operation={operation} />
       <div role="status">
         {result ? (
           <Outcome result={result} isAfterLeak={operation.compromised} />
         ) : (
           <Notice {...lookOf(state)} title={reasonTitle(reason)}>
             <p>{message}</p>
-            {state !== 'Completed' && reason !== 'AwaitingCredentials' && <p className="muted">{advice}</p>}
+            {isAdvised && (remedies.length > 0 ? <Remedies remedies={remedies} /> : <p className="muted">{advice}</p>)}
           </Notice>
         )}
       </div>
+      <Stepper operation={operation} />
       {isHandoff && <Credentials operation={operation} may={may} />}
       <div className="columns">
         <div className="stack">

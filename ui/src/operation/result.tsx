@@ -1,5 +1,6 @@
 import type { ReactNode } from 'react';
 import type { Result } from '../../../proto/generated/ichor/v1/operation_pb.ts';
+import { Command } from '../components/command.tsx';
 import { Badge, Lines, Notice, type Tone } from '../components/feedback.tsx';
 import { Card } from '../components/layout.tsx';
 import { count } from '../format.ts';
@@ -47,11 +48,7 @@ export function NextSteps({ result: { nextSteps, leftToUser } }: { result: Resul
           {nextSteps.map(({ text, command }) => (
             <li key={text}>
               {text}
-              {command !== '' && (
-                <>
-                  : <code>ichor {command}</code>
-                </>
-              )}
+              {command !== '' && <Command line={`ichor ${command}`} />}
             </li>
           ))}
         </ul>

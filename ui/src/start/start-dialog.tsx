@@ -34,25 +34,31 @@ interface Reviewed {
   readonly response: PlanOperationResponse;
 }
 
-export function StartButton({ target }: { target: ClusterRef }): ReactNode {
+interface StartProps {
+  readonly target: ClusterRef;
+  /** Another operation is unfinished, and only the response to a leak may go ahead of it. */
+  readonly isLeakOnly?: boolean;
+}
+
+export function StartButton({ target, isLeakOnly = false }: StartProps): ReactNode {
   return (
     <DialogTrigger>
-      <Button className="button primary">
-        <Icon name="rotate" />
-        Rotate
+      <Button className={isLeakOnly ? 'button' : 'button primary'}>
+        <Icon name={isLeakOnly ? 'warning' : 'rotate'} />
+        {isLeakOnly ? 'Respond to a leak' : 'Rotate'}
       </Button>
       <Modal className="modal">
         <Dialog className="stack">
-          <Steps target={target} />
+          <Steps target={target} isLeakOnly={isLeakOnly} />
         </Dialog>
       </Modal>
     </DialogTrigger>
   );
 }
 
-function Steps({ target }: { target: ClusterRef }): ReactNode {
-  const [targets, setTargets] = useState<string[]>([...DEFAULT_CA_TARGETS]);
-  const [compromised, setCompromised] = useState(false);
+function Steps({ target, isLeakOnly }: Required<StartProps>): ReactNode {
+  const [targets, setTargets] = useState<string[]>(isLeakOnly ? ALL : [...DEFAULT_CA_TARGETS]);
+  const [compromised, setCompromised] = useState(isLeakOnly);
   const [restartWorkloads, setRestartWorkloads] = useState(false);
   const [sourceSecret, setSourceSecret] = useState('');
   const [reviewed, setReviewed] = useState<Reviewed>();
@@ -78,6 +84,7 @@ function Steps({ target }: { target: ClusterRef }): ReactNode {
         title="After a leak"
         description="Selects all nine secrets, invalidates old tokens, restarts every workload and keeps no copy of the old secrets."
         isSelected={compromised}
+        isReadOnly={isLeakOnly && compromised}
         onChange={(isSelected) => {
           setCompromised(isSelected);
           if (isSelected) setTargets(ALL);

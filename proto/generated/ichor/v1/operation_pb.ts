@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file ichor/v1/operation.proto.
  */
 export const file_ichor_v1_operation: GenFile = /*@__PURE__*/
-  fileDesc("ChhpY2hvci92MS9vcGVyYXRpb24ucHJvdG8SCGljaG9yLnYxIqcGCglPcGVyYXRpb24SEQoJbmFtZXNwYWNlGAEgASgJEg8KB2NsdXN0ZXIYAiABKAkSDAoEbmFtZRgDIAEoCRISCgpjYV90YXJnZXRzGAQgAygJEhMKC2tleV90YXJnZXRzGAUgAygJEg0KBXN0YXRlGAYgASgJEg0KBXN0YWdlGAcgASgJEg4KBnJlYXNvbhgIIAEoCRIPCgdtZXNzYWdlGAkgASgJEg4KBmFkdmljZRgKIAEoCRIUCgxyZXF1ZXN0ZWRfYnkYCyABKAkSLgoKY3JlYXRlZF9hdBgMIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMAoMY29tcGxldGVkX2F0GA0gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIfCgZzdGFnZXMYDiADKAsyDy5pY2hvci52MS5TdGFnZRITCgtub2RlX3N0YWdlcxgPIAMoCRIlCgVub2RlcxgQIAMoCzIWLmljaG9yLnYxLk5vZGVQcm9ncmVzcxIWCg5ldGNkX3Jlc3RhcnRlZBgRIAMoCRIqCgdyZXdyaXRlGBIgASgLMhkuaWNob3IudjEuUmV3cml0ZVByb2dyZXNzEisKDHJlcGxhY2VtZW50cxgTIAMoCzIVLmljaG9yLnYxLlJlcGxhY2VtZW50EicKB2hpc3RvcnkYFCADKAsyFi5pY2hvci52MS5IaXN0b3J5RW50cnkSEwoLYWJhbmRvbmFibGUYFSABKAgSFwoPc3RhbGVfd29ya2xvYWRzGBYgAygJEhwKFHN0YWxlX3dvcmtsb2FkX2NvdW50GBcgASgFEh0KFXN0YWxlX3dvcmtsb2FkX2FkdmljZRgYIAEoCRIPCgd0YXJnZXRzGBkgAygJEhMKC2NvbXByb21pc2VkGBogASgIEiEKB2NsaWVudHMYGyADKAsyEC5pY2hvci52MS5DbGllbnQSFAoMY2xpZW50X2NvdW50GBwgASgFEhUKDWNsaWVudF9saW1pdHMYHSADKAkSIAoGcmVzdWx0GB4gASgLMhAuaWNob3IudjEuUmVzdWx0IngKBlJlc3VsdBIiCgdzZWNyZXRzGAEgAygLMhEuaWNob3IudjEuVmVyZGljdBImCgpuZXh0X3N0ZXBzGAIgAygLMhIuaWNob3IudjEuTmV4dFN0ZXASFAoMbGVmdF90b191c2VyGAMgAygJEgwKBGdhcHMYBCADKAkiNgoHVmVyZGljdBIOCgZ0YXJnZXQYASABKAkSDgoGcmVzdWx0GAIgASgJEgsKA2hvdxgDIAEoCSIpCghOZXh0U3RlcBIMCgR0ZXh0GAEgASgJEg8KB2NvbW1hbmQYAiABKAkihQEKBkNsaWVudBIMCgRuYW1lGAEgASgJEgsKA2FwaRgCIAEoCRISCgpjcmVkZW50aWFsGAMgASgJEg0KBXN0YXRlGAQgASgJEi0KCWxhc3Rfc2VlbhgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDgoGd2FpdmVkGAYgASgIIkAKBVN0YWdlEgwKBG5hbWUYASABKAkSDQoFc3RhdGUYAiABKAkSGgoScG9pbnRfb2Zfbm9fcmV0dXJuGAMgASgIIjkKDE5vZGVQcm9ncmVzcxIMCgRuYW1lGAEgASgJEgwKBHJvbGUYAiABKAkSDQoFY2VsbHMYAyADKAkiMwoPUmV3cml0ZVByb2dyZXNzEhEKCXJld3JpdHRlbhgBIAEoBRINCgV0b3RhbBgCIAEoBSJPCgtSZXBsYWNlbWVudBIOCgZ0YXJnZXQYASABKAkSFwoPb2xkX2ZpbmdlcnByaW50GAIgASgJEhcKD25ld19maW5nZXJwcmludBgDIAEoCSJoCgxIaXN0b3J5RW50cnkSKAoEdGltZRgBIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFc3RhZ2UYAiABKAkSDgoGcmVhc29uGAMgASgJEg8KB21lc3NhZ2UYBCABKAliBnByb3RvMw", [file_google_protobuf_timestamp]);
+  fileDesc("ChhpY2hvci92MS9vcGVyYXRpb24ucHJvdG8SCGljaG9yLnYxIuIGCglPcGVyYXRpb24SEQoJbmFtZXNwYWNlGAEgASgJEg8KB2NsdXN0ZXIYAiABKAkSDAoEbmFtZRgDIAEoCRISCgpjYV90YXJnZXRzGAQgAygJEhMKC2tleV90YXJnZXRzGAUgAygJEg0KBXN0YXRlGAYgASgJEg0KBXN0YWdlGAcgASgJEg4KBnJlYXNvbhgIIAEoCRIPCgdtZXNzYWdlGAkgASgJEg4KBmFkdmljZRgKIAEoCRIUCgxyZXF1ZXN0ZWRfYnkYCyABKAkSLgoKY3JlYXRlZF9hdBgMIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASMAoMY29tcGxldGVkX2F0GA0gASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIfCgZzdGFnZXMYDiADKAsyDy5pY2hvci52MS5TdGFnZRITCgtub2RlX3N0YWdlcxgPIAMoCRIlCgVub2RlcxgQIAMoCzIWLmljaG9yLnYxLk5vZGVQcm9ncmVzcxIWCg5ldGNkX3Jlc3RhcnRlZBgRIAMoCRIqCgdyZXdyaXRlGBIgASgLMhkuaWNob3IudjEuUmV3cml0ZVByb2dyZXNzEisKDHJlcGxhY2VtZW50cxgTIAMoCzIVLmljaG9yLnYxLlJlcGxhY2VtZW50EicKB2hpc3RvcnkYFCADKAsyFi5pY2hvci52MS5IaXN0b3J5RW50cnkSEwoLYWJhbmRvbmFibGUYFSABKAgSFwoPc3RhbGVfd29ya2xvYWRzGBYgAygJEhwKFHN0YWxlX3dvcmtsb2FkX2NvdW50GBcgASgFEh0KFXN0YWxlX3dvcmtsb2FkX2FkdmljZRgYIAEoCRIPCgd0YXJnZXRzGBkgAygJEhMKC2NvbXByb21pc2VkGBogASgIEiEKB2NsaWVudHMYGyADKAsyEC5pY2hvci52MS5DbGllbnQSFAoMY2xpZW50X2NvdW50GBwgASgFEhUKDWNsaWVudF9saW1pdHMYHSADKAkSIAoGcmVzdWx0GB4gASgLMhAuaWNob3IudjEuUmVzdWx0EiIKCHJlbWVkaWVzGB8gAygLMhAuaWNob3IudjEuUmVtZWR5EhUKDWhhbmRvZmZfdG9rZW4YICABKAkiLwoGUmVtZWR5EhMKC2Rlc2NyaXB0aW9uGAEgASgJEhAKCGNvbW1hbmRzGAIgAygJIngKBlJlc3VsdBIiCgdzZWNyZXRzGAEgAygLMhEuaWNob3IudjEuVmVyZGljdBImCgpuZXh0X3N0ZXBzGAIgAygLMhIuaWNob3IudjEuTmV4dFN0ZXASFAoMbGVmdF90b191c2VyGAMgAygJEgwKBGdhcHMYBCADKAkiNgoHVmVyZGljdBIOCgZ0YXJnZXQYASABKAkSDgoGcmVzdWx0GAIgASgJEgsKA2hvdxgDIAEoCSIpCghOZXh0U3RlcBIMCgR0ZXh0GAEgASgJEg8KB2NvbW1hbmQYAiABKAkihQEKBkNsaWVudBIMCgRuYW1lGAEgASgJEgsKA2FwaRgCIAEoCRISCgpjcmVkZW50aWFsGAMgASgJEg0KBXN0YXRlGAQgASgJEi0KCWxhc3Rfc2VlbhgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDgoGd2FpdmVkGAYgASgIIkAKBVN0YWdlEgwKBG5hbWUYASABKAkSDQoFc3RhdGUYAiABKAkSGgoScG9pbnRfb2Zfbm9fcmV0dXJuGAMgASgIIjkKDE5vZGVQcm9ncmVzcxIMCgRuYW1lGAEgASgJEgwKBHJvbGUYAiABKAkSDQoFY2VsbHMYAyADKAkiMwoPUmV3cml0ZVByb2dyZXNzEhEKCXJld3JpdHRlbhgBIAEoBRINCgV0b3RhbBgCIAEoBSJPCgtSZXBsYWNlbWVudBIOCgZ0YXJnZXQYASABKAkSFwoPb2xkX2ZpbmdlcnByaW50GAIgASgJEhcKD25ld19maW5nZXJwcmludBgDIAEoCSJoCgxIaXN0b3J5RW50cnkSKAoEdGltZRgBIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFc3RhZ2UYAiABKAkSDgoGcmVhc29uGAMgASgJEg8KB21lc3NhZ2UYBCABKAliBnByb3RvMw", [file_google_protobuf_timestamp]);
 
 /**
  * Targets, stages and reasons have the same values as in the TalosOperation resource.
@@ -47,6 +47,7 @@ export type Operation = Message<"ichor.v1.Operation"> & {
 
   /**
    * `Running`, `ActionRequired`, `Blocked`, `Paused`, `Stopped` (no process runs it), `Abandoning` or `Completed`.
+   * One that has not started is `Queued` behind another, or `Refused`.
    *
    * @generated from field: string state = 6;
    */
@@ -191,6 +192,20 @@ export type Operation = Message<"ichor.v1.Operation"> & {
    * @generated from field: ichor.v1.Result result = 30;
    */
   result?: Result | undefined;
+
+  /**
+   * The ways out while the operation needs the user, best first. `advice` has them as one text.
+   *
+   * @generated from field: repeated ichor.v1.Remedy remedies = 31;
+   */
+  remedies: Remedy[];
+
+  /**
+   * The token for AcknowledgeCredentials, in the stage AwaitingCredentials. It is no secret.
+   *
+   * @generated from field: string handoff_token = 32;
+   */
+  handoffToken: string;
 };
 
 /**
@@ -199,6 +214,30 @@ export type Operation = Message<"ichor.v1.Operation"> & {
  */
 export const OperationSchema: GenMessage<Operation> = /*@__PURE__*/
   messageDesc(file_ichor_v1_operation, 0);
+
+/**
+ * @generated from message ichor.v1.Remedy
+ */
+export type Remedy = Message<"ichor.v1.Remedy"> & {
+  /**
+   * @generated from field: string description = 1;
+   */
+  description: string;
+
+  /**
+   * Complete command lines, any one of which carries it out.
+   *
+   * @generated from field: repeated string commands = 2;
+   */
+  commands: string[];
+};
+
+/**
+ * Describes the message ichor.v1.Remedy.
+ * Use `create(RemedySchema)` to create a new message.
+ */
+export const RemedySchema: GenMessage<Remedy> = /*@__PURE__*/
+  messageDesc(file_ichor_v1_operation, 1);
 
 /**
  * @generated from message ichor.v1.Result
@@ -236,7 +275,7 @@ export type Result = Message<"ichor.v1.Result"> & {
  * Use `create(ResultSchema)` to create a new message.
  */
 export const ResultSchema: GenMessage<Result> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_operation, 1);
+  messageDesc(file_ichor_v1_operation, 2);
 
 /**
  * @generated from message ichor.v1.Verdict
@@ -265,7 +304,7 @@ export type Verdict = Message<"ichor.v1.Verdict"> & {
  * Use `create(VerdictSchema)` to create a new message.
  */
 export const VerdictSchema: GenMessage<Verdict> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_operation, 2);
+  messageDesc(file_ichor_v1_operation, 3);
 
 /**
  * @generated from message ichor.v1.NextStep
@@ -277,7 +316,7 @@ export type NextStep = Message<"ichor.v1.NextStep"> & {
   text: string;
 
   /**
-   * The words of the `ichor` command that does it, if there is one.
+   * The words after `ichor` of the command that does it, if there is one. They include the cluster's selection.
    *
    * @generated from field: string command = 2;
    */
@@ -289,7 +328,7 @@ export type NextStep = Message<"ichor.v1.NextStep"> & {
  * Use `create(NextStepSchema)` to create a new message.
  */
 export const NextStepSchema: GenMessage<NextStep> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_operation, 3);
+  messageDesc(file_ichor_v1_operation, 4);
 
 /**
  * Its fields have the same values as in `status.clients`.
@@ -333,7 +372,7 @@ export type Client = Message<"ichor.v1.Client"> & {
  * Use `create(ClientSchema)` to create a new message.
  */
 export const ClientSchema: GenMessage<Client> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_operation, 4);
+  messageDesc(file_ichor_v1_operation, 5);
 
 /**
  * @generated from message ichor.v1.Stage
@@ -364,7 +403,7 @@ export type Stage = Message<"ichor.v1.Stage"> & {
  * Use `create(StageSchema)` to create a new message.
  */
 export const StageSchema: GenMessage<Stage> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_operation, 5);
+  messageDesc(file_ichor_v1_operation, 6);
 
 /**
  * @generated from message ichor.v1.NodeProgress
@@ -394,7 +433,7 @@ export type NodeProgress = Message<"ichor.v1.NodeProgress"> & {
  * Use `create(NodeProgressSchema)` to create a new message.
  */
 export const NodeProgressSchema: GenMessage<NodeProgress> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_operation, 6);
+  messageDesc(file_ichor_v1_operation, 7);
 
 /**
  * @generated from message ichor.v1.RewriteProgress
@@ -418,7 +457,7 @@ export type RewriteProgress = Message<"ichor.v1.RewriteProgress"> & {
  * Use `create(RewriteProgressSchema)` to create a new message.
  */
 export const RewriteProgressSchema: GenMessage<RewriteProgress> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_operation, 7);
+  messageDesc(file_ichor_v1_operation, 8);
 
 /**
  * @generated from message ichor.v1.Replacement
@@ -445,7 +484,7 @@ export type Replacement = Message<"ichor.v1.Replacement"> & {
  * Use `create(ReplacementSchema)` to create a new message.
  */
 export const ReplacementSchema: GenMessage<Replacement> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_operation, 8);
+  messageDesc(file_ichor_v1_operation, 9);
 
 /**
  * @generated from message ichor.v1.HistoryEntry
@@ -477,5 +516,5 @@ export type HistoryEntry = Message<"ichor.v1.HistoryEntry"> & {
  * Use `create(HistoryEntrySchema)` to create a new message.
  */
 export const HistoryEntrySchema: GenMessage<HistoryEntry> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_operation, 9);
+  messageDesc(file_ichor_v1_operation, 10);
 

@@ -1,0 +1,61 @@
+import { Fragment, type ReactNode, useState } from 'react';
+import { Button } from 'react-aria-components';
+import type { Remedy } from '../../../proto/generated/ichor/v1/operation_pb.ts';
+import { Icon } from './icon.tsx';
+
+/** A name or a command that wraps after its punctuation, and not inside a word. */
+export function Breakable({ text }: { text: string }): ReactNode {
+  return [...text.matchAll(/[^./,:=@_]+[./,:=@_]*|[./,:=@_]+/g)].map((part) => (
+    <Fragment key={part.index}>
+      {part[0]}
+      <wbr />
+    </Fragment>
+  ));
+}
+
+/** A command line with a button that copies it. Without clipboard access, a click on the text selects all of it. */
+export function Command({ line }: { line: string }): ReactNode {
+  const [result, setResult] = useState<'Copied' | 'Not copied'>();
+  async function copy(): Promise<void> {
+    try {
+      await navigator.clipboard.writeText(line);
+      setResult('Copied');
+    } catch {
+      setResult('Not copied');
+    }
+  }
+  return (
+    <div className="command">
+      <code>
+        <Breakable text={line} />
+      </code>
+      <Button className="button" onPress={() => void copy()} onBlur={() => setResult(undefined)}>
+        <Icon name={result === 'Copied' ? 'check' : 'copy'} />
+        {result ?? 'Copy'}
+      </Button>
+    </div>
+  );
+}
+
+/** Alternative ways out, best first. Either command of a remedy carries it out. */
+export function Remedies({ remedies }: { remedies: readonly Remedy[] }): ReactNode {
+  const hasSeveral = remedies.length > 1;
+  return (
+    <>
+      {hasSeveral && <p className="choice">Do one of these:</p>}
+      <ol className={hasSeveral ? 'remedies numbered' : 'remedies'}>
+        {remedies.map(({ description, commands }) => (
+          <li key={description}>
+            <p>{description}</p>
+            {commands.map((line, index) => (
+              <Fragment key={line}>
+                {index > 0 && <p className="muted">or</p>}
+                <Command line={line} />
+              </Fragment>
+            ))}
+          </li>
+        ))}
+      </ol>
+    </>
+  );
+}
