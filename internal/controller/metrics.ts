@@ -1,4 +1,5 @@
 import { Counter } from 'prom-client';
+import { FINDING_KINDS } from '../../api/v1alpha1/index.ts';
 import { adminExpiries } from '../../api/v1alpha1/resources/admin-credentials.ts';
 import type { OperationResource, OperationResourceStatus, Resource } from '../../api/v1alpha1/resources/index.ts';
 import { TYPE_ALIASES } from '../../api/v1alpha1/resources/index.ts';
@@ -67,6 +68,15 @@ export function registerMetrics(
             .filter(({ status }) => status !== 'Unknown')
             .map(({ type, status }): Sample => [{ ...labelsOf(cluster), condition: type }, Number(status === 'True')]),
         ),
+  );
+  gauge('ichor_cluster_findings', 'How many findings of each kind the cluster has.', [...CLUSTER, 'kind'], () =>
+    clusters.list().flatMap((cluster) => {
+      const { findings } = cluster.status ?? {};
+      if (findings === undefined) return [];
+      return FINDING_KINDS.map(
+        (kind): Sample => [{ ...labelsOf(cluster), kind }, findings.filter((each) => each.kind === kind).length],
+      );
+    }),
   );
   gauge(
     'ichor_operation_info',

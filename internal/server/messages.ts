@@ -37,6 +37,7 @@ export function clusterMessage(cluster: ClusterOverview): Cluster {
   return create(ClusterSchema, {
     ...cluster,
     drift: [...cluster.drift],
+    findings: cluster.findings.map(({ kind, message }) => ({ kind, message })),
     checkedAt: timestampOf(cluster.checkedAt),
     nextRunAt: timestampOf(cluster.nextRunAt),
     materials: cluster.materials.map((each) => ({

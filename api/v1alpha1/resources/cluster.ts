@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { FINDING_KINDS } from '../assessment.ts';
 import { KeyRotationStatus } from '../key-rotation.ts';
 import { CA_TARGETS } from '../targets.ts';
 import { Address, Conditions, conditionColumn, type Resource, type ResourceDefinition, Time } from './common.ts';
@@ -65,6 +66,9 @@ export type TalosClusterSpec = z.infer<typeof TalosClusterSpec>;
 export const KeyChange = KeyRotationStatus.shape.history.element;
 export type KeyChange = z.infer<typeof KeyChange>;
 
+/** How many findings of one kind a status lists. */
+export const MOST_FINDINGS_OF_A_KIND = 100;
+
 export const TalosClusterStatus = z.object({
   observedGeneration: z.int().describe('The generation that this status describes.'),
   observedAt: Time.describe('When the controller last read the bundle and the nodes.'),
@@ -99,6 +103,24 @@ export const TalosClusterStatus = z.object({
     .array(z.string())
     .optional()
     .describe('Rotation records that no operation is working on. Only an operation that resumes one can start.'),
+  findings: z
+    .array(
+      z.object({
+        kind: z.enum(FINDING_KINDS).describe('The kind of problem.'),
+        message: z.string().describe('What is wrong.'),
+      }),
+    )
+    .optional()
+    .describe(
+      `What \`ichor cluster status\` finds, most serious first, and at most ${MOST_FINDINGS_OF_A_KIND} of a kind. Empty for a healthy cluster.`,
+    ),
+  next: z
+    .object({
+      description: z.string().describe('What to do.'),
+      commands: z.array(z.string()).describe('Complete ichor and kubectl commands, any one of which does it.'),
+    })
+    .optional()
+    .describe('The next step, while there is a finding.'),
   conditions: Conditions.describe(
     '`Ready`, `Drifted`, `CertificatesExpiring`, `BundleBackupStale`, `BundleSecretStale`, `EtcdDataEncryptionUpToDate` and `SecretsExposed`.',
   ),
@@ -130,5 +152,7 @@ export const TALOS_CLUSTER: ResourceDefinition = {
     { name: 'Expires', type: 'string', jsonPath: '.status.nextExpiry' },
     conditionColumn('Backup-Stale', 'BundleBackupStale'),
     { name: 'Operation', type: 'string', jsonPath: '.status.activeOperation' },
+    { name: 'Finding', type: 'string', jsonPath: '.status.findings[0].kind' },
+    { name: 'Next', type: 'string', jsonPath: '.status.next.description', priority: 1 },
   ],
 };

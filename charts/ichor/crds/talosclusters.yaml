@@ -41,6 +41,13 @@ spec:
         - name: Operation
           type: string
           jsonPath: .status.activeOperation
+        - name: Finding
+          type: string
+          jsonPath: .status.findings[0].kind
+        - name: Next
+          type: string
+          jsonPath: .status.next.description
+          priority: 1
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
@@ -282,6 +289,45 @@ spec:
                   type: array
                   items:
                     type: string
+                findings:
+                  description: What `ichor cluster status` finds, most serious first, and at most 100 of a kind. Empty for a healthy cluster.
+                  type: array
+                  items:
+                    type: object
+                    required:
+                      - kind
+                      - message
+                    properties:
+                      kind:
+                        description: The kind of problem.
+                        type: string
+                        enum:
+                          - Exposed
+                          - StoreOutdated
+                          - Blocked
+                          - Unfinished
+                          - Drift
+                          - Unconfirmed
+                          - RebootRequired
+                          - Unreadable
+                      message:
+                        description: What is wrong.
+                        type: string
+                next:
+                  description: The next step, while there is a finding.
+                  type: object
+                  required:
+                    - description
+                    - commands
+                  properties:
+                    description:
+                      description: What to do.
+                      type: string
+                    commands:
+                      description: Complete ichor and kubectl commands, any one of which does it.
+                      type: array
+                      items:
+                        type: string
                 conditions:
                   description: "`Ready`, `Drifted`, `CertificatesExpiring`, `BundleBackupStale`, `BundleSecretStale`, `EtcdDataEncryptionUpToDate` and `SecretsExposed`."
                   type: array

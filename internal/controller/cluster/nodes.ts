@@ -1,10 +1,7 @@
 import { isKubeError } from '../../../pkg/kube/index.ts';
 import { type EncryptionLayout, readLayout } from '../../../pkg/machineconfig/index.ts';
-import { readExposure } from '../../engine/leaks/exposure.ts';
-import { secretDrift } from '../../engine/observe/secret-drift.ts';
 import { type ClusterView, createClusterView } from '../../operations/cluster-view.ts';
-import { draftOperation } from '../../operations/operations.ts';
-import { LOOK_AT_ALL } from '../../operations/status/status.ts';
+import { assessCluster } from '../../operations/status/read-assessment.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { isRecordFile } from '../../store/key-files.ts';
@@ -13,17 +10,14 @@ import type { ControllerContext } from '../context.ts';
 import type { ClusterKeys } from './keys.ts';
 import { driftVerdict, type Nodes } from './status.ts';
 
-/** Reads every node and compares it with the store's bundle. */
+/** Reads every node and assesses the cluster. */
 export async function readNodes({ connections, clock }: ControllerContext, store: ClusterStore): Promise<Nodes> {
   using view = createClusterView({ store, connections, clock });
-  const draft = draftOperation(LOOK_AT_ALL, clock.now());
   try {
-    // In the stage Done, an observation reads the nodes and no pods or namespaces.
-    const seen = await view.observe({ ...draft, status: { ...draft.status, stage: 'Done' } });
-    const planes = seen.machines.filter(({ role }) => role === 'controlplane');
-    const secrets = await secretDrift(store, view.session, seen.machines);
-    const exposure = await readExposure(store, view.session, seen.machines);
-    return { ...seen, secrets, exposure, layouts: await Promise.all(planes.map((plane) => layoutOf(view, plane))) };
+    const { observation, assessment, secrets, exposure } = await assessCluster({ store, connections, clock }, view);
+    const planes = observation.machines.filter(({ role }) => role === 'controlplane');
+    const layouts = await Promise.all(planes.map((plane) => layoutOf(view, plane)));
+    return { ...observation, assessment, secrets, exposure, layouts };
   } catch (error) {
     if (isKubeError(error)) throw error;
     // For example, no client certificate can be issued from an expired CA.

@@ -34,7 +34,8 @@ export function clusterReconciler(context: ControllerContext): Reconciler {
       const intervalMs = isFailing ? Math.min(NOT_READY_MS, resyncMs) : resyncMs;
       const leftMs = intervalMs - Math.abs(clock.now() - Date.parse(status?.observedAt ?? ''));
       const inputs = inputsOf(context, cluster);
-      if (status?.observedInputs === inputs && leftMs > 0) return leftMs + Math.random() * intervalMs * 0.1;
+      if (status?.findings && status.observedInputs === inputs && leftMs > 0)
+        return leftMs + Math.random() * intervalMs * 0.1;
       const store = openKubernetesStore(context.management, name);
       // If the cache is behind, its next event brings us back. Reading the nodes now would be wasted.
       const { metadata } = await store.readCluster();
@@ -56,6 +57,8 @@ function inputsOf({ clusters, machines, operations }: ControllerContext, cluster
       each.status?.stage,
       isRunning(each),
       each.status?.reason === 'MachineUnknown',
+      // A block or a refusal is a finding.
+      each.status?.remedies && each.status.reason,
       each.status?.keyRotation?.targetKey,
     ])
     .map((parts) => JSON.stringify(parts));

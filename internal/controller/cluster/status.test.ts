@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { aBundleDocument } from '../../../test/builders/bundle.ts';
 import { aMachine } from '../../../test/builders/machine.ts';
 import { machineReadiness } from '../machine/readiness.ts';
-import { certificatesOf, driftVerdict, expiryVerdict } from './status.ts';
+import { certificatesOf, driftVerdict, expiryVerdict, exposureVerdict, readyVerdict } from './status.ts';
 
 it.each([
   [91, 'False', 'Valid'],
@@ -17,15 +17,27 @@ it.each([
 const foreign = { stage: 'Foreign', why: 'another CA' } as const;
 
 it.each([
-  [{}, 'boot-0', 'Healthy', 'False'],
-  [{}, 'boot-1', 'RebootRequired', 'False'],
-  [{ standing: { etcd: foreign } }, undefined, 'RebootRequired', 'True'],
-  [{ standing: { talos: foreign } }, undefined, 'ConfigurationDrift', 'True'],
-  [{ unknown: 'unreachable' }, undefined, 'Unreachable', 'Unknown'],
-] as const)('a node with %j and stale boot %s is %s, and Drifted is %s', (options, staleBoot, reason, drifted) => {
-  const machine = aMachine(options);
-  expect([
-    machineReadiness(machine, staleBoot ? [staleBoot] : []).reason,
-    driftVerdict({ machines: [machine] }).status,
-  ]).toEqual([reason, drifted]);
+  [{}, 'boot-0', 'Healthy'],
+  [{}, 'boot-1', 'RebootRequired'],
+  [{ standing: { etcd: foreign } }, undefined, 'RebootRequired'],
+  [{ standing: { talos: foreign } }, undefined, 'ConfigurationDrift'],
+  [{ unknown: 'unreachable' }, undefined, 'Unreachable'],
+] as const)('a node with %j and stale boot %s is %s', (options, staleBoot, reason) => {
+  expect(machineReadiness(aMachine(options), staleBoot ? [staleBoot] : []).reason).toBe(reason);
+});
+
+it.each([
+  [[], 'Healthy', 'False', 'False'],
+  [['Exposed'], 'NeedsAttention', 'False', 'True'],
+  [['Unfinished'], 'NeedsAttention', 'False', 'False'],
+  [['StoreOutdated'], 'NeedsAttention', 'True', 'False'],
+  [['Drift', 'Unreadable'], 'NeedsAttention', 'True', 'False'],
+  [['Unreadable'], 'NeedsAttention', 'Unknown', 'False'],
+])('with the findings %j, ready nodes are %s, Drifted is %s and SecretsExposed is %s', (kinds, ...expected) => {
+  const nodes = {
+    machines: [],
+    exposure: {},
+    assessment: { findings: kinds.map((kind) => ({ kind, message: kind })) },
+  };
+  expect([readyVerdict(nodes, []).reason, driftVerdict(nodes).status, exposureVerdict(nodes).status]).toEqual(expected);
 });

@@ -1,11 +1,9 @@
-import { CA_TARGETS } from '../../../api/v1alpha1/index.ts';
+import { type Assessment, CA_TARGETS, FINDING_KINDS, type Finding } from '../../../api/v1alpha1/index.ts';
 import type { TalosClusterStatus } from '../../../api/v1alpha1/resources/index.ts';
 import { caOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import type { EncryptionLayout } from '../../../pkg/machineconfig/index.ts';
 import type { Exposure } from '../../engine/leaks/exposure.ts';
 import type { SecretDriftReport } from '../../engine/observe/secret-drift.ts';
-import { exposureFindings } from '../../operations/status/assess.ts';
-import { driftOf } from '../../operations/status/drift.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import type { ObjectName } from '../../store/kubernetes/index.ts';
 import { type Verdict, verdict } from '../conditions.ts';
@@ -14,6 +12,7 @@ type Certificates = TalosClusterStatus['certificates'];
 
 /** The nodes of a cluster, and why the list may be incomplete. */
 export interface Nodes extends Pick<Observation, 'machines' | 'machinesIncomplete'> {
+  readonly assessment?: Assessment;
   /** How their keys and join secrets differ from the bundle. */
   readonly secrets?: SecretDriftReport;
   readonly exposure?: Exposure;
@@ -61,25 +60,40 @@ export function exportCommand({ namespace, name }: ObjectName): string {
   return `ichor cluster bundle-export ${name} -n ${namespace} --to FILE`;
 }
 
-export function readyVerdict({ machinesIncomplete }: Nodes, notReady: readonly string[]): Verdict {
-  if (machinesIncomplete !== undefined) return verdict('False', 'Unreachable', machinesIncomplete);
+/** A cluster whose bundle or nodes cannot be read at all has that as its only finding. */
+export function assessmentOf({ assessment, machinesIncomplete = 'the nodes have not been read' }: Nodes): Assessment {
+  const next = { action: 'fix', description: 'Fix the cause that the Ready condition gives.' } as const;
+  return assessment ?? { findings: [{ kind: 'Unreadable', message: machinesIncomplete }], next };
+}
+
+function messagesOf(nodes: Nodes, ...kinds: Finding['kind'][]): string[] {
+  return assessmentOf(nodes).findings.flatMap(({ kind, message }) => (kinds.includes(kind) ? [message] : []));
+}
+
+/** It stays true for ready nodes with a finding, because policies wait for it before they replace a leaked secret. */
+export function readyVerdict(nodes: Nodes, notReady: readonly string[]): Verdict {
+  if (nodes.machinesIncomplete !== undefined) return verdict('False', 'Unreachable', nodes.machinesIncomplete);
   if (notReady.length > 0) return verdict('False', 'MachinesNotReady', `not ready: ${firstFew(notReady)}`);
+  const findings = messagesOf(nodes, ...FINDING_KINDS);
+  if (findings.length > 0)
+    return verdict('True', 'NeedsAttention', `all nodes are ready; found: ${firstFew(findings)}`);
   return verdict('True', 'Healthy', 'all nodes are ready');
 }
 
 export function driftVerdict(nodes: Nodes): Verdict {
-  const drift = [...driftOf(nodes), ...(nodes.secrets?.drift ?? []).map(({ line }) => line)];
+  const drift = messagesOf(nodes, 'Drift');
   if (drift.length > 0) return verdict('True', 'ConfigurationDrift', firstFew(drift));
-  const isUnread = nodes.machines.some(({ name, talos }) => !talos.known || nodes.secrets?.unread.has(name));
-  if (nodes.machinesIncomplete !== undefined || isUnread) {
+  if (messagesOf(nodes, 'Unreadable').length > 0)
     return verdict('Unknown', 'Unreachable', 'not every node could be read');
-  }
+  const [outdated] = messagesOf(nodes, 'StoreOutdated');
+  if (outdated !== undefined) return verdict('True', 'ConfigurationDrift', outdated);
   return verdict('False', 'InSync', 'every node uses the secrets in the bundle');
 }
 
 /** Unlike drift, this also holds during a rotation: a leaked secret works until the last node has dropped it. */
-export function exposureVerdict({ exposure, machinesIncomplete }: Nodes): Verdict {
-  const lines = exposureFindings(exposure?.exposed ?? []).map(({ message }) => message);
+export function exposureVerdict(nodes: Nodes): Verdict {
+  const { exposure, machinesIncomplete } = nodes;
+  const lines = messagesOf(nodes, 'Exposed');
   if (lines.length > 0) return verdict('True', 'LeakedSecretInUse', firstFew(lines));
   const isUnread = exposure?.hasLeaked && (exposure.unread.length > 0 || machinesIncomplete !== undefined);
   if (exposure === undefined || isUnread) return verdict('Unknown', 'Unreachable', 'not every node could be read');

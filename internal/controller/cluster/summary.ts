@@ -1,17 +1,19 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import {
   type KeyChange,
+  MOST_FINDINGS_OF_A_KIND,
   stampConditions,
   type TalosCluster,
   type TalosClusterStatus,
 } from '../../../api/v1alpha1/resources/index.ts';
 import { KEY_RECORD_DOCUMENT } from '../../store/documents.ts';
-import { fingerprintOfKeys } from '../../store/kubernetes/index.ts';
+import { fingerprintOfKeys, nextStepCommands } from '../../store/kubernetes/index.ts';
 import { rotating, type Verdict, verdict } from '../conditions.ts';
 import { interruptedMessage } from '../operation/interrupted.ts';
 import { encryptionState } from './encryption.ts';
 import type { ClusterKeys } from './keys.ts';
 import {
+  assessmentOf,
   backupVerdict,
   certificatesOf,
   driftVerdict,
@@ -56,6 +58,7 @@ export function statusOf({ metadata, status: before }: TalosCluster, facts: Clus
   const bundleFingerprint = keys ? fingerprintOfKeys(keys.bundle, keys.files) : before?.bundleFingerprint;
   const backup = backupVerdict(metadata, keys?.notBackedUp);
   const { ready, drifted } = healthOf(facts);
+  const { findings, next } = assessmentOf(nodes);
   const conditions = [
     { type: 'Ready', ...ready },
     { type: 'Drifted', ...drifted },
@@ -74,6 +77,10 @@ export function statusOf({ metadata, status: before }: TalosCluster, facts: Clus
     backupFingerprint: backup.status === 'False' ? bundleFingerprint : before?.backupFingerprint,
     interruptedRotations: stranded.length > 0 ? [...stranded] : undefined,
     secretEncryption: { ...encryption, history },
+    findings: [...Map.groupBy(findings, ({ kind }) => kind).values()].flatMap((group) =>
+      group.slice(0, MOST_FINDINGS_OF_A_KIND).map(({ kind, message }) => ({ kind, message })),
+    ),
+    next: next && { description: next.description, commands: nextStepCommands(metadata, next) },
     conditions: stampConditions(before?.conditions, conditions, now),
   };
 }

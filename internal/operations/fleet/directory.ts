@@ -1,4 +1,5 @@
 import { basename } from 'node:path';
+import type { Remedy } from '../../../api/v1alpha1/index.ts';
 import { shellQuote } from '../../../pkg/files/index.ts';
 import { messageOf } from '../../engine/unknown.ts';
 import { createClusterView } from '../cluster-view.ts';
@@ -12,9 +13,11 @@ import { createDirectoryRunner, type DirectoryOptions } from './directory-runner
 import { activeOperationOf, type ClusterOverview, type Fleet, type FleetCluster, type NodeOverview } from './fleet.ts';
 
 /** What only the nodes can tell. */
-interface Survey extends Pick<ClusterOverview, 'checkedAt' | 'drift' | 'problem'> {
+interface Survey extends Pick<ClusterOverview, 'checkedAt' | 'drift' | 'findings' | 'next' | 'problem'> {
   readonly nodes: readonly NodeOverview[];
 }
+
+const UNREAD = { drift: [], findings: [], next: undefined };
 
 const OVERVIEW_MAX_AGE_MS = 10_000;
 const NODE_LIST_MAX_AGE_MS = 60_000;
@@ -28,7 +31,7 @@ export function createDirectoryFleet(options: DirectoryOptions): Fleet & AsyncDi
     ...options,
     signal: AbortSignal.any([options.signal, closing.signal]),
   });
-  let survey: Survey = { checkedAt: undefined, drift: [], problem: '', nodes: [] };
+  let survey: Survey = { ...UNREAD, checkedAt: undefined, problem: '', nodes: [] };
   let surveyedAt = Number.NEGATIVE_INFINITY;
   let surveying: Promise<void> | undefined;
 
@@ -50,13 +53,11 @@ export function createDirectoryFleet(options: DirectoryOptions): Fleet & AsyncDi
       store.listOperations(),
       runner.stop(),
     ]);
-    const { checkedAt, drift, problem } = latestSurvey(OVERVIEW_MAX_AGE_MS);
+    const { nodes: _nodes, ...found } = latestSurvey(OVERVIEW_MAX_AGE_MS);
     return {
       namespace: '',
       name,
-      checkedAt,
-      drift,
-      problem,
+      ...found,
       materials: materialsOf(bundle, operations),
       activeOperation: activeOperationOf(operations, stop),
       backupStale: await isBundleBackupStale({ store, directory: store.directory }),
@@ -66,15 +67,14 @@ export function createDirectoryFleet(options: DirectoryOptions): Fleet & AsyncDi
     };
   }
 
-  const selection = ['--dir', store.directory];
   const cluster: FleetCluster = {
     ...runner,
     namespace: '',
     cluster: name,
     store,
     files: options.files,
-    selection,
-    commandsFor: (_, { args }) => (args ? [['ichor', ...args, ...selection].map(shellQuote).join(' ')] : []),
+    selection: ['--dir', store.directory],
+    commandsFor: (_, remedy) => commandsOf(remedy, store.directory),
     overview,
     staleCopies: async () => [...(await staleCopiesOf(store)), COPIES_ELSEWHERE],
     nodes: async () => latestSurvey(NODE_LIST_MAX_AGE_MS).nodes,
@@ -105,13 +105,19 @@ export function createDirectoryFleet(options: DirectoryOptions): Fleet & AsyncDi
   };
 }
 
+/** An import names a directory of its own. */
+function commandsOf({ args }: Remedy, directory: string): string[] {
+  if (args === undefined) return [];
+  return [['ichor', ...args, ...(args.includes('--dir') ? [] : ['--dir', directory])].map(shellQuote).join(' ')];
+}
+
 /** While Kubernetes is down, the nodes of the previous survey stay listed. */
 async function takeSurvey({ ports }: DirectoryOptions, previous: Survey): Promise<Survey> {
   const checkedAt = new Date(ports.clock.now()).toISOString();
   const lastKnown = previous.nodes.map((node) => ({ ...node, problem: 'Unknown' }));
   try {
     using view = createClusterView(ports);
-    const { machines, drift, incomplete, operation } = await clusterStatus({ ...ports, view });
+    const { machines, drift, incomplete, operation, findings, next: step } = await clusterStatus({ ...ports, view });
     const nodes = machines.map(({ name, role, address, version, problem, node }) => ({
       name,
       role,
@@ -122,8 +128,9 @@ async function takeSurvey({ ports }: DirectoryOptions, previous: Survey): Promis
     // Nodes restart during a rotation, and the operation reports those that stay down.
     const unready = operation === null ? nodes.filter(({ problem }) => problem !== '').length : 0;
     const problem = incomplete ?? (unready > 0 ? `Nodes not ready: ${unready} of ${nodes.length}.` : '');
-    return { checkedAt, drift, problem, nodes: nodes.length > 0 ? nodes : lastKnown };
+    const next = step && { description: step.description, commands: commandsOf(step, ports.store.directory) };
+    return { checkedAt, drift, findings, next, problem, nodes: nodes.length > 0 ? nodes : lastKnown };
   } catch (error) {
-    return { checkedAt, drift: [], problem: messageOf(error), nodes: lastKnown };
+    return { ...UNREAD, checkedAt, problem: messageOf(error), nodes: lastKnown };
   }
 }

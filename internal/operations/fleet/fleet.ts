@@ -1,4 +1,4 @@
-import type { Remedy, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import type { Finding, Remedy, TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { PolicyClusterStatus } from '../../../api/v1alpha1/resources/index.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import type { KubernetesStore } from '../../store/kubernetes/index.ts';
@@ -65,6 +65,9 @@ export interface ClusterOverview {
   /** When the nodes were last read. Until then, drift is unknown. */
   readonly checkedAt: string | undefined;
   readonly drift: readonly string[];
+  /** The cluster's assessment. */
+  readonly findings: readonly Pick<Finding, 'kind' | 'message'>[];
+  readonly next: { readonly description: string; readonly commands: string[] } | undefined;
   readonly problem: string;
   readonly backupStale: boolean;
   readonly nextRunAt?: string | undefined;

@@ -156,7 +156,7 @@ function parseIfValid(resource: OperationResource): TalosOperation[] {
 function overviewOf(
   { metadata: { namespace, name }, status }: TalosCluster,
   operations: readonly TalosOperation[],
-  findings: Map<string, PolicyFindings>,
+  byPolicies: Map<string, PolicyFindings>,
 ): ClusterOverview {
   const holding = (wanted: string) =>
     (status?.conditions ?? []).filter((each) => each.type === wanted && each.status === 'True');
@@ -170,13 +170,16 @@ function overviewOf(
     namespace,
     name,
     materials: cas.length === 0 ? [] : [...cas, ...undatedMaterials(operations)],
-    checkedAt: status?.observedAt,
+    // The status of an earlier release has no assessment, and must not pass for a healthy one.
+    checkedAt: status?.findings && status.observedAt,
+    findings: status?.findings ?? [],
+    next: status?.next,
     drift: holding('Drifted').map(({ message }) => message),
     // The active operation is shown separately, and is no fault.
     problem: problemIn(status?.conditions.filter((each) => !isRotating(each))),
     backupStale: holding('BundleBackupStale').length > 0,
     activeOperation: activeOperationOf(operations),
-    ...(findings.get(`${namespace}/${name}`) ?? { pendingApprovals: [], policyProblems: [] }),
+    ...(byPolicies.get(`${namespace}/${name}`) ?? { pendingApprovals: [], policyProblems: [] }),
   };
 }
 

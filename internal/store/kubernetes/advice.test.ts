@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
-import { pendingStatus } from '../../../api/v1alpha1/index.ts';
-import { statusAdvice } from './advice.ts';
+import { pendingStatus, rotationStep } from '../../../api/v1alpha1/index.ts';
+import { OperationResourceSpec } from '../../../api/v1alpha1/resources/index.ts';
+import { nextStepCommands, statusAdvice } from './advice.ts';
 
 const adviceOf = (status) =>
   statusAdvice({ namespace: 'ichor', name: 'prod' }, 'rotate', { ...pendingStatus(), ...status })?.split('\n');
@@ -36,4 +37,24 @@ it('names the annotation of a hand-off with its token', () => {
 
 it('is absent while the operation needs nobody', () => {
   expect(adviceOf({})).toBeUndefined();
+});
+
+const to = { secretRef: { name: 'mine' } };
+
+it.each([
+  [
+    rotationStep('', { targets: ['etcd'], compromised: true, to, excludeNodes: ['w1'] }),
+    { type: 'rotation', rotation: { targets: ['etcd'], compromised: true, to }, excludeNodes: ['w1'] },
+  ],
+  [
+    { args: ['config', 'apply', '--approve-node', 'w1,w2', '--exclude-node', 'w3'] },
+    { type: 'repair', repair: { nodes: [{ name: 'w1' }, { name: 'w2' }] }, excludeNodes: ['w3'] },
+  ],
+])('turns a next step into a manifest that keeps its options: %j', (step, expected) => {
+  const [ichor, kubectl] = nextStepCommands({ namespace: 'ichor', name: 'prod' }, step);
+  const { spec } = JSON.parse(kubectl.match(/^echo '(.*)' \| kubectl -n ichor create -f -$/)[1]);
+
+  expect(ichor).toBe(`ichor ${step.args.join(' ')} -n ichor --cluster prod`);
+  expect(spec).toEqual({ clusterRef: { name: 'prod' }, ...expected });
+  expect(OperationResourceSpec.safeParse(spec).error).toBeUndefined();
 });

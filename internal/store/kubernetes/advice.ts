@@ -1,4 +1,11 @@
-import { HANDOFF_ANNOTATION, handoffToken, type OperationStatus, type Remedy } from '../../../api/v1alpha1/index.ts';
+import {
+  API_VERSION,
+  HANDOFF_ANNOTATION,
+  handoffToken,
+  type NextStep,
+  type OperationStatus,
+  type Remedy,
+} from '../../../api/v1alpha1/index.ts';
 import { shellQuote } from '../../../pkg/files/index.ts';
 import type { ObjectName } from './objects.ts';
 
@@ -26,6 +33,44 @@ export function controllerCommands(cluster: ObjectName, operation: string, remed
   const args = remedy.field === 'spec.evacuationHook' ? undefined : remedy.args;
   const ichor = args && ['ichor', ...args, ...clusterSelection(cluster)].map(shellQuote).join(' ');
   return [ichor, kubectlRemedy(cluster, operation, remedy)].filter((command) => command !== undefined);
+}
+
+/** The commands that each carry out the next step of a TalosCluster. */
+export function nextStepCommands(cluster: ObjectName, step: NextStep): string[] {
+  const { args, operation } = step;
+  if (operation !== undefined) return controllerCommands(cluster, operation, step);
+  if (args === undefined) return [];
+  // An import names a directory of its own.
+  const selection = args.includes('--dir') ? [] : clusterSelection(cluster);
+  const ichor = ['ichor', ...args, ...selection].map(shellQuote).join(' ');
+  const spec = specOf(step);
+  if (spec === undefined) return [ichor];
+  const manifest = JSON.stringify({
+    apiVersion: API_VERSION,
+    kind: 'TalosOperation',
+    metadata: { generateName: `${cluster.name.slice(0, 36)}-${spec.type}-` },
+    spec: { clusterRef: { name: cluster.name }, ...spec },
+  });
+  return [ichor, `echo ${shellQuote(manifest)} | kubectl -n ${shellQuote(cluster.namespace)} create -f -`];
+}
+
+/** The spec of the operation that a step starts. A bundle in a file cannot be named in a manifest. */
+function specOf({
+  args = [],
+  rotation,
+  excludeNodes,
+}: NextStep): { type: string; [field: string]: unknown } | undefined {
+  if (rotation !== undefined) {
+    const { to } = rotation;
+    if (to !== undefined && to.secretRef === undefined) return undefined;
+    const source = to && { secretRef: to.secretRef, fingerprint: to.fingerprint };
+    return { type: 'rotation', rotation: { ...rotation, to: source }, excludeNodes };
+  }
+  if (args[0] !== 'config') return undefined;
+  const named = (flag: string): string[] | undefined =>
+    args.includes(flag) ? args[args.indexOf(flag) + 1]?.split(',') : undefined;
+  const nodes = named('--approve-node')?.map((name) => ({ name }));
+  return { type: 'repair', repair: nodes && { nodes }, excludeNodes: named('--exclude-node') };
 }
 
 /** The kubectl command that acknowledges a hand-off. It issues no credentials. */

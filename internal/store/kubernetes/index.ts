@@ -1,4 +1,4 @@
-export { clusterSelection, controllerCommands, kubectlAcknowledge, statusAdvice } from './advice.ts';
+export { clusterSelection, controllerCommands, kubectlAcknowledge, nextStepCommands, statusAdvice } from './advice.ts';
 export {
   bundleDigest,
   clusterLease,

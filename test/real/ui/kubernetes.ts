@@ -163,10 +163,14 @@ export function createCluster(
   });
   const conditions = Object.entries(holding).map(([type, message]) => condition(type, 'True', type, message));
   if (ready !== undefined) conditions.push(ready);
+  const findings = [
+    { kind: 'Exposed', message: holding.SecretsExposed },
+    { kind: 'Drift', message: holding.Drifted },
+  ].filter(({ message }) => message !== undefined);
   const spec = { endpoints: ['127.0.0.1'], bundleSecretRef: { name: `${at.name}-bundle` } };
   return createWithStatus(client, TALOS_CLUSTER, at, {
     spec,
-    status: { observedAt: inDays(0), certificates, conditions },
+    status: { observedAt: inDays(0), certificates, conditions, findings },
   });
 }
 

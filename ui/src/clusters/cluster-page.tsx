@@ -5,6 +5,7 @@ import type { Operation } from '../../../proto/generated/ichor/v1/operation_pb.t
 import { api, type ClusterRef } from '../api/client.ts';
 import { useStream } from '../api/hooks.ts';
 import { usePermissions } from '../api/permissions.ts';
+import { Remedies } from '../components/command.tsx';
 import { Lines, Notice, StateBadge } from '../components/feedback.tsx';
 import { Card, Empty, Page } from '../components/layout.tsx';
 import { Loaded } from '../components/loaded.tsx';
@@ -15,7 +16,7 @@ import { operationPath } from '../routes.ts';
 import { StartButton } from '../start/start-dialog.tsx';
 import { targetList } from '../targets.ts';
 import { ClusterBadges } from './cluster-badges.tsx';
-import { isInvalid } from './findings.ts';
+import { assessed, isInvalid } from './findings.ts';
 import { Nodes } from './nodes.tsx';
 import { Timeline } from './timeline.tsx';
 
@@ -79,6 +80,8 @@ export function ClusterPage({ target }: { target: ClusterRef }): ReactNode {
   );
 }
 
+const MOST_LINES = 10;
+
 function Notices({ cluster, target }: { cluster: Cluster; target: ClusterRef }): ReactNode {
   return (
     <>
@@ -87,9 +90,15 @@ function Notices({ cluster, target }: { cluster: Cluster; target: ClusterRef }):
           <p>{cluster.problem}</p>
         </Notice>
       )}
-      {cluster.drift.length > 0 && (
-        <Notice tone="warning" title="Nodes differ from the secrets bundle">
-          <Lines lines={cluster.drift} />
+      {assessed(cluster).map(({ tone, title, messages }) => (
+        <Notice key={title} tone={tone} title={title}>
+          <Lines lines={messages.slice(0, MOST_LINES)} />
+          {messages.length > MOST_LINES && <p className="muted">and {messages.length - MOST_LINES} more</p>}
+        </Notice>
+      ))}
+      {cluster.next !== undefined && (
+        <Notice tone="info" title="Next step">
+          <Remedies remedies={[cluster.next]} />
         </Notice>
       )}
       {cluster.backupStale && (

@@ -19,16 +19,38 @@ export function isInvalid({ reason }: PolicyProblem): boolean {
   return reason === 'InvalidPolicy';
 }
 
+/** The badge and the heading of each kind of finding in the server's assessment. */
+const KINDS: Readonly<Record<string, Finding & { readonly title: string }>> = {
+  Exposed: { tone: 'danger', label: 'Secrets exposed', title: 'Leaked secrets are in use' },
+  StoreOutdated: { tone: 'danger', label: 'Bundle outdated', title: 'The secrets bundle is out of date' },
+  Blocked: { tone: 'danger', label: 'Blocked', title: 'An operation cannot proceed' },
+  Unfinished: { tone: 'warning', label: 'Unfinished', title: 'A rotation is unfinished' },
+  Drift: { tone: 'warning', label: 'Drift', title: 'Nodes differ from the secrets bundle' },
+  Unconfirmed: { tone: 'warning', label: 'Unconfirmed node', title: 'Nodes are not confirmed after a leak' },
+  RebootRequired: { tone: 'warning', label: 'Reboot required', title: 'Control planes need a reboot' },
+  Unreadable: { tone: 'warning', label: 'Not fully checked', title: 'Not every node could be checked' },
+};
+
+/** The assessment's findings, grouped by kind. One that the cluster's own problem already states is left out. */
+export function assessed({ findings, problem }: Cluster): (Finding & { title: string; messages: string[] })[] {
+  const shown = findings.filter(({ message }) => message !== problem);
+  return [...new Set(shown.map(({ kind }) => kind))].map((kind) => ({
+    ...(KINDS[kind] ?? { tone: 'warning', label: kind, title: kind }),
+    messages: shown.filter((each) => each.kind === kind).map(({ message }) => message),
+  }));
+}
+
 /** What about a cluster needs attention, most urgent first. */
 export function findingsOf(cluster: Cluster, now: number): Finding[] {
   const tones = cluster.materials.map((material) => expiryTone(material, now));
   const findings: (Finding | false)[] = [
+    // The state of the active operation has a badge of its own.
+    ...assessed(cluster).filter(({ label }) => label !== cluster.activeOperation?.state),
     cluster.problem !== '' && { tone: 'danger', label: 'Not ready' },
     cluster.policyProblems.some(isInvalid) && { tone: 'danger', label: 'Invalid policy' },
     !cluster.policyProblems.every(isInvalid) && { tone: 'danger', label: 'Policy blocked' },
     tones.includes('danger') && { tone: 'danger', label: 'CA expired' },
     tones.includes('warning') && { tone: 'warning', label: 'CA expires soon' },
-    cluster.drift.length > 0 && { tone: 'warning', label: 'Drift' },
     cluster.backupStale && { tone: 'warning', label: 'Backup stale' },
     cluster.pendingApprovals.length > 0 && { tone: 'warning', label: 'Approval pending' },
   ];

@@ -8,6 +8,7 @@ import { count } from '../format.ts';
 const VERDICTS: Readonly<Record<string, readonly [Tone, string]>> = {
   refused: ['success', 'Refused'],
   indirect: ['info', 'Reported gone by the nodes'],
+  rewritten: ['warning', 'Unchanged: rotate it in the KMS'],
   accepted: ['danger', 'Still accepted'],
   'not verified': ['warning', 'Not tried everywhere'],
 };
@@ -25,7 +26,7 @@ export function Verdict({ result, target }: { result: Result; target: string }):
 
 export function Outcome({ result, isAfterLeak }: { result: Result; isAfterLeak: boolean }): ReactNode {
   const { secrets, gaps } = result;
-  const rotated = secrets.filter(({ result }) => result !== 'not rotated');
+  const rotated = secrets.filter(({ result }) => result !== 'not rotated' && result !== 'rewritten');
   const open = rotated.filter(({ result }) => result === 'not verified').length;
   const accepted = rotated.filter(({ result }) => result === 'accepted').length;
   const left = isAfterLeak ? secrets.length - rotated.length : 0;

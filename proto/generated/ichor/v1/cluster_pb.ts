@@ -6,13 +6,15 @@ import type { GenFile, GenMessage } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc } from "@bufbuild/protobuf/codegenv2";
 import type { Timestamp } from "@bufbuild/protobuf/wkt";
 import { file_google_protobuf_timestamp } from "@bufbuild/protobuf/wkt";
+import type { Remedy } from "./operation_pb.ts";
+import { file_ichor_v1_operation } from "./operation_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file ichor/v1/cluster.proto.
  */
 export const file_ichor_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChZpY2hvci92MS9jbHVzdGVyLnByb3RvEghpY2hvci52MSKYAwoHQ2x1c3RlchIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCRIlCgltYXRlcmlhbHMYAyADKAsyEi5pY2hvci52MS5NYXRlcmlhbBINCgVkcmlmdBgEIAMoCRIUCgxiYWNrdXBfc3RhbGUYBSABKAgSLwoLbmV4dF9ydW5fYXQYBiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjQKEXBlbmRpbmdfYXBwcm92YWxzGAcgAygLMhkuaWNob3IudjEuUGVuZGluZ0FwcHJvdmFsEjMKEGFjdGl2ZV9vcGVyYXRpb24YCCABKAsyGS5pY2hvci52MS5BY3RpdmVPcGVyYXRpb24SDwoHcHJvYmxlbRgJIAEoCRIuCgpjaGVja2VkX2F0GAogASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIwCg9wb2xpY3lfcHJvYmxlbXMYCyADKAsyFy5pY2hvci52MS5Qb2xpY3lQcm9ibGVtEhEKCXBhaXJfcm9sZRgMIAEoCSI+Cg1Qb2xpY3lQcm9ibGVtEgwKBG5hbWUYASABKAkSDgoGcmVhc29uGAIgASgJEg8KB21lc3NhZ2UYAyABKAkijwEKCE1hdGVyaWFsEg4KBnRhcmdldBgBIAEoCRITCgtmaW5nZXJwcmludBgCIAEoCRIuCgpjcmVhdGVkX2F0GAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIuCgpleHBpcmVzX2F0GAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCJzCg9QZW5kaW5nQXBwcm92YWwSDAoEbmFtZRgBIAEoCRIQCghyZXZpc2lvbhgCIAEoBRIPCgdtZXNzYWdlGAMgASgJEi8KC2FwcHJvdmVzX2F0GAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCI9Cg9BY3RpdmVPcGVyYXRpb24SDAoEbmFtZRgBIAEoCRINCgVzdGFnZRgCIAEoCRINCgVzdGF0ZRgDIAEoCSJbCgROb2RlEgwKBG5hbWUYASABKAkSDAoEcm9sZRgCIAEoCRIPCgdhZGRyZXNzGAMgASgJEhUKDXRhbG9zX3ZlcnNpb24YBCABKAkSDwoHcHJvYmxlbRgFIAEoCWIGcHJvdG8z", [file_google_protobuf_timestamp]);
+  fileDesc("ChZpY2hvci92MS9jbHVzdGVyLnByb3RvEghpY2hvci52MSLdAwoHQ2x1c3RlchIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCRIlCgltYXRlcmlhbHMYAyADKAsyEi5pY2hvci52MS5NYXRlcmlhbBINCgVkcmlmdBgEIAMoCRIUCgxiYWNrdXBfc3RhbGUYBSABKAgSLwoLbmV4dF9ydW5fYXQYBiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjQKEXBlbmRpbmdfYXBwcm92YWxzGAcgAygLMhkuaWNob3IudjEuUGVuZGluZ0FwcHJvdmFsEjMKEGFjdGl2ZV9vcGVyYXRpb24YCCABKAsyGS5pY2hvci52MS5BY3RpdmVPcGVyYXRpb24SDwoHcHJvYmxlbRgJIAEoCRIuCgpjaGVja2VkX2F0GAogASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIwCg9wb2xpY3lfcHJvYmxlbXMYCyADKAsyFy5pY2hvci52MS5Qb2xpY3lQcm9ibGVtEhEKCXBhaXJfcm9sZRgMIAEoCRIjCghmaW5kaW5ncxgNIAMoCzIRLmljaG9yLnYxLkZpbmRpbmcSHgoEbmV4dBgOIAEoCzIQLmljaG9yLnYxLlJlbWVkeSIoCgdGaW5kaW5nEgwKBGtpbmQYASABKAkSDwoHbWVzc2FnZRgCIAEoCSI+Cg1Qb2xpY3lQcm9ibGVtEgwKBG5hbWUYASABKAkSDgoGcmVhc29uGAIgASgJEg8KB21lc3NhZ2UYAyABKAkijwEKCE1hdGVyaWFsEg4KBnRhcmdldBgBIAEoCRITCgtmaW5nZXJwcmludBgCIAEoCRIuCgpjcmVhdGVkX2F0GAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIuCgpleHBpcmVzX2F0GAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCJzCg9QZW5kaW5nQXBwcm92YWwSDAoEbmFtZRgBIAEoCRIQCghyZXZpc2lvbhgCIAEoBRIPCgdtZXNzYWdlGAMgASgJEi8KC2FwcHJvdmVzX2F0GAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCI9Cg9BY3RpdmVPcGVyYXRpb24SDAoEbmFtZRgBIAEoCRINCgVzdGFnZRgCIAEoCRINCgVzdGF0ZRgDIAEoCSJbCgROb2RlEgwKBG5hbWUYASABKAkSDAoEcm9sZRgCIAEoCRIPCgdhZGRyZXNzGAMgASgJEhUKDXRhbG9zX3ZlcnNpb24YBCABKAkSDwoHcHJvYmxlbRgFIAEoCWIGcHJvdG8z", [file_google_protobuf_timestamp, file_ichor_v1_operation]);
 
 /**
  * @generated from message ichor.v1.Cluster
@@ -91,6 +93,20 @@ export type Cluster = Message<"ichor.v1.Cluster"> & {
    * @generated from field: string pair_role = 12;
    */
   pairRole: string;
+
+  /**
+   * What `ichor cluster status` finds, most serious first. A cluster is healthy only without any.
+   *
+   * @generated from field: repeated ichor.v1.Finding findings = 13;
+   */
+  findings: Finding[];
+
+  /**
+   * The next step, while there is a finding.
+   *
+   * @generated from field: ichor.v1.Remedy next = 14;
+   */
+  next?: Remedy | undefined;
 };
 
 /**
@@ -99,6 +115,30 @@ export type Cluster = Message<"ichor.v1.Cluster"> & {
  */
 export const ClusterSchema: GenMessage<Cluster> = /*@__PURE__*/
   messageDesc(file_ichor_v1_cluster, 0);
+
+/**
+ * @generated from message ichor.v1.Finding
+ */
+export type Finding = Message<"ichor.v1.Finding"> & {
+  /**
+   * As in `status.findings` of a TalosCluster.
+   *
+   * @generated from field: string kind = 1;
+   */
+  kind: string;
+
+  /**
+   * @generated from field: string message = 2;
+   */
+  message: string;
+};
+
+/**
+ * Describes the message ichor.v1.Finding.
+ * Use `create(FindingSchema)` to create a new message.
+ */
+export const FindingSchema: GenMessage<Finding> = /*@__PURE__*/
+  messageDesc(file_ichor_v1_cluster, 1);
 
 /**
  * @generated from message ichor.v1.PolicyProblem
@@ -127,7 +167,7 @@ export type PolicyProblem = Message<"ichor.v1.PolicyProblem"> & {
  * Use `create(PolicyProblemSchema)` to create a new message.
  */
 export const PolicyProblemSchema: GenMessage<PolicyProblem> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_cluster, 1);
+  messageDesc(file_ichor_v1_cluster, 2);
 
 /**
  * The public facts about one of the nine secrets.
@@ -165,7 +205,7 @@ export type Material = Message<"ichor.v1.Material"> & {
  * Use `create(MaterialSchema)` to create a new message.
  */
 export const MaterialSchema: GenMessage<Material> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_cluster, 2);
+  messageDesc(file_ichor_v1_cluster, 3);
 
 /**
  * @generated from message ichor.v1.PendingApproval
@@ -199,7 +239,7 @@ export type PendingApproval = Message<"ichor.v1.PendingApproval"> & {
  * Use `create(PendingApprovalSchema)` to create a new message.
  */
 export const PendingApprovalSchema: GenMessage<PendingApproval> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_cluster, 3);
+  messageDesc(file_ichor_v1_cluster, 4);
 
 /**
  * @generated from message ichor.v1.ActiveOperation
@@ -228,7 +268,7 @@ export type ActiveOperation = Message<"ichor.v1.ActiveOperation"> & {
  * Use `create(ActiveOperationSchema)` to create a new message.
  */
 export const ActiveOperationSchema: GenMessage<ActiveOperation> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_cluster, 4);
+  messageDesc(file_ichor_v1_cluster, 5);
 
 /**
  * @generated from message ichor.v1.Node
@@ -269,5 +309,5 @@ export type Node = Message<"ichor.v1.Node"> & {
  * Use `create(NodeSchema)` to create a new message.
  */
 export const NodeSchema: GenMessage<Node> = /*@__PURE__*/
-  messageDesc(file_ichor_v1_cluster, 5);
+  messageDesc(file_ichor_v1_cluster, 6);
 

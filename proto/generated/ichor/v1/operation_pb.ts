@@ -288,6 +288,7 @@ export type Verdict = Message<"ichor.v1.Verdict"> & {
 
   /**
    * What happened to the old value: `refused`, `indirect`, `accepted`, `not verified` or `not rotated`.
+   * A KMS key is `rewritten`: Ichor stored the data again, and did not change the key.
    *
    * @generated from field: string result = 2;
    */
