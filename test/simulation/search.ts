@@ -20,6 +20,12 @@ const SWARMS: Readonly<Record<string, (seed: number) => Scenario>> = {
   nodes: nodeSwarm,
 };
 
+// The journeys have their own options and their own cluster.
+if (process.argv.slice(2).some((each) => /^(--journey|(--type=)?(controller-)?journeys)$/.test(each))) {
+  await import('./journeys/search.ts');
+  process.exit();
+}
+
 /** Searches for a run that breaks a property; `kill-mutants.ts` shows that it would find one. See `docs/development/fault-search.md`. */
 const { values } = parseArgs({
   options: {

@@ -1,101 +1,106 @@
-import { rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { writeConfiguration } from '../../../internal/simulator/index.ts';
-import { openBundle } from '../../../pkg/bundle/index.ts';
-import { parseCommand } from '../../support/parse-command.ts';
-import { createHands } from '../harness/operator/hands.ts';
-import { createOperator } from '../harness/operator/operator.ts';
+import type { OperationStatus } from '../../../api/v1alpha1/index.ts';
+import { createOperator, type Hands, type Operator } from '../harness/operator/operator.ts';
+import { amended, commandsIn } from './advice.ts';
+import { isRefusal, type Result } from './checks/facts.ts';
+import type { Machines } from './machines.ts';
+import type { RunOptions, Terminal } from './terminal.ts';
+import type { Witness } from './witness.ts';
 
-const SLICE_MS = 420_000;
-const MOST_STEPS = 30;
+const MOST_STEPS = 25;
 
-/** The commands in an output that are ready to paste. */
-function commandsIn(output) {
-  return [...output.matchAll(/(?:: |^ +)ichor ((?:cluster|config|operation|etcd) [^\n]*)$/gm)].map(([, line]) => line);
-}
+/** How long the user watches an operation that makes no progress: at first, the second time, and after that. */
+const PATIENCE_MS = [60_000, 420_000, 900_000];
 
-/** Someone at a terminal, who knows only what Ichor prints. `log` has every command and its output. */
-export function aDesk(cluster, isFrugal) {
-  const log = [];
+type Explanation = Pick<OperationStatus, 'stage' | 'reason' | 'remedies' | 'message'> & { readonly state: string };
 
-  /** Runs a command without prompts, and interrupts it after `forMs`. */
-  async function ichor(line, forMs = SLICE_MS) {
-    const { name } = await parseCommand(line.split(' '));
-    const asks = /^(cluster rotate|config apply|operation (abort|retire-node))/.test(name);
-    const flags = `${asks ? ' --yes' : ''}${name.startsWith('cluster rotate') ? ' --follow --settle 1s' : ''}`;
-    const endsAt = cluster.world.clock.now() + forMs;
-    const run = await cluster.run(`${line}${flags}`, () => cluster.world.clock.now() >= endsAt);
-    const output = `${run.stderr}${run.stdout}`;
-    if (line.includes('-o json')) return { ...run, output };
-    log.push(`$ ichor ${line} => ${run.code}\n${output.slice(-1_500)}`);
-    for (const command of commandsIn(output)) await parseCommand(command.replace(/[.;,] .*|\.$/, '').split(' '));
-    return { ...run, output };
-  }
+export type Desk = ReturnType<typeof createDesk>;
 
-  const terminal = {
-    run: (args) => ichor(args.join(' ')),
-    async configFor({ name: hostname, role, born }, args) {
-      if (args === undefined) {
-        const { bundle } = await openBundle(Buffer.from(cluster.read('secrets.yaml')), { path: 'secrets.yaml' });
-        return writeConfiguration({ role, hostname, shape: 'typed', bundle });
-      }
-      writeFileSync(join(cluster.path, `${role}.yaml`), born);
-      rmSync(join(cluster.path, 'join.yaml'), { force: true });
-      await ichor(args.join(' '));
-      return cluster.read('join.yaml');
-    },
-  };
-  const hands = createHands(cluster.world, terminal);
-  const operator = createOperator(hands, isFrugal);
+/** Someone at a terminal who knows only what Ichor prints. */
+export function createDesk(witness: Witness, terminal: Terminal, machines: Machines, isFrugal: boolean) {
+  const { story, sleep } = witness;
+  const hands: Hands = machines.hands;
+  let tried = new Set<string>();
 
-  /** Does the next thing that Ichor asks for. Returns false when it asks for nothing. */
-  async function step(tried) {
-    const explained = await ichor('operation explain -o json');
-    const { state = 'done', ...explanation } = explained.code === 0 ? JSON.parse(explained.stdout) : {};
-    if (state === 'blocked') log.push(`blocked: ${explanation.message}\n${explanation.advice}`);
-    if (state === 'blocked' && (await operator.help(explanation))) {
-      await cluster.sleep(60_000);
-      return true;
-    }
-    if (state !== 'done') {
-      await follow(/resume with ichor (.*)$/m.exec((await ichor('operation explain')).output)?.[1], new Set());
-      return true;
-    }
-    const status = await ichor('cluster status --check --expiry-days 0');
-    return (
-      status.code !== 0 &&
-      follow(
-        commandsIn(status.output).find((each) => !tried.has(each)),
-        tried,
-      )
-    );
-  }
-
-  /** Runs a command. If it is refused, runs the first command that the refusal names, or adds the flag that it names. */
-  async function follow(line, tried) {
-    if (line === undefined || tried.has(line)) return false;
+  /** Runs a command. If it fails, does the first thing that the error names. */
+  async function attempt(line: string, options: RunOptions = {}): Promise<Result> {
     tried.add(line);
-    const { code, stderr } = await ichor(line);
-    const refusal = code === 0 ? '' : stderr.slice(stderr.indexOf('error:'));
-    const flag = /Otherwise use (--[a-z-]+)/.exec(refusal)?.[1];
-    if (refusal.includes('Add a control plane') && (await hands({ action: 'add-control-plane', description: '' }))) {
-      await cluster.sleep(120_000);
+    if (line.startsWith('cluster import')) return terminal.importAgain();
+    const result = await terminal.run(line, options);
+    if (!isRefusal(result) && result.code !== 6 && result.code !== 7) return result;
+    const error = result.output.slice(result.output.indexOf('error:'));
+    const again = amended(line, error);
+    if (again !== undefined && !tried.has(again)) return attempt(again, options);
+    if (options.isOwn) return result;
+    if (error.includes('Add a control plane') && (await hands({ action: 'add-control-plane', description: '' }))) {
+      await sleep(120_000);
       tried.delete(line);
+      return result;
     }
-    await follow(commandsIn(refusal)[0] ?? (flag && `${line} ${flag}`), tried);
-    return true;
+    const next = (await commandsIn(error)).find((each) => !tried.has(each));
+    if (next === undefined) return result;
+    const helped = await attempt(next);
+    if (helped.code === 0) tried.delete(line);
+    return result;
+  }
+
+  /** Does the next thing that the status asks for. Returns the complaint if nothing is left to try. */
+  async function followStatus(): Promise<{ readonly complaint: string | undefined } | undefined> {
+    const { code, output } = await terminal.run('cluster status --check --expiry-days 0');
+    if (code === 0) return { complaint: undefined };
+    if (await machines.followText(output)) return undefined;
+    const commands = await commandsIn(output);
+    // The newer directory is gone, and an import gives the same.
+    if (/out of date/.test(output)) commands.push('cluster import');
+    const next = commands.find((each) => !tried.has(each));
+    if (next === undefined) return { complaint: /^(Check failed|error): .*/m.exec(output)?.[0] ?? `exit code ${code}` };
+    const { code: outcome } = await attempt(next);
+    if (outcome === 0 && !next.startsWith('cluster import')) tried = new Set([next]);
+    return undefined;
+  }
+
+  /** Follows a remedy if the operation is blocked, and resumes it. Returns false if nothing new has happened. */
+  async function push(explanation: Explanation, operator: Operator, patienceMs: number): Promise<boolean> {
+    const { output } = await terminal.run('operation explain');
+    const isBlocked = explanation.state === 'blocked';
+    const isHelped = isBlocked && (await operator.help(explanation));
+    if (isHelped) {
+      story.push(`the user follows the remedy: ${operator.deeds.at(-1)}`);
+      await sleep(60_000);
+    }
+    // The controller needs no command to continue, so the user only watches.
+    const isRun = /^runner +controller/m.test(output);
+    const resume = isRun ? 'cluster rotate' : /resume (?:it )?with ichor (.*)$/m.exec(output)?.[1];
+    const calls = witness.calls();
+    if (resume !== undefined) await attempt(resume, { patienceMs });
+    return isHelped || (!isBlocked && witness.calls() > calls);
+  }
+
+  /** Follows Ichor's output until it asks for nothing more. Returns what it still reports then. */
+  async function follow(): Promise<string | undefined> {
+    const operator = createOperator(hands, isFrugal);
+    let stalls = 0;
+    tried = new Set();
+    for (let steps = 0; steps < MOST_STEPS; steps += 1) {
+      const explanation = await terminal.json<Explanation>('operation explain');
+      if (explanation === undefined || explanation.state === 'done') {
+        const end = await followStatus();
+        if (end !== undefined) return end.complaint;
+        continue;
+      }
+      const { state, stage, reason, message } = explanation;
+      const patienceMs = PATIENCE_MS[stalls];
+      if (patienceMs === undefined) return `${state} in ${stage}, ${reason}: ${message}`;
+      stalls = (await push(explanation, operator, patienceMs)) ? 0 : stalls + 1;
+    }
+    return 'the advice goes in circles';
   }
 
   return {
-    ichor,
-    hands,
-    log,
-    follow: (line) => follow(line, new Set()),
-    /** Follows Ichor's output until it asks for nothing more. */
-    async settle() {
-      const tried = new Set();
-      for (let steps = 0; await step(tried); steps += 1)
-        if (steps === MOST_STEPS) throw new Error('the advice goes in circles');
+    follow,
+    /** Runs a command that the user chose, with the option that a refusal offers. */
+    own(line: string, options: RunOptions = {}): Promise<Result> {
+      tried = new Set();
+      return attempt(line, { ...options, isOwn: true });
     },
   };
 }

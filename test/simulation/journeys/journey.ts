@@ -1,60 +1,56 @@
-import { createRandom } from '../../../internal/simulator/index.ts';
+import type { Target } from '../../../api/v1alpha1/index.ts';
+import type { GeneratedShape } from '../../../internal/simulator/configuration.ts';
 
-/** What happens to the directory or the nodes while the CLI is stopped. */
-export type Mishap =
-  | 'older-copy'
-  | 'older-copy-aborted'
-  | 'lost-directory'
-  | 'escalation'
-  | 'abort'
-  | 'lost-control-plane'
-  | 'excluded-worker-returns'
-  | 'reverted-node';
+/** How a cluster differs from one that talosctl generated today. */
+export const PASTS = ['owners-ca', 'aescbc', 'aesgcm', 'no-identity', 'intermediate-ca', 'shared-ca'] as const;
+export type Past = (typeof PASTS)[number];
 
-/** One rotation through the real CLI and a real directory. */
-export interface Journey {
-  readonly seed: number;
+export interface ClusterSpec {
   readonly controlPlanes: number;
-  /** The options of `cluster rotate`. */
-  readonly options: string;
-  /** The rotation runs for `afterMs` before each mishap, or to its end. */
-  readonly mishaps: readonly { readonly what: Mishap; readonly afterMs: number }[];
-  /** The directory is copied after this share of the time before a mishap. */
-  readonly copiedAt: number;
-  readonly isFrugal: boolean;
+  readonly workers: number;
+  readonly version: string;
+  readonly shape: GeneratedShape;
+  readonly past?: Past | undefined;
 }
 
-/** Each with about the time that it takes for one control plane. */
-const ROTATIONS: readonly (readonly [string, number])[] = [
-  ['--all --compromised', 90_000],
-  ['--all', 80_000],
-  ['--only talos,kubernetes', 30_000],
-  ['--only talos,etcd', 45_000],
-  ['--only etcd-encryption,service-account', 35_000],
-  ['--only talos,talos-token,bootstrap-token,cluster-identity', 15_000],
-];
+/** When the user stops following: at the hand-off, or `laterMs` after nodes have got this many configs. */
+export type Stop = 'hand-off' | { readonly applies: number; readonly laterMs: number };
 
-const DURING: readonly Mishap[] = ['older-copy', 'older-copy-aborted', 'lost-directory', 'escalation', 'abort'];
+/** What the user asks for. */
+export interface Request {
+  /** All nine if absent. */
+  readonly only?: readonly Target[] | undefined;
+  /** Which of the user's own bundles to rotate to. */
+  readonly to?: number | undefined;
+}
 
-/** Draws a journey. A third of them have two mishaps. */
-export function journeyOf(seed: number): Journey {
-  const random = createRandom(seed, 'journey');
-  const controlPlanes = random.pick([1, 3]);
-  const [options, lastsMs] = random.pick(ROTATIONS);
-  const during: readonly Mishap[] = [...DURING, ...(controlPlanes === 3 ? ['lost-control-plane' as const] : [])];
-  const first = random.pick<Mishap>([...during, 'excluded-worker-returns', 'reverted-node']);
-  const others =
-    during.includes(first) && random.chance(0.45) ? [random.pick(during.filter((each) => each !== first))] : [];
-  const mishaps = [first, ...others].map((what) => ({
-    what,
-    afterMs: random.between(1_000, (lastsMs * controlPlanes) / (1 + others.length)),
-  }));
-  return {
-    seed,
-    controlPlanes,
-    options,
-    mishaps,
-    copiedAt: random.pick([0, 0.2, 0.5, 0.8]),
-    isFrugal: random.chance(0.5),
-  };
+export interface Rotation extends Request {
+  /** Excludes the workers that are off. */
+  readonly excludes?: boolean | undefined;
+  readonly triesFirst?: boolean | undefined;
+  readonly stop?: Stop | undefined;
+}
+
+export type Step =
+  | ({ readonly do: 'rotate' } & Rotation)
+  /** The secrets leak, and the user responds. `fillsList`: the cluster's list of leaked secrets is nearly full. */
+  | ({ readonly do: 'leak'; readonly fillsList?: boolean | undefined } & Rotation)
+  /** `repeat` is the user's last rotation again. */
+  | { readonly do: 'repeat' | 'abort' | 'config-apply'; readonly stop?: Stop | undefined }
+  /** `exclude` resumes without the workers that are off. `follow` does what Ichor prints, until it asks for nothing. */
+  | { readonly do: 'backup' | 'export' | 'exclude' | 'follow' | 'power-on' | 'change-token' | 'schedule' }
+  /** The store goes back to what it was this many commands ago. */
+  | { readonly do: 'restore-store'; readonly back: number }
+  | { readonly do: 'lose-store'; readonly importsExport?: boolean | undefined }
+  | { readonly do: 'power-off' | 'lose-node' | 'replace-node' | 'revert-node' | 'edit-config'; readonly node: string };
+
+/** A cluster, and what happens to it before its owner follows Ichor's advice to the end. */
+export interface Journey {
+  readonly seed: number;
+  /** A cluster directory, unless it says otherwise. */
+  readonly store?: 'controller' | undefined;
+  readonly cluster: ClusterSpec;
+  readonly steps: readonly Step[];
+  /** The owner provides a new machine only as a last resort. */
+  readonly isFrugal?: boolean | undefined;
 }

@@ -1,0 +1,43 @@
+import { parseCommand } from '../../support/parse-command.ts';
+import { Violation } from './witness.ts';
+
+/** A command that is only mentioned, as in "ichor operation abort rolls back", follows no colon and no "run". */
+const COMMAND = /(?<=: |^ +|[Rr]un "?|with )ichor ((?:cluster|config|operation|etcd) .*)$/gm;
+
+/** Commands that only show something. Running them changes nothing, so they are no way out. */
+const READS =
+  /^(cluster (status|clients|access|bundle-export)|operation (get|list|explain|report|join-config)|etcd backup)/;
+
+/** The commands that an output tells the user to run, in its order. Each must parse. */
+export async function commandsIn(output: string): Promise<string[]> {
+  const sentences = output.replaceAll(/([.;]) (?=[A-Za-z])/g, '$1\n');
+  const lines = [...sentences.matchAll(COMMAND)].map(([, text = '']) => commandAtStartOf(text));
+  const commands = lines.filter((line) => !READS.test(line));
+  for (const line of commands) {
+    await parseCommand(line.split(' ')).catch((error: Error) => {
+      throw new Violation('advice-parses', error.message);
+    });
+  }
+  return commands;
+}
+
+/** The two words of a command, and what follows them up to the next word of prose. */
+function commandAtStartOf(text: string): string {
+  const words = text.replace(/(, |"|[.;:]$).*/, '').split(' ');
+  const isArgument = (word: string, index: number): boolean =>
+    index < 2 ||
+    /^-|[\d/]|^[A-Z_]+$/.test(word) ||
+    /^(--only|-n|--cluster|--[a-z-]+-policy|--drain)$/.test(words[index - 1] ?? '');
+  const end = words.findIndex((word, index) => !isArgument(word, index));
+  return words.slice(0, end < 0 ? undefined : end).join(' ');
+}
+
+/** The same command with the option that its refusal offers. */
+export function amended(line: string, refusal: string): string | undefined {
+  const only = /use --only ([a-z,-]+[a-z])/.exec(refusal)?.[1];
+  if (only !== undefined) return `${line.replace(/ --all| --only \S+/, '')} --only ${only}`;
+  const trusted = refusal.includes('--keep-trusted') && refusal.match(/\b[0-9a-f]{16}\b/g);
+  if (trusted) return `${line} --keep-trusted ${[...new Set(trusted)].join()}`;
+  const flag = /Otherwise use (--[a-z-]+)/.exec(refusal)?.[1];
+  return flag && `${line} ${flag}`;
+}

@@ -1,0 +1,66 @@
+import { type Check, type Facts, hasStarted, isRefusal, isRotation, named, type Result } from './facts.ts';
+
+export function noCrash(): Check {
+  return {
+    name: 'no-crash',
+    finished: ({ name, code, output }) =>
+      code === 1 ? `${name} failed with an internal error: ${/error: .*/.exec(output)?.[0]}` : undefined,
+  };
+}
+
+export function refusalChangesNothing(): Check {
+  return {
+    name: 'refusal-changes-nothing',
+    finished(result) {
+      const { name, isDryRun, changed } = result;
+      if (changed.length === 0 || !(isDryRun || isRefusal(result))) return undefined;
+      return `${name} ${isDryRun ? 'was a dry run' : 'was refused'}, and changed ${changed.join(', ')}`;
+    },
+  };
+}
+
+export function refusalIsTrue({ leaked }: Facts): Check {
+  return {
+    name: 'refusal-is-true',
+    finished(result) {
+      const { given, output } = result;
+      if (given === undefined || !isRefusal(result) || given.some(({ fingerprint }) => leaked.has(fingerprint)))
+        return undefined;
+      const claim = /^.*\.yaml: .*(has leaked|in the leaked bundle).*$/m.exec(output)?.[0];
+      return claim && `no secret of the user's bundle has leaked (${named(given)}), but Ichor says: ${claim.trim()}`;
+    },
+  };
+}
+
+/** Compares a dry run with the real start that directly follows it. */
+export function dryRunAgrees(): Check {
+  let last: Result | undefined;
+  return {
+    name: 'dry-run-agrees',
+    finished(result) {
+      const dry = last;
+      last = result;
+      if (dry?.isDryRun !== true || !isRotation(result)) return undefined;
+      const promised = dry.code === 0 && !dry.output.includes('cannot start');
+      if (promised && isRefusal(result)) return 'the dry run passed, and the rotation was refused';
+      if (isRefusal(dry) && hasStarted(result)) return 'the dry run was refused, and the rotation started';
+      return undefined;
+    },
+  };
+}
+
+export function noSecretInOutput({ world }: Facts): Check {
+  const secrets = new Set<string>();
+  const learn = (config: string): undefined => {
+    for (const [, value] of config.matchAll(/(?:token|secret|key): (\S{23,})$/gim)) secrets.add(value as string);
+  };
+  for (const { config } of world.machines()) learn(config);
+  return {
+    name: 'no-secret-in-output',
+    sent: (_, config) => learn(config),
+    finished: ({ name, output }) =>
+      output.includes('PRIVATE KEY') || [...secrets].some((each) => output.includes(each))
+        ? `${name} printed a secret`
+        : undefined,
+  };
+}

@@ -1,0 +1,31 @@
+import { dryRunAgrees, noCrash, noSecretInOutput, refusalChangesNothing, refusalIsTrue } from './commands.ts';
+import type { Check, Facts } from './facts.ts';
+import {
+  dataStaysReadable,
+  excludedGetNothing,
+  oldSecretsStayGone,
+  ownersConfigSurvives,
+  rebootKeepsQuorum,
+  storeHoldsNewSecrets,
+} from './nodes.ts';
+import { endsClean, endsOnGivenBundle, successIsTrue } from './results.ts';
+import { viewsAgree } from './views.ts';
+
+/** Every check applies to every journey. */
+export const CHECKS: readonly ((facts: Facts) => Check)[] = [
+  dataStaysReadable,
+  storeHoldsNewSecrets,
+  oldSecretsStayGone,
+  excludedGetNothing,
+  ownersConfigSurvives,
+  rebootKeepsQuorum,
+  noCrash,
+  noSecretInOutput,
+  refusalChangesNothing,
+  refusalIsTrue,
+  dryRunAgrees,
+  successIsTrue,
+  endsOnGivenBundle,
+  endsClean,
+  viewsAgree,
+];

@@ -1,0 +1,116 @@
+import { HANDOFF_ANNOTATION, handoffToken, TARGETS } from '../../../../api/v1alpha1/index.ts';
+import {
+  type OperationResource,
+  POLICY_LABEL,
+  ROTATION_POLICY,
+  TALOS_OPERATION,
+} from '../../../../api/v1alpha1/resources/index.ts';
+import { objectsOf } from '../../../../internal/store/kubernetes/index.ts';
+import type { Command } from '../checks/facts.ts';
+import type { Printed, Watching } from '../stores.ts';
+import { Violation, type Witness } from '../witness.ts';
+import { CLUSTER, type ManagementCluster } from './management.ts';
+
+const isQueued = ({ status }: OperationResource): boolean => status?.reason === 'ForeignOperation';
+const hasStarted = ({ status }: OperationResource): boolean => (status?.stage ?? 'Pending') !== 'Pending';
+const isOpen = ({ status }: OperationResource): boolean => status?.phase !== 'Completed';
+
+function describe({ metadata, status }: OperationResource): string {
+  const leftOut = status?.caRotation.leftOutNodes?.map((node) => `\n${node} was left out`).join('') ?? '';
+  return `${metadata.name}: ${status?.phase} in ${status?.stage}, ${status?.reason}: ${status?.message}${leftOut}`;
+}
+
+/** Does with create, patch, annotate and delete what the CLI does in a directory, and reports the CLI's exit code. */
+export function createKubectl({ time, world }: Witness, { api, client }: ManagementCluster) {
+  const operations = objectsOf<OperationResource>(client, TALOS_OPERATION, CLUSTER.namespace);
+  const policies = objectsOf(client, ROTATION_POLICY, CLUSTER.namespace);
+  const open = (): OperationResource[] => api.all<OperationResource>('talosoperations').filter(isOpen);
+  const active = (): OperationResource | undefined => open().find(hasStarted) ?? open()[0];
+  const clock = time.forUser();
+  let created = 0;
+
+  function checkOrder(): void {
+    const waiting = open().find((each) => each.spec.rotation?.compromised && isQueued(each))?.metadata;
+    const scheduled = open().find((each) => each.metadata.labels?.[POLICY_LABEL] && hasStarted(each))?.metadata;
+    if (waiting && scheduled && scheduled.creationTimestamp > waiting.creationTimestamp)
+      throw new Violation('leak-goes-first', `${scheduled.name} started ahead of ${waiting.name}`);
+  }
+
+  /** Acknowledges hand-offs, and deletes the operation that a queued one says to delete. */
+  async function help(watched: OperationResource): Promise<void> {
+    const ahead = /waiting for operation (\S+) to finish.*delete it/.exec(watched.status?.message ?? '')?.[1];
+    for (const { metadata, status } of open()) {
+      if (metadata.name === ahead && metadata.deletionTimestamp === undefined) await operations.delete(ahead);
+      else if (status?.stage === 'AwaitingCredentials') {
+        const annotations = { [HANDOFF_ANNOTATION]: handoffToken(status.caRotation as never) };
+        await operations.patch(metadata.name, { metadata: { annotations } });
+      }
+    }
+  }
+
+  function exitCodeOf(operation: OperationResource, { stop, interrupted }: Watching): number | undefined {
+    const { status, metadata } = operation;
+    if (status?.phase === 'Completed') return 0;
+    if (stop === 'hand-off' && status?.stage === 'AwaitingCredentials') return 5;
+    if (interrupted.aborted) return 130;
+    const hadItsTurn = open().length === 1 && world.clock.now() - Date.parse(metadata.creationTimestamp) > 20_000;
+    const isRefused = !hasStarted(operation) && !isQueued(operation) && status?.phase !== 'InProgress';
+    return hadItsTurn && isRefused && metadata.deletionTimestamp === undefined ? 4 : undefined;
+  }
+
+  async function watch(name: string, watching: Watching): Promise<Printed> {
+    for (;;) {
+      await clock.sleep(2_000);
+      checkOrder();
+      const operation = open().find(({ metadata }) => metadata.name === name) ?? (await operations.get(name));
+      if (operation === undefined) return { code: 10, stdout: `${name} is gone` };
+      const code = exitCodeOf(operation, watching);
+      if (code !== undefined) return { code, stdout: describe(operation) };
+      await help(operation);
+    }
+  }
+
+  async function rotate(command: Command, source: string | undefined, watching: Watching): Promise<Printed> {
+    created += 1;
+    const name = `rotate-${created}`;
+    const rotation = {
+      ...(command.targets.length < TARGETS.length && { targets: command.targets }),
+      ...(command.isCompromised && { compromised: true }),
+      ...(source !== undefined && { to: { secretRef: { name: source } } }),
+    };
+    const exclusions = command.excluded.length > 0 && { excludeNodes: command.excluded };
+    const spec = { clusterRef: { name: CLUSTER.name }, type: 'rotation', rotation, ...exclusions };
+    const { metadata } = await operations.create(name, { spec });
+    const { code, stdout } = await watch(name, watching);
+    if (code !== 4) return { code, stdout: `operation ${name} (uid ${metadata.uid})\n${stdout}` };
+    await abort(name, watching);
+    return { code, stdout: `error: ${stdout}` };
+  }
+
+  async function abort(name: string, watching: Watching): Promise<Printed> {
+    await operations.delete(name);
+    const { code, stdout } = await watch(name, watching);
+    return { code: code === 10 ? 0 : code, stdout };
+  }
+
+  const none: Printed = { code: 9, stdout: 'no operation is in progress' };
+
+  return {
+    isBusy: (): boolean => open().length > 0 || api.all('rotationpolicies').length > 0,
+    rotate,
+    resume: async (watching: Watching) => (active() ? watch(active()?.metadata.name ?? '', watching) : none),
+    abort: async (watching: Watching) => (active() ? abort(active()?.metadata.name ?? '', watching) : none),
+    async exclude(excludeNodes: readonly string[]): Promise<Printed> {
+      const operation = active();
+      if (operation === undefined) return none;
+      await operations.patch(operation.metadata.name, { spec: { excludeNodes } });
+      return { code: 0, stdout: operation.spec.rotation?.compromised ? 'excluded until you approve it' : 'excluded' };
+    },
+    async schedule(): Promise<void> {
+      const often = { interval: '1m' };
+      const spec = { clusters: { names: [CLUSTER.name] }, bootstrapToken: often, clusterIdentity: often };
+      if ((await policies.get('often')) === undefined) await policies.create('often', { spec });
+    },
+    endSchedule: () => policies.delete('often'),
+  };
+}

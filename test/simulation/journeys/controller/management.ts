@@ -1,0 +1,92 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { ROTATION_POLICY, type TalosCluster } from '../../../../api/v1alpha1/resources/index.ts';
+import { startController } from '../../../../internal/controller/controller.ts';
+import { startInformer } from '../../../../internal/controller/informer.ts';
+import { createKubernetesFleet } from '../../../../internal/operations/fleet/kubernetes.ts';
+import { settingsOf } from '../../../../internal/operations/request.ts';
+import { clusterMessage } from '../../../../internal/server/messages.ts';
+import {
+  type Management,
+  objectsOf,
+  openKubernetesStore,
+  SECRET,
+} from '../../../../internal/store/kubernetes/index.ts';
+import { createSilentLogger } from '../../../../internal/telemetry/index.ts';
+import { findingsOf } from '../../../../ui/src/clusters/findings.ts';
+import { bundleText } from '../../../builders/own-bundle.ts';
+import type { Views } from '../checks/facts.ts';
+import { OWN_BUNDLES } from '../cluster.ts';
+import type { Witness } from '../witness.ts';
+import { clientOf, serve } from './access.ts';
+import { createManagementApi } from './api.ts';
+
+export const CLUSTER = { namespace: 'ichor', name: 'prod' } as const;
+const RESYNC_MS = 120_000;
+
+export type ManagementCluster = Awaited<ReturnType<typeof startManagement>>;
+
+/** An empty management cluster with the real controller. Writes its kubeconfig to `home`. */
+export async function startManagement({ time, world, connect, story }: Witness, home: string) {
+  const api = createManagementApi(world.clock);
+  const client = clientOf(api);
+  const server = await serve(() => api, world.clock.now());
+  mkdirSync(join(home, '.kube'), { recursive: true });
+  writeFileSync(join(home, '.kube', 'config'), server.kubeconfig, { mode: 0o600 });
+  const management: Management = {
+    client,
+    namespace: CLUSTER.namespace,
+    context: 'management',
+    followRotation() {},
+    isOwnBundle: () => false,
+    [Symbol.dispose]() {},
+  };
+  for (const [number, bundle] of Object.entries(OWN_BUNDLES)) {
+    const data = { 'secrets.yaml': Buffer.from(bundleText(bundle)).toString('base64') };
+    await objectsOf(client, SECRET, CLUSTER.namespace).create(`own-${number}`, { data });
+  }
+  const controller = startController({
+    management,
+    namespaces: [CLUSTER.namespace],
+    identity: 'controller',
+    clock: time.background,
+    connections: connect(),
+    log: {
+      ...createSilentLogger(),
+      warn: (text, fields) => story.push(`controller: ${text}\n${JSON.stringify(fields)}`),
+    },
+    settings: settingsOf({ settleMs: 1_000 }),
+    resyncMs: RESYNC_MS,
+    allowedHooks: [],
+    env: {},
+  });
+  const { context } = controller;
+  const fleet = createKubernetesFleet({ ...context, policies: startInformer(ROTATION_POLICY, context) });
+  const wait = (ms: number): Promise<void> => time.during(time.forUser().sleep(ms));
+
+  return {
+    api,
+    client,
+    store: openKubernetesStore(management, CLUSTER),
+    wait,
+    /** What the conditions and the UI report once the controller has read the nodes again. */
+    async views(): Promise<Views> {
+      await wait(RESYNC_MS * 1.25);
+      const { conditions = [] } = api.all<TalosCluster>('talosclusters')[0]?.status ?? {};
+      const isBad = ({ type, status }: { type: string; status: string }): boolean =>
+        type === 'Ready' ? status !== 'True' : ['Drifted', 'SecretsExposed'].includes(type) && status === 'True';
+      const overview = await (await fleet.open({ namespace: CLUSTER.namespace, cluster: CLUSTER.name })).overview();
+      const findings = findingsOf(clusterMessage(overview), world.clock.now()).map(({ label }) => label);
+      return {
+        'the conditions': conditions.filter(isBad).map(({ type, message }) => `${type}: ${message}`),
+        // `cluster status --check` has no opinion on exports.
+        'the UI': findings.filter((label) => label !== 'Backup stale'),
+      };
+    },
+    async [Symbol.asyncDispose](): Promise<void> {
+      const stopped = Promise.resolve(controller[Symbol.asyncDispose]());
+      await time.during(Promise.all([stopped, time.forUser().sleep(15_000)]));
+      server[Symbol.dispose]();
+    },
+  };
+}

@@ -1,0 +1,44 @@
+import { join } from 'node:path';
+import { sourceOf } from '../command.ts';
+import type { Store } from '../stores.ts';
+import type { Witness } from '../witness.ts';
+import { createKubectl } from './kubectl.ts';
+import { CLUSTER, startManagement } from './management.ts';
+
+/** A new management cluster. The user's own operations go through kubectl, and the rest through the CLI. */
+export async function controllerStore(witness: Witness, home: string): Promise<Store & AsyncDisposable> {
+  const management = await startManagement(witness, home);
+  const { api } = management;
+  const kubectl = createKubectl(witness, management);
+  const selection = ['--kubeconfig', join(home, '.kube', 'config'), '-n', CLUSTER.namespace];
+  return {
+    optionsFor({ name }, args) {
+      if (args.includes('-n')) return [];
+      return name === 'cluster register' ? selection : [...selection, '--cluster', CLUSTER.name];
+    },
+    perform(command, args, watching) {
+      const { name, isOwn, isDryRun, targets, excluded } = command;
+      if (name === 'operation abort') return kubectl.abort(watching);
+      if (name === 'operation resume' && isOwn) return kubectl.exclude(excluded);
+      if (name !== 'cluster rotate' || isDryRun) return undefined;
+      if (targets.length === 0 || (watching.repeats && kubectl.isBusy())) return kubectl.resume(watching);
+      return isOwn ? kubectl.rotate(command, sourceOf(args), watching) : undefined;
+    },
+    open: async () => management.store,
+    contents: () =>
+      kubectl.isBusy()
+        ? undefined
+        : new Map(
+            api
+              .all('secrets')
+              .flatMap(({ data = {} }) => Object.entries(data).filter(([key]) => key.endsWith('.yaml'))),
+          ),
+    copy() {
+      const secrets = api.all('secrets');
+      return () => api.restore('secrets', secrets);
+    },
+    views: management.views,
+    schedule: (isOn) => (isOn ? kubectl.schedule().then(() => management.wait(70_000)) : kubectl.endSchedule()),
+    [Symbol.asyncDispose]: management[Symbol.asyncDispose],
+  };
+}

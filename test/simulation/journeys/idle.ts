@@ -1,0 +1,34 @@
+import { createHook } from 'node:async_hooks';
+import { webcrypto } from 'node:crypto';
+import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
+
+/** Node lists its file operations, but not its cryptographic jobs, so they are counted here. */
+const jobs = new Set<unknown>();
+
+createHook({
+  trackPromises: false,
+  init(id, type, _trigger, job: { ondone?: unknown }) {
+    // A synchronous job has no callback, and is over by the next microtask.
+    if (type === 'KEYPAIRGENREQUEST') queueMicrotask(() => job.ondone && jobs.add(id));
+  },
+  after: (id) => void jobs.delete(id),
+}).enable();
+
+for (const name of ['sign', 'verify', 'digest'] as const) {
+  const original = webcrypto.subtle[name].bind(webcrypto.subtle) as (...args: unknown[]) => Promise<unknown>;
+  const counted = (...args: unknown[]): Promise<unknown> => {
+    const job = original(...args);
+    jobs.add(job);
+    return job.finally(() => jobs.delete(job));
+  };
+  Object.assign(webcrypto.subtle, { [name]: counted });
+}
+
+function isBusy(): boolean {
+  return jobs.size > 0 || process.getActiveResourcesInfo().some((type) => /^(FSReq|CloseReq)/.test(type));
+}
+
+/** Resolves when no promise can continue, and no work is in the thread pool. */
+export async function idle(): Promise<void> {
+  for (await nextTurn(); isBusy(); await nextTurn()) await pause(1);
+}

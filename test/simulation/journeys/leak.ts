@@ -1,0 +1,26 @@
+import { JOIN_TARGETS } from '../../../api/v1alpha1/index.ts';
+import { MAX_LEAKED_SECRETS } from '../../../api/v1alpha1/leaked-secrets.ts';
+import type { HeldSecret } from '../../../internal/rotation/leaks.ts';
+import { answer } from '../../../internal/simulator/index.ts';
+import { heldBy, membersOf } from './checks/facts.ts';
+import type { Step } from './journey.ts';
+import type { Witness } from './witness.ts';
+
+/** A worker's config leaks if the response names only join secrets. Otherwise the whole store does. */
+export function leak({ world, leaked }: Witness, step: Step & { do: 'leak' }, stored: readonly HeldSecret[]): void {
+  const isJoin = (target: string): boolean => JOIN_TARGETS.some((each) => each === target);
+  const inUse = membersOf(world).flatMap((each) => (each.plane ? heldBy(each) : []));
+  const secrets = step.only?.every(isJoin) ? inUse.filter(({ target }) => isJoin(target)) : stored;
+  for (const { fingerprint } of secrets) leaked.add(fingerprint);
+
+  const plane = world.planes().find(({ isUp }) => isUp);
+  if (!step.fillsList || plane === undefined) return;
+  const entries = Array.from({ length: MAX_LEAKED_SECRETS - 1 }, (_, index) => ({
+    target: 'talos',
+    fingerprint: String(index).padStart(64, '0'),
+    operation: 'other',
+    listedAt: '2026-01-01T00:00:00.000Z',
+  }));
+  const body = { metadata: { name: 'ichor-leaked-secrets' }, data: { 'secrets.json': JSON.stringify(entries) } };
+  answer(world, plane, { method: 'POST', path: '/api/v1/namespaces/kube-system/configmaps', query: {}, body });
+}

@@ -1,0 +1,114 @@
+import { isSameKey, storageKeysOf } from '../../../internal/simulator/encryption.ts';
+import {
+  beginReboot,
+  editConfiguration,
+  powerOff,
+  powerOn,
+  type SimMachine,
+  storeConfiguration,
+  storedObjects,
+} from '../../../internal/simulator/index.ts';
+import { loseNode } from '../../../internal/simulator/topology.ts';
+import { createHands, type Terminal as RemedyTerminal } from '../harness/operator/hands.ts';
+import { membersOf } from './checks/facts.ts';
+import type { Witness } from './witness.ts';
+
+export type Machines = ReturnType<typeof createMachines>;
+
+/** What happens to the machines, and what their owner does to them without Ichor. */
+export function createMachines(
+  witness: Witness,
+  ichor: RemedyTerminal & { joinArgs(): Promise<string[] | undefined> },
+) {
+  const { world, story, sleep } = witness;
+  const hands = createHands(world, ichor);
+  let tokens = 0;
+
+  const isOff = (machine: SimMachine): boolean => !machine.isUp && !world.lost.has(machine);
+
+  async function replace(machine: SimMachine): Promise<boolean> {
+    const isReplaced = await hands({
+      action: 'replace',
+      node: machine.name,
+      description: '',
+      args: await ichor.joinArgs(),
+    });
+    await sleep(120_000);
+    return isReplaced;
+  }
+
+  /** The only control plane is rebuilt with a config from Ichor, and etcd is restored from a snapshot of its last moment. */
+  async function rebuild(machine: SimMachine): Promise<void> {
+    powerOff(world, machine, undefined);
+    await sleep(60_000);
+    const config = await ichor.configFor(machine, await ichor.joinArgs());
+    const unreadable = storedObjects(world).find(
+      ({ key }) => !storageKeysOf(config).some((each) => isSameKey(each, key)),
+    );
+    if (unreadable !== undefined) story.push(`the new config cannot read ${unreadable.name}`);
+    storeConfiguration(world, machine, config, { staged: true });
+    await sleep(1_000);
+    powerOn(world, machine);
+    await sleep(120_000);
+  }
+
+  return {
+    hands,
+    offWorkers: (): string[] => world.machines().flatMap((each) => (!each.plane && !each.isUp ? [each.name] : [])),
+
+    async happen(what: 'power-off' | 'lose-node' | 'replace-node' | 'revert-node' | 'edit-config', name: string) {
+      const machine = world.find(name);
+      if (machine === undefined || !machine.isUp) return;
+      if (what === 'power-off') powerOff(world, machine, undefined);
+      else if (what === 'edit-config') editConfiguration(world, machine);
+      else if (what === 'revert-node') storeConfiguration(world, machine, machine.born, { staged: false });
+      else if (machine.plane !== undefined && world.planes().length === 1) await rebuild(machine);
+      else if (what === 'replace-node') await replace(machine);
+      else loseNode(world, machine);
+      await sleep(60_000);
+    },
+
+    /** The owner replaces the Talos token with talosctl, on every node that is up. */
+    async changeToken(): Promise<void> {
+      tokens += 1;
+      for (const machine of membersOf(world).filter(({ isUp }) => isUp)) {
+        const config = machine.config.replace(
+          /(?<=^machine:$[\s\S]*?^ +token: )\S+/m,
+          `hand0${tokens}.0123456789abcdef`,
+        );
+        storeConfiguration(world, machine, config, { staged: false });
+      }
+      await sleep(60_000);
+    },
+
+    async powerOn(): Promise<void> {
+      const off = world.machines().filter(isOff);
+      for (const machine of off) powerOn(world, machine);
+      if (off.length > 0) await sleep(120_000);
+    },
+
+    /** Replaces the machines that are lost. Returns false if there are none. */
+    async replaceLost(): Promise<boolean> {
+      const lost = world.machines().filter((each) => world.lost.has(each));
+      for (const machine of lost) await replace(machine);
+      return lost.length > 0;
+    },
+
+    /** Does what a status asks for in words. Returns false if it asks for nothing that is possible. */
+    async followText(output: string): Promise<boolean> {
+      const silent = membersOf(world).find(
+        ({ isUp, apid, name }) => isUp && apid.state !== 'serving' && output.includes(name),
+      );
+      if (silent !== undefined && /reset it at its console/i.test(output)) return replace(silent);
+      const old = world.planes().filter(({ version }) => /^1\.1[23]\./.test(version));
+      if (old.length === 0 || !/upgrade the control planes to Talos 1\.14/i.test(output)) return false;
+      story.push('the user upgrades the control planes');
+      for (const machine of old) {
+        machine.hardware.stagedVersion = '1.14.1';
+        beginReboot(world, machine);
+        await sleep(120_000);
+      }
+      return true;
+    },
+  };
+}

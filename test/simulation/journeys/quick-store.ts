@@ -1,0 +1,39 @@
+import * as fs from 'node:fs';
+import type { StoreFileSystem } from '../../../internal/store/directory/file-system.ts';
+import { type EmbeddedStore, type EmbeddedStoreOptions, openEmbeddedStore } from '../../../internal/store/index.ts';
+import { type BundleDocument, openBundle } from '../../../pkg/bundle/index.ts';
+
+/** Real files, without the thread pool and without fsync. The store's own tests cover those. */
+const files: StoreFileSystem = {
+  read: async (path) => (fs.existsSync(path) ? fs.readFileSync(path) : undefined),
+  list: async (directory) => (fs.existsSync(directory) ? fs.readdirSync(directory) : []),
+  async facts(path) {
+    const stats = fs.lstatSync(path, { throwIfNoEntry: false });
+    const kind = stats?.isFile() ? 'file' : stats?.isDirectory() ? 'directory' : 'other';
+    return stats && { kind, mode: stats.mode & 0o777, uid: stats.uid, size: stats.size };
+  },
+  create: async (path, bytes) => fs.writeFileSync(path, bytes, { flag: 'wx', mode: 0o600 }),
+  append: async (path, bytes) => fs.appendFileSync(path, bytes, { mode: 0o600 }),
+  rename: async (from, to) => fs.renameSync(from, to),
+  link: async (from, to) => fs.linkSync(from, to),
+  remove: async (path) => fs.rmSync(path, { force: true }),
+  syncDirectory: async () => undefined,
+  makeDirectory: async (directory) => void fs.mkdirSync(directory, { recursive: true, mode: 0o700 }),
+  chmod: async (path, mode) => fs.chmodSync(path, mode),
+};
+
+const opened = new Map<string, Promise<BundleDocument>>();
+const REMEMBERED = 50;
+
+/** Parses the same file once. */
+const open: typeof openBundle = (bytes, options) => {
+  const key = `${options.path}\n${Buffer.from(bytes).toString('latin1')}`;
+  const document = opened.get(key) ?? openBundle(bytes, options);
+  if (opened.size >= REMEMBERED) opened.clear();
+  opened.set(key, document);
+  return document;
+};
+
+export function openQuickStore(options: EmbeddedStoreOptions): Promise<EmbeddedStore> {
+  return openEmbeddedStore({ ...options, files, open });
+}

@@ -1,0 +1,48 @@
+import '../../support/setup.ts';
+import { parseArgs } from 'node:util';
+import { journeyOf } from './draw.ts';
+import type { Journey } from './journey.ts';
+import { shrink } from './shrink.ts';
+import { reportOf, travel } from './travel.ts';
+
+/** `npm run search -- --type journeys`. See `docs/development/fault-search.md`. */
+const { values } = parseArgs({
+  options: {
+    type: { type: 'string', default: 'journeys' },
+    /** The first seed, or a comma-separated list of the only ones. */
+    seed: { type: 'string', default: '1' },
+    seconds: { type: 'string', default: '30' },
+    runs: { type: 'string', default: 'Infinity' },
+    /** One journey, as a failed one printed it. */
+    journey: { type: 'string' },
+    shrink: { type: 'string', default: 'yes' },
+    /** How many lines of each command's output a failure shows. */
+    lines: { type: 'string', default: '8' },
+    /** Ends after this many failures. */
+    stop: { type: 'string', default: '1' },
+    verbose: { type: 'boolean', default: false },
+  },
+});
+
+const say = (text: string): boolean => process.stdout.write(`${text}\n`);
+const endsAt = performance.now() + Number(values.seconds) * 1_000;
+const seeds = values.seed.split(',').map(Number);
+const mostRuns = values.journey ? 1 : seeds.length > 1 ? seeds.length : Number(values.runs);
+const store = values.type === 'controller-journeys' ? 'controller' : undefined;
+let [runs, failed] = [0, 0];
+
+while (runs < mostRuns && failed < Number(values.stop) && performance.now() < endsAt) {
+  const journey: Journey = values.journey
+    ? JSON.parse(values.journey)
+    : journeyOf(seeds[runs] ?? Number(seeds[0]) + runs, store);
+  const outcome = await travel(journey);
+  runs += 1;
+  if (values.verbose) say(`${Math.round(process.cpuUsage().user / 1_000)} ms`);
+  if (outcome.violation !== undefined) {
+    failed += 1;
+    const small = values.shrink === 'yes' && !values.journey ? await shrink(journey, outcome) : { journey, outcome };
+    say(reportOf(small.journey, small.outcome, Number(values.lines)));
+  } else if (values.verbose) say(reportOf(journey, outcome, Number(values.lines)));
+}
+say(`${runs} journeys, ${failed} failed, ${Math.round(process.cpuUsage().user / 1_000)} ms of processor time`);
+process.exitCode = failed === 0 ? 0 : 1;

@@ -1,0 +1,155 @@
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { HeldSecret } from '../../../internal/rotation/leaks.ts';
+import { storedObjects } from '../../../internal/simulator/index.ts';
+import { hasStarted, isRefusal, type Result } from './checks/facts.ts';
+import { createDesk } from './desk.ts';
+import type { Journey, Rotation, Step } from './journey.ts';
+import { leak } from './leak.ts';
+import { createMachines } from './machines.ts';
+import { currentConfig } from './new-config.ts';
+import { createTerminal } from './terminal.ts';
+import { Violation, type Witness } from './witness.ts';
+
+/** Takes the steps of a journey, and then follows the advice. Returns the store's final secrets, or throws a violation. */
+export async function takeSteps(journey: Journey, witness: Witness, home: string): Promise<HeldSecret[]> {
+  const { world, story } = witness;
+  await using terminal = await createTerminal(witness, home, journey.store);
+  const isUnderWay = async (): Promise<boolean> =>
+    ((await terminal.json<{ state: string }>('operation explain --stored'))?.state ?? 'done') !== 'done';
+  const machines = createMachines(witness, {
+    run: async (args) => void (await terminal.run(args.join(' '))),
+    joinArgs: async () => ((await isUnderWay()) ? ['operation', 'join-config'] : undefined),
+    async configFor(machine, args) {
+      const usual = await currentConfig(terminal, machine);
+      if (args === undefined) return usual;
+      const [from, to] = [join(home, 'usual.yaml'), join(home, 'join.yaml')];
+      writeFileSync(from, usual);
+      rmSync(to, { force: true });
+      const { code } = await terminal.run(`operation join-config --from ${from} --to ${to}`);
+      if (code !== 0) throw new Violation('new-node-gets-config', `Ichor has no config for a new ${machine.name}`);
+      return readFileSync(to, 'utf8');
+    },
+  });
+  const desk = createDesk(witness, terminal, machines, journey.isFrugal === true);
+  /** The encryption keys that the objects in each backup need. */
+  const backups = new Map<string, string[]>();
+  const copies: (() => void)[] = [];
+  let last: string | undefined;
+  /** The response to a leak that has not changed a node yet. The user runs it until it does. */
+  let unanswered: string | undefined;
+  let exported: string | undefined;
+
+  async function listed(): Promise<string[]> {
+    const list = await terminal.json<{ backups: { name: string }[] }>('etcd backup list');
+    return list?.backups.map(({ name }) => name) ?? [];
+  }
+
+  function lineOf({ only, to, excludes }: Rotation, isCompromised: boolean): string {
+    const off = excludes ? machines.offWorkers() : [];
+    return [
+      `cluster rotate ${only === undefined ? '--all' : `--only ${only.join()}`}`,
+      ...(to === undefined ? [] : [`--to ../own-${to}.yaml`]),
+      ...(isCompromised ? ['--compromised'] : []),
+      ...(off.length === 0 ? [] : [`--exclude-node ${off.join()}`]),
+    ].join(' ');
+  }
+
+  async function rotate(line: string, { stop, triesFirst }: Rotation, repeats = false): Promise<Result> {
+    // Resuming has no dry run.
+    if (triesFirst && !(await isUnderWay())) await terminal.run(`${line} --dry-run`);
+    const applies = witness.applies();
+    const result = await desk.own(line, { stop, repeats });
+    last = line;
+    const isAnswered = hasStarted(result) && (result.code === 0 || witness.applies() > applies);
+    if (line === unanswered && isAnswered) unanswered = undefined;
+    // A bundle that cannot be used is no reason to leave a leak unanswered.
+    if (line === unanswered && isRefusal(result) && /own-\d\.yaml:/.test(result.output))
+      unanswered = line.replace(/ --to \S+/, '');
+    return result;
+  }
+
+  async function take(step: Step): Promise<unknown> {
+    switch (step.do) {
+      case 'rotate':
+        return rotate(lineOf(step, false), step);
+      case 'leak': {
+        // Ichor takes a response with some targets for the next part of an earlier one. A new leak needs all of them.
+        const needsAll = witness.leaked.size > 0 && step.only !== undefined;
+        leak(witness, step, (await terminal.stored()).all);
+        unanswered = lineOf(needsAll ? {} : step, true);
+        return rotate(lineOf(step, true), step);
+      }
+      case 'repeat':
+        return last && rotate(last, step, true);
+      case 'abort':
+        return desk.own('operation abort', step);
+      case 'config-apply':
+        return desk.own('config apply', step);
+      case 'exclude':
+        return machines.offWorkers().length > 0 && desk.own(`operation resume --exclude-node ${machines.offWorkers()}`);
+      case 'follow':
+        return desk.follow();
+      case 'backup': {
+        const keys = storedObjects(world).map(({ key }) => key.secret);
+        const { code } = await desk.own('etcd backup now');
+        const name = code === 0 && (await listed()).find((each) => !backups.has(each));
+        return name && backups.set(name, keys);
+      }
+      case 'export': {
+        const file = join(home, `export-${story.length}.yaml`);
+        if ((await desk.own(`cluster bundle-export --to ${file}`)).code === 0) exported = file;
+        return undefined;
+      }
+      case 'restore-store':
+        return (copies.at(-step.back) ?? copies[0])?.();
+      case 'lose-store': {
+        await witness.sleep(120_000);
+        if (step.importsExport && exported && (await terminal.importAgain(` --secrets ${exported}`)).code === 0) return;
+        return terminal.importAgain();
+      }
+      case 'schedule':
+        return (
+          terminal.store().schedule?.(true) ?? desk.own('cluster rotate --only bootstrap-token --if-older-than 1m')
+        );
+      case 'power-on':
+        return machines.powerOn();
+      case 'change-token':
+        return machines.changeToken();
+      default:
+        return machines.happen(step.do, step.node);
+    }
+  }
+
+  async function openBackups(): Promise<void> {
+    for (const name of await listed()) {
+      const file = join(home, `${name}.db`);
+      const { code } = await terminal.run(`etcd backup decrypt ${name} --to ${file}`);
+      const patch = code === 0 && existsSync(`${file}.patch.yaml`) ? readFileSync(`${file}.patch.yaml`, 'utf8') : '';
+      if (code !== 0 || backups.get(name)?.some((key) => !patch.includes(key)))
+        throw new Violation('backups-open', `the backup ${name} does not open, or its patch lacks a key`);
+    }
+  }
+
+  const imported = await terminal.importAgain();
+  if (imported.code !== 0) throw new Violation('cluster-imports', /error: .*/.exec(imported.output)?.[0] ?? '');
+  for (const step of journey.steps) {
+    if (/^(rotate|leak|repeat|abort|follow)$/.test(step.do)) copies.push(terminal.store().copy());
+    story.push(`--- ${JSON.stringify(step)}`);
+    await take(step);
+  }
+  story.push('--- the user follows the advice');
+  await terminal.store().schedule?.(false);
+  await machines.powerOn();
+  let complaint = await desk.follow();
+  if (complaint !== undefined && (await machines.replaceLost())) complaint = await desk.follow();
+  for (let tries = 0; unanswered !== undefined && tries < 2; tries += 1) {
+    await rotate(unanswered, {});
+    complaint = await desk.follow();
+  }
+  const { bundle } = await terminal.stored();
+  witness.ask((check) => check.ended?.({ complaint, bundle }));
+  witness.throwIfFailed();
+  await openBackups();
+  return bundle;
+}

@@ -1,0 +1,62 @@
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import type { ClusterStore } from '../../../internal/store/index.ts';
+import type { Command, Views } from './checks/facts.ts';
+import type { Stop } from './journey.ts';
+import { openQuickStore } from './quick-store.ts';
+
+export interface Printed {
+  readonly code: number;
+  readonly stdout: string;
+  readonly stderr?: string;
+}
+
+export interface Watching {
+  readonly stop?: Stop | undefined;
+  /** The user runs the same command again, and means the operation that it started. */
+  readonly repeats?: boolean | undefined;
+  readonly interrupted: AbortSignal;
+}
+
+/** What differs between a cluster directory and the controller. */
+export interface Store {
+  /** The options that a command needs for this store. */
+  optionsFor(command: Command, args: readonly string[]): string[];
+  /** Carries out a command without the CLI, if that is how this store's users do it. */
+  perform?(command: Command, args: readonly string[], watching: Watching): Promise<Printed> | undefined;
+  open(): Promise<ClusterStore | undefined>;
+  /** The files or objects that hold secrets or state. Absent while something else may change them. */
+  contents(): Map<string, string> | undefined;
+  /** Takes a copy, as a backup program would, and returns what restores it. */
+  copy(): () => void;
+  views?(): Promise<Views>;
+  schedule?(isOn: boolean): Promise<void>;
+}
+
+export function directoryStore(directory: string): Store & { empty(): void } {
+  let copies = 0;
+  mkdirSync(directory, { mode: 0o700 });
+  const empty = (): void => {
+    for (const name of readdirSync(directory)) rmSync(join(directory, name), { recursive: true });
+  };
+  return {
+    empty,
+    optionsFor: ({ name, isDryRun }) => (name.startsWith('cluster rotate') && !isDryRun ? ['--settle', '1s'] : []),
+    open: async () => (existsSync(join(directory, 'secrets.yaml')) ? openQuickStore({ directory }) : undefined),
+    contents: () =>
+      new Map(
+        readdirSync(directory, { recursive: true, withFileTypes: true })
+          .filter((entry) => entry.isFile() && entry.name.endsWith('.yaml'))
+          .map(({ parentPath, name }) => [name, readFileSync(join(parentPath, name), 'utf8')]),
+      ),
+    copy() {
+      copies += 1;
+      const path = `${directory}-copy-${copies}`;
+      cpSync(directory, path, { recursive: true });
+      return () => {
+        empty();
+        cpSync(path, directory, { recursive: true });
+      };
+    },
+  };
+}

@@ -1,0 +1,158 @@
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { runCli } from '../../../internal/cli/run-cli.ts';
+import { aCliEnvironment } from '../../builders/cli.ts';
+import { bundleText } from '../../builders/own-bundle.ts';
+import { aTalosconfig } from '../../builders/talosconfig.ts';
+import type { Command, Result } from './checks/facts.ts';
+import { OWN_BUNDLES } from './cluster.ts';
+import { commandOf, unattended } from './command.ts';
+import type { Journey, Stop } from './journey.ts';
+import { openQuickStore } from './quick-store.ts';
+import { secretsInStore } from './stored.ts';
+import { directoryStore, type Printed, type Store } from './stores.ts';
+import type { Witness } from './witness.ts';
+
+export interface RunOptions {
+  readonly stop?: Stop | undefined;
+  readonly isOwn?: boolean;
+  readonly repeats?: boolean;
+  /** The user presses Ctrl-C once Ichor has changed nothing for this long. */
+  readonly patienceMs?: number;
+}
+
+export type Terminal = Awaited<ReturnType<typeof createTerminal>>;
+
+const LONGEST_RUN_MS = 1_800_000;
+
+/** Runs the real CLI under `home`, and shows each command to the checks. */
+export async function createTerminal(witness: Witness, home: string, kind: Journey['store']) {
+  const { world, story, time } = witness;
+  const { clock } = world;
+  const directory = join(home, 'prod');
+  const local = directoryStore(directory);
+  let remote: (Store & AsyncDisposable) | undefined;
+  const store = (): Store => remote ?? local;
+  const endpoints = world.planes().map(({ address }) => address);
+  /** Every talosconfig that the user has had, the newest last. They are kept outside the store. */
+  const talosconfigs = [await aTalosconfig(world.bundle.talos, clock.now(), { endpoints })];
+  for (const [number, bundle] of Object.entries(OWN_BUNDLES))
+    writeFileSync(join(home, `own-${number}.yaml`), bundleText(bundle), { mode: 0o600 });
+
+  const stored = async () => secretsInStore(await store().open());
+
+  function snapshot(): Map<string, string> | undefined {
+    const contents = store().contents();
+    return contents && new Map([...contents, ...world.machines().map(({ name, config }) => [name, config] as const)]);
+  }
+
+  async function execute(command: Command, args: readonly string[], options: RunOptions): Promise<Printed> {
+    const { stop, repeats, patienceMs = 60_000 } = options;
+    const interrupt = new AbortController();
+    const interrupted = interrupt.signal;
+    const [began, applied] = [clock.now(), witness.applies()];
+    let [calls, changedAt, stopAt] = [witness.calls(), began, began + LONGEST_RUN_MS + patienceMs];
+    const watch = (): void => {
+      if (witness.calls() > calls) [calls, changedAt] = [witness.calls(), clock.now()];
+      if (typeof stop === 'object' && witness.applies() - applied >= stop.applies)
+        stopAt = Math.min(stopAt, clock.now() + stop.laterMs);
+      if (clock.now() >= Math.min(stopAt, changedAt + patienceMs) || witness.hasFailed()) interrupt.abort();
+    };
+    async function cli(): Promise<Printed> {
+      const { environment, printed } = aCliEnvironment({
+        directory,
+        home,
+        connections: witness.connect(),
+        interrupted,
+      });
+      const own = { clock: time.forUser(() => (witness.calls() > calls ? 0 : clock.now() - changedAt)) };
+      const line = [...args, ...unattended(command, args, stop !== 'hand-off'), ...store().optionsFor(command, args)];
+      return { code: await runCli(line, { ...environment, ...own, openStore: openQuickStore }), ...printed };
+    }
+    return time.during(store().perform?.(command, args, { stop, repeats, interrupted }) ?? cli(), watch);
+  }
+
+  async function keepTalosconfig(): Promise<void> {
+    const file = join(directory, 'talosconfig');
+    const text = existsSync(file) ? readFileSync(file, 'utf8') : undefined;
+    if (text !== undefined && !talosconfigs.includes(text)) talosconfigs.push(text);
+    // With the controller, the user took new credentials at the hand-off.
+    const { bundle, record } = (await (await remote?.open())?.readState().catch(() => undefined)) ?? {};
+    for (const ca of [bundle?.talos, record?.targets.talos]) {
+      if (ca === undefined || issuers.has(ca.certificate.fingerprint)) continue;
+      issuers.add(ca.certificate.fingerprint);
+      talosconfigs.push(await aTalosconfig(ca, clock.now(), { endpoints }));
+    }
+  }
+  const issuers = new Set([world.bundle.talos.certificate.fingerprint]);
+
+  async function run(line: string, options: RunOptions = {}): Promise<Result> {
+    const args = line.split(' ');
+    const command = commandOf(args, options.isOwn === true);
+    const views = command.name === 'cluster status' ? await store().views?.() : undefined;
+    const before = snapshot();
+    witness.ask((check) => check.started?.(command));
+    const { code, stdout, stderr = '' } = await execute(command, args, options);
+    const after = snapshot();
+    const names = before && after ? [...new Set([...before.keys(), ...after.keys()])] : [];
+    const changed = names.filter((name) => before?.get(name) !== after?.get(name));
+    const output = stderr + stdout;
+    story.push(`$ ichor ${line} => ${code}\n${output}`.replaceAll(home, '~'));
+    const result = { ...command, code, output, changed, views, stored: (await stored()).all };
+    await keepTalosconfig();
+    witness.ask((check) => check.finished?.(result));
+    witness.throwIfFailed();
+    return result;
+  }
+
+  /** Imports into the empty directory, with the newest talosconfig that works. */
+  async function importNodes(options: string): Promise<Result> {
+    const file = join(home, 'talosconfig');
+    let first: Result | undefined;
+    for (const talosconfig of talosconfigs.toReversed()) {
+      writeFileSync(file, talosconfig, { mode: 0o600 });
+      const tried = await run(`cluster import --dir ${directory} --talosconfig ${file}${options}`);
+      if (tried.code === 0) return tried;
+      first ??= tried;
+    }
+    return first as Result;
+  }
+
+  async function leaveController(): Promise<void> {
+    await remote?.[Symbol.asyncDispose]();
+    remote = undefined;
+  }
+
+  /** Ichor refuses to register a cluster in mid-rotation. The journey then continues in the directory. */
+  async function register(): Promise<void> {
+    const { controllerStore } = await import('./controller/store.ts');
+    remote = await controllerStore(witness, home);
+    const args = ['cluster', 'register', 'prod', '--dir', directory];
+    const { code, stderr } = await execute(commandOf(args, true), args, {});
+    story.push(`$ ichor cluster register => ${code}\n${stderr}`);
+    if (code !== 0) await leaveController();
+  }
+
+  return {
+    run,
+    stored,
+    store,
+    /** The JSON output of a command that only reads, if it succeeds. */
+    async json<T>(line: string): Promise<T | undefined> {
+      const args = [...line.split(' '), '-o', 'json'];
+      const { code, stdout } = await execute(commandOf(args, false), args, {});
+      return code === 0 ? JSON.parse(stdout) : undefined;
+    },
+    /** Replaces the store with a fresh import. If the import fails, the store stays. */
+    async importAgain(options = ''): Promise<Result> {
+      const [restore, previous] = [local.copy(), remote];
+      remote = undefined;
+      local.empty();
+      const result = await importNodes(options).finally(() => (remote = previous));
+      if (result.code !== 0) restore();
+      else if (kind === 'controller') await leaveController().then(register);
+      return result;
+    },
+    [Symbol.asyncDispose]: leaveController,
+  };
+}

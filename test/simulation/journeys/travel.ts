@@ -1,0 +1,65 @@
+import { secretsInBundle } from '../../../internal/engine/leaks/held.ts';
+import type { HeldSecret } from '../../../internal/rotation/leaks.ts';
+import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { aFolder } from '../../builders/cli.ts';
+import { has } from './checks/facts.ts';
+import { createCluster, OWN_BUNDLES } from './cluster.ts';
+import type { Journey, Step } from './journey.ts';
+import { takeSteps } from './steps.ts';
+import { createWitness, Violation } from './witness.ts';
+
+export interface Outcome {
+  /** The first check that failed. */
+  readonly violation?: Violation | undefined;
+  /** For each target, whether its last secret is the first one, from a bundle of the user's, or generated. */
+  readonly ending?: string;
+  /** Every step, command and output. */
+  readonly story: readonly string[];
+}
+
+export async function travel(journey: Journey): Promise<Outcome> {
+  const outcome = await travelOnce(journey);
+  if (journey.store === undefined || outcome.violation !== undefined || journey.steps.some(dependsOnStore))
+    return outcome;
+  const other = await travelOnce({ ...journey, store: undefined });
+  if (other.violation !== undefined || other.ending === outcome.ending) return outcome;
+  const message = `the controller ends with ${outcome.ending}; a directory ends with ${other.ending}`;
+  return { ...outcome, violation: new Violation('stores-end-alike', message) };
+}
+
+/** The stores stop at different moments and keep different things in a backup, so such journeys may end differently. */
+function dependsOnStore(step: Step): boolean {
+  return ('stop' in step && step.stop !== undefined) || /^(schedule|restore-store)$/.test(step.do);
+}
+
+async function travelOnce(journey: Journey): Promise<Outcome> {
+  using home = aFolder();
+  const witness = createWitness(await createCluster(journey.seed, journey.cluster));
+  try {
+    const secrets = await takeSteps(journey, witness, home.path);
+    return { story: witness.story, ending: originsOf(secrets, witness.world.bundle) };
+  } catch (error) {
+    const violation = error instanceof Violation ? error : new Violation('journey-runs', (error as Error).stack ?? '');
+    return { violation, story: witness.story };
+  }
+}
+
+function originsOf(secrets: readonly HeldSecret[], first: SecretsBundle): string {
+  const known = Object.entries({ ...OWN_BUNDLES, first });
+  const originOf = (secret: HeldSecret): string =>
+    known.find(([, bundle]) => has(secretsInBundle(bundle), secret))?.[0] ?? 'generated';
+  return [...new Set(secrets.map((secret) => `${secret.target}=${originOf(secret)}`))].join(' ');
+}
+
+/** A failure as text, with the last `lines` lines of each output. */
+export function reportOf(journey: Journey, { violation, story }: Outcome, lines = 8): string {
+  const shortened = story.map((entry) => {
+    const [head, ...output] = entry.trimEnd().split('\n');
+    return [head, ...output.slice(Math.max(0, output.length - lines)).map((line) => `    ${line}`)].join('\n');
+  });
+  return [
+    ...shortened,
+    `seed ${journey.seed}: ${violation === undefined ? 'passed' : `${violation.check}: ${violation.message}`}`,
+    `npm run search -- --journey '${JSON.stringify(journey)}'`,
+  ].join('\n');
+}
