@@ -33,7 +33,13 @@ export function journeyOf(seed: number, store?: Journey['store']): Journey {
   }
   // A schedule generates secrets, so it does not mix with a bundle of the user's.
   if (random.chance(0.1) && steps.every((step) => !('to' in step && step.to))) steps.unshift({ do: 'schedule' });
-  return { seed, store, cluster, steps, isFrugal: random.chance(0.5) };
+  const isFrugal = random.chance(0.5);
+  // A command that was stopped says to run it again, and many users do that first.
+  if (isUseful('repeat', steps) && random.chance(0.5)) steps.push({ do: 'repeat' });
+  // A worker that only loses its network comes back with its Talos API, and one that boots may not.
+  const isCut = random.chance(0.5);
+  const drawn = steps.map((step): Step => (isCut && step.do === 'power-off' ? { ...step, do: 'cut-off' } : step));
+  return { seed, store, cluster, steps: drawn, isFrugal };
 }
 
 /** Whether a step is likely to do something after these. The guess only steers the draw: any step is valid at any time. */

@@ -31,6 +31,8 @@ export interface Rotation extends Request {
   readonly stop?: Stop | undefined;
 }
 
+export type NodeEvent = 'power-off' | 'cut-off' | 'lose-node' | 'replace-node' | 'revert-node' | 'edit-config';
+
 export type Step =
   | ({ readonly do: 'rotate' } & Rotation)
   /** The secrets leak, and the user responds. `fillsList`: the cluster's list of leaked secrets is nearly full. */
@@ -42,7 +44,7 @@ export type Step =
   /** The store goes back to what it was this many commands ago. */
   | { readonly do: 'restore-store'; readonly back: number }
   | { readonly do: 'lose-store'; readonly importsExport?: boolean | undefined }
-  | { readonly do: 'power-off' | 'lose-node' | 'replace-node' | 'revert-node' | 'edit-config'; readonly node: string };
+  | { readonly do: NodeEvent; readonly node: string };
 
 /** A cluster, and what happens to it before its owner follows Ichor's advice to the end. */
 export interface Journey {

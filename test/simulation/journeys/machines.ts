@@ -1,16 +1,16 @@
-import { isSameKey, storageKeysOf } from '../../../internal/simulator/encryption.ts';
 import {
   beginReboot,
   editConfiguration,
   powerOff,
   powerOn,
   type SimMachine,
+  setCutOff,
   storeConfiguration,
-  storedObjects,
 } from '../../../internal/simulator/index.ts';
 import { loseNode } from '../../../internal/simulator/topology.ts';
 import { createHands, type Terminal as RemedyTerminal } from '../harness/operator/hands.ts';
 import { membersOf } from './checks/facts.ts';
+import type { NodeEvent } from './journey.ts';
 import type { Witness } from './witness.ts';
 
 export type Machines = ReturnType<typeof createMachines>;
@@ -24,7 +24,7 @@ export function createMachines(
   const hands = createHands(world, ichor);
   let tokens = 0;
 
-  const isOff = (machine: SimMachine): boolean => !machine.isUp && !world.lost.has(machine);
+  const isOff = (machine: SimMachine): boolean => (!machine.isUp || machine.isCutOff) && !world.lost.has(machine);
 
   async function replace(machine: SimMachine): Promise<boolean> {
     const isReplaced = await hands({
@@ -42,10 +42,6 @@ export function createMachines(
     powerOff(world, machine, undefined);
     await sleep(60_000);
     const config = await ichor.configFor(machine, await ichor.joinArgs());
-    const unreadable = storedObjects(world).find(
-      ({ key }) => !storageKeysOf(config).some((each) => isSameKey(each, key)),
-    );
-    if (unreadable !== undefined) story.push(`the new config cannot read ${unreadable.name}`);
     storeConfiguration(world, machine, config, { staged: true });
     await sleep(1_000);
     powerOn(world, machine);
@@ -54,12 +50,14 @@ export function createMachines(
 
   return {
     hands,
-    offWorkers: (): string[] => world.machines().flatMap((each) => (!each.plane && !each.isUp ? [each.name] : [])),
+    offWorkers: (): string[] =>
+      world.machines().flatMap((each) => (!each.plane && (!each.isUp || each.isCutOff) ? [each.name] : [])),
 
-    async happen(what: 'power-off' | 'lose-node' | 'replace-node' | 'revert-node' | 'edit-config', name: string) {
+    async happen(what: NodeEvent, name: string) {
       const machine = world.find(name);
-      if (machine === undefined || !machine.isUp) return;
+      if (machine === undefined || !machine.isUp || machine.isCutOff) return;
       if (what === 'power-off') powerOff(world, machine, undefined);
+      else if (what === 'cut-off') setCutOff(world, machine, true);
       else if (what === 'edit-config') editConfiguration(world, machine);
       else if (what === 'revert-node') storeConfiguration(world, machine, machine.born, { staged: false });
       else if (machine.plane !== undefined && world.planes().length === 1) await rebuild(machine);
@@ -71,7 +69,7 @@ export function createMachines(
     /** The owner replaces the Talos token with talosctl, on every node that is up. */
     async changeToken(): Promise<void> {
       tokens += 1;
-      for (const machine of membersOf(world).filter(({ isUp }) => isUp)) {
+      for (const machine of membersOf(world).filter((each) => !isOff(each))) {
         const config = machine.config.replace(
           /(?<=^machine:$[\s\S]*?^ +token: )\S+/m,
           `hand0${tokens}.0123456789abcdef`,
@@ -83,13 +81,18 @@ export function createMachines(
 
     async powerOn(): Promise<void> {
       const off = world.machines().filter(isOff);
-      for (const machine of off) powerOn(world, machine);
+      for (const machine of off) {
+        setCutOff(world, machine, false);
+        powerOn(world, machine);
+      }
       if (off.length > 0) await sleep(120_000);
     },
 
-    /** Replaces the machines that are lost. Returns false if there are none. */
+    /** Replaces the machines that are lost, and the workers without a Talos API. Returns false if there are none. */
     async replaceLost(): Promise<boolean> {
-      const lost = world.machines().filter((each) => world.lost.has(each));
+      const lost = world
+        .machines()
+        .filter((each) => world.lost.has(each) || (!each.plane && each.apid.state !== 'serving'));
       for (const machine of lost) await replace(machine);
       return lost.length > 0;
     },

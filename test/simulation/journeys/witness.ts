@@ -80,8 +80,8 @@ export function createWitness(world: World<Mint>) {
     connect,
     ask,
     applies: () => applies,
-    /** How many calls have changed something. */
-    calls: () => faults.calls.length,
+    /** How many calls have changed something, apart from Ichor's own Leases and Events. */
+    calls: () => faults.calls.filter((name) => !/\/(leases|events)\b/.test(name)).length,
     hasFailed: () => first !== undefined,
     throwIfFailed(): void {
       if (first !== undefined) throw first;

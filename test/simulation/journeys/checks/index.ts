@@ -1,6 +1,7 @@
 import { dryRunAgrees, noCrash, noSecretInOutput, refusalChangesNothing, refusalIsTrue } from './commands.ts';
 import type { Check, Facts } from './facts.ts';
 import {
+  appliesEnd,
   dataStaysReadable,
   excludedGetNothing,
   oldSecretsStayGone,
@@ -18,6 +19,7 @@ export const CHECKS: readonly ((facts: Facts) => Check)[] = [
   oldSecretsStayGone,
   excludedGetNothing,
   ownersConfigSurvives,
+  appliesEnd,
   rebootKeepsQuorum,
   noCrash,
   noSecretInOutput,

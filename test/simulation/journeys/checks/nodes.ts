@@ -128,6 +128,22 @@ export function ownersConfigSurvives({ world }: Facts): Check {
   };
 }
 
+const MOST_REPEATS = 4;
+
+/** Nothing changes a node behind the back of a running command, so it has no reason to send one config again and again. */
+export function appliesEnd(): Check {
+  const counts = new Map<string, number>();
+  return {
+    name: 'applies-end',
+    started: () => void counts.clear(),
+    sent({ name }, config) {
+      const count = (counts.get(name + config) ?? 0) + 1;
+      counts.set(name + config, count);
+      return count > MOST_REPEATS ? `${name} is sent the same config ${count} times` : undefined;
+    },
+  };
+}
+
 export function rebootKeepsQuorum({ world }: Facts): Check {
   return {
     name: 'reboot-keeps-quorum',
