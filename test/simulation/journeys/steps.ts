@@ -26,7 +26,8 @@ export async function takeSteps(journey: Journey, witness: Witness, home: string
       const [from, to] = [join(home, 'usual.yaml'), join(home, 'join.yaml')];
       writeFileSync(from, usual);
       rmSync(to, { force: true });
-      const { code } = await terminal.run(`operation join-config --from ${from} --to ${to}`);
+      const { code, output } = await terminal.run(`operation join-config --from ${from} --to ${to}`);
+      if (code !== 0 && output.includes('needs no change')) return usual;
       if (code !== 0) throw new Violation('new-node-gets-config', `Ichor has no config for a new ${machine.name}`);
       return readFileSync(to, 'utf8');
     },

@@ -1,4 +1,4 @@
-import { type Check, type Facts, hasStarted, isRefusal, isRotation, named, type Result } from './facts.ts';
+import { type Check, type Facts, hasStarted, isRefusal, isRotation, type Result } from './facts.ts';
 
 export function noCrash(): Check {
   return {
@@ -27,7 +27,7 @@ export function refusalIsTrue({ leaked }: Facts): Check {
       if (given === undefined || !isRefusal(result) || given.some(({ fingerprint }) => leaked.has(fingerprint)))
         return undefined;
       const claim = /^.*\.yaml: .*(has leaked|in the leaked bundle).*$/m.exec(output)?.[0];
-      return claim && `no secret of the user's bundle has leaked (${named(given)}), but Ichor says: ${claim.trim()}`;
+      return claim && `no secret of the user's bundle has leaked, but Ichor says: ${claim.trim()}`;
     },
   };
 }

@@ -35,8 +35,8 @@ export function successIsTrue({ world, leaked }: Facts): Check {
       const { code, output, targets, given, isCompromised, stored } = result;
       if (!isRotation(result) || code !== 0) return undefined;
       const isWrong = (secret: HeldSecret): boolean => {
-        if (given !== undefined) return !has(given, secret);
         if (isCompromised && leaked.has(secret.fingerprint) && !LEAKED_AGAIN.test(output)) return true;
+        if (given !== undefined) return !has(given, secret);
         return !has(stored, secret) || (hasStarted(result) && has(before, secret));
       };
       const summary = output.slice(Math.max(0, output.search(/^rotated /m)));
