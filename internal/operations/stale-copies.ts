@@ -143,6 +143,11 @@ function sourceCopy({ kind, path, resource }: Origin, directory: string): StaleC
       'Do not apply until the state has the new bundle: talos_machine would restore the old configs. Export it and follow the printed steps:';
     return { what, refresh, ...exported('terraform') };
   }
+  if (kind === 'pulumi') {
+    const refresh =
+      'Do not run pulumi up until the stack has the new bundle: it would restore the old configs. Replace its talos.machine.Secrets resource by importing this export:';
+    return { what: `The Pulumi stack (${resource ?? path ?? 'machineSecrets'})`, refresh, ...exported('talosctl') };
+  }
   if (kind === 'cluster-api') {
     const refresh = 'Export the Secrets and follow the printed steps:';
     return { what: `The Cluster API Secret ${resource ?? 'CLUSTER-talos'}`, refresh, ...exported('cluster-api') };

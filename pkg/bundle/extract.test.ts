@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { parse, stringify } from 'yaml';
 import { aBundleDocument, aNewCa, bundleFixture } from '../../test/builders/bundle.ts';
 import { aMachineConfig, someMaterial } from '../../test/builders/machine-config.ts';
-import { aTerraformState } from '../../test/builders/terraform.ts';
+import { aTerraformState, pulumiSecrets } from '../../test/builders/terraform.ts';
 import { Secret } from '../pki/index.ts';
 import { encodeText } from '../yaml/index.ts';
 import { type ExtractOptions, extractBundle } from './extract.ts';
@@ -14,7 +15,76 @@ async function extract(text: string, options: Partial<ExtractOptions> = {}) {
   return { text: Buffer.from(await document.write()).toString(), ...source };
 }
 
+const SIGNATURE = '4dabf18193072939515e22adb298388d';
+
+function aStack(machineSecrets: object): string {
+  const type = 'talos:machine/secrets:Secrets';
+  const resources = [{ urn: `urn:pulumi:prod::home::${type}::secrets`, type, outputs: { machineSecrets } }];
+  return JSON.stringify({ version: 3, deployment: { resources } });
+}
+
+function aResource(node: string, spec: unknown, id = 'v1alpha1'): object {
+  return { node, metadata: { namespace: 'config', type: 'MachineConfigs.config.talos.dev', id }, spec };
+}
+
+async function aConfig(name: string, options: Partial<Parameters<typeof aMachineConfig>[0]> = {}): Promise<string> {
+  const config = aMachineConfig({ material: await someMaterial(name), ...options });
+  return config.replaceAll('c2VjcmV0', btoa('s'.repeat(32)));
+}
+
+describe('the output of talosctl get machineconfig', () => {
+  it.each([
+    ['YAML', (resources: object[]) => resources.map((each) => stringify(each)).join('---\n')],
+    ['JSON', (resources: object[]) => resources.map((each) => JSON.stringify(each, undefined, 4)).join('\n')],
+    ['a JSON list', (resources: object[]) => JSON.stringify(resources)],
+  ])('gives the active config of the control planes, in %s', async (_form, print) => {
+    const active = await aConfig('key2', { shape: 'typed' });
+    const resources = [
+      aResource('w1', await aConfig('key2', { role: 'worker' })),
+      aResource('cp1', await aConfig('key3'), 'persistent'),
+      aResource('cp1', active),
+      aResource('cp2', active),
+    ];
+
+    expect(await extract(print(resources))).toEqual({ ...(await extract(active)), resource: 'cp1' });
+  });
+
+  it('may hold the config as a mapping', async () => {
+    const [config = ''] = (await aConfig('key2')).split('\n---');
+
+    const { text } = await extract(stringify(aResource('cp1', parse(config))));
+
+    expect(text).toBe((await extract(config)).text);
+  });
+
+  it('is refused if it has only a worker, or control planes that differ', async () => {
+    const worker = stringify(aResource('w1', await aConfig('key2', { role: 'worker' })));
+    const planes = [aResource('cp1', await aConfig('key2')), aResource('cp2', await aConfig('key3'))];
+
+    await expect(extract(worker)).rejects.toThrow('input (spec of w1): machine.type: is not controlplane');
+    await expect(extract(JSON.stringify(planes))).rejects.toThrow('holds 2 different bundles (cp1, cp2)');
+  });
+});
+
 describe('extractBundle', () => {
+  it.each([
+    ['one output', JSON.stringify(pulumiSecrets(prod))],
+    ['all outputs', JSON.stringify({ name: 'prod', secrets: pulumiSecrets(prod) })],
+    ['YAML', stringify(pulumiSecrets(prod))],
+    ['an export', aStack({ [SIGNATURE]: 'secret', plaintext: JSON.stringify(pulumiSecrets(prod)) })],
+  ])('reads the machineSecrets of Pulumi from %s', async (_form, text) => {
+    expect(await extract(text)).toMatchObject({ text: prod, kind: 'pulumi' });
+  });
+
+  it('gives a bundle without an identity the one that its config gets, unless it is to be rotated to', async () => {
+    const config = (await aConfig('key2')).replaceAll(/^ +(id|secret): .*\n/gm, '');
+    const { text } = await extract(config);
+    const emptied = text.replaceAll(/^( +(?:id|secret)): .*/gm, '$1: ""');
+
+    expect((await extract(emptied)).text).toBe(text);
+    await expect(extract(emptied, { successorOf: (await aBundleDocument()).bundle })).rejects.toThrow('cluster.id');
+  });
+
   it('takes only the bundle from a Terraform state, exactly as talosctl writes it', async () => {
     const resource = 'module.talos.talos_machine_secrets.this["prod"]';
 
@@ -66,6 +136,12 @@ describe('extractBundle', () => {
     ['without a talos_machine_secrets resource', '{"version": 4, "resources": []}'],
     ['not valid JSON', '{"resources": [{"type": "talos_machine_secrets",}]}'],
     ['use the Secret CLUSTER-talos', 'kind: Secret\ndata: {tls.crt: AAAA}'],
+    ['--show-secrets', '{"machineSecrets": "[secret]"}'],
+    ['--show-secrets', '[secret]\n'],
+    ['--show-secrets', JSON.stringify(pulumiSecrets(prod)).replace(/"key":"[^"]+"/, '"key":"[secret]"')],
+    ['--show-secrets', aStack({ [SIGNATURE]: 'secret', ciphertext: 'v1:AAAA' })],
+    ['without a talos.machine.Secrets resource', '{"deployment": {"resources": []}}'],
+    ['is the output of talosctl get', 'node: cp1\nmetadata: {type: Members.cluster.talos.dev}\nspec: {}'],
     ['is a talm node file', '# talm: nodes=["cp1"]\nmachine: {type: controlplane}'],
     ['talm init --decrypt', 'certs:\n  os:\n    key: ENC[AGE,data:AAAA]'],
     ['is a template reference', 'cluster:\n  id: {{ op://talos/id }}'],

@@ -1,22 +1,26 @@
-import type { Certificate } from '../pki/index.ts';
+import { type Certificate, Secret } from '../pki/index.ts';
 import { fieldAt, listAt, parseDocuments, plainValue, stringAt, YamlError } from '../yaml/index.ts';
 import type { SecretsBundle } from './bundle.ts';
 import { differingTargets, secretsFingerprint } from './difference.ts';
 import { type BundleDocument, documentOf } from './document.ts';
 import { BundleError } from './error.ts';
 import { bundlePartsOf } from './from-config.ts';
+import { locateBundle } from './locate.ts';
 import { type OpenBundleOptions, openFile } from './open-file.ts';
 import { bundleFromParts } from './parts.ts';
-import { decodeFile } from './source.ts';
+import { isMaskedOutput, SHOW_SECRETS, secretsInStack } from './pulumi.ts';
+import { lacksIdentity, readBundle } from './read.ts';
+import { type SavedConfig, savedConfigs, separateObjects } from './saved-config.ts';
+import { decodeFile, parseSource } from './source.ts';
 import { parseStateJson, type StateSecrets, secretsInState } from './terraform.ts';
 
 /** The kinds of file that a bundle can be extracted from. */
-export const SOURCE_KINDS = ['bundle', 'terraform', 'cluster-api', 'machine-config'] as const;
+export const SOURCE_KINDS = ['bundle', 'terraform', 'cluster-api', 'machine-config', 'pulumi'] as const;
 
 /** What a bundle was extracted from. */
 export interface BundleSource {
   readonly kind: (typeof SOURCE_KINDS)[number];
-  /** The Terraform resource address, or the name of the Cluster API Secret. */
+  /** The name of the Terraform or Pulumi resource, of the Cluster API Secret, or of the node whose config was saved. */
   readonly resource?: string | undefined;
 }
 
@@ -32,28 +36,37 @@ export interface ExtractOptions extends OpenBundleOptions {
   readonly resource?: string | undefined;
 }
 
-type Candidate = BundleSource & { readonly bundle: SecretsBundle; readonly isInUse?: boolean | undefined };
+/** The result of {@link extractBundle}. */
+export interface Extracted {
+  readonly document: BundleDocument;
+  readonly source: BundleSource;
+  /** The machine config that the bundle came from. It may hold keys that a bundle has no field for. */
+  readonly config?: Secret<'machine-config'> | undefined;
+}
+
+interface Candidate extends BundleSource, Pick<Extracted, 'config'> {
+  readonly bundle: SecretsBundle;
+  readonly isInUse?: boolean | undefined;
+}
 
 const MAX_CLUSTERS = 200;
 
 /**
- * Reads a bundle from any file that holds one: a bundle, a Terraform state, a Cluster API Secret or a control plane
- * config. A bundle keeps its bytes. From the others only the bundle is taken, in the talosctl layout, and it stays
- * encrypted for the same recipients.
+ * Reads a bundle from any file that holds one: a bundle, a Terraform state, a Pulumi stack, a Cluster API Secret, a
+ * control plane config or the output of `talosctl get machineconfig`. A bundle keeps its bytes. From the others only the
+ * bundle is taken, in the talosctl layout, and it stays encrypted for the same recipients.
  */
-export async function extractBundle(
-  bytes: Uint8Array,
-  options: ExtractOptions,
-): Promise<{ readonly document: BundleDocument; readonly source: BundleSource }> {
+export async function extractBundle(bytes: Uint8Array, options: ExtractOptions): Promise<Extracted> {
   const { path, trust = [], successorOf, resource } = options;
   const { plain, protection } = await openFile(bytes, options);
-  const all = candidatesIn(decodeFile(plain, path), path);
+  const all = candidatesIn(decodeFile(plain, path), options);
   const candidates = resource === undefined ? all : named(all, resource, path);
   if (candidates.length === 0) {
     return { document: documentOf({ path, plain, protection, original: bytes }), source: { kind: 'bundle' } };
   }
   const {
     bundle,
+    config,
     isInUse: _isInUse,
     ...source
   } = successorOf ? successor(candidates, successorOf, options) : choose(candidates, trust, path);
@@ -63,30 +76,34 @@ export async function extractBundle(
     protection: protection && { ...protection, reseal: protection.sealYaml },
     original: undefined,
   });
-  return { document, source };
+  return { document, source, ...(config && { config }) };
 }
 
-function candidatesIn(text: string, path: string): Candidate[] {
+function candidatesIn(text: string, options: ExtractOptions): Candidate[] {
+  const { path } = options;
   const json = parseStateJson(text, path);
   const secrets = secretsInState(json);
-  if (secrets.length > 0) return fromState(secrets, path);
+  if (secrets.length > 0) return fromState('terraform', secrets, path);
+  const stack = secretsInStack(json, path);
+  if (stack.length > 0) return fromState('pulumi', stack, path);
   const unusable = whyUnusable(text, json);
   if (unusable !== undefined) throw new BundleError('unsupported', { path }, unusable);
   const documents = json === undefined ? manifestsIn(text) : [json];
-  if (documents.some((document) => fieldAt(document, 'machine') !== undefined)) {
-    return [{ kind: 'machine-config', bundle: bundlePartsOf(text, path) }];
-  }
+  const saved = savedConfigs(documents.flat());
+  if (saved.length > 0) return fromSavedConfigs(saved, path);
+  if (documents.some((document) => fieldAt(document, 'machine') !== undefined)) return [fromConfig(text, path)];
   const objects = documents.flatMap((document) => [document, ...listAt(document, 'items')]);
-  return fromSecrets(
+  const fromClusterApi = fromSecrets(
     objects.filter((object) => stringAt(object, 'kind') === 'Secret'),
     path,
   );
+  return fromClusterApi.length > 0 ? fromClusterApi : fromOtherBundle(text, options);
 }
 
 function manifestsIn(text: string): unknown[] {
-  if (!/\b(machine|kind)["']?:/.test(text)) return [];
+  if (!/\b(machine|kind|spec)["']?:/.test(text)) return [];
   try {
-    return parseDocuments(text, 'failsafe').map(plainValue);
+    return parseDocuments(separateObjects(text), 'failsafe').map(plainValue);
   } catch (error) {
     // The bundle reader reports it, and also recognises masked values and templates.
     if (error instanceof YamlError) return [];
@@ -95,6 +112,10 @@ function manifestsIn(text: string): unknown[] {
 }
 
 function whyUnusable(text: string, json: unknown): string | undefined {
+  if (isMaskedOutput(text)) return SHOW_SECRETS;
+  if (fieldAt(json, 'deployment') !== undefined) {
+    return 'is a Pulumi stack without a talos.machine.Secrets resource. Check the stack';
+  }
   if (fieldAt(json, 'encrypted_data') !== undefined) {
     return 'is an encrypted OpenTofu state. Pipe the output of tofu state pull to ichor cluster import with --secrets -';
   }
@@ -108,14 +129,42 @@ function whyUnusable(text: string, json: unknown): string | undefined {
   return undefined;
 }
 
-function fromState(secrets: readonly StateSecrets[], path: string): Candidate[] {
+function fromState(kind: 'terraform' | 'pulumi', secrets: readonly StateSecrets[], path: string): Candidate[] {
   const distinct = new Map(secrets.map((each) => [JSON.stringify(each.value), each]));
   return limited([...distinct], path).map(([text, { resource, isInUse }]) => ({
-    kind: 'terraform',
+    kind,
     resource,
     isInUse,
-    bundle: bundleIn(Buffer.from(text), `${path} (${resource ?? 'machine_secrets'})`),
+    bundle: bundleIn(
+      Buffer.from(text ?? ''),
+      `${path} (${resource ?? (kind === 'pulumi' ? 'machineSecrets' : 'machine_secrets')})`,
+    ),
   }));
+}
+
+function fromConfig(config: string, path: string): Candidate {
+  return { kind: 'machine-config', bundle: bundlePartsOf(config, path), config: Secret.of('machine-config', config) };
+}
+
+/** Workers hold no bundle, so they are skipped if there is a control plane. */
+function fromSavedConfigs(saved: readonly SavedConfig[], path: string): Candidate[] {
+  const isWorker = ({ config }: SavedConfig): boolean =>
+    manifestsIn(config).some((document) => stringAt(document, 'machine', 'type') === 'worker');
+  const planes = limited(saved, path).filter((each) => !isWorker(each));
+  const found = (planes.length > 0 ? planes : saved).map(({ node, config }) => ({
+    ...fromConfig(config, `${path} (spec${node === undefined ? '' : ` of ${node}`})`),
+    resource: node,
+  }));
+  return [...Map.groupBy(found, ({ bundle }) => secretsFingerprint(bundle)).values()].flatMap((same) => same[0] ?? []);
+}
+
+/** A bundle that must be written again: one in Pulumi's names, or one that lacks a cluster identity. */
+function fromOtherBundle(text: string, { path, successorOf }: ExtractOptions): Candidate[] {
+  const place = locateBundle(parseSource(text, path));
+  const isPulumi = place.layout.format === 'pulumi';
+  if (!isPulumi && !lacksIdentity(place)) return [];
+  // A rotation must end on the secrets that the user gave.
+  return [{ kind: isPulumi ? 'pulumi' : 'bundle', bundle: readBundle(place, { fillsIdentity: !successorOf }) }];
 }
 
 /** Cluster API's Talos bootstrap provider keeps the bundle under the key `bundle` of the Secret `CLUSTER-talos`. */

@@ -1,22 +1,24 @@
 import {
   type CertificateAndKey,
+  isIntermediate,
   parseCertificates,
   parsePrivateKey,
   parseServiceAccountKey,
   Secret,
 } from '../pki/index.ts';
 import { parseDocuments, plainValue } from '../yaml/index.ts';
+import { encryptionFieldsOf } from './encryption-keys.ts';
 import { BundleError } from './error.ts';
 import type { BundleParts } from './parts.ts';
+import { identityOr } from './placeholders.ts';
 import { readingYaml } from './source.ts';
 
 type Tree = Readonly<Record<string, unknown>>;
 
 /**
- * Takes every secret of a cluster out of the configuration of one of its control
- * planes, in the single-document shape, the typed documents of Talos 1.14 and 1.15, or a
- * mix of both. Only what the configuration signs with is taken, never what it
- * merely accepts.
+ * Takes the bundle out of a control plane's config, in the single-document shape, the typed documents of Talos 1.14 and
+ * 1.15, or a mix of both. It takes only what the config signs with, never what it merely accepts. A field that talosctl
+ * requires and the cluster does not use gets a placeholder.
  *
  * @param path what people call the configuration, for messages: `the configuration of cp1`
  * @param midRotation takes the CA that signs from a field that holds several
@@ -31,13 +33,19 @@ export function bundlePartsOf(config: string, path: string, { midRotation = fals
       'is not controlplane; only control planes hold the keys of the certificate authorities',
     );
   }
-  return {
-    clusterId: source.need('cluster.id', 'DiscoveryIdentityConfig.clusterID'),
-    clusterSecret: Secret.of('cluster-secret', source.need('cluster.secret', 'DiscoveryIdentityConfig.clusterSecret')),
+  const seed = {
     bootstrapToken: Secret.of('token', source.need('cluster.token')),
     trustdToken: Secret.of('token', source.need('machine.token')),
-    ...encryptionOf(source),
     talos: source.authority('machine.ca'),
+  };
+  return {
+    ...seed,
+    ...identityOr(
+      seed,
+      source.text('cluster.id') ?? source.text('DiscoveryIdentityConfig.clusterID'),
+      source.text('cluster.secret') ?? source.text('DiscoveryIdentityConfig.clusterSecret'),
+    ),
+    ...encryptionFieldsOf(source.root, seed),
     kubernetes: source.authority('cluster.ca', 'KubeAPIServerCAConfig.issuingCA'),
     etcd: source.authority('cluster.etcd.ca', 'EtcdCAConfig.issuingCA'),
     aggregator: source.authority('cluster.aggregatorCA', 'KubeAggregatorCAConfig.issuingCA'),
@@ -58,7 +66,7 @@ interface Source {
   need(...paths: readonly string[]): string;
   /** A base64 field of the old shape, decoded. */
   pem(path: string): string | undefined;
-  tree(path: string): Tree | undefined;
+  readonly root: Tree;
   /** Certificate and key at the first of the paths that is there: `crt` in base64, or `cert` as text. */
   authority(...paths: readonly string[]): CertificateAndKey;
 }
@@ -80,10 +88,7 @@ function createSource(config: string, file: string, midRotation = false): Source
   return {
     text,
     pem: decoded,
-    tree: (path) => {
-      const value = at(path);
-      return isTree(value) ? value : undefined;
-    },
+    root,
     need(...paths) {
       const found = paths.map(text).find((value) => value !== undefined);
       if (found === undefined) throw missing(paths);
@@ -95,7 +100,8 @@ function createSource(config: string, file: string, midRotation = false): Source
         const key = text(`${path}.cert`) === undefined ? decoded(`${path}.key`) : text(`${path}.key`);
         if (certificates === undefined || key === undefined) continue;
         const [certificate, another] = parseCertificates(certificates, `${file}: ${path}`);
-        if (certificate !== undefined && (another === undefined || midRotation))
+        const isChain = certificate && isIntermediate(certificate) && another?.subject === certificate.issuer;
+        if (certificate !== undefined && (another === undefined || midRotation || isChain))
           return { certificate, key: parsePrivateKey(Secret.of('private-key', key), `${file}: ${path}`) };
         throw new BundleError(
           'unsupported',
@@ -130,36 +136,6 @@ function readDocuments(config: string, path: string): Tree {
     else Object.assign(root, value);
   }
   return root;
-}
-
-/** The keys that encrypt Secrets in etcd, out of the old fields or the typed document. */
-function encryptionOf(source: Source): Pick<BundleParts, 'secretboxEncryptionSecret' | 'aescbcEncryptionSecret'> {
-  const typed = typedKeys(source);
-  const secretbox = source.text('cluster.secretboxEncryptionSecret') ?? typed.secretbox;
-  const aescbc = source.text('cluster.aescbcEncryptionSecret') ?? typed.aescbc;
-  return {
-    ...(secretbox === undefined ? {} : { secretboxEncryptionSecret: Secret.of('encryption-key', secretbox) }),
-    ...(aescbc === undefined ? {} : { aescbcEncryptionSecret: Secret.of('encryption-key', aescbc) }),
-  };
-}
-
-/** The first key of each provider: the one that writes, where that provider is the first. */
-function typedKeys(source: Source): { readonly secretbox?: string; readonly aescbc?: string } {
-  const config = source.tree('KubeEtcdEncryptionConfig.config');
-  const found: { secretbox?: string; aescbc?: string } = {};
-  for (const rule of listOf(config?.resources)) {
-    for (const provider of listOf(rule.providers)) {
-      for (const name of ['secretbox', 'aescbc'] as const) {
-        const [first] = isTree(provider[name]) ? listOf(provider[name].keys) : [];
-        if (typeof first?.secret === 'string') found[name] ??= first.secret;
-      }
-    }
-  }
-  return found;
-}
-
-function listOf(value: unknown): Tree[] {
-  return Array.isArray(value) ? value.filter(isTree) : [];
 }
 
 function isTree(value: unknown): value is Tree {

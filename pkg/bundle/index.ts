@@ -11,7 +11,7 @@ export { differingTargets, otherThan, secretFingerprints, secretsFingerprint } f
 export { type BundleDocument, openBundle } from './document.ts';
 export { type AgeCredentials, createEnvelope, type Envelope, isAgeEncrypted } from './envelope.ts';
 export { BundleError, type BundleErrorKind } from './error.ts';
-export { type BundleSource, extractBundle, SOURCE_KINDS } from './extract.ts';
+export { type BundleSource, type Extracted, extractBundle, SOURCE_KINDS } from './extract.ts';
 export { backupKey, bundleFingerprint, exportFingerprint } from './fingerprint.ts';
 export { bundlePartsOf } from './from-config.ts';
 export {

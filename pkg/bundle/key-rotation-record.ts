@@ -33,15 +33,20 @@ export interface KeyRotationRecord {
   readonly replaces: Readonly<Partial<Record<KeyTarget, Fingerprint>>>;
   /** The encryption configs that the nodes pass through, old keys included. The engine defines the format. */
   readonly plan?: Secret<'encryption-plan'>;
+  /** The control planes accepted the new service-account key before the rotation started. An abort leaves it there. */
+  readonly signerWasAccepted?: true;
 }
 
 const KEY_TARGETS: readonly KeyTarget[] = ['etcd-encryption', 'service-account'];
+
+/** What the first encryption key of a bundle replaces. */
+const NO_KEY = '0'.repeat(64) as Fingerprint;
 
 const FRAME: RecordFrame = {
   about: 'Written by Ichor: the new keys of a rotation under way.',
   entries: {
     'etcd-encryption': ['provider', 'name', 'secret', 'replaces', 'plan'],
-    'service-account': ['key', 'replaces'],
+    'service-account': ['key', 'replaces', 'wasAccepted'],
   },
 };
 
@@ -52,13 +57,12 @@ const FRAME: RecordFrame = {
 export function createKeyRotationRecord(
   bundle: SecretsBundle,
   targets: KeyRotationRecord['targets'],
-  options: Pick<KeyRotationRecord, 'operation' | 'plan'> = {},
+  options: Pick<KeyRotationRecord, 'operation' | 'plan' | 'signerWasAccepted'> = {},
 ): KeyRotationRecord {
   const path = 'keyrotation.yaml';
   const replaces: Partial<Record<KeyTarget, Fingerprint>> = {};
-  const [writing] = encryptionSecretsOf(bundle);
-  if (targets['etcd-encryption'] !== undefined && writing !== undefined)
-    replaces['etcd-encryption'] = secretFingerprint(writing);
+  const [writing = NO_KEY] = heldBy(bundle, 'etcd-encryption');
+  if (targets['etcd-encryption'] !== undefined) replaces['etcd-encryption'] = writing;
   if (targets['service-account'] !== undefined) replaces['service-account'] = bundle.serviceAccount.fingerprint;
   const record: KeyRotationRecord = { version: RECORD_VERSION, ...options, targets, replaces };
   if (Object.keys(replaces).length === 0) throw new BundleError('missing', { path }, 'names nothing to replace');
@@ -81,7 +85,14 @@ export function writeKeyRotationRecord(record: KeyRotationRecord): string {
   }
   if (serviceAccount !== undefined) {
     const replaces = replacedBy(record, 'service-account');
-    entries.push(['service-account', { key: encodePem(serviceAccount.privateKey.expose()), replaces }]);
+    entries.push([
+      'service-account',
+      {
+        key: encodePem(serviceAccount.privateKey.expose()),
+        replaces,
+        ...(record.signerWasAccepted && { wasAccepted: 'true' }),
+      },
+    ]);
   }
   return writeRecordFile(FRAME, { operation: record.operation, checksumLines: checksumLines(record) }, entries);
 }
@@ -102,6 +113,7 @@ export function parseKeyRotationRecord(text: string, where: string, bundle: Secr
     ...(operation === undefined ? {} : { operation }),
     targets,
     replaces,
+    ...(file.entries.get('service-account')?.has('wasAccepted') && { signerWasAccepted: true }),
     ...(file.entries.get('etcd-encryption')?.has('plan') && {
       plan: Secret.of('encryption-plan', pemField(file, 'etcd-encryption', 'plan').pem),
     }),
@@ -155,7 +167,8 @@ function fingerprintOfNew(record: KeyRotationRecord, target: KeyTarget): Fingerp
 
 function heldBy(bundle: SecretsBundle, target: KeyTarget): Fingerprint[] {
   if (target === 'service-account') return [bundle.serviceAccount.fingerprint];
-  return encryptionSecretsOf(bundle).map(secretFingerprint);
+  const held = encryptionSecretsOf(bundle).map(secretFingerprint);
+  return held.length > 0 ? held : [NO_KEY];
 }
 
 function encryptionSecretsOf(bundle: SecretsBundle): Secret<'encryption-key'>[] {
@@ -171,10 +184,11 @@ function replacedBy(record: KeyRotationRecord, target: KeyTarget): Fingerprint {
 function checksumLines(record: KeyRotationRecord): string[] {
   const key = record.targets['etcd-encryption'];
   const plan = record.plan === undefined ? '' : ` ${createHash('sha256').update(record.plan.expose()).digest('hex')}`;
+  const accepted = record.signerWasAccepted ? ' accepted' : '';
   return KEY_TARGETS.flatMap((target) => {
     const fresh = fingerprintOfNew(record, target);
     if (fresh === undefined) return [];
-    const identity = target === 'etcd-encryption' ? ` ${key?.provider} ${key?.name}${plan}` : '';
+    const identity = target === 'etcd-encryption' ? ` ${key?.provider} ${key?.name}${plan}` : accepted;
     return [`${target}${identity} ${fresh} ${replacedBy(record, target)}`];
   });
 }

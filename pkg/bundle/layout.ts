@@ -2,8 +2,8 @@ import type { YAMLMap } from 'yaml';
 import type { CaTarget } from '../pki/index.ts';
 import type { Source } from './source.ts';
 
-/** How a file names things: the layout of `talosctl gen secrets` (talhelper writes the same) or of Terraform. */
-export type BundleFormat = 'talosctl' | 'terraform';
+/** How a file names its fields. talhelper uses the names of `talosctl gen secrets`. */
+export type BundleFormat = 'talosctl' | 'terraform' | 'pulumi';
 
 /** The CAs of a bundle in the order in which `talosctl` writes them. */
 export const CAS_IN_FILE_ORDER: readonly CaTarget[] = ['etcd', 'kubernetes', 'kubernetes-aggregator', 'talos'];
@@ -62,6 +62,23 @@ export const TERRAFORM_LAYOUT: Layout = {
     'kubernetes-aggregator': {
       certificate: ['certs', 'k8s_aggregator', 'cert'],
       key: ['certs', 'k8s_aggregator', 'key'],
+    },
+  },
+};
+
+/** The `machineSecrets` of Pulumi's Talos provider, which has Terraform's names in camel case. */
+export const PULUMI_LAYOUT: Layout = {
+  ...TERRAFORM_LAYOUT,
+  format: 'pulumi',
+  bootstrapToken: ['secrets', 'bootstrapToken'],
+  secretbox: ['secrets', 'secretboxEncryptionSecret'],
+  aescbc: ['secrets', 'aescbcEncryptionSecret'],
+  serviceAccountKey: ['certs', 'k8sServiceaccount', 'key'],
+  cas: {
+    ...TERRAFORM_LAYOUT.cas,
+    'kubernetes-aggregator': {
+      certificate: ['certs', 'k8sAggregator', 'cert'],
+      key: ['certs', 'k8sAggregator', 'key'],
     },
   },
 };

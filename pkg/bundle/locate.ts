@@ -1,6 +1,6 @@
 import { isMap, isScalar, isSeq, type YAMLMap, type YAMLSeq } from 'yaml';
 import { BundleError } from './error.ts';
-import { type BundlePlace, TALOSCTL_LAYOUT, TERRAFORM_LAYOUT } from './layout.ts';
+import { type BundlePlace, type Layout, PULUMI_LAYOUT, TALOSCTL_LAYOUT, TERRAFORM_LAYOUT } from './layout.ts';
 import { mapAt, type Source } from './source.ts';
 
 /** How deep a bundle may stand in a Terraform document: a state has it at depth 6. */
@@ -13,10 +13,10 @@ const DEEPEST = 12;
 export function locateBundle(source: Source): BundlePlace {
   const { root, path } = source;
   refuseEncryptedValues(source);
-  if (mapAt(root, ['certs'])?.has('k8s_aggregator') !== true && looksLikeTalosctl(root)) {
+  if (providerLayout(root) === undefined && looksLikeTalosctl(root)) {
     return { source, map: root, layout: TALOSCTL_LAYOUT, prefix: '' };
   }
-  const found = [...terraformBundles(root, '', 0)];
+  const found = [...providerBundles(root, '', 0)];
   const [first, second] = found;
   if (first === undefined) throw new BundleError('malformed', { path, line: 1 }, describeStranger(root));
   if (second !== undefined) {
@@ -27,7 +27,7 @@ export function locateBundle(source: Source): BundlePlace {
       `a second bundle (the first is ${first.prefix.slice(0, -1)}); use ichor cluster import to extract one`,
     );
   }
-  return { source, map: first.map, layout: TERRAFORM_LAYOUT, prefix: first.prefix };
+  return { source, ...first };
 }
 
 function looksLikeTalosctl(root: YAMLMap): boolean {
@@ -46,13 +46,14 @@ function refuseEncryptedValues({ root, path }: Source): void {
   }
 }
 
-function* terraformBundles(
+function* providerBundles(
   node: YAMLMap | YAMLSeq,
   prefix: string,
   depth: number,
-): Generator<Pick<BundlePlace, 'map' | 'prefix'>> {
-  if (isMap(node) && isTerraformBundle(node)) {
-    yield { map: node, prefix };
+): Generator<Omit<BundlePlace, 'source'>> {
+  const layout = isMap(node) ? providerLayout(node) : undefined;
+  if (isMap(node) && layout !== undefined) {
+    yield { map: node, layout, prefix };
     return;
   }
   if (depth > DEEPEST) return;
@@ -60,17 +61,14 @@ function* terraformBundles(
     ? node.items.map((pair) => [String(isScalar(pair.key) ? pair.key.value : pair.key), pair.value] as const)
     : node.items.map((item, index) => [String(index), item] as const);
   for (const [name, child] of children) {
-    if (isMap(child) || isSeq(child)) yield* terraformBundles(child, `${prefix}${name}.`, depth + 1);
+    if (isMap(child) || isSeq(child)) yield* providerBundles(child, `${prefix}${name}.`, depth + 1);
   }
 }
 
-function isTerraformBundle(map: YAMLMap): boolean {
-  const certs = mapAt(map, ['certs']);
-  return (
-    certs !== undefined &&
-    isMap(certs.get('k8s_aggregator', true)) &&
-    isMap(certs.get('os', true)) &&
-    map.has('trustdinfo')
+/** Terraform and Pulumi differ from talosctl, and from each other, in the name of the aggregator CA. */
+function providerLayout(map: YAMLMap): Layout | undefined {
+  return [TERRAFORM_LAYOUT, PULUMI_LAYOUT].find(
+    ({ cas }) => mapAt(map, cas['kubernetes-aggregator'].key.slice(0, -1)) !== undefined,
   );
 }
 
@@ -78,6 +76,9 @@ function describeStranger(root: YAMLMap): string {
   const expected = 'expected the output of talosctl gen secrets, or Terraform machine_secrets';
   if (root.has('machine') || root.get('apiVersion') === 'v1alpha1') {
     return `is a machine configuration; ${expected}. Use ichor cluster import to extract the bundle`;
+  }
+  if (root.has('metadata') && root.has('spec') && root.has('node')) {
+    return `is the output of talosctl get; ${expected}. Use ichor cluster import to extract the bundle from a machineconfig resource`;
   }
   if (root.has('contexts')) return `is a talosconfig; ${expected}`;
   if (root.has('version') && root.has('checksum')) return `is a rotation record; ${expected}`;

@@ -3,35 +3,56 @@ import type { SecretsBundle } from './bundle.ts';
 import { BundleError } from './error.ts';
 import type { BundlePlace, FieldPath } from './layout.ts';
 import { readCa, readServiceAccountKey } from './material.ts';
-import { maskedValue, type Value } from './source.ts';
+import { identityOr } from './placeholders.ts';
+import { lineNear, maskedValue, type Value } from './source.ts';
 import { decodeBase64, optionalValue, requiredValue } from './values.ts';
 
 /** Kubernetes' bootstrap tokens: `abcdef.0123456789abcdef`. Talos makes trustd's alike, and takes any text for it. */
 const TOKEN = /^[0-9a-z]{6}\.[0-9a-z]{16}$/;
 
-/** Reads and checks every value of a bundle. Errors: {@link BundleError} at the first value that is not right. */
-export function readBundle(place: BundlePlace): SecretsBundle {
+/**
+ * Reads and checks every value of a bundle. With `fillsIdentity`, a file without a cluster identity gets a placeholder.
+ * Errors: {@link BundleError} at the first wrong value.
+ */
+export function readBundle(place: BundlePlace, { fillsIdentity = false } = {}): SecretsBundle {
   const { layout } = place;
   const ca = (target: CaTarget) => readBundleCa(place, target);
   const secretbox = encryptionSecret(place, layout.secretbox);
   const aescbc = encryptionSecret(place, layout.aescbc);
-  const clusterId = requiredValue(place, layout.clusterId).text;
-  const clusterSecret = readClusterSecret(place);
+  const identity = lacksIdentity(place) && fillsIdentity ? undefined : readIdentity(place);
   const bootstrapToken = readBootstrapToken(place);
   const trustdToken = Secret.of('token', requiredValue(place, layout.trustdToken).text);
+  const talos = ca('talos');
   return {
-    clusterId,
-    clusterSecret,
+    ...(identity ?? identityOr({ talos, trustdToken, bootstrapToken }, undefined, undefined)),
     bootstrapToken,
     trustdToken,
     ...(secretbox === undefined ? {} : { secretboxEncryptionSecret: secretbox }),
     ...(aescbc === undefined ? {} : { aescbcEncryptionSecret: aescbc }),
-    talos: ca('talos'),
+    talos,
     kubernetes: ca('kubernetes'),
     etcd: ca('etcd'),
     aggregator: ca('kubernetes-aggregator'),
     serviceAccount: readBundleServiceAccount(place),
   };
+}
+
+/** Whether the identity is empty, as `talosctl gen secrets --from-controlplane-config` leaves it for a config without one. */
+export function lacksIdentity(place: BundlePlace): boolean {
+  const { map, layout } = place;
+  return map.has('cluster') && [layout.clusterId, layout.clusterSecret].every((field) => !optionalValue(place, field));
+}
+
+function readIdentity(place: BundlePlace): Pick<SecretsBundle, 'clusterId' | 'clusterSecret'> {
+  const { source, layout } = place;
+  if (lacksIdentity(place)) {
+    throw new BundleError(
+      'missing',
+      { path: source.path, line: lineNear(source, place.map, layout.clusterId), field: `${place.prefix}cluster.id` },
+      'is missing or empty, and so is cluster.secret. If the cluster has no identity, pass this file to ichor cluster import with --secrets, which adds one',
+    );
+  }
+  return { clusterId: requiredValue(place, layout.clusterId).text, clusterSecret: readClusterSecret(place) };
 }
 
 function readClusterSecret(place: BundlePlace): Secret<'cluster-secret'> {

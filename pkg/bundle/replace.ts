@@ -84,8 +84,20 @@ function encryptionEdits(place: BundlePlace, bundle: SecretsBundle, key: Encrypt
     return [editOf(place, present, text), ...retired];
   }
   const otherField = place.layout[key.provider === 'secretbox' ? 'aescbc' : 'secretbox'];
-  const other = requiredValue(place, otherField);
+  const other = optionalValue(place, otherField);
+  if (other === undefined) return [addField(place, field, text)];
   return [renameField(place, otherField, field), editOf(place, other, text)];
+}
+
+/** Gives a value to a field that is empty, or writes the field before the first one of its mapping. */
+function addField({ map: root, source }: BundlePlace, field: FieldPath, value: string): Edit {
+  const map = mapAt(root, field.slice(0, -1));
+  const empty = map?.items.find((item) => isScalar(item.key) && item.key.value === field.at(-1));
+  const [start = 0, keyEnd] = ((empty ?? map?.items[0])?.key as ParsedNode | undefined)?.range ?? [];
+  const text = map?.flow ? `"${field.at(-1)}": "${value}"` : `${field.at(-1)}: ${value}`;
+  if (empty !== undefined) return { start, end: (empty.value as ParsedNode | null)?.range[1] ?? keyEnd ?? start, text };
+  const lineBreak = /(\r\n|\n|\r) *$/.exec(source.text.slice(0, start))?.[0] ?? ' ';
+  return { start, end: start, text: `${text}${map?.flow ? ',' : ''}${lineBreak}` };
 }
 
 function removeField(place: BundlePlace, field: FieldPath): Edit[] {
@@ -95,7 +107,7 @@ function removeField(place: BundlePlace, field: FieldPath): Edit[] {
   const { text } = place.source;
   // Terraform expects every attribute to be present.
   if (map.flow)
-    return [{ start: value.start, end: value.end, text: place.layout.format === 'terraform' ? 'null' : '""' }];
+    return [{ start: value.start, end: value.end, text: place.layout.format === 'talosctl' ? '""' : 'null' }];
   const key = map.items.find((item) => isScalar(item.key) && item.key.value === field.at(-1))?.key as ParsedNode;
   const start = text.slice(0, key.range[0]).replace(/ +$/, '').length;
   const restOfLine = /^.*(\r\n|\n|\r)?/.exec(text.slice(value.end - 1))?.[0] ?? '';

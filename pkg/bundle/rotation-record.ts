@@ -22,6 +22,8 @@ export interface RotationRecord {
   readonly targets: Readonly<Partial<Record<CaTarget, CertificateAndKey>>>;
   /** The certificate that each new CA takes the place of: what the bundle holds until the rotation finalizes. */
   readonly replaces: Readonly<Partial<Record<CaTarget, Fingerprint>>>;
+  /** The nodes that accepted a new CA before the rotation started. An abort leaves it on them. */
+  readonly acceptedBy?: Readonly<Partial<Record<CaTarget, readonly string[]>>>;
 }
 
 const RECORD_KEYS: Readonly<Record<CaTarget, string>> = {
@@ -33,7 +35,9 @@ const RECORD_KEYS: Readonly<Record<CaTarget, string>> = {
 
 const FRAME: RecordFrame = {
   about: 'Written by Ichor: the new certificate authorities of a rotation under way.',
-  entries: Object.fromEntries(CA_TARGETS.map((target) => [RECORD_KEYS[target], ['crt', 'key', 'replaces']])),
+  entries: Object.fromEntries(
+    CA_TARGETS.map((target) => [RECORD_KEYS[target], ['crt', 'key', 'replaces', 'acceptedBy']]),
+  ),
 };
 
 /**
@@ -57,7 +61,13 @@ export function createRotationRecord(
 export function writeRotationRecord(record: RotationRecord): string {
   const entries = targetsOf(record.targets).map((target) => {
     const { ca, replaces } = entryOf(record, target);
-    const fields = { crt: encodePem(ca.certificate.pem), key: encodePem(ca.key.expose()), replaces };
+    const nodes = record.acceptedBy?.[target];
+    const fields = {
+      crt: encodePem(ca.certificate.pem),
+      key: encodePem(ca.key.expose()),
+      replaces,
+      ...(nodes && { acceptedBy: JSON.stringify(nodes.join(' ')) }),
+    };
     return [RECORD_KEYS[target], fields] as const;
   });
   return writeRecordFile(FRAME, { operation: record.operation, checksumLines: checksumLines(record) }, entries);
@@ -73,11 +83,14 @@ export function parseRotationRecord(text: string, where: string, bundle: Secrets
   const file = parseRecordFile(text, where, FRAME);
   const targets: Partial<Record<CaTarget, CertificateAndKey>> = {};
   const replaces: Partial<Record<CaTarget, Fingerprint>> = {};
+  const acceptedBy: Partial<Record<CaTarget, string[]>> = {};
   for (const target of CA_TARGETS) {
     const key = RECORD_KEYS[target];
     if (!file.entries.has(key)) continue;
     targets[target] = readCa({ certificate: pemField(file, key, 'crt'), key: pemField(file, key, 'key') });
     replaces[target] = fingerprintField(file, key, 'replaces');
+    if (file.entries.get(key)?.has('acceptedBy'))
+      acceptedBy[target] = entryField(file, key, 'acceptedBy').text.split(' ');
   }
   const { operation } = file;
   const record: RotationRecord = {
@@ -85,6 +98,7 @@ export function parseRotationRecord(text: string, where: string, bundle: Secrets
     ...(operation === undefined ? {} : { operation }),
     targets,
     replaces,
+    ...(Object.keys(acceptedBy).length > 0 && { acceptedBy }),
   };
   checkRecord(record, bundle, (target) => placeOfValue(file, entryField(file, RECORD_KEYS[target], 'crt')));
   checkChecksum(file, checksumLines(record));
@@ -167,6 +181,8 @@ function entryOf(record: RotationRecord, target: CaTarget): { ca: CertificateAnd
 function checksumLines(record: RotationRecord): string[] {
   return targetsOf(record.targets).map((target) => {
     const { ca, replaces } = entryOf(record, target);
-    return `${RECORD_KEYS[target]} ${ca.certificate.fingerprint} ${replaces}`;
+    return [RECORD_KEYS[target], ca.certificate.fingerprint, replaces, ...(record.acceptedBy?.[target] ?? [])].join(
+      ' ',
+    );
   });
 }

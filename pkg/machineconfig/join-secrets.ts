@@ -20,7 +20,7 @@ interface Home {
 }
 
 /**
- * The join secrets in a config. A value that the config lacks is absent.
+ * The join secrets in a config. A value that the config lacks is absent, and so is half an identity.
  *
  * @throws {MachineConfigError} for text that is not a machine config, or a value behind a YAML alias.
  */
@@ -34,7 +34,7 @@ export function joinSecretsIn(access: Access): JoinSecrets {
   return {
     ...(talos !== undefined && { talosToken: Secret.of('token', talos) }),
     ...(bootstrap !== undefined && { bootstrapToken: Secret.of('token', bootstrap) }),
-    ...((id ?? secret) !== undefined && { clusterIdentity: clusterIdentity(id ?? '', secret ?? '') }),
+    ...(id !== undefined && secret !== undefined && { clusterIdentity: clusterIdentity(id, secret) }),
   };
 }
 

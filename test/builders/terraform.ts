@@ -14,6 +14,14 @@ export function aTerraformState(bundles: Readonly<Record<string, string>>): stri
   return JSON.stringify({ version: 4, outputs: { token: { value: 'unrelated' } }, resources }, undefined, 2);
 }
 
+/** The `machineSecrets` output of Pulumi's Talos provider for a bundle. */
+export function pulumiSecrets(text: string): object {
+  const camelCase = JSON.stringify(machineSecrets(text)).replaceAll(/"\w+":/g, (key) =>
+    key.replaceAll(/_(\w)/g, (_, letter: string) => letter.toUpperCase()),
+  );
+  return JSON.parse(camelCase);
+}
+
 function machineSecrets(text: string): object {
   const { cluster, trustdinfo, secrets, certs } = parse(text);
   const pair = (name: string): object => ({ cert: certs[name].crt, key: certs[name].key });

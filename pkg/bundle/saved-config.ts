@@ -1,0 +1,27 @@
+import { stringify } from 'yaml';
+import { fieldAt, isMapping, stringAt } from '../yaml/index.ts';
+
+/** One machine config in the output of `talosctl get machineconfig`. */
+export interface SavedConfig {
+  readonly node: string | undefined;
+  readonly config: string;
+}
+
+const TYPE = 'MachineConfigs.config.talos.dev';
+
+/** The configs among these resources. A node's `persistent` config may be staged, so it counts only if none is active. */
+export function savedConfigs(documents: readonly unknown[]): SavedConfig[] {
+  const resources = documents.filter((document) => stringAt(document, 'metadata', 'type') === TYPE);
+  const active = resources.filter((resource) => stringAt(resource, 'metadata', 'id') === 'v1alpha1');
+  return (active.length > 0 ? active : resources).map((resource) => {
+    const spec = fieldAt(resource, 'spec');
+    // Older versions of talosctl print the config as a mapping.
+    const config = isMapping(spec) ? stringify(spec) : (stringAt(resource, 'spec') ?? '');
+    return { node: stringAt(resource, 'node') || undefined, config };
+  });
+}
+
+/** With `-o json`, talosctl prints one object after another. This separates them as YAML documents. */
+export function separateObjects(text: string): string {
+  return /^\s*\{/.test(text) ? text.replaceAll(/^\}\s*\{/gm, '}\n---\n{') : text;
+}
