@@ -1,5 +1,5 @@
 import { CLOCKS_DIFFER } from '../../pkg/pki/errors.ts';
-import { isValidityError } from '../../pkg/talos/errors.ts';
+import { isValidityError, isWrongNameError } from '../../pkg/talos/errors.ts';
 import { OperationError } from '../operations/error.ts';
 import type { ExitName } from './exit-codes.ts';
 
@@ -91,6 +91,12 @@ function adviceAbout(error: Error & { readonly kind?: unknown; readonly path?: u
   if (isValidityError(error)) {
     return 'A certificate has expired or is not valid yet. Compare the clock of this host with talosctl time. If it is right, renew the credentials with: ichor cluster credentials';
   }
+  if (isWrongNameError(error))
+    return 'The CA matches this node. Change the endpoint in the talosconfig, or the names in the certificate.';
+  if (kind === 'unreachable') {
+    return 'Check the endpoints in the talosconfig, that the node is running, and that this host can reach its TCP port 50000.';
+  }
+  if (kind === 'permission') return 'Use a talosconfig with the os:admin role.';
   if (kind === 'untrusted-server') {
     return "These credentials do not trust the node's CA. They are out of date or for another cluster.";
   }

@@ -1,5 +1,6 @@
 import { isKubeError } from '../../pkg/kube/index.ts';
 import { CLOCKS_DIFFER } from '../../pkg/pki/errors.ts';
+import { isWrongNameError } from '../../pkg/talos/errors.ts';
 import { isTalosError, isValidityError } from '../../pkg/talos/index.ts';
 import type { Reading, UnknownWhy } from '../rotation/observation.ts';
 
@@ -17,6 +18,8 @@ export async function readingOf<T>(read: () => Promise<T>): Promise<Reading<T>> 
 
 function whyOf(error: unknown): UnknownWhy {
   if (isTalosError(error, 'maintenance')) return 'maintenance';
+  // The node has the right CA, and needs another address.
+  if (isTalosError(error) && isWrongNameError(error)) return 'unreachable';
   if (isTalosError(error, 'untrusted-client', 'untrusted-server')) return 'untrusted';
   if (isKubeError(error, 'untrusted-client', 'untrusted-server', 'unauthorized')) return 'untrusted';
   if (isTalosError(error, 'unreachable', 'timeout', 'interrupted')) return 'unreachable';

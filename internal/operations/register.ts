@@ -13,13 +13,21 @@ import {
   registerCluster,
 } from '../store/kubernetes/index.ts';
 import { OperationError } from './error.ts';
-import { type Attachments, hasPendingRotation, readKeyDocuments, splitAttachments } from './export/attachments.ts';
+import {
+  type Attachments,
+  hasPendingRotation,
+  readKeyDocuments,
+  splitAttachments,
+  withEncryptionPatch,
+} from './export/attachments.ts';
 import { mergeDocuments } from './export/merge-documents.ts';
 import { hasUnfinishedRotation } from './operations.ts';
 
 /** A cluster to hand to the controller. */
 export interface NewRegistration extends Omit<Registration, 'bundle'> {
   readonly document: BundleDocument;
+  /** Stored unless the document has one attached. */
+  readonly encryptionPatch?: string | undefined;
   /** The store that the cluster moves from. Its retired keys move with it. */
   readonly from?: ClusterStore | undefined;
 }
@@ -27,13 +35,16 @@ export interface NewRegistration extends Omit<Registration, 'bundle'> {
 /** Creates the TalosCluster and its bundle Secret. Idempotent. Errors: `refused` for a bundle exported during a rotation. */
 export async function registerWithController(
   client: KubeClient,
-  { document, from, ...registration }: NewRegistration,
+  { document, encryptionPatch, from, ...registration }: NewRegistration,
 ): Promise<TalosCluster> {
   const { bundle, attachments } = splitAttachments(document);
   if (hasPendingRotation(attachments)) throw unfinishedRotation();
   const cluster = await registerCluster(client, { ...registration, bundle });
   const store = openKubernetesStore({ client }, registration);
-  await addDocuments(store, from === undefined ? attachments : await readKeyDocuments(from));
+  await addDocuments(
+    store,
+    withEncryptionPatch(from === undefined ? attachments : await readKeyDocuments(from), encryptionPatch),
+  );
   return cluster;
 }
 

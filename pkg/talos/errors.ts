@@ -81,6 +81,12 @@ export function isTalosError(error: unknown, ...kinds: readonly TalosErrorKind[]
   return error instanceof TalosError && (kinds.length === 0 || kinds.includes(error.kind));
 }
 
+/** True if the node's certificate is from a trusted CA, but does not list the address that was dialed. */
+export function isWrongNameError(error: unknown): boolean {
+  if (!(error instanceof Error)) return false;
+  return ('code' in error && error.code === 'ERR_TLS_CERT_ALTNAME_INVALID') || isWrongNameError(error.cause);
+}
+
 /** True if either side refused a certificate for its dates. A wrong clock is the usual cause. */
 export function isValidityError(error: unknown): boolean {
   if (!isTalosError(error, 'untrusted-client', 'untrusted-server')) return false;

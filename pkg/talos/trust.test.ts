@@ -4,6 +4,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { aClient, aServerLeaf, aTalosCa, aTalosServer } from '../../test/builders/talos-server.ts';
 import { CLOCKS_DIFFER } from '../pki/errors.ts';
 import { type CertificateAndKey, toPkcs8 } from '../pki/index.ts';
+import { isWrongNameError } from './errors.ts';
 import { createTalosMachine, probeTls, proveRefused, TalosError, type TlsProbeOptions } from './index.ts';
 import { clockFailure } from './transport/connection.ts';
 import { TransportFailure } from './transport/failure.ts';
@@ -171,7 +172,8 @@ describe('certificates out of their time', () => {
     const error = await call(await aMachine({ cas: [ca], served }), { trust: [ca], credentials: await aClient(ca) });
 
     expect(error).toMatchObject({ kind: 'untrusted-server' });
-    expect(String(error)).toContain('wrong-name');
+    expect(String(error)).toMatch(/wrong-name.*is valid for .*, not for \S+\. .*machine\.certSANs/);
+    expect(isWrongNameError(error)).toBe(true);
   });
 });
 

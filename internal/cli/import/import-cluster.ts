@@ -38,7 +38,7 @@ export async function importCluster(invocation: Invocation): Promise<ExitName> {
       ...certificates.map((each) => `  ${each.name}: ${each.fingerprint}`),
       ...(encrypted ? [] : [`${join(directory, 'secrets.yaml')} is NOT encrypted: it holds every key of the cluster`]),
       origin === undefined
-        ? 'The bundle was read from a control plane. Back it up.'
+        ? `The bundle was read from a control plane. Back it up${source.encryptionPatch === undefined ? '' : ', together with documents/'}.`
         : `A rotation updates this copy only, not ${origin.path ?? 'its source'}.`,
       ...(next === undefined
         ? []

@@ -1,8 +1,9 @@
 import { resolve } from 'node:path';
-import { type BundleDocument, encryptionOf } from '../../../pkg/bundle/index.ts';
+import { type Extracted, encryptionOf } from '../../../pkg/bundle/index.ts';
 import type { Certificate } from '../../../pkg/pki/index.ts';
 import { readTalosconfigFile, selectContext, writeTalosconfig } from '../../../pkg/talos/index.ts';
 import { hasPendingRotation, splitAttachments } from '../../operations/export/attachments.ts';
+import { beyondBundle } from '../../operations/import/beyond-bundle.ts';
 import type { NewDirectory } from '../../operations/import/create-directory.ts';
 import type { Origin } from '../../operations/import/origin.ts';
 import { bundleFromCluster, type VerifiedBundle, verifyBundle } from '../../operations/import/read-cluster.ts';
@@ -37,7 +38,15 @@ export async function readImportSource(invocation: Invocation): Promise<ImportSo
       'note: this export holds an unfinished rotation. Stop the controller, then finish it with the same rotate command',
     );
   if (file !== undefined && (isPending || flag(options, 'offline'))) {
-    return { ...source, ...file, cluster: { name: context.name, endpoint: context.endpoints.join(', ') } };
+    const { document, config } = file;
+    const { warnings = [], encryptionPatch } = config ? beyondBundle(config.expose(), document.bundle, file.path) : {};
+    for (const warning of warnings) output.say(`note: ${warning}`);
+    return {
+      ...source,
+      document,
+      encryptionPatch,
+      cluster: { name: context.name, endpoint: context.endpoints.join(', ') },
+    };
   }
   const target = { connections: await environment.connections(), context, name: argument };
   const { warnings, ...verified } = await (file === undefined
@@ -61,7 +70,7 @@ async function readSecrets(
   invocation: Invocation,
   name: string,
   trust: readonly Certificate[],
-): Promise<{ readonly document: BundleDocument; readonly origin: Origin }> {
+): Promise<Extracted & { readonly origin: Origin; readonly path: string }> {
   const { options } = invocation;
   const input = await readBundleInput(invocation, '--secrets', name);
   const { bytes, path, file } = input;
@@ -72,7 +81,7 @@ async function readSecrets(
       'Omit --recipient to keep its recipients. Nothing was written.',
     );
   }
-  const { document, source } = await openBundleInput(invocation, input, { trust });
+  const extracted = await openBundleInput(invocation, input, { trust });
   // The path of a shell's process substitution means nothing later.
-  return { document, origin: { ...source, path: file?.startsWith('/dev/fd/') ? undefined : file } };
+  return { ...extracted, path, origin: { ...extracted.source, path: file?.startsWith('/dev/fd/') ? undefined : file } };
 }

@@ -15,6 +15,7 @@ import { managementOptions, withAdvice } from './select-cluster.ts';
 
 interface Source {
   readonly document: BundleDocument;
+  readonly encryptionPatch?: string | undefined;
   readonly cluster: VerifiedBundle['cluster'];
   readonly talosconfig: string;
 }
@@ -33,7 +34,7 @@ export async function register(invocation: Invocation): Promise<ExitName> {
   await listClusters(client, namespace).catch((error: unknown) => {
     throw withAdvice(error, context);
   });
-  const { document, cluster, talosconfig } = await (directory === undefined
+  const { document, encryptionPatch, cluster, talosconfig } = await (directory === undefined
     ? fromFiles(invocation)
     : fromDirectory(invocation, directory));
   const name = argument ?? cluster.name;
@@ -46,6 +47,7 @@ export async function register(invocation: Invocation): Promise<ExitName> {
     name,
     endpoints,
     document,
+    encryptionPatch,
     from: directory?.store,
   });
   const store = openKubernetesStore({ client }, resource.metadata);
@@ -85,9 +87,9 @@ async function fromDirectory({ options, environment, output }: Invocation, { sto
   if (flag(options, 'offline'))
     return { document, talosconfig, cluster: { name: context.name, endpoint: context.endpoints.join(', ') } };
   const target = { connections: await environment.connections(), context };
-  const { cluster, warnings } = await verifyBundle(document, target, environment.clock.now());
+  const { cluster, encryptionPatch, warnings } = await verifyBundle(document, target, environment.clock.now());
   for (const warning of warnings) output.say(`note: ${warning}`);
-  return { document, talosconfig, cluster };
+  return { document, encryptionPatch, talosconfig, cluster };
 }
 
 function contextIn(talosconfig: string): ReturnType<typeof selectContext> {

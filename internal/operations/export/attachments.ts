@@ -50,6 +50,11 @@ export async function readKeyDocuments(store: DocumentStore): Promise<Attachment
   return found;
 }
 
+/** Adds the encryption patch that an import read from a config. One that is attached already stays. */
+export function withEncryptionPatch(attachments: Attachments, patch: string | undefined): Attachments {
+  return patch === undefined ? attachments : new Map([[ENCRYPTION_PATCH_DOCUMENT, patch], ...attachments]);
+}
+
 /** Appends the attachments to the text of a bundle. */
 export function attach(bundle: string, attachments: Attachments): string {
   if (attachments.size === 0) return bundle;

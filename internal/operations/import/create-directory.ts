@@ -10,6 +10,8 @@ import { restoreAttachments } from './restore-attachments.ts';
 /** The content of a new cluster directory. */
 export interface NewDirectory {
   readonly document: BundleDocument;
+  /** Stored unless the document has one attached. */
+  readonly encryptionPatch?: string | undefined;
   /** A talosconfig with only this cluster's context. */
   readonly talosconfig: string;
   /** The file that the context was read from. */
@@ -36,7 +38,7 @@ export async function createClusterDirectory(directory: string, content: NewDire
     throw alreadyExists(talosconfigPath);
   }
   const exported = await exportDocument(document, { path, recipients });
-  const bytes = (await restoreAttachments(directory, document, recipients)) ?? exported.bytes;
+  const bytes = (await restoreAttachments(directory, content)) ?? exported.bytes;
   if (present === undefined) await writeKeyFile(talosconfigPath, talosconfig);
   if (origin !== undefined) await writeOrigin(directory, origin);
   await writeExport(path, { ...exported, bytes });

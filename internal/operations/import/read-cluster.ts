@@ -8,31 +8,28 @@ import {
   type SecretsBundle,
 } from '../../../pkg/bundle/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
-import {
-  type CaView,
-  isOmniEndpoint,
-  type MachineConfigView,
-  readMachineConfig,
-} from '../../../pkg/machineconfig/index.ts';
+import { isOmniEndpoint, readMachineConfig } from '../../../pkg/machineconfig/index.ts';
 import { issueLeaf, talosAdminProfile } from '../../../pkg/pki/index.ts';
-import { addressOfEndpoint, isTalosError, proxyOfContext } from '../../../pkg/talos/index.ts';
+import { addressOfEndpoint, proxyOfContext } from '../../../pkg/talos/index.ts';
 import type { LostRotation } from '../../store/lost-rotation.ts';
 import { checkClusterName } from '../cluster-name.ts';
 import { firstAnswer } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
+import { type BeyondBundle, beyondBundle } from './beyond-bundle.ts';
 import { type FirstPlane, readLostRotationFrom } from './read-lost.ts';
+import { explainRefusal } from './refusal.ts';
 import type { ImportTarget } from './target.ts';
 
 /** A bundle that matches a running cluster. */
-export interface VerifiedBundle {
+export interface VerifiedBundle extends BeyondBundle {
   readonly document: BundleDocument;
   readonly cluster: { readonly name: string; readonly endpoint: string };
-  readonly warnings: readonly string[];
   /** Set if the nodes were read in the middle of a rotation. */
   readonly lost?: LostRotation;
 }
 
-interface ControlPlane extends Omit<VerifiedBundle, 'document'>, FirstPlane {
+interface ControlPlane extends Pick<VerifiedBundle, 'cluster'>, FirstPlane {
+  readonly config: string;
   readonly address: string;
 }
 
@@ -41,12 +38,15 @@ interface ControlPlane extends Omit<VerifiedBundle, 'document'>, FirstPlane {
  * Needs the os:admin role.
  */
 export async function bundleFromCluster(target: ImportTarget, clock: Clock): Promise<VerifiedBundle> {
-  const first = await readControlPlane(target, true);
+  const first = await readControlPlane(target, true).catch((error: unknown) => {
+    throw explainRefusal(error, target.context);
+  });
   const { secrets, cluster } = first;
   const found = await readLostRotationFrom(target, first, clock);
   if ('lost' in found) return { ...found, cluster };
-  const warnings = [...first.warnings, ...found.warnings];
-  return { document: bundleFromParts(secrets, { path: 'secrets.yaml' }), cluster, warnings };
+  const beyond = beyondBundle(first.config, secrets, first.address);
+  const warnings = [...beyond.warnings, ...found.warnings];
+  return { ...beyond, document: bundleFromParts(secrets, { path: 'secrets.yaml' }), cluster, warnings };
 }
 
 /** Compares a bundle with a control plane, so that a wrong file is found before a rotation. Errors: `refused`. */
@@ -66,7 +66,7 @@ export async function verifyBundle(
   const credentials = await issueLeaf(bundle.talos, talosAdminProfile({ now }));
   const context = { ...target.context, trust: [bundle.talos.certificate], credentials };
   const live = await readControlPlane({ ...target, context }).catch((error: unknown) => {
-    throw isTalosError(error, 'untrusted-server', 'untrusted-client') ? mismatch(error.message) : error;
+    throw explainRefusal(error, target.context, { bundle, path, mismatch });
   });
   for (const ca of CA_TARGETS) {
     const [running, stored] = [live.secrets, bundle].map((each) => caOf(each, ca).certificate.fingerprint);
@@ -75,7 +75,7 @@ export async function verifyBundle(
   if (hasEncryptionKey(live.secrets) && !hasEncryptionKey(bundle)) {
     throw mismatch(`${live.address} encrypts Secrets in etcd, but the file has no encryption key`);
   }
-  return { document, cluster: live.cluster, warnings: live.warnings };
+  return { document, cluster: live.cluster, ...beyondBundle(live.config, bundle, live.address) };
 }
 
 function hasEncryptionKey(bundle: SecretsBundle): boolean {
@@ -93,7 +93,7 @@ async function readControlPlane(target: ImportTarget, midRotation = false): Prom
   if (isOmniEndpoint(endpoint)) {
     throw new OperationError('refused', `Omni manages the secrets of cluster ${name}`, 'Rotate its CAs in Omni.');
   }
-  return { address, secrets, view, cluster: { name, endpoint }, warnings: extraCas(view, address) };
+  return { address, config, secrets, view, cluster: { name, endpoint } };
 }
 
 async function readConfig({ connections, context }: ImportTarget): Promise<{ config: string; address: string }> {
@@ -120,22 +120,9 @@ function secretsIn(config: string, where: string, midRotation: boolean): Secrets
     const advice =
       error.field === 'machine.type'
         ? 'Use a control plane as the endpoint in the talosconfig.'
-        : midRotation
-          ? 'Import a file with --secrets.'
+        : midRotation || error.kind !== 'unsupported'
+          ? 'Ichor needs that field. Set it in the machine config of the control planes.'
           : 'If a rotation is in progress, finish it first. If its keys are lost, import without --secrets.';
     throw new OperationError('refused', error.message, `${advice} Nothing was written.`, error);
   }
-}
-
-/** An extra accepted CA may belong to a rotation or be there on purpose. They look alike, so it is only a warning. */
-function extraCas(view: MachineConfigView, address: string): string[] {
-  return (['talos', 'kubernetes', 'etcd', 'aggregator'] as const).flatMap((target) => {
-    const { accepted = [], issuing }: Partial<Pick<CaView, 'accepted' | 'issuing'>> = view[target] ?? {};
-    return accepted
-      .filter(({ fingerprint }) => fingerprint !== issuing?.fingerprint)
-      .map(
-        ({ fingerprint }) =>
-          `${address} also accepts the ${target} CA ${fingerprint.slice(0, 16)}. If a rotation is in progress, import again after it finishes`,
-      );
-  });
 }

@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { type Client, connectivityState } from '@grpc/grpc-js';
@@ -40,7 +41,7 @@ export function openConnection(endpoint: Endpoint, identity: Identity, signal: A
       const detail = 'the node is in maintenance mode and has no configuration; nothing was sent';
       throw new TransportFailure('maintenance', 'not-done', detail);
     }
-    throw untrustedServer(refusal, served, identity.trust);
+    throw untrustedServer(refusal, served, identity.trust, endpoint);
   }).catch((error: unknown) => {
     throw clockFailure(error, identity, Date.now()) ?? error;
   });
@@ -63,7 +64,7 @@ export function openAnonymously(
     if (refusal === undefined) return tls;
     const [served] = servedChain(tls);
     reset();
-    throw untrustedServer(refusal, served, trust);
+    throw untrustedServer(refusal, served, trust, endpoint);
   });
 }
 
@@ -171,7 +172,13 @@ function untrustedServer(
   code: string,
   served: Certificate | undefined,
   trust: readonly Certificate[],
+  { host, servername = host }: Endpoint,
 ): TransportFailure {
+  if (serverRefusal(code) === 'wrong-name' && served !== undefined) {
+    const names = new X509Certificate(served.der).subjectAltName?.replaceAll(/\b(DNS|IP Address):/g, '') ?? 'no name';
+    const detail = `wrong-name (${code}): the node's certificate is from a trusted CA, but is valid for ${names}, not for ${servername}. Use one of those, or add ${servername} to machine.certSANs`;
+    return new TransportFailure('untrusted-server', 'not-done', detail, coded(code));
+  }
   const date = (ms: number): string => new Date(ms).toISOString();
   const what =
     served === undefined

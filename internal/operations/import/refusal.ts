@@ -1,0 +1,39 @@
+import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { CLOCKS_DIFFER } from '../../../pkg/pki/errors.ts';
+import { isValidityError, isWrongNameError } from '../../../pkg/talos/errors.ts';
+import { isTalosError } from '../../../pkg/talos/index.ts';
+import { OperationError } from '../error.ts';
+import type { ImportTarget } from './target.ts';
+
+/** The bundle that an import connects with, in place of the talosconfig's certificate. */
+interface Given {
+  readonly bundle: SecretsBundle;
+  readonly path: string;
+  readonly mismatch: (detail: string) => Error;
+}
+
+/** Names the input that a node refused during an import. Returns any other error as it is. */
+export function explainRefusal(
+  error: unknown,
+  { trust, credentials }: ImportTarget['context'],
+  given?: Given,
+): unknown {
+  if (!isTalosError(error, 'untrusted-server', 'untrusted-client') || isWrongNameError(error)) return error;
+  if (given === undefined) {
+    const isRejected = error.kind === 'untrusted-client' && !error.detail.includes(CLOCKS_DIFFER);
+    if (!isRejected) return error;
+    // The usual advice needs a cluster directory, and there is none yet.
+    const until = new Date(credentials.certificate.notAfter).toISOString();
+    const advice = `The node rejects the certificate in the talosconfig, which is valid until ${until}. Use a current talosconfig, or pass the bundle with --secrets. Nothing was written.`;
+    return new OperationError('unreachable', error.message, advice, error);
+  }
+  if (isValidityError(error)) return error;
+  const agree = trust.some(({ fingerprint }) => fingerprint === given.bundle.talos.certificate.fingerprint);
+  if (!agree) return given.mismatch(error.message);
+  return new OperationError(
+    'refused',
+    `${given.path} is not the bundle of this cluster: ${error.message}`,
+    'The talosconfig has the same CA as the file. Either both are out of date, or its endpoint leads to another cluster. Nothing was written.',
+    error,
+  );
+}
