@@ -70,7 +70,10 @@ export function observeStore(
   const [, adoptedFrom] = state.record === undefined ? [] : ownersOf({ record: state.record }, options.operation);
   const changes = changesOf(state);
   const material: Partial<Record<CaTarget, TargetMaterial>> = {};
-  for (const change of changes) material[change.target] = { old: change.old.certificate, new: change.new.certificate };
+  for (const { target, old, new: next } of changes) {
+    const acceptedBy = state.record?.acceptedBy?.[target];
+    material[target] = { old: old.certificate, new: next.certificate, ...(acceptedBy && { acceptedBy }) };
+  }
   return {
     material: state.record === undefined ? undefined : material,
     ...(adoptedFrom !== undefined && { adoptedFrom }),

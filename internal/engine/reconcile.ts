@@ -10,7 +10,7 @@ import { createMemory } from './observe/observe.ts';
 import type { ConfigReader } from './observe/standing.ts';
 import { perform } from './perform.ts';
 import type { Ports } from './ports.ts';
-import { createSession, type Readers } from './session.ts';
+import { createSession, type Readers, type Session } from './session.ts';
 import { type Reconciled, type Shell, write } from './shell.ts';
 import { observeOperation } from './tracks.ts';
 import { pacedRecheck, type Resting, stillWaiting, watchedFor } from './waiting.ts';
@@ -44,7 +44,20 @@ export interface Engine {
 export function createEngine(options: EngineOptions): Engine {
   const { ports } = options;
   const session = createSession(ports, options.readers);
-  const shell: Shell = {
+  const shell = createShell(options, session);
+  return {
+    reconcile: (name) => reconcile(shell, name),
+    close() {
+      shell.clients.close();
+      session.close();
+    },
+  };
+}
+
+/** The state of a new engine that works through this session. */
+export function createShell(options: EngineOptions, session: Session): Shell {
+  const { ports } = options;
+  return {
     ports,
     session,
     identities: createIdentities(ports.clock, options.issueLeaf),
@@ -55,13 +68,6 @@ export function createEngine(options: EngineOptions): Engine {
     settings: options.settings ?? DEFAULT_SETTINGS,
     newCa: options.newCa ?? newCa,
     render: options.render ?? renderStage,
-  };
-  return {
-    reconcile: (name) => reconcile(shell, name),
-    close() {
-      shell.clients.close();
-      session.close();
-    },
   };
 }
 

@@ -30,6 +30,8 @@ export type ConfigStanding =
 export interface TargetMaterial {
   readonly old: Certificate;
   readonly new: Certificate;
+  /** The nodes that accepted the new CA before the rotation started. An abort leaves it on them. */
+  readonly acceptedBy?: readonly string[];
 }
 
 /** What one machine says of the PKI that it runs with: fingerprints out of its resources, in their order. */

@@ -21,6 +21,8 @@ export interface KeyMaterial {
   /** What goes into the bundle at the end. */
   readonly keys: KeyRotationRecord['targets'];
   readonly encryption: EncryptionPlan | undefined;
+  /** See {@link KeyRotationRecord}. */
+  readonly signerWasAccepted?: true | undefined;
 }
 
 /** `keyrotation.yaml`, with its keys. */
@@ -58,6 +60,7 @@ function recordOf(file: KeyRotationRecord, bundle: SecretsBundle): StoredKeyReco
   return {
     owner: file.operation,
     keys: file.targets,
+    ...(file.signerWasAccepted && { signerWasAccepted: true }),
     targets: KEY_TARGETS.filter((target) => file.targets[target] !== undefined),
     encryption: file.targets['etcd-encryption'] && planOf(file),
     serviceAccount: signer && old && { old, new: signer.fingerprint },
@@ -78,11 +81,21 @@ function planOf({ plan }: KeyRotationRecord): EncryptionPlan {
 }
 
 /** The text of the record for an operation's UID. */
-export function keyRecordText(bundle: SecretsBundle, { keys, encryption }: KeyMaterial, operation: string): string {
+export function keyRecordText(
+  bundle: SecretsBundle,
+  { keys, encryption, signerWasAccepted }: KeyMaterial,
+  operation: string,
+): string {
   const plan =
     encryption &&
     Secret.of('encryption-plan', JSON.stringify({ ...encryption, route: encryption.route.map(layoutValues) }));
-  return writeKeyRotationRecord(createKeyRotationRecord(bundle, keys, { operation, ...(plan && { plan }) }));
+  return writeKeyRotationRecord(
+    createKeyRotationRecord(bundle, keys, {
+      operation,
+      ...(plan && { plan }),
+      ...(signerWasAccepted && { signerWasAccepted }),
+    }),
+  );
 }
 
 /** Reads the document that `spec.keyRotation.keyFrom` names. Errors: `missing`, `malformed`, or `PkiError` for a bad key. */

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import type { Certificate, CertificateAndKey, KeyAlgorithm } from './certificate.ts';
+import { fieldsOf } from './lint.ts';
 import { generatePrivateKey, writePrivateKey } from './private-key.ts';
 import { confirmRsa } from './rsa-second-reader.ts';
 import { type NameParts, signCertificate } from './sign.ts';
@@ -20,6 +21,8 @@ export interface CreateCaOptions {
    * few minutes, machines whose clock is a little behind accept the CA at once.
    */
   readonly backdateMs?: number;
+  /** Added to the subject of the profile. */
+  readonly commonName?: string | undefined;
   /** Serial number and subject key identifier; the system's generator unless given. */
   readonly random?: (bytes: number) => Uint8Array;
 }
@@ -46,10 +49,11 @@ export async function createCa(target: CaTarget, options: CreateCaOptions): Prom
   const algorithm = options.algorithm ?? profile.algorithm;
   const key = await generatePrivateKey(algorithm);
   const notBefore = now - backdateMs;
+  const subject = { ...profile.subject, cn: options.commonName };
   const certificate = await signCertificate(
     {
-      subject: profile.subject,
-      issuer: profile.subject,
+      subject,
+      issuer: subject,
       serial: random(16),
       notBefore,
       notAfter: notBefore + validityMs,
@@ -69,6 +73,14 @@ export async function createCa(target: CaTarget, options: CreateCaOptions): Prom
 export function successorAlgorithm({ algorithm }: Certificate): KeyAlgorithm {
   if (!algorithm.startsWith('other:')) return algorithm as KeyAlgorithm;
   return algorithm.startsWith('other:rsa') ? 'rsa-4096' : 'ecdsa-p256';
+}
+
+/**
+ * The common name for the successor of a CA, if it needs one. OpenSSL tells two CAs with one subject apart only by their
+ * key identifiers, so the successor of a CA without one must have another subject.
+ */
+export function successorName(old: Certificate): string | undefined {
+  return fieldsOf(old).subjectKeyId === undefined ? `ca-${old.fingerprint.slice(0, 8)}` : undefined;
 }
 
 function digestFor(algorithm: KeyAlgorithm): 'SHA-256' | 'SHA-384' | 'SHA-512' {

@@ -154,10 +154,10 @@ describe('the lint of a rotation', () => {
     const elsewhere = await anOddCertificate({ subjectKeyId: false, subject: 'O=etcd-2' });
 
     expect(lintRotation([{ target: 'etcd', old, new: without }], AT).map(({ message }) => message)).toEqual([
-      `the new etcd CA (${without.certificate.fingerprint}) shares its subject with the old one (${old.certificate.fingerprint}), and it has no subject key identifier: OpenSSL could not tell them apart; choose another subject`,
+      `the new etcd CA (${without.certificate.fingerprint}) shares its subject with the old one (${old.certificate.fingerprint}), and it has no subject key identifier: OpenSSL could not tell them apart; issue the new CA with another subject`,
     ]);
     expect(lintRotation([{ target: 'etcd', old: without, new: old }], AT).map(({ message }) => message)).toEqual([
-      `the new etcd CA (${old.certificate.fingerprint}) shares its subject with the old one (${without.certificate.fingerprint}), and the old one has no subject key identifier: OpenSSL could not tell them apart; choose another subject`,
+      `the new etcd CA (${old.certificate.fingerprint}) shares its subject with the old one (${without.certificate.fingerprint}), and the old one has no subject key identifier: OpenSSL could not tell them apart; issue the new CA with another subject`,
     ]);
     expect(lintRotation([{ target: 'etcd', old, new: elsewhere }], AT)).toEqual([]);
   });

@@ -100,7 +100,7 @@ function lintIdentifiers({ target, old, new: fresh }: CaChange): LintProblem[] {
   if (oldId === undefined || newId === undefined) {
     const without = newId === undefined ? 'it has' : 'the old one has';
     return report(
-      `${both}, and ${without} no subject key identifier: OpenSSL could not tell them apart; choose another subject`,
+      `${both}, and ${without} no subject key identifier: OpenSSL could not tell them apart; issue the new CA with another subject`,
     );
   }
   return Buffer.compare(oldId, newId) === 0 ? report(`${both}, and its subject key identifier, too`) : [];

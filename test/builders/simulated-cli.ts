@@ -9,10 +9,10 @@ import { aCliEnvironment, aFolder, type CliRun } from './cli.ts';
 import { aTalosconfig } from './talosconfig.ts';
 
 /** A simulated cluster with a real directory. Time passes only while a command sleeps. */
-export async function aSimulatedCluster(mint: Mint, controlPlanes: number) {
+export async function aSimulatedCluster(mint: Mint, controlPlanes: number, workers = 0) {
   const folder = aFolder();
   onTestFinished(() => folder[Symbol.dispose]());
-  const world = createWorld({ seed: 1, controlPlanes, workers: 0, mint, timing: BRISK });
+  const world = createWorld({ seed: 1, controlPlanes, workers, mint, timing: BRISK });
   addSecrets(world, 3);
   const endpoints = world.planes().map(({ address }) => address);
   writeFileSync(join(folder.path, 'secrets.yaml'), await mint.bundle().write(), { mode: 0o600 });

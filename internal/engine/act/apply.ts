@@ -32,7 +32,9 @@ export async function revertConfig(actor: Actor, machine: ListedMachine, to: 'Ac
   const changes = changesOf(actor.observed.state);
   if (to === 'Accepting')
     return changeConfig(actor, machine, (before, options) => actor.render(before, changes, 'Accepting', options));
-  const opposite = changes.map((change) => ({ ...change, old: change.new, new: change.old }));
+  const opposite = changes
+    .filter(({ target }) => !actor.observed.state.record?.acceptedBy?.[target]?.includes(machine.name))
+    .map((change) => ({ ...change, old: change.new, new: change.old }));
   return changeConfig(actor, machine, (before, options) => actor.render(before, opposite, 'Dropping', options));
 }
 

@@ -1,9 +1,13 @@
 import { expect, it } from 'vitest';
-import { aCa, MADE_AT } from '../../../test/builders/certificates.ts';
+import { lintRotation } from '../../../pkg/pki/index.ts';
+import { aCa, anOddCertificate, MADE_AT } from '../../../test/builders/certificates.ts';
 import { newCa } from './store.ts';
 
-it.each(['ed25519', 'ecdsa-p384', 'rsa-2048'])('replaces a Talos CA of the type %s with another', async (algorithm) => {
-  const old = await aCa('talos', { algorithm });
+it('gives the successor of a CA without a key identifier another subject, and only then', async () => {
+  const old = await anOddCertificate({ subject: 'O=etcd', subjectKeyId: false });
 
-  expect((await newCa('talos', MADE_AT, old.certificate)).certificate.algorithm).toBe(algorithm);
+  const next = await newCa('etcd', MADE_AT, old.certificate);
+
+  expect(lintRotation([{ target: 'etcd', old, new: next }], { now: MADE_AT })).toEqual([]);
+  expect((await newCa('etcd', MADE_AT, (await aCa('etcd')).certificate)).certificate.subject).toBe('O=etcd');
 });

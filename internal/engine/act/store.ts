@@ -6,10 +6,12 @@ import {
   createCa,
   lintRotation,
   successorAlgorithm,
+  successorName,
 } from '../../../pkg/pki/index.ts';
 import { changesOf } from '../material.ts';
 import { givenBundle } from '../source/bundle.ts';
 import type { Actor } from './actor.ts';
+import { alreadyAccepted } from './already-accepted.ts';
 import { EffectRefusedError } from './effect-error.ts';
 
 /** Stores the new CAs, generated or from the source bundle. After this the targets are fixed. */
@@ -23,9 +25,11 @@ export async function writeRecord(actor: Actor, targets: readonly CaTarget[]): P
   for (const target of CA_TARGETS.filter((each) => targets.includes(each)))
     made[target] = given ? caOf(given, target) : await actor.newCa(target, now, caOf(state.bundle, target).certificate);
   const record = createRotationRecord(state.bundle, made, { operation: actor.owner });
-  const problems = lintRotation(changesOf({ ...state, record }), { now });
+  const changes = changesOf({ ...state, record });
+  const problems = lintRotation(changes, { now });
   if (problems.length > 0) throw new EffectRefusedError(problems.map((problem) => problem.message).join('; '));
-  await actor.ports.store.writeRecord(record);
+  const acceptedBy = given ? await alreadyAccepted(actor, changes) : {};
+  await actor.ports.store.writeRecord({ ...record, ...(Object.keys(acceptedBy).length > 0 && { acceptedBy }) });
 }
 
 /** A machine whose clock is a little behind must not find the new CA not yet valid. */
@@ -33,5 +37,10 @@ const BACKDATE_MS = 300_000;
 
 /** Generates a root in Talos's profile. It keeps the algorithm of `old`, because a client may support no other. */
 export function newCa(target: CaTarget, now: number, old: Certificate): Promise<CertificateAndKey> {
-  return createCa(target, { now, backdateMs: BACKDATE_MS, algorithm: successorAlgorithm(old) });
+  return createCa(target, {
+    now,
+    backdateMs: BACKDATE_MS,
+    algorithm: successorAlgorithm(old),
+    commonName: successorName(old),
+  });
 }

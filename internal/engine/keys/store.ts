@@ -8,6 +8,7 @@ import {
   isLocalKey,
   layoutPatch,
 } from '../../../pkg/machineconfig/index.ts';
+import type { ServiceAccountKey } from '../../../pkg/pki/index.ts';
 import { ciphersOf, includesCipher } from '../../rotation/keys/adopt.ts';
 import { PRUNED_KEYS_CHECK } from '../../rotation/keys/key-files.ts';
 import { hasRemovedLeakedKeys } from '../../rotation/keys/position.ts';
@@ -40,8 +41,20 @@ export async function writeKeyRecord(actor: KeyActor): Promise<void> {
       keysLost(layoutAt(earlier.encryption.route, 'Add'), layoutAt(material.encryption.route, 'Add')),
     );
   }
-  const text = keyRecordText(bundle, material, earlier?.owner ?? actor.owner);
+  const signerWasAccepted = earlier ? earlier.signerWasAccepted : isAccepted(actor, material.keys['service-account']);
+  const text = keyRecordText(bundle, { ...material, signerWasAccepted }, earlier?.owner ?? actor.owner);
   await ports.store.writeDocument(KEY_RECORD_DOCUMENT, text, { create: earlier === undefined });
+}
+
+/** Whether the owner has made the control planes accept a key. One that a lost rotation left is not the owner's. */
+function isAccepted({ context }: KeyActor, key: ServiceAccountKey | undefined): true | undefined {
+  if (key === undefined || context.observation.store.strays?.includes(key.fingerprint)) return undefined;
+  const others = context.nodes.filter(({ keys }) => !keys.value.serviceAccount?.accepted.includes(key.fingerprint));
+  if (others.length === 0) return true;
+  if (others.length === context.nodes.length) return undefined;
+  throw new EffectRefusedError(
+    `some control planes already accept the new service-account key, but not ${someNames(others.map(({ name }) => name))}. Make all of them accept it, or none`,
+  );
 }
 
 /** Replication into a standby can put objects under a key that no local API server has written with. */

@@ -10,11 +10,13 @@ export async function rememberAbandoned({ ports, observed }: Actor): Promise<voi
   const { operation, machines } = observed.observation;
   const { certificates, targets } = operation.status.caRotation;
   if (operation.status.stage === 'Pending') return;
+  // A CA that the owner had the nodes accept is not a leftover.
+  const added = certificates.filter(({ name }) => observed.state.record?.acceptedBy?.[name] === undefined);
   const record = await readRepairRecord(ports.store);
   const planes = targets.includes('etcd') ? machines.filter(isKnown).filter(({ role }) => role === 'controlplane') : [];
   await writeRepairRecord(ports.store, {
     ...record,
-    abandoned: [...new Set([...record.abandoned, ...certificates.map((each) => each.new)])],
+    abandoned: [...new Set([...record.abandoned, ...added.map((each) => each.new)])],
     rebootRequired: [...new Set([...record.rebootRequired, ...planes.map(({ talos }) => talos.value.bootId)])],
   });
 }

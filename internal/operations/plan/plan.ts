@@ -32,6 +32,8 @@ import { dependentsOf, type PodsToRestart } from './in-cluster.ts';
 import { measuredDurations } from './measured.ts';
 import { policyNotes } from './policy-notes.ts';
 import { reachabilityNotes } from './reachability.ts';
+import { blockerOfStart } from './rehearse.ts';
+import { replacedNotes } from './replaced-notes.ts';
 
 /** A planned rotation. `startOperation` takes it as it is. */
 export interface RotationPlan {
@@ -61,7 +63,7 @@ export interface RotationPlan {
   readonly workloads: readonly StaleWorkload[];
 }
 
-/** Observes the cluster once and plans a rotation. Changes nothing. */
+/** Plans a rotation from one observation, and rehearses its start. Changes nothing. */
 export async function planRotation(cluster: ClusterContext, request: RotationRequest): Promise<RotationPlan> {
   const { store, view, clock } = cluster;
   const settings = settingsOf(request);
@@ -89,8 +91,10 @@ export async function planRotation(cluster: ClusterContext, request: RotationReq
   // Only installed nodes hide STATE; containers boot in seconds.
   const isMetal = machines.some(({ talos }) => talos.known && talos.value.hidesState);
   const reboots = plan.reboots.atMost > 0;
+  const { bundle } = await store.readState();
   const found = [
-    ...notes('risk', ...expiryWarnings((await store.readState()).bundle, clock.now())),
+    ...notes('risk', ...expiryWarnings(bundle, clock.now())),
+    ...replacedNotes(bundle, plan.targets, request.source),
     ...sourceNotes(
       observation,
       (dependents.pods ?? []).map(({ owner }) => owner),
@@ -107,10 +111,12 @@ export async function planRotation(cluster: ClusterContext, request: RotationReq
 
   const refused = early === undefined ? [] : refusedTargets(observation, settings);
   const problem = storage?.problem;
-  const blocker = problem ?? early ?? plan.ca?.blocker;
   const nodes = plan.nodes.map(({ name, address }) => ({ name, address }));
+  const planned = plan.compromised ? { ...spec, rotation: { ...spec.rotation, nodes } } : spec;
+  const start = { operation: { ...operation, spec: planned }, source: request.source, settings };
+  const blocker = problem ?? early ?? plan.ca?.blocker ?? (await blockerOfStart(cluster, start));
   return {
-    spec: plan.compromised ? { ...spec, rotation: { ...spec.rotation, nodes } } : spec,
+    spec: planned,
     value: {
       ...plan,
       ...(plan.keys && problem && { keys: { ...plan.keys, refusal: problem } }),

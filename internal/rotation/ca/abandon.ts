@@ -1,4 +1,4 @@
-import { isAtLeast } from '../../../api/v1alpha1/index.ts';
+import { type CaTarget, isAtLeast } from '../../../api/v1alpha1/index.ts';
 import {
   anyTarget,
   type Context,
@@ -169,7 +169,7 @@ function stillTrusting(context: Context): { readonly machine: KnownMachine; read
   for (const machine of context.observation.machines.filter(isKnown)) {
     for (const target of context.targets.filter((each) => each.concerns === 'all' || machine.role === 'controlplane')) {
       const material = context.material[target.name];
-      if (material === undefined) continue;
+      if (material === undefined || keepsTrusting(context, machine, target.name)) continue;
       const { pki } = machine.talos.value;
       if (!Object.values(pki).flat().includes(material.new.fingerprint)) continue;
       const opposite = { old: material.new, new: material.old };
@@ -180,6 +180,15 @@ function stillTrusting(context: Context): { readonly machine: KnownMachine; read
     }
   }
   return undefined;
+}
+
+/** Whether a node trusted the new CA before the rotation, through its own config or through a control plane's trustd. */
+function keepsTrusting(context: Context, { name, role }: KnownMachine, target: CaTarget): boolean {
+  const { acceptedBy = [] } = context.material[target] ?? {};
+  const copies = role === 'worker' && target === 'talos';
+  return (
+    acceptedBy.includes(name) || (copies && controlPlanes(context).some((plane) => acceptedBy.includes(plane.name)))
+  );
 }
 
 /** A worker's apid copies its accepted CAs from a control plane when its config changes, and keeps them for hours. */
@@ -197,7 +206,9 @@ function strandedWorker(context: Context): KnownMachine | undefined {
   const issuer = context.material.talos?.new.fingerprint;
   return workers(context)
     .filter(isKnown)
-    .filter(({ talos }) => talos.value.standing.talos.stage === 'Before')
+    .filter(
+      (worker) => worker.talos.value.standing.talos.stage === 'Before' && !keepsTrusting(context, worker, 'talos'),
+    )
     .filter(({ talos }) => talos.value.pki.talosAccepted.some((ca) => ca === issuer))
     .find(({ name }) => !context.status.applied.some((each) => each.machine === name && each.stage === 'Pending'));
 }
@@ -222,7 +233,10 @@ function furthest(context: Context): KnownMachine | undefined {
 
 /** How far the machine is in any target. */
 function standsAt(context: Context, machine: KnownMachine): (typeof CONFIG_STAGES)[number] {
-  const stages = context.targets.map((target) => machine.talos.value.standing[target.name].stage);
+  const stages = context.targets.map(({ name }) => {
+    const { stage } = machine.talos.value.standing[name];
+    return stage === 'Accepting' && context.material[name]?.acceptedBy?.includes(machine.name) ? 'Before' : stage;
+  });
   return [...CONFIG_STAGES].reverse().find((stage) => stages.includes(stage)) ?? 'Before';
 }
 

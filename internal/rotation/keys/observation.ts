@@ -61,6 +61,8 @@ export interface EncryptionPlan {
 
 /** What `keyrotation.yaml` says. */
 export interface KeyRecord {
+  /** The control planes accepted the new service-account key before the rotation started. */
+  readonly signerWasAccepted?: true | undefined;
   /** UID of the operation that wrote it. */
   readonly owner: string | undefined;
   readonly targets: readonly KeyTarget[];

@@ -5,6 +5,7 @@ import { type Note, notes } from '../notes.ts';
 import { ciphersOf } from './adopt.ts';
 import { unreadyWorkloads } from './broken-workloads.ts';
 import type { KeyContext } from './context.ts';
+import { isPreSecretboxKey, PATCH_CONTRACT, SECRETBOX_CONTRACT } from './contract.ts';
 import { ignoredOptions } from './ignored-options.ts';
 import { pruningWarning, rollbackWarning } from './key-files.ts';
 import type { EncryptionPlan } from './observation.ts';
@@ -24,8 +25,15 @@ export function keyNotes(context: KeyContext, encryption: EncryptionPlan | undef
     ...notes(
       'risk',
       unready && `The rotation cannot finish until this is fixed: ${unready.message}.`,
-      needsPatch(final) &&
+      needsPatch(final) && [
         'A config generated from the bundle alone will not be able to read the stored objects. Ichor writes encryption-patch.yaml; add it to every control plane config that you generate.',
+        `The patch needs talosctl gen config ${PATCH_CONTRACT}.`,
+      ],
+      !needsPatch(final) &&
+        ciphersOf(before).some(isPreSecretboxKey) && [
+          'The new key is a secretbox key. A config generated for Talos 1.2 or older would have no encryption key, so raise the Talos version that you generate configs for to 1.3 or later.',
+          `Use talosctl gen config ${SECRETBOX_CONTRACT}.`,
+        ],
       needsPatch(before) &&
         layoutDigest(before) !== layoutDigest(final) &&
         'If a config patch sets the current keys, stop using it after the rotation. A config generated with it will not be able to read the stored objects.',

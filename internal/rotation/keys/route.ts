@@ -9,6 +9,7 @@ import {
 } from '../../../pkg/machineconfig/index.ts';
 import type { EncryptionKey } from '../../../pkg/pki/index.ts';
 import { ciphersOf, clashes, distinct, includesCipher, KeyConflictError, refuseSharedNames } from './adopt.ts';
+import { isPreSecretboxKey } from './contract.ts';
 import { ruleFor, selectRules, writerFor } from './resources.ts';
 
 /** The only key name that `talosctl gen config` produces. */
@@ -133,7 +134,7 @@ function targetOf(current: Cipher, spec: KeyRotationSpec, { secret, readKeys }: 
 
 /** Clusters from before Talos 1.3 have aescbc `key1`, which nobody chose and talosctl no longer generates. */
 function defaultProvider(current: Cipher): Cipher['provider'] {
-  return cipherLabel(current) === 'aescbc:key1' ? 'secretbox' : current.provider;
+  return isPreSecretboxKey(current) ? 'secretbox' : current.provider;
 }
 
 function kmsOf(current: Cipher, { kms, keyName, keyFrom }: KeyRotationSpec): Cipher {

@@ -32,6 +32,7 @@ export function swapsSigner(context: KeyContext): boolean {
 
 /** The state of the service-account keys at a position. */
 export function signerStage(context: KeyContext, position: Position): SignerStage {
+  if (position === 'Before' && context.record?.signerWasAccepted) return 'Accepting';
   return (swapsSigner(context) ? SWAP : OVERLAP)[position];
 }
 

@@ -1,0 +1,129 @@
+import { type OperationStatus, type TalosOperation, targetsOfOperation } from '../../api/v1alpha1/index.ts';
+import { withDryRun } from '../../pkg/kube/index.ts';
+import { createCa, createServiceAccountKey, JOIN_TARGETS, successorName } from '../../pkg/pki/index.ts';
+import type { Settings } from '../rotation/context.ts';
+import { decide } from '../rotation/decide.ts';
+import type { Blocker, ConfigChange, Effect } from '../rotation/decision.ts';
+import { passesByItself } from '../rotation/hold.ts';
+import { withoutSetAside } from '../rotation/membership/standing.ts';
+import { fix } from '../rotation/remedies/remedy.ts';
+import type { Actor } from './act/actor.ts';
+import { KEY_TOOLS } from './keys/tools.ts';
+import type { Observed } from './observe/observe.ts';
+import { perform } from './perform.ts';
+import type { Ports } from './ports.ts';
+import { createShell } from './reconcile.ts';
+import type { Session } from './session.ts';
+import type { Shell } from './shell.ts';
+import { engineTracks, observeOperation } from './tracks.ts';
+import { messageOf, readingOf } from './unknown.ts';
+
+/** The effects of Pending that write only to the store, or to Kubernetes, which can check a write without making it. */
+const REHEARSED: ReadonlySet<Effect['kind']> = new Set([
+  'write-record',
+  'write-key-record',
+  'write-join-record',
+  'write-fixture',
+  'update-status',
+  'enter-stage',
+] as const);
+
+/** More than the effects of Pending and the retries of one that fails. */
+const MAX_STEPS = 16;
+
+/** What a start is rehearsed with. */
+export interface Rehearsal extends Pick<Ports, 'clock'> {
+  /** A scratch store that holds the operation. It gets throwaway secrets. */
+  readonly store: Ports['store'];
+  readonly session: Session;
+  readonly operation: TalosOperation;
+  readonly settings: Settings;
+}
+
+/**
+ * Runs the stage Pending, renders the first config of every node, and returns what would block either. It changes
+ * nothing but the scratch store. The caller checks etcd's storage, because that takes a snapshot.
+ */
+export async function rehearseStart({
+  store,
+  session,
+  clock,
+  settings,
+  ...rest
+}: Rehearsal): Promise<Blocker | undefined> {
+  // The algorithm of a throwaway key does not matter, and RSA keys take seconds to generate.
+  const keyTools = { ...KEY_TOOLS, newSigner: () => createServiceAccountKey({ algorithm: 'ecdsa-p256' }) };
+  const newCa: Shell['newCa'] = (target, now, old) => createCa(target, { now, commonName: successorName(old) });
+  const shell = createShell(
+    { ports: { store, clock, connections: session.connections, keyTools }, settings, newCa },
+    session,
+  );
+  const acting = { ...shell, session: dryRunSession(session) };
+  let { operation } = rest;
+  for (let step = 0; step < MAX_STEPS; step += 1) {
+    const observed = await observeOperation({ ...shell, operation });
+    const decision = decide(observed.observation, settings);
+    if (decision.kind === 'blocked') return passesByItself(decision) ? undefined : decision;
+    if (decision.kind !== 'act') return undefined;
+    const { effect } = decision;
+    if (effect.kind === 'check-storage') {
+      operation = await store.updateOperation(operation, { status: withStorageChecked(operation, clock.now()) });
+      continue;
+    }
+    if (!REHEARSED.has(effect.kind)) return undefined;
+    const result = await perform(acting, observed, decision);
+    if (result.decision.kind === 'blocked') return refusalOf(result.decision, effect);
+    operation = result.operation;
+    if (operation.status.stage === 'Accepting') return unrenderable(shell, observed);
+    if (operation.status.stage !== 'Pending') return undefined;
+  }
+  return undefined;
+}
+
+/** The general advice for a failed call says that it will be retried, which is not true of a plan. */
+function refusalOf(blocker: Blocker, { kind }: Effect): Blocker {
+  if (blocker.reason !== 'CallFailed') return blocker;
+  const message = blocker.message.replace(`${kind}: `, kind === 'write-fixture' ? 'cannot create a test Secret: ' : '');
+  return { reason: blocker.reason, message, remedies: [fix('Fix that, and try again. Nothing was changed.')] };
+}
+
+function dryRunSession(session: Session): Session {
+  return {
+    ...session,
+    kube: (machine, work) => session.kube(machine, (client) => work(withDryRun(client))),
+    tunnelledKube: (machine, work) => session.tunnelledKube(machine, (client) => work(withDryRun(client))),
+    anyKube: (ask, work) => session.anyKube(ask, (client) => work(withDryRun(client))),
+  };
+}
+
+function withStorageChecked({ metadata, status }: TalosOperation, now: number): OperationStatus {
+  const storageCheck = { time: new Date(now).toISOString(), generation: metadata.generation };
+  return { ...status, ...(status.keyRotation && { keyRotation: { ...status.keyRotation, storageCheck } }) };
+}
+
+/** The first node whose config cannot take the changes of Accepting. The result is not sent. */
+async function unrenderable(shell: Shell, observed: Observed): Promise<Blocker | undefined> {
+  const { operation, machines } = withoutSetAside(observed.observation);
+  const actor: Actor = { ...shell, observed, owner: operation.metadata.uid, deadline: 0, time: shell.memory.time };
+  const targets = targetsOfOperation(operation);
+  const join = JOIN_TARGETS.filter((target) => targets.includes(target));
+  const renderersFor = (change: ConfigChange) =>
+    Promise.all(engineTracks(operation).map((track) => track.renderer(actor, change)));
+  const renderers = {
+    worker: await renderersFor({ stage: 'Accepting', join }),
+    controlplane: await renderersFor({ stage: 'Accepting', position: 'Add', join }),
+  };
+  for (const machine of machines) {
+    const { name, role, talos } = machine;
+    if (!talos.known) continue;
+    const active = await readingOf(() => shell.session.talos(machine, (client) => client.configuration('active')));
+    if (!active.known) continue;
+    const options = { talosVersion: talos.value.version, where: `the config of ${name}` };
+    try {
+      renderers[role].reduce((config, render) => render?.(config, options) ?? config, active.value.config.expose());
+    } catch (error) {
+      return { reason: 'ConfigurationRefused', message: messageOf(error), machines: [name] };
+    }
+  }
+  return undefined;
+}

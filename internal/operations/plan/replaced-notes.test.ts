@@ -1,0 +1,39 @@
+import { describe, expect, it } from 'vitest';
+import { aBundleDocument } from '../../../test/builders/bundle.ts';
+import { anIntermediate } from '../../../test/builders/certificates.ts';
+import { replacedNotes } from './replaced-notes.ts';
+
+const { bundle } = await aBundleDocument();
+
+describe('replacedNotes', () => {
+  it('says nothing about a generated bundle', () => {
+    expect(replacedNotes(bundle, ['talos', 'kubernetes', 'service-account'])).toEqual([]);
+  });
+
+  it('names the issuer that an intermediate loses, unless its successor has the same one', async () => {
+    const own = { ...bundle, kubernetes: await anIntermediate('cluster') };
+
+    expect(replacedNotes(own, ['kubernetes'])).toEqual([
+      {
+        rank: 'risk',
+        text: expect.stringContaining(`of ${own.kubernetes.certificate.issuer}, and the new one is self-signed`),
+        hint: expect.stringContaining('--to'),
+      },
+    ]);
+    expect(replacedNotes(own, ['kubernetes'], bundle)).toHaveLength(1);
+    expect(replacedNotes(own, ['kubernetes'], own)).toEqual([]);
+    expect(replacedNotes(own, ['talos'])).toEqual([]);
+  });
+
+  it('says that a key stays in use under another CA', () => {
+    const shared = { ...bundle, etcd: bundle.kubernetes };
+
+    expect(replacedNotes(shared, ['talos', 'kubernetes'])).toMatchObject([
+      {
+        text: expect.stringMatching(/of kubernetes stays in use.* of etcd/),
+        hint: expect.stringContaining('--only etcd'),
+      },
+    ]);
+    expect(replacedNotes(shared, ['kubernetes', 'etcd'])).toEqual([]);
+  });
+});
