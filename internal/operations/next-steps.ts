@@ -10,6 +10,8 @@ export interface NextStep {
   readonly text: string;
   /** The words of the `ichor` command that does it. */
   readonly command?: string;
+  /** The cluster's assessment says this too. */
+  readonly isFinding?: boolean;
 }
 
 /** What is left to do after any change of the bundle. */
@@ -56,12 +58,9 @@ function bundleSteps(source: SourceOutcome | undefined): NextStep[] {
     ];
   const { name, remaining, onlyInStore } = source;
   return [
-    {
-      text:
-        remaining.length > 0
-          ? `The cluster ${matchesNeither(name, remaining)}.`
-          : `Use ${name} in place of the old bundle, and ${regenerate}`,
-    },
+    remaining.length > 0
+      ? { text: `The cluster ${matchesNeither(name, remaining)}.`, isFinding: true }
+      : { text: `Use ${name} in place of the old bundle, and ${regenerate}` },
     ...(onlyInStore.length > 0
       ? [{ text: `Only Ichor holds ${onlyInStore.join(', ')}. To back that up`, command }]
       : []),

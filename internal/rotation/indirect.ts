@@ -1,8 +1,8 @@
 import { someNames } from './names.ts';
-import type { RefusalProof } from './observation.ts';
+import type { Probe } from './refusals.ts';
 
 /** The clause of a completion message that names the indirect checks; empty if there were none. */
-export function indirectChecks(refusals: readonly RefusalProof[] = []): string {
+export function indirectChecks(refusals: readonly Probe[] = []): string {
   const places = refusals
     .filter(({ outcome }) => outcome === 'indirect')
     .map(({ what }) => what.replace(/^.*? at | \(.*\)$/g, ''));

@@ -22,7 +22,7 @@ describe('after a call whose reply was lost', () => {
     expect(decideAfter([lost(seconds)])).toEqual({
       kind: 'wait',
       reason: 'NotQuiescent',
-      message: 'the reply of cp2 to apply was lost',
+      message: expect.stringMatching(/^the reply of cp2 to apply was lost; waiting until \d\d:\d\d:\d\d UTC/),
       recheckAfterMs: 1500,
       watch: ['cp2'],
     });
@@ -95,7 +95,7 @@ describe('after a call whose reply was lost', () => {
     expect(decideAfter(calls, { unknown: 'unreachable' }, { targets: ['etcd'], status })).toMatchObject({
       kind: 'wait',
       reason: 'NotQuiescent',
-      message: 'the reply of cp3 to apply was lost',
+      message: expect.stringContaining('the reply of cp3 to apply was lost; waiting'),
     });
   });
 
@@ -111,7 +111,7 @@ describe('after a call whose reply was lost', () => {
       decideAfter([lost(-10, { call: 'reboot' })], { unknown: 'unreachable' }, { targets: ['etcd'], status }),
     ).toMatchObject({
       reason: 'NotQuiescent',
-      message: 'the reply of cp2 to reboot was lost',
+      message: expect.stringContaining('the reply of cp2 to reboot was lost, and it does not answer'),
     });
   });
 
@@ -141,7 +141,7 @@ describe('after a call whose reply was lost', () => {
     expect(decideAfter(calls)).toMatchObject({ mark: { inFlight: [calls[1]] } });
     expect(decideAfter([lost(-5, { machine: 'w1' })])).toMatchObject({
       reason: 'NotQuiescent',
-      message: 'the reply of w1 to apply was lost',
+      message: expect.stringContaining('the reply of w1 to apply was lost; waiting'),
     });
   });
 

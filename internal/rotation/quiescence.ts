@@ -38,7 +38,11 @@ function settle(context: Context, call: InFlight): Decision | undefined {
   if (known && (!mayLand || (call.via === undefined && machine.talos.value.bootId !== call.bootID))) {
     return forget(context, call, `${what}; it can no longer take effect`);
   }
-  if (mayLand) return waitFor({ reason: 'NotQuiescent', message: what, machines: [call.machine] });
+  if (mayLand) {
+    const until = new Date(landsUntil(context, call)).toISOString().slice(11, 19);
+    const message = `${what}${known ? '' : ', and it does not answer'}; waiting until ${until} UTC, when the call can no longer take effect`;
+    return waitFor({ reason: 'NotQuiescent', message, machines: [call.machine] });
+  }
   if (machine === undefined && context.observation.machinesIncomplete === undefined) {
     return forget(context, call, `${what}; the node is no longer part of the cluster`);
   }
@@ -55,10 +59,13 @@ function settle(context: Context, call: InFlight): Decision | undefined {
  * Whether nobody can say yet that the call has ended. Its deadline is a time of its maker's clock: where another
  * process made it, this one waits once more as long as a call may take.
  */
-export function mayStillLand({ observation, settings }: Context, { deadline, via }: InFlight): boolean {
-  const { now, watchedSince } = observation;
-  const end = Math.max(Date.parse(deadline), watchedSince + CALL_DEADLINE_MS);
-  return now - end < settings.quiescenceMarginMs + (via === undefined ? 0 : PROXY_MARGIN_MS);
+export function mayStillLand(context: Context, call: InFlight): boolean {
+  return context.observation.now < landsUntil(context, call);
+}
+
+function landsUntil({ observation, settings }: Context, { deadline, via }: InFlight): number {
+  const end = Math.max(Date.parse(deadline), observation.watchedSince + CALL_DEADLINE_MS);
+  return end + settings.quiescenceMarginMs + (via === undefined ? 0 : PROXY_MARGIN_MS);
 }
 
 function forget(context: Context, call: InFlight, message: string): Decision {

@@ -3,6 +3,9 @@ import { blockedBy, type Decision } from './decision.ts';
 import { hold } from './hold.ts';
 import type { RefusalProof } from './observation.ts';
 
+/** An attempt to use an old credential, as it is observed or stored. */
+export type Probe = Readonly<Record<'what' | 'outcome' | 'message', string>>;
+
 /** Waits or blocks unless every endpoint refused the old secret that was tried on it. */
 export function allRefused(context: Context, proofs: readonly RefusalProof[]): Decision | undefined {
   const accepted = proofs.find((proof) => proof.outcome === 'accepted');
@@ -21,11 +24,11 @@ export function allRefused(context: Context, proofs: readonly RefusalProof[]): D
 }
 
 /** The clause of a completion message that names the endpoints that were skipped; empty if there were none. */
-export function unverifiedChecks(proofs: readonly RefusalProof[] = []): string {
+export function unverifiedChecks(proofs: readonly Probe[] = []): string {
   const left = untried(proofs).map(({ what, message }) => `${what}: ${message}`);
   return left.length === 0 ? '' : `; not verified, because unreachable: ${left.join('; ')}`;
 }
 
-function untried(proofs: readonly RefusalProof[]): readonly RefusalProof[] {
+function untried(proofs: readonly Probe[]): readonly Probe[] {
   return proofs.filter((proof) => proof.outcome === 'unreachable');
 }

@@ -15,6 +15,7 @@ import { expectedName, openTarget, remedyCommands, type Target } from '../open-t
 import { createStepPrinter, stepOf } from '../progress/steps.ts';
 import { requester } from '../rotate/flow.ts';
 import { evacuationHookOf } from '../rotate/request.ts';
+import { assessmentLines, closingAssessment } from '../status/findings.ts';
 
 /** `ichor config apply` */
 export async function runConfigApply(invocation: Invocation): Promise<ExitName> {
@@ -52,7 +53,7 @@ export async function runConfigApply(invocation: Invocation): Promise<ExitName> 
   const result = { drift: plan.drift, rebootRequired: plan.rebootRequired, unapproved, applied: false };
   if (blocked !== undefined && !dryRun) throw blocked;
   if (dryRun || plan.next === undefined) {
-    const text = blocked === undefined ? 'Nothing was changed.' : `Blocked: ${blocked.message}\n${blocked.advice}`;
+    const text = await unchangedText(invocation, cluster, plan);
     await output.result({ ...result, blocked: blocked?.message ?? null }, text);
     return 'ok';
   }
@@ -70,11 +71,19 @@ export async function runConfigApply(invocation: Invocation): Promise<ExitName> 
     await output.result({ ...result, blocked: null }, 'The repair was aborted. Repaired nodes stay repaired.');
     return 'abandoned';
   }
+  const assessment = await closingAssessment(invocation, cluster);
   await output.result(
-    { ...result, rebootRequired: skipped, applied: true, blocked: null },
-    summaryLines(plan, skipped).join('\n'),
+    { ...result, ...assessment, rebootRequired: skipped, applied: true, blocked: null },
+    [...summaryLines(plan, skipped), ...assessmentLines(invocation, cluster, assessment)].join('\n'),
   );
   return unapproved.length === 0 ? 'ok' : 'check-failed';
+}
+
+/** With nothing to repair, the cluster may still have findings that a repair does not fix. */
+async function unchangedText(invocation: Invocation, cluster: Target, { blocked, next }: ApplyPlan): Promise<string> {
+  if (blocked !== undefined) return `Blocked: ${blocked.message}\n${blocked.advice}`;
+  const assessment = next === undefined ? await closingAssessment(invocation, cluster) : { findings: [] };
+  return ['Nothing was changed.', ...assessmentLines(invocation, cluster, assessment)].join('\n');
 }
 
 /** Someone else may have written the spec of a TalosOperation, so this host runs only the hook that its user named. */
@@ -97,11 +106,7 @@ function summaryLines(plan: ApplyPlan, rebootRequired: readonly string[]): strin
   const excluded = plan.spec.excludeNodes ?? [];
   const others = excluded.length === 0 ? '' : ` but ${excluded.join(', ')}`;
   const reboots = rebootRequired.length === 0 ? '' : ` To finish, reboot one at a time: ${rebootRequired.join(', ')}`;
-  return [
-    `Every node${others} matches the bundle.${reboots}`,
-    ...skippedLines(plan),
-    ...(plan.looksRestored ? AFTER_RESTORE : []),
-  ];
+  return [`Every node${others} matches the bundle.${reboots}`, ...(plan.looksRestored ? AFTER_RESTORE : [])];
 }
 
 function skippedLines({ unapproved }: ApplyPlan): string[] {

@@ -61,7 +61,7 @@ export function createStepPrinter(output: Output, clock: Clock, commandText?: Co
       );
     }
     if (step.isBlocked || output.verbose) printInFull(step);
-    // The heading of the next stage already says that this one is verified.
-    else if (step.reason !== 'StageProved') printOnce(briefly(step));
+    // The heading of the next stage already says that this one is verified, and the summary says how it ended.
+    else if (step.reason !== 'StageProved' && step.reason !== 'Completed') printOnce(briefly(step));
   };
 }

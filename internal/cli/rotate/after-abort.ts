@@ -2,7 +2,8 @@ import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { keptByAbort } from '../../operations/delete.ts';
 import { afterBundleChange } from '../../operations/next-steps.ts';
 import type { Invocation } from '../command.ts';
-import { commandFor, type Target } from '../open-target.ts';
+import type { Target } from '../open-target.ts';
+import { assessmentLines, closingAssessment } from '../status/findings.ts';
 import { section } from './plan-text.ts';
 import { staleCopiesFor } from './stale.ts';
 import { stepLines } from './summary.ts';
@@ -13,20 +14,21 @@ export async function afterAbort(
   cluster: Target,
   operation: TalosOperation | undefined,
 ): Promise<{ readonly value: object; readonly lines: readonly string[] }> {
-  const repair = commandFor(invocation, cluster, 'config apply');
-  const etcd = operation?.status.caRotation.targets.includes('etcd')
-    ? [`etcd may trust the new CA until it restarts. To finish, run: ${repair}`]
-    : [];
+  const assessment = await closingAssessment(invocation, cluster);
+  const closing = [
+    ...(assessment.findings.some(({ kind }) => kind === 'Exposed') ? ['The leaked secrets still work.'] : []),
+    ...assessmentLines(invocation, cluster, assessment),
+  ];
   const replaced = operation === undefined ? [] : await keptByAbort(cluster.store, operation);
-  if (replaced.length === 0) return { value: {}, lines: etcd };
+  if (replaced.length === 0) return { value: assessment, lines: closing };
   const { staleCopies, lines } = await staleCopiesFor('summary', invocation, cluster);
   return {
-    value: { replaced, staleCopies },
+    value: { ...assessment, replaced, staleCopies },
     lines: [
-      ...etcd,
       `Join secrets are never rolled back, so the bundle now has the new ${replaced.join(', ')}.`,
       ...section('Next steps:', stepLines(invocation, cluster, afterBundleChange())),
       ...lines,
+      ...closing,
     ],
   };
 }

@@ -73,14 +73,17 @@ function stageLines({ stages, ca }: Plan, verbose: boolean): string[] {
 function keyLines({ value, spec }: RotationPlan): string[] {
   const encryption = value.keys?.encryption;
   if (encryption === undefined) return [];
-  const { to, resources, removes } = encryption;
+  const { from, to, resources, removes } = encryption;
   const history = spec.keyRotation?.purgeHistory
     ? 'Earlier revisions are purged from etcd'
     : "etcd's history keeps the old values (see --purge-history)";
-  const name = removes.includes(to) ? `takes over the name ${to}` : `is named ${to}`;
-  return [
-    `A new key encrypts ${resources.join(', ')}, and ${name}. Old keys removed: ${removes.join(', ') || 'none'}. ${history}.`,
-  ];
+  const names = resources.join(', ');
+  if (from === to && to.startsWith('kms:'))
+    return [`Ichor rewrites ${names} with the current key of ${to}. Rotate that key in the KMS first. ${history}.`];
+  const others = removes.filter((name) => name !== to);
+  const role = removes.includes(to) ? `replaces the old ${to} under the same name` : `is named ${to}`;
+  const removed = others.length > 0 ? ` Old keys removed: ${others.join(', ')}.` : '';
+  return [`A new key encrypts ${names}, and ${role}.${removed} ${history}.`];
 }
 
 /** After a leak the list is complete, because the user confirms it. */

@@ -1,7 +1,7 @@
 import {
   HANDOFF_ANNOTATION,
   handoffToken,
-  rotationAbandonable,
+  operationAbandonable,
   type TalosOperation,
 } from '../../../api/v1alpha1/index.ts';
 import type { Reconciled } from '../../engine/index.ts';
@@ -143,10 +143,8 @@ async function wantsToSwitch(
 ): Promise<boolean> {
   if (yes) return follow;
   if (ask === undefined) return false;
-  const { abandonable } = rotationAbandonable(
-    'Issuing',
-    (await findOperation(cluster.store, name)).status.caRotation.targets,
-  );
+  const { spec, status } = await findOperation(cluster.store, name);
+  const { abandonable } = operationAbandonable({ spec, status: { ...status, stage: 'Issuing' } });
   const consequence = abandonable ? 'The old ones will stop working.' : 'You cannot roll back after this.';
   return ask.confirm(
     `${await clusterHeading(cluster, view)}: Switch to the new credentials and continue? ${consequence}`,

@@ -1,18 +1,23 @@
-import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import type { Assessment, TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { type Completion, completionOf } from '../../operations/completion.ts';
 import { type NextStep, nextSteps } from '../../operations/next-steps.ts';
 import { keyLeftToPair } from '../../operations/plan/policy-notes.ts';
 import { type SecretRow, secretRows } from '../../operations/report/secret-rows.ts';
 import type { RotateCommand } from '../../operations/request.ts';
 import { sourceOutcome } from '../../operations/source/outcome.ts';
+import { apidFailures } from '../../rotation/ca/stages/apid-restarted.ts';
+import { leftOutNote } from '../../rotation/excluded.ts';
+import { indirectChecks } from '../../rotation/indirect.ts';
 import { NOT_ROTATED } from '../../rotation/keys/plan.ts';
 import type { Observation } from '../../rotation/observation.ts';
-import { readEvidence } from '../../store/evidence.ts';
+import { unverifiedChecks } from '../../rotation/refusals.ts';
+import { type Evidence, readEvidence } from '../../store/evidence.ts';
 import { afterLeakLines } from '../clients/text.ts';
 import type { Invocation } from '../command.ts';
 import { keyFacts, keyWarnings } from '../keys/text.ts';
 import { commandFor, type Target } from '../open-target.ts';
 import { duration } from '../progress/render.ts';
+import { assessmentLines, closingAssessment } from '../status/findings.ts';
 import { workloadLines } from '../workloads-text.ts';
 import { section } from './plan-text.ts';
 import { staleCopiesFor } from './stale.ts';
@@ -36,6 +41,7 @@ const RESULTS: Readonly<Record<SecretRow['result'], string>> = {
   indirect: 'replaced; verified from what the nodes report',
   accepted: 'replaced; a node that was left out STILL ACCEPTS the old value',
   'not verified': 'replaced; the old value could not be tried everywhere',
+  rewritten: 'objects rewritten; Ichor did not change the key. With a KMS, only you can rotate it, in the KMS',
   'not rotated': 'not rotated',
 };
 
@@ -54,17 +60,23 @@ export async function summaryOf(
   const source = await sourceOutcome(cluster.store, operation);
   const keys = operation.status.keyRotation;
   const leftToPair = keyLeftToPair(await cluster.store.policies?.(), operation);
-  const steps = stepLines(invocation, cluster, nextSteps(operation, { merges: cluster.kind === 'directory', source }));
+  const left = nextSteps(operation, { merges: cluster.kind === 'directory', source });
+  const steps = stepLines(
+    invocation,
+    cluster,
+    left.filter(({ isFinding }) => !isFinding),
+  );
+  const assessment = await closingAssessment(invocation, cluster);
   return {
     value: {
-      ...{ ...completion, secrets, leftToUser, staleCopies, source },
+      ...{ ...completion, ...assessment, secrets, leftToUser, staleCopies, source },
       ...(accessChanges && { oldCredentialUse, accessChanges }),
       ...(command === 'rotate-key' && { notRotated: NOT_ROTATED }),
     },
     text: [
       `rotated: operation ${name} (uid ${uid})${tookMs === undefined ? '' : `, ${duration(tookMs)}`}`,
       ...secrets.map(({ target, result }) => `  ${target.padEnd(23)}${RESULTS[result]}`),
-      message,
+      ...(evidence ? limitLines(operation, evidence, assessment) : [message]),
       ...fingerprintLines(completion, invocation.output.verbose),
       ...(keys ? keyFacts(keys).map(([label, value]) => `  ${label.padEnd(12)}${value}`) : []),
       ...workloadLines(operation),
@@ -73,8 +85,19 @@ export async function summaryOf(
       ...section('Only you can change:', leftToUser),
       ...lines,
       ...(evidence && accessChanges ? ['', ...afterLeakLines(evidence)] : []),
+      ...(assessment.findings.length > 0 ? ['', ...assessmentLines(invocation, cluster, assessment)] : []),
     ].join('\n'),
   };
+}
+
+/** What the table cannot show: where the verification fell short, and the nodes that were left out. */
+function limitLines(operation: TalosOperation, { probes }: Evidence, { next }: Assessment): string[] {
+  const leftOut = leftOutNote(operation);
+  return [
+    ...[unverifiedChecks(probes), indirectChecks(probes)].map((clause) => clause.replace(/^; /, '') || false),
+    apidFailures(operation.status.caRotation.apidRestarts),
+    leftOut !== undefined && !next?.description.includes(leftOut) && leftOut,
+  ].filter((line) => typeof line === 'string');
 }
 
 /** Each step, with the command that does it for this cluster. */

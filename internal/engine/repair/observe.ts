@@ -17,9 +17,11 @@ import type { RepairObservation } from '../../rotation/repair/model.ts';
 import { type DocumentStore, readRepairRecord } from '../../store/index.ts';
 import { readCurrentLayout, readReplacedKeys } from '../../store/retired-keys.ts';
 import type { Identities } from '../identities.ts';
+import { knownLeaks } from '../leaks/exposure.ts';
 import { type Observed, type ObserveInput, observe } from '../observe/observe.ts';
 import { secretDrift } from '../observe/secret-drift.ts';
 import { replacedBy } from '../observe/standing.ts';
+import { readUsedSecrets } from '../source/used.ts';
 import { readingOf } from '../unknown.ts';
 import { observeLeftovers } from './leftovers.ts';
 
@@ -73,13 +75,19 @@ export async function observeDrift(input: ObserveInput, base: Observed): Promise
   const planes = known.filter(({ role }) => role === 'controlplane');
   const isOnNoPlane = (target: JoinTarget): boolean =>
     planes.every(({ name }) => secrets.some((each) => each.machine === name && each.target === target));
-  const needsArchive = operation.status.stage === 'Pending' && JOIN_TARGETS.some(isOnNoPlane);
-  // An archive that cannot be opened proves nothing, so the repair is refused.
-  const archive = (needsArchive && (await store.readArchive?.().catch(() => []))) || [];
-  const archived = archive.map(joinSecretsOf).map(joinFingerprints);
+  const needsHistory = operation.status.stage === 'Pending' && JOIN_TARGETS.some(isOnNoPlane);
   const hasStaleKeys = secrets.some(({ target }) => KEY_TARGETS.some((key) => key === target));
-  const expendableKeys = new Set(hasStaleKeys ? await expendableKeysOf(store, state.bundle, operations) : []);
-  const repair = { record, revoked, current, secrets, expendableKeys, unloaded, unread, archived, ...leftovers };
+  const leaks = needsHistory || hasStaleKeys ? await knownLeaks(store, session, observation.machines) : [];
+  const dead = leaks.filter((entry) => entry.revoked);
+  const earlier = new Set(
+    needsHistory ? [...(await readUsedSecrets(store, 'readable')), ...dead.map(({ fingerprint }) => fingerprint)] : [],
+  );
+  // Objects may need an encryption key that only a node has, so the list of leaks does not make one expendable.
+  const signers = dead.filter(({ target }) => target === 'service-account').map(({ fingerprint }) => fingerprint);
+  const expendableKeys = new Set(
+    hasStaleKeys ? [...(await expendableKeysOf(store, state.bundle, operations)), ...signers] : [],
+  );
+  const repair = { record, revoked, current, secrets, expendableKeys, unloaded, unread, earlier, ...leftovers };
   const kubernetes = { ...observation.kubernetes, ...(rootCaBundle && { rootCaBundle }) };
   return { ...base, observation: { ...observation, kubernetes, repair } };
 }

@@ -5,14 +5,16 @@ import type { Evidence } from '../../store/evidence.ts';
 /** What was done to check that the old value of one secret is worthless. */
 export interface SecretRow {
   readonly target: Target;
-  /** `refused` only if every place that was tried refused it directly. */
-  readonly result: 'refused' | 'indirect' | 'accepted' | 'not verified' | 'not rotated';
+  /** `refused` only if every place that was tried refused it directly. `rewritten` if Ichor changed no key. */
+  readonly result: 'refused' | 'indirect' | 'accepted' | 'not verified' | 'rewritten' | 'not rotated';
   readonly how: string;
   readonly where: string;
   readonly answer: string;
 }
 
 type Finding = Omit<SecretRow, 'target'>;
+
+const NOTHING_TRIED = { how: '', where: '', answer: '' } as const;
 
 const HOW: Readonly<Record<Target, string>> = {
   talos: 'a client certificate from the old CA',
@@ -38,8 +40,12 @@ const KEY_CHECKS: Readonly<Partial<Record<Target, readonly (readonly [check: str
 /** One row for each of the nine secrets. */
 export function secretRows(evidence: Pick<Evidence, 'replaced' | 'probes' | 'checks'>): SecretRow[] {
   return TARGETS.map((target) => {
-    const isRotated = evidence.replaced.some((each) => each.target === target);
-    const none: Finding = { result: isRotated ? 'not verified' : 'not rotated', how: '', where: '', answer: '' };
+    const change = evidence.replaced.find((each) => each.target === target);
+    // A KMS provider keeps its fingerprint whichever key the plugin uses.
+    if (change !== undefined && change.old === change.new)
+      return { ...NOTHING_TRIED, ...checked(evidence, target), target, result: 'rewritten', how: '' };
+    const isRotated = change !== undefined;
+    const none: Finding = { ...NOTHING_TRIED, result: isRotated ? 'not verified' : 'not rotated' };
     return { target, ...((isRotated && (probed(evidence, target) ?? checked(evidence, target))) || none) };
   });
 }

@@ -16,6 +16,7 @@ import { type ClusterStore, readRepairRecord } from '../../store/index.ts';
 import { readKeyRecord } from '../../store/key-record.ts';
 import { straysOf } from '../../store/lost-rotation.ts';
 import { readCurrentKeys } from '../../store/retired-keys.ts';
+import type { ClusterContext } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 
 /** How a store lags behind its control planes. */
@@ -111,4 +112,14 @@ export function outdatedError(targets: readonly Target[], directory: string | un
   const { description, args } = importStep(targets, directory);
   const advice = `Nothing was changed. ${description} Run: ichor ${args.map(shellQuote).join(' ')}`;
   return new OperationError('refused', outdatedText(targets), advice);
+}
+
+/** Errors: `refused` if the store is outdated. `takesKeys` is for a command that saves the nodes' encryption keys. */
+export async function checkNotOutdated(
+  { store, view }: Pick<ClusterContext, 'store' | 'view'>,
+  machines: readonly MachineObservation[],
+  { takesKeys }: { readonly takesKeys: boolean },
+): Promise<void> {
+  const { targets, isKeyAdded } = await readOutdated(store, view.session, machines);
+  if (targets.length > 0 && !(isKeyAdded && takesKeys)) throw outdatedError(targets, store.directory);
 }

@@ -45,9 +45,7 @@ export async function assessCluster(ports: ConfigPorts, view: ClusterView): Prom
   const stored = await readStored(store);
   const isIdle = !stored.underWay && !stored.lost && stored.stranded.length === 0;
   const report = isIdle ? await inspectDrift(ports, view) : undefined;
-  const draft = draftOperation(LOOK_AT_ALL, clock.now());
-  // In the stage Done, an observation reads the nodes and no pods or namespaces.
-  const seen = report?.first ?? (await view.observe({ ...draft, status: { ...draft.status, stage: 'Done' } }));
+  const seen = report?.first ?? (await observeNodes(view, clock.now()));
   // Without a list of Nodes, a repair reads the endpoints in their place.
   const observation = seen.machinesIncomplete && report ? { ...seen, machines: seen.machines.filter(isListed) } : seen;
   const secrets = await secretDrift(store, view.session, seen.machines);
@@ -70,6 +68,12 @@ export async function assessCluster(ports: ConfigPorts, view: ClusterView): Prom
   const excludeNodes = stored.kept?.excludeNodes?.filter((name) => seen.machines.some((each) => each.name === name));
   const assessment = assess({ ...stored, kept: { ...stored.kept, excludeNodes } }, compared);
   return { assessment, stored, compared, observation, secrets, exposure };
+}
+
+/** Reads every node. In the stage Done, an observation reads no pods or namespaces. */
+export function observeNodes(view: ClusterView, now: number): Promise<Observation> {
+  const draft = draftOperation(LOOK_AT_ALL, now);
+  return view.observe({ ...draft, status: { ...draft.status, stage: 'Done' } });
 }
 
 function isListed({ name, address }: Observation['machines'][number]): boolean {

@@ -1,13 +1,8 @@
-import {
-  adviceFor,
-  operationAbandonable,
-  type Reason,
-  type Remedies,
-  type Remedy,
-} from '../../../api/v1alpha1/index.ts';
+import { adviceFor, type Reason, type Remedies, type Remedy } from '../../../api/v1alpha1/index.ts';
 import type { Context } from '../context.ts';
 import type { Blocker, Decision } from '../decision.ts';
 import type { Observation } from '../observation.ts';
+import { abandonableNow } from '../position.ts';
 import { contextOf } from '../tracks.ts';
 import { fix, isDraft, orElse, run } from './remedy.ts';
 import { ADVISERS } from './table.ts';
@@ -38,6 +33,6 @@ function abort(context: Context, others: readonly Remedy[]): Remedy[] {
   const { operation } = context.observation;
   const isOffered = others.some(({ args }) => args?.[1] === 'abort');
   if (isOffered || isDraft(context) || operation.metadata.deletionTimestamp !== undefined) return [];
-  if (!operationAbandonable(operation).abandonable) return [];
+  if (!abandonableNow(context).abandonable) return [];
   return [run('Abort the operation.', ['operation', 'abort', operation.metadata.name])];
 }

@@ -26,7 +26,7 @@ function observe(nodes, { record = {}, status = {}, client = [OLD.kubernetes] } 
     record: { abandoned: [], rebootRequired: [], rebootIfDown: [], staleTokenIds: [], ...record },
     revoked: new Map(Object.values(NEW).map((ca) => [ca, 'retired'])),
     current: OLD,
-    ...{ secrets: [], expendableKeys: new Set(), unloaded: new Map(), unread: new Map(), archived: [] },
+    ...{ secrets: [], expendableKeys: new Set(), unloaded: new Map(), unread: new Map(), earlier: new Set() },
   };
   const restored = (status.applied ?? []).map(({ bootID }) => ({ bootID, targets: ['kubernetes'] }));
   const { operation } = observation;

@@ -1,5 +1,4 @@
 import type { CaTarget, JoinTarget, KeyTarget } from '../../../api/v1alpha1/index.ts';
-import type { JoinFingerprints } from '../../../pkg/pki/index.ts';
 import type { Observation, Reading } from '../observation.ts';
 
 /** The owner of the cordons that `config apply` set before a repair was an operation. */
@@ -54,8 +53,8 @@ export interface RepairObservation {
   readonly unloaded: ReadonlyMap<string, readonly JoinTarget[]>;
   /** Nodes that answer, but whose secrets could not be read, with the reason. */
   readonly unread: ReadonlyMap<string, string>;
-  /** The join secrets of archived bundles. Read before the start, if the bundle may be the stale copy. */
-  readonly archived: readonly JoinFingerprints[];
+  /** Fingerprints of replaced and revoked secrets. Read before the start, if the bundle may be the stale copy. */
+  readonly earlier: ReadonlySet<string>;
   /** The IDs of old bootstrap tokens that still have a Secret, and that no control plane uses. */
   readonly oldTokenIds?: Reading<readonly string[]> | undefined;
   /** Control planes with a retired encryption key that objects may need. A key rotation removes it, not the repair. */

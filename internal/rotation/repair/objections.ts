@@ -56,7 +56,7 @@ function holdsRevokedQuorum(context: Context, machine: KnownMachine): boolean {
 /** Why the keys and join secrets that have drifted must not be restored, if there is a reason. */
 export function secretObjection(seen: Seen): Objection | undefined {
   const { machines } = seen.observation;
-  const { archived } = repairOf(seen);
+  const { earlier } = repairOf(seen);
   const secrets = secretsOf(seen);
   const planes = machines.filter(({ role }) => role === 'controlplane');
   const key = keyObjection(seen);
@@ -66,10 +66,10 @@ export function secretObjection(seen: Seen): Objection | undefined {
     if (stale.length === 0) continue;
     const isStale = ({ name }: MachineObservation): boolean => stale.some(({ machine }) => machine === name);
     const current = planes.filter(isKnown).filter((plane) => !isStale(plane));
-    const isRetired = stale.every(({ found }) => archived.some((each) => each[target] === found[0]));
+    const isRetired = stale.every(({ found }) => earlier.has(found[0] ?? ''));
     if (current.length === 0 && !isRetired) {
       return refused(
-        `no control plane has the bundle's ${target}, and the nodes' value is not in an archived bundle`,
+        `no control plane has the bundle's ${target}, and the nodes' value is not an earlier one`,
         'The bundle may be the stale copy. Check that it is current.',
       );
     }

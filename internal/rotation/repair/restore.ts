@@ -1,4 +1,10 @@
-import { type CaRotationStatus, JOIN_TARGETS, KEY_TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
+import {
+  type CaRotationStatus,
+  JOIN_TARGETS,
+  type JoinTarget,
+  KEY_TARGETS,
+  type Target,
+} from '../../../api/v1alpha1/index.ts';
 import { descriptorsOf } from '../ca/targets/index.ts';
 import { CUTS_OFF, RESTARTS_NOTHING } from '../ca/targets/repair.ts';
 import { type Context, type KnownMachine, waitedSince } from '../context.ts';
@@ -78,8 +84,14 @@ export function change(context: Context, node: KnownMachine): Change | undefined
     // Reboots follow from the record, and the config digest shows whether the apply happened.
     changesCas: false,
     isLagging: false,
-    // An API server that cannot decrypt the stored Secrets never becomes ready.
-    isCutOff: isCutOff || (changesEncryption(keys) && !isServing(node)),
+    // An API server that cannot decrypt the stored Secrets never becomes ready, and nor does a node outside the mesh.
+    isCutOff: isCutOff || (changesEncryption(keys) && !isServing(node)) || isOutsideMesh(context, node, join),
     mark: () => ({ restored: [...others, entry] }),
   };
+}
+
+/** With KubeSpan, a node that has another cluster identity finds no peers. */
+function isOutsideMesh(context: Context, node: KnownMachine, stale: readonly JoinTarget[]): boolean {
+  const usesKubeSpan = repairOf(context).secrets.some((each) => each.machine === node.name && each.hasKubeSpan);
+  return stale.some((target) => JOIN_DESCRIPTORS[target].delivery?.(node, { usesKubeSpan }) === 'mesh');
 }

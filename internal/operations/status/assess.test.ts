@@ -1,0 +1,88 @@
+import { describe, expect, it } from 'vitest';
+import { Assessment, type Target } from '../../../api/v1alpha1/index.ts';
+import { assess, type Compared, type Stored } from './assess.ts';
+
+const HEALTHY: Compared = {
+  ...{ outdated: [], exposed: [], drift: [], rebootRequired: [], unconfirmed: [], unread: [] },
+  hasKeyOverlap: true,
+};
+const TO = { name: 'next.yaml', path: '/keys/next.yaml' };
+const SPLIT = { source: 'next.yaml', fingerprint: 'f', bundle: 'b', remaining: ['etcd', 'talos-token'] as Target[] };
+
+function leaked(target: Target, nodes = ['cp1'], isCurrent = true): Compared['exposed'][number] {
+  return { target, nodes, isCurrent, fingerprint: 'f', operation: 'rotate-1', listedAt: '' };
+}
+
+function assessed(stored: Partial<Stored>, nodes: Partial<Compared>): Assessment {
+  return Assessment.parse(assess({ directory: '/prod', stranded: [], ...stored }, { ...HEALTHY, ...nodes }));
+}
+
+describe('assess', () => {
+  it('has no step for a healthy cluster', () => {
+    expect(assessed({}, {})).toEqual({ findings: [] });
+  });
+
+  it.each<[string, Partial<Stored>, Partial<Compared>, string]>([
+    [
+      'imports an outdated store before anything else',
+      {},
+      { outdated: ['talos-token'], drift: ['cp1, talos-token: differs'], exposed: [leaked('etcd')] },
+      'cluster import --dir /prod-new --talosconfig /prod/talosconfig',
+    ],
+    [
+      'keeps the source and the exclusions of a split response',
+      { partial: SPLIT, kept: { to: TO, excludeNodes: ['w2'] } },
+      { exposed: [leaked('etcd'), leaked('talos-token')] },
+      'cluster rotate --only etcd,talos-token --compromised --to /keys/next.yaml --exclude-node w2',
+    ],
+    [
+      'declares no leak for the rest of a split rotation',
+      { partial: SPLIT, kept: { to: { secretRef: { name: 'next', key: 'a' } } } },
+      {},
+      'cluster rotate --only etcd,talos-token --to secret/next#a',
+    ],
+    [
+      'repairs the drift that would block a rotation, without an unreachable worker',
+      {},
+      { drift: ['w1, talos: differs'], exposed: [leaked('etcd')], unread: [{ name: 'w2', role: 'worker' }] },
+      'config apply --exclude-node w2',
+    ],
+    [
+      'answers a leak without an unconfirmed node',
+      {},
+      { drift: ['w1, talos: differs'], exposed: [leaked('etcd')], unconfirmed: ['w1'] },
+      'cluster rotate --only etcd --compromised --exclude-node w1',
+    ],
+    [
+      'asks for an approval last',
+      {},
+      { drift: ['w1, talos: differs'], exposed: [leaked('talos', ['w1'], false)], unconfirmed: ['w1'] },
+      'config apply --approve-node w1',
+    ],
+    [
+      'splits the keys off before Talos 1.14',
+      {},
+      { exposed: [leaked('etcd-encryption'), leaked('service-account')], hasKeyOverlap: false },
+      'cluster rotate --only service-account --compromised',
+    ],
+    [
+      'resumes every record that lost its operation',
+      {
+        stranded: [
+          { name: 'joinrotation.yaml', targets: ['talos-token'] },
+          { name: 'rotation.yaml', targets: ['talos'] },
+        ],
+      },
+      {},
+      'cluster rotate --only talos,talos-token',
+    ],
+  ])('%s', (_, stored, nodes, command) => {
+    expect(assessed(stored, nodes).next?.args?.join(' ')).toBe(command);
+  });
+
+  it('lists the most serious finding first', () => {
+    const nodes = { rebootRequired: ['cp1'], exposed: [leaked('etcd')], incomplete: 'timeout' };
+    const kinds = assessed({ partial: SPLIT }, nodes).findings.map(({ kind }) => kind);
+    expect(kinds).toEqual(['Exposed', 'Unfinished', 'RebootRequired', 'Unreadable']);
+  });
+});
