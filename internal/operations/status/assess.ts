@@ -1,5 +1,6 @@
 import {
   type Assessment,
+  adviceFor,
   FINDING_KINDS,
   type Finding,
   KEY_TARGETS,
@@ -73,8 +74,8 @@ function storeFindings({ underWay, stranded, lost, partial }: Stored): Finding[]
   if (underWay !== undefined) {
     const { state, message } = standingOf(underWay);
     const operation = underWay.metadata.name;
-    return state === 'Blocked'
-      ? [{ kind: 'Blocked', message: `operation ${operation} is blocked: ${message}`, operation }]
+    return state === 'Blocked' || state === 'Refused'
+      ? [{ kind: 'Blocked', message: `operation ${operation} is ${state.toLowerCase()}: ${message}`, operation }]
       : [];
   }
   const unfinished = (message: string, targets: readonly Target[]): Finding[] => [
@@ -157,8 +158,10 @@ function nextStep(stored: Stored, nodes: Compared): NextStep {
   );
 }
 
-function operationStep({ metadata, spec, status }: TalosOperation, directory: string | undefined): NextStep {
+function operationStep(operation: TalosOperation, directory: string | undefined): NextStep {
+  const { metadata, spec, status } = operation;
   if (status.remedies?.[0] !== undefined) return status.remedies[0];
+  if (['Blocked', 'Refused'].includes(standingOf(operation).state)) return fix(adviceFor(status.reason));
   if (spec.paused)
     return run('Resume the operation.', ['operation', 'resume', metadata.name], { field: 'spec.paused', value: false });
   return directory === undefined
