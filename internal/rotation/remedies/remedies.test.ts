@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { adviceText, REASONS, TARGETS, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { adviceText, CA_TARGETS, REASONS, TARGETS, TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { anObservation, anOperation } from '../../../test/builders/rotation.ts';
 import { parseCommand } from '../../../test/support/parse-command.ts';
 import { decide } from '../decide.ts';
@@ -85,11 +85,13 @@ describe('remedies', () => {
   });
 
   it('exist for every reason, and their commands are accepted by the parser', async () => {
-    const rotation = { spec: { type: 'Rotation', rotation: { targets: TARGETS, compromised: true, nodes: [] } } };
+    const rotation = (targets) => ({ type: 'Rotation', rotation: { targets, compromised: true, nodes: [] } });
     const observations = ['Pending', 'Accepting', 'Dropping'].flatMap((stage) =>
-      ['w1', 'cp2'].map((node) => withOperation(off(node, stage), rotation)),
+      ['w1', 'cp2'].map((node) => withOperation(off(node, stage), { spec: rotation(CA_TARGETS) })),
     );
-    const drafts = observations.map((each) => withOperation(each, { metadata: { uid: DRAFT_UID } }));
+    const drafts = observations.map((each) =>
+      withOperation(each, { spec: rotation(TARGETS), metadata: { uid: DRAFT_UID } }),
+    );
     const remedies = [...observations, ...drafts].flatMap((observation) =>
       Object.keys(REASONS).flatMap((reason) => remediesFor({ reason, message: '' }, observation)),
     );
