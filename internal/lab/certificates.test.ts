@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto';
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { SecretsBundle } from '../../pkg/bundle/index.ts';
 import { createCa, issueLeaf, talosAdminProfile, verifyChain } from '../../pkg/pki/index.ts';
@@ -30,6 +31,43 @@ describe('the certificates of a lab', () => {
     await certificates.learn(W1, configurationOf(W1, shape));
     return certificates;
   }
+
+  it('come from one CA that serves both Kubernetes and etcd', async () => {
+    const certificates = createCertificates({ now: Date.now });
+    const shared = { ...bundle, etcd: bundle.kubernetes };
+    await certificates.learn(CP1, writeConfiguration({ ...CP1, shape: 'typed', bundle: shared, hostname: 'cp1' }));
+
+    const subjects = (['etcd-peer', 'kube-apiserver'] as const).map(
+      (use) => certificates.leaf(CP1, use, bundle.kubernetes.certificate.fingerprint).certificate.subject,
+    );
+
+    expect(subjects).toEqual(['CN=cp1', expect.stringContaining('CN=kube-apiserver')]);
+  });
+
+  it('follow a node to its new address', async () => {
+    const certificates = await learned();
+    await certificates.learn({ ...CP1, address: '127.9.0.9' }, configurationOf(CP1));
+
+    for (const [use, ca] of [
+      ['apid-server', bundle.talos],
+      ['etcd-server', bundle.etcd],
+      ['kube-apiserver', bundle.kubernetes],
+    ] as const) {
+      const { der } = certificates.leaf(CP1, use, ca.certificate.fingerprint).certificate;
+      expect(new X509Certificate(der).checkIP('127.9.0.9'), use).toBe('127.9.0.9');
+    }
+  });
+
+  it('are still issued by a CA that has expired, and no peer accepts them', async () => {
+    const ca = bundle.kubernetes.certificate;
+    const now = ca.notAfter + 1_000;
+    const certificates = createCertificates({ now: () => now });
+    await certificates.learn(CP1, configurationOf(CP1));
+
+    const { certificate } = certificates.leaf(CP1, 'kube-apiserver', ca.fingerprint);
+
+    expect(verifyChain(certificate, [ca], { now, usage: 'server' })).toMatchObject({ reason: 'expired' });
+  });
 
   it.each(['typed', 'legacy'] as const)('are issued by the CAs of a %s configuration', async (shape) => {
     const certificates = await learned(shape);

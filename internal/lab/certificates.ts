@@ -19,7 +19,7 @@ import type { Certificates, LeafUse } from './served.ts';
 /** The certificates of one lab; `now` is its clock, in milliseconds since the epoch. */
 export function createCertificates(options: { now(): number }): Certificates {
   const cas = new Map<Fingerprint, Certificate>();
-  const signers = new Map<Fingerprint, { readonly target: CaTarget; readonly ca: CertificateAndKey }>();
+  const signers = new Map<Fingerprint, { readonly targets: readonly CaTarget[]; readonly ca: CertificateAndKey }>();
   const leaves = new Map<string, { readonly leaf: CertificateAndKey; readonly inputs: string }>();
   const issuers = new Map<Fingerprint, Fingerprint>();
   const machines = new Map<string, LeafSubject>();
@@ -28,8 +28,9 @@ export function createCertificates(options: { now(): number }): Certificates {
   const keyOf = (machine: string, use: LeafUse, issuer: Fingerprint): string => `${issuer}/${machine}/${use}`;
 
   async function prepare(subject: LeafSubject): Promise<void> {
-    const missing = [...signers.values()].flatMap(({ target, ca }) =>
-      usesOf(target, subject.role)
+    const missing = [...signers.values()].flatMap(({ targets, ca }) =>
+      targets
+        .flatMap((target) => usesOf(target, subject.role))
         .filter(
           (use) => leaves.get(keyOf(subject.name, use, ca.certificate.fingerprint))?.inputs !== inputsOf(subject, use),
         )
@@ -38,7 +39,7 @@ export function createCertificates(options: { now(): number }): Certificates {
     await Promise.all(
       missing.map(async ({ ca, use }) => {
         const issuer = ca.certificate.fingerprint;
-        const leaf = await issueLeaf(ca, leafProfile(subject, use, options.now()));
+        const leaf = await issueLikeTalos(ca, leafProfile(subject, use, options.now()));
         const key = keyOf(subject.name, use, issuer);
         // Somebody else may have prepared it meanwhile: the first one stays, as it may be on the wire.
         const inputs = inputsOf(subject, use);
@@ -66,7 +67,10 @@ export function createCertificates(options: { now(): number }): Certificates {
       const configuration = readFullConfiguration(config);
       for (const target of CA_TARGETS) {
         const ca = signingCaOf(configuration, target);
-        if (ca !== undefined) signers.set(ca.certificate.fingerprint, { target, ca });
+        if (ca === undefined) continue;
+        // One CA may serve several targets.
+        const { targets = [] } = signers.get(ca.certificate.fingerprint) ?? {};
+        signers.set(ca.certificate.fingerprint, { targets: [...new Set([...targets, target])], ca });
       }
       for (const key of privateKeysOf(configuration)) keys.set(keyFingerprint(key), key);
       const { name, address, role } = machine;
@@ -91,7 +95,7 @@ export function createCertificates(options: { now(): number }): Certificates {
     },
     key: (publicKey) => keys.get(publicKey),
     async issue(issuer: Fingerprint, profile: LeafProfile) {
-      const leaf = await issueLeaf(signerOf(issuer), profile);
+      const leaf = await issueLikeTalos(signerOf(issuer), profile);
       issuers.set(leaf.certificate.fingerprint, issuer);
       return leaf;
     },
@@ -101,6 +105,11 @@ export function createCertificates(options: { now(): number }): Certificates {
       return certificate;
     },
   };
+}
+
+/** Talos signs with any CA, even one that has expired. Only the peer refuses the result. */
+function issueLikeTalos(ca: CertificateAndKey, profile: LeafProfile): Promise<CertificateAndKey> {
+  return issueLeaf(ca, { ...profile, anySigner: true, now: Math.min(profile.now, ca.certificate.notAfter) });
 }
 
 /** By signature alone: neither time nor usage decide who signed. */

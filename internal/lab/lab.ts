@@ -6,6 +6,7 @@ import { beginReboot, foundWorld, type SimMachine, type World } from '../simulat
 import { keepOutOfGit } from '../store/index.ts';
 import { checkFree, KUBERNETES_PORT, type Reserved, reserveAddresses } from './addresses.ts';
 import { type Blueprint, type BlueprintOptions, newBlueprint } from './blueprint.ts';
+import { checkBootable } from './bootable.ts';
 import { createCertificates } from './certificates.ts';
 import { adminKubeconfig, adminTalosconfig } from './credentials.ts';
 import { forward } from './endpoint.ts';
@@ -75,7 +76,8 @@ export async function startLab(options: LabOptions): Promise<Lab> {
     const { addresses } = reserved;
     const makeBlueprint = options.blueprint ?? newBlueprint;
     const blueprint = await makeBlueprint({ ...options, addresses, now: host.now() });
-    for (const { name, address, config } of blueprint.placements) {
+    for (const { name, role, address, config } of blueprint.placements) {
+      checkBootable({ name, role, config }, options.talosVersion);
       const { apiServerPort } = readMachineConfig(config, name);
       if (apiServerPort !== undefined) await checkFree(name, address, apiServerPort);
     }

@@ -19,10 +19,11 @@ export interface LeafSubject {
 
 /** What a certificate follows from besides its CA: where it differs, another one is issued. */
 export function inputsOf(subject: LeafSubject, use: LeafUse): string {
-  const { asked, token, endpoint } = subject;
-  if (use === 'kube-apiserver') return JSON.stringify([endpoint, asked.apiServer]);
+  const { address, asked, token, endpoint } = subject;
+  if (use === 'kube-apiserver') return JSON.stringify([address, endpoint, asked.apiServer]);
   const isTalos = use === 'apid-server' || use === 'apid-client' || use === 'trustd-server';
-  return isTalos ? JSON.stringify([token, asked.machine]) : '';
+  if (isTalos) return JSON.stringify([address, token, asked.machine]);
+  return use === 'etcd-server' || use === 'etcd-peer' ? address : '';
 }
 
 /** Longer than any rehearsal. Real ones live a day (Talos API), a year (Kubernetes) or ten (etcd) and are renewed; a lab's are not. */

@@ -2,8 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { readMachineConfig } from '../../pkg/machineconfig/index.ts';
 import { APID_PORT } from '../../pkg/talos/index.ts';
 import type { SimMachine } from '../simulator/index.ts';
-import { addNode, loseNode, moveNode, replaceNode } from '../simulator/topology.ts';
+import { addNode, destroyNode, loseNode, moveNode, replaceNode } from '../simulator/topology.ts';
 import { checkFree, type LabAddresses } from './addresses.ts';
+import { checkBootable } from './bootable.ts';
 import { machineNamed } from './faults.ts';
 import { LabError } from './lab-error.ts';
 import type { LabWorld } from './served.ts';
@@ -62,19 +63,23 @@ async function boot(lab: LabWorld, addresses: LabAddresses, change: NodeChange):
   }
   const config = change.config ?? machine.persistent;
   await learn(lab, { name, role, address: machine.address }, config);
+  // The power loss is the user's consent to lose etcd with it.
+  if (!machine.isUp) destroyNode(world, machine);
   if (loseNode(world, machine)) {
     lab.changed();
     await sleep(RELEASE_MS);
   }
   const next = replaceNode(world, machine, { name, config });
-  if (next === undefined) throw new LabError('refused', `etcd would lose its quorum for good without ${machine.name}`);
-  return next;
+  if (next !== undefined) return next;
+  const advice = `To rehearse a restore, first run: ichor lab break power-loss ${machine.name}`;
+  throw new LabError('refused', `etcd would lose its quorum for good without ${machine.name}`, advice);
 }
 
 /** Checks a config, and prepares the certificates of the node that boots with it. */
-async function learn({ certificates }: LabWorld, node: ChangedNode, config: string): Promise<void> {
+async function learn({ certificates, world }: LabWorld, node: ChangedNode, config: string): Promise<void> {
   const { role } = readMachineConfig(config, 'the machine config');
   if (role !== node.role) throw new LabError('usage', `the machine config is that of a ${role}, not of a ${node.role}`);
+  checkBootable({ ...node, config }, world.machines()[0]?.version ?? '');
   await certificates.learn(node, config);
 }
 

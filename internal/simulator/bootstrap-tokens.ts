@@ -50,6 +50,12 @@ export function applyBootstrapManifest(world: World, machine: SimMachine): void 
   inventory.add(name);
 }
 
+/** The inventory is stored in etcd, so after a restore it lacks the tokens that came later. */
+export function reapplyBootstrapManifests(world: World): void {
+  inventories.delete(world);
+  for (const plane of world.planes().filter(({ isUp }) => isUp)) applyBootstrapManifest(world, plane);
+}
+
 /** Whether a bootstrap token has its Secret. */
 export function hasBootstrapSecret(world: World, token: string): boolean {
   const [, id, secret] = TOKEN.exec(token) ?? [];

@@ -1,5 +1,6 @@
 import type { EtcdEntry } from '../../pkg/etcd/index.ts';
 import { databaseOf } from './etcd-disk.ts';
+import { restorable } from './etcd-recovery.ts';
 import { snapshotOf } from './etcd-snapshot.ts';
 import { etcdKeyOf, storedObjects } from './kube/at-rest.ts';
 import type { SimMachine } from './machine.ts';
@@ -14,12 +15,14 @@ export function etcdEntries(world: World): EtcdEntry[] {
   }));
 }
 
-/** A snapshot of the simulated etcd, with a member's history and free pages. It cannot be restored. */
+/** A snapshot of the simulated etcd, with a member's history and free pages. The same world can restore it. */
 export function etcdSnapshot(world: World, storageVersion: string, member?: SimMachine): Buffer {
   const live = etcdEntries(world);
   const { history = [], freed = [] } = member === undefined ? {} : databaseOf(world, member);
   const liveKeys = new Set(live.map(({ key }) => key));
   // The model has no deletion records, so the revisions of a deleted key go to the free pages at once.
   const [kept, deleted] = [true, false].map((isLive) => history.filter(({ key }) => liveKeys.has(key) === isLive));
-  return snapshotOf(`${storageVersion}.0`, [...(kept ?? []), ...live], [...freed, ...(deleted ?? [])]);
+  return restorable(world, (index) =>
+    snapshotOf(`${storageVersion}.0`, [...(kept ?? []), ...live], [...freed, ...(deleted ?? [])], index),
+  );
 }

@@ -31,12 +31,13 @@ function rowsOf(entries: readonly EtcdEntry[]): Row[] {
 
 /**
  * A snapshot as etcd sends it: a bbolt file with one revision per entry, then its SHA-256. The `freed` entries lie in
- * pages that the tree no longer reaches.
+ * pages that the tree no longer reaches. `index` is the position in etcd's log.
  */
 export function snapshotOf(
   storageVersion: string,
   entries: readonly EtcdEntry[],
   freed: readonly EtcdEntry[] = [],
+  index: number = 1,
 ): Buffer {
   const rows = rowsOf(entries);
   const leaves: Buffer[] = [];
@@ -53,7 +54,10 @@ export function snapshotOf(
     metaPage(1, pages),
     page(2n, FLAG_FREELIST),
     leafPage(ROOT_PAGE, BUCKET, [bucket('key', BigInt(next)), bucket('meta', META_BUCKET_PAGE)]),
-    leafPage(META_BUCKET_PAGE, 0, [[Buffer.from('storageVersion'), Buffer.from(storageVersion)]]),
+    leafPage(META_BUCKET_PAGE, 0, [
+      [Buffer.from('consistent_index'), revision(index).subarray(0, 8)],
+      [Buffer.from('storageVersion'), Buffer.from(storageVersion)],
+    ]),
     ...leaves,
     branch,
     ...(freed.length === 0 ? [] : [leafPage(pages, 0, rowsOf(freed.slice(-0xffff)))]),

@@ -1,3 +1,4 @@
+import { hasExpired } from './expiry.ts';
 import { isRouted } from './join.ts';
 import type { SimMachine } from './machine.ts';
 import type { Random } from './random.ts';
@@ -34,6 +35,8 @@ export interface SimEtcd {
   memberOf(machine: SimMachine): SimMember | undefined;
   /** Adds the machine as a learner, after removing a member of its name; false where etcd or the handshake refuses. */
   admit(machine: SimMachine): boolean;
+  /** Replaces all members with a new one on this machine, as a recovery from a snapshot does. */
+  found(machine: SimMachine): void;
   /** Lets a learner vote that has caught up; false where it has not, or nobody leads. */
   promote(machine: SimMachine): boolean;
   /** Whether the data of enough members would be left for a quorum if this machine's disk were gone for good. */
@@ -60,7 +63,12 @@ export function createEtcd(options: {
   const processOf = (machine: SimMachine) => machine.plane?.etcd;
   const isServing = (machine: SimMachine): boolean => {
     const process = processOf(machine);
-    return process?.isRunning === true && clock.monotonic() >= process.readyAt && !machine.isCutOff;
+    return (
+      process?.isRunning === true &&
+      clock.monotonic() >= process.readyAt &&
+      !machine.isCutOff &&
+      !hasExpired(clock, process.lastToExpire)
+    );
   };
   const memberOf = (machine: SimMachine): SimMember | undefined => {
     const id = machine.plane?.memberId;
@@ -192,6 +200,10 @@ export function createEtcd(options: {
       if (asked === undefined) return false;
       etcd.members = [...etcd.members, createMember(machine, true)];
       return true;
+    },
+    found(machine) {
+      etcd.members = [createMember(machine, false)];
+      etcd.alarms = [];
     },
     promote(machine) {
       const [leader, member] = [leaderOf(), memberOf(machine)];

@@ -3,6 +3,7 @@ export { bootstrapUser, hasBootstrapSecret } from './bootstrap-tokens.ts';
 export { type ConfigurationOptions, writeConfiguration } from './configuration.ts';
 export { editConfiguration, isEdited, setCutOff, startEtcd, stopEtcd } from './disturbances.ts';
 export { etcdEntries, etcdSnapshot } from './etcd-contents.ts';
+export { bootstrapEtcd } from './etcd-recovery.ts';
 export type { CertificateUse, Holder, Issuer } from './issuer.ts';
 export { discoveredBy, peersOf, restartApid } from './join.ts';
 export { addSecrets, storedObjects, unreadableObjects } from './kube/at-rest.ts';
@@ -15,6 +16,7 @@ export { specOf } from './resources.ts';
 export {
   applyConfiguration,
   checkApidRestart,
+  checkConfig,
   configurationOf,
   containerId,
   containersOf,

@@ -1,5 +1,6 @@
 import type { Certificate } from '../../pkg/pki/index.ts';
 import { type StorageKey, writeSecret } from './encryption.ts';
+import { hasExpired } from './expiry.ts';
 import { isRouted } from './join.ts';
 import { isRootCaProtected } from './kube/admission.ts';
 import type { History } from './kube/history.ts';
@@ -212,7 +213,7 @@ function isServed(world: World, machine: SimMachine): boolean {
   const { kubelet } = machine;
   const plane = upstreamOf(world, machine);
   const accepted = plane?.taken.kubernetes?.accepted ?? [];
-  return accepted.some((ca) => ca.fingerprint === kubelet.clientIssuer);
+  return accepted.some((ca) => ca.fingerprint === kubelet.clientIssuer && !hasExpired(world.clock, ca));
 }
 
 function upstreamOf(world: World, machine: SimMachine): SimMachine | undefined {

@@ -1,6 +1,7 @@
 import { type MachineConfigView, readMachineConfig } from '../../pkg/machineconfig/index.ts';
 import type { Certificate, Fingerprint } from '../../pkg/pki/index.ts';
 import { type StorageKey, type StorageRule, storageKeysOf, storageRulesOf } from './encryption.ts';
+import { lastToExpire } from './expiry.ts';
 import type { Hardware } from './hardware.ts';
 import { type Apid, joinOf, type LoadedJoin } from './join.ts';
 import { type Material, materialOf, type OtherInputs } from './material.ts';
@@ -61,6 +62,8 @@ export interface ControllerManager extends Running {
 /** etcd: its trust is read at start, its leaves at every handshake. */
 export interface EtcdProcess extends Running {
   pool: readonly Fingerprint[];
+  /** The CA in the pool that lasts longest. When it expires, the model drops the open connections too. */
+  lastToExpire: Certificate | undefined;
   /** Image, arguments and subnets as they were at its start; undefined in worlds where nothing but CAs changes. */
   startedWith: string | undefined;
 }
@@ -249,7 +252,12 @@ export function createMachine(seed: MachineSeed): SimMachine {
             },
             controllerManager: { ...running(), rootCa: taken.kubernetes?.issuing },
             scheduler: running(),
-            etcd: { ...running(), pool: etcdPool, startedWith: undefined },
+            etcd: {
+              ...running(),
+              pool: etcdPool,
+              lastToExpire: lastToExpire(taken.etcd?.bundle ?? []),
+              startedWith: undefined,
+            },
             etcdLeaf: etcdPool[0] ?? ('' as Fingerprint),
             memberId: undefined,
             podsDue: false,

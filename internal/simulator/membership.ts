@@ -1,3 +1,4 @@
+import { lastToExpire } from './expiry.ts';
 import { later } from './later.ts';
 import type { SimMachine } from './machine.ts';
 import { prints } from './material.ts';
@@ -30,6 +31,7 @@ export function startMember(world: World, machine: SimMachine, onVoting: () => v
   plane.etcd.startedAt = world.clock.now();
   plane.etcd.isRunning = true;
   plane.etcd.pool = prints(machine.taken.etcd?.bundle ?? []);
+  plane.etcd.lastToExpire = lastToExpire(machine.taken.etcd?.bundle ?? []);
   plane.etcd.startedWith = machine.others?.etcd;
   plane.etcd.readyAt = world.clock.monotonic();
   world.trace(`${machine.name} etcd started`);

@@ -104,6 +104,11 @@ function checkApply(machine: SimMachine, { config, mode }: ApplyAsked): void {
   if (mode === 'REBOOT' && !talosHas(machine.version, 'rebootMode')) {
     throw refusal('unsupported', 'the REBOOT mode is not supported, please use AUTO or NO_REBOOT modes instead');
   }
+  checkConfig(machine, config);
+}
+
+/** Validates a config as Talos does. @throws {Refusal} */
+export function checkConfig(machine: Pick<SimMachine, 'name' | 'role' | 'version'>, config: string): void {
   let role: string;
   try {
     const view = viewOf(config, machine.name);
@@ -111,6 +116,9 @@ function checkApply(machine: SimMachine, { config, mode }: ApplyAsked): void {
     if (talosMinor(view.minimumTalos ?? 'v1.0') > talosMinor(machine.version))
       throw new Error('a kind is not registered');
     if (view.problems.some(({ kind }) => kind === 'two-homes')) throw new Error('a field is already set in v1alpha1');
+    const needsEncryption = talosHas(machine.version, 'kubernetesDocuments') && view.kubernetes.issuing !== undefined;
+    if (role === 'controlplane' && needsEncryption && view.encryption === undefined)
+      throw new Error('etcd encryption config is required for control plane machines running kube-apiserver');
     joinOf(config);
   } catch (error) {
     throw refusal('invalid', error instanceof Error ? error.message : 'no configuration');

@@ -28,6 +28,14 @@ export function loseNode(world: World, machine: SimMachine): boolean {
   return world.lost.has(machine) || lose(world, machine) !== undefined;
 }
 
+/** Destroys a machine and its disk, even if etcd can then only be recovered from a snapshot. */
+export function destroyNode(world: World, machine: SimMachine): ReturnType<typeof loseMember> {
+  // This also cancels a pending boot.
+  powerOff(world, machine, undefined);
+  world.lost.add(machine);
+  return loseMember(world, machine);
+}
+
 /**
  * Loses a machine, if it is not lost yet, and boots an empty one in its place. Under the same name, the new kubelet takes
  * over the Node. Under another name, the Node is left behind. `undefined` if etcd cannot lose the machine.
@@ -129,8 +137,5 @@ function lose(world: World, machine: SimMachine): ReturnType<typeof loseMember> 
     world.trace(`${machine.name} stays: etcd would be lost with it`);
     return undefined;
   }
-  // This also cancels a pending boot.
-  powerOff(world, machine, undefined);
-  world.lost.add(machine);
-  return loseMember(world, machine);
+  return destroyNode(world, machine);
 }

@@ -2,6 +2,7 @@ import type { SecretsBundle } from '../../pkg/bundle/index.ts';
 import { applyBootstrapManifest } from './bootstrap-tokens.ts';
 import { type GeneratedShape, writeConfiguration } from './configuration.ts';
 import { createEtcd, type SimEtcd } from './etcd.ts';
+import { startTrueTime } from './expiry.ts';
 import type { Issuer } from './issuer.ts';
 import { createKubernetes, type SimKubernetes } from './kubernetes.ts';
 import { createMachine, type SimMachine } from './machine.ts';
@@ -148,6 +149,7 @@ export function createWorld(options: WorldOptions): World<Mint> {
 /** A healthy cluster that has been up for long, of the machines given. */
 export function foundWorld<M extends Issuer>(foundation: Foundation<M>): World<M> {
   const { seed, clock, mint, bundle, version, onTrace } = foundation;
+  startTrueTime(clock);
   const machines: SimMachine[] = [];
   // Asked for many times in every look: kept as the list is, and made anew when a machine comes or goes.
   let controlPlanes: readonly SimMachine[] = [];

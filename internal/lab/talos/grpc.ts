@@ -1,4 +1,5 @@
 import type { Http2Session, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
+import { Data } from '../../../proto/generated/talos/common.ts';
 
 /**
  * gRPC's framing over Node's HTTP/2, rather than the server of grpc-js: apid passes
@@ -55,6 +56,9 @@ export class GrpcError extends Error {
 /** Limit of Talos, both ways (`constants.GRPCMaxMessageSize`). */
 const MAX_MESSAGE_BYTES = 32 * 1024 * 1024;
 const FRAME_BYTES = 5;
+
+/** The only method whose request is a stream. */
+export const UPLOAD_PATH = '/machine.MachineService/EtcdRecover';
 
 /** One call that came in. */
 export interface Call {
@@ -158,7 +162,7 @@ export async function serveCall(
   };
   let status: GrpcError = new GrpcError(CODE.ok, '');
   try {
-    await answer(call, await readRequest(stream), reply);
+    await answer(call, await (call.path === UPLOAD_PATH ? readUpload(stream) : readRequest(stream)), reply);
   } catch (error) {
     status = asGrpcError(error);
   }
@@ -225,6 +229,15 @@ function readRequest(stream: ServerHttp2Stream): Promise<Buffer> {
   stream.on('end', () => reject(new GrpcError(CODE.internal, 'grpc: the request has no message')));
   stream.on('close', () => reject(new GrpcError(CODE.cancelled, 'context canceled')));
   return promise;
+}
+
+/** The chunks of an upload, joined into one message so that it can be answered or forwarded like any request. */
+async function readUpload(stream: ServerHttp2Stream): Promise<Buffer> {
+  const unframe = createUnframer();
+  const chunks: Buffer[] = [];
+  for await (const received of stream.iterator({ destroyOnReturn: false }))
+    chunks.push(...unframe(received).map((message) => Data.decode(message).bytes));
+  return Buffer.from(Data.encode({ metadata: undefined, bytes: Buffer.concat(chunks) }).finish());
 }
 
 /** Percent-encoding as gRPC has it: everything but printable ASCII, and the percent sign itself. */

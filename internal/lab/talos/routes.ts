@@ -6,6 +6,7 @@ import { HEALTH_ROUTES } from './health-calls.ts';
 import { IDENTITY_ROUTES } from './identity-calls.ts';
 import { LOG_ROUTES } from './log-calls.ts';
 import { MACHINE_ROUTES } from './machine-calls.ts';
+import { RECOVERY_ROUTES } from './recovery-calls.ts';
 import type { Session } from './session.ts';
 import { STATE_ROUTES } from './state-calls.ts';
 
@@ -14,6 +15,7 @@ export const ROUTES: ReadonlyMap<string, Route<Session>> = new Map(
   [
     ...MACHINE_ROUTES,
     ...ETCD_ROUTES,
+    ...RECOVERY_ROUTES,
     ...FILE_ROUTES,
     ...LOG_ROUTES,
     ...EVENT_ROUTES,

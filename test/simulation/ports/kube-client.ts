@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import { bootstrapUser } from '../../../internal/simulator/bootstrap-tokens.ts';
+import { hasExpired } from '../../../internal/simulator/expiry.ts';
 import { type ApiReply, answer, failure } from '../../../internal/simulator/kube-api.ts';
 import type { SimMachine } from '../../../internal/simulator/machine.ts';
 import type { Mint } from '../../../internal/simulator/mint.ts';
@@ -51,6 +52,8 @@ export function createSimKube({ world, process, faults, options }: SimKubeOption
     if (!options.trust.some((ca) => ca.fingerprint === servingIssuer(machine))) {
       throw fail(request, 'untrusted-server', 'its certificate is by no CA that we trust');
     }
+    if (hasExpired(world.clock, machine.taken.kubernetes?.issuing))
+      throw fail(request, 'untrusted-server', 'certificate has expired');
     return machine;
   }
 

@@ -17,7 +17,7 @@ export async function aCluster(controlPlanes: number, more = {}, terminal: Pick<
   const world = createWorld({ seed: 1, controlPlanes, workers: 0, mint, timing: BRISK, ...more });
   addSecrets(world, 3);
   const endpoints = world.planes().map(({ address }) => address);
-  writeFileSync(join(folder.path, 'secrets.yaml'), await mint.bundle().write(), { mode: 0o600 });
+  writeFileSync(join(folder.path, 'secrets.yaml'), await world.mint.bundle().write(), { mode: 0o600 });
   writeFileSync(
     join(folder.path, 'talosconfig'),
     await aTalosconfig(world.bundle.talos, world.clock.now(), { endpoints }),

@@ -14,6 +14,7 @@ export function learningMint(mint, clockOf) {
     const configuration = readFullConfiguration(config);
     for (const ca of CA_TARGETS.flatMap((target) => signingCaOf(configuration, target) ?? [])) {
       const { fingerprint } = ca.certificate;
+      roots.set(fingerprint, ca.certificate);
       if (learned.has(fingerprint) || mint.issuerOf(ca.certificate) === fingerprint) continue;
       const profile = { subject: { cn: 'simulated' }, usages: ['server', 'client'], validityMs: 86_400_000 * 365 };
       learned.set(fingerprint, { ca, leaf: await issueLeaf(ca, { ...profile, now: clockOf().now() }) });

@@ -11,7 +11,7 @@ export async function aTroubledCluster(controlPlanes, workers, more = {}) {
   const cluster = await aCluster(controlPlanes, {
     ...more,
     workers,
-    mint: learningMint(mint, () => cluster.world.clock),
+    mint: learningMint(more.mint ?? mint, () => cluster.world.clock),
   });
   const { world, ichor, path, read, sleep } = cluster;
   const before = read('secrets.yaml');
@@ -49,15 +49,20 @@ export async function aTroubledCluster(controlPlanes, workers, more = {}) {
     return () => world.clock.now() > end;
   }
 
+  /** Interrupts a rotation when it has entered the stage. */
+  async function stopIn(stage, command) {
+    const isDue = () => audit().includes(stage === 'AwaitingCredentials' ? `entering ${stage}` : `"stage":"${stage}"`);
+    const run = await until(`${withFlags(command)} --follow`, isDue);
+    expect(isDue(), printed(run).slice(-1_500)).toBe(true);
+  }
+
   return {
     ...cluster,
     ok,
+    stopIn,
     /** Loses a node when the rotation has entered the stage, and waits until Kubernetes has noticed. */
     async loseIn(stage, name, command) {
-      const isDue = () =>
-        audit().includes(stage === 'AwaitingCredentials' ? `entering ${stage}` : `"stage":"${stage}"`);
-      const run = await until(`${withFlags(command)} --follow`, isDue);
-      expect(isDue(), printed(run).slice(-1_500)).toBe(true);
+      await stopIn(stage, command);
       const machine = world.find(name);
       expect(loseNode(world, machine)).toBe(true);
       await sleep(60_000);

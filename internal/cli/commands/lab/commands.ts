@@ -110,7 +110,8 @@ const labReplace: Command = {
   path: ['lab', 'replace'],
   summary: 'destroy a lab node and boot an empty one at its address',
   details: `The etcd member and the Node of the old machine stay, as they do on real hardware.
-By default the new machine gets the last config of the old one.`,
+By default the new machine gets the last config of the old one. A control plane that etcd
+cannot lose must be powered off first; then restore with talosctl bootstrap --recover-from.`,
   argument: { name: '<MACHINE>', summary: 'the node name' },
   secondArgument: { name: '[NAME]', summary: 'the hostname of the new machine (default: the same)' },
   options: [CONFIG_OPTION, LAB_DIRECTORY, OUTPUT_OPTION],
