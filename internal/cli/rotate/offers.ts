@@ -2,15 +2,13 @@ import { join } from 'node:path';
 import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
 import { takeBackup } from '../../operations/backup/take.ts';
 import type { ClusterContext } from '../../operations/cluster-view.ts';
+import { isFreshBackup } from '../../operations/plan/backup-note.ts';
 import type { RotationPlan } from '../../operations/plan/plan.ts';
 import type { RotationRequest } from '../../operations/request.ts';
 import type { Invocation } from '../command.ts';
 
 /** Asks a yes-or-no question. The answer is no with `--yes`. */
 export type Offer = (question: string) => Promise<boolean>;
-
-/** A backup that is younger than this is not offered again. */
-const FRESH_MS = 3_600_000;
 
 /** Offers `Rolling` if the user chose no policy and the default would leave workloads on the old CA. */
 export async function offerRestarts(
@@ -31,8 +29,7 @@ export async function offerBackup(
   { environment, output }: Invocation,
   cluster: ClusterContext & { readonly directory: string },
 ): Promise<void> {
-  const isFresh = value.lastBackupAt !== null && cluster.clock.now() - Date.parse(value.lastBackupAt) < FRESH_MS;
-  if (isFresh || value.outages.length === 0) return;
+  if (isFreshBackup(value.lastBackupAt, cluster.clock.now()) || value.outages.length === 0) return;
   const caveat = value.compromised ? ' The leaked bundle opens it, so replace it afterwards.' : '';
   if (!(await offer(`Back up etcd first? Recommended.${caveat}`))) return;
   const { path } = await takeBackup(cluster, {

@@ -25,6 +25,7 @@ import { storageFindings } from '../keys/plan-storage.ts';
 import { draftOperation } from '../operations.ts';
 import { type RotationRequest, settingsOf, specOf } from '../request.ts';
 import { workloadNotes } from '../workloads/plan.ts';
+import { backupNote } from './backup-note.ts';
 import { drainWarnings } from './drain-warnings.ts';
 import { expiryWarnings } from './expiry-warnings.ts';
 import { SLOW_BOOT_WARNING } from './hardware-warnings.ts';
@@ -92,7 +93,9 @@ export async function planRotation(cluster: ClusterContext, request: RotationReq
   const isMetal = machines.some(({ talos }) => talos.known && talos.value.hidesState);
   const reboots = plan.reboots.atMost > 0;
   const { bundle } = await store.readState();
+  const lastBackupAt = (await readBackups(store)).at(-1)?.takenAt ?? null;
   const found = [
+    ...backupNote(plan, lastBackupAt, clock.now()),
     ...notes('risk', ...expiryWarnings(bundle, clock.now())),
     ...replacedNotes(bundle, plan.targets, request.source),
     ...sourceNotes(
@@ -122,7 +125,7 @@ export async function planRotation(cluster: ClusterContext, request: RotationReq
       ...(plan.keys && problem && { keys: { ...plan.keys, refusal: problem } }),
       notes: ranked(found),
       refused,
-      lastBackupAt: (await readBackups(store)).at(-1)?.takenAt ?? null,
+      lastBackupAt,
     },
     blocked: blocker && refusal(blocker, observation, plan.targets, problem ? [] : refused),
     observation,

@@ -1,0 +1,20 @@
+import { type Note, notes } from '../../rotation/notes.ts';
+import type { Plan } from '../../rotation/plan.ts';
+
+/** A backup that is younger than this is not asked for again. */
+const FRESH_MS = 3_600_000;
+
+/** Whether the last backup, from this time in ISO 8601, is recent enough to rotate with. */
+export function isFreshBackup(takenAt: string | null, now: number): boolean {
+  return takenAt !== null && now - Date.parse(takenAt) < FRESH_MS;
+}
+
+/** With one control plane, a backup is the only way back from a lost disk or a failed reboot. */
+export function backupNote({ nodes }: Pick<Plan, 'nodes'>, lastBackupAt: string | null, now: number): Note[] {
+  const [only, ...others] = nodes.filter(({ role }) => role === 'controlplane');
+  if (only === undefined || others.length > 0 || isFreshBackup(lastBackupAt, now)) return [];
+  return notes(
+    'risk',
+    `Back up etcd first. ${only.name} is the only control plane, and if it is lost, only a backup restores the cluster.`,
+  );
+}
