@@ -63,6 +63,6 @@ describe('who we are towards machines', () => {
   it('says what is wrong with the only CA that there is', async () => {
     const expired = await aCa('talos', { now: MADE_AT - 20 * 365 * DAY_MS });
 
-    await expect(issuers(expired)).rejects.toThrow(/nothing was signed: the signing CA \([0-9a-f]{64}\) expired at/);
+    await expect(issuers(expired)).rejects.toThrow(/the Talos CA expired at .*Ichor cannot replace it/);
   });
 });

@@ -1,7 +1,13 @@
 import type { CaTarget } from '../../api/v1alpha1/index.ts';
 import { caOf } from '../../pkg/bundle/index.ts';
 import type { Clock } from '../../pkg/clock/index.ts';
-import { type Certificate, type CertificateAndKey, issueLeaf, talosAdminProfile } from '../../pkg/pki/index.ts';
+import {
+  type Certificate,
+  type CertificateAndKey,
+  issueLeaf,
+  PkiError,
+  talosAdminProfile,
+} from '../../pkg/pki/index.ts';
 import type { Identity } from '../../pkg/talos/index.ts';
 import type { ClusterState } from './ports.ts';
 
@@ -56,10 +62,20 @@ export function createIdentities(clock: Clock, issue: IssueLeaf = issueLeaf): Id
       const identities = made.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : []));
       // The old CA may expire on the way; from Issuing on the new one opens every door.
       const failed = made.find((each) => each.status === 'rejected');
-      if (identities.length === 0 && failed !== undefined) throw failed.reason;
+      if (identities.length === 0 && failed !== undefined) throw expiryError(ordered, clock.now()) ?? failed.reason;
       return identities;
     },
   };
+}
+
+function expiryError(authorities: readonly CertificateAndKey[], now: number): PkiError | undefined {
+  const end = Math.max(...authorities.map(({ certificate }) => certificate.notAfter));
+  if (end > now) return undefined;
+  return new PkiError(
+    'refused',
+    `the Talos CA expired at ${new Date(end).toISOString()}, and this host's clock says ${new Date(now).toISOString()}. ` +
+      'Nodes with that CA refuse every client, so Ichor cannot replace it. See "An expired CA" in docs/guides/disaster-recovery.md',
+  );
 }
 
 /** The Talos CAs that may be in use, the older first. */

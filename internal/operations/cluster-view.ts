@@ -5,6 +5,7 @@ import { listNodes } from '../../pkg/kube/index.ts';
 import { readMachineConfig } from '../../pkg/machineconfig/index.ts';
 import type { Certificate } from '../../pkg/pki/index.ts';
 import { addressOfEndpoint } from '../../pkg/talos/index.ts';
+import { expiredCas, expiryText, replacingWords } from '../engine/expired-cas.ts';
 import {
   type Connections,
   createIdentities,
@@ -107,6 +108,7 @@ export function createClusterView({ store, connections, clock, endpoints: given,
       memory.machines = list.machines;
       memory.strays = list.strays;
       if (list.machines.length > 0) return list.machines;
+      await refuseExpired();
       // Asked once more for the error itself: callers decide on its kind whether to wait.
       await session.anyKube([{ name: address, address }], (client) => listNodes(client));
       // It answers now.
@@ -116,6 +118,14 @@ export function createClusterView({ store, connections, clock, endpoints: given,
           list.incomplete ?? describeStrays(list.strays) ?? 'Kubernetes lists no Node',
         );
     }
+  }
+
+  async function refuseExpired(): Promise<void> {
+    const state = await store.readState();
+    const expired = expiredCas(state, clock.now());
+    if (expired.length === 0) return;
+    const advice = `To replace it, run: ichor ${replacingWords(expired)}`;
+    throw new OperationError('unreachable', `the Kubernetes API is down: ${expiryText(state, expired)}`, advice);
   }
 
   async function controlPlanes(): Promise<readonly ListedMachine[]> {

@@ -1,4 +1,5 @@
 import { CA_TARGETS, caOf } from '../../pkg/bundle/index.ts';
+import { readRepairRecord } from './repair-record.ts';
 import type { ClusterState, ClusterStore } from './store.ts';
 
 /** Fingerprints of the CAs in the bundle and in a rotation in progress. */
@@ -14,7 +15,10 @@ export function currentCas({ bundle, record }: Pick<ClusterState, 'bundle' | 're
  * Fingerprints of every CA that this cluster is known to have had, the current ones first. They identify its entries in
  * a talosconfig or a kubeconfig: names and addresses are often reused between clusters.
  */
-export async function knownCas(store: Pick<ClusterStore, 'readState' | 'listOperations'>): Promise<string[]> {
+export async function knownCas(
+  store: Pick<ClusterStore, 'readState' | 'listOperations' | 'readDocument'>,
+): Promise<string[]> {
   const rotated = (await store.listOperations()).flatMap(({ status }) => status.caRotation.certificates);
-  return [...currentCas(await store.readState()), ...rotated.flatMap((each) => [each.new, each.old])];
+  const { abandoned } = await readRepairRecord(store);
+  return [...currentCas(await store.readState()), ...rotated.flatMap((each) => [each.new, each.old]), ...abandoned];
 }

@@ -22,7 +22,7 @@ const Stored = z.object({
 });
 
 /** What repairs must remember beyond one operation; empty if nothing is stored. */
-export async function readRepairRecord(store: DocumentStore): Promise<RepairRecord> {
+export async function readRepairRecord(store: Pick<DocumentStore, 'readDocument'>): Promise<RepairRecord> {
   const text = await store.readDocument(REPAIR_DOCUMENT);
   if (text === undefined) return { abandoned: [], rebootRequired: [], rebootIfDown: [], staleTokenIds: [] };
   const parsed = Stored.safeParse(readingFile(REPAIR_DOCUMENT, () => parseYaml(text)));

@@ -32,6 +32,7 @@ import { afterAbort } from './after-abort.ts';
 import { checkRunOptions } from './check-options.ts';
 import { dryRunText } from './dry-run-text.ts';
 import { endForLeak } from './escalate.ts';
+import { replaceExpired } from './expired.ts';
 import { notDue } from './not-due.ts';
 import { type Offer, offerBackup, offerRestarts } from './offers.ts';
 import { leaveKeyToPair } from './pair-leak.ts';
@@ -64,6 +65,12 @@ export async function rotate(invocation: Invocation, command: RotateCommand): Pr
   const own = await leaveKeyToPair(invocation, { cluster, view }, asked);
   if (typeof own === 'string') return own;
   const underWay = await operationUnderWay(store);
+  const replaced = await replaceExpired(invocation, {
+    ...{ cluster, underWay, request: own },
+    requester: () => requester(invocation, cluster),
+    renew: () => renewCredentials(invocation, cluster, view),
+  });
+  if (replaced !== undefined) return replaced;
   const resumed = underWay && !isEscalation(underWay, own) ? underWay : undefined;
   const sourced = await requestWithSource(invocation, cluster, own, resumed);
   if (sourced === undefined) return 'ok';
@@ -284,7 +291,7 @@ async function conclude(
 ): Promise<ExitName> {
   const { output, environment, options } = invocation;
   const { end, operation, observation } = outcome;
-  const { clock, interrupted } = environment;
+  const { clock } = environment;
   if (end === 'detached') {
     output.say(
       cluster.kind === 'controller'
@@ -308,6 +315,15 @@ async function conclude(
     await output.result({ end, ...followUp.value }, '');
     return 'abandoned';
   }
+  await renewCredentials(invocation, cluster, view);
+  const summary = await summaryOf(invocation, cluster, { command: request.command, operation, observation });
+  await output.result({ end, operation, plan, ...summary.value }, summary.text);
+  return 'ok';
+}
+
+async function renewCredentials(invocation: Invocation, cluster: Target, view: ClusterView): Promise<void> {
+  const { output, options } = invocation;
+  const { clock, interrupted } = invocation.environment;
   const { files, store } = cluster;
   // A user of the controller who never took credentials should not be left with admin keys on disk.
   if (cluster.kind === 'directory' || (await files.read()).talosconfig !== undefined) {
@@ -322,9 +338,6 @@ async function conclude(
       command: commandFor({ options }, cluster, 'cluster credentials'),
     });
   }
-  const summary = await summaryOf(invocation, cluster, { command: request.command, operation, observation });
-  await output.result({ end, operation, plan, ...summary.value }, summary.text);
-  return 'ok';
 }
 
 /** A failure is only a warning: the rotation is complete, and the current credentials work. */

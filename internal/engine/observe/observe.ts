@@ -7,6 +7,7 @@ import { hasDroppedOldCas } from '../../rotation/excluded.ts';
 import { isDispensable, type StrayNode } from '../../rotation/membership/standing.ts';
 import { blockingStrays, describeStrays } from '../../rotation/membership/strays.ts';
 import type { MachineObservation, Needs, Observation } from '../../rotation/observation.ts';
+import { withExpiry } from '../expired-cas.ts';
 import { authoritiesOf, type Identities } from '../identities.ts';
 import { type ListedMachine, listMachines } from '../machines.ts';
 import { changesOf, observeStore, ownersOf } from '../material.ts';
@@ -93,8 +94,9 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
   const list = await listMachines(session, memory.machines, await ports.store.endpoints());
   memory.machines = list.machines;
   memory.strays = list.strays;
-  const incomplete = list.incomplete ?? describeStrays(blockingStrays(operation, list.strays));
   const now = ports.clock.now();
+  const unlistable = list.incomplete && withExpiry(state, operation.status.stage, now, list.incomplete);
+  const incomplete = unlistable ?? describeStrays(blockingStrays(operation, list.strays));
   const operations = await ports.store.listOperations();
   const others = operations.filter((each) => isOther(each, operation)).map((each) => each.metadata.name);
   const replaced = replacedBy(operations);

@@ -24,6 +24,7 @@ import { rebooting } from '../reboot/rebooting.ts';
 import { roll } from '../reboot/roll.ts';
 import type { BootChange, Track } from '../track.ts';
 import { isServing, needingReboot, usesRevoked } from './drift.ts';
+import { jointReboot } from './joint-reboot.ts';
 import { AUTHENTICATION, oldPublishedCas } from './leftovers.ts';
 import { awaitLegacyCalls, legacyStatus } from './legacy.ts';
 import { repairOf, secretsOf } from './model.ts';
@@ -46,7 +47,10 @@ export const repairTrack: Track = {
       ? { reason: 'StageProved', message: 'bringing the nodes back to the bundle', after: legacyStatus(context) }
       : undefined,
   alongside: (context) =>
-    firstDecision([repairable, recordKept, revokeEarly, loaded, reconnect, rejoinKubelet, rebootDown], context),
+    firstDecision(
+      [repairable, recordKept, revokeEarly, loaded, reconnect, rejoinKubelet, jointReboot, rebootDown],
+      context,
+    ),
   change(context, node) {
     const due = change(context, node);
     return due && { ...due, before: unstaged };

@@ -1,0 +1,31 @@
+import { type CaTarget, isAtLeast, type OperationStage } from '../../api/v1alpha1/index.ts';
+import { caOf } from '../../pkg/bundle/index.ts';
+import type { ClusterState } from './ports.ts';
+
+/** The Kubernetes API depends on these. With an expired aggregator CA, an ordinary rotation still works. */
+const VITAL: readonly CaTarget[] = ['kubernetes', 'etcd'];
+
+/** The Kubernetes and etcd CAs of the bundle that have expired, and that no rotation is replacing. */
+export function expiredCas({ bundle, record }: ClusterState, now: number): CaTarget[] {
+  return VITAL.filter((target) => !record?.targets[target] && caOf(bundle, target).certificate.notAfter <= now);
+}
+
+/** For example `the etcd CA expired at 2027-01-10T00:00:00.000Z`. */
+export function expiryText({ bundle }: ClusterState, targets: readonly CaTarget[]): string {
+  const when = (target: CaTarget): string => new Date(caOf(bundle, target).certificate.notAfter).toISOString();
+  return targets.map((target) => `the ${target} CA expired at ${when(target)}`).join(', and ');
+}
+
+/** The words of the ichor command that replaces them. */
+export function replacingWords(targets: readonly CaTarget[]): string {
+  return `cluster rotate --only ${targets.join()}`;
+}
+
+/** Puts the cause before a failure of the Kubernetes API, if a CA that the nodes still issue with has expired. */
+export function withExpiry(state: ClusterState, stage: OperationStage, now: number, failure: string): string {
+  const expired = expiredCas(state, now);
+  if (expired.length > 0)
+    return `${expiryText(state, expired)} (to replace it, run ichor ${replacingWords(expired)}): ${failure}`;
+  const late = isAtLeast(stage, 'Issuing') ? [] : expiredCas({ ...state, record: undefined }, now);
+  return late.length === 0 ? failure : `${expiryText(state, late)}, before this rotation replaced it: ${failure}`;
+}

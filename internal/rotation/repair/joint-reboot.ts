@@ -1,0 +1,21 @@
+import { type Context, controlPlanes, isKnown } from '../context.ts';
+import { blockedBy, type Decision } from '../decision.ts';
+import { needingReboot } from './drift.ts';
+
+/**
+ * After an expired etcd CA was replaced, every etcd still trusts only the expired one. None becomes healthy by its own
+ * reboot, and nothing can be drained, so the user is asked to reboot them together.
+ */
+export function jointReboot(context: Context): Decision | undefined {
+  const planes = controlPlanes(context);
+  const due = needingReboot(context);
+  const isDown = planes.every((node) => isKnown(node) && node.talos.value.etcd?.known === false);
+  const canRebootAlone = planes.length === 1 && context.observation.machinesIncomplete === undefined;
+  if (!isDown || canRebootAlone || due.length === 0 || due.length < planes.length) return undefined;
+  const command = `talosctl reboot --wait=false --nodes ${due.map(({ address }) => address).join()}`;
+  return blockedBy({
+    reason: 'EtcdNotWhole',
+    message: "etcd is down on every control plane, and loads the bundle's CA only at a boot",
+    remedies: [{ action: 'fix', description: `Reboot the control planes together: ${command}` }],
+  });
+}

@@ -1,0 +1,23 @@
+import { expect } from 'vitest';
+import { type IchorProcess, startIchor } from './ichor-process.ts';
+
+/** Runs ichor commands on a cluster directory and shows their output. The stack kills what is still running. */
+export function terminalIn(directory: string, stack: AsyncDisposableStack) {
+  function start(line: string): IchorProcess {
+    const args = line.split(' ');
+    const ichor = startIchor(args.includes('--dir') ? args : [...args, '--dir', directory], { home: directory });
+    stack.defer(() => ichor.kill9());
+    process.stderr.write(`$ ichor ${line}\n`);
+    for (const stream of [ichor.child.stdout, ichor.child.stderr])
+      stream.on('data', (chunk) => process.stderr.write(chunk));
+    return ichor;
+  }
+
+  async function run(line: string, code = 0): Promise<string> {
+    const ichor = start(line);
+    expect(await ichor.ended, ichor.output()).toBe(code);
+    return ichor.output();
+  }
+
+  return { start, run };
+}

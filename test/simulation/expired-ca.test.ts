@@ -1,0 +1,81 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { beginReboot, createMint, WORLD_START } from '../../internal/simulator/index.ts';
+import { exited } from './sample/cli-cluster.ts';
+import { aTroubledCluster } from './sample/troubled-cluster.ts';
+
+const LIFETIME_MS = 3_650 * 86_400_000;
+
+/** A cluster whose CAs for these targets expired two minutes ago. */
+async function anExpiredCluster(targets: readonly string[], controlPlanes: number) {
+  const madeAt = (target) => (targets.includes(target) ? WORLD_START + 60_000 - LIFETIME_MS : undefined);
+  const cluster = await aTroubledCluster(controlPlanes, 1, { mint: await createMint(1, { madeAt }) });
+  await cluster.sleep(180_000);
+  return cluster;
+}
+
+describe('an expired Kubernetes CA', () => {
+  it('is named by other commands, and by a rotation of more than it', async () => {
+    const { ichor, read } = await anExpiredCluster(['kubernetes'], 1);
+    const before = read('secrets.yaml');
+
+    for (const line of [
+      'cluster status',
+      'config apply --yes',
+      'cluster rotate --all --yes',
+      'cluster rotate-ca --yes',
+    ]) {
+      const { stdout, stderr } = await ichor(line);
+      expect(stdout + stderr, line).toMatch(
+        /kubernetes CA expired at 2026-11-05[\s\S]*cluster rotate --only kubernetes/,
+      );
+    }
+    const dry = await ichor('cluster rotate --only kubernetes --dry-run');
+
+    expect(exited(dry)).toContain('This is an outage');
+    expect(read('secrets.yaml')).toBe(before);
+  });
+
+  it.each([1, 3])('is replaced with %i control planes and a worker', async (count) => {
+    const cluster = await anExpiredCluster(['kubernetes'], count);
+
+    await cluster.finish('cluster rotate --only kubernetes');
+
+    await cluster.expectRotated(cluster.world.machines().map(({ name }) => name));
+    await cluster.ok('cluster status --check');
+  });
+
+  it('is not replaced from an outdated bundle', async () => {
+    const cluster = await anExpiredCluster(['kubernetes'], 1);
+    const outdated = cluster.read('secrets.yaml');
+    await cluster.finish('cluster rotate --only kubernetes');
+    writeFileSync(join(cluster.path, 'secrets.yaml'), outdated);
+
+    exited(await cluster.ichor('cluster rotate --only kubernetes --yes'), 'refused');
+
+    expect(cluster.read('secrets.yaml')).toBe(outdated);
+  });
+});
+
+it.each([[['etcd']], [['kubernetes', 'etcd']]])('replaces an expired %j once the user reboots', async (targets) => {
+  const cluster = await anExpiredCluster(targets, 3);
+  const { world } = cluster;
+
+  const said = await cluster.blocked(`cluster rotate --only ${targets.join()}`);
+  expect(said).toContain('talosctl reboot --wait=false --nodes 10.5.0.1,10.5.0.2,10.5.0.3');
+  for (const plane of world.planes()) beginReboot(world, plane);
+  await cluster.sleep(120_000);
+  await cluster.ok('config apply --yes');
+
+  await cluster.expectRotated(['cp1', 'cp2', 'cp3', 'w1']);
+});
+
+it('says that it cannot replace an expired Talos CA', async () => {
+  const { ichor } = await anExpiredCluster(['talos'], 1);
+
+  const run = await ichor('cluster rotate --only talos --yes');
+
+  exited(run, 'directory');
+  expect(run.stderr).toMatch(/the Talos CA expired at .*Ichor cannot replace it/);
+});
