@@ -1,14 +1,18 @@
-import { type Target, targetsOfOperation } from '../../api/v1alpha1/index.ts';
+import { CA_TARGETS, type TalosOperation, type Target, targetsOfOperation } from '../../api/v1alpha1/index.ts';
+import { caOf } from '../../pkg/bundle/index.ts';
 import { readMachineConfig, renderStage } from '../../pkg/machineconfig/index.ts';
+import { trustStrayCas } from '../../pkg/machineconfig/strays.ts';
 import { controlPlanes, isKnown } from '../rotation/context.ts';
-import { joinChange } from '../rotation/membership/join-change.ts';
+import { joinChange, storedChange } from '../rotation/membership/join-change.ts';
 import type { MachineObservation } from '../rotation/observation.ts';
 import { contextOf } from '../rotation/tracks.ts';
+import { readCurrentLayout } from '../store/retired-keys.ts';
 import type { Actor } from './act/actor.ts';
 import { EffectRefusedError } from './act/effect-error.ts';
 import { newCa } from './act/store.ts';
-import { secretsInConfig } from './leaks/held.ts';
+import { secretsInBundle, secretsInConfig, secretsInLayout } from './leaks/held.ts';
 import type { ObserveInput } from './observe/observe.ts';
+import type { ClusterState, EngineStore } from './ports.ts';
 import { engineTracks, observeOperation } from './tracks.ts';
 
 /** A machine config with which a node can join during a rotation. */
@@ -16,37 +20,88 @@ export interface JoinConfig {
   /** It holds private keys. */
   readonly text: string;
   readonly role: MachineObservation['role'];
+  /** The secrets are those of the store's last record, and no control plane has confirmed them. */
+  readonly isFromStore: boolean;
 }
 
 /**
- * Changes the secrets of a user's machine config to those that the control planes have now, and nothing else. Only reads.
- * Errors: `EffectRefusedError` if no control plane answers or the config is of another bundle; those of rendering.
+ * Changes the secrets of a user's machine config to those that the control planes have now, and nothing else. If none
+ * answers, it uses those of the stored stage. Only reads.
+ * Errors: `EffectRefusedError` if the config is of another bundle; those of rendering.
  */
 export async function renderJoinConfig(input: ObserveInput, config: string, where: string): Promise<JoinConfig> {
-  const { operation, session, memory } = input;
+  const { operation, session, memory, ports } = input;
   const { role } = readMachineConfig(config, where);
   const observed = await observeOperation(input);
   const context = contextOf(observed.observation);
   const [peer] = controlPlanes(context).filter(isKnown);
-  if (peer === undefined) throw new EffectRefusedError('no control plane answers');
   const owner = operation.metadata.uid;
   const actor: Actor = { ...input, observed, owner, deadline: 0, time: memory.time, newCa, render: renderStage };
-  const change = joinChange(context, role);
-  let text = config;
+  const change = peer ? joinChange(context, role) : storedChange(operation, role);
+  const talosVersion = peer?.talos.value.version ?? assumedVersion(operation, config, where);
+  let text = withStrays(observed.state, config, where);
   for (const track of engineTracks(operation)) {
     const render = await track.renderer(actor, change);
-    text = render?.(text, { talosVersion: peer.talos.value.version, where }) ?? text;
+    text = render?.(text, { talosVersion, where }) ?? text;
   }
   const rendered: readonly Target[] = [
     ...(change.stage ? context.targets.map(({ name }) => name) : []),
     ...(change.join ?? []),
     ...(change.position ? targetsOfOperation(operation).filter(isKeyTarget) : []),
   ];
+  if (peer === undefined) {
+    await refuseOtherBundle(ports.store, text, { where, except: rendered });
+    return { text, role, isFromStore: true };
+  }
   const own = await session.talos(peer, async (client) => (await client.configuration('active')).config.expose());
   const foreign = differences(text, own, { role, where }).filter((target) => !rendered.includes(target));
   if (foreign.length > 0)
     throw new EffectRefusedError(`${where} differs from the config of ${peer.name} in ${foreign.join(', ')}`);
-  return { text, role };
+  return { text, role, isFromStore: false };
+}
+
+/** The same for a store that was imported in mid-rotation, before the rotation that replaces the lost one has started. */
+export async function renderImportedConfig(store: EngineStore, config: string, where: string): Promise<JoinConfig> {
+  const { role } = readMachineConfig(config, where);
+  await refuseOtherBundle(store, config, { where, except: [] });
+  return { text: withStrays(await store.readState(), config, where), role, isFromStore: true };
+}
+
+/** Other nodes may still have certificates from the CAs of a lost rotation. */
+function withStrays({ lost, bundle }: ClusterState, config: string, where: string): string {
+  return CA_TARGETS.reduce((text, target) => {
+    const strays = lost?.certificates[target] ?? [];
+    return strays.length === 0 ? text : trustStrayCas(text, { target, ca: caOf(bundle, target) }, strays, where);
+  }, config);
+}
+
+/** The version only decides which configs are refused, and the rotation has checked the nodes' versions at its start. */
+function assumedVersion({ status }: TalosOperation, config: string, where: string): string {
+  const { minimumTalos, encryption } = readMachineConfig(config, where);
+  // Talos 1.14 refuses a control plane without encryption.
+  return status.keyRotation?.members?.[0]?.talos ?? minimumTalos ?? (encryption === undefined ? 'v1.13' : 'v1.14');
+}
+
+/** For every kind of secret that the config has, it must have the store's. It may trust others as well. */
+async function refuseOtherBundle(
+  store: EngineStore,
+  config: string,
+  { where, except }: { readonly where: string; readonly except: readonly Target[] },
+): Promise<void> {
+  const { bundle } = await store.readState();
+  const stored = [
+    ...secretsInBundle(bundle).filter(({ target }) => target !== 'etcd-encryption'),
+    ...secretsInLayout(await readCurrentLayout(store, bundle)),
+  ];
+  const given = secretsInConfig(config, where);
+  const missing = stored.filter(({ target, fingerprint }) => {
+    const ofTarget = given.filter((each) => each.target === target);
+    return (
+      ofTarget.length > 0 && !except.includes(target) && !ofTarget.some((each) => each.fingerprint === fingerprint)
+    );
+  });
+  const targets = [...new Set(missing.map(({ target }) => target))];
+  if (targets.length > 0) throw new EffectRefusedError(`${where} differs from the store in ${targets.join(', ')}`);
 }
 
 function isKeyTarget(target: Target): boolean {

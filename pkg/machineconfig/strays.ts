@@ -1,9 +1,9 @@
-import { type ServiceAccountKey, writeCertificates } from '../pki/index.ts';
+import { type Certificate, type ServiceAccountKey, writeCertificates } from '../pki/index.ts';
 import { type Access, accessOf } from './access.ts';
 import { blockOf } from './ca-home.ts';
 import { type CurrentCa, HOMES } from './restore.ts';
 import { blockOf as keyBlock, serviceAccountHome } from './targets/service-account.ts';
-import { withBlock, withoutBlocks } from './trust-list.ts';
+import { holds, withBlock, withoutBlocks } from './trust-list.ts';
 import { applyEdits, type Edit } from './yaml/edits.ts';
 
 function edited(config: string, where: string | undefined, editsOf: (access: Access) => Edit[]): string {
@@ -49,6 +49,23 @@ export function demoteSigner(
       ...access.changes.setScalar(home.scalar, current.privateKey.expose()),
       ...home.accepted.arrange(withBlock(home.accepted.entries, keyBlock(stray), keyBlock(current))),
     ];
+  });
+}
+
+/** Makes a config trust the `strays` beside its own CA for the target. */
+export function trustStrayCas(
+  config: string,
+  { target, ca }: CurrentCa,
+  strays: readonly Certificate[],
+  where?: string,
+): string {
+  return edited(config, where, (access) => {
+    const { issuing, accepted } = HOMES[target](access) ?? {};
+    const held = [issuing?.certificates.map(blockOf) ?? [], ...(accepted?.entries ?? [])];
+    const missing = strays.filter(({ fingerprint }) => !holds(held, { id: fingerprint }));
+    if (missing.length === 0 || !holds(held, blockOf(ca.certificate))) return [];
+    if (accepted !== undefined) return accepted.arrange({ entries: accepted.entries, added: missing.map(blockOf) });
+    return issuing?.set(writeCertificates([...issuing.certificates, ...missing]), ca.key) ?? [];
   });
 }
 

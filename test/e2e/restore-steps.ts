@@ -15,15 +15,17 @@ export type Ichor = (line: string) => Promise<string>;
  * back. The workers keep running.
  */
 export async function recoverFromBackup(cluster: TalosCluster, ichor: Ichor, backup: string) {
+  for (const plane of cluster.controlPlanes) await plane.powerOff();
   // These files hold keys, so they stay out of the cluster directory, which the tests scan for keys.
   await using folder = await folderOf({});
   const [snapshot, current] = [join(folder.path, 'restore.db'), join(folder.path, 'current.yaml')];
   const patch = `${snapshot}.patch.yaml`;
-  await ichor(`etcd backup decrypt ${backup} --to ${snapshot}`);
+  const said = await ichor(`etcd backup decrypt ${backup} --to ${snapshot}`);
   await ichor(`cluster bundle-export --format talosctl --to ${current}`);
   await copyFile(current, cluster.secretsFile);
-  const config = await regenerateConfiguration(cluster.directory, [patch]);
-  for (const plane of cluster.controlPlanes) await plane.powerOff();
+  const generated = await regenerateConfiguration(cluster.directory, [patch]);
+  const config = said.includes('join-config') ? join(folder.path, 'join.yaml') : generated;
+  if (config !== generated) await ichor(`operation join-config --from ${generated} --to ${config}`);
   for (const plane of cluster.controlPlanes) await plane.replace(config);
   const bootstrap = async () =>
     succeeded('talosctl bootstrap', await cluster.talosctl(['bootstrap', '--recover-from', snapshot])) !== undefined;

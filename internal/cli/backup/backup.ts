@@ -14,6 +14,7 @@ import { isPlainSnapshot } from '../../operations/backup/plain-snapshot.ts';
 import { isUnknownKey } from '../../operations/backup/snapshot-keys.ts';
 import { MAX_BACKUPS, takeBackup } from '../../operations/backup/take.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
+import { hasUnfinishedRotation } from '../../operations/operations.ts';
 import { type Backup, type NeededKey, readBackups } from '../../store/backup-catalog.ts';
 import { JOIN_RECORD_DOCUMENT } from '../../store/documents.ts';
 import { CliError } from '../cli-error.ts';
@@ -131,6 +132,12 @@ export async function backupDecrypt(invocation: Invocation): Promise<ExitName> {
     'NOT encrypted: delete after the restore.',
   ];
   await output.result(result, lines.join('\n'));
+  const isRotating = await hasUnfinishedRotation(target.store);
+  if (isRotating) {
+    output.say(
+      'note: a rotation is unfinished. Pass the control plane config through ichor operation join-config, and finish the rotation after the restore, before ichor config apply.',
+    );
+  }
   if (retiredKeys.length > 0) {
     output.say(
       `warning: the patch brings back a retired key: ${keysText(retiredKeys)}. After the restore, ichor config apply removes it.`,
@@ -138,7 +145,7 @@ export async function backupDecrypt(invocation: Invocation): Promise<ExitName> {
   }
   if (oldBootstrapTokens.length > 0) {
     output.say(
-      `warning: a restore makes an old bootstrap token valid again: ${oldBootstrapTokens.join(', ')}. Run ichor config apply as soon as the API server answers.`,
+      `warning: a restore makes an old bootstrap token valid again: ${oldBootstrapTokens.join(', ')}. ${isRotating ? 'Continue the rotation' : 'Run ichor config apply'} as soon as the API server answers.`,
     );
   }
   if (missingKeys.length > 0) {

@@ -13,7 +13,8 @@ export const clusterBundleExport: Command = {
 
 For a TalosCluster, the original format also includes the keys of a rotation in progress,
 and clears the BundleBackupStale condition. The other formats are refused while a rotation
-has replaced a secret on the nodes, but not yet in the bundle.
+has replaced a secret on the nodes, but not yet in the bundle. If no control plane answers
+then, the talosctl format has the secrets of the stored stage, for a restore.
 
 The file gets mode 0600. Keys are never printed to a terminal.`,
   argument: { name: '[NAME]', summary: 'the TalosCluster, or a cluster directory below this one' },

@@ -1,6 +1,7 @@
 import { basename, join, resolve } from 'node:path';
 import { parseTalosconfig } from '../../../pkg/talos/index.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
+import { OperationError } from '../../operations/error.ts';
 import { clusterApiName, clusterApiSteps } from '../../operations/export/cluster-api.ts';
 import { checkForTool, missingKeyNotes } from '../../operations/export/completeness.ts';
 import { backUpDirectory } from '../../operations/export/directory.ts';
@@ -12,6 +13,7 @@ import {
   exportClusterApi,
   writeExport,
 } from '../../operations/export/export-bundle.ts';
+import type { RecoveryBundle } from '../../operations/export/recovery.ts';
 import { backUpRegistered, type RegisteredBackup } from '../../operations/export/registered.ts';
 import { terraformSteps } from '../../operations/export/terraform-steps.ts';
 import { isPlainFileThere } from '../../operations/handoff/private-file.ts';
@@ -43,11 +45,13 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
   if (path !== undefined) await checkDestination(path, cluster.directory, flag(options, 'force'));
   const format = FORMATS[text(options, 'format') ?? ''] ?? 'original';
   const how = { path: path ?? 'standard output', format, recipients: list(options, 'recipient') };
-  const warnings = format === 'original' ? [] : await checkForTool(cluster.store);
+  const { warnings, bundle } = format === 'original' ? { warnings: [] } : await checkedForTool(invocation, cluster);
   // Saving an export may release the Secrets that this reads.
   const missing = format === 'original' ? await missingKeyNotes(cluster.store, cluster.kind === 'deleted') : [];
   const backup = format === 'original' ? await backUp(cluster, how) : undefined;
-  const { exported, steps } = backup ? { exported: backup, steps: [] } : await exportForTool(invocation, cluster, how);
+  const { exported, steps } = backup
+    ? { exported: backup, steps: [] }
+    : await exportForTool(invocation, cluster, { ...how, bundle });
   const { bytes, encrypted, fingerprint, certificates } = exported;
   for (const warning of warnings) environment.stderr.write(`warning: ${warning}\n`);
   if (path === undefined) {
@@ -123,11 +127,29 @@ async function checkDestination(path: string, directory: string | undefined, for
   throw new CliError('refused', `${path} already exists`, 'Choose another file, or use --force. Nothing was changed.');
 }
 
+/** The warnings for an export to another tool, and the bundle to export if it is not the stored one. */
+async function checkedForTool(
+  { options, environment }: Invocation,
+  cluster: Target | DeletedCluster,
+): Promise<Pick<RecoveryBundle, 'warnings'> & Partial<RecoveryBundle>> {
+  try {
+    return { warnings: await checkForTool(cluster.store) };
+  } catch (error) {
+    const isRefused = error instanceof OperationError && error.exit === 'refused';
+    if (!isRefused || text(options, 'format') !== 'talosctl' || cluster.kind === 'deleted') throw error;
+    const { recoveryBundle } = await import('../../operations/export/recovery.ts');
+    const connections = await environment.connections();
+    const recovery = await recoveryBundle({ store: cluster.store, connections, clock: environment.clock });
+    if (recovery === undefined) throw error;
+    return recovery;
+  }
+}
+
 /** An export in another tool's format, and the commands that load it there. */
 async function exportForTool(
   { argument, options }: Invocation,
   { directory, store }: Target | DeletedCluster,
-  how: ExportOptions & { readonly format: ExportFormat },
+  how: Parameters<typeof exportBundle>[1],
 ): Promise<{ readonly exported: ExportedBundle; readonly steps: readonly string[] }> {
   const origin = directory === undefined ? undefined : await readOrigin(directory);
   const format = text(options, 'format');

@@ -2,7 +2,6 @@ import { resolve } from 'node:path';
 import { shellQuote } from '../../../pkg/files/index.ts';
 import { isPlainFileThere, readPrivateFile, writeKeyFile } from '../../operations/handoff/private-file.ts';
 import { joinConfig } from '../../operations/nodes/join-config.ts';
-import { findOperation } from '../../operations/operations.ts';
 import { CliError } from '../cli-error.ts';
 import { type Invocation, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
@@ -26,19 +25,26 @@ export async function writeJoinConfig(invocation: Invocation): Promise<ExitName>
     throw new CliError('refused', `${path} already exists`, 'Delete it, or choose another file. Nothing was changed.');
   await using target = await openTarget(invocation, { names: 'operation', bundle: true });
   await refuseOwnFile(path, target.directory);
-  const { store } = target;
-  const operation = await findOperation(store, invocation.argument);
-  const ports = { store, connections: await environment.connections(), clock: environment.clock };
-  const { text: config, role } = await joinConfig(ports, operation, { text: given, path: source });
-  await writeKeyFile(path, config);
-  const { stage } = operation.status;
+  const ports = { store: target.store, connections: await environment.connections(), clock: environment.clock };
+  const config = await joinConfig(ports, invocation.argument, { text: given, path: source });
+  await writeKeyFile(path, config.text);
+  const { role, operation, isFromStore } = config;
+  const stage = operation?.status.stage ?? null;
+  if (operation !== undefined && isFromStore)
+    output.say(`note: no control plane answers, so the config has the secrets of the stored stage, ${stage}`);
   await output.result(
     { path, role, stage },
     [
       `Wrote a ${role} config with the current secrets to ${path}. It holds secrets: delete it when the node has joined.`,
       'Boot the node in maintenance mode, then run:',
       `  talosctl apply-config --insecure --nodes ADDRESS --file ${shellQuote(path)}`,
+      ...(isFromStore && role === 'controlplane' ? RECOVERY : []),
     ].join('\n'),
   );
   return 'ok';
 }
+
+const RECOVERY = [
+  'If etcd is lost too, restore it from a backup (ichor etcd backup decrypt), and then continue the rotation:',
+  '  talosctl bootstrap --nodes ADDRESS --recover-from SNAPSHOT',
+];

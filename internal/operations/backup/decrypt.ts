@@ -5,10 +5,11 @@ import { cipherFingerprint, layoutPatch } from '../../../pkg/machineconfig/index
 import { bootstrapTokenId } from '../../../pkg/pki/index.ts';
 import { currentEncryption, writingWithCurrent } from '../../rotation/keys/restored.ts';
 import type { Backup, NeededKey } from '../../store/backup-catalog.ts';
+import { readKeyRecord } from '../../store/key-record.ts';
 import { readCurrentKeys, readCurrentLayout } from '../../store/retired-keys.ts';
 import { OperationError } from '../error.ts';
 import { isPlainFileThere, writeKeyFile } from '../handoff/private-file.ts';
-import { type BackupStore, openBackup, readKeyring, readKnownKeys, restoreLayout } from './backup-keys.ts';
+import { type BackupStore, localKeys, openBackup, readKnownKeys, restoreLayout } from './backup-keys.ts';
 import { recordOf } from './catalog.ts';
 import { isPlainSnapshot, readPlainSnapshot } from './plain-snapshot.ts';
 import { isUnknownKey, keysToTry, layoutThatReads, neededKeys } from './snapshot-keys.ts';
@@ -49,10 +50,13 @@ export async function decryptBackup(store: BackupStore, { from, to }: DecryptReq
 
   const { bundle } = await store.readBundle();
   const tokens: string[] = [];
+  // A snapshot from the middle of a rotation may need a key that only its record has.
+  const pending = (await readKeyRecord(store, bundle))?.encryption?.route.flatMap(localKeys) ?? [];
+  const known = [...(await readKnownKeys(store)), ...pending];
   const census = await countEntries(notingTokens(readSnapshot(readPlainSnapshot(snapshot)), tokens), {
-    keys: keysToTry(await readKnownKeys(store)),
+    keys: keysToTry(known),
   });
-  const recorded = backup && restoreLayout(backup, await readKeyring(store));
+  const recorded = backup && restoreLayout(backup, new Map(known.map((key) => [cipherFingerprint(key), key.secret])));
   const currentLayout = await readCurrentLayout(store, bundle);
   const layout = layoutThatReads(recorded ?? currentLayout, census);
   const keys = neededKeys(layout, census).filter(({ objects }) => objects > 0);
@@ -62,7 +66,7 @@ export async function decryptBackup(store: BackupStore, { from, to }: DecryptReq
   const now = currentEncryption(currentLayout, stored);
   if (isUseful) await writeKeyFile(patch, layoutPatch(now === undefined ? layout : writingWithCurrent(layout, now)));
 
-  const current = stored.map(cipherFingerprint);
+  const current = [...stored, ...pending].map(cipherFingerprint);
   const currentToken = `kube-system/bootstrap-token-${bootstrapTokenId(bundle.bootstrapToken)}`;
   return {
     snapshot,

@@ -16,9 +16,13 @@ import { operationUnderWay, resumeCommand } from '../operations.ts';
  * export. Errors: `refused` while a rotation has replaced a secret on the nodes that the bundle still has.
  */
 export async function checkForTool(store: ClusterStore): Promise<string[]> {
+  return [...(await rotationWarnings(store)), ...(await omissionWarnings(store))];
+}
+
+/** What the formats for other tools leave out. */
+export async function omissionWarnings(store: ClusterStore): Promise<string[]> {
   const documents = await store.listDocuments();
   return [
-    ...(await rotationWarnings(store)),
     ...(documents.includes(ENCRYPTION_PATCH_DOCUMENT)
       ? [
           `this format omits ${ENCRYPTION_PATCH_DOCUMENT}. A control plane config generated without that patch cannot read the cluster's Secrets.`,
@@ -32,9 +36,12 @@ export async function checkForTool(store: ClusterStore): Promise<string[]> {
   ];
 }
 
+const IMPORTED =
+  'this cluster was imported in the middle of a rotation. Pass every config from this export through ichor operation join-config.';
+
 async function rotationWarnings(store: ClusterStore): Promise<string[]> {
   const { operation, isUnsaved, hasJoinSecrets } = await pendingRotation(store);
-  if (operation === undefined && !isUnsaved) return [];
+  if (operation === undefined && !isUnsaved) return (await store.readState()).lost ? [IMPORTED] : [];
   const name = operation === undefined ? 'a rotation' : `the rotation ${operation.metadata.name}`;
   const stage = operation?.status.stage;
   // Join secrets have no overlap. Without an operation, the stage is unknown.

@@ -42,13 +42,17 @@ export interface ExportedBundle {
 /** Exports the bundle of a cluster. Errors: `refused` for `changed-fields` if no rotation has completed. */
 export async function exportBundle(
   store: Pick<ClusterStore, 'readBundle' | 'listOperations'>,
-  options: ExportOptions & { readonly format?: ExportFormat },
+  options: ExportOptions & {
+    readonly format?: ExportFormat;
+    /** Takes the place of the stored bundle in the format `talosctl`. */
+    readonly bundle?: SecretsBundle | undefined;
+  },
 ): Promise<ExportedBundle> {
   const { format = 'original' } = options;
   const document = await store.readBundle();
   const { bundle } = document;
   if (format === 'original') return exportDocument(document, options);
-  if (format === 'talosctl') return exportDocument(bundleFromParts(bundle, options), options);
+  if (format === 'talosctl') return exportDocument(bundleFromParts(options.bundle ?? bundle, options), options);
   const rotated = (await store.listOperations())
     .filter(({ status }) => status.completedAt !== undefined)
     .flatMap((operation) => targetsOfOperation(operation));

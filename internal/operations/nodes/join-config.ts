@@ -1,25 +1,53 @@
 import { isRepair, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { EffectRefusedError } from '../../engine/act/effect-error.ts';
 import { createIdentities, createMemory, createSession, type Ports } from '../../engine/index.ts';
-import { type JoinConfig, renderJoinConfig } from '../../engine/join-config.ts';
+import { type JoinConfig, renderImportedConfig, renderJoinConfig } from '../../engine/join-config.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { OperationError } from '../error.ts';
+import { findOperation, operationUnderWay } from '../operations.ts';
 import { auditRequest } from './audit.ts';
 
+type JoinPorts = Ports & { readonly store: ClusterStore };
+
+/** A machine config file that the user would normally give a node. */
+export interface UsualConfig {
+  readonly text: string;
+  readonly path: string;
+}
+
 /**
- * Gives a machine config the secrets that a node needs to join at the current stage of a rotation.
+ * Gives a machine config the secrets that a node needs to join at the current stage of a rotation. After an import in
+ * mid-rotation there may be no operation.
  * Errors: `refused` outside a rotation, and for a config that was not generated from this cluster's bundle.
  */
 export async function joinConfig(
-  ports: Ports & { readonly store: ClusterStore },
-  operation: TalosOperation,
-  { text, path }: { readonly text: string; readonly path: string },
-): Promise<JoinConfig> {
-  const { metadata, spec, status } = operation;
-  if (isRepair(spec) || status.stage === 'Pending' || status.stage === 'Done') {
+  ports: JoinPorts,
+  name: string | undefined,
+  usual: UsualConfig,
+): Promise<JoinConfig & { readonly operation: TalosOperation | undefined }> {
+  const { store } = ports;
+  try {
+    const isImported = name === undefined && (await store.readState()).lost !== undefined;
+    if (isImported && !hasStarted(await operationUnderWay(store)))
+      return { ...(await renderImportedConfig(store, usual.text, usual.path)), operation: undefined };
+    const operation = await findOperation(store, name);
+    return { ...(await forOperation(ports, operation, usual)), operation };
+  } catch (error) {
+    if (!(error instanceof EffectRefusedError)) throw error;
+    const advice = "Start from a config that was generated from this cluster's secrets.yaml, with your usual patches.";
+    throw new OperationError('refused', error.message, advice, error);
+  }
+}
+
+function hasStarted(operation: TalosOperation | undefined): boolean {
+  return operation !== undefined && !isRepair(operation.spec) && !['Pending', 'Done'].includes(operation.status.stage);
+}
+
+async function forOperation(ports: JoinPorts, operation: TalosOperation, usual: UsualConfig): Promise<JoinConfig> {
+  if (!hasStarted(operation)) {
     throw new OperationError(
       'refused',
-      `${metadata.name} is not a rotation in progress`,
+      `${operation.metadata.name} is not a rotation in progress`,
       'A config generated from the current secrets.yaml needs no change.',
     );
   }
@@ -27,14 +55,10 @@ export async function joinConfig(
   const session = createSession(ports);
   try {
     const input = { ports, session, identities: createIdentities(clock), memory: createMemory(clock), operation };
-    const config = await renderJoinConfig(input, text, path);
+    const config = await renderJoinConfig(input, usual.text, usual.path);
     const message = `a ${config.role} config with the current secrets was written for a new node`;
     await auditRequest(ports, operation, { effect: 'write-join-config', outcome: 'ok', message });
     return config;
-  } catch (error) {
-    if (!(error instanceof EffectRefusedError)) throw error;
-    const advice = "Start from a config that was generated from this cluster's secrets.yaml, with your usual patches.";
-    throw new OperationError('refused', error.message, advice, error);
   } finally {
     session.close();
   }

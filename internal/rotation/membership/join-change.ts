@@ -1,3 +1,4 @@
+import { type TalosOperation, tracksOf } from '../../../api/v1alpha1/index.ts';
 import { type Context, controlPlanes, isKnown } from '../context.ts';
 import type { ConfigChange } from '../decision.ts';
 import { heldBy, joinTargets } from '../join/state.ts';
@@ -6,7 +7,7 @@ import { keysOf } from '../keys/context.ts';
 import { isKeyObservation } from '../keys/observation.ts';
 import { indexesOf } from '../keys/position.ts';
 import { POSITIONS } from '../keys/route.ts';
-import type { MachineObservation } from '../observation.ts';
+import { configStageOf, type MachineObservation } from '../observation.ts';
 
 /**
  * What a node needs in its config to join during a rotation: the secrets of the control plane that is furthest ahead.
@@ -25,6 +26,27 @@ export function joinChange(context: Context, role: MachineObservation['role']): 
   );
   const position = role === 'controlplane' ? furthestPosition(context) : undefined;
   return { ...(stage && { stage }), ...(join.length > 0 && { join }), ...(position && { position }) };
+}
+
+/**
+ * The same from the stored status, for when no control plane answers. A stage or a step is stored only after every node
+ * is verified at the previous one, so its config is safe even if no node has it yet.
+ */
+export function storedChange(operation: TalosOperation, role: MachineObservation['role']): ConfigChange {
+  const { spec, status } = operation;
+  const tracks = tracksOf(spec);
+  const stage = configStageOf(status.stage);
+  if (stage === 'Before') return {};
+  const isSent = status.stage !== 'Accepting' || status.caRotation.applied.length > 0;
+  const isRevoked = status.joinRotation?.bootstrapTokenRevokedAt !== undefined;
+  const join = joinTargets({ operation }).filter(
+    (target) => isSent || (JOIN_DESCRIPTORS[target].hasSecret && isRevoked),
+  );
+  return {
+    ...(tracks.includes('ca') && { stage }),
+    ...(join.length > 0 && { join }),
+    ...(tracks.includes('keys') && role === 'controlplane' && { position: status.keyRotation?.step ?? 'Add' }),
+  };
 }
 
 function furthestPosition(context: Context): ConfigChange['position'] {

@@ -1,4 +1,4 @@
-import type { Remedy } from '../../../api/v1alpha1/index.ts';
+import { isRepair, type Remedy } from '../../../api/v1alpha1/index.ts';
 import { type Context, controlPlanes, isKnown } from '../context.ts';
 import { remainsOf } from '../membership/retire.ts';
 import { pendingRetirements } from '../membership/retirements.ts';
@@ -51,10 +51,7 @@ export function forUnlisted(context: Context): Remedy[] {
 /** The remedies for a control plane that is lost for good. */
 export function withoutControlPlane(context: Context, node: string): Remedy[] {
   const planes = controlPlanes(context);
-  if (planes.filter(isKnown).length <= planes.length / 2) {
-    const how = 'recover etcd from a snapshot with talosctl bootstrap --recover-from';
-    return [fix(`If most control planes are lost for good, ${how}.`)];
-  }
+  if (planes.filter(isKnown).length <= planes.length / 2) return [restore(context)];
   const condition = `If ${node} is lost for good`;
   if (isDraft(context) || context.stage === 'Pending') return [removeControlPlane(node, condition)];
   const replace = `${condition}, remove it from etcd and Kubernetes, and wait for a replacement.`;
@@ -62,6 +59,18 @@ export function withoutControlPlane(context: Context, node: string): Remedy[] {
     run(replace, [...retireArgs(node), '--replace'], retirement(context, node, { replace: true })),
     finishWithout(context, node, `${condition}, remove it and finish without a replacement.`),
   ];
+}
+
+/** The last resort when etcd has lost its quorum. */
+export function restore({ stage, observation }: Context): Remedy {
+  const advice =
+    'If most control planes are lost for good, recover etcd from a snapshot with talosctl bootstrap --recover-from.';
+  if (stage === 'Pending' || isRepair(observation.operation.spec)) return fix(advice);
+  return {
+    action: 'fix',
+    description: `${advice} First prepare their config for the current stage.`,
+    args: joinConfigArgs('controlplane'),
+  };
 }
 
 /** Removes a control plane without Ichor. */

@@ -12,6 +12,7 @@ import {
   forUnlisted,
   joinConfigArgs,
   removeControlPlane,
+  restore,
   withoutControlPlane,
 } from './members.ts';
 import { fix } from './remedy.ts';
@@ -33,6 +34,7 @@ export function forHealth(context: Context, blocker: Blocker): Remedy[] {
     fix(adviceFor(blocker.reason)),
     ...(blocker.reason === 'MachineListIncomplete' ? forUnlisted(context) : []),
     ...suspects(context).flatMap((machine) => reboot(context, machine)),
+    ...(context.observation.machines.length === 0 ? [restore(context)] : []),
   ];
 }
 

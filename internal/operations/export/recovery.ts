@@ -1,0 +1,71 @@
+import { isAtLeast, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import {
+  type BundleReplacements,
+  bundleFromParts,
+  joinRecordStanding,
+  type SecretsBundle,
+} from '../../../pkg/bundle/index.ts';
+import { pickJoinSecrets } from '../../../pkg/pki/index.ts';
+import { createIdentities, createSession, type Ports } from '../../engine/index.ts';
+import { isBundleReplaced } from '../../engine/material.ts';
+import { storedChange } from '../../rotation/membership/join-change.ts';
+import type { ClusterStore } from '../../store/index.ts';
+import { readJoinRecord } from '../../store/join-record.ts';
+import { readKeyRecord } from '../../store/key-record.ts';
+import { operationUnderWay } from '../operations.ts';
+import { omissionWarnings } from './completeness.ts';
+
+type RecoveryPorts = Pick<Ports, 'connections' | 'clock'> & { readonly store: ClusterStore };
+
+/** A bundle to generate the config of a replacement control plane from. */
+export interface RecoveryBundle {
+  readonly bundle: SecretsBundle;
+  readonly warnings: readonly string[];
+}
+
+/**
+ * The secrets that the nodes issue with in the stored stage of a rotation. `undefined` while a control plane answers: the
+ * rotation can finish then, and a pipeline that applied such a bundle would remove keys that are still needed.
+ */
+export async function recoveryBundle(ports: RecoveryPorts): Promise<RecoveryBundle | undefined> {
+  const { store } = ports;
+  const operation = await operationUnderWay(store);
+  if (operation === undefined || (await anyEndpointAnswers(ports))) return undefined;
+  const { bundle } = await store.readState();
+  const { metadata, status } = operation;
+  return {
+    bundle: bundleFromParts(bundle, { path: 'the export' }).replace(await secretsInUse(store, operation)).bundle,
+    warnings: [
+      `the rotation ${metadata.name} is in progress, and no control plane answers. This export has the secrets of stage ${status.stage}, ` +
+        'without the others that the cluster still needs. Pass every config from it through ichor operation join-config.',
+      ...(await omissionWarnings(store)),
+    ],
+  };
+}
+
+async function anyEndpointAnswers(ports: RecoveryPorts): Promise<boolean> {
+  const { store, clock } = ports;
+  const session = createSession(ports);
+  try {
+    session.use(await createIdentities(clock).talos(await store.readState(), true));
+    const asked = (await store.endpoints()).map((address) =>
+      session.talos({ name: address, address }, (client) => client.version()),
+    );
+    return (await Promise.allSettled(asked)).some(({ status }) => status === 'fulfilled');
+  } finally {
+    session.close();
+  }
+}
+
+async function secretsInUse(store: ClusterStore, operation: TalosOperation): Promise<BundleReplacements> {
+  const state = await store.readState();
+  const [keys, join] = [await readKeyRecord(store, state.bundle), await readJoinRecord(store, state.bundle)];
+  const isIssuing = isAtLeast(operation.status.stage, 'Issuing');
+  const sent = storedChange(operation, 'controlplane').join ?? [];
+  const unsaved = sent.filter((target) => join && joinRecordStanding(join, state.bundle)[target] === 'pending');
+  return {
+    ...(isIssuing && !isBundleReplaced(state) && state.record?.targets),
+    ...(isIssuing && keys?.bundleReplaced === false && keys.keys),
+    ...(join && { join: pickJoinSecrets(join.new, unsaved) }),
+  };
+}
