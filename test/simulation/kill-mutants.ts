@@ -1,24 +1,33 @@
 import { parseArgs } from 'node:util';
-import { violationBy } from './kill.ts';
+import { hunt } from './mutants/hunt.ts';
 import { MUTANTS } from './mutants/index.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  /** Also runs each mutant's scenarios on the unchanged code. A run that fails anyway proves nothing. */
-  options: { sound: { type: 'boolean', default: false } },
+  options: {
+    seed: { type: 'string', default: '1' },
+    /** Processor time for each bug. */
+    seconds: { type: 'string', default: '300' },
+    /** Has no effect: every catch is repeated on the unchanged product. */
+    sound: { type: 'boolean', default: false },
+  },
 });
+const [seed, seconds] = [Number(values.seed), Number(values.seconds)];
+if (!Number.isInteger(seed) || !Number.isInteger(seconds) || seconds < 1)
+  throw new Error('--seed and --seconds must be whole numbers, and --seconds at least 1');
 const [pattern = ''] = positionals;
-const chosen = MUTANTS.filter(({ invariant, name }) => new RegExp(pattern).test(`${invariant} ${name}`));
-if (chosen.length === 0) throw new Error(`no mutant matches "${pattern}"`);
+const chosen = MUTANTS.filter(({ name }) => new RegExp(pattern).test(name));
+if (chosen.length === 0) throw new Error(`no planted bug matches "${pattern}"`);
 
-let killed = 0;
+const survivors = [];
 for (const mutant of chosen) {
-  const anyway = values.sound ? await violationBy({ ...mutant, edits: [] }) : undefined;
-  const violation = anyway ?? (await violationBy(mutant));
-  let verdict = violation === undefined ? 'SURVIVES' : 'killed';
-  if (anyway !== undefined) verdict = 'FAILS UNCHANGED';
-  if (verdict === 'killed') killed += 1;
-  process.stdout.write(`${verdict} [${mutant.invariant}] ${mutant.name}: ${violation?.slice(0, 160) ?? ''}\n`);
+  const found = await hunt(mutant, seed, seconds);
+  if (found === undefined) survivors.push(mutant);
+  const verdict = found ? `found in ${found.seconds} s, at seed ${found.seed}` : `SURVIVES ${seconds} s`;
+  process.stdout.write(`${mutant.name}: ${verdict}\n${found ? `  ${found.failure.slice(0, 200)}\n` : ''}`);
 }
-process.stdout.write(`${killed} of ${chosen.length} mutants killed\n`);
-process.exitCode = killed === chosen.length ? 0 : 1;
+const grave = survivors.filter(({ loses }) => loses !== undefined).length;
+process.stdout.write(
+  `${chosen.length - survivors.length} of ${chosen.length} found; ${grave} survivors lose quorum, data or a secret\n`,
+);
+process.exitCode = grave === 0 && survivors.length <= chosen.length / 10 ? 0 : 1;

@@ -1,6 +1,5 @@
 import { BRISK } from '../../../internal/simulator/index.ts';
 import type { Scenario } from '../harness/index.ts';
-import { MUTANTS } from '../mutants/index.ts';
 import { edit, type Mutant } from '../mutants/mutant.ts';
 import { brisk, plain } from '../scenarios.ts';
 
@@ -9,9 +8,6 @@ export interface Followed {
   readonly mutant: Pick<Mutant, 'name' | 'edits'>;
   readonly scenarios: readonly Scenario[];
 }
-
-/** The invariants whose mutants break the reboot protocol. */
-const OF_REBOOTS: readonly string[] = ['S3', 'S11'];
 
 const SLOW = { ...plain('3+0', ['etcd']), timing: { ...BRISK, shutdown: [420_000, 420_000] as const } };
 
@@ -44,10 +40,26 @@ const FOUND: readonly Followed[] = [
 
 /** Every one of them. */
 export const FOLLOWED: readonly Followed[] = [
-  ...MUTANTS.filter(({ invariant }) => OF_REBOOTS.includes(invariant)).map((mutant) => ({
-    mutant,
-    scenarios: mutant.scenarios,
-  })),
+  {
+    mutant: {
+      name: 'no node reboots in Accepting',
+      edits: [
+        edit(
+          'internal/rotation/stages.ts',
+          'Accepting: [alongside, ...ROLLOUT]',
+          'Accepting: [alongside, pass, proved, settled]',
+        ),
+      ],
+    },
+    scenarios: [brisk('3+0', ['etcd'])],
+  },
+  {
+    mutant: {
+      name: 'a node reboots without its marker',
+      edits: [edit('internal/rotation/reboot/roll.ts', '      etcdRebooting: machine.name,\n', '')],
+    },
+    scenarios: [brisk('3+0', ['etcd'])],
+  },
   ...FOUND,
 ];
 

@@ -1,6 +1,6 @@
-import { LIVENESS_MUTANTS } from './liveness.ts';
+import { BLIND_MUTANTS } from './blind.ts';
+import { INFORMED_MUTANTS } from './informed.ts';
 import type { Mutant } from './mutant.ts';
-import { SAFETY_MUTANTS } from './safety.ts';
 
-/** One mutant for each invariant. */
-export const MUTANTS: readonly Mutant[] = [...SAFETY_MUTANTS, ...LIVENESS_MUTANTS];
+/** Every planted bug. One that the search misses stays on its list. */
+export const MUTANTS: readonly Mutant[] = [...INFORMED_MUTANTS, ...BLIND_MUTANTS];

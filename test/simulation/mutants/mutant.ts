@@ -1,5 +1,3 @@
-import type { Scenario } from '../harness/index.ts';
-
 /** Replaces the first `find` in a file. */
 export interface Edit {
   readonly file: string;
@@ -7,14 +5,14 @@ export interface Edit {
   readonly replace: string;
 }
 
-/** A deliberate fault in product code, which one invariant must notice. */
+/** A bug that is planted in the product to measure the search. It names no scenario and no check. */
 export interface Mutant {
-  /** The label of that invariant, such as `S3`. */
-  readonly invariant: string;
   readonly name: string;
+  /** The random search runs the engine under faults. The journeys run the commands, or the controller. */
+  readonly huntedBy: 'search' | 'journeys' | 'controller-journeys';
+  /** What a user can lose by it, if that is one of these. */
+  readonly loses?: 'quorum' | 'data' | 'a secret';
   readonly edits: readonly Edit[];
-  /** At least one of these runs must break the invariant. */
-  readonly scenarios: readonly Scenario[];
 }
 
 /** Shorthand for an `Edit`. */

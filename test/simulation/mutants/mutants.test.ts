@@ -1,19 +1,17 @@
+import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { checkersFor } from '../harness/index.ts';
-import { violationBy } from '../kill.ts';
-import { rotation } from '../rotation-scenarios.ts';
-import { plain } from '../scenarios.ts';
+import { mutated } from '../patched.ts';
+import { hunt } from './hunt.ts';
 import { MUTANTS } from './index.ts';
 
-describe('mutants', () => {
-  it('cover each invariant that has a checker', () => {
-    const checkers = [plain('3+1', ['etcd']), rotation('3+1')].flatMap(checkersFor);
-    const labels = new Set(checkers.map((make) => make().property.split(' ')[0]));
-
-    expect(MUTANTS.map(({ invariant }) => invariant)).toEqual(expect.arrayContaining([...labels]));
+describe('planted bugs', () => {
+  it.each(MUTANTS)('still fit the product: $name', (mutant) => {
+    for (const { file } of mutant.edits) expect(mutated(mutant, file)).not.toBe(readFileSync(file, 'utf8'));
   });
 
-  it.each(MUTANTS)('$invariant notices that $name', async (mutant) => {
-    expect(await violationBy(mutant)).toContain(mutant.invariant);
+  it('are caught by a run that passes without them', async () => {
+    const mutant = MUTANTS.find(({ name }) => name.startsWith('leaked fingerprints'));
+
+    expect((await hunt(mutant, 1, 300))?.failure).toContain('is not listed');
   });
 });
