@@ -2,6 +2,7 @@ import { KEY_TARGETS, type KeyRotationSpec } from '../../api/v1alpha1/index.ts';
 import { BRISK, createRandom, type Random } from '../../internal/simulator/index.ts';
 import type { Happening, Scenario } from './harness/index.ts';
 import { plain, swarm } from './scenarios.ts';
+import { ambushOf } from './swarm-ambush.ts';
 
 /** A key rotation without faults and with short waits. Both keys unless the spec says otherwise. */
 export function keyRotation(topology: string, spec: KeyRotationSpec = { targets: [...KEY_TARGETS] }): Scenario {
@@ -41,6 +42,7 @@ export function keySwarm(seed: number): Scenario {
   return {
     ...{ seed, controlPlanes, workers, targets: [], settings: TOKEN_WAIT },
     ...(shape && { shape }),
+    ...ambushOf({ seed, controlPlanes, workers, targets: [] }, true),
     ...(outcomes && { outcomes, faultRate: faultRate ?? 0 }),
     spec: {
       type: 'KeyRotation',
@@ -53,20 +55,15 @@ export function keySwarm(seed: number): Scenario {
 
 /**
  * A key rotation blocks when a control plane joins or leaves, and when someone else changes the keys. Those have
- * tests of their own. A full disk would make every later reboot a revert that the checkers do not know of.
+ * tests of their own.
  */
 export function withFixedPlanes(happenings: readonly Happening[]): Happening[] {
   return happenings.filter((each) => {
     if (each.what === 'join') return each.role !== 'controlplane';
     if (each.what === 'leave') return !each.machine.startsWith('cp');
     if (each.what === 'upgrade') return each.to.startsWith('1.14');
-    if (each.what === 'state-full') return !happenings.some((other) => other !== each && isOn(other, each.machine));
     return each.what !== 'replace' && each.what !== 'rotate-key';
   });
-}
-
-function isOn(happening: Happening, machine: string): boolean {
-  return 'machine' in happening && happening.machine === machine;
 }
 
 /** At most one fault that concerns keys. */

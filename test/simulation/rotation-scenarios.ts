@@ -12,6 +12,7 @@ import { createRandom } from '../../internal/simulator/index.ts';
 import type { Scenario } from './harness/index.ts';
 import { keyHappeningsOf, TOKEN_WAIT, timed, withFixedPlanes } from './key-scenarios.ts';
 import { plain, shortened, swarm } from './scenarios.ts';
+import { ambushOf } from './swarm-ambush.ts';
 
 /** Each track with each other one, and the join secrets alone. All nine come most often. */
 const TARGET_SETS: readonly (readonly Target[])[] = [
@@ -45,8 +46,9 @@ export function rotation(topology: string, targets: readonly Target[] = TARGETS,
 /** A combined rotation under the faults that `swarm` draws for this seed, and under those that concern keys. */
 export function rotationSwarm(seed: number): Scenario {
   const random = createRandom(seed, 'swarm/rotation');
-  const { controlPlanes, workers, shape, faultRate, outcomes, happenings = [] } = swarm(seed);
+  const { controlPlanes, workers, shape, talosVersion = '1.14.1', faultRate, outcomes, happenings = [] } = swarm(seed);
   const targets = random.pick(TARGET_SETS);
+  const hasKeys = KEY_TARGETS.some((key) => targets.includes(key));
   const compromised = random.chance(0.4);
   const lastsMs = 60_000 + controlPlanes * (targets === JOIN_TARGETS ? 15_000 : 150_000);
   const drawn = withFixedPlanes(timed(happenings, lastsMs));
@@ -54,7 +56,8 @@ export function rotationSwarm(seed: number): Scenario {
     ({ what }) => what !== 'stale-key-files' || targets.includes('etcd-encryption'),
   );
   return {
-    ...{ seed, controlPlanes, workers },
+    ...{ seed, controlPlanes, workers, talosVersion },
+    ...ambushOf({ seed, controlPlanes, workers, targets: targets.filter(isCaTarget) }, hasKeys),
     ...rotationOf(targets, { compromised, restartWorkloads: random.pick(['Never', 'System', 'Rolling'] as const) }),
     ...(shape && { shape }),
     ...(outcomes && { outcomes, faultRate: faultRate ?? 0 }),

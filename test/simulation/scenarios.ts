@@ -2,6 +2,7 @@ import type { CaTarget } from '../../api/v1alpha1/index.ts';
 import { BRISK, createRandom, type Random } from '../../internal/simulator/index.ts';
 import type { Happening, Scenario } from './harness/index.ts';
 import { OUTCOMES } from './ports/index.ts';
+import { ambushOf } from './swarm-ambush.ts';
 import { circumstancesOf } from './swarm-circumstances.ts';
 import { withMaintenance } from './swarm-maintenance.ts';
 import { viewFaultsOf } from './swarm-views.ts';
@@ -54,6 +55,7 @@ export function swarm(seed: number): Scenario {
     happenings: [...happeningsOf(random, base), ...changesOfControlPlanes(seed, base), ...viewFaultsOf(base)],
     ...goingBack(seed, base),
     ...circumstancesOf(base),
+    ...ambushOf(base),
   });
 }
 

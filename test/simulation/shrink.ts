@@ -24,6 +24,10 @@ export async function shrink(
   };
   const { faultRate: _rate, outcomes: _outcomes, ...named } = scenario;
   await attempt({ ...named, faults: [...result.fired] });
+  for (const key of ['ambush', 'awayMs'] as const) {
+    const { [key]: dropped, ...rest } = best.scenario;
+    if (dropped !== undefined) await attempt(rest);
+  }
   for (const key of ['happenings', 'faults'] as const) {
     for (let index = (best.scenario[key] ?? []).length - 1; index >= 0; index -= 1) {
       const rest = (best.scenario[key] ?? []).filter((_, at) => at !== index);

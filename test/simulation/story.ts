@@ -11,6 +11,7 @@ export function storyOf(scenario: Scenario, result: RunResult, options: { readon
     ...failuresOf(scenario, result).map((failure) => `  FAILED ${failure}`),
     ...faults.map((fault) => `  fault: ${fault}`),
     ...(scenario.happenings ?? []).map((each) => `  happening: ${JSON.stringify(each)}`),
+    ...(scenario.ambush ? [`  ambush: ${JSON.stringify(scenario.ambush)}`] : []),
     '  the end of the story:',
     ...lines.map(({ at, what }) => `    ${(at / 1_000).toFixed(1).padStart(7)} s  ${what}`),
     `  again: npm run search -- --scenario '${JSON.stringify(scenario)}'`,

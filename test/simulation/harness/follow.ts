@@ -1,4 +1,4 @@
-import { type Engine, type Reconciled, runOperation } from '../../../internal/engine/index.ts';
+import { type Reconciled, runOperation } from '../../../internal/engine/index.ts';
 import type { Mint } from '../../../internal/simulator/mint.ts';
 import type { World } from '../../../internal/simulator/world.ts';
 import { acknowledge, createSimEngine } from '../ports/engine.ts';
@@ -11,8 +11,8 @@ import { watchKeys } from './key-happenings.ts';
 import { createHands } from './operator/hands.ts';
 import { createOperator } from './operator/operator.ts';
 import { createTerminal } from './operator/terminal.ts';
-
-import type { RunResult, Scenario, Watch } from './run.ts';
+import type { RunResult, Scenario } from './run.ts';
+import type { Watch } from './watch.ts';
 
 export const NAME = 'rotate';
 /** A person starts the program again this long after it died. */
@@ -103,7 +103,9 @@ export async function follow(input: Following): Promise<Pick<RunResult, 'end' | 
     world.trace(`${process.name} ${process.isSuperseded ? 'overtaken' : 'died'}`);
     // While faults go on, any number of processes may die.
     if (restarts > 200 && world.clock.monotonic() > endsAt) return { end: 'stuck', looks, restarts, helped: helped() };
-    await world.clock.run(world.clock.sleep(input.scenario.awayMs ?? RESTART_MS));
+    const { awayMs = RESTART_MS } = input.scenario;
+    await world.clock.run(world.clock.sleep(awayMs));
+    endsAt += awayMs - RESTART_MS;
     quietMs = 0;
   }
 }
@@ -114,8 +116,9 @@ function operatorOf({
   happenings = [],
   faults = [],
   faultRate,
+  ambush,
 }: Scenario): NonNullable<Scenario['operator']> {
-  const isDisturbed = happenings.length + faults.length > 0 || faultRate !== undefined;
+  const isDisturbed = happenings.length + faults.length > 0 || (faultRate ?? ambush) !== undefined;
   return operator ?? (isDisturbed && expect === undefined ? 'ordinary' : 'none');
 }
 
@@ -135,12 +138,8 @@ export async function oneProcess(
   const newCa = keySourceOf(world, scenario.keySource);
   const engine = createSimEngine({ world, store, faults, process, views, newCa, settings: scenario.settings });
   const tell = createTeller(world);
-  const reconcile: Engine['reconcile'] = (name) => {
-    faults.log.reconciles += 1;
-    return engine.reconcile(name);
-  };
   const running = runOperation({
-    engine: { ...engine, reconcile },
+    engine,
     clock,
     name: NAME,
     onLook: (reconciled) => {

@@ -77,12 +77,14 @@ export function schedule(
   store: SimStore,
   operation: string,
   happenings: readonly Happening[],
+  onHappen?: (happening: Happening) => void,
 ): void {
   const isAfterwards = isDone(store, operation);
   for (const happening of happenings) {
     world.clock.schedule(happening.at, () => {
       if (!isAfterwards && isDone(store, operation) && SETS_BACK.includes(happening.what)) return;
       world.trace(`happens: ${JSON.stringify(happening)}`);
+      onHappen?.({ ...happening, at: world.clock.monotonic() });
       happen(world, store, operation, happening);
       maintain(world, store, operation, happening);
       happenToKeys(world, store.operations.get(operation), happening);

@@ -2,7 +2,6 @@ import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { storageKeysOf, writeSecret } from '../../../internal/simulator/encryption.ts';
 import { addSecrets, isListening, type SimMachine, type World } from '../../../internal/simulator/index.ts';
 import { restartStaticPods, storeConfiguration } from '../../../internal/simulator/transitions.ts';
-import { noteForeignRestart } from './foreign-restarts.ts';
 import type { Happening } from './happenings.ts';
 
 /** Faults that concern the encryption and service-account keys. */
@@ -38,19 +37,14 @@ export function watchKeys(world: World, operation: TalosOperation | undefined): 
 export function happenToKeys(world: World, operation: TalosOperation | undefined, happening: Happening): void {
   if (happening.what === 'missed-secret') missing.add(world);
   const machine = 'machine' in happening ? world.find(happening.machine) : undefined;
-  if (machine !== undefined) revertedTo.delete(machine);
   if (machine?.isUp !== true || operation === undefined) return;
   if (happening.what === 'revert') revert(world, machine, happening);
   if (happening.what === 'stale-key-files') holdKeyFiles(world, machine, happening.forMs);
 }
 
-/** The config that the last happening put back on a node. With STATE full, it is not the one on disk. */
-export const revertedTo: WeakMap<SimMachine, string> = new WeakMap();
-
 function revert(world: World, machine: SimMachine, { steps, writes }: Extract<KeyHappening, { what: 'revert' }>): void {
   const config = histories.get(machine)?.at(-1 - steps) ?? machine.born;
   if (config === machine.config) return;
-  revertedTo.set(machine, config);
   storeConfiguration(world, machine, config, { staged: false });
   const isRunningIt = (): boolean => machine.plane?.apiServer.config === config && isListening(world, machine);
   const write = (): void => {
@@ -68,10 +62,6 @@ function holdKeyFiles(world: World, machine: SimMachine, forMs: number): void {
   server.staleKeyFiles = machine.config;
   world.clock.schedule(forMs, () => {
     server.staleKeyFiles = undefined;
-    if (server.config === machine.config) return;
-    // A known limit: an API server that is starting, or that differs only in the key it signs with, looks current.
-    const looksCurrent = JSON.stringify(storageKeysOf(server.config)) === JSON.stringify(storageKeysOf(machine.config));
-    if (!server.isRunning || looksCurrent) noteForeignRestart(world, machine);
-    restartStaticPods(world, machine);
+    if (server.config !== machine.config) restartStaticPods(world, machine);
   });
 }

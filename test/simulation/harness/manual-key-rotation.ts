@@ -3,7 +3,6 @@ import { storedObjects, storeUnder, unreadableObjects } from '../../../internal/
 import type { SimMachine } from '../../../internal/simulator/machine.ts';
 import { isApiServerReady, storeConfiguration } from '../../../internal/simulator/transitions.ts';
 import type { World } from '../../../internal/simulator/world.ts';
-import { noteForeignRestart } from './foreign-restarts.ts';
 
 const NEW_KEY: StorageKey = { provider: 'secretbox', name: 'key3', secret: Buffer.alloc(32, 4).toString('base64') };
 const LOOK_MS = 3_000;
@@ -64,7 +63,6 @@ function spread(world: World, keys: readonly StorageKey[]): boolean {
   if (planes.every((each) => hasReadItsKeys(each) && !each.isRebooting && isApiServerReady(world, each))) {
     world.trace(`a person gives ${next.name} the keys ${keys.map(({ name }) => name).join(', ')}`);
     const edited = next.config.replace(textOf(storageKeysOf(next.config)), textOf(keys));
-    noteForeignRestart(world, next);
     storeConfiguration(world, next, edited, { staged: false });
   }
   return false;

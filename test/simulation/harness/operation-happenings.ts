@@ -90,9 +90,14 @@ function damage(world: World<Mint>, store: SimStore, { to, forMs }: Extract<Happ
   else store.record = record.replace(/uid-[a-z0-9-]+/, 'uid-of-another');
   world.clock.schedule(forMs, () => {
     // What was put in its place meanwhile is not touched.
-    if (to !== 'gone' || store.record === undefined) store.record = record;
+    if (isOpen(store) && (to !== 'gone' || store.record === undefined)) store.record = record;
     store.isDamaged = false;
   });
+}
+
+/** Nobody restores the record of an operation that is over. */
+function isOpen({ operations }: SimStore): boolean {
+  return [...operations.values()].some(({ status }) => status.phase !== 'Completed');
 }
 
 /** No node has the secrets of a record yet, so Ichor replaces one that is missing. */
@@ -115,7 +120,7 @@ function damageOtherRecord(world: World, store: SimStore, to: string, forMs: num
   if (to === 'gone') store.texts.delete(name);
   else store.texts.set(name, record.slice(0, record.length / 2));
   world.clock.schedule(forMs, () => {
-    if (to !== 'gone' || !store.texts.has(name)) store.texts.set(name, record);
+    if (isOpen(store) && (to !== 'gone' || !store.texts.has(name))) store.texts.set(name, record);
     store.isDamaged = false;
   });
 }

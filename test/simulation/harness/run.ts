@@ -7,12 +7,15 @@ import { createFaultPlan, createProcess, type Fault, type FaultPlan, type Outcom
 import { createSimStore, type SimStore } from '../ports/store.ts';
 import { createViewFaults, isViewFault, type ViewFault } from '../ports/views/view-faults.ts';
 import { afterwards } from './afterwards.ts';
+import { type Ambush, aimAt } from './ambush.ts';
+import { type Budget, createBudget } from './budget.ts';
 import { type Aim, aimFaults } from './call-classes.ts';
 import { type Circumstances, mintFor, prepare } from './circumstances.ts';
 import { AFTERMATH_MS, follow, LIVENESS_MS, NAME, oneProcess } from './follow.ts';
 import { type Happening, schedule } from './happenings.ts';
 import { watchKeys } from './key-happenings.ts';
-import { membersOf } from './members.ts';
+import type { Check, Scene } from './outcomes/scene.ts';
+import { createWatch } from './watch.ts';
 
 /** One run: everything that it depends on. */
 export interface Scenario extends Circumstances {
@@ -28,6 +31,7 @@ export interface Scenario extends Circumstances {
   readonly faultRate?: number;
   readonly outcomes?: readonly Outcome[];
   readonly happenings?: readonly Happening[];
+  readonly ambush?: Ambush;
   /** What happens once the rotation is done; `at` counts from then. The next operation is begun after it. */
   readonly afterwards?: readonly Happening[];
   readonly settings?: Partial<Settings>;
@@ -60,23 +64,19 @@ export interface Violation {
   readonly message: string;
 }
 
-/** What a checker looks at: after every event and every look. */
-export interface Moment {
-  readonly world: World<Mint>;
-  readonly store: SimStore;
+/** What a check within the fault budget may read. */
+export interface Moment extends Scene {
   readonly scenario: Scenario;
   /** As it is stored now; undefined when it is gone. */
   readonly operation: TalosOperation | undefined;
   readonly faults: FaultPlan;
+  readonly budget: Budget;
 }
 
-/** One property. A checker lives for one run and may remember. */
-export interface Checker {
-  readonly property: string;
-  /** What is broken now, or undefined. Called after every event of the world and after every look. */
-  check?(moment: Moment): string | undefined;
-  /** Called once, when the run is over. */
-  end?(moment: Moment): string | undefined;
+/** A check that may read the scenario. */
+export interface Checker extends Check<Moment> {
+  /** It applies only within the fault budget. */
+  readonly needsBudget?: boolean;
 }
 
 /** How a run ended. */
@@ -93,6 +93,8 @@ export interface RunResult {
   readonly restarts: number;
   /** The remedies that the operator followed; undefined if the operation needed none. */
   readonly helped: string | undefined;
+  /** Why the run was over the fault budget, if it was. */
+  readonly overBudget: string | undefined;
   /** Virtual milliseconds. */
   readonly took: number;
   readonly hash: string;
@@ -115,8 +117,6 @@ export interface RunOptions {
 }
 
 const SAFETY_MS = 1_800_000;
-/** Checkers are asked at least this often, whether anything has happened or not. */
-const UNASKED_MS = 2_000;
 
 /** Runs one rotation to its end, with production's engine, renderers, records and decisions. */
 export async function run(scenario: Scenario, options: RunOptions): Promise<RunResult> {
@@ -132,22 +132,25 @@ export async function run(scenario: Scenario, options: RunOptions): Promise<RunR
       : { random: world.random('faults'), probability: scenario.faultRate, outcomes: scenario.outcomes ?? [] },
   );
   if (options.aim !== undefined) aimFaults(store, faults, planned, options.aim);
-  // Tests change the world through their checkers, and some of the simulator's state is keyed by the world itself.
-  const losesNodes = scenario.happenings?.some(
-    ({ what }) => scenario.operator !== undefined || (what === 'join' && scenario.spec?.rotation),
-  );
-  const members = losesNodes ? membersOf(world, () => store.operations.get(NAME)?.spec) : world;
-  const watch = createWatch({
-    world: members,
-    store,
-    scenario,
-    faults,
-    checkers: options.checkers.map((make) => make()),
-  });
+  const budget = createBudget();
+  const happen = (happenings: readonly Happening[]): void => schedule(world, store, NAME, happenings, budget.note);
+  const { ambush } = scenario;
+  if (ambush !== undefined)
+    aimFaults(
+      store,
+      faults,
+      planned,
+      aimAt(ambush, store, () => happen(ambush.happenings)),
+    );
   if (options.beside !== undefined) await world.clock.run(options.beside(world, store));
   // Single-node scenarios are the cheap way to search the cordon and the drain, so they drain by default.
   store.create(NAME, { drain: 'Always', ...scenario.spec, caRotation: { targets: [...scenario.targets] } });
-  schedule(world, store, NAME, scenario.happenings ?? []);
+  const watch = createWatch(
+    { world, store, scenario, faults, budget },
+    NAME,
+    options.checkers.map((make) => make()),
+  );
+  happen(scenario.happenings ?? []);
   watchKeys(world, store.operations.get(NAME));
   let seen = 0;
   world.clock.onEvent = () => {
@@ -168,8 +171,9 @@ export async function run(scenario: Scenario, options: RunOptions): Promise<RunR
   // Somebody starts the program once more on what is done: it has nothing left to do.
   if (story.end === 'done') {
     faults.stop();
-    faults.log.callsAtDone = faults.calls.length;
+    const callsAtDone = faults.calls.length;
     await world.clock.run(oneProcess(following, createProcess('again'), () => true));
+    faults.log.afterDone = faults.calls.slice(callsAtDone);
   }
   const endedAt = world.clock.monotonic();
   // Whatever was still under way lands now, on a cluster that nobody looks after any more.
@@ -186,54 +190,10 @@ export async function run(scenario: Scenario, options: RunOptions): Promise<RunR
     calls: faults.calls,
     fired: faults.fired,
     firedViews: views.fired,
+    overBudget: budget.exceeded,
     took: endedAt,
     hash: world.hash(),
     world,
     store,
-  };
-}
-
-/** Asks the checkers, and collects what they find. */
-export interface Watch {
-  readonly violations: Violation[];
-  look(): void;
-  finish(): void;
-}
-
-/** Asks every checker; each says its first violation only, the others follow from it. */
-function createWatch(input: Omit<Moment, 'operation'> & { readonly checkers: readonly Checker[] }): Watch {
-  const { world, store, checkers } = input;
-  const violations: Violation[] = [];
-  const broken = new Set<string>();
-  const always = checkers.filter((checker) => checker.check !== undefined);
-  let seen: { readonly lines: number; readonly operation: TalosOperation | undefined; readonly at: number } | undefined;
-  /** Most looks change nothing: neither the world nor the operation. What only time breaks is asked for now and then. */
-  function isNothingNew(): boolean {
-    const now = {
-      lines: world.lines.length,
-      operation: store.operations.get(NAME),
-      at: world.clock.monotonic(),
-    };
-    const isSame = seen?.lines === now.lines && seen.operation === now.operation && now.at - seen.at < UNASKED_MS;
-    if (!isSame) seen = now;
-    return isSame;
-  }
-  function ask(asked: readonly Checker[], question: (checker: Checker, moment: Moment) => string | undefined): void {
-    const moment: Moment = { ...input, operation: store.operations.get(NAME) };
-    for (const checker of asked) {
-      if (broken.has(checker.property)) continue;
-      const message = question(checker, moment);
-      if (message === undefined) continue;
-      broken.add(checker.property);
-      violations.push({ property: checker.property, at: world.clock.monotonic(), message });
-      world.trace(`BROKEN ${checker.property}`);
-    }
-  }
-  return {
-    violations,
-    look: () => {
-      if (!isNothingNew()) ask(always, (checker, moment) => checker.check?.(moment));
-    },
-    finish: () => ask(checkers, (checker, moment) => checker.end?.(moment)),
   };
 }

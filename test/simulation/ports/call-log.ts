@@ -1,30 +1,29 @@
 import type { OperationStage } from '../../../api/v1alpha1/index.ts';
-import type { Certificate, Fingerprint } from '../../../pkg/pki/index.ts';
+import type { SimMachine } from '../../../internal/simulator/machine.ts';
+import type { Certificate } from '../../../pkg/pki/index.ts';
 import type { Transmission } from './wire.ts';
 
-/** A configuration that was sent, and to whom. */
-export interface Sent {
-  /** Whom the product meant. */
-  readonly machine: string;
-  /** Since when the readings that it was decided on may have been made; virtual milliseconds. */
-  readonly seenAt: number;
-  /** Who was there. */
-  readonly reached: string;
-  /** CA of the certificate that was shown. */
-  readonly issuer: Fingerprint;
-  /** CAs that the product would have taken it from. */
+/** A mutating call to a node. */
+export interface Request {
+  /** Its name in the Talos API, or `Restart kube-apiserver`. */
+  readonly call: string;
+  /** The machine that receives it. */
+  readonly machine: SimMachine;
+  /** The name of the node that Ichor meant. */
+  readonly intended: string;
+  /** The CAs that Ichor accepts from the peer. */
   readonly trust: readonly Certificate[];
+  /** For an apply. */
+  readonly config?: string;
+  readonly isStaged?: boolean;
+  /** The ID of the etcd member to remove. */
+  readonly member?: string;
 }
 
-/** A reboot that a program of ours asked for. */
-export interface AskedReboot {
+/** A reboot that a node began for Ichor, and the boot that it ends. */
+export interface Reboot {
   readonly machine: string;
-  /** Virtual milliseconds. */
-  readonly askedAt: number;
-  /** Since when the readings that it was decided on may have been made. */
-  readonly seenAt: number;
-  /** When the machine began it, if it did. */
-  begunAt: number | undefined;
+  readonly bootId: string;
 }
 
 /** A leaf that the product had made. */
@@ -46,20 +45,20 @@ export interface CallLog {
   readonly reads: Map<string, Map<string, Read>>;
   /** Requests to API servers: method and path, names left out. */
   readonly requests: Set<string>;
-  readonly sent: Sent[];
-  readonly reboots: AskedReboot[];
+  readonly reboots: Reboot[];
   readonly issued: Issued[];
   /** Addresses of API servers that were asked again before their Retry-After was over. */
   readonly askedTooSoon: string[];
   /** Since when the readings may have been made on which each stage was entered; virtual milliseconds. */
   readonly entered: Map<OperationStage, number>;
-  /** How many calls there had been when the operation was done; undefined before. */
-  callsAtDone: number | undefined;
-  /** How many reconciles have begun. */
-  reconciles: number;
+  /** The calls that were made while a new process looked at the completed operation. */
+  afterDone: readonly string[];
   /** Called for everything that a process sends. */
   onSend?: (transmission: Transmission) => void;
-  askToReboot(request: Omit<AskedReboot, 'begunAt'>): AskedReboot;
+  /** Called before each mutating call to a node. */
+  onRequest?: (request: Request) => void;
+  /** Wraps each write to the store. */
+  onWrite?: <T>(write: () => T) => T;
   /** The reads of one machine, to be noted in. */
   readsOf(machine: string): Map<string, Read>;
 }
@@ -67,22 +66,14 @@ export interface CallLog {
 /** An empty one. */
 export function createCallLog(): CallLog {
   const reads: CallLog['reads'] = new Map();
-  const reboots: AskedReboot[] = [];
   return {
     reads,
     requests: new Set(),
-    sent: [],
-    reboots,
+    reboots: [],
     issued: [],
     askedTooSoon: [],
     entered: new Map(),
-    callsAtDone: undefined,
-    reconciles: 0,
-    askToReboot(request) {
-      const asked = { ...request, begunAt: undefined };
-      reboots.push(asked);
-      return asked;
-    },
+    afterDone: [],
     readsOf(machine) {
       const known = reads.get(machine);
       if (known !== undefined) return known;

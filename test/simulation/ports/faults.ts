@@ -88,14 +88,6 @@ export function createProcess(name: string): SimProcess {
   return process;
 }
 
-/** What was read longer ago is no reason to change a machine, however slow the answers of a look are. */
-const EVIDENCE_MS = 60_000;
-
-/** Since when a process may have read what it goes by `now`: that very moment, unless answers were slow. Virtual milliseconds. */
-export function evidenceSince({ lookBeganAt }: SimProcess, now: number): number {
-  return Math.max(lookBeganAt, now - EVIDENCE_MS);
-}
-
 /** Never settles: what a dead process waits for. */
 export function never(): Promise<never> {
   return new Promise(() => undefined);

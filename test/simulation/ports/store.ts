@@ -39,7 +39,7 @@ export interface SimStore {
   readonly audit: AuditEntry[];
   /** What the evacuation hook was asked to move. */
   readonly storage: SimStorage;
-  /** Whether somebody took away or changed what the rotation goes by; set by happenings. */
+  /** Whether a happening has damaged a record, and has yet to restore it. */
   isDamaged: boolean;
   /** The store as one process sees it. */
   open(process: SimProcess, faults: FaultPlan): EngineStore;
@@ -125,7 +125,7 @@ function openStore(
     faults.make(process, {
       name: `store ${name}`,
       deadlineMs: 1_000,
-      perform,
+      perform: () => (faults.log.onWrite === undefined ? perform() : faults.log.onWrite(perform)),
       canLand: () => false,
       refusal: () => new Error(`${name}: no space left on device`),
       silence: () => new Error(`${name}: input/output error`),

@@ -41,8 +41,8 @@ import {
   type TalosErrorKind,
   type TalosMachine,
 } from '../../../pkg/talos/index.ts';
-import type { Read } from './call-log.ts';
-import { evidenceSince, type FaultPlan, never, type SimProcess } from './faults.ts';
+import type { Read, Request } from './call-log.ts';
+import { type FaultPlan, never, type SimProcess } from './faults.ts';
 import { resourceOf } from './kept-resources.ts';
 import { issueKubeconfig } from './kubeconfig.ts';
 import { stockOf } from './stock.ts';
@@ -162,14 +162,12 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
     call: string,
     options: CallOptions | undefined,
     perform: (machine: SimMachine) => T,
+    details?: Pick<Request, 'config' | 'isStaged' | 'member'>,
   ): Promise<T> {
     if (process.isDead) return never();
-    const { bootId, name: reached, api } = enter(call, options?.fresh);
-    const askedAt = world.clock.monotonic();
-    const seenAt = evidenceSince(process, askedAt);
-    if (call === 'ApplyConfiguration')
-      faults.log.sent.push({ machine: name, seenAt, reached, issuer: api.issuer, trust: identity.trust });
-    const asked = call === 'Reboot' ? faults.log.askToReboot({ machine: name, askedAt, seenAt }) : undefined;
+    const reached = enter(call, options?.fresh);
+    const { bootId } = reached;
+    faults.log.onRequest?.({ call, machine: reached, intended: name, trust: identity.trust, ...details });
     const deadlineMs = options?.deadlineMs ?? CHANGE_MS;
     const reach = (): SimMachine => {
       const machine = world.at(address);
@@ -184,7 +182,7 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
       perform: () =>
         refusing(call, () => {
           const machine = reach();
-          if (asked !== undefined && !machine.isRebooting) asked.begunAt ??= world.clock.monotonic();
+          if (call === 'Reboot' && !machine.isRebooting) faults.log.reboots.push({ machine: machine.name, bootId });
           return perform(machine);
         }),
       canLand: () => world.at(address)?.bootId === bootId && world.at(address)?.isUp === true,
@@ -228,7 +226,8 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
     apply: (request, call) => {
       const asked = { ...request, config: request.config.expose() };
       const apply = (machine: SimMachine) => applyConfiguration(world, machine, asked);
-      return (request.dryRun === true ? read : change)('ApplyConfiguration', call, apply);
+      if (request.dryRun === true) return read('ApplyConfiguration', call, apply);
+      return change('ApplyConfiguration', call, apply, { config: asked.config, isStaged: asked.mode === 'STAGED' });
     },
     services: (call) => read('ServiceList', call, (machine) => servicesOf(world, machine)),
     restartService: async (id, call) =>
@@ -248,7 +247,8 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
       status: (call) => read('EtcdStatus', call, (machine) => etcdStatus(world, machine)),
       alarms: (call) => read('EtcdAlarmList', call, (machine) => etcdAlarms(world, machine)),
       forfeitLeadership: (call) => change('EtcdForfeitLeadership', call, (machine) => world.etcd.forfeit(machine)),
-      removeMember: (id, call) => change('EtcdRemoveMemberByID', call, () => removeEtcdMember(world, id)),
+      removeMember: (id, call) =>
+        change('EtcdRemoveMemberByID', call, () => removeEtcdMember(world, id), { member: id }),
       async *snapshot(call) {
         yield await read('EtcdSnapshot', call, (machine) =>
           etcdSnapshot(world, etcdStatus(world, machine).storageVersion, machine),

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { JOIN_TARGETS } from '../../../api/v1alpha1/index.ts';
 import { storeConfiguration } from '../../../internal/simulator/index.ts';
 import { addNode, moveNode } from '../../../internal/simulator/topology.ts';
-import { confirmedOnly } from '../harness/checkers/confirmed-only.ts';
+import { confirmedOnly } from '../harness/outcomes/confirmed-only.ts';
 import { run } from '../harness/run.ts';
 import { rotation } from '../rotation-scenarios.ts';
 import { aCluster, exited, mint } from './cli-cluster.ts';

@@ -7,7 +7,6 @@ import {
   createMint,
   createRandom,
   isApiServerReady,
-  powerOff,
   type SimMachine,
   storeConfiguration,
   storedObjects,
@@ -17,6 +16,7 @@ import { createEncryptionKey, signToken } from '../../../pkg/pki/index.ts';
 import { schedule } from '../harness/happenings.ts';
 import {
   type Checker,
+  type Happening,
   KEY_CHECKERS,
   type Moment,
   type RunResult,
@@ -35,7 +35,7 @@ type Cluster = Pick<Moment, 'world' | 'store'>;
 interface Story {
   readonly before?: (cluster: Cluster) => void;
   /** In order, each once, as soon as `Stage Reason: message` matches. */
-  readonly on?: readonly (readonly [RegExp, (cluster: Cluster) => void])[];
+  readonly on?: readonly (readonly [RegExp, (cluster: Moment) => void])[];
   readonly end?: RunResult['end'];
 }
 
@@ -107,8 +107,12 @@ function addKeyByHand(cluster: Cluster, name: string, fill: number, at: number):
   storeConfiguration(cluster.world, machine, renderLayout(machine.config, layout, name), { staged: false });
 }
 
-function revert({ world, store }: Cluster, machine: string, writes = false): void {
-  schedule(world, store, 'rotate', [{ at: 0, what: 'revert', machine, steps: 9, writes }]);
+function happen({ world, store, budget }: Moment, happening: Happening): void {
+  schedule(world, store, 'rotate', [happening], budget.note);
+}
+
+function revert(cluster: Moment, machine: string, writes = false): void {
+  happen(cluster, { at: 0, what: 'revert', machine, steps: 9, writes });
 }
 
 function applies({ calls }: RunResult): string[] {
@@ -354,7 +358,7 @@ describe('the control planes', () => {
     const { world } = await rotate(keyRotation('3+0'), {
       on: [
         [/^Issuing/, respec({ retiredNodes: ['cp2'] })],
-        [/RetireRefused.*still answers/, (cluster) => powerOff(cluster.world, node(cluster, 'cp2'), undefined)],
+        [/RetireRefused.*still answers/, (cluster) => happen(cluster, { at: 0, what: 'lose', machine: 'cp2' })],
       ],
     });
     expect(world.etcd.members).toHaveLength(2);

@@ -1,99 +1,59 @@
+import { targetsOfOperation } from '../../../../api/v1alpha1/index.ts';
 import type { SimMachine } from '../../../../internal/simulator/machine.ts';
+import { talosHas } from '../../../../pkg/machineconfig/index.ts';
 import type { Checker, Moment } from '../run.ts';
-import { isFaulted } from './material.ts';
 
-/** S13: one set of keys, as many applies and reboots as the stages need, and no more writes than there is news. */
-export function effectBudget(): Checker {
+/** S13: no node reboots more often than its secrets need. */
+export function rebootBudget(): Checker {
   return {
-    property: 'S13 effect budget',
-    end(moment) {
-      const { world, operation } = moment;
-      if (operation?.status.stage !== 'Done') return undefined;
-      for (const machine of world.machines()) {
-        const why = applies(moment, machine) ?? reboots(moment, machine);
-        if (why !== undefined) return why;
-      }
-      const records = count(moment, 'store record');
-      const deleted = moment.scenario.happenings?.filter((each) => each.what === 'damage' && each.to === 'gone') ?? [];
-      const allowed = 1 + deleted.length + again(moment, 'store record');
-      return records > allowed
-        ? `the record was written ${records} times; at most ${allowed} are needed`
-        : writes(moment);
+    property: 'S13 reboots',
+    check(moment) {
+      const last = moment.log.reboots.at(-1);
+      const machine = moment.world.find(last?.machine ?? '');
+      if (machine === undefined) return undefined;
+      const made = moment.log.reboots.filter((each) => each.machine === machine.name).length;
+      const needed = rebootsNeeded(moment, machine);
+      return made > needed ? `${machine.name} was rebooted ${made} times; ${needed} are needed` : undefined;
     },
   };
 }
 
-function count({ faults }: Moment, name: string): number {
-  return faults.calls.filter((call) => call === name).length;
+/**
+ * The etcd CA needs a reboot in Accepting and in Dropping, and one in Issuing unless Ichor can see that etcd serves the
+ * new certificate. Before Talos 1.14 the Talos token needs one too, which it shares with the first of those.
+ */
+function rebootsNeeded({ world, latest, faults, budget, scenario }: Moment, { role }: SimMachine): number {
+  const targets = targetsOfOperation(latest);
+  const isDisturbed = world.closedPorts.length + faults.fired.length + budget.happened.length > 0;
+  if (role === 'controlplane' && targets.includes('etcd')) return isDisturbed ? 3 : 2;
+  return Number(targets.includes('talos-token') && talosHas(scenario.talosVersion ?? '1.14.1', 'rebootMode'));
 }
 
-/** How often a call of this name came to a bad end, and may have to be made again. */
-function again(moment: Moment, name: string): number {
-  const { faults } = moment;
-  return faults.fired.filter(({ at }) => faults.calls[at] === name).length + refusedOnItsWayDown(moment, name);
-}
-
-/** A machine that someone else upgrades or reboots can look well, and refuses every change until it is down. */
-function refusedOnItsWayDown({ world, scenario }: Moment, call: string): number {
-  const [, machine] = call.split(' ');
-  const begins = (scenario.happenings ?? []).flatMap((each) =>
-    (each.what === 'upgrade' || each.what === 'reboot') && each.machine === machine
-      ? `${machine} ${each.what} begins`
-      : [],
-  );
-  let isGoingDown = false;
-  let refused = 0;
-  for (const { what } of world.lines) {
-    if (begins.includes(what)) isGoingDown = true;
-    if (what === `${machine} down`) isGoingDown = false;
-    if (isGoingDown && what.startsWith('call ') && what.endsWith(call)) refused += 1;
-  }
-  return refused;
-}
-
-/** How often somebody laid hands on this machine: a call that is under way then comes to nothing. */
-function timesTouched({ scenario }: Moment, { name }: SimMachine): number {
-  return (scenario.happenings ?? []).filter((each) => 'machine' in each && each.machine === name).length;
-}
-
-/** How often somebody set this machine back, so that all of it may have to be done again. */
-function timesSetBack({ scenario }: Moment, { name }: SimMachine): number {
-  return (scenario.happenings ?? []).filter(
-    (each) => ['restore', 'replace', 'state-full'].includes(each.what) && 'machine' in each && each.machine === name,
-  ).length;
-}
-
-/** Workers drop the Kubernetes CA before control planes do, and the Talos CA after them. */
-function applies(moment: Moment, machine: SimMachine): string | undefined {
-  const { targets } = moment.scenario;
-  const isTwice = machine.role === 'worker' && targets.includes('talos') && targets.includes('kubernetes');
-  const stages = isTwice ? 4 : 3;
-  const name = `ApplyConfiguration ${machine.name}`;
-  const allowed = stages * (1 + timesSetBack(moment, machine)) + timesTouched(moment, machine) + again(moment, name);
-  const made = count(moment, name);
-  return made > allowed ? `${machine.name} was given ${made} configurations; ${allowed} are needed` : undefined;
-}
-
-function reboots(moment: Moment, machine: SimMachine): string | undefined {
-  const name = `Reboot ${machine.name}`;
-  const isRolled = machine.role === 'controlplane' && moment.scenario.targets.includes('etcd');
-  const stages = isRolled ? rolls(moment) : 0;
-  const allowed = stages * (1 + timesSetBack(moment, machine)) + timesTouched(moment, machine) + again(moment, name);
-  const made = count(moment, name);
-  return made > allowed ? `${machine.name} was rebooted ${made} times; ${allowed} are needed` : undefined;
-}
-
-/** A third one, after Issuing, is skipped where it is seen that etcd serves the new leaf. */
-function rolls(moment: Moment): number {
-  const isUnseen = moment.world.closedPorts.some((port) => port === 2379 || port === 2380);
-  return isUnseen || isFaulted(moment) ? 3 : 2;
-}
-
-/** The status is written when there is news: a bound that grows with the machines and with what goes wrong, not with time. */
-function writes(moment: Moment): string | undefined {
-  const { faults, scenario, world } = moment;
-  const mishaps = 4 * faults.fired.length + 2 * (scenario.happenings ?? []).length;
-  const made = count(moment, 'store status');
-  const allowed = 60 + 70 * world.machines().length + 60 * mishaps;
-  return made > allowed ? `the status was written ${made} times; at most ${allowed} were expected` : undefined;
+/** S13: one record, as many applies as the stages need, and no more status writes than there is news. */
+export function effectBudget(): Checker {
+  const applies = new Map<string, number>();
+  return {
+    property: 'S13 effect budget',
+    sends(_, { machine, config }) {
+      // A node that is shutting down refuses the call.
+      if (config !== undefined && !machine.isRebooting) applies.set(machine.name, (applies.get(machine.name) ?? 0) + 1);
+      return undefined;
+    },
+    end({ world, operation, faults, budget, scenario: { targets } }) {
+      if (operation?.status.stage !== 'Done') return undefined;
+      const count = (call: string): number => faults.calls.filter((each) => each === call).length;
+      const failed = (call: string): number => faults.fired.filter(({ at }) => faults.calls[at] === call).length;
+      for (const { name, role } of world.machines()) {
+        // Workers drop the Kubernetes CA before control planes do, and the Talos CA after them.
+        const stages = role === 'worker' && targets.includes('talos') && targets.includes('kubernetes') ? 4 : 3;
+        const touched = budget.happened.filter((each) => 'machine' in each && each.machine === name).length;
+        const [made, needed] = [applies.get(name) ?? 0, stages + touched + failed(`ApplyConfiguration ${name}`)];
+        if (made > needed) return `${name} was sent ${made} configs; ${needed} are needed`;
+      }
+      if (count('store record') > 1 + failed('store record')) return 'the record was written more than once';
+      const allowed = 60 + 70 * world.machines().length + 240 * faults.fired.length + 120 * budget.happened.length;
+      const writes = count('store status');
+      return writes > allowed ? `the status was written ${writes} times; at most ${allowed} were expected` : undefined;
+    },
+  };
 }

@@ -1,25 +1,32 @@
-import type { OperationStage } from '../../../../api/v1alpha1/index.ts';
-import type { Checker } from '../run.ts';
-import { readable } from './material.ts';
-import { behindStage } from './standing.ts';
+import type { CaTarget, OperationStage } from '../../../../api/v1alpha1/index.ts';
+import type { SimMachine } from '../../../../internal/simulator/machine.ts';
+import type { Checker, Moment } from '../run.ts';
+import { acceptedBy, issuerOf, pairOf, required } from './material.ts';
 
-/** S10: a stage is entered only when every machine that there is has what the stage before brings it. */
+/** S10: a stage is entered only when every machine has what the previous stage gives it. */
 export function everyMachineCounted(): Checker {
   let stage: OperationStage = 'Pending';
   return {
     property: 'S10 every machine counted',
-    check(moment) {
-      const { operation, scenario } = moment;
-      const now = operation?.status.stage ?? stage;
-      if (now === stage) return undefined;
-      stage = now;
-      for (const machine of readable(moment, now)) {
-        for (const target of scenario.targets) {
-          const why = behindStage(moment, machine, target);
-          if (why !== undefined) return `${now} was entered while ${machine.name} ${why}`;
-        }
+    wrote(moment) {
+      if (moment.latest.status.stage === stage) return undefined;
+      stage = moment.latest.status.stage;
+      for (const machine of required(moment)) {
+        const why = moment.scenario.targets.map((target) => whyBehind(moment, machine, target)).find(Boolean);
+        if (why !== undefined) return `${stage} was entered while ${machine.name} ${why}`;
       }
       return undefined;
     },
   };
+}
+
+function whyBehind(moment: Moment, machine: SimMachine, target: CaTarget): string | undefined {
+  const { stage } = moment.latest.status;
+  const [accepted, pair] = [acceptedBy(machine, target), pairOf(moment, target)];
+  if (accepted === undefined || stage === 'Accepting') return undefined;
+  if (stage === 'AwaitingCredentials' || stage === 'Issuing')
+    return accepted.includes(pair.new) ? undefined : `does not accept the new ${target} CA`;
+  if (stage === 'Rewriting' || stage === 'Dropping')
+    return issuerOf(machine, target) === pair.old ? `shows a leaf of the old ${target} CA` : undefined;
+  return accepted.includes(pair.old) ? `still accepts the old ${target} CA` : undefined;
 }

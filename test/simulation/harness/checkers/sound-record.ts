@@ -9,8 +9,8 @@ export function soundRecord(): Checker {
   let seen: string | undefined;
   return {
     property: 'S19 sound record',
-    check({ store: { record, isDamaged }, world: { mint } }) {
-      if (record === seen || record === undefined || isDamaged) return undefined;
+    check({ store: { record }, world: { mint } }) {
+      if (record === seen || record === undefined) return undefined;
       seen = record;
       const known = verdicts.get(mint) ?? new Map<string, string | undefined>();
       if (!known.has(record)) verdicts.set(mint, known.set(record, flawOfRecord(record, mint)));

@@ -4,14 +4,11 @@ import type { Checker } from '../run.ts';
 /** S8: the stage of an operation never goes back. */
 export function stageMonotone(): Checker {
   let highest: OperationStage = 'Pending';
-  let uid: string | undefined;
   return {
     property: 'S8 monotone stage',
     check({ operation }) {
       const stage = operation?.status.stage;
       if (stage === undefined) return undefined;
-      if (operation?.metadata.uid !== uid) highest = 'Pending';
-      uid = operation?.metadata.uid;
       if (OPERATION_STAGES.indexOf(stage) < OPERATION_STAGES.indexOf(highest))
         return `the stage went from ${highest} back to ${stage}`;
       highest = stage;

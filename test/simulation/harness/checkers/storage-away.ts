@@ -1,21 +1,16 @@
 import type { Checker, Moment } from '../run.ts';
-import { watchReboots } from './reboots.ts';
 
 /**
  * S25: where an evacuation hook is set, no machine reboots for us while it stores what others need, no second one is
  * evacuated, and at the end all of it is where it was.
  */
 export function storageAway(): Checker {
-  const reboots = watchReboots({
-    asked: ({ store }, { machine }) =>
-      store.storage.get(machine)?.state === 'away' ? undefined : `${machine} is to reboot with its storage`,
-    begun: () => undefined,
-  });
   return {
     property: 'S25 storage',
-    check(moment) {
-      if (moment.scenario.spec?.evacuationHook === undefined) return undefined;
-      return reboots.look(moment) ?? tooMany(moment);
+    check: tooMany,
+    sends({ store, latest }, { call, machine: { name } }) {
+      if (call !== 'Reboot' || latest.spec.evacuationHook === undefined) return undefined;
+      return store.storage.get(name)?.state === 'away' ? undefined : `${name} is to reboot with its storage`;
     },
     end({ operation, store, world }) {
       const isOver = operation === undefined || operation.status.phase === 'Completed';

@@ -2,8 +2,6 @@ import type { SimMachine } from '../../../../internal/simulator/machine.ts';
 import { prints } from '../../../../internal/simulator/material.ts';
 import { isListening, servingIssuer } from '../../../../internal/simulator/transitions.ts';
 import type { Checker, Moment } from '../run.ts';
-import { skippedMs } from './clock-jumps.ts';
-import { isAnyPlaneSetBack, type Others, othersOf } from './others.ts';
 
 /** S1: whoever must verify a certificate that is shown anywhere accepts its issuer, over a new connection, at every instant. */
 export function trustOverlap(): Checker {
@@ -12,24 +10,19 @@ export function trustOverlap(): Checker {
     property: 'S1 trust overlap',
     check(moment) {
       const { world } = moment;
-      const others = othersOf(moment);
       const up = world.machines().filter((machine) => machine.isUp);
       for (const shown of up) {
         for (const verifier of up) {
-          // Whoever was set back has to be told first.
-          if (others.setBack.has(shown.name) || others.setBack.has(verifier.name)) continue;
-          const why = talosTrust(moment, shown, verifier) ?? kubernetesTrust(moment, shown, verifier);
+          const why = talosTrust(shown, verifier) ?? kubernetesTrust(moment, shown, verifier);
           if (why !== undefined) return why;
         }
       }
-      return extension(moment, others);
+      return extension(moment);
     },
   };
 }
 
-function talosTrust(moment: Moment, shown: SimMachine, verifier: SimMachine): string | undefined {
-  // What a worker shows and accepts is what the control plane gave it that it asked last.
-  if (isAnyPlaneSetBack(moment) && (shown.role === 'worker' || verifier.role === 'worker')) return undefined;
+function talosTrust(shown: SimMachine, verifier: SimMachine): string | undefined {
   if (prints(verifier.api.accepted).includes(shown.api.issuer)) return undefined;
   return `apid of ${verifier.name} does not accept the CA of what apid of ${shown.name} shows`;
 }
@@ -43,11 +36,11 @@ function kubernetesTrust({ world }: Moment, shown: SimMachine, verifier: SimMach
 /** An extension API server re-reads whom it trusts now and then; so long before the settle time is over at the latest. */
 const REREAD_MARGIN_MS = 5_000;
 
-function createExtensionServer(): (moment: Moment, others: Others) => string | undefined {
+function createExtensionServer(): (moment: Moment) => string | undefined {
   let trusted: readonly string[] = [];
   let readAt = Number.NEGATIVE_INFINITY;
-  return ({ world, scenario }, { setBack }) => {
-    const settleMs = (scenario.settings?.aggregatorSettleMs ?? 120_000) - skippedMs({ world, scenario });
+  return ({ world, scenario }) => {
+    const settleMs = scenario.settings?.aggregatorSettleMs ?? 120_000;
     const map = world.kubernetes.authentication;
     if (map !== undefined && world.clock.monotonic() - readAt >= settleMs - REREAD_MARGIN_MS) {
       trusted = prints(map.requestheader);
@@ -56,7 +49,6 @@ function createExtensionServer(): (moment: Moment, others: Others) => string | u
     for (const machine of world.planes()) {
       const issuer = machine.taken.aggregator?.issuing.fingerprint;
       if (issuer === undefined || !isListening(world, machine) || trusted.includes(issuer)) continue;
-      if (setBack.has(machine.name)) continue;
       return `an extension API server that read its trust less than ${settleMs / 1_000} s ago does not accept the front proxy of ${machine.name}`;
     }
     return undefined;

@@ -1,50 +1,45 @@
-import { prints } from '../../../../internal/simulator/material.ts';
-import { caOf } from '../../../../pkg/bundle/index.ts';
-import { isCordonedByUs } from '../../ports/foreign-cordon.ts';
+import { TARGETS, targetsOfOperation } from '../../../../api/v1alpha1/index.ts';
+import { hasBootstrapSecret } from '../../../../internal/simulator/bootstrap-tokens.ts';
+import { storageKeysOf } from '../../../../internal/simulator/encryption.ts';
+import { heldBy, inBundle } from '../outcomes/secrets.ts';
+import { whyUntrue } from '../outcomes/success.ts';
 import type { Checker, Moment } from '../run.ts';
-import { pairOf } from './material.ts';
 
-/** S24: done means done: bundle, running processes, published CAs, cordons and store are what the status says. */
+/** S24: after late calls have landed, the result is still true, only the targets have changed, and nodes and store agree. */
 export function truthful(): Checker {
   return {
     property: 'S24 truthful',
     end(moment) {
-      const { operation, store, world } = moment;
-      if (operation !== undefined && operation.status.observedGeneration > operation.metadata.generation) {
-        return 'the status speaks of a generation that there is not';
-      }
-      if (operation?.status.stage !== 'Done') return undefined;
-      if (store.record !== undefined) return 'the record is still there';
-      if (store.previous !== undefined) return 'the replaced bundle is still there';
-      const cordoned = world.machines().find(isCordonedByUs);
-      if (cordoned !== undefined) return `${cordoned.name} is still cordoned`;
-      return bundleIsNew(moment) ?? poolsAreNew(moment);
+      const { operation, store, world, before, latest } = moment;
+      const { bundle } = store.document;
+      if (latest.status.observedGeneration > latest.metadata.generation) return 'the status is of a future generation';
+      const targets = targetsOfOperation(latest);
+      const other = TARGETS.find(
+        (each) => !targets.includes(each) && inBundle(bundle, each) !== inBundle(before, each),
+      );
+      if (other !== undefined) return `the ${other} secret of the bundle changed, although it is not a target`;
+      if (operation !== undefined && operation.status.stage !== 'Done') return undefined;
+      if (!hasBootstrapSecret(world, inBundle(bundle, 'bootstrap-token'))) return 'no worker can join';
+      return whyUntrue(moment) ?? (operation === undefined ? undefined : disagreement(moment));
     },
   };
 }
 
-function bundleIsNew(moment: Moment): string | undefined {
-  for (const target of moment.scenario.targets) {
-    const held = caOf(moment.store.document.bundle, target).certificate.fingerprint;
-    if (held !== pairOf(moment, target).new) return `the bundle holds another ${target} CA than the new one`;
-  }
-  return undefined;
-}
-
-/** What processes read at their start, which no resource shows. */
-function poolsAreNew(moment: Moment): string | undefined {
-  const { world, scenario } = moment;
-  for (const { name, plane, kubelet, api } of world.machines()) {
-    if (scenario.targets.includes('talos') && prints(api.accepted).includes(pairOf(moment, 'talos').old)) {
-      return `apid of ${name} still accepts the old CA`;
-    }
-    if (scenario.targets.includes('kubernetes') && kubelet.trust.includes(pairOf(moment, 'kubernetes').old)) {
-      return `the kubelet of ${name} still runs with the old CA`;
-    }
-    if (plane === undefined || !scenario.targets.includes('etcd')) continue;
-    const { old } = pairOf(moment, 'etcd');
-    if (plane.etcd.pool.includes(old)) return `etcd on ${name} still runs with the old CA`;
-    if (plane.apiServer.etcdPool.includes(old)) return `the API server of ${name} still trusts the old etcd CA`;
+/** Compares each node with a config that is generated from the store. */
+function disagreement({ world, store, latest }: Moment): string | undefined {
+  const { bundle } = store.document;
+  const patch = store.texts.get('encryption-patch.yaml')?.split('---').at(-1);
+  const generated = [{ provider: 'secretbox', name: 'key2', secret: inBundle(bundle, 'etcd-encryption') }];
+  const keys = JSON.stringify(patch === undefined ? generated : storageKeysOf(patch));
+  for (const { name, config, role } of world.machines()) {
+    const target = TARGETS.find((each) =>
+      each === 'etcd-encryption'
+        ? role !== 'worker' &&
+          targetsOfOperation(latest).includes(each) &&
+          JSON.stringify(storageKeysOf(config)) !== keys
+        : heldBy(config)[each].accepts.some((secret) => secret !== inBundle(bundle, each)),
+    );
+    if (target !== undefined) return `the ${target} secret of ${name} is not that of the store`;
   }
   return undefined;
 }

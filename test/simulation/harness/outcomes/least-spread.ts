@@ -1,9 +1,9 @@
-import type { Checker } from '../run.ts';
+import type { Check } from './scene.ts';
 
-/** S18: no worker is ever given the key of a CA. */
-export function leastSpread(): Checker {
+/** No worker is ever given the key of a CA. */
+export function leastSpread(): Check {
   return {
-    property: 'S18 least spread',
+    property: 'O2 no worker has the key of a CA',
     check({ world }) {
       const machine = world
         .machines()

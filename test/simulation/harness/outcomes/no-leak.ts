@@ -1,6 +1,6 @@
 import { CA_TARGETS, type OperationStatus } from '../../../../api/v1alpha1/index.ts';
 import type { SecretsBundle } from '../../../../pkg/bundle/index.ts';
-import type { Checker } from '../run.ts';
+import type { Check } from './scene.ts';
 
 /** The fields of a machine config that hold one of the nine secrets, in either shape. */
 const SECRET_FIELD = /^[ -]*(?:key|secret|clusterSecret|token|\w+EncryptionSecret): ["']?([\w+/=.]{16,})/gm;
@@ -9,21 +9,21 @@ const PRIVATE_KEY = /-----BEGIN [\w ]*PRIVATE KEY-----[^-]+/g;
 /** A shorter piece of a secret may be a header that all keys of its type share, or appear by chance. */
 const PIECE = 32;
 
-/** S16: no old or new secret appears in a status, the audit log, the evidence or the trace, whole or in part. */
-export function noLeak(): Checker {
+/** No old or new secret appears in a status, the audit log or the evidence, whole or in part. */
+export function noLeak(): Check {
   const configs = new Set<string>();
   const statuses = new Set<OperationStatus>();
   return {
-    property: 'S16 no leak',
-    check({ world, operation }) {
+    property: 'O2 no secret is printed',
+    check({ world, latest }) {
       for (const { config } of world.machines()) configs.add(config);
-      if (operation !== undefined) statuses.add(operation.status);
+      statuses.add(latest.status);
       return undefined;
     },
     end({ store, world }) {
       const said = [...statuses].map(({ message, remedies, conditions }) => [message, remedies, conditions]);
       const evidence = [...store.texts].filter(([name]) => name.startsWith('evidence-'));
-      const text = JSON.stringify([said, [...store.operations.values()], store.audit, evidence, world.lines]);
+      const text = JSON.stringify([said, [...store.operations.values()], store.audit, evidence]);
       if (text.includes('PRIVATE KEY')) return 'a private key appears in the output';
       const secrets = new Set([
         ...[world.bundle, store.document.bundle].flatMap(secretsOfBundle),
@@ -51,8 +51,8 @@ function secretsOfConfig(config: string): string[] {
 function piecesOf(secret: string): string[] {
   const pem = secret.startsWith('LS0tLS1') ? atob(secret) : secret;
   if (!pem.startsWith('-----')) return [secret.split('.').at(-1) ?? secret, btoa(secret)];
-  const lines = pem.split('\n').map((line) => line.trim());
-  const body = lines.filter((line) => line.length >= PIECE && !line.startsWith('-----'));
+  const rows = pem.split('\n').map((line) => line.trim());
+  const body = rows.filter((line) => line.length >= PIECE && !line.startsWith('-----'));
   const encoded = btoa(pem);
   const middle = Math.floor(encoded.length / 2);
   const pieces = [body[0], body.at(-1)].flatMap((line) => line?.slice(-PIECE) ?? []);

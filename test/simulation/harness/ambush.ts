@@ -1,0 +1,39 @@
+import type { SimStore } from '../ports/store.ts';
+import type { Aim } from './call-classes.ts';
+import type { Happening } from './happenings.ts';
+
+/** The steps after which Ichor relies on something that it has just done or seen. */
+export const AMBUSH_POINTS = ['stop', 'marker', 'apply', 'verification', 'last-verification'] as const;
+
+/** Faults that are aimed just after a step, where random times would rarely fall. */
+export interface Ambush {
+  readonly after: (typeof AMBUSH_POINTS)[number];
+  /** How many such steps pass first. */
+  readonly skip: number;
+  /** Whether the process dies before its next call. */
+  readonly kills: boolean;
+  /** Their times count from the step. */
+  readonly happenings: readonly Happening[];
+}
+
+/** Calls `spring` before the first mutating call after the step. */
+export function aimAt({ after, skip, kills }: Ambush, store: SimStore, spring: () => void): Aim {
+  const seen = new Set<unknown>([undefined]);
+  let previous = '';
+  let calls = 0;
+  /** A value that is new at each step of the kind. */
+  function step(): unknown {
+    const [{ status } = { status: undefined }] = store.operations.values();
+    if (after === 'marker') return status?.caRotation.etcdRebootBootID;
+    if (after === 'last-verification') return status?.keyRotation?.verifiedAt;
+    if (after === 'verification') return status?.stage === 'Pending' ? undefined : status?.stage;
+    return previous.startsWith(after === 'stop' ? 'Restart kube-apiserver' : 'ApplyConfiguration') ? calls : undefined;
+  }
+  return ({ call }) => {
+    const value = step();
+    [previous, calls] = [call, calls + 1];
+    if (seen.has(value) || seen.add(value).size !== skip + 2) return undefined;
+    spring();
+    return kills ? 'crash-before' : undefined;
+  };
+}

@@ -1,0 +1,89 @@
+import { isListening, type SimMachine, type World } from '../../../internal/simulator/index.ts';
+import type { Happening } from './happenings.ts';
+import type { Checker, Moment } from './run.ts';
+
+/**
+ * The fault budget: one node is down at a time, and nothing is set back, left behind or gone for good. Within it, Ichor
+ * must keep the cluster available and finish alone. Once a run has exceeded it, only the outcome checks apply.
+ */
+export interface Budget {
+  /** Why the run is over the budget, or `undefined`. */
+  readonly exceeded: string | undefined;
+  /** What has happened so far, with the times at which it did. */
+  readonly happened: readonly Happening[];
+  note(happening: Happening): void;
+  update(moment: Pick<Moment, 'world' | 'latest'>): void;
+}
+
+const PERMANENT: readonly Happening['what'][] = [
+  'restore',
+  'revert',
+  'replace',
+  'join',
+  'leave',
+  'lose',
+  'move',
+  'damage',
+  'swap-record',
+];
+
+/** A fault that lasts longer does not heal within the run. */
+const HEALS_WITHIN_MS = 3_600_000;
+
+/** What takes a node down, and how long after its end that node may still be down. */
+const OUTAGE_MS: Partial<Record<Happening['what'], number>> = {
+  reboot: 60_000,
+  'power-loss': 60_000,
+  'cut-off': 60_000,
+  'etcd-stop': 60_000,
+  'stale-key-files': 60_000,
+  upgrade: 360_000,
+  'rotate-key': Number.POSITIVE_INFINITY,
+};
+
+/** When a happening is over. */
+export function endOf(happening: Happening): number {
+  return happening.at + ('forMs' in happening ? (happening.forMs ?? 0) : 0);
+}
+
+/** Whether a node, its etcd or its API server is not running, or is unreachable. */
+export function isDown(world: World, machine: SimMachine): boolean {
+  const { isUp, isCutOff, plane } = machine;
+  return !isUp || isCutOff || (plane !== undefined && !(plane.etcd.isRunning && isListening(world, machine)));
+}
+
+/** A budget that nothing has been charged to. */
+export function createBudget(): Budget {
+  const happened: Happening[] = [];
+  let exceeded: string | undefined;
+  let uid: string | undefined;
+  let outageUntil = Number.NEGATIVE_INFINITY;
+  return {
+    happened,
+    get exceeded() {
+      return exceeded;
+    },
+    note(happening) {
+      const { what, at } = happening;
+      happened.push(happening);
+      if (PERMANENT.includes(what) || endOf(happening) - at > HEALS_WITHIN_MS) exceeded ??= what;
+      outageUntil = Math.max(outageUntil, endOf(happening) + (OUTAGE_MS[what] ?? Number.NEGATIVE_INFINITY));
+    },
+    update({ world, latest }) {
+      if (exceeded !== undefined) return;
+      uid ??= latest.metadata.uid;
+      if (uid !== latest.metadata.uid) exceeded = 'the operation is replaced';
+      if (latest.spec.excludeNodes?.length) exceeded = 'a node is left behind';
+      if (world.machines().some(({ isUp, isStateFull }) => isStateFull && !isUp)) exceeded = 'a boot loses a config';
+      // If Ichor took the second node down, the rule for disruptive calls has judged that.
+      const isOutage = world.clock.monotonic() <= outageUntil;
+      if (isOutage && world.machines().filter((each) => isDown(world, each)).length > 1)
+        exceeded = 'two nodes are down';
+    },
+  };
+}
+
+/** Makes a check apply only within the budget. */
+export function withinBudget(make: () => Checker): () => Checker {
+  return () => ({ ...make(), needsBudget: true });
+}

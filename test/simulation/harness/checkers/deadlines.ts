@@ -1,0 +1,56 @@
+import { endOf } from '../budget.ts';
+import type { Checker, Moment } from '../run.ts';
+
+/** A running process reconciles at least twice in this time. A longer gap is a freeze or an absence. */
+const AWAY_MS = 60_000;
+
+/** Twenty minutes for a node to come back, and a margin. */
+const SILENT_MS = 1_380_000;
+
+/** Five minutes until a reboot that was not heard is requested again, and a margin. */
+const RECOVERY_MS = 340_000;
+
+/** Returns how long Ichor has been waiting since it last acted, blocked, or `restarts` was true. */
+function timeWaits(restarts: (moment: Moment) => boolean): (moment: Moment) => number {
+  let seen = 0;
+  let waitedMs = 0;
+  return (moment) => {
+    const { faults, latest } = moment;
+    for (; seen < faults.looks.length; seen += 1) {
+      const { kind, at } = faults.looks[seen];
+      waitedMs = kind === 'wait' ? waitedMs + Math.min(at - (faults.looks[seen - 1]?.at ?? 0), AWAY_MS) : 0;
+    }
+    // A pause and the wait for tokens are what the user asked for.
+    const isRequested = latest.spec.paused || latest.status.reason === 'AwaitingTokens';
+    if (isRequested || restarts(moment)) waitedMs = 0;
+    return waitedMs;
+  };
+}
+
+/** L5: every wait ends in time, in progress or in a block that says why. */
+export function loud(): Checker {
+  const waitedMs = timeWaits(() => false);
+  return {
+    property: 'L5 loud',
+    check(moment) {
+      const { phase, reason, message } = moment.latest.status;
+      if (phase === 'Paused' && message.length <= 10) return 'the operation is blocked and does not say why';
+      return waitedMs(moment) < SILENT_MS ? undefined : `Ichor has waited ${SILENT_MS / 60_000} minutes for ${reason}`;
+    },
+  };
+}
+
+/** L3: a process that has resumed the operation continues soon, once nothing disturbs the cluster. */
+export function recovery(): Checker {
+  const active = new Set(['p0']);
+  const waitedMs = timeWaits(({ world, budget, faults: { looks } }) => {
+    const { kind, process = 'p0' } = looks.at(-1) ?? {};
+    if (kind !== 'wait') active.add(process);
+    return active.has(process) || budget.happened.some((each) => endOf(each) >= world.clock.monotonic());
+  });
+  return {
+    property: 'L3 recovery',
+    check: (moment) =>
+      waitedMs(moment) > RECOVERY_MS ? `a new process only waits, for ${moment.latest.status.reason}` : undefined,
+  };
+}

@@ -1,0 +1,53 @@
+import type { TalosOperation } from '../../../../api/v1alpha1/index.ts';
+import type { SimMachine } from '../../../../internal/simulator/machine.ts';
+import type { Mint } from '../../../../internal/simulator/mint.ts';
+import type { World } from '../../../../internal/simulator/world.ts';
+import type { SecretsBundle } from '../../../../pkg/bundle/index.ts';
+import type { CallLog, Request } from '../../ports/call-log.ts';
+import type { SimStore } from '../../ports/store.ts';
+
+/** All that an outcome check may read: the world, the store, and what Ichor sent and said. */
+export interface Scene {
+  readonly world: World<Mint>;
+  readonly store: SimStore;
+  readonly log: CallLog;
+  /** The bundle before the operation. */
+  readonly before: SecretsBundle;
+  /** The operation as it was last stored, even if it has been deleted since. */
+  readonly latest: TalosOperation;
+}
+
+/** One property. A check lives for one run and may keep state. Each method returns a violation, or `undefined`. */
+export interface Check<M = Scene> {
+  readonly property: string;
+  /** Called after every event and every reconcile, and before `sends` and `wrote`. */
+  check?(moment: M): string | undefined;
+  /** Called when Ichor sends a mutating call to a node, whether or not the call arrives. */
+  sends?(moment: M, request: Request): string | undefined;
+  /** Called after each write by Ichor to the store. Nothing else has happened since `check`. */
+  wrote?(moment: M): string | undefined;
+  /** Called once, a minute after the run has ended. */
+  end?(moment: M): string | undefined;
+}
+
+/** Whether a machine is part of the cluster: it exists, and has a Node. */
+export function isMember(world: World, machine: SimMachine): boolean {
+  return machine.node !== undefined && !world.lost.has(machine);
+}
+
+/** No program can act on the state of the same instant. Ichor answers for everything that is older than this. */
+export const BLIND_MS = 10_000;
+
+/**
+ * Returns a function that is told a condition's current objection, and passes it on only if there has been one for the
+ * whole of the last `BLIND_MS`. The world changes only between two calls, so a state counts until the next call.
+ */
+export function lasting<K = void>(): (world: World, objection: string | undefined, key: K) => string | undefined {
+  const since = new Map<K, number>();
+  return (world, objection, key) => {
+    const now = world.clock.monotonic();
+    if (objection === undefined) since.set(key, Number.POSITIVE_INFINITY);
+    else since.set(key, Math.min(since.get(key) ?? Number.NEGATIVE_INFINITY, now));
+    return now - (since.get(key) ?? now) >= BLIND_MS ? objection : undefined;
+  };
+}

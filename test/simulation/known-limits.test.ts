@@ -1,0 +1,89 @@
+import { describe, expect, it } from 'vitest';
+import { JOIN_TARGETS } from '../../api/v1alpha1/index.ts';
+import type { Aim } from './harness/call-classes.ts';
+import { checkersFor, run, type Scenario } from './harness/index.ts';
+import { keyRotation } from './key-scenarios.ts';
+import { simulations } from './one-world.ts';
+import type { Outcome } from './ports/index.ts';
+import { rotation } from './rotation-scenarios.ts';
+import { brisk, plain } from './scenarios.ts';
+import { failuresOf } from './verdict.ts';
+
+/** A run that fails a check, and is expected to. When the product passes it, move it to `found-seeds.test.ts`. */
+interface KnownLimit {
+  readonly name: string;
+  readonly fails: RegExp;
+  readonly scenario: Scenario;
+  readonly aim?: Aim;
+}
+
+/** Gives the first `count` calls whose name matches this outcome. */
+function first(count: number, pattern: RegExp, outcome: Outcome): Aim {
+  let left = count;
+  return ({ call }) => (pattern.test(call) && left-- > 0 ? outcome : undefined);
+}
+
+const ENCRYPTION = keyRotation('1+0', { targets: ['etcd-encryption'] });
+
+const KNOWN_LIMITS: readonly KnownLimit[] = [
+  {
+    name: 'a node is set back while the process is frozen in its last write',
+    fails: /^O3 .* cp1 (cannot read|still accepts)/,
+    scenario: {
+      ...ENCRYPTION,
+      ambush: {
+        ...{ after: 'last-verification', skip: 0, kills: false },
+        happenings: [{ at: 120_000, what: 'revert', machine: 'cp1', steps: 9 }],
+      },
+    },
+    aim: first(1, /^store evidence/, 'pause'),
+  },
+  {
+    name: 'one of three control planes is reset and another one gets its first disk back',
+    fails: /^O5 .* blocked/,
+    scenario: {
+      ...plain('3+0', ['etcd', 'kubernetes-aggregator'], 7_733),
+      happenings: [
+        { at: 368_034, what: 'restore', machine: 'cp3' },
+        { at: 336_795, what: 'leave', machine: 'cp2', forMs: 24_740 },
+        { at: 347_651, what: 'talos-view', is: 'refused', forMs: 34_542, share: 0.5 },
+      ],
+    },
+  },
+  {
+    name: 'a node hears neither request to reboot',
+    fails: /^L1 .* reboot cp1 \(RebootOverdue\)/,
+    scenario: brisk('1+0', ['etcd'], { operator: 'ordinary' }),
+    aim: first(9, /^Reboot/, 'dropped'),
+  },
+  {
+    name: 'with one control plane, a worker boots while the two have different Talos tokens',
+    fails: /^L1 .* lend-token/,
+    scenario: {
+      ...rotation('1+1', JOIN_TARGETS),
+      ambush: {
+        ...{ after: 'apply', skip: 0, kills: true },
+        happenings: [{ at: 30_000, what: 'reboot', machine: 'w1' }],
+      },
+      awayMs: 120_000,
+    },
+  },
+  {
+    name: 'a webhook changes an object in its rewrite but not in the dry run',
+    fails: /^O5 .* ObjectChanged/,
+    scenario: {
+      ...ENCRYPTION,
+      happenings: [{ at: 2_000, what: 'kube-view', is: 'mutated', forMs: 240_000, share: 1 }],
+    },
+  },
+];
+
+describe('a known limit', () => {
+  const { mint } = simulations();
+
+  it.each(KNOWN_LIMITS)('$name', async ({ fails, scenario, aim }) => {
+    const result = await run(scenario, { mint: mint(), checkers: checkersFor(scenario), aim });
+
+    expect(failuresOf(scenario, result)).toEqual([expect.stringMatching(fails)]);
+  });
+});
