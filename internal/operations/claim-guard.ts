@@ -108,8 +108,9 @@ export function createClaimGuard(options: ClaimOptions, name: string): ClaimGuar
       const { spec, status } = observation.operation;
       await ports.beforeEffect?.(observation, effect);
       if (effect === 'abandon' || effect === 'complete' || effect === 'update-status') return;
-      // A controller retries by itself, so it never starts a rotation without the claim.
-      if (status.stage === 'Pending') await (owner === DIRECTORY_OWNER || isRepair(spec) ? renew() : take());
+      // A controller retries by itself, so it starts without the claim only if it cannot wait.
+      const isUrgent = isRepair(spec) || spec.rotation?.compromised;
+      if (status.stage === 'Pending') await (owner === DIRECTORY_OWNER || isUrgent ? renew() : take());
       else if (clock.monotonic() - triedAt > CLAIM_MS - RENEW_MS) await renew();
       // The claim must name the new secrets before a node gets them.
       else if (noted !== secretsOf(observation.operation)) await Promise.resolve(renewing).then(renew);

@@ -34,3 +34,13 @@ it('lets any directory take over the stopped claim of a repair or of an earlier 
 
   expect(claimRefusal({ holder: 'directory a', renewedAt: 0 }, claimant, CLAIM_MS)).toBeUndefined();
 });
+
+it.each([
+  ['has expired', -CLAIM_MS, undefined],
+  ['is dated far ahead', 365 * 86_400_000, undefined],
+  ['is being renewed', 0, expect.stringContaining('being rotated')],
+])('after a leak, a claim of another rotation that %s', (_what, renewedAt, expected) => {
+  const claimant = { owner: 'directory', rotation: 'b', copy: 'here', isAfterLeak: true };
+
+  expect(claimRefusal({ holder: `${CONTROLLER} a`, renewedAt, annotations: NOTE }, claimant, 0)).toEqual(expected);
+});

@@ -39,6 +39,8 @@ export interface Claimant {
   readonly copy?: string | undefined;
   /** The lost rotations that this directory was imported to replace. */
   readonly replaces?: readonly string[] | undefined;
+  /** It responds to a leak, so whoever has the leaked credentials may have written the claim. */
+  readonly isAfterLeak?: boolean;
 }
 
 type Held = Pick<Lease, 'holder' | 'renewedAt' | 'annotations'>;
@@ -46,13 +48,12 @@ type Held = Pick<Lease, 'holder' | 'renewedAt' | 'annotations'>;
 /** Who asks for the claim when this store runs the named operation. */
 export async function claimantOf(store: EngineStore, owner: string, name: string | undefined): Promise<Claimant> {
   const { record, lost } = await store.readState();
-  const rotation =
-    record?.operation ??
-    (await readRecordOwner(store)) ??
-    (name && ((await store.readOperation(name))?.metadata.uid ?? name));
+  const operation = name === undefined ? undefined : await store.readOperation(name);
+  const rotation = record?.operation ?? (await readRecordOwner(store)) ?? operation?.metadata.uid ?? name;
+  const isAfterLeak = operation?.spec.rotation?.compromised === true;
   const place = owner === DIRECTORY_OWNER ? store.directory : undefined;
   const copy = place && hash('sha256', `${hostname()} ${place}`).slice(0, 12);
-  return { owner, rotation: rotation ?? '', copy, replaces: lost?.owners };
+  return { owner, rotation: rotation ?? '', copy, replaces: lost?.owners, ...(isAfterLeak && { isAfterLeak }) };
 }
 
 /** The claimant that holds a Lease, if any. */
@@ -79,7 +80,8 @@ function isOwn(holder: Claimant, claimant: Claimant): boolean {
 function mayTakeOver(held: Held, holder: Claimant, claimant: Claimant): boolean {
   if (holder.rotation === claimant.rotation)
     return holder.owner !== DIRECTORY_OWNER || claimant.owner === DIRECTORY_OWNER;
-  if (claimant.replaces?.includes(holder.rotation)) return true;
+  // After a leak the claim proves nothing. The gates still refuse nodes that hold another rotation's secrets.
+  if (claimant.isAfterLeak || claimant.replaces?.includes(holder.rotation)) return true;
   // A repair has no keys of its own, and earlier releases let any directory take over from another.
   return holder.owner === claimant.owner && !noteIn(held)?.targets.length;
 }
@@ -90,7 +92,8 @@ export function claimRefusal(held: Held | undefined, claimant: Claimant, now: nu
   if (held === undefined || holder === undefined || isOwn(holder, claimant)) return undefined;
   const directory = claimant.owner === DIRECTORY_OWNER ? 'another cluster directory' : 'a cluster directory';
   const who = holder.owner === DIRECTORY_OWNER ? directory : `the controller (${holder.owner.replace(/@.*/, '')})`;
-  if (isRenewed(held, now)) return `this cluster is being rotated from ${who}. Wait for that operation`;
+  const isPostdated = claimant.isAfterLeak && (held.renewedAt ?? 0) > now + CLAIM_MS;
+  if (isRenewed(held, now) && !isPostdated) return `this cluster is being rotated from ${who}. Wait for that operation`;
   if (mayTakeOver(held, holder, claimant)) return undefined;
   return (
     `this cluster has an unfinished rotation from ${who}. Finish or abort it there. ` +

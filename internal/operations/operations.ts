@@ -7,6 +7,7 @@ import {
   RESUME_COMMANDS,
   type TalosOperation,
 } from '../../api/v1alpha1/index.ts';
+import { withdrawnFromSpec } from '../rotation/approved-nodes.ts';
 import { DRAFT_UID } from '../rotation/remedies/remedy.ts';
 import { JOIN_RECORD_DOCUMENT, KEY_RECORD_DOCUMENT } from '../store/documents.ts';
 import {
@@ -75,7 +76,8 @@ export type SpecChange = NonNullable<OperationChange['spec']>;
 export async function changeSpec(store: ClusterStore, name: string, asked: SpecChange): Promise<TalosOperation> {
   for (;;) {
     const operation = await findOperation(store, name);
-    const change = withEarlierWaivers(asked, operation.spec);
+    const given = withEarlierWaivers(asked, operation.spec);
+    const change = { ...given, ...withdrawnFromSpec({ ...operation, spec: { ...operation.spec, ...given } }) };
     const spec = { ...operation.spec, ...change };
     if (isDeepStrictEqual(spec, operation.spec)) return operation;
     try {

@@ -68,11 +68,28 @@ export async function resumedSpec(
     ...(rotation?.meshInterruptions &&
       tracks.includes('join') && { meshInterruptions: (status.joinRotation?.meshTrials ?? 0) + 1 }),
   };
+  const excludeNodes = given?.excludeNodes ?? spec.excludeNodes?.filter((name) => !approveNodes?.includes(name));
+  if (given?.excludeNodes) checkExcludable(given.excludeNodes, await view.machines().catch(() => []));
   return {
     ...given,
+    ...(changed.nodes && excludeNodes && { excludeNodes }),
     ...(tracks.includes('keys') && { keyRotation: resumedKeys(operation, keys) }),
     ...(Object.keys(changed).length > 0 && { rotation: { ...spec.rotation, ...changed } }),
   };
+}
+
+/** Errors: `refused` if one of these names is that of a control plane. */
+export function checkExcludable(
+  names: readonly string[],
+  nodes: readonly { readonly name: string; readonly role?: string | undefined }[],
+): void {
+  const plane = nodes.find(({ name, role }) => role === 'controlplane' && names.includes(name))?.name;
+  if (plane === undefined) return;
+  throw new OperationError(
+    'refused',
+    `${plane} is a control plane, and only workers can be excluded`,
+    `If it is lost, retire it with ichor operation retire-node --node ${plane}. Nothing was changed.`,
+  );
 }
 
 function resumedKeys(

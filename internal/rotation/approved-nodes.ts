@@ -1,6 +1,7 @@
-import type { TalosOperation } from '../../api/v1alpha1/index.ts';
+import type { OperationSpec, TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { Context } from './context.ts';
-import type { Blocker, StatusPatch } from './decision.ts';
+import type { Blocker, Decision, StatusPatch } from './decision.ts';
+import { pendingRetirements } from './membership/retirements.ts';
 import { someNames } from './names.ts';
 import type { MachineObservation, Observation } from './observation.ts';
 
@@ -10,7 +11,7 @@ export interface ConfirmedNode {
   readonly address?: string | undefined;
 }
 
-type Node = Pick<MachineObservation, 'name' | 'address'>;
+type Node = Pick<MachineObservation, 'name' | 'address'> & Partial<Pick<MachineObservation, 'role'>>;
 type Seen = Pick<Observation, 'operation' | 'unconfirmed'>;
 
 /** Whether the list has this node at its current address. */
@@ -21,8 +22,11 @@ export function isAmong(nodes: readonly ConfirmedNode[] | undefined, { name, add
 /**
  * Whether Ichor may send a secret to this node, in a config or in a probe. After a leak, anyone may have added a Node or
  * changed the address of one. So secrets go only to the nodes that the user confirmed, or that were there at the start.
+ * No approval counts while a worker is excluded.
  */
 export function isApproved({ operation: { spec, status }, unconfirmed }: Seen, node: Node): boolean {
+  const isExcluded = node.role !== 'controlplane' && spec.excludeNodes?.includes(node.name) === true;
+  if (isExcluded) return spec.rotation?.compromised !== true && !unconfirmed?.includes(node.name);
   if (isAmong(spec.rotation?.nodes, node) || isAmong(spec.repair?.nodes, node)) return true;
   if (unconfirmed?.includes(node.name)) return false;
   if (spec.rotation?.compromised !== true) return true;
@@ -49,9 +53,39 @@ export function approveNodes({ observation }: Context): StatusPatch | undefined 
   return { approvedNodes: observation.machines.map(({ name, address }) => ({ name, address })) };
 }
 
+/** The nodes that lose their approval, because the user has excluded them or is retiring them. */
+function withdrawn(operation: Pick<TalosOperation, 'spec' | 'status'>): string[] {
+  return [...(operation.spec.excludeNodes ?? []), ...pendingRetirements(operation).map(({ name }) => name)];
+}
+
+/** The change that removes those nodes from the approvals in the spec, if it lists any of them. */
+export function withdrawnFromSpec(
+  operation: Pick<TalosOperation, 'spec' | 'status'>,
+): Pick<OperationSpec, 'rotation'> | undefined {
+  const { rotation } = operation.spec;
+  const names = withdrawn(operation);
+  const nodes = rotation?.nodes?.filter(({ name }) => !names.includes(name));
+  return nodes?.length === rotation?.nodes?.length ? undefined : { rotation: { ...rotation, nodes } };
+}
+
+/** Removes those nodes from the approvals in the status. */
+export function withdrawApprovals({ observation: { operation } }: Context): Decision | undefined {
+  const { approvedNodes = [] } = operation.status.caRotation;
+  const names = withdrawn(operation).filter((name) => approvedNodes.some((each) => each.name === name));
+  if (names.length === 0) return undefined;
+  return {
+    kind: 'act',
+    effect: { kind: 'update-status' },
+    reason: 'NodesLeftOut',
+    message: `no new secret goes to ${someNames(names)} without a new approval`,
+    mark: { approvedNodes: approvedNodes.filter(({ name }) => !names.includes(name)) },
+  };
+}
+
 /** The nodes that a rotation after a leak has confirmed and not left out. `undefined` for any other operation. */
 export function confirmedBy({ spec, status }: TalosOperation): ConfirmedNode[] | undefined {
   if (spec.rotation?.compromised !== true || status.stage === 'Pending') return undefined;
   const { approvedNodes = [], leftOutNodes = [] } = status.caRotation;
-  return [...(spec.rotation.nodes ?? []), ...approvedNodes].filter(({ name }) => !leftOutNodes.includes(name));
+  const others = [...leftOutNodes, ...withdrawn({ spec, status })];
+  return [...(spec.rotation.nodes ?? []), ...approvedNodes].filter(({ name }) => !others.includes(name));
 }

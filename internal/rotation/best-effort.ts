@@ -1,3 +1,4 @@
+import { isApproved } from './approved-nodes.ts';
 import type { Settings } from './context.ts';
 import { type Act, type Decision, machinesOf } from './decision.ts';
 import { leftOutNote } from './excluded.ts';
@@ -8,7 +9,7 @@ import type { MachineObservation, Observation } from './observation.ts';
 type Decide = (observation: Observation) => Decision;
 
 /**
- * Adds the excluded workers to a decision. For each one, it asks what the operation would do if that
+ * Adds the excluded workers to a decision. For each one that may receive secrets, it asks what the operation would do if that
  * worker were not excluded. A change to the worker is made and briefly waited for. Nothing else about it holds the
  * operation up. Before a stage ends, the status records the workers that have not kept up.
  */
@@ -25,7 +26,11 @@ export function withExcludedWorkers(observation: Observation, settings: Settings
   const leftOut = skipped.map(({ name }) => name);
   for (const worker of excluded) {
     // Also for one that is unreachable: it may be restarting what Ichor has just changed.
-    const own = decide(including(observation, worker));
+    const own = isApproved(observation, worker) ? decide(including(observation, worker)) : undefined;
+    if (own === undefined) {
+      leftOut.push(worker.name);
+      continue;
+    }
     if (isWorthTaking(own, worker, { observation, settings })) return own;
     // With nothing left to do for the others, a status update can only be about this worker.
     if (own.kind === 'act' && own.effect.kind === 'update-status' && endsStage(decision)) return own;

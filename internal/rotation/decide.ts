@@ -1,5 +1,6 @@
 import { ROTATION_FINALIZER } from '../../api/v1alpha1/index.ts';
 import { aborted } from './abort.ts';
+import { withdrawApprovals } from './approved-nodes.ts';
 import { withExcludedWorkers } from './best-effort.ts';
 import { type Context, DEFAULT_SETTINGS, firstDecision, type Settings, type Step } from './context.ts';
 import { blockedBy, type Decision, SETTLE_RECHECK_MS, waitFor } from './decision.ts';
@@ -17,6 +18,7 @@ import { yieldToUpgrades } from './upgraders/wait.ts';
 /** In order. The first rule with an answer decides, and the stage decides otherwise. */
 const RULES: readonly Step[] = [
   urgent,
+  withdrawApprovals,
   retire,
   caughtUp,
   aborted,

@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
-import { type LeakedSecret, LeakedSecrets } from '../../api/v1alpha1/leaked-secrets.ts';
+import { type LeakedSecret, LeakedSecrets, MAX_LEAKED_SECRETS } from '../../api/v1alpha1/leaked-secrets.ts';
 import { mergeLeaks } from '../rotation/leaks.ts';
 import type { DocumentStore } from './documents.ts';
 import { readTyped, updateTyped } from './typed-document.ts';
 
-/** The fingerprints of the secrets that have leaked. The list only grows. */
+/** The fingerprints of the secrets that have leaked. The list grows until it is full, and then drops its oldest entries. */
 export const LEAKED_SECRETS_DOCUMENT = 'leaked-secrets.yaml';
 
 const Document = z.object({ secrets: LeakedSecrets });
@@ -20,7 +20,8 @@ export async function addLeaks(store: DocumentStore, entries: readonly LeakedSec
   if (entries.length === 0) return;
   await updateTyped(store, LEAKED_SECRETS_DOCUMENT, Document, (present) => {
     const secrets = present?.secrets ?? [];
-    const merged = mergeLeaks(secrets, entries);
+    // A full list must not stop the response to the next leak.
+    const merged = mergeLeaks(secrets, entries).slice(-MAX_LEAKED_SECRETS);
     return isDeepStrictEqual(merged, secrets) ? undefined : Document.parse({ secrets: merged });
   });
 }

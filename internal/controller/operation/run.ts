@@ -4,6 +4,7 @@ import { type EngineStore, type EvacuationHook, type Reconciled, saysTheSame } f
 import { controllerOwner } from '../../operations/claim.ts';
 import { createEvacuationHook } from '../../operations/hook/evacuation-hook.ts';
 import { driveOperation } from '../../operations/run.ts';
+import { withdrawnFromSpec } from '../../rotation/approved-nodes.ts';
 import { StoreError } from '../../store/index.ts';
 import type { KubernetesStore } from '../../store/kubernetes/index.ts';
 import type { ControllerContext } from '../context.ts';
@@ -27,7 +28,10 @@ export async function runEngine(
     async readOperation() {
       // An operation that was recreated under the same name has to wait for its own turn.
       const operation = await store.readOperation(name);
-      return operation?.metadata.uid === uid ? operation : undefined;
+      if (operation?.metadata.uid !== uid) return undefined;
+      // A patch that excludes or retires a node leaves its approval in the spec.
+      const spec = withdrawnFromSpec(operation);
+      return spec ? store.updateOperation(operation, { spec }) : operation;
     },
     async writeRecord(record) {
       if ((await store.readOperation(name))?.status.caRotation.certificates.length) {

@@ -1,8 +1,12 @@
-import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { isRepair, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { type ConfirmedNode, confirmedBy, isAmong } from '../../rotation/approved-nodes.ts';
 import { isKnown } from '../../rotation/context.ts';
+import { leakedAmong } from '../../rotation/leaks.ts';
 import { type ConfirmedNodes, readConfirmedNodes, saveConfirmedNodes } from '../../store/confirmed-nodes.ts';
+import { readLeaks } from '../../store/leaked-secrets.ts';
 import type { Actor } from '../act/actor.ts';
+import { knownLeaks } from '../leaks/exposure.ts';
+import { secretsInBundle, secretsOnNode } from '../leaks/held.ts';
 import type { Memory, Observed, ObserveInput } from '../observe/observe.ts';
 import { secretDrift } from '../observe/secret-drift.ts';
 
@@ -13,12 +17,16 @@ type Confirmed = readonly ConfirmedNode[] | undefined;
 
 /**
  * Adds the nodes that an earlier rotation after a leak did not confirm, and that lack a current secret. A node that has
- * all of them got them from the user, so one that joined later needs no approval.
+ * all of them got them from the user, so one that joined later needs no approval. A store without such a list, as after
+ * an import, asks for approval of the nodes that hold a revoked secret.
  */
 export async function observeUnconfirmed(input: ObserveInput, observed: Observed): Promise<Observed> {
   const confirmed = await confirmedEarlier(input);
-  if (confirmed === undefined) return observed;
   const { observation } = observed;
+  if (confirmed === undefined) {
+    const unconfirmed = await holdersOfRevoked(input, observed);
+    return unconfirmed.length === 0 ? observed : { ...observed, observation: { ...observation, unconfirmed } };
+  }
   // Without a list of Nodes, the user's own endpoints stand in for it.
   const isEndpoint = (name: string): boolean =>
     observed.machines.some((each) => each.name === name && each.address === name && each.node === undefined);
@@ -36,17 +44,41 @@ export async function observeUnconfirmed(input: ObserveInput, observed: Observed
   return { ...observed, observation: { ...observation, unconfirmed: behind.map(({ name }) => name) } };
 }
 
+async function holdersOfRevoked({ ports, session, operation }: ObserveInput, observed: Observed): Promise<string[]> {
+  // The user confirms the nodes of a rotation after a leak in its plan.
+  if (operation.spec.rotation?.compromised) return [];
+  const { bundle, previous = bundle } = observed.state;
+  const machines = observed.observation.machines.filter(isKnown);
+  // A rotation adds the cluster's copy to the store before it changes a node.
+  const listed = isRepair(operation.spec)
+    ? await knownLeaks(ports.store, session, machines)
+    : await readLeaks(ports.store);
+  // Every node has the old secrets of a rotation in progress, and the encryption key of a restored backup.
+  const own = leakedAmong(listed, secretsInBundle(previous));
+  const revoked = listed.filter((each) => each.revoked && each.target !== 'etcd-encryption' && !own.includes(each));
+  if (revoked.length === 0) return [];
+  const held = await Promise.all(machines.map((each) => secretsOnNode(session, each).catch(() => revoked)));
+  return machines.filter((_, index) => leakedAmong(revoked, held[index] ?? []).length > 0).map(({ name }) => name);
+}
+
 async function confirmedEarlier({ ports: { store }, memory, operation }: ObserveInput): Promise<Confirmed> {
   const { uid } = operation.metadata;
   const known = earlierLists.get(memory);
-  if (known?.uid === uid) return known.nodes;
+  if (known?.uid === uid && operation.status.caRotation.retiredNodes === undefined) return known.nodes;
   // Earlier releases stored no list, so their operations count too.
-  const lists = [await readConfirmedNodes(store), ...(await store.listOperations()).map(listOf)];
+  const operations = await store.listOperations();
+  const lists = [await readConfirmedNodes(store), ...operations.map(listOf)];
   const latest = lists
     .filter((list) => list !== undefined)
     .sort((a, b) => a.startedAt.localeCompare(b.startedAt))
     .at(-1);
-  const nodes = latest?.uid === uid ? undefined : latest?.nodes;
+  // A machine that takes the name and the address of a retired node does not inherit its approval.
+  const retired = operations
+    .filter(({ metadata }) => metadata.uid !== latest?.uid)
+    .flatMap(({ status }) => status.caRotation.retiredNodes ?? [])
+    .filter(({ retiredAt }) => retiredAt > (latest?.startedAt ?? ''));
+  const isKept = ({ name }: ConfirmedNode): boolean => !retired.some((each) => each.name === name);
+  const nodes = latest?.uid === uid ? undefined : latest?.nodes.filter(isKept);
   if (operation.status.stage !== 'Pending') earlierLists.set(memory, { uid, nodes });
   return nodes;
 }

@@ -156,6 +156,7 @@ async function abandon(
     else if (machinesIncomplete !== undefined)
       throw new Error(`${name} may still be cordoned and cannot be uncordoned: ${machinesIncomplete}`);
   }
+  await rememberConfirmed(actor);
   await releaseSource(actor);
   if (keepsRecord === true) return;
   for (const track of engineTracks(operation)) await track.removeRecord(actor, 'abandon');

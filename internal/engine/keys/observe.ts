@@ -4,6 +4,7 @@ import { keyStatusOf } from '../../rotation/keys/context.ts';
 import type { KeyMachine, KeyObservation } from '../../rotation/keys/observation.ts';
 import { currentKeyMaterial } from '../../rotation/keys/restored.ts';
 import { routeRequest } from '../../rotation/keys/route.ts';
+import { withValidExclusions } from '../../rotation/membership/standing.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { readCurrentEncryption } from '../../store/current-encryption.ts';
 import { readKeyRecord, readSuppliedKey } from '../../store/key-record.ts';
@@ -47,7 +48,7 @@ export async function observeKeys(input: ObserveInput, base: Observed): Promise<
   const tokens =
     withTokenKeys && needsTokens(operation)
       ? await viaAny({ session, ask: machines }, (client) =>
-          readOldTokens(client, operation, bundle.serviceAccount, {
+          readOldTokens(client, withValidExclusions(operation, machines), bundle.serviceAccount, {
             now: base.observation.now,
             requests: session.restarts,
             next:

@@ -1,4 +1,4 @@
-import { type LeakedSecret, LeakedSecrets } from '../../../api/v1alpha1/leaked-secrets.ts';
+import { type LeakedSecret, LeakedSecrets, MAX_LEAKED_SECRETS } from '../../../api/v1alpha1/leaked-secrets.ts';
 import { type ConfigMapObject, isKubeError, type KubeClient, pathOf } from '../../../pkg/kube/index.ts';
 
 // An export from before a leak lacks the list of leaked secrets, so the cluster keeps a copy of it.
@@ -8,11 +8,16 @@ const KEY = 'secrets.json';
 const COLLECTION = ['api', 'v1', 'namespaces', 'kube-system', 'configmaps'] as const;
 const CALL = { deadlineMs: 5_000, doing: `access the ConfigMap kube-system/${NAME}` };
 
-/** A copy that is missing or damaged is empty. */
+/** The leaked credentials can write the copy, so it may fill only this much of a store's list. */
+export const MAX_FROM_COPY = MAX_LEAKED_SECRETS / 4;
+
+/** The newest entries. A copy that is missing or damaged is empty. */
 export async function readClusterCopy(client: KubeClient): Promise<LeakedSecret[]> {
   const text = (await readObject(client))?.data?.[KEY];
   try {
-    return LeakedSecrets.parse(JSON.parse(text ?? '[]'));
+    const newest = LeakedSecrets.parse(JSON.parse(text ?? '[]')).slice(-MAX_FROM_COPY);
+    // The schema allows a fraction of any length.
+    return newest.map((entry) => ({ ...entry, listedAt: new Date(entry.listedAt).toISOString() }));
   } catch {
     return [];
   }

@@ -5,7 +5,7 @@ import type { ClusterStore, DocumentStore } from '../../store/index.ts';
 import { readLeaks } from '../../store/leaked-secrets.ts';
 import { readCurrentLayout } from '../../store/retired-keys.ts';
 import type { Session } from '../session.ts';
-import { readClusterCopy } from './cluster-copy.ts';
+import { MAX_FROM_COPY, readClusterCopy } from './cluster-copy.ts';
 import { secretsInBundle, secretsInLayout, secretsOnNode } from './held.ts';
 
 /** A leaked secret that nodes still use or trust. */
@@ -34,7 +34,8 @@ export async function knownLeaks(
 ): Promise<LeakedSecret[]> {
   const ready = readyPlanes(machines);
   const copy = ready.length === 0 ? [] : await session.anyKube(ready, readClusterCopy).catch(() => []);
-  return mergeLeaks(await readLeaks(store), copy);
+  const stored = await readLeaks(store);
+  return mergeLeaks(stored, copy).slice(0, Math.max(stored.length, MAX_FROM_COPY));
 }
 
 /** The control planes whose API server is ready. */

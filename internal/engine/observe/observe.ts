@@ -4,7 +4,7 @@ import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { needsOf } from '../../rotation/ca/needs.ts';
 import { hasDroppedOldCas } from '../../rotation/excluded.ts';
-import { isDispensable, type StrayNode } from '../../rotation/membership/standing.ts';
+import { isDispensable, type StrayNode, withValidExclusions } from '../../rotation/membership/standing.ts';
 import { blockingStrays, describeStrays } from '../../rotation/membership/strays.ts';
 import type { MachineObservation, Needs, Observation } from '../../rotation/observation.ts';
 import { withExpiry } from '../expired-cas.ts';
@@ -125,7 +125,7 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
     ask: [...ready, ...machines.filter((machine) => machine.role === 'controlplane' && !ready.includes(machine))],
     machines: machines.map(({ name }) => name),
     needs,
-    operation,
+    operation: withValidExclusions(operation, list.machines),
     aheadMs: Math.max(0, ports.clock.now() - memory.time.now(operation)),
     now: memory.time.now(operation),
     workloads: memory.workloads,

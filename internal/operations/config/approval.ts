@@ -28,8 +28,12 @@ export function withApprovals(
   const spec = { ...operation.spec, repair: { ...operation.spec.repair, ...(nodes.length > 0 && { nodes }) } };
   const seen = { ...observation, operation: { ...operation, spec } };
   const unapproved = machines.filter((node) => node.role === 'worker' && !isApproved(seen, node));
-  const excluded = [...(spec.excludeNodes ?? earlier?.excludeNodes ?? []), ...unapproved.map(({ name }) => name)];
-  return { spec: { ...spec, ...(excluded.length > 0 && { excludeNodes: [...new Set(excluded)] }) }, unapproved };
+  const stillExcluded = spec.excludeNodes ?? earlier?.excludeNodes?.filter((name) => !names.includes(name));
+  const excluded = [...(stillExcluded ?? []), ...unapproved.map(({ name }) => name)];
+  return {
+    spec: { ...spec, ...((stillExcluded || excluded.length > 0) && { excludeNodes: [...new Set(excluded)] }) },
+    unapproved,
+  };
 }
 
 /** What to do about nodes that need approval. */

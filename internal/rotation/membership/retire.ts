@@ -82,8 +82,11 @@ function isAlive({ talos }: MachineObservation): boolean {
 
 /** Removes the control planes that the user has declared lost, one at a time. */
 export function retire(context: Context): Decision | undefined {
-  const [request] = pendingRetirements(context.observation.operation);
+  const { operation } = context.observation;
+  const [request] = pendingRetirements(operation);
   if (request === undefined || isPastNodes(context)) return undefined;
+  // A pause does not stop an abort, which may need the retirement.
+  if (operation.spec.paused && operation.metadata.deletionTimestamp === undefined) return undefined;
   const { name } = request;
   const { member, remaining } = remainsOf(context, request);
   const isReplaced = isReplacedInPlace(context, request);

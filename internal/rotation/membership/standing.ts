@@ -50,6 +50,12 @@ export function isExcluded(operation: Operation, node: Node): boolean {
   return standingOf(operation, node) === 'excluded';
 }
 
+/** The operation without the exclusions that name a control plane, which have no effect. */
+export function withValidExclusions(operation: TalosOperation, nodes: readonly Node[]): TalosOperation {
+  const isValid = (name: string): boolean => nodes.every((node) => node.name !== name || isExcluded(operation, node));
+  return { ...operation, spec: { ...operation.spec, excludeNodes: operation.spec.excludeNodes?.filter(isValid) } };
+}
+
 /** Whether the operation continues while this node is unreachable. */
 export function isDispensable(operation: Operation, node: Node): boolean {
   const standing = standingOf(operation, node);

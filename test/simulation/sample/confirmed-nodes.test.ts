@@ -38,7 +38,59 @@ describe('a rotation after a leak', () => {
   });
 });
 
+describe('a node that leaves a rotation after a leak', () => {
+  async function started(controlPlanes) {
+    const cluster = await aCluster(controlPlanes, { workers: 2 });
+    await cluster.interrupted(AFTER_LEAK, () => true);
+    return { ...cluster, old: cluster.world.find('w2').config };
+  }
+
+  it.each([[['w2']], [['w2', 'w1']]])('gets nothing after the exclusions %j', async (exclusions) => {
+    const { world, ichor, old } = await started(1);
+    for (const name of exclusions) exited(await ichor(`operation resume --exclude-node ${name}`));
+    const approved = JSON.parse(exited(await ichor('operation get -o json')));
+    expect(JSON.stringify(approved)).not.toContain('"name":"w2"');
+    exited(await ichor('operation resume --exclude-node w2'));
+
+    await ichor('cluster rotate --approve-node w1 --yes');
+
+    expect(world.find('w1').config).not.toBe(old);
+    expect(world.find('w2').config).toBe(old);
+  });
+
+  it('gets the new secrets once it is approved again', async () => {
+    const { world, ichor } = await started(1);
+    exited(await ichor('operation resume --exclude-node w2'));
+
+    exited(await ichor('cluster rotate --approve-node w2 --yes'));
+
+    expect(world.find('w2').join.secrets).toEqual(world.find('w1').join.secrets);
+  });
+
+  it.each(['operation resume', 'cluster rotate --yes'])('cannot be a control plane in %s', async (command) => {
+    const { ichor } = await started(1);
+
+    const run = await ichor(`${command} --exclude-node cp1`);
+
+    exited(run, 'refused');
+    expect(run.stderr).toContain('cp1 is a control plane');
+  });
+});
+
 describe('after a rotation after a leak', () => {
+  it('asks for approval of a worker with a revoked secret, even from a store that has no lists', async () => {
+    const { world, ichor, path } = await aCluster(1, { workers: 2 });
+    const old = world.find('w2').config;
+    await ichor(`${AFTER_LEAK} --exclude-node w2`);
+    for (const folder of ['operations', 'documents']) rmSync(join(path, folder), { recursive: true });
+
+    exited(await ichor('config apply --yes'), 'refused');
+    expect(world.find('w2').config).toBe(old);
+
+    exited(await ichor('config apply --yes --approve-node w2'));
+    expect(world.find('w2').join.secrets).toEqual(world.find('w1').join.secrets);
+  });
+
   it('repairs the other nodes, and a worker that was left out only once it is approved', async () => {
     const { world, ichor, sleep, path } = await aCluster(1, { workers: 2 });
     const [w1, w2] = [world.find('w1'), world.find('w2')];

@@ -2,6 +2,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { TARGETS } from '../../../api/v1alpha1/index.ts';
+import { MAX_LEAKED_SECRETS } from '../../../api/v1alpha1/leaked-secrets.ts';
 import { secretsInBundle, secretsInConfig } from '../../../internal/engine/leaks/held.ts';
 import { leakedAmong } from '../../../internal/rotation/leaks.ts';
 import { createMint, createWorld, storeConfiguration } from '../../../internal/simulator/index.ts';
@@ -58,6 +59,24 @@ describe('a rotation after a leak', () => {
 
     expect([end, listed, revoked]).toEqual(['gone', TARGETS.toSorted(), ['talos-token']]);
   });
+});
+
+it('takes a new leak into a list that is full', async () => {
+  const store = documentsIn(new Map());
+  const entry = (index) => ({
+    target: 'talos',
+    fingerprint: String(index).padStart(64, '0'),
+    operation: 'leak',
+    listedAt: '2026-01-01T00:00:00.000Z',
+  });
+  await addLeaks(
+    store,
+    Array.from({ length: MAX_LEAKED_SECRETS }, (_, index) => entry(index)),
+  );
+
+  await addLeaks(store, [entry(MAX_LEAKED_SECRETS)]);
+
+  expect((await readLeaks(store)).at(-1)).toEqual(entry(MAX_LEAKED_SECRETS));
 });
 
 describe('a CA on the list', () => {
