@@ -165,6 +165,7 @@ export const TalosOperation = z.strictObject({
     keyRotation: KeyRotationStatus.optional(),
     joinRotation: JoinRotationStatus.optional(),
     source: SourceStatus.optional(),
+    keyLeftTo: z.string().optional(),
     repair: RepairStatus.optional(),
     clients: ClientsStatus.optional(),
     /** Last changes of reason or message, oldest first, at most fifty. */

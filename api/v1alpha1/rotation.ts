@@ -70,9 +70,9 @@ export const ROTATION_DESCRIPTIONS = {
   'spec.rotation.targets':
     'The secrets to replace. Absent or empty means all nine. With `to`, those that do not differ are skipped.',
   'spec.rotation.compromised':
-    'The old secrets have leaked. Ichor invalidates old tokens, restarts every workload, purges the history of etcd, keeps no old bundle, and changes only the nodes that it started with.',
+    'The old secrets have leaked. Ichor aborts or finishes a running operation first, invalidates old tokens, restarts every workload, purges the history of etcd, keeps no old bundle, and changes only the nodes that it started with.',
   'spec.rotation.nodes':
-    'With `compromised`, the nodes that may receive the new secrets. Defaults to the nodes at the start. Add one that joins later.',
+    'With `compromised`, the nodes that may receive the new secrets. Defaults to the nodes at the start. Add one that joins later. Ichor removes one that you exclude or retire.',
   'spec.rotation.meshInterruptions':
     'With KubeSpan, how many trials of the new cluster identity you accept. Each stops the traffic between nodes for up to 3.5 minutes. Raise it to retry a trial that was rolled back.',
   'spec.rotation.to':
@@ -84,6 +84,8 @@ export const ROTATION_DESCRIPTIONS = {
   'spec.rotation.to.name': 'The file that the bundle was read from, for messages.',
   'spec.rotation.to.path': 'The full path of that file, for suggested commands. The controller never reads it.',
   'status.source': 'The fingerprint of the bundle in `spec.rotation.to`, and the secrets that the operation replaces.',
+  'status.keyLeftTo':
+    'After a leak on a member of a pair, the RotationPolicy that replaces the encryption key. The operation skips that target.',
   'status.joinRotation': 'Fingerprints of the old and new join secrets.',
   'status.caRotation.apidRestarts': 'The restarts of apid that end connections opened under the old Talos CA.',
   'status.caRotation.approvedNodes': 'The nodes at the start of a `compromised` rotation whose spec lists none.',

@@ -71,6 +71,8 @@ export interface EngineStore extends DocumentStore {
   isInside?(): boolean;
   /** The RotationPolicies that select the cluster. A directory has none. */
   policies?(): Promise<readonly GoverningPolicy[]>;
+  /** The other registered clusters that can be listed. Only those in the same namespace have a name. */
+  otherClusters?(): Promise<readonly { readonly name?: string; readonly store: EngineStore }[]>;
   readState(): Promise<ClusterState>;
   /** Durable, read back and compared before it resolves; refuses where another operation's record stands. */
   writeRecord(record: RotationRecord): Promise<void>;

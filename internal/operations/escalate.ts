@@ -1,53 +1,126 @@
-import { isRepair, type TalosOperation, type Target, tracksOf } from '../../api/v1alpha1/index.ts';
-import { secretsInBundle, secretsInReplacements } from '../engine/leaks/held.ts';
-import { leakedTargets } from '../rotation/leaks.ts';
+import {
+  isRepair,
+  operationAbandonable,
+  ROTATION_FINALIZER,
+  type TalosOperation,
+  tracksOf,
+} from '../../api/v1alpha1/index.ts';
+import { declareLeak } from '../engine/leaks/declare.ts';
+import { isLeakResponse } from '../rotation/queue.ts';
 import type { ClusterStore } from '../store/index.ts';
-import { readJoinRecord } from '../store/join-record.ts';
-import { readKeyRecord } from '../store/key-record.ts';
-import { addLeaks } from '../store/leaked-secrets.ts';
-import type { SpecChange } from './operations.ts';
+import type { ClusterContext, ClusterView } from './cluster-view.ts';
+import { abandonableByNodes } from './delete.ts';
+import { changeSpec, isUnderWay, openOperations, operationUnderWay, type SpecChange } from './operations.ts';
+import { revisionOf } from './policy/leak.ts';
 import type { RotationRequest } from './request.ts';
+import type { RunOutcome } from './run.ts';
 
-/** Whether a request reports a leak while an ordinary operation is in progress. */
-export function isEscalation({ spec }: TalosOperation, request: RotationRequest): boolean {
-  return request.rotation?.compromised === true && spec.rotation?.compromised !== true;
+// A response to a leak is checked and stored while another operation runs. Whoever runs the cluster's operations then
+// lists the leaked secrets and ends that one by the shortest safe way.
+
+/** The operation that a request resumes. A leak is never added to an ordinary operation, so it starts its own. */
+export async function operationToResume(
+  store: ClusterStore,
+  request: RotationRequest,
+): Promise<TalosOperation | undefined> {
+  return request.rotation?.compromised ? openResponse(store) : operationUnderWay(store);
 }
 
-/** The options with which an operation finishes without waiting for people, clients or tokens. */
-export function hurriedSpec({ spec }: TalosOperation, { given }: RotationRequest): SpecChange {
-  const hasKeys = tracksOf(spec).includes('keys');
+/** The response to a leak that is running or waiting. */
+export async function openResponse(store: ClusterStore): Promise<TalosOperation | undefined> {
+  const responses = (await openOperations(store)).filter(isLeakResponse);
+  return responses.find(({ status }) => status.stage !== 'Pending') ?? responses[0];
+}
+
+/** How the operation ahead of a response ends. */
+export interface Ending {
+  readonly aborts: boolean;
+  /** Says so in a sentence. */
+  readonly text: string;
+}
+
+/** An operation is aborted while that is possible, and finished otherwise. */
+export async function endingOf(view: ClusterView, ahead: TalosOperation): Promise<Ending> {
+  if (revisionOf(ahead) !== undefined)
+    return { aborts: false, text: "The pair's policy aborts it, or finishes it if either side already uses its key." };
+  // No rotation starts on nodes that have drifted.
+  if (isRepair(ahead.spec) && ahead.status.phase !== 'Paused')
+    return { aborts: false, text: 'Ichor finishes that repair first.' };
+  const { abandonable, why } = (await abandonableByNodes(ahead, view)) ?? operationAbandonable(ahead);
+  const text = abandonable
+    ? `Ichor aborts it first (${why}).`
+    : `Ichor finishes it first, without waiting for clients or tokens. It is too late to abort it: ${why}.`;
+  return { aborts: abandonable, text };
+}
+
+/** Lists the leaked secrets, and has the operation ahead of a response aborted or hurried. Idempotent. */
+export async function makeWay(
+  cluster: ClusterContext,
+  response: TalosOperation,
+  ahead: TalosOperation,
+): Promise<Ending> {
+  const { store, view } = cluster;
+  const ending = await endingOf(view, ahead);
+  const { name } = ahead.metadata;
+  const current = await store.readOperation(name);
+  // The policy of a pair lists the keys of the revisions that it skips.
+  if (current === undefined || !isUnderWay(current) || revisionOf(ahead) !== undefined) return ending;
+  await declareLeak(cluster, response);
+  await changeSpec(store, name, { ...inherited(current, response), ...(!ending.aborts && hurried(current)) });
+  if (ending.aborts) await store.deleteOperation(name);
+  return ending;
+}
+
+/** Runs a directory's operation. A response to a leak first ends the operation ahead of it, unless that run stops. */
+export async function runInTurn(
+  cluster: ClusterContext,
+  operation: TalosOperation,
+  run: (name: string) => Promise<RunOutcome>,
+  onEnded: (ahead: TalosOperation) => Promise<void>,
+): Promise<RunOutcome> {
+  const { store } = cluster;
+  const { name, uid, finalizers } = operation.metadata;
+  if (!isLeakResponse(operation) || operation.status.phase !== 'Pending') return run(name);
+  const ahead = await operationUnderWay(store);
+  if (ahead !== undefined && ahead.metadata.uid !== uid) {
+    await makeWay(cluster, operation, ahead);
+    const outcome = await run(ahead.metadata.name);
+    if (outcome.end === 'detached' || outcome.end === 'stopped') return outcome;
+    await onEnded(ahead);
+  }
+  const current = finalizers.length === 0 ? await store.readOperation(name) : undefined;
+  if (current !== undefined) await store.updateOperation(current, { finalizers: [ROTATION_FINALIZER] });
+  return run(name);
+}
+
+/** What to do if the store leaks again during a response. It cannot be told from a retry, so the user must act. */
+export function secondLeakAdvice(response: TalosOperation): string {
+  const end = operationAbandonable(response).abandonable ? 'abort it' : 'let it finish';
+  const source = response.spec.rotation?.to ? ', to another bundle' : '';
+  return `If the secrets have leaked again since ${response.metadata.name} started, its new ones have leaked too. In that case ${end}, and then rotate all secrets after a leak again${source}.`;
+}
+
+/** The response's choices about nodes also apply to the operation that it waits for. */
+function inherited({ spec }: TalosOperation, { spec: given }: TalosOperation): SpecChange {
+  const { excludeNodes, drain, rebootMode, unreachableEndpoints, evacuationHook, workerBatchSize } = given;
+  const choices = { drain, rebootMode, unreachableEndpoints, evacuationHook, workerBatchSize };
   return {
     paused: false,
     previousBundle: 'Remove',
+    ...Object.fromEntries(Object.entries(choices).filter(([, value]) => value !== undefined)),
+    ...(excludeNodes && { excludeNodes: [...new Set([...(spec.excludeNodes ?? []), ...excludeNodes])] }),
+  };
+}
+
+/** The options with which an operation finishes without waiting for people, clients or tokens. */
+function hurried({ spec }: TalosOperation): SpecChange {
+  const hasKeys = tracksOf(spec).includes('keys');
+  return {
     ...(spec.waitForClientsSeconds && { waitForClientsSeconds: 0 }),
     ...(hasKeys && {
       keyRotation: { ...spec.keyRotation, oldTokens: 'Invalidate', awaitApproval: false, tokenOverlapSeconds: 0 },
     }),
     // Pods whose tokens become invalid need a restart.
     ...(hasKeys && spec.restartWorkloads === 'System' && { restartWorkloads: 'Rolling' }),
-    ...given,
   };
-}
-
-/**
- * Lists the old and the new secrets of an operation as leaked, since they were stored together. The leak is then
- * remembered even if the user stops before the next rotation starts.
- */
-export async function rememberEscalation(
-  store: ClusterStore,
-  { metadata, spec, status }: TalosOperation,
-  { targets, now }: { readonly targets: readonly Target[]; readonly now: number },
-): Promise<void> {
-  const { bundle, record } = await store.readState();
-  // No node has seen the new secrets in Pending, and an operation cannot start with listed ones.
-  const isApplied = status.stage !== 'Pending' && !isRepair(spec);
-  const [keys, join] = isApplied ? [await readKeyRecord(store, bundle), await readJoinRecord(store, bundle)] : [];
-  const fresh = isApplied ? secretsInReplacements({ ...record?.targets, ...keys?.keys, join: join?.new ?? {} }) : [];
-  const listing = { operation: metadata.name, listedAt: new Date(now).toISOString() };
-  await addLeaks(
-    store,
-    [...secretsInBundle(bundle), ...fresh]
-      .filter(({ target }) => leakedTargets(targets).includes(target))
-      .map(({ target, fingerprint }) => ({ target, fingerprint, ...listing })),
-  );
 }

@@ -8,6 +8,7 @@ import {
   type TalosOperation,
 } from '../../api/v1alpha1/index.ts';
 import { withdrawnFromSpec } from '../rotation/approved-nodes.ts';
+import { isLeakResponse, isRefused } from '../rotation/queue.ts';
 import { DRAFT_UID } from '../rotation/remedies/remedy.ts';
 import { JOIN_RECORD_DOCUMENT, KEY_RECORD_DOCUMENT } from '../store/documents.ts';
 import {
@@ -27,8 +28,13 @@ export function isUnderWay(operation: TalosOperation): boolean {
 
 /** The operation that is under way on this cluster; there is never more than one that has begun. */
 export async function operationUnderWay(store: ClusterStore): Promise<TalosOperation | undefined> {
-  const open = (await store.listOperations()).filter(isUnderWay);
-  return open.find((each) => each.status.stage !== 'Pending') ?? open[0];
+  const open = await openOperations(store);
+  return open.find((each) => each.status.stage !== 'Pending') ?? open.find((each) => !isLeakResponse(each)) ?? open[0];
+}
+
+/** The operations that are running or waiting for their turn. */
+export async function openOperations(store: ClusterStore): Promise<TalosOperation[]> {
+  return (await store.listOperations()).filter((each) => isUnderWay(each) && !isRefused(each));
 }
 
 /** Whether an operation is in progress, or a deleted one left its record behind. */

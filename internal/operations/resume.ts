@@ -10,10 +10,10 @@ import {
   tracksOf,
 } from '../../api/v1alpha1/index.ts';
 import { routeRequest } from '../rotation/keys/route.ts';
+import { isLeakResponse } from '../rotation/queue.ts';
 import type { LostRotation } from '../store/lost-rotation.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { OperationError } from './error.ts';
-import { isEscalation } from './escalate.ts';
 import { resumeCommand, type SpecChange } from './operations.ts';
 import { type RotationRequest, specOf } from './request.ts';
 
@@ -49,7 +49,8 @@ export function withImpliedTargets(
   lost: LostRotation | undefined,
 ): RotationRequest {
   if (request.command !== 'rotate' || request.targets !== undefined) return request;
-  if (underWay !== undefined) return isEscalation(underWay, request) ? { ...request, targets: TARGETS } : request;
+  if (underWay !== undefined)
+    return request.rotation?.compromised && !isLeakResponse(underWay) ? { ...request, targets: TARGETS } : request;
   if (lost === undefined) return request;
   const rotation = { ...request.rotation, ...(lost.compromised && { compromised: true }) };
   return { ...request, targets: lost.targets, rotation };

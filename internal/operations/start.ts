@@ -1,11 +1,13 @@
 import { ROTATION_FINALIZER, type TalosOperation } from '../../api/v1alpha1/index.ts';
+import { isLeakResponse } from '../rotation/queue.ts';
 import type { ClusterStore } from '../store/index.ts';
 import { saveSourceBundle } from '../store/source-bundle.ts';
 import { OperationError } from './error.ts';
+import { openResponse } from './escalate.ts';
 import { operationUnderWay } from './operations.ts';
 import type { RotationPlan } from './plan/plan.ts';
 
-/** Stores the operation for a plan. Errors: `refused` if the plan is blocked or another operation is active. */
+/** Stores the operation for a plan. Errors: `refused` if the plan is blocked or must not wait for the active operation. */
 export async function startOperation(
   store: ClusterStore,
   plan: Pick<RotationPlan, 'blocked' | 'spec' | 'source'>,
@@ -13,7 +15,8 @@ export async function startOperation(
   annotations: Readonly<Record<string, string>> = {},
 ): Promise<TalosOperation> {
   if (plan.blocked !== undefined) throw new OperationError('refused', plan.blocked.message, plan.blocked.advice);
-  const active = await operationUnderWay(store);
+  const ahead = await operationUnderWay(store);
+  const active = isLeakResponse(plan) ? await openResponse(store) : ahead;
   if (active !== undefined) {
     throw new OperationError(
       'refused',
@@ -23,5 +26,6 @@ export async function startOperation(
   }
   // The controller copies a Secret itself.
   if (plan.source && plan.spec.rotation?.to?.secretRef === undefined) await saveSourceBundle(store, plan.source);
-  return store.createOperation({ name, annotations, spec: plan.spec, finalizers: [ROTATION_FINALIZER] });
+  // One that waits has nothing to undo, and its abort must not touch the records of the one ahead.
+  return store.createOperation({ name, annotations, spec: plan.spec, finalizers: ahead ? [] : [ROTATION_FINALIZER] });
 }

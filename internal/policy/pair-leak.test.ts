@@ -185,7 +185,7 @@ describe('the Standby', () => {
     world.cluster().operations.push({
       metadata: { ...running.metadata, name: 'leak', annotations: {} },
       spec: { type: 'Rotation', rotation: { compromised: true } },
-      status: { ...running.status, phase: 'Pending', completedAt: undefined },
+      status: { ...running.status, phase: 'Pending', reason: 'ForeignOperation', completedAt: undefined },
     });
     peerSays(world, { revision: 2, phase });
 

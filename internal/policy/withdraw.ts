@@ -21,6 +21,11 @@ export function whyWithdrawn(observation: PolicyObservation, tracked: Tracked, s
     : undefined;
 }
 
+/** The controller gives it this reason once it has passed its checks. */
 function isQueuedLeakResponse({ metadata, spec, status }: TalosOperation): boolean {
-  return spec.rotation?.compromised === true && status.phase === 'Pending' && metadata.deletionTimestamp === undefined;
+  return (
+    spec.rotation?.compromised === true &&
+    status.reason === 'ForeignOperation' &&
+    metadata.deletionTimestamp === undefined
+  );
 }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { JOIN_TARGETS, TARGETS } from '../../api/v1alpha1/index.ts';
-import { leakedTargets, mergeLeaks, revivedBy } from './leaks.ts';
+import { continuedLeak, leakedTargets, mergeLeaks, revivedBy, targetsAfterLeak } from './leaks.ts';
 
 const entry = (fingerprint, more = {}) => ({ target: 'etcd-encryption', fingerprint, operation: 'leak', ...more });
 const writes = (fingerprint) => ({ target: 'etcd-encryption', fingerprint });
@@ -14,6 +14,40 @@ describe('what leaked', () => {
     [['talos', 'talos-token'], TARGETS],
   ])('when %j are replaced', (replaced, leaked) => {
     expect(leakedTargets(replaced)).toEqual(leaked);
+  });
+});
+
+describe('a later rotation after a leak', () => {
+  const DAY_MS = 86_400_000;
+  const OTHERS = TARGETS.filter((target) => !JOIN_TARGETS.includes(target));
+  const stateOf = (listed, replaced, now = 0) => ({
+    leaked: listed.map((target) => entry(`old ${target}`, { target, listedAt: new Date(0).toISOString() })),
+    bundle: TARGETS.map((target) => ({
+      target,
+      fingerprint: `${replaced.includes(target) ? 'new' : 'old'} ${target}`,
+    })),
+    now,
+  });
+
+  it.each([
+    ['is the first', stateOf([], []), ['talos'], undefined],
+    ['is the next part', stateOf(TARGETS, ['talos']), ['etcd', 'talos-token'], []],
+    ['retries an abort', stateOf(TARGETS, ['talos-token']), ['talos', 'talos-token'], ['talos-token']],
+    ['follows the join secrets', stateOf(JOIN_TARGETS, JOIN_TARGETS, DAY_MS), ['talos'], OTHERS],
+    ['follows them much later', stateOf(JOIN_TARGETS, JOIN_TARGETS, 30 * DAY_MS), ['talos'], undefined],
+    ['replaces new join secrets', stateOf(JOIN_TARGETS, JOIN_TARGETS), TARGETS, undefined],
+    ['replaces a new CA', stateOf(TARGETS, ['talos']), TARGETS, undefined],
+    ['follows a whole response', stateOf(TARGETS, TARGETS), ['talos'], undefined],
+  ])('that %s', (_what, state, targets, added) => {
+    expect(continuedLeak(state, targets)).toEqual(added);
+  });
+
+  it.each([
+    ['skips what an earlier part installed', stateOf(JOIN_TARGETS, JOIN_TARGETS), OTHERS, OTHERS],
+    ['keeps a leaked secret that the source shares', stateOf(TARGETS, []), OTHERS, TARGETS],
+    ['keeps what the source shares with a new leak', stateOf(TARGETS, TARGETS), JOIN_TARGETS, TARGETS],
+  ])('to a source %s', (_what, state, differing, targets) => {
+    expect(targetsAfterLeak(state, TARGETS, differing)).toEqual(targets);
   });
 });
 

@@ -9,10 +9,16 @@ export interface HeldSecret {
   readonly isReadOnly?: boolean;
 }
 
+/** After this long, a rotation of more than the join secrets no longer continues one of only those. */
+const SPLIT_MS = 7 * 86_400_000;
+
+function isJoinTarget(target: Target): boolean {
+  return JOIN_TARGETS.some((each) => each === target);
+}
+
 /** What leaked, given what the user replaces: a worker's config if that is only join secrets, or else the whole bundle. */
 export function leakedTargets(replaced: readonly Target[]): readonly Target[] {
-  const joinTargets: readonly Target[] = JOIN_TARGETS;
-  return replaced.every((target) => joinTargets.includes(target)) ? JOIN_TARGETS : TARGETS;
+  return replaced.every(isJoinTarget) ? JOIN_TARGETS : TARGETS;
 }
 
 /** The entries for the secrets in `held` that have leaked. A key is the same key under any target. */
@@ -23,18 +29,41 @@ export function leakedAmong(
   return leaked.filter(({ fingerprint }) => held.some((each) => each.fingerprint === fingerprint));
 }
 
+/** What a `compromised` rotation finds before it starts. */
+export interface LeakState {
+  readonly leaked: readonly LeakedSecret[];
+  readonly bundle: readonly HeldSecret[];
+  readonly now: number;
+}
+
+/** Whether the bundle's secret for a target has leaked. */
+export function isListed({ leaked, bundle }: LeakState, target: Target): boolean {
+  return bundle.every((secret) => secret.target !== target || leakedAmong(leaked, [secret]).length > 0);
+}
+
 /**
- * Whether a `compromised` rotation only replaces secrets that an earlier one listed and left in use. It then belongs to
- * the same leak, and the secrets that were replaced since have not leaked.
+ * If a `compromised` rotation is a retry or the next part of an earlier one, the targets that it adds to that leak. The
+ * other secrets that were replaced since have not leaked. `undefined` for a new leak.
  */
-export function continuesLeak(
-  leaked: readonly LeakedSecret[],
-  bundle: readonly HeldSecret[],
-  { name, targets }: { readonly name: string; readonly targets: readonly Target[] },
-): boolean {
-  const earlier = leaked.filter(({ operation }) => operation !== name);
-  const replaced = bundle.filter(({ target }) => targets.includes(target));
-  return replaced.every((secret) => leakedAmong(earlier, [secret]).length > 0);
+export function continuedLeak(state: LeakState, targets: readonly Target[]): readonly Target[] | undefined {
+  const unlisted = targets.filter((target) => !isListed(state, target));
+  // An abort keeps the new join secrets, so a retry replaces those again.
+  if (unlisted.length < targets.length && unlisted.every(isJoinTarget)) return unlisted;
+  const last = state.leaked.at(-1);
+  if (last === undefined || state.now - Date.parse(last.listedAt) > SPLIT_MS) return undefined;
+  const wasJoinOnly = state.leaked.every((each) => each.operation !== last.operation || isJoinTarget(each.target));
+  return wasJoinOnly && !unlisted.some(isJoinTarget) ? TARGETS.filter((each) => !isJoinTarget(each)) : undefined;
+}
+
+/**
+ * The targets of a `compromised` rotation to a source. It skips a secret that the source shares with the bundle only if
+ * an earlier part or attempt installed it. Any other stays a target, so that the source is refused.
+ */
+export function targetsAfterLeak(state: LeakState, asked: readonly Target[], differing: readonly Target[]): Target[] {
+  const isInstalled = (target: Target): boolean =>
+    !differing.includes(target) && !isListed(state, target) && state.leaked.some((each) => each.target === target);
+  const rest = asked.filter((target) => !isInstalled(target));
+  return rest.length > 0 && continuedLeak(state, rest) ? rest : [...asked];
 }
 
 /** The union of two lists. No entry is ever removed, and a revoked secret stays revoked. */

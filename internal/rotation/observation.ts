@@ -291,6 +291,8 @@ export interface Observation extends ClientObservation {
   readonly repair?: RepairObservation;
   /** The bundle to rotate to. Read in Pending only. */
   readonly source?: Reading<SourceReading>;
+  /** Of a plan: another operation has changed nodes, and ends before this one starts. */
+  readonly isBehind?: boolean;
   /** Absent if the cluster has no upgrade controller. */
   readonly upgraders?: readonly UpgraderReading[];
   /** Read in Finalizing only. */

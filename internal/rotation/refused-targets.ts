@@ -1,5 +1,6 @@
 import { type Target, targetsOfOperation, withRotationDefaults } from '../../api/v1alpha1/index.ts';
 import { trustIsKnown } from './access/gate.ts';
+import { lastingBlocker } from './behind.ts';
 import type { Settings } from './context.ts';
 import type { Blocker } from './decision.ts';
 import type { Observation } from './observation.ts';
@@ -15,6 +16,7 @@ export interface RefusedTarget extends Blocker {
 /** Why an operation cannot start now. */
 export function startBlocker(observation: Observation, settings: Settings): Blocker | undefined {
   const context = contextOf(observation, settings);
+  if (observation.isBehind) return sourceIsUsable(observation) ?? lastingBlocker(context);
   return (
     sourceIsUsable(observation) ??
     askTracks(context, (track) => track.record(context).problem) ??

@@ -144,7 +144,10 @@ function lifecycle(shared: Shared) {
     async planOperation(request, context) {
       const call = await gate.admit(request, context, RIGHTS.PlanOperation);
       using live = connect(shared, call, context);
-      const plan = await planRotation(live, await requestWithSource(call, requestOf(request, settleMs), request));
+      const plan = await planRotation(
+        live,
+        await requestWithSource(call, requestOf(request, settleMs), request, live.clock),
+      );
       return planResponse(plan, [
         ...accessNotes(plan.observation.access),
         ...(await clientNotes(live, shared.connections, plan.value.targets)),
@@ -154,7 +157,7 @@ function lifecycle(shared: Shared) {
     async createOperation(request, context) {
       const call = await gate.admit(request, context, RIGHTS.CreateOperation);
       using live = connect(shared, call, context);
-      const asked = await requestWithSource(call, requestOf(request, settleMs), request);
+      const asked = await requestWithSource(call, requestOf(request, settleMs), request, live.clock);
       const plan = await planRotation(live, asked);
       checkReviewed(plan.value, request);
       // TalosOperations share a namespace with those of other clusters, and a name has at most 63 characters.

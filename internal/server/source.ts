@@ -1,4 +1,5 @@
 import { RotationSource, sourceName } from '../../api/v1alpha1/index.ts';
+import type { Clock } from '../../pkg/clock/index.ts';
 import { OperationError } from '../operations/error.ts';
 import type { RotationRequest } from '../operations/request.ts';
 import { withSource } from '../operations/source/request.ts';
@@ -12,6 +13,7 @@ export async function requestWithSource(
   { caller, cluster }: Admitted,
   request: RotationRequest,
   { sourceSecret: name, sourceFingerprint }: { readonly sourceSecret: string; readonly sourceFingerprint?: string },
+  clock: Clock,
 ): Promise<RotationRequest> {
   if (name === '') return request;
   const { store, namespace, readSource } = cluster;
@@ -23,7 +25,7 @@ export async function requestWithSource(
     throw new OperationError('usage', 'source_secret is not the name of a Secret');
   await caller.authorize({ verb: 'get', group: '', resource: 'secrets', namespace });
   const source = { secretRef, bundle: await readSource(secretRef) };
-  const resolved = await withSource(store, request, source);
+  const resolved = await withSource({ store, clock }, request, source);
   if (resolved === undefined)
     throw new OperationError('refused', `the cluster's bundle already has these secrets of ${sourceName(source)}`);
   if (!sourceFingerprint || sourceFingerprint === resolved.rotation?.to?.fingerprint) return resolved;

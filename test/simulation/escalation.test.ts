@@ -1,7 +1,11 @@
+import { existsSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { secretsInConfig } from '../../internal/engine/leaks/held.ts';
+import { powerOff } from '../../internal/simulator/index.ts';
+import { bundleText } from '../builders/own-bundle.ts';
 import { aCaCluster } from './sample/ca-cluster.ts';
-import { exited } from './sample/cli-cluster.ts';
+import { exited, mint } from './sample/cli-cluster.ts';
 import { stopAfterApplies, UNATTENDED } from './sample/lost-directory.ts';
 
 const heldBy = (cluster) =>
@@ -19,10 +23,46 @@ describe('--compromised during an ordinary rotation', () => {
     const run = await cluster.run(`cluster rotate --compromised ${UNATTENDED}`);
 
     expect(run.code, run.stdout.slice(-2_000) + run.stderr).toBe(0);
-    expect(run.stdout).toContain(said);
+    expect(run.stdout.replaceAll(/\s+/g, ' ')).toContain(said);
     expect(heldBy(cluster).filter((each) => leaked.includes(each))).toEqual([]);
     for (const fingerprint of leaked) expect(cluster.read('documents/leaked-secrets.yaml')).toContain(fingerprint);
     exited(await cluster.run('cluster status --check --expiry-days 0'));
+  });
+
+  it.each([
+    ['is a dry run', '--all --dry-run', 'ok', 'Ichor aborts it'],
+    ['names an unknown node', '--all --exclude-node w9 --yes', 'refused', 'no such Node'],
+    ['has the source of the running one', '--to next.yaml --only talos --yes', 'refused', 'leaked bundle'],
+  ])('aborts and lists nothing if the request %s', async (_what, flags, exit, said) => {
+    const cluster = await aCaCluster(1);
+    writeFileSync(
+      join(cluster.path, 'next.yaml'),
+      bundleText({ ...mint.bundle().bundle, talos: mint.ca('talos', 1) }),
+      { mode: 0o600 },
+    );
+    exited(await cluster.run('cluster rotate --to next.yaml --only talos --yes --settle 1s'), 'handoff');
+    const before = exited(await cluster.run('operation get -o json'));
+
+    const run = await cluster.run(`cluster rotate --compromised ${flags}`);
+
+    exited(run, exit);
+    expect((run.stdout + run.stderr).replaceAll(/\s+/g, ' ')).toContain(said);
+    expect(exited(await cluster.run('operation get -o json'))).toBe(before);
+    expect(existsSync(join(cluster.path, 'documents/leaked-secrets.yaml'))).toBe(false);
+  });
+
+  it('does without an excluded worker in the abort too, and resumes both operations', async () => {
+    const cluster = await aCaCluster(1, { workers: 1 });
+    await stopAfterApplies(cluster, 'cluster rotate --only talos,talos-token', 1);
+    powerOff(cluster.world, cluster.world.find('w1'), undefined);
+    const line = 'cluster rotate --only talos,talos-token --compromised';
+    exited(await cluster.run(`${line} --yes`), 'refused');
+    await stopAfterApplies(cluster, `${line} --exclude-node w1`, 1);
+
+    const run = await cluster.run(`${line} ${UNATTENDED}`);
+
+    expect(run.code, run.stdout.slice(-2_000) + run.stderr).toBe(0);
+    expect(run.stdout).toContain('its new ones have leaked too');
   });
 
   it('changes nothing if the user declines', async () => {

@@ -7,6 +7,7 @@ import {
   TalosOperation,
 } from '../operation.ts';
 import { withRotationDefaults } from '../operation-type.ts';
+import { rotationTargetsOf } from '../rotation.ts';
 import { type OperationResource, type OperationResourceStatus, TYPE_ALIASES } from './operation.ts';
 
 const COMPLETE = 'Complete';
@@ -28,11 +29,23 @@ export function operationFromResource(resource: OperationResource): TalosOperati
     spec: { ...spec, type: TYPE_ALIASES[spec.type] ?? spec.type },
     status: resource.status ? withoutDerived(resource.status) : pendingStatus(),
   });
-  return { ...operation, spec: withRotationDefaults(withSource(operation)) };
+  return asStarted(operation, operation.status);
+}
+
+/** The operation with the targets and the source that the controller has found for it. */
+export function asStarted(
+  operation: TalosOperation,
+  found: Pick<OperationStatus, 'source' | 'keyLeftTo'>,
+): TalosOperation {
+  const spec = withSource(operation.spec, found.source);
+  const targets = rotationTargetsOf(spec.rotation).filter((target) => target !== 'etcd-encryption');
+  const own =
+    found.keyLeftTo === undefined ? spec : { ...specForResource(spec), rotation: { ...spec.rotation, targets } };
+  return { ...operation, spec: withRotationDefaults(own) };
 }
 
 /** A manifest names only a Secret. The engine gets what the controller found in it. */
-function withSource({ spec, status: { source } }: TalosOperation): OperationSpec {
+function withSource(spec: OperationSpec, source: OperationStatus['source']): OperationSpec {
   const to = spec.rotation?.to;
   if (to === undefined || source === undefined) return spec;
   const { fingerprint, targets } = source;

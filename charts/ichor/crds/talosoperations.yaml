@@ -244,10 +244,10 @@ spec:
                           - bootstrap-token
                           - cluster-identity
                     compromised:
-                      description: The old secrets have leaked. Ichor invalidates old tokens, restarts every workload, purges the history of etcd, keeps no old bundle, and changes only the nodes that it started with.
+                      description: The old secrets have leaked. Ichor aborts or finishes a running operation first, invalidates old tokens, restarts every workload, purges the history of etcd, keeps no old bundle, and changes only the nodes that it started with.
                       type: boolean
                     nodes:
-                      description: With `compromised`, the nodes that may receive the new secrets. Defaults to the nodes at the start. Add one that joins later.
+                      description: With `compromised`, the nodes that may receive the new secrets. Defaults to the nodes at the start. Add one that joins later. Ichor removes one that you exclude or retire.
                       maxItems: 5000
                       type: array
                       items:
@@ -1385,6 +1385,9 @@ spec:
                           - talos-token
                           - bootstrap-token
                           - cluster-identity
+                keyLeftTo:
+                  description: After a leak on a member of a pair, the RotationPolicy that replaces the encryption key. The operation skips that target.
+                  type: string
                 repair:
                   description: The secrets that were sent to each node.
                   type: object

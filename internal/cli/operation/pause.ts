@@ -1,8 +1,10 @@
 import { createClusterView } from '../../operations/cluster-view.ts';
+import { secondLeakAdvice } from '../../operations/escalate.ts';
 import { nextOf } from '../../operations/operations.ts';
 import { setOperationPaused } from '../../operations/pause.ts';
 import { checkExcludable } from '../../operations/resume.ts';
 import { newExclusionWarning } from '../../rotation/excluded.ts';
+import { isLeakResponse } from '../../rotation/queue.ts';
 import { clientOptionsOf } from '../clients/options.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
@@ -29,6 +31,7 @@ export async function setPaused(invocation: Invocation, paused: boolean): Promis
   });
   const warning = newExclusionWarning(changed, excludeNodes);
   if (warning !== undefined) invocation.output.say(warning);
+  if (!paused && isLeakResponse(changed)) invocation.output.say(secondLeakAdvice(changed));
   const { name } = changed.metadata;
   const next = nextOf(changed, await runnerOf(cluster), directoryOption(cluster));
   const text = paused

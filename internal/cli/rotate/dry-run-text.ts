@@ -4,14 +4,14 @@ import type { RotationPlan } from '../../operations/plan/plan.ts';
 
 /** The findings of a dry run. The checks that passed share one line, unless `verbose`. */
 export function dryRunText(
-  { blocked, spec }: RotationPlan,
+  { blocked, spec, ahead }: RotationPlan,
   { configs, kubernetes, hasStarted }: DryRun,
   verbose: boolean,
 ): string {
   if (blocked !== undefined) return `\nThe rotation cannot start: ${blocked.message}\n${blocked.advice}`;
   const passed = kubernetes.filter(({ found }) => found.length === 0).length;
   const result = hasStarted
-    ? 'the rotation has already started, so no config was validated'
+    ? `${ahead ? `${ahead.metadata.name} is in progress` : 'the rotation has already started'}, so no config was validated`
     : `the nodes accept all ${configs.length} configs${kubernetes.length === 0 ? '' : `, and ${passed} of ${kubernetes.length} Kubernetes changes pass`}`;
   return [
     '',

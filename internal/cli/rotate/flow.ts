@@ -5,7 +5,7 @@ import { whoAmI } from '../../../pkg/kube/index.ts';
 import { previewClients } from '../../operations/clients/preview.ts';
 import { checkLiveName } from '../../operations/cluster-name.ts';
 import { type ClusterView, createClusterView } from '../../operations/cluster-view.ts';
-import { isEscalation } from '../../operations/escalate.ts';
+import { openResponse, operationToResume, runInTurn, secondLeakAdvice } from '../../operations/escalate.ts';
 import { checkCredentialFiles } from '../../operations/handoff/check-files.ts';
 import { type FinishOptions, finishCredentials, settleLeftovers } from '../../operations/handoff/finish.ts';
 import { refreshTalosconfig } from '../../operations/handoff/refresh.ts';
@@ -13,11 +13,13 @@ import { retryHandoff } from '../../operations/handoff/retry.ts';
 import { changeSpec, operationName, operationUnderWay } from '../../operations/operations.ts';
 import { dryRun } from '../../operations/plan/dry-run.ts';
 import { planRotation, type RotationPlan } from '../../operations/plan/plan.ts';
+import { policyForKey, withoutSharedKey } from '../../operations/policy/leak.ts';
 import { type RotateCommand, type RotationRequest, settingsOf } from '../../operations/request.ts';
 import { checkResumable, resumedSpec, withImpliedTargets } from '../../operations/resume.ts';
 import type { RunOutcome } from '../../operations/run.ts';
 import { startOperation } from '../../operations/start.ts';
 import { newExclusionWarning } from '../../rotation/excluded.ts';
+import { isLeakResponse } from '../../rotation/queue.ts';
 import { createSilentLogger, type Logger } from '../../telemetry/index.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, text } from '../command.ts';
@@ -31,7 +33,6 @@ import { requestWithSource } from '../source/request.ts';
 import { afterAbort } from './after-abort.ts';
 import { checkRunOptions } from './check-options.ts';
 import { dryRunText } from './dry-run-text.ts';
-import { endForLeak } from './escalate.ts';
 import { replaceExpired } from './expired.ts';
 import { notDue } from './not-due.ts';
 import { type Offer, offerBackup, offerRestarts } from './offers.ts';
@@ -62,19 +63,22 @@ export async function rotate(invocation: Invocation, command: RotateCommand): Pr
   await checkRunOptions(invocation, cluster);
   await checkSealing(store);
   using view = createClusterView({ store, connections: await environment.connections(), clock });
-  const own = await leaveKeyToPair(invocation, { cluster, view }, asked);
-  if (typeof own === 'string') return own;
-  const underWay = await operationUnderWay(store);
+  const isOnlyKey = asked.rotation?.compromised && asked.targets?.join() === 'etcd-encryption';
+  const policy = isOnlyKey ? await policyForKey(store) : undefined;
+  if (policy !== undefined) return await leaveKeyToPair(invocation, { cluster, view }, policy);
+  const [underWay, resumed] = [await operationUnderWay(store), await operationToResume(store, asked)];
+  // A rotation that started before the cluster joined a pair keeps its targets.
+  const hasKey = resumed !== undefined && targetsOfOperation(resumed).includes('etcd-encryption');
+  const own = hasKey ? asked : await withoutSharedKey(store, asked);
   const replaced = await replaceExpired(invocation, {
     ...{ cluster, underWay, request: own },
     requester: () => requester(invocation, cluster),
     renew: () => renewCredentials(invocation, cluster, view),
   });
   if (replaced !== undefined) return replaced;
-  const resumed = underWay && !isEscalation(underWay, own) ? underWay : undefined;
   const sourced = await requestWithSource(invocation, cluster, own, resumed);
   if (sourced === undefined) return 'ok';
-  const request = withImpliedTargets(sourced, underWay, (await store.readState()).lost);
+  const request = withImpliedTargets(sourced, resumed ?? underWay, (await store.readState()).lost);
   const starting = { cluster, view, request };
   const skipped =
     !underWay && leastAgeMs > 0 && notDue(request, await store.listOperations(), { now: clock.now(), leastAgeMs });
@@ -83,7 +87,7 @@ export async function rotate(invocation: Invocation, command: RotateCommand): Pr
     return 'ok';
   }
   if (isDryRun) {
-    if (underWay !== undefined) throw underWayError(invocation, cluster, underWay);
+    if (resumed !== undefined) throw underWayError(invocation, cluster, resumed);
     await checkLiveName(expectedName(cluster, invocation), view);
     const { plan, json } = await showPlan(invocation, starting);
     const found = await dryRun({ store, view, clock }, plan);
@@ -109,38 +113,34 @@ export async function rotate(invocation: Invocation, command: RotateCommand): Pr
       ...flags,
       settings: settingsOf(request),
     };
-    return await startOrResume(invocation, starting, context, underWay);
+    return await startOrResume(invocation, starting, context, resumed);
   } finally {
     await log.close();
   }
 }
 
-/** Runs the operation in progress or a new one. A leak during an ordinary operation first ends that one. */
+/** Runs the operation in progress or a new one. */
 async function startOrResume(
   invocation: Invocation,
   starting: Starting,
   context: RunContext,
-  underWay: TalosOperation | undefined,
+  resumed: TalosOperation | undefined,
 ): Promise<ExitName> {
   const { cluster, view, request } = starting;
-  const escalates = underWay !== undefined && isEscalation(underWay, request);
-  if (escalates) {
-    checkNewRequest(request);
-    await checkLiveName(expectedName(cluster, invocation), view);
-    const ended = await endForLeak(invocation, context, underWay, request);
-    if (ended === undefined) return 'declined';
-    if (ended.end === 'detached' || ended.end === 'stopped')
-      return conclude(invocation, { ...starting, plan: undefined }, ended);
-    context.output.say(
-      `${underWay.metadata.name} has ended. If the next rotation does not start, run the same command again.`,
-    );
-  }
-  const begun =
-    underWay === undefined || escalates
-      ? await start(invocation, starting)
-      : { operation: await resume(invocation, starting, underWay), plan: undefined };
+  const { store } = cluster;
+  const { clock } = context.environment;
+  const begun = resumed
+    ? { operation: await resume(invocation, starting, resumed), plan: undefined }
+    : await start(invocation, starting);
   if (begun === undefined) return 'declined';
-  const outcome = await runRotation(context, begun.operation.metadata.name);
+  const run = (name: string): Promise<RunOutcome> => runRotation(context, name);
+  if (cluster.kind === 'controller')
+    return conclude(invocation, { ...starting, plan: begun.plan }, await run(begun.operation.metadata.name));
+  const response = request.command === 'rotate' ? await openResponse(store) : undefined;
+  const outcome = await runInTurn({ store, view, clock }, response ?? begun.operation, run, async ({ metadata }) => {
+    await settleLeftovers(cluster, clock.now());
+    context.output.say(`${metadata.name} has ended. Starting the rotation after the leak.`);
+  });
   return conclude(invocation, { ...starting, plan: begun.plan }, outcome);
 }
 
@@ -193,7 +193,8 @@ async function showPlan(
   const { environment, output, options } = invocation;
   const { clock } = environment;
   checkNewRequest(request);
-  const plan = await planRotation({ store: cluster.store, view, clock }, request);
+  const say = (line: string): void => output.say(line);
+  const plan = await planRotation({ store: cluster.store, view, clock, signal: environment.interrupted, say }, request);
   const { targets, stages, compromised } = plan.value;
   if (stages.some(({ name }) => name === 'AwaitingCredentials')) await checkCredentialFiles(cluster.files);
   const isThorough = flag(options, 'dryRun') || Boolean(plan.spec.waitForClientsSeconds) || compromised;
@@ -206,6 +207,7 @@ async function showPlan(
   } = await staleCopiesFor('plan', invocation, cluster, { spec: plan.spec });
   const heading = await clusterHeading(cluster, view);
   const backupCommand = commandFor(invocation, cluster, 'etcd backup now');
+  if (plan.ahead) output.say(`Operation ${plan.ahead.metadata.name} is in progress without --compromised.`);
   output.say(`${heading}\n${planText(plan, { verbose: output.verbose, clients, staleLines, backupCommand })}`);
   const json = { ...planJson(request.command, plan), clients, access: plan.observation.access, staleCopies };
   return { plan, json, heading, annotations };
@@ -220,7 +222,8 @@ async function start(
   const { store, files } = cluster;
   await checkLiveName(expectedName(cluster, invocation), view);
   const now = environment.clock.now();
-  const settled = await settleLeftovers(cluster, now);
+  const isAlone = (await operationUnderWay(store)) === undefined;
+  const settled = isAlone ? await settleLeftovers(cluster, now) : undefined;
   if (settled !== undefined) output.say(`note: ${settled}`);
   const { plan, json, heading, annotations } = await showPlan(invocation, { cluster, view, request });
   if (plan.blocked !== undefined) throw new CliError('refused', plan.blocked.message, plan.blocked.advice);
@@ -228,7 +231,8 @@ async function start(
   const offer: Offer = async (question) =>
     !flag(invocation.options, 'yes') && (await environment.ask?.confirm(`${heading}: ${question}`)) === true;
   const spec = await offerRestarts(offer, plan, request);
-  await offerBackup(offer, plan, invocation, { store, view, clock: environment.clock, directory: cluster.directory });
+  if (isAlone)
+    await offerBackup(offer, plan, invocation, { store, view, clock: environment.clock, directory: cluster.directory });
   const { bundle, record } = await store.readState();
   // The CAs of an earlier operation's record may have issued the talosconfig, and the bundle lacks them.
   const renewed = record === undefined ? await refreshTalosconfig({ files, bundle, now }) : undefined;
@@ -259,7 +263,7 @@ async function resume(
   const { name, uid } = operation.metadata;
   const { stage } = operation.status;
   checkResumable(operation, request);
-  if (operation.spec.rotation?.compromised) checkLeakOptions(request);
+  if (isLeakResponse(operation)) checkLeakOptions(request);
   if (operation.spec.paused) {
     throw new CliError(
       'refused',
@@ -279,6 +283,7 @@ async function resume(
   output.say(`Resuming operation ${name} (uid ${uid}), stage ${stage}: ${targetsOfOperation(operation).join(', ')}`);
   const warning = newExclusionWarning(changed, request.given?.excludeNodes);
   if (warning !== undefined) output.say(warning);
+  if (isLeakResponse(changed)) output.say(secondLeakAdvice(changed));
   if (changed.spec.evacuationHook !== undefined) output.say(`evacuation hook: ${changed.spec.evacuationHook}`);
   return changed;
 }

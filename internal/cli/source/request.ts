@@ -21,7 +21,7 @@ export async function requestWithSource(
     return isSame ? { ...request, targets: undefined } : request;
   }
   const source = await readSource(invocation, cluster, given);
-  const resolved = await withSource(cluster.store, request, source);
+  const resolved = await withSource({ store: cluster.store, clock: invocation.environment.clock }, request, source);
   if (resolved !== undefined) return resolved;
   const what = request.targets === undefined ? 'every secret' : 'these secrets';
   await invocation.output.result(

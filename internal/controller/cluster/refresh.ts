@@ -5,6 +5,7 @@ import {
   TALOS_OPERATION,
   type TalosCluster,
 } from '../../../api/v1alpha1/resources/index.ts';
+import { isSetAside } from '../../rotation/queue.ts';
 import {
   type KubernetesStore,
   listForCluster,
@@ -17,7 +18,7 @@ import { rotating } from '../conditions.ts';
 import type { ControllerContext } from '../context.ts';
 import { syncMachines } from '../machine/sync.ts';
 import { strandedRecords } from '../operation/interrupted.ts';
-import { isRunning, isSetAside } from '../operation/order.ts';
+import { isRunning } from '../operation/order.ts';
 import { trackKeyChanges } from './key-history.ts';
 import { type ClusterKeys, loadKeys, secretVerdict } from './keys.ts';
 import { followNodes, readNodes } from './nodes.ts';

@@ -14,7 +14,7 @@ import type { Obstacle } from './order.ts';
 export async function reportObstacle(
   { client, clock, events }: ControllerContext,
   operation: OperationResource,
-  { reason, message }: Obstacle,
+  { reason, message, remedies: given }: Obstacle,
 ): Promise<void> {
   const { metadata, spec, status = pendingStatus() } = operation;
   if (status.reason === reason && status.message === message && status.observedGeneration === metadata.generation)
@@ -22,7 +22,7 @@ export async function reportObstacle(
   const types = [TYPE_ALIASES[spec.type] ?? spec.type, 'Complete'];
   const blocked = types.map((type) => ({ type, status: 'False' as const, reason, message }));
   const others = status.conditions.filter(({ type }) => !types.includes(type));
-  const remedies: Remedy[] = [{ action: 'fix', description: adviceFor(reason) }];
+  const remedies: Remedy[] = given ? [...given] : [{ action: 'fix', description: adviceFor(reason) }];
   await objectsOf(client, TALOS_OPERATION, metadata.namespace).replaceStatus(operation, {
     ...status,
     observedGeneration: metadata.generation,

@@ -1,9 +1,10 @@
-import { type OperationStatus, type Reason, ROTATION_FINALIZER } from '../../../api/v1alpha1/index.ts';
+import { type Reason, type Remedies, ROTATION_FINALIZER } from '../../../api/v1alpha1/index.ts';
 import {
   COMPLETED_ANNOTATION,
   type OperationResource,
   type TalosCluster,
 } from '../../../api/v1alpha1/resources/index.ts';
+import { isLeakResponse, isRefused, isSetAside } from '../../rotation/queue.ts';
 import { parseOperation } from '../../store/kubernetes/index.ts';
 import { ignoresRecords, interruptedMessage } from './interrupted.ts';
 
@@ -11,6 +12,7 @@ import { ignoresRecords, interruptedMessage } from './interrupted.ts';
 export interface Obstacle {
   readonly reason: Reason;
   readonly message: string;
+  readonly remedies?: Remedies;
 }
 
 /** The controller leaves the phase Pending before it runs the engine, so a pending operation has changed nothing. */
@@ -25,21 +27,6 @@ export function isRunning(operation: OperationResource): boolean {
   return finalizers.includes(ROTATION_FINALIZER) || (operation.status?.phase !== 'Completed' && !deletionTimestamp);
 }
 
-/** A key rotation that is blocked in its preflight. It has changed no node, so other operations may go first. */
-export function isSetAside({
-  status,
-}: {
-  readonly status?:
-    | (Pick<OperationStatus, 'phase' | 'stage' | 'keyRotation'> & {
-        readonly conditions?: readonly { readonly type: string }[];
-      })
-    | undefined;
-}): boolean {
-  // A combined rotation may already have stored other secrets.
-  if (status?.conditions?.some(({ type }) => type === 'Rotation')) return false;
-  return status?.keyRotation !== undefined && status.stage === 'Pending' && status.phase === 'Paused';
-}
-
 /** It claims to have completed, but has no such status. A backup tool restores an operation that way. */
 export function isRestored(operation: OperationResource): boolean {
   return isPending(operation) && operation.metadata.annotations?.[COMPLETED_ANNOTATION] !== undefined;
@@ -51,7 +38,9 @@ export function obstacleOf(
   cluster: TalosCluster | undefined,
   allowedHooks: readonly string[],
 ): Obstacle | undefined {
-  if (operation.status?.reason === 'NameReused') return { reason: 'NameReused', message: operation.status.message };
+  const { reason, message = '' } = operation.status ?? {};
+  // Final: another try would rotate again, or list the pair's next key as leaked.
+  if (reason === 'NameReused' || reason === 'KeySharedWithPair') return { reason, message };
   try {
     parseOperation(operation);
   } catch (error) {
@@ -80,7 +69,7 @@ export function hookRefusal(allowedHooks: readonly string[]): string {
   return `is not allowed by the controller's administrator (allowed: ${allowedHooks.join(', ') || 'none'})`;
 }
 
-/** What orders the operations that are set aside. */
+/** What orders the operations that are refused or set aside. */
 export interface Turns {
   /** The uid of the operation whose pending keys are stored. It keeps its place, because they belong to this bundle. */
   readonly keyOwner?: string | undefined;
@@ -88,14 +77,18 @@ export interface Turns {
   readonly last?: string | undefined;
 }
 
-/** The operation that is running, or else the oldest that can start, or else those that are set aside, in turn. */
+/**
+ * The operation that is running, or else the oldest that can start, with responses to a leak first. Those that are
+ * refused or set aside take turns after that.
+ */
 export function nextOperation(
   operations: readonly OperationResource[],
   cluster: TalosCluster | undefined,
   allowedHooks: readonly string[],
   { keyOwner, last }: Turns = {},
 ): OperationResource | undefined {
-  const rank = ({ metadata }: OperationResource): string => `${metadata.creationTimestamp} ${metadata.name}`;
+  const rank = (each: OperationResource): string =>
+    `${isLeakResponse(each) ? 0 : 1} ${each.metadata.creationTimestamp} ${each.metadata.name}`;
   const ordered = operations.toSorted((a, b) => (rank(a) < rank(b) ? -1 : 1));
   const canStart = (each: OperationResource): boolean =>
     isPending(each) &&
@@ -103,11 +96,12 @@ export function nextOperation(
     !each.metadata.deletionTimestamp &&
     !obstacleOf(each, cluster, allowedHooks);
   const running = ordered.filter(isRunning);
+  const retried = ordered.filter((each) => isRunning(each) || canStart(each));
   return (
     running.find((each) => !isSetAside(each)) ??
     running.find(({ metadata }) => metadata.uid === keyOwner || metadata.deletionTimestamp !== undefined) ??
-    ordered.find(canStart) ??
-    running[running.findIndex(({ metadata }) => metadata.uid === last) + 1] ??
-    running[0]
+    ordered.find((each) => canStart(each) && !isRefused(each)) ??
+    retried[retried.findIndex(({ metadata }) => metadata.uid === last) + 1] ??
+    retried[0]
   );
 }

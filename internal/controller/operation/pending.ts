@@ -1,31 +1,75 @@
-import { ROTATION_FINALIZER } from '../../../api/v1alpha1/index.ts';
+import { isRepair, operationAbandonable, ROTATION_FINALIZER } from '../../../api/v1alpha1/index.ts';
 import {
   type OperationResource,
   type Resource,
   statusForResource,
   TALOS_OPERATION,
 } from '../../../api/v1alpha1/resources/index.ts';
+import { isLeakResponse, isRefused, isSetAside } from '../../rotation/queue.ts';
 import { readCompletion } from '../../store/cluster-history.ts';
-import { objectsOf, openKubernetesStore } from '../../store/kubernetes/index.ts';
+import { type KubernetesStore, objectsOf, openKubernetesStore, parseOperation } from '../../store/kubernetes/index.ts';
 import type { ControllerContext, Reconciler } from '../context.ts';
 import { setFinalizer } from '../finalizers.ts';
 import { clusterOf } from '../informer.ts';
+import { keyOf } from '../queue.ts';
+import { preempt } from './leak.ts';
 import { reportObstacle } from './obstacle.ts';
 import { isPending, isRestored, isRunning, nextOperation, type Obstacle, obstacleOf } from './order.ts';
 import { restoredStatus, UNVERIFIED } from './restored.ts';
+import { keyOwnerAmong } from './turns.ts';
 
-/** Explains why an operation has not started, and lets it go if it is deleted. It touches no node and needs no Lease. */
+/** When a response to a leak that has failed its check is checked again. */
+const RECHECK_MS = 10_000;
+
+/**
+ * Explains why an operation has not started, lets it go if it is deleted, and makes way for a response to a leak. It
+ * changes no node and needs no Lease.
+ */
 export function pendingReconciler(context: ControllerContext): Reconciler {
-  const { clusters, operations, allowedHooks } = context;
+  const { clusters, operations, allowedHooks, clock } = context;
+  /** By cluster and operation. The operation ahead writes its status far more often than the nodes should be read. */
+  const checks = new Map<string, { readonly inputs: string; readonly until: number; readonly obstacle: Obstacle }>();
 
-  function whyWaiting(operation: OperationResource): Obstacle | undefined {
+  async function whyWaiting(operation: OperationResource): Promise<Obstacle | undefined> {
     const cluster = clusters.get(clusterOf(operation));
-    const obstacle = obstacleOf(operation, cluster, allowedHooks);
-    const next = nextOperation(operations.ofCluster(clusterOf(operation)), cluster, allowedHooks);
-    if (obstacle || next === undefined || next.metadata.uid === operation.metadata.uid) return obstacle;
-    const isUrgent = operation.spec.rotation?.compromised && !next.spec.rotation?.compromised;
-    const hint = isUrgent ? '; delete it to abort it, if it has not passed its point of no return' : '';
-    return { reason: 'ForeignOperation', message: `waiting for operation ${next.metadata.name} to finish${hint}` };
+    const obstacle = isPending(operation) ? obstacleOf(operation, cluster, allowedHooks) : undefined;
+    if (obstacle) return obstacle;
+    const all = operations.ofCluster(clusterOf(operation));
+    const store = openKubernetesStore(context.management, {
+      ...clusterOf(operation),
+      registered: () => clusters.list(),
+    });
+    const keyOwner = isLeakResponse(operation) ? await keyOwnerAmong(store, all) : undefined;
+    const next = nextOperation(all, cluster, allowedHooks, { keyOwner });
+    if (next === undefined || next.metadata.uid === operation.metadata.uid) return undefined;
+    const holdsCluster = isRunning(next) && (!isSetAside(next) || next.metadata.uid === keyOwner);
+    if (isLeakResponse(operation) && !isLeakResponse(next) && holdsCluster) return goAhead(store, operation, next);
+    // The operation reconciler reports why it is refused or set aside.
+    if (!isPending(operation) || (!holdsCluster && (isRefused(operation) || isRefused(next)))) return undefined;
+    return waitingFor(operation, next);
+  }
+
+  async function goAhead(
+    store: KubernetesStore,
+    response: OperationResource,
+    next: OperationResource,
+  ): Promise<Obstacle | undefined> {
+    const ahead = parseOperation(next);
+    // The repair may be what a blocked response needs.
+    if (isRepair(ahead.spec) && !isPending(response)) return undefined;
+    const { uid, generation } = response.metadata;
+    const isBlocked = ahead.status.phase === 'Paused';
+    const inputs = [uid, generation, ahead.metadata.uid, operationAbandonable(ahead).abandonable, isBlocked].join();
+    let check = checks.get(keyOf(response.metadata));
+    if (check?.inputs !== inputs || clock.monotonic() >= check.until) {
+      const obstacle = await preempt(context, store, response, ahead);
+      const lastsMs = obstacle.reason === 'ForeignOperation' ? Number.POSITIVE_INFINITY : RECHECK_MS;
+      check = { inputs, obstacle, until: clock.monotonic() + lastsMs };
+      checks.set(keyOf(response.metadata), check);
+    }
+    const { reason, message } = check.obstacle;
+    if (reason !== 'ForeignOperation' || !isBlocked) return check.obstacle;
+    return { reason, message: `${message} It is blocked (${ahead.status.reason}); its status has the remedies.` };
   }
 
   return {
@@ -33,7 +77,7 @@ export function pendingReconciler(context: ControllerContext): Reconciler {
     concurrency: 4,
     watch(enqueue) {
       const onChange = (changed: Resource): void => {
-        for (const { metadata } of operations.ofCluster(clusterOf(changed)).filter(isPending)) enqueue(metadata);
+        for (const { metadata } of operations.ofCluster(clusterOf(changed)).filter(isWaiting)) enqueue(metadata);
       };
       clusters.onChange(onChange);
       operations.onChange(onChange);
@@ -43,6 +87,7 @@ export function pendingReconciler(context: ControllerContext): Reconciler {
     },
     async reconcile(name) {
       const operation = operations.get(name);
+      if (operation === undefined || !isWaiting(operation)) checks.delete(keyOf(name));
       if (operation === undefined) return undefined;
       const objects = objectsOf<OperationResource>(context.client, TALOS_OPERATION, name.namespace);
       if (isBehind(operation)) {
@@ -51,18 +96,33 @@ export function pendingReconciler(context: ControllerContext): Reconciler {
           observedGeneration: operation.metadata.generation,
         });
       }
-      if (!isPending(operation)) return undefined;
+      if (!isWaiting(operation)) return undefined;
       if (operation.metadata.deletionTimestamp !== undefined) {
         await setFinalizer(objects, operation, ROTATION_FINALIZER, false);
       } else if (isRestored(operation)) {
         return restore(context, await setFinalizer(objects, operation, ROTATION_FINALIZER, false));
       } else {
-        const obstacle = whyWaiting(operation);
+        const obstacle = await whyWaiting(operation);
         if (obstacle) await reportObstacle(context, operation, obstacle);
+        if (isLeakResponse(operation)) return RECHECK_MS;
       }
       return undefined;
     },
   };
+}
+
+function waitingFor(operation: OperationResource, next: OperationResource): Obstacle {
+  const advice = isLeakResponse(operation) && isLeakResponse(next) ? `. ${SECOND_LEAK}` : '';
+  return { reason: 'ForeignOperation', message: `waiting for operation ${next.metadata.name} to finish${advice}` };
+}
+
+const SECOND_LEAK =
+  'If the secrets have leaked again since it started, its new ones have leaked too: delete it, and let this one rotate all secrets';
+
+/** It has not started, or it responds to a leak and may have to go ahead of an operation that started meanwhile. */
+function isWaiting(operation: OperationResource): boolean {
+  const isAside = isLeakResponse(operation) && isSetAside(operation) && !operation.metadata.deletionTimestamp;
+  return isPending(operation) || isAside;
 }
 
 /** `kubectl wait` ignores the conditions of a finished operation whose spec was changed afterwards. */

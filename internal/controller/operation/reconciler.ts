@@ -7,6 +7,7 @@ import {
   type TalosCluster,
 } from '../../../api/v1alpha1/resources/index.ts';
 import { isKubeError } from '../../../pkg/kube/index.ts';
+import { isRefused } from '../../rotation/queue.ts';
 import { StaleOperationError, StoreError } from '../../store/index.ts';
 import {
   clusterLease,
@@ -17,6 +18,7 @@ import {
   openKubernetesStore,
   parseOperation,
 } from '../../store/kubernetes/index.ts';
+import { saveSourceBundle } from '../../store/source-bundle.ts';
 import { isBundleProblem } from '../bundle-problem.ts';
 import { sharedSecretProblem } from '../cluster/shared-secret.ts';
 import type { ControllerContext, Reconciler } from '../context.ts';
@@ -25,11 +27,12 @@ import { clusterOf } from '../informer.ts';
 import type { HeldLease } from '../leases.ts';
 import { keyOf, pause } from '../queue.ts';
 import { strandedRecords } from './interrupted.ts';
+import { leaveKeyToPair } from './leak.ts';
 import { reportObstacle } from './obstacle.ts';
 import { interruption, isPending, isRunning, nextOperation, type Obstacle } from './order.ts';
 import { reusedName } from './reused-name.ts';
 import { runEngine } from './run.ts';
-import { resolveSource } from './source.ts';
+import { type Resolved, resolveTargets } from './source.ts';
 import { keyOwnerAmong } from './turns.ts';
 
 /** How often a standby replica reads the Lease. */
@@ -84,6 +87,7 @@ async function runNext(
   const store = openKubernetesStore(context.management, {
     ...name,
     lock: lease,
+    registered: () => context.clusters.list(),
     retry: { clock, signal, windowMs: 15_000 },
   });
   const listed = await listForCluster(operations, name.name);
@@ -101,7 +105,7 @@ async function runNext(
     const { obstacle: refusal, ...found } = isPending(next) ? await prepare(context, store, next, listed) : {};
     if (refusal) {
       await reportObstacle(context, next, refusal);
-      if (refusal.reason !== 'NameReused') await pause(clock, BLOCKED_MS, signal);
+      if (isRefused(next)) await pause(clock, BLOCKED_MS, signal);
       return uid;
     }
     const operation = parseOperation(await setFinalizer(operations, next, ROTATION_FINALIZER, true));
@@ -126,9 +130,15 @@ async function prepare(
   store: KubernetesStore,
   operation: OperationResource,
   all: readonly OperationResource[],
-): ReturnType<typeof resolveSource> {
-  const obstacle = await whyNotStart(context, store, operation, all);
-  return obstacle ? { obstacle } : resolveSource(store, parseOperation(operation));
+): Promise<Omit<Resolved, 'bundle'>> {
+  const parsed = parseOperation(operation);
+  const obstacle =
+    (await whyNotStart(context, store, operation, all)) ?? (await leaveKeyToPair(context, store, parsed));
+  if (obstacle) return { obstacle };
+  const { bundle, ...found } = await resolveTargets(store, parsed, context.clock);
+  // Nothing reads the source's Secret later.
+  if (bundle) await saveSourceBundle(store, bundle);
+  return found;
 }
 
 /** The checks that need the store. The TalosCluster's status may not show their result yet. */

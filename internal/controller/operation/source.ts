@@ -1,16 +1,40 @@
-import { sourceName, type TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { BundleError, secretsFingerprint } from '../../../pkg/bundle/index.ts';
+import { sourceName, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import { asStarted } from '../../../api/v1alpha1/resources/operation-conversion.ts';
+import { BundleError, type SecretsBundle, secretsFingerprint } from '../../../pkg/bundle/index.ts';
+import type { Clock } from '../../../pkg/clock/index.ts';
+import { policyForKey } from '../../operations/policy/leak.ts';
 import { targetsFromSource } from '../../operations/source/targets.ts';
+import { targetsBesideKey } from '../../rotation/keys/pair.ts';
+import { isLeakResponse } from '../../rotation/queue.ts';
 import { StoreError } from '../../store/index.ts';
 import type { KubernetesStore } from '../../store/kubernetes/index.ts';
-import { readSourceBundle, saveSourceBundle } from '../../store/source-bundle.ts';
+import { readSourceBundle } from '../../store/source-bundle.ts';
 import type { Obstacle } from './order.ts';
 
-/** What the status of an operation gets as it starts, or why it cannot start. */
-type Resolved = Pick<TalosOperation['status'], 'source'> & { readonly obstacle?: Obstacle };
+/** What the status of an operation gets as it starts and the source bundle to copy, or why it cannot start. */
+export type Resolved = Pick<TalosOperation['status'], 'source' | 'keyLeftTo'> & {
+  readonly bundle?: SecretsBundle;
+  readonly obstacle?: Obstacle;
+};
 
-/** Copies the source bundle of a pending operation into the store, and finds its targets. Nothing reads the Secret later. */
-export async function resolveSource(store: KubernetesStore, { spec: { rotation } }: TalosOperation): Promise<Resolved> {
+/** Finds the secrets that a pending operation replaces, as a plan would. Changes nothing. */
+export async function resolveTargets(
+  store: KubernetesStore,
+  operation: TalosOperation,
+  clock: Clock,
+): Promise<Resolved> {
+  const targets = targetsOfOperation(operation);
+  const policy =
+    isLeakResponse(operation) && targetsBesideKey(targets) ? await policyForKey(store, targets) : undefined;
+  const pair = policy ? { keyLeftTo: policy.name } : {};
+  return { ...pair, ...(await resolveSource(store, asStarted(operation, pair), clock)) };
+}
+
+async function resolveSource(
+  store: KubernetesStore,
+  { spec: { rotation } }: TalosOperation,
+  clock: Clock,
+): Promise<Resolved> {
   const to = rotation?.to;
   if (rotation === undefined || to === undefined) return {};
   const refused = (message: string): Resolved => ({ obstacle: { reason: 'SourceRefused', message } });
@@ -23,10 +47,9 @@ export async function resolveSource(store: KubernetesStore, { spec: { rotation }
       return refused(
         `${sourceName(to)} has changed since the plan, and no longer matches spec.rotation.to.fingerprint`,
       );
-    const targets = targetsFromSource(await store.readState(), bundle, rotation);
+    const targets = await targetsFromSource(store, bundle, rotation, clock.now());
     if (targets.length === 0) return refused(`the cluster's bundle already has these secrets of ${sourceName(to)}`);
-    await saveSourceBundle(store, bundle);
-    return { source: { fingerprint, targets } };
+    return { source: { fingerprint, targets }, bundle };
   } catch (error) {
     const isInput = error instanceof StoreError && (error.kind === 'missing' || error.kind === 'malformed');
     if (isInput || error instanceof BundleError) return refused(error.message);

@@ -1,10 +1,11 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { OperationResource } from '../../../api/v1alpha1/resources/index.ts';
+import { isRefused, isSetAside } from '../../rotation/queue.ts';
 import { readRecordOwner } from '../../store/key-record.ts';
 import type { KubernetesStore } from '../../store/kubernetes/index.ts';
 import { isBundleProblem } from '../bundle-problem.ts';
 import type { ControllerContext } from '../context.ts';
-import { isSetAside, nextOperation } from './order.ts';
+import { nextOperation } from './order.ts';
 
 /** How long one blocked preflight is retried before the next blocked one gets its turn. */
 const TURN_MS = 120_000;
@@ -34,6 +35,6 @@ export async function shouldYield(
   const { uid } = operation.metadata;
   const others = operations.ofCluster(store).filter(({ metadata }) => metadata.uid !== uid);
   const next = nextOperation(others, clusters.get(store), allowedHooks);
-  if (next === undefined || (isSetAside(next) && elapsedMs < TURN_MS)) return false;
+  if (next === undefined || ((isSetAside(next) || isRefused(next)) && elapsedMs < TURN_MS)) return false;
   return operation.metadata.deletionTimestamp === undefined && (await readRecordOwner(store)) !== uid;
 }

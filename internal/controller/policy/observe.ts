@@ -12,6 +12,7 @@ import { type ClusterContext, createClusterView } from '../../operations/cluster
 import { OperationError } from '../../operations/error.ts';
 import { readPairObjects } from '../../operations/policy/pair-objects.ts';
 import type { ObservedCluster, PolicyObservation } from '../../policy/index.ts';
+import { isLeakResponse, isRefused, isSetAside } from '../../rotation/queue.ts';
 import { readCompletion } from '../../store/cluster-history.ts';
 import { objectsOf, openKubernetesStore } from '../../store/kubernetes/index.ts';
 import { parseUnlessRejected } from '../../store/kubernetes/operations.ts';
@@ -115,10 +116,12 @@ async function operationsOf(
   const current = status?.clusters.find((each) => each.name === name)?.current?.operation;
   const fresh =
     current && (await objectsOf<OperationResource>(context.client, TALOS_OPERATION, namespace).get(current));
-  // An operation that the controller has rejected never runs, so the policy does not wait for it.
+  // The policy does not wait for an operation that cannot start, unless it responds to a leak and may start soon.
   const cached = context.operations
     .ofCluster({ namespace, name })
-    .filter((each) => each.metadata.name !== current && each.status?.reason !== 'InvalidSpec');
+    .filter(
+      (each) => each.metadata.name !== current && !isRefused(each) && (isLeakResponse(each) || !isSetAside(each)),
+    );
   return [...cached, ...(fresh ? [fresh] : [])].flatMap((resource) => {
     const parsed = context.parsed.get(resource) ?? parseUnlessRejected(resource);
     context.parsed.set(resource, parsed);

@@ -7,7 +7,7 @@ import { rememberConfirmed } from '../access/confirmed-nodes.ts';
 import { joinTrack, revokeBootstrapToken, writeJoinRecord } from '../join/track.ts';
 import { actOnKeys } from '../keys/act.ts';
 import { keyActorOf } from '../keys/actor.ts';
-import { rememberLeaks, revokeReplacedJoinSecrets } from '../leaks/remember.ts';
+import { declareBeforeAbort, rememberLeaks, revokeReplacedJoinSecrets } from '../leaks/remember.ts';
 import { settleLostRotation } from '../lost-rotation.ts';
 import { revokeStaleTokens } from '../repair/track.ts';
 import { releaseSource } from '../source/bundle.ts';
@@ -157,6 +157,7 @@ async function abandon(
       throw new Error(`${name} may still be cordoned and cannot be uncordoned: ${machinesIncomplete}`);
   }
   await rememberConfirmed(actor);
+  await declareBeforeAbort(actor);
   await releaseSource(actor);
   if (keepsRecord === true) return;
   for (const track of engineTracks(operation)) await track.removeRecord(actor, 'abandon');

@@ -7,6 +7,7 @@ import { hasDroppedOldCas } from '../../rotation/excluded.ts';
 import { isDispensable, type StrayNode, withValidExclusions } from '../../rotation/membership/standing.ts';
 import { blockingStrays, describeStrays } from '../../rotation/membership/strays.ts';
 import type { MachineObservation, Needs, Observation } from '../../rotation/observation.ts';
+import { isSetAside } from '../../rotation/queue.ts';
 import { withExpiry } from '../expired-cas.ts';
 import { authoritiesOf, type Identities } from '../identities.ts';
 import { type ListedMachine, listMachines } from '../machines.ts';
@@ -178,8 +179,8 @@ function isSettled({ status }: TalosOperation, needs: { readonly authentication:
 }
 
 function isOther(each: TalosOperation, operation: TalosOperation): boolean {
-  // A rotation of keys that fails its preflight has changed no node, and repeats the preflight before it does.
-  if (tracksOf(each.spec).join() === 'keys' && each.status.stage === 'Pending') return false;
+  // An operation that fails its preflight has changed no node, and repeats the preflight before it does.
+  if (isSetAside(each) || (tracksOf(each.spec).join() === 'keys' && each.status.stage === 'Pending')) return false;
   return (
     each.metadata.uid !== operation.metadata.uid && each.status.phase !== 'Completed' && each.status.phase !== 'Pending'
   );

@@ -9,16 +9,18 @@ import {
   secretFingerprints,
   successorProblems,
 } from '../../../pkg/bundle/index.ts';
-import { continuesLeak, leakedAmong, leakedTargets } from '../../rotation/leaks.ts';
+import { type HeldSecret, leakedAmong } from '../../rotation/leaks.ts';
 import type { SourceProblem, SourceReading } from '../../rotation/source/model.ts';
 import { readJoinRecord } from '../../store/join-record.ts';
 import { readKeyRecord } from '../../store/key-record.ts';
+import { leakedSecrets } from '../leaks/declare.ts';
 import { knownLeaks } from '../leaks/exposure.ts';
 import { secretsInBundle } from '../leaks/held.ts';
 import type { Memory, Observed, ObserveInput } from '../observe/observe.ts';
 import type { ClusterState, EngineStore } from '../ports.ts';
 import { readingOf } from '../unknown.ts';
 import { sourceOf } from './bundle.ts';
+import { takenByOthers } from './others.ts';
 import { readUsedSecrets } from './used.ts';
 
 /** Opening the archive is slow, and the history does not change while an operation holds the lock. */
@@ -33,8 +35,12 @@ export async function observeSource(input: ObserveInput, observed: Observed): Pr
     const used = histories.get(memory) ?? (await readUsedSecrets(ports.store));
     histories.set(memory, used);
     const listed = await knownLeaks(ports.store, input.session, observed.observation.machines);
+    const isResponse = operation.spec.rotation?.compromised === true;
+    const declared = isResponse ? await leakedSecrets(ports, operation, listed) : [];
+    // The operation that a response waits for removes its records as it ends.
+    const keepsRecords = !isResponse || observed.observation.store.otherOperations.length === 0;
     return compare(
-      { store: ports.store, state: observed.state, operation, next, used, listed },
+      { store: ports.store, state: observed.state, operation, next, used, listed, declared, keepsRecords },
       observed.observation.now,
     );
   });
@@ -48,6 +54,9 @@ interface Comparison {
   readonly next: SecretsBundle;
   readonly used: ReadonlySet<string>;
   readonly listed: readonly LeakedSecret[];
+  /** What the operation is about to list. */
+  readonly declared: readonly HeldSecret[];
+  readonly keepsRecords: boolean;
 }
 
 async function compare(comparison: Comparison, now: number): Promise<SourceReading> {
@@ -59,8 +68,9 @@ async function compare(comparison: Comparison, now: number): Promise<SourceReadi
   return {
     differing,
     problems: [
-      ...leaked(comparison, current),
-      ...(await inOtherRecords(comparison)),
+      ...leaked(comparison),
+      ...(comparison.keepsRecords ? await inOtherRecords(comparison) : []),
+      ...(await takenByOthers(comparison.store, next)).map(({ target, problem }) => problemAt(target, problem)),
       ...unchanged(comparison, differing),
       ...secondSource(comparison),
       ...usedBefore(comparison, differing),
@@ -80,18 +90,14 @@ async function compare(comparison: Comparison, now: number): Promise<SourceReadi
 }
 
 /** A listed secret must not come back. After a leak, the bundle must not even keep one. */
-function leaked({ listed, operation, next }: Comparison, current: SecretsBundle): SourceProblem[] {
-  const [held, targets] = [secretsInBundle(current), targetsOfOperation(operation)];
+function leaked({ listed, declared, operation, next }: Comparison): SourceProblem[] {
   const refusesBundle = operation.spec.rotation?.compromised === true;
-  const isNewLeak = refusesBundle && !continuesLeak(listed, held, { name: operation.metadata.name, targets });
-  const lost = isNewLeak ? leakedTargets(targets) : [];
-  const leakedNow = held.filter(({ target }) => lost.includes(target));
   return secretsInBundle(next).flatMap((secret) => {
     const [entry] = leakedAmong(listed, [secret]);
-    if (entry === undefined && !leakedNow.some(({ fingerprint }) => fingerprint === secret.fingerprint)) return [];
+    if (entry === undefined && !declared.some(({ fingerprint }) => fingerprint === secret.fingerprint)) return [];
     const problem = entry
       ? `has leaked, as the operation ${entry.operation} recorded`
-      : 'is the same as in the leaked bundle. Generate a new one';
+      : 'is the same as in the leaked bundle, or was stored with it. Generate a new one';
     return { ...problemAt(secret.target, problem), refusesBundle };
   });
 }

@@ -5,8 +5,10 @@ import { messageOf } from '../../engine/unknown.ts';
 import { createProcesses, type EmbeddedStore } from '../../store/index.ts';
 import { createClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
+import { makeWay, openResponse, runInTurn } from '../escalate.ts';
 import type { CredentialFiles } from '../handoff/credential-files.ts';
 import { finishCredentials, settleLeftovers } from '../handoff/finish.ts';
+import { findOperation, operationUnderWay } from '../operations.ts';
 import { type DriveOptions, driveOperation } from '../run.ts';
 import type { FleetCluster } from './fleet.ts';
 
@@ -64,11 +66,23 @@ export function createDirectoryRunner(options: DirectoryOptions): DirectoryRunne
     });
   }
 
+  /** Only a response to a leak can be created while an operation runs. It runs when that one has ended. */
+  async function queue(create: () => Promise<TalosOperation>, ahead?: TalosOperation): Promise<TalosOperation> {
+    if (ahead === undefined)
+      throw new OperationError('refused', 'an operation is already in progress', 'Wait for it, or abort it.');
+    const response = await create();
+    using view = createClusterView(options.ports);
+    await makeWay({ store, view, clock }, response, ahead);
+    if (running === undefined) await launch(async () => response.metadata.name, String);
+    return response;
+  }
+
   return {
     async start(create) {
-      if (running !== undefined)
-        throw new OperationError('refused', 'an operation is already in progress', 'Wait for it, or abort it.');
-      const prepare = (): Promise<TalosOperation> => settleLeftovers({ store, files }, clock.now()).then(create);
+      const ahead = await operationUnderWay(store);
+      if (running !== undefined) return queue(create, ahead);
+      const prepare = (): Promise<TalosOperation> =>
+        ahead ? create() : settleLeftovers({ store, files }, clock.now()).then(create);
       return launch(prepare, ({ metadata }) => metadata.name);
     },
     async resume(name) {
@@ -87,11 +101,16 @@ export function createDirectoryRunner(options: DirectoryOptions): DirectoryRunne
 
 async function runToEnd(options: DirectoryOptions, name: string): Promise<void> {
   const { ports, files, signal, log } = options;
-  const { end } = await driveOperation(options, name);
-  if (end === 'detached') return;
-  await settleLeftovers({ store: ports.store, files }, ports.clock.now());
-  if (end !== 'done' || (await ports.store.readState()).record !== undefined) return;
   using view = createClusterView(ports);
+  const run = (each: string): ReturnType<typeof driveOperation> => driveOperation(options, each);
+  const settle = async (): Promise<void> =>
+    void (await settleLeftovers({ store: ports.store, files }, ports.clock.now()));
+  const { end } = await runInTurn({ ...ports, view }, await findOperation(ports.store, name), run, settle);
+  if (end === 'detached') return;
+  await settle();
+  const response = await openResponse(ports.store);
+  if (response?.status.phase === 'Pending') return runToEnd(options, response.metadata.name);
+  if (end !== 'done' || (await ports.store.readState()).record !== undefined) return;
   const onWaiting = (error: Error): void =>
     log.warn('waiting to update the credential files', { error: error.message });
   await finishCredentials({ ...ports, files, view, signal, onWaiting, makeKubeconfig: false });

@@ -49,7 +49,9 @@ interface Draft extends Pick<ConfigResult, 'track' | 'step'> {
 export async function dryRun(cluster: ClusterContext, plan: RotationPlan): Promise<DryRun> {
   const { observation, spec, value, workloads } = plan;
   const hasStarted = Boolean(
-    (value.ca && observation.store.material) ?? (value.keys && keyContextOf(observation).record),
+    observation.isBehind ??
+      (value.ca && observation.store.material) ??
+      (value.keys && keyContextOf(observation).record),
   );
   if (plan.blocked !== undefined || hasStarted) return { configs: [], kubernetes: [], hasStarted };
   const drafts = [...(await caDrafts(cluster, plan)), ...(await keyDrafts(cluster, plan)), ...joinDrafts(plan)];

@@ -2,10 +2,12 @@ import {
   adviceText,
   type OperationSpec,
   type Remedies,
+  type TalosOperation,
   type Target,
   targetsOfOperation,
 } from '../../../api/v1alpha1/index.ts';
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { withoutRecords } from '../../rotation/behind.ts';
 import { targetsOf } from '../../rotation/ca/needs.ts';
 import type { Blocker } from '../../rotation/decision.ts';
 import { passesByItself } from '../../rotation/hold.ts';
@@ -21,8 +23,11 @@ import type { StaleWorkload } from '../../rotation/workloads/model.ts';
 import { readBackups } from '../../store/backup-catalog.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
+import { endingOf, openResponse, secondLeakAdvice } from '../escalate.ts';
+import { retryHandoff } from '../handoff/retry.ts';
 import { storageFindings } from '../keys/plan-storage.ts';
-import { draftOperation } from '../operations.ts';
+import { draftOperation, operationUnderWay } from '../operations.ts';
+import { withoutSharedKey } from '../policy/leak.ts';
 import { type RotationRequest, settingsOf, specOf } from '../request.ts';
 import { workloadNotes } from '../workloads/plan.ts';
 import { backupNote } from './backup-note.ts';
@@ -56,6 +61,8 @@ export interface RotationPlan {
       }
     | undefined;
   readonly observation: Observation;
+  /** After a leak, the operation that ends before this one starts. */
+  readonly ahead?: TalosOperation | undefined;
   /** The bundle to rotate to. It holds secrets. */
   readonly source?: SecretsBundle | undefined;
   /** The pods that have loaded the current Kubernetes CA. */
@@ -65,10 +72,37 @@ export interface RotationPlan {
 }
 
 /** Plans a rotation from one observation, and rehearses its start. Changes nothing. */
-export async function planRotation(cluster: ClusterContext, request: RotationRequest): Promise<RotationPlan> {
+export async function planRotation(
+  cluster: ClusterContext & { readonly signal?: AbortSignal; readonly say?: (line: string) => void },
+  asked: RotationRequest,
+): Promise<RotationPlan> {
+  const { store, view, say } = cluster;
+  const request = await withoutSharedKey(store, asked);
+  const ahead = request.rotation?.compromised ? await operationUnderWay(store) : undefined;
+  if (ahead === undefined) return planFrom(cluster, request, await observeForPlan(cluster, request), true);
+
+  const { name } = ahead.metadata;
+  const onWaiting = (error: Error): void =>
+    say?.(`waiting for an API server, which ${name} may have restarted: ${error.message}`);
+  await retryHandoff(() => view.controlPlanes(), { ...cluster, onWaiting });
+  const observation = withoutRecords(await observeForPlan(cluster, request), ahead.status.stage !== 'Pending');
+  const plan = await planFrom(cluster, request, observation, false);
+  const response = await openResponse(store);
+  if (response !== undefined) return { ...plan, blocked: alreadyResponding(response) };
+  const { text } = await endingOf(view, ahead);
+  const warning = `${name} is in progress, and any new secret of it counts as leaked. ${text} The health of the nodes is checked after that.`;
+  return { ...plan, ahead, value: { ...plan.value, notes: [...notes('risk', warning), ...plan.value.notes] } };
+}
+
+/** Unless the operation `isAlone`, the checks that read the store's records or etcd wait for its start. */
+async function planFrom(
+  cluster: ClusterContext,
+  request: RotationRequest,
+  observation: Observation,
+  isAlone: boolean,
+): Promise<RotationPlan> {
   const { store, view, clock } = cluster;
   const settings = settingsOf(request);
-  const observation = await observeForPlan(cluster, request);
   const { machines, operation } = observation;
   const { spec } = operation;
   const measured = measuredDurations((await store.readAudit()).entries);
@@ -77,7 +111,9 @@ export async function planRotation(cluster: ClusterContext, request: RotationReq
 
   const keys = plan.keys && { plan: plan.keys, context: keyContextOf(observation, settings) };
   const storage =
-    keys && (!early || keys.plan.refusal) ? await storageFindings(cluster, keys.context, keys.plan) : undefined;
+    keys && isAlone && (!early || keys.plan.refusal)
+      ? await storageFindings(cluster, keys.context, keys.plan)
+      : undefined;
   const [dependents, routes] = await Promise.all([
     dependentsOf(view, observation, plan.targets),
     reachabilityNotes(view, observation),
@@ -117,7 +153,8 @@ export async function planRotation(cluster: ClusterContext, request: RotationReq
   const nodes = plan.nodes.map(({ name, address }) => ({ name, address }));
   const planned = plan.compromised ? { ...spec, rotation: { ...spec.rotation, nodes } } : spec;
   const start = { operation: { ...operation, spec: planned }, source: request.source, settings };
-  const blocker = problem ?? early ?? plan.ca?.blocker ?? (await blockerOfStart(cluster, start));
+  const blocker =
+    problem ?? early ?? (isAlone ? (plan.ca?.blocker ?? (await blockerOfStart(cluster, start))) : undefined);
   return {
     spec: planned,
     value: {
@@ -133,6 +170,12 @@ export async function planRotation(cluster: ClusterContext, request: RotationReq
     podsToRestart: dependents.pods ?? [],
     workloads,
   };
+}
+
+function alreadyResponding(response: TalosOperation): RotationPlan['blocked'] {
+  const advice = secondLeakAdvice(response);
+  const message = `operation ${response.metadata.name} is already responding to a leak`;
+  return { message, advice, remedies: [{ action: 'fix', description: advice }] };
 }
 
 /** One late answer is no reason to refuse, so a blocker that may pass by itself is checked twice. */

@@ -1,16 +1,16 @@
 import { secretsFingerprint } from '../../../pkg/bundle/index.ts';
-import type { ClusterStore } from '../../store/index.ts';
+import type { ClusterContext } from '../cluster-view.ts';
 import type { RotationRequest } from '../request.ts';
 import { type Source, targetsFromSource } from './targets.ts';
 
 /** The request to rotate to a source, or nothing if the cluster's bundle already has the secrets that were asked for. */
 export async function withSource(
-  store: ClusterStore,
+  { store, clock }: Pick<ClusterContext, 'store' | 'clock'>,
   request: RotationRequest,
   { bundle, ...origin }: Source,
 ): Promise<RotationRequest | undefined> {
   const asked = { ...request.rotation, targets: [...(request.targets ?? [])] };
-  const targets = targetsFromSource(await store.readState(), bundle, asked);
+  const targets = await targetsFromSource(store, bundle, asked, clock.now());
   if (targets.length === 0) return undefined;
   const to = { ...origin, fingerprint: secretsFingerprint(bundle) };
   return { ...request, targets, source: bundle, rotation: { ...request.rotation, to } };

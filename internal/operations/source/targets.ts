@@ -1,21 +1,29 @@
 import { type RotationSource, type RotationSpec, rotationTargetsOf, type Target } from '../../../api/v1alpha1/index.ts';
 import { differingTargets, type SecretsBundle } from '../../../pkg/bundle/index.ts';
-import type { ClusterState } from '../../store/index.ts';
+import { secretsInBundle } from '../../engine/leaks/held.ts';
+import { targetsAfterLeak } from '../../rotation/leaks.ts';
+import type { ClusterStore } from '../../store/index.ts';
+import { readLeaks } from '../../store/leaked-secrets.ts';
 
 /** A bundle to rotate to, and where it was read. */
 export interface Source extends Omit<RotationSource, 'fingerprint'> {
   readonly bundle: SecretsBundle;
 }
 
-/**
- * The secrets that a rotation to `source` replaces: those that were asked for, or all, if they differ. After a leak none
- * is skipped, so that a secret which the source keeps is refused.
- */
-export function targetsFromSource(
-  { bundle, previous = bundle }: ClusterState,
+/** The secrets that a rotation to `source` replaces: those that were asked for, or all, if they differ. */
+export async function targetsFromSource(
+  store: ClusterStore,
   source: SecretsBundle,
   asked: RotationSpec,
-): Target[] {
+  now: number,
+): Promise<Target[]> {
+  const { bundle, previous = bundle } = await store.readState();
   const differing = differingTargets(previous, source);
-  return rotationTargetsOf(asked).filter((target) => asked.compromised === true || differing.includes(target));
+  const targets = rotationTargetsOf(asked);
+  if (!asked.compromised) return targets.filter((target) => differing.includes(target));
+  return targetsAfterLeak(
+    { leaked: await readLeaks(store), bundle: secretsInBundle(previous), now },
+    targets,
+    differing,
+  );
 }

@@ -88,7 +88,7 @@ function oneEtcd({ nodes }: KeyContext, layout: EncryptionLayout): Blocker | und
 }
 
 /** A swap needs nothing of Kubernetes 1.34, which Talos 1.9 and 1.10 cannot run. */
-function kubernetesSupported(context: KeyContext): Blocker | undefined {
+export function kubernetesSupported(context: KeyContext): Blocker | undefined {
   if (swapsSigner(context)) return undefined;
   const members = context.nodes.map(memberOf).filter(({ kubernetes }) => kubernetes !== '');
   if (members.every(({ kubernetes }) => !isOlder(kubernetes, 34) && kubernetes === members[0]?.kubernetes))

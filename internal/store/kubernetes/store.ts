@@ -19,7 +19,7 @@ import type { ClusterStore, CredentialName } from '../store.ts';
 import { noteAdminExpiry } from './admin-expiry.ts';
 import { auditStore } from './audit.ts';
 import { type BundleTransaction, bundleSecret } from './bundle-secret.ts';
-import { clusterLease, getCluster } from './clusters.ts';
+import { clusterLease, getCluster, listClusters } from './clusters.ts';
 import type { Management } from './connection.ts';
 import { documentStore } from './documents.ts';
 import { fileSecrets } from './file-secrets.ts';
@@ -38,6 +38,8 @@ export interface KubernetesStoreOptions extends ObjectName {
   readonly retry?: RetryPolicy | undefined;
   /** The name of the bundle Secret, to read the keys of a cluster that has no TalosCluster. */
   readonly bundleSecret?: string | undefined;
+  /** The registered clusters, if the caller watches them. */
+  readonly registered?: (() => readonly TalosCluster[]) | undefined;
 }
 
 /** A cluster's state in custom resources and its bundle Secret. Failed API calls throw KubeErrors. */
@@ -50,6 +52,8 @@ export interface KubernetesStore extends ClusterStore, KeyCustody, ObjectName {
   access(): Promise<ClusterAccess>;
   /** Whether these resources are in the cluster that they describe. Known after `readState`. */
   isInside(): boolean;
+  /** The other registered clusters that can be listed. Only those in the same namespace have a name. */
+  otherClusters(): Promise<readonly { readonly name?: string; readonly store: KubernetesStore }[]>;
   /** The controller replica that the cluster's Lease names. */
   leaseHolder(): Promise<string | undefined>;
   /** See {@link releaseTerminating}. */
@@ -113,6 +117,20 @@ export function openKubernetesStore(
       return { nodeAddresses: Object.fromEntries(overrides), kubernetesEndpoint: cluster.spec.kubernetesEndpoint };
     },
     policies: async () => governingPolicies(client, await readCluster()),
+    async otherClusters() {
+      const all =
+        options.registered?.() ??
+        (await listClusters(client)
+          .catch(() => listClusters(client, namespace))
+          .catch(() => []));
+      return all
+        .map(({ metadata }) => ({ namespace: metadata.namespace, name: metadata.name }))
+        .filter((each) => each.namespace !== namespace || each.name !== name)
+        .map((each) => ({
+          ...(each.namespace === namespace && { name: each.name }),
+          store: openKubernetesStore({ client: management.client }, each),
+        }));
+    },
     leaseHolder: async () => (await readLease(client, clusterLease(options)))?.holder || undefined,
 
     readArchive: () => openArchive(ageFilesOnly(archive), { ...documents, readBundle: () => secret(readBundleFile) }),

@@ -1,0 +1,97 @@
+import { type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import type { LeakedSecret } from '../../../api/v1alpha1/leaked-secrets.ts';
+import { continuedLeak, type HeldSecret, isListed, leakedTargets } from '../../rotation/leaks.ts';
+import type { MachineObservation } from '../../rotation/observation.ts';
+import { isLeakResponse } from '../../rotation/queue.ts';
+import { readJoinRecord } from '../../store/join-record.ts';
+import { readKeyRecord } from '../../store/key-record.ts';
+import { addLeaks, readLeaks } from '../../store/leaked-secrets.ts';
+import { readCurrentLayout } from '../../store/retired-keys.ts';
+import type { EngineStore, Ports } from '../ports.ts';
+import type { Session } from '../session.ts';
+import { sourceOf } from '../source/bundle.ts';
+import { readingOf } from '../unknown.ts';
+import { secretsInBundle, secretsInLayout, secretsInReplacements, secretsOnNode } from './held.ts';
+
+type Lister = Pick<Ports, 'store' | 'clock'>;
+
+/** The nodes to ask for encryption keys that the store lacks. */
+export interface Nodes {
+  readonly session: Pick<Session, 'talos'>;
+  readonly machines: readonly MachineObservation[];
+}
+
+/**
+ * The secrets that a `compromised` operation declares as leaked: what the store holds, unless the operation continues
+ * the response to a leak in `leaked`. The new secrets of other operations always count.
+ */
+export async function leakedSecrets(
+  { store, clock }: Lister,
+  response: TalosOperation,
+  leaked: readonly LeakedSecret[],
+  nodes?: Nodes,
+): Promise<HeldSecret[]> {
+  const { bundle, previous = bundle, lost } = await store.readState();
+  const targets = targetsOfOperation(response);
+  // An import in the middle of a response holds some of its new secrets. Those of a source are kept.
+  const isRecovery = lost?.compromised === true && leaked.length > 0;
+  if (isRecovery && response.spec.rotation?.to) return [];
+  const state = { leaked, bundle: secretsInBundle(previous), now: clock.now() };
+  const scope = isRecovery ? targets : (continuedLeak(state, targets) ?? leakedTargets(targets));
+  const hasKeys = scope.includes('etcd-encryption') || isListed(state, 'etcd-encryption');
+  const others = (await store.listOperations()).filter(
+    (each) => !isLeakResponse(each) && each.status.phase !== 'Pending' && each.status.phase !== 'Completed',
+  );
+  const theirs = (await Promise.all(others.map((each) => newSecretsOf(store, each)))).flat();
+  const isNew = ({ fingerprint }: HeldSecret): boolean =>
+    !state.bundle.some((each) => each.fingerprint === fingerprint);
+  return [
+    ...state.bundle.filter(({ target }) => scope.includes(target)),
+    ...(hasKeys ? await keysInUse(store, nodes) : []),
+    ...theirs.filter((each) => isNew(each) && leakedTargets(targets).includes(each.target)),
+  ];
+}
+
+/** Adds {@link leakedSecrets} to the store's list, and returns the new entries. Idempotent. */
+export async function declareLeak(lister: Lister, response: TalosOperation, nodes?: Nodes): Promise<LeakedSecret[]> {
+  const leaked = await readLeaks(lister.store);
+  const held = await leakedSecrets(lister, response, leaked, nodes);
+  await addLeaks(lister.store, entriesFor(held, lister, response.metadata.name));
+  return (await readLeaks(lister.store)).slice(leaked.length);
+}
+
+/** List entries for secrets that have just been declared as leaked. */
+export function entriesFor(held: readonly HeldSecret[], { store, clock }: Lister, operation: string): LeakedSecret[] {
+  const listedAt = new Date(clock.now()).toISOString();
+  const isInside = store.isInside?.() === true;
+  return held.map(({ target, fingerprint }) => ({
+    ...{ target, fingerprint, operation, listedAt },
+    ...(isInside && target === 'etcd-encryption' && { withRoot: true }),
+  }));
+}
+
+/** The new secrets in the rotation records. */
+export async function secretsInRecords(store: EngineStore): Promise<HeldSecret[]> {
+  const { bundle, record } = await store.readState();
+  const [keys, join] = [await readKeyRecord(store, bundle), await readJoinRecord(store, bundle)];
+  return secretsInReplacements({ ...record?.targets, ...keys?.keys, join: join?.new ?? {} });
+}
+
+/** An abort in Pending may keep a record, and the next operation could not start with listed secrets. */
+async function newSecretsOf(store: EngineStore, operation: TalosOperation): Promise<HeldSecret[]> {
+  const source = operation.spec.rotation?.to && (await readingOf(() => sourceOf(store, operation)));
+  return [
+    ...(operation.status.stage === 'Pending' ? [] : await secretsInRecords(store)),
+    ...(source?.known ? secretsInBundle(source.value) : []),
+  ];
+}
+
+/** The bundle holds only the newest encryption key. The patch, a key record and the control planes may have more. */
+async function keysInUse(store: EngineStore, nodes: Nodes | undefined): Promise<HeldSecret[]> {
+  const { bundle } = await store.readState();
+  const planes = nodes?.machines.filter(({ role, talos }) => role === 'controlplane' && talos.known) ?? [];
+  const held = nodes ? await Promise.all(planes.map((machine) => secretsOnNode(nodes.session, machine))) : [];
+  const before = (await readKeyRecord(store, bundle))?.encryption?.route[0] ?? [];
+  const stored = secretsInLayout([...(await readCurrentLayout(store, bundle)), ...before]);
+  return [...stored, ...held.flat().filter(({ target }) => target === 'etcd-encryption')];
+}
