@@ -1,11 +1,17 @@
+import { talosHas } from '../../pkg/machineconfig/index.ts';
 import type { SimMachine } from './machine.ts';
 
+const COLOURS = { INFO: 34, ERROR: 31 } as const;
+
 /** The lines of a node's controller log that Ichor reads: a client that keeps failing has just failed. */
-export function controllerLogOf({ hardware }: SimMachine, now: number): string[] {
-  const error = (message: string, controller: string): string =>
-    `${new Date(now).toISOString()} ERROR ${message} {"component": "controller-runtime", "controller": "${controller}"}`;
+export function controllerLogOf({ hardware, version }: SimMachine, now: number): string[] {
+  const line = (level: keyof typeof COLOURS, message: string, controller: string): string => {
+    const shown = talosHas(version, 'colouredLogLevels') ? `\u001b[${COLOURS[level]}m${level}\u001b[0m` : level;
+    return `${new Date(now).toISOString()} ${shown} ${message} {"component": "controller-runtime", "controller": "${controller}"}`;
+  };
   return [
-    ...(hardware.cannotDiscover ? [error('hello failed', 'cluster.DiscoveryServiceController')] : []),
-    ...(hardware.ntsFails ? [error('time query error', 'time.SyncController')] : []),
+    line('INFO', 'setting hostname', 'network.HostnameSpecController'),
+    ...(hardware.cannotDiscover ? [line('ERROR', 'hello failed', 'cluster.DiscoveryServiceController')] : []),
+    ...(hardware.ntsFails ? [line('ERROR', 'time query error', 'time.SyncController')] : []),
   ];
 }

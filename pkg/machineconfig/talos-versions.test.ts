@@ -17,6 +17,10 @@ it('has a row for every call and every resource type of the client', () => {
 it.each([
   ['v1.9.6', 'persistentConfig', false],
   ['1.10.0', 'persistentConfig', true],
+  ['1.9.6', 'anyKeyType', false],
+  ['v1.10.2', 'anyKeyType', false],
+  ['v1.10.3', 'anyKeyType', true],
+  ['1.11.0', 'anyKeyType', true],
   ['1.13.9', 'rebootMode', true],
   ['1.14.0-rc.1', 'rebootMode', false],
   ['v1.15.0-beta.1', 'etcdDocuments', true],

@@ -4,6 +4,8 @@ export const TALOS_MINORS = { oldest: 9, tested: 14, known: 15 } as const;
 /** The first and the last minor version of Talos 1 that has something. */
 interface Span {
   readonly since?: number;
+  /** The first patch release of `since` that has it. */
+  readonly patch?: number;
   readonly until?: number;
 }
 
@@ -90,11 +92,13 @@ export const TALOS_FEATURES = {
 
   // Behaviour
   /** Talos reads PKCS #8 keys, and a worker can use a Talos CA that is not Ed25519. */
-  anyKeyType: { since: 11 },
+  anyKeyType: { since: 10, patch: 3 },
   /** In metal mode, the API does not show the STATE partition. */
   hiddenState: { since: 12 },
   /** A dry run cancels the rollback of a trial. */
-  dryRunEndsTrial: { since: 12, until: 13 },
+  dryRunEndsTrial: { until: 13 },
+  /** The controllers' log has ANSI colours around each level. */
+  colouredLogLevels: { until: 13 },
   /** Talos does not recreate a bootstrap Secret that it has created once. */
   manifestInventory: { since: 13 },
   /** trustd refuses a token with the status Unauthenticated. Before, that is only the message of a status Unknown. */
@@ -116,8 +120,9 @@ export function talosMinor(version: string): number {
 
 /** Whether a Talos version has a feature. A version that is newer than the table is assumed to match its last one. */
 export function talosHas(version: string, feature: TalosFeature): boolean {
-  const { since = 0, until = Number.POSITIVE_INFINITY }: Span = TALOS_FEATURES[feature];
+  const { since = 0, patch = 0, until = Number.POSITIVE_INFINITY }: Span = TALOS_FEATURES[feature];
   const minor = talosMinor(version);
+  if (minor === since && Number(/^v?1\.\d+\.(\d+)/.exec(version)?.[1] ?? 0) < patch) return false;
   return since <= minor && minor <= until;
 }
 

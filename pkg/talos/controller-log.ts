@@ -1,3 +1,4 @@
+import { stripVTControlCharacters } from 'node:util';
 import { TalosError } from './errors.ts';
 import { collect } from './invoke.ts';
 import type { TalosMachine } from './machine.ts';
@@ -8,11 +9,13 @@ export const CONTROLLER_LOG = 'controller-runtime';
 /** A busy node logs a few lines a second. */
 const TAIL_LINES = 2_000;
 
-const ERROR_LINE = /(\d{4}-\d\d-\d\dT\S+) ERROR ([^{]*) \{.*?"controller": "([^"]+)"/;
+const LINE = /(\d{4}-\d\d-\d\dT\S+) (DEBUG|INFO|WARN|ERROR) (.*?) \{"/;
 
 /**
  * The message of the latest error that a controller has logged in the last `withinMs`, by the node's own clock. Talos
  * has no resource for the health of its discovery and NTS clients, but both log every failed attempt.
+ *
+ * @throws {TalosError} `malformed` if the log has an unknown format, which says nothing about the controller's health
  */
 export async function recentControllerError(
   client: Pick<TalosMachine, 'name' | 'logs' | 'time'>,
@@ -31,10 +34,14 @@ export async function recentControllerError(
     client.time(),
     collect(client.logs.service(CONTROLLER_LOG, { tail: TAIL_LINES })),
   ]);
-  const errors = Buffer.concat(chunks)
-    .toString('utf8')
-    .split('\n')
-    .map((line) => ERROR_LINE.exec(line));
-  const [, time = '', message] = errors.findLast((each) => each?.[3] === controller) ?? [];
+  // Up to Talos 1.13, the level is coloured.
+  const lines = stripVTControlCharacters(Buffer.concat(chunks).toString('utf8')).split('\n');
+  const own = lines.filter((line) => line.includes(`"${controller}"`));
+  const entries = (own.length > 0 ? own : lines).map((line) => LINE.exec(line));
+  if (!entries.some((entry) => entry !== null && !Number.isNaN(Date.parse(entry[1] ?? '')))) {
+    const detail = `cannot parse the log of ${CONTROLLER_LOG}`;
+    throw new TalosError({ kind: 'malformed', machine: client.name, call: 'Logs', outcome: 'not-done', detail });
+  }
+  const [, time = '', , message] = (own.length > 0 && entries.findLast((entry) => entry?.[2] === 'ERROR')) || [];
   return now - Date.parse(time) < withinMs ? message : undefined;
 }

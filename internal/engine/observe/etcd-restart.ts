@@ -11,6 +11,11 @@ import {
 import type { EtcdRestartReading } from '../../rotation/observation.ts';
 import { orAbsent } from './saved-config.ts';
 
+const FINGERPRINT = /^[0-9a-f]{64}$/;
+
+/** Far longer than Talos takes to stop etcd once it has written the files. */
+const RESTART_BEGINS_MS = 60_000;
+
 /**
  * Follows the etcd CAs of a control plane's config through Talos's controllers, from the last one back. Talos from 1.15
  * may restart etcd for them. A release that does so names the CAs in its resources, so those decide, not the version.
@@ -27,12 +32,13 @@ export async function readEtcdRestart(
   ]);
   const wanted = caSetFingerprint(configured);
   const restartsApiServer = apiServerFiles?.spec.etcdCas !== undefined;
-  if (files?.spec.etcdCas !== undefined) {
-    const isDue = files.spec.etcdCas !== wanted || service?.spec.etcdCas !== wanted;
-    return { restartsApiServer, isDue };
-  }
+  const [written, started] = [files?.spec.etcdCas, service?.spec.etcdCas];
+  if (written === wanted && FINGERPRINT.test(started ?? '')) return { restartsApiServer, isDue: started !== wanted };
   const [root, leaves] = await Promise.all([client.get(ETCD_ROOT), client.get(ETCD_CERTIFICATES)]);
   const loaded = (root?.spec.accepted ?? root?.spec.ca?.certificates ?? []).map(({ fingerprint }) => fingerprint);
   const isWritten = caSetFingerprint(loaded) === wanted && files?.spec.version === String(leaves?.metadata.version);
-  return { restartsApiServer, isDue: !isWritten };
+  if (!isWritten || (written ?? started) === undefined) return { restartsApiServer, isDue: !isWritten };
+  // The files are current, but a fingerprint is missing or is not what Ichor computes. Only time can tell.
+  const { remote: now } = await client.time();
+  return { restartsApiServer, isDue: now - (files?.metadata.updated ?? 0) < RESTART_BEGINS_MS };
 }

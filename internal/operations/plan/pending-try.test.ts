@@ -1,27 +1,25 @@
 import { expect, it } from 'vitest';
 import { Secret } from '../../../pkg/pki/index.ts';
-import { TalosError, type TalosMachine } from '../../../pkg/talos/index.ts';
+import { TalosError } from '../../../pkg/talos/index.ts';
 import { mayCancelTry } from './pending-try.ts';
 
-it.each([
-  ['v1.13.2', 2n, false, true],
-  ['v1.13.2', 1n, false, false],
-  ['v1.12.0', 2n, true, false],
-  ['v1.14.1', 2n, false, false],
-])(
-  'on %s with config version %s, stored %s, a dry run may cancel a try: %s',
-  async (tag, version, isStored, expected) => {
-    const configuration: TalosMachine['configuration'] = async (which) => {
-      if (which === 'active' || isStored) return { config: Secret.of('machine-config', ''), version };
-      throw new TalosError({
-        kind: 'not-found',
-        machine: 'cp1',
-        call: 'Get',
-        outcome: 'not-done',
-        detail: 'no such resource',
-      });
-    };
+const absent = new TalosError({ kind: 'not-found', machine: 'cp1', call: 'Get', outcome: 'not-done', detail: 'none' });
 
-    expect(await mayCancelTry({ configuration }, tag)).toBe(expected);
-  },
-);
+it.each([
+  ['v1.13.2', 2n, {}, true],
+  ['v1.13.2', 1n, {}, false],
+  ['v1.12.0', 2n, { persistent: 'running' }, false],
+  ['v1.11.0', 2n, { persistent: 'earlier' }, true],
+  ['v1.9.6', 2n, { file: 'earlier' }, true],
+  ['v1.9.6', 2n, { file: 'running' }, false],
+  ['v1.14.1', 2n, {}, false],
+])('on %s with config version %s and %o, a dry run may cancel a try: %s', async (tag, version, stored, expected) => {
+  const shown = { active: 'running', ...stored };
+  const text = async (which) => shown[which] ?? Promise.reject(absent);
+  const client = {
+    configuration: async (which) => ({ config: Secret.of('machine-config', await text(which)), version }),
+    readFile: async () => Buffer.from(await text('file')),
+  };
+
+  expect(await mayCancelTry(client, tag)).toBe(expected);
+});

@@ -1,18 +1,14 @@
 import { talosHas } from '../../../pkg/machineconfig/index.ts';
-import { isTalosError, type TalosMachine } from '../../../pkg/talos/index.ts';
+import type { TalosMachine } from '../../../pkg/talos/index.ts';
+import { readStoredConfig } from '../../engine/observe/saved-config.ts';
 
 /**
- * Whether a dry-run apply could cancel the rollback of a config applied with `--mode try`. Talos 1.12 and 1.13 cancel it,
- * and show no stored config to compare with until one is stored in this boot. A config that has changed since boot
- * without being stored is the only sign.
+ * Whether a dry-run apply could cancel the rollback of a config applied with `--mode try`, as it does up to Talos 1.13.
+ * From 1.12, a node shows no stored config until one is stored in this boot. A config that has changed since boot is
+ * then the only sign.
  */
-export async function mayCancelTry(client: Pick<TalosMachine, 'configuration'>, tag: string): Promise<boolean> {
-  if (!talosHas(tag, 'dryRunEndsTrial') || Number((await client.configuration('active')).version) <= 1) return false;
-  try {
-    await client.configuration('persistent');
-    return false;
-  } catch (error) {
-    if (isTalosError(error, 'not-found')) return true;
-    throw error;
-  }
+export async function mayCancelTry(client: TalosMachine, tag: string): Promise<boolean> {
+  if (!talosHas(tag, 'dryRunEndsTrial')) return false;
+  const { config, version } = await client.configuration('active');
+  return Number(version) > 1 && (await readStoredConfig(client)) !== config.expose();
 }

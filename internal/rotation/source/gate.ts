@@ -50,7 +50,8 @@ function versionProblems({ machines }: Observation, { cas, pkcs8 }: SourceReadin
   const talos = cas.find(changesTalosKeyType);
   return machines.filter(isKnown).flatMap(({ name, role, talos: { value } }) => {
     if (talosHas(value.version, 'anyKeyType')) return [];
-    const needs = `needs Talos 1.${TALOS_FEATURES.anyKeyType.since} or later, and ${name} runs ${value.version}`;
+    const { since, patch } = TALOS_FEATURES.anyKeyType;
+    const needs = `needs Talos 1.${since}.${patch} or later, and ${name} runs ${value.version}`;
     const keys = pkcs8.map((key) => ({ ...key, problem: `is labelled PRIVATE KEY (PKCS #8), which ${needs}` }));
     return [
       ...(role === 'controlplane' ? keys : []),
