@@ -57,7 +57,7 @@ export const REASONS = {
   ControlPlaneCordoned:
     'Someone else cordoned a control plane, so Ichor will not reboot another one. Uncordon it when that maintenance is done.',
   UpgradeInProgress:
-    'Another controller is upgrading the cluster, and Ichor changes no node until it has finished. If that upgrade is stuck, suspend it. With tuppr, also remove the label tuppr.home-operations.com/upgrading from the Node once its Job has ended.',
+    'Another controller is upgrading the cluster, and Ichor changes no node until it has finished. If that upgrade is stuck, suspend the controller and delete the Job that the message names. Resume the controller after the operation.',
   ControlPlanePodNotReady: 'A control plane pod is not ready. Check it with kubectl -n kube-system get pods.',
   ForeignConfiguration:
     'A machine config was changed outside Ichor. Undo the change named in the message, or finish it on every node. For a staged or trial config, apply the config that you want to keep.',

@@ -39,7 +39,7 @@ function decideForOthers(observation: Observation, settings: Settings): Decision
   const { stage } = observation.operation.status;
   if (stage === 'Done') return over(context);
   const next = firstDecision(RULES, context) ?? runStage(context, stage);
-  const decision = withStopFirst(context, yieldToUpgrades(observation, next));
+  const decision = withStopFirst(context, yieldToUpgrades(context, next));
   return context.tracks.reduce((told, track) => track.explain?.(context, told) ?? told, decision);
 }
 

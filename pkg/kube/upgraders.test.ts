@@ -18,26 +18,38 @@ it('finds no upgrade controller where none has a resource', async () => {
   expect(await upgradersAmong({ talosupgrades: [] })).toEqual([]);
 });
 
-it('finds what tuppr is working on, even after it was suspended', async () => {
-  expect(
-    await upgradersAmong({
-      talosupgrades: [upgrade('Completed')],
-      kubernetesupgrades: [upgrade('Upgrading')],
-      nodes: [],
-    }),
-  ).toEqual([{ name: 'tuppr', active: ['KubernetesUpgrade cluster'], isSuspended: false }]);
-  expect(
-    await upgradersAmong({
-      talosupgrades: [upgrade('Pending', { 'tuppr.home-operations.com/suspend': 'true' })],
-      nodes: [{ metadata: { name: 'w1' } }],
-    }),
-  ).toEqual([{ name: 'tuppr', active: ['Node w1'], isSuspended: true }]);
+const job = (name, ...conditions) => ({
+  metadata: { namespace: 'upgrades', name },
+  status: { conditions: conditions.map((type) => ({ type, status: 'True' })) },
+});
+const SUSPENDED = { 'tuppr.home-operations.com/suspend': 'true' };
+const LABELLED = [{ metadata: { name: 'w1' } }];
+
+it.each([
+  [
+    'between two Jobs',
+    { talosupgrades: [upgrade('HealthChecking')], nodes: LABELLED, jobs: [job('cp1', 'Complete')] },
+    { active: ['TalosUpgrade cluster', 'Node w1'], jobs: [], isSuspended: false },
+  ],
+  [
+    'suspended while its Job runs',
+    { kubernetesupgrades: [upgrade('Pending', SUSPENDED)], jobs: [job('k8s')] },
+    { active: ['Job upgrades/k8s'], jobs: ['Job upgrades/k8s'], isSuspended: true },
+  ],
+  [
+    'suspended, with its label left on a Node',
+    { talosupgrades: [upgrade('Pending', SUSPENDED)], nodes: LABELLED, jobs: [job('w1', 'Complete')] },
+    { active: [], jobs: [], isSuspended: true },
+  ],
+])('reads tuppr %s', async (_name, lists, expected) => {
+  expect(await upgradersAmong(lists)).toEqual([{ name: 'tuppr', ...expected }]);
 });
 
-it('finds the Plans that system-upgrade-controller is applying', async () => {
-  const plan = (name, applying) => ({ metadata: { namespace: 'upgrades', name }, status: { applying } });
+it('judges system-upgrade-controller by its Jobs, because a Plan keeps a node that has failed', async () => {
+  const plans = [{ metadata: { namespace: 'upgrades', name: 'talos' }, status: { applying: ['cp1'] } }];
 
-  expect(await upgradersAmong({ plans: [plan('talos', ['cp1']), plan('kubernetes', null)] })).toEqual([
-    { name: 'system-upgrade-controller', active: ['Plan upgrades/talos'], isSuspended: false },
+  expect(await upgradersAmong({ plans, jobs: [job('cp1', 'Failed')] })).toMatchObject([{ active: [] }]);
+  expect(await upgradersAmong({ plans, jobs: [job('cp1', 'Failed'), job('cp2')] })).toMatchObject([
+    { name: 'system-upgrade-controller', active: ['Job upgrades/cp2'] },
   ]);
 });

@@ -6,14 +6,20 @@ import type { KubeObject } from './objects.ts';
 /** A controller that upgrades and reboots nodes by itself. */
 export interface Upgrader {
   readonly name: 'tuppr' | 'system-upgrade-controller';
-  /** What it is working on now, such as `TalosUpgrade cluster` or `Node w1`. */
+  /** What it is working on now, such as `Job upgrades/talos-w1`, `TalosUpgrade cluster` or `Node w1`. */
   readonly active: readonly string[];
+  /** The unfinished Jobs among those. Only a Job changes a node. */
+  readonly jobs: readonly string[];
   /** Whether it starts nothing new. */
   readonly isSuspended: boolean;
 }
 
 interface UpgradeObject extends KubeObject {
-  readonly status?: { readonly phase?: string; readonly applying?: readonly string[] | null };
+  readonly status?: { readonly phase?: string };
+}
+
+interface Job extends KubeObject {
+  readonly status?: { readonly conditions?: readonly { readonly type: string; readonly status: string }[] };
 }
 
 const TUPPR = 'tuppr.home-operations.com';
@@ -34,32 +40,43 @@ async function readTuppr(client: KubeClient): Promise<Upgrader | undefined> {
   );
   const upgrades = lists.flat();
   if (upgrades.length === 0) return undefined;
-  // A Job that has started keeps running after its upgrade is suspended, and only the label shows it.
+  const running = upgrades.filter(({ metadata }) => metadata.annotations?.[`${TUPPR}/suspend`] === undefined);
+  // A Job keeps running after its upgrade is suspended. The label on its Node stays even after the Job has ended.
+  const jobs = await unfinishedJobs(client, 'app.kubernetes.io/part-of=tuppr');
+  const nodes = running.some(({ kind }) => kind === 'TalosUpgrade') ? await upgradingNodes(client) : [];
+  const phases = running
+    .filter(({ status }) => !IDLE_PHASES.includes(status?.phase ?? ''))
+    .map(({ kind, metadata }) => `${kind} ${metadata.name}`);
+  return { name: 'tuppr', active: [...jobs, ...phases, ...nodes], jobs, isSuspended: running.length === 0 };
+}
+
+async function upgradingNodes(client: KubeClient): Promise<string[]> {
   const nodes = await listAll<KubeObject>(client, {
     path: pathOf('api', 'v1', 'nodes'),
     query: { labelSelector: `${TUPPR}/upgrading` },
     metadataOnly: true,
     doing: 'list the nodes that tuppr is upgrading',
   });
-  return {
-    name: 'tuppr',
-    active: [
-      ...upgrades
-        .filter(({ status }) => !IDLE_PHASES.includes(status?.phase ?? ''))
-        .map(({ kind, metadata }) => `${kind} ${metadata.name}`),
-      ...nodes.items.map(({ metadata }) => `Node ${metadata.name}`),
-    ],
-    isSuspended: upgrades.every(({ metadata }) => metadata.annotations?.[`${TUPPR}/suspend`] !== undefined),
-  };
+  return nodes.items.map(({ metadata }) => `Node ${metadata.name}`);
 }
 
+/** A Plan's `status.applying` also keeps the nodes whose Job has failed, so it says nothing. */
 async function readSystemUpgrade(client: KubeClient): Promise<Upgrader | undefined> {
-  const plans = await listIfServed(client, 'upgrade.cattle.io', 'v1', 'plans');
-  if (plans.length === 0) return undefined;
-  const active = plans
-    .filter(({ status }) => status?.applying?.length)
-    .map(({ metadata }) => `Plan ${metadata.namespace}/${metadata.name}`);
-  return { name: 'system-upgrade-controller', active, isSuspended: false };
+  if ((await listIfServed(client, 'upgrade.cattle.io', 'v1', 'plans')).length === 0) return undefined;
+  const jobs = await unfinishedJobs(client, 'upgrade.cattle.io/plan');
+  return { name: 'system-upgrade-controller', active: jobs, jobs, isSuspended: false };
+}
+
+async function unfinishedJobs(client: KubeClient, labelSelector: string): Promise<string[]> {
+  const { items } = await listAll<Job>(client, {
+    path: pathOf('apis', 'batch', 'v1', 'jobs'),
+    query: { labelSelector },
+    doing: 'list the Jobs of an upgrade controller',
+  });
+  const hasEnded = (job: Job): boolean =>
+    job.status?.conditions?.some(({ type, status }) => ['Complete', 'Failed'].includes(type) && status === 'True') ===
+    true;
+  return items.filter((job) => !hasEnded(job)).map(({ metadata }) => `Job ${metadata.namespace}/${metadata.name}`);
 }
 
 async function listIfServed(client: KubeClient, ...path: [string, string, string]): Promise<readonly UpgradeObject[]> {

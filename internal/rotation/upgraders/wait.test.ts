@@ -1,19 +1,38 @@
 import { expect, it } from 'vitest';
+import { anObservation } from '../../../test/builders/rotation.ts';
+import { contextOf } from '../tracks.ts';
 import { upgraderWarnings, yieldToUpgrades } from './wait.ts';
 
-const tuppr = (active, isSuspended = false) => ({ upgraders: [{ name: 'tuppr', active, isSuspended }] });
+const tuppr = (active, jobs = [], isSuspended = false) => ({
+  upgraders: [{ name: 'tuppr', active, jobs, isSuspended }],
+});
 const act = (kind) => ({ kind: 'act', effect: { kind, machine: 'cp1' }, reason: 'Starting', message: '' });
+const beside = (upgraders, options = {}) => contextOf({ ...anObservation(options), ...upgraders });
 
 it.each(['apply-config', 'apply-keys', 'revert-config', 'cordon', 'reboot'])('holds %s during an upgrade', (kind) => {
-  expect(yieldToUpgrades(tuppr(['Node w1']), act(kind))).toMatchObject({ kind: 'wait', reason: 'UpgradeInProgress' });
-  expect(yieldToUpgrades(tuppr([]), act(kind))).toEqual(act(kind));
+  expect(yieldToUpgrades(beside(tuppr(['Node w1'])), act(kind))).toMatchObject({ reason: 'UpgradeInProgress' });
+  expect(yieldToUpgrades(beside(tuppr([])), act(kind))).toEqual(act(kind));
 });
 
 it('still uncordons a node, which the upgrade may be waiting for', () => {
-  expect(yieldToUpgrades(tuppr(['Node w1']), act('uncordon'))).toEqual(act('uncordon'));
+  expect(yieldToUpgrades(beside(tuppr(['Node w1'])), act('uncordon'))).toEqual(act('uncordon'));
 });
 
-it('warns in the plan until the controller is suspended', () => {
-  expect(upgraderWarnings(tuppr([]))).toEqual([expect.stringMatching(/^tuppr can reboot.*\/suspend=true$/)]);
-  expect(upgraderWarnings(tuppr([], true))).toEqual([]);
+it.each([
+  ['a leak response', { spec: { rotation: { compromised: true } } }],
+  ['an abort', { deleted: true }],
+  ['a drained node', { status: { etcdDraining: 'cp1' } }],
+])('holds %s only for a Job that is under way', (_name, options) => {
+  const stalled = tuppr(['TalosUpgrade cluster', 'Job upgrades/w1']);
+  const running = tuppr(['Job upgrades/w1'], ['Job upgrades/w1']);
+
+  expect(yieldToUpgrades(beside(stalled, options), act('reboot'))).toEqual(act('reboot'));
+  expect(yieldToUpgrades(beside(running, options), act('reboot'))).toMatchObject({ reason: 'UpgradeInProgress' });
+});
+
+it('warns in the plan until the controller is suspended, and says how to undo that', () => {
+  expect(upgraderWarnings(tuppr([]))).toEqual([
+    expect.stringMatching(/^tuppr can reboot.*\/suspend=true .*\/suspend-$/),
+  ]);
+  expect(upgraderWarnings(tuppr([], [], true))).toEqual([]);
 });

@@ -1,20 +1,32 @@
+import type { Context } from '../context.ts';
 import { type Decision, type Effect, isConfigEffect, SETTLE_RECHECK_MS, waitFor } from '../decision.ts';
 import { someNames } from '../names.ts';
 import type { Observation } from '../observation.ts';
 import type { UpgraderReading } from './model.ts';
 
+const ANNOTATE = 'kubectl annotate talosupgrades,kubernetesupgrades --all tuppr.home-operations.com/suspend';
+
 const HOW_TO_SUSPEND: Readonly<Record<UpgraderReading['name'], string>> = {
-  tuppr:
-    'To suspend it, run: kubectl annotate talosupgrades,kubernetesupgrades --all tuppr.home-operations.com/suspend=true',
-  'system-upgrade-controller': 'To suspend it, scale its Deployment to 0 while no Plan is applying.',
+  tuppr: `To suspend it, run: ${ANNOTATE}=true (a running Job still finishes). Afterwards, run: ${ANNOTATE}-`,
+  'system-upgrade-controller': 'To suspend it, scale its Deployment to 0. Scale it up again afterwards.',
 };
 
-/** Replaces a change to a node with a wait while another controller upgrades the cluster. No lock is shared with it. */
-export function yieldToUpgrades({ upgraders = [] }: Observation, decision: Decision): Decision {
-  const upgrader = upgraders.find(({ active }) => active.length > 0);
-  if (upgrader === undefined || decision.kind !== 'act' || !disturbsNode(decision.effect)) return decision;
-  const message = `${upgrader.name} is upgrading the cluster (${someNames(upgrader.active)}); waiting for it to finish`;
-  return waitFor({ reason: 'UpgradeInProgress', message }, SETTLE_RECHECK_MS);
+/**
+ * Replaces a change to a node with a wait while another controller upgrades the cluster. No lock is shared with it.
+ * A leak response, an abort and a drained node wait only for Jobs that are under way.
+ */
+export function yieldToUpgrades(context: Context, decision: Decision): Decision {
+  if (decision.kind !== 'act' || !disturbsNode(decision.effect)) return decision;
+  const { upgraders = [], operation } = context.observation;
+  const isUrgent =
+    operation.spec.rotation?.compromised || operation.metadata.deletionTimestamp || context.status.etcdDraining;
+  for (const { name, active, jobs } of upgraders) {
+    const work = isUrgent ? jobs : active;
+    if (work.length === 0) continue;
+    const message = `${name} is upgrading the cluster (${someNames(work)}); waiting for it to finish`;
+    return waitFor({ reason: 'UpgradeInProgress', message }, SETTLE_RECHECK_MS);
+  }
+  return decision;
 }
 
 function disturbsNode(effect: Effect): boolean {
