@@ -88,11 +88,15 @@ const CaRotationStatus = z.strictObject({
   /** The control plane that is being cordoned and drained, and since when. */
   etcdDraining: z.string().optional(),
   drainStartedAt: Timestamp.optional(),
+  /** By the cluster's clock, a time after the creation of every pod that the drain found first. */
+  drainCutoff: Timestamp.optional(),
   /** When its pods were last asked to go. */
   drainTriedAt: Timestamp.optional(),
   /** The control plane that was asked to give up etcd's leadership in this step; asked once, best effort. */
   etcdForfeited: z.string().optional(),
   evacuation: Evacuation.optional(),
+  /** How far the host's clock has jumped ahead of the times in this status, as it does in a suspend. */
+  clockJumpMs: z.int().positive().optional(),
   leftOutNodes: z.array(z.string()).optional(),
   retiredNodes: z.array(RetiredNode).optional(),
   rootCaBundle: RootCaBundleStatus.optional(),

@@ -32,8 +32,10 @@ export type RotationSpec = z.infer<typeof RotationSpec>;
 /** The join track's part of an operation's status. */
 export const JoinRotationStatus = z.strictObject({
   secrets: z.array(z.strictObject({ name: z.enum(JOIN_TARGETS), old: Fingerprint, new: Fingerprint })),
-  /** When Ichor first asked to delete the Secret of the old bootstrap token. */
+  /** When Ichor last asked to delete the Secret of the old bootstrap token. */
   bootstrapTokenRevokedAt: Timestamp.optional(),
+  /** The old tokens that became valid again after they had been verified as refused. */
+  returnedTokens: z.array(z.enum(JOIN_TARGETS)).optional(),
   /** Before Talos 1.14: the last node that was rebooted for its token, and the boots in which that was staged. */
   staged: z.strictObject({ machine: z.string(), bootIDs: z.array(z.string()) }).optional(),
   /** With KubeSpan: how often the new identity was applied in try mode, and when that last happened. */
@@ -87,6 +89,7 @@ export const ROTATION_DESCRIPTIONS = {
   'status.keyLeftTo':
     'After a leak on a member of a pair, the RotationPolicy that replaces the encryption key. The operation skips that target.',
   'status.joinRotation': 'Fingerprints of the old and new join secrets.',
+  'status.joinRotation.returnedTokens': 'Old tokens that worked again during the rotation, until Ichor revoked them.',
   'status.caRotation.apidRestarts': 'The restarts of apid that end connections opened under the old Talos CA.',
   'status.caRotation.approvedNodes': 'The nodes at the start of a `compromised` rotation whose spec lists none.',
 };

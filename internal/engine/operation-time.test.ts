@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { API_VERSION, pendingStatus, type TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { Clock } from '../../pkg/clock/index.ts';
-import { createOperationTime } from './operation-time.ts';
+import { clockErrorMs, clockJump, createOperationTime } from './operation-time.ts';
 
 const NOON = Date.UTC(2026, 10, 5, 12);
 
@@ -96,5 +96,22 @@ describe('the time of an operation', () => {
     const time = createOperationTime(aClock());
 
     expect(time.now(anOperation({ caRotation: { ...status.caRotation, inFlight } }))).toBe(NOON);
+  });
+});
+
+describe("an error of this host's clock", () => {
+  const jumped = (clockJumpMs) => anOperation({ caRotation: { ...pendingStatus().caRotation, clockJumpMs } });
+  const nodes = (...ahead) =>
+    ahead.map((clockAheadMs) => ({ node: { known: true, value: { ready: true, clockAheadMs } } }));
+
+  it('is stored when the clock jumps forward, and only then', () => {
+    expect(clockJump(anOperation(), 3_600_000)).toEqual({ clockJumpMs: 3_600_000 });
+    expect([clockJump(anOperation(), 4_000), clockJump(jumped(3_600_000), 0)]).toEqual([undefined, undefined]);
+  });
+
+  it('is the stored jump, or the lead over every node', () => {
+    expect(clockErrorMs(jumped(3_600_000), nodes(0, 0))).toBe(3_600_000);
+    expect(clockErrorMs(anOperation(), nodes(-600_000, -590_000))).toBe(590_000);
+    expect(clockErrorMs(anOperation(), nodes(-600_000, -9_000))).toBe(0);
   });
 });

@@ -1,5 +1,6 @@
 import { rolloutOf, type TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { Clock } from '../../pkg/clock/index.ts';
+import type { MachineObservation } from '../rotation/observation.ts';
 
 /** What time it is for an operation: what its settles and deadlines are measured with. */
 export interface OperationTime {
@@ -52,4 +53,22 @@ function lastWritten({ status }: TalosOperation): number {
     caRotation.evacuation?.answer?.at,
   ];
   return Math.max(...times.map((time) => (time === undefined ? 0 : Date.parse(time))), 0);
+}
+
+/** A clock that is corrected by less has not jumped. */
+const JUMP_MS = 5_000;
+
+/** The jump to store, so that the next process, which starts from the wall clock, does not count it as time waited. */
+export function clockJump({ status }: TalosOperation, aheadMs: number): { clockJumpMs: number } | undefined {
+  return aheadMs > (status.caRotation.clockJumpMs ?? 0) + JUMP_MS ? { clockJumpMs: Math.ceil(aheadMs) } : undefined;
+}
+
+/** A kubelet's Lease shows a node's clock to about ten seconds. */
+const LEASE_RESOLUTION_MS = 15_000;
+
+/** The stored jump, or the lead of this host's clock over every node's, which shows a jump while no process ran. */
+export function clockErrorMs({ status }: TalosOperation, machines: readonly MachineObservation[]): number {
+  const ready = machines.flatMap(({ node }) => (node.known && node.value?.ready ? [-node.value.clockAheadMs] : []));
+  const leadMs = ready.length === 0 ? 0 : Math.min(...ready);
+  return Math.max(status.caRotation.clockJumpMs ?? 0, leadMs > LEASE_RESOLUTION_MS ? leadMs : 0);
 }

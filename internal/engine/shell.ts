@@ -8,6 +8,7 @@ import type { ClientWatch } from './clients/watch.ts';
 import type { Failures } from './failures.ts';
 import type { Identities } from './identities.ts';
 import type { Memory } from './observe/observe.ts';
+import { clockJump } from './operation-time.ts';
 import type { Ports } from './ports.ts';
 import { changeOf, isNews, statusOf } from './report/report.ts';
 import type { Session } from './session.ts';
@@ -51,7 +52,8 @@ export async function write(
   operation: TalosOperation,
   what: Written,
 ): Promise<TalosOperation> {
-  const status = statusOf({ operation, observation, ...what });
+  const jump = clockJump(operation, shell.ports.clock.now() - shell.memory.time.now(operation));
+  const status = statusOf({ operation, observation, ...what, patch: jump ? { ...what.patch, ...jump } : what.patch });
   const change = changeOf(operation, what.decision, status);
   const isMore = change.dropHandoff === true || change.finalizers !== undefined;
   if (!isMore && !isNews(operation.status, status)) return operation;

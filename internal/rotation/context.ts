@@ -124,14 +124,16 @@ export function elapsedSince(context: Context, timestamp: string | undefined): n
   return timestamp === undefined ? Number.POSITIVE_INFINITY : context.observation.now - Date.parse(timestamp);
 }
 
-/**
- * The same, and no longer than this process has looked at the operation: for what goes wrong when it is waited for
- * too short. A timestamp is of the clock of whoever wrote it; to a process on another host, or one that was started
- * after the clock was put on, something that has hardly begun would be over.
- */
+/** The same, but at most as long as this process has watched the operation. No change of a clock can shorten it. */
 export function waitedSince(context: Context, timestamp: string | undefined): number {
   const { now, watchedSince } = context.observation;
   return Math.min(elapsedSince(context, timestamp), now - watchedSince);
+}
+
+/** The same for a wait that continues across processes. It leaves out what the clocks show to be no real time. */
+export function settledSince(context: Context, timestamp: string | undefined): number {
+  const elapsedMs = elapsedSince(context, timestamp);
+  return Math.max(waitedSince(context, timestamp), elapsedMs - (context.observation.clockErrorMs ?? 0));
 }
 
 /** The observation's time as the status writes it. */

@@ -193,7 +193,9 @@ export interface KubernetesObservation {
   /** The machine whose kube-controller-manager leads, and so signs what kubelets ask for; absent value where none of these does. */
   readonly controllerManager?: Reading<string | undefined>;
   /** Pods still to be moved off the control plane that is being drained, with what holds them. */
-  readonly draining?: Reading<readonly { readonly pod: string; readonly heldBy?: string }[]>;
+  readonly draining?: Reading<
+    readonly { readonly pod: string; readonly createdAt?: number; readonly heldBy?: string }[]
+  >;
   /** Control plane pods that are not Ready, e.g. `kube-scheduler-cp1`. */
   readonly unreadyControlPlanePods?: Reading<readonly string[]>;
 }
@@ -276,6 +278,8 @@ export interface Observation extends ClientObservation {
   readonly now: number;
   /** When the process that made it looked at this operation first, by the same clock: nobody measured what was before. */
   readonly watchedSince: number;
+  /** By how much a time that an earlier process stored may look too old. */
+  readonly clockErrorMs?: number;
   readonly operation: TalosOperation;
   readonly store: StoreObservation;
   /** Control planes first, each group sorted by name. */

@@ -125,7 +125,7 @@ export function replaceBundle(context: Context): Decision {
   };
 }
 
-/** After the last verification no gate applies, so a node that is lost now cannot keep the operation from completing. */
+/** A node that is lost after the last verification cannot keep the operation from completing. One that changes voids it. */
 function finalRollout(context: Context): Decision | undefined {
   const isVerified = context.tracks.every((track) => track.record(context).verification === 'passed');
   return isVerified ? undefined : firstDecision(ROLLOUT, context);

@@ -71,6 +71,9 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'status.caRotation.etcdRebootSince': 'When that reboot was first requested.',
   'status.caRotation.etcdDraining': 'The control plane that is being drained.',
   'status.caRotation.drainStartedAt': 'When the drain started.',
+  'status.caRotation.drainCutoff':
+    "The drain evicts every pod that was created before this time, by the cluster's clock.",
+  'status.caRotation.clockJumpMs': "How far the host's clock jumped forward while Ichor ran. No settle time counts it.",
   'status.caRotation.drainTriedAt': 'When evictions were last requested.',
   'status.caRotation.etcdForfeited': 'The control plane that was asked to give up etcd leadership.',
   'status.caRotation.rootCaBundle': 'Whether both Kubernetes CAs are published in kube-root-ca.crt.',

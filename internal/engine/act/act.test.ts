@@ -38,7 +38,9 @@ function anActor(answers: Readonly<Record<string, Answer>>, wallClock = 0, took:
       machines,
       observation: {
         machines: machines.map(({ name }) => ({ name, talos: { known: true, value: talos } })),
-        operation: anOperation({ status: { drainStartedAt: '2026-11-05T11:59:00.000Z' } }),
+        operation: anOperation({
+          status: { drainStartedAt: '2026-11-05T11:59:00.000Z', drainCutoff: '2026-11-05T11:59:00.000Z' },
+        }),
       },
       aheadMs: 0,
       startedAt: 0,

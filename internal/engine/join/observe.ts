@@ -46,20 +46,19 @@ export async function observeJoin(input: ObserveInput, base: Observed): Promise<
     isInside: ports.store.isInside?.(),
   };
   const observation: Observation = { ...base.observation, machines, join };
-  if (record !== undefined && needsProbes(withoutSetAside(observation))) {
+  if (record !== undefined) {
     // A probe presents the new token.
-    const ask = machines.filter((node) => node.role === 'controlplane' && isApproved(observation, node));
+    const planes = machines.filter((node) => node.role === 'controlplane' && isApproved(observation, node));
+    const isProbed = needsProbes(withoutSetAside(observation));
+    const allowIndirect = operation.spec.unreachableEndpoints !== 'Hold';
+    const ask = planes.filter(({ apiServer }) => apiServer?.known && apiServer.value.ready);
+    const isWatched = operation.status.joinRotation?.bootstrapTokenRevokedAt !== undefined && ask.length > 0;
     const { bootstrapToken } = record.old;
     const [probes, hasOldSecret] = await Promise.all([
-      probeTokens({
-        session,
-        state,
-        record,
-        planes: ask,
-        allowIndirect: operation.spec.unreachableEndpoints !== 'Hold',
-      }),
-      bootstrapToken &&
-        viaAny({ session, ask }, async (client) => (await readBootstrapSecret(client, bootstrapToken)) === 'present'),
+      isProbed ? probeTokens({ session, state, record, planes, allowIndirect }) : undefined,
+      bootstrapToken && (isProbed || isWatched)
+        ? viaAny({ session, ask }, async (client) => (await readBootstrapSecret(client, bootstrapToken)) === 'present')
+        : undefined,
     ]);
     join = { ...join, probes, hasOldSecret };
   }

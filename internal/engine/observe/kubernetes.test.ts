@@ -66,10 +66,13 @@ describe('a workload with pods that seem to be older than the new root CA', () =
 });
 
 describe('pods that are still to be moved', () => {
-  it('are not those that tolerate the cordon and came back since: nobody waits for them', async () => {
+  it.each([
+    ["this host's clock", '11:59:00', '11:00:00'],
+    ["the cluster's clock, if this host's was behind", '10:59:00', '11:59:30'],
+  ])('are not those that tolerate the cordon and came back since, by %s', async (_name, started, cutoff) => {
     const pod = (name: string, creationTimestamp: string) =>
       aPod(name, { metadata: { creationTimestamp }, spec: { tolerations: [{ operator: 'Exists' }] } });
-    // The drain began at 11:59:00 by the operation, when the wall clock said 11:59:30.
+    // The wall clock is 30 s ahead of the operation's time.
     const items = [pod('before', '2026-11-05T11:59:29Z'), pod('after', '2026-11-05T11:59:30Z')];
     const input = {
       session: {
@@ -80,13 +83,22 @@ describe('pods that are still to be moved', () => {
       ask: [{ name: 'cp1', address: '10.0.0.1' }],
       machines: ['cp1'],
       needs: { draining: 'cp1' },
-      operation: anOperation({ status: { etcdDraining: 'cp1', drainStartedAt: '2026-11-05T11:59:00.000Z' } }),
+      operation: anOperation({
+        status: {
+          etcdDraining: 'cp1',
+          drainStartedAt: `2026-11-05T${started}.000Z`,
+          drainCutoff: `2026-11-05T${cutoff}.000Z`,
+        },
+      }),
       aheadMs: 30_000,
       rootCa: undefined,
       talosCas: [],
     } as unknown as KubernetesInput;
 
-    expect((await observeKubernetes(input)).draining).toEqual({ known: true, value: [{ pod: 'default/before' }] });
+    expect((await observeKubernetes(input)).draining).toEqual({
+      known: true,
+      value: [{ pod: 'default/before', createdAt: Date.parse('2026-11-05T11:59:29Z') }],
+    });
   });
 });
 

@@ -149,18 +149,22 @@ async function observePods(input: KubernetesInput): Promise<Pick<KubernetesObser
   };
 }
 
-/** When the drain under way began, by the wall clock, which pods tell too. */
+/** When the drain began, to compare with pods. This host's clock can make that time later, but never earlier. */
 export function drainSince({ status }: TalosOperation, aheadMs: number): number | undefined {
-  const { drainStartedAt } = status.caRotation;
-  return drainStartedAt === undefined ? undefined : Date.parse(drainStartedAt) + Math.max(0, aheadMs);
+  const { drainStartedAt, drainCutoff } = status.caRotation;
+  if (drainStartedAt === undefined || drainCutoff === undefined) return undefined;
+  return Math.max(Date.parse(drainCutoff), Date.parse(drainStartedAt) + Math.max(0, aheadMs));
 }
 
 async function readDraining(client: KubeClient, node: string, { session, operation, aheadMs }: KubernetesInput) {
-  const { evict } = planDrain(await podsOnNode(client, node), { since: drainSince(operation, aheadMs) });
+  const pods = await podsOnNode(client, node);
+  const created = new Map(pods.map(({ metadata }) => [metadata.uid, Date.parse(metadata.creationTimestamp ?? '')]));
+  const { evict } = planDrain(pods, { since: drainSince(operation, aheadMs) });
   return evict.map((pod) => {
     const name = `${pod.namespace}/${pod.name}`;
     const heldBy = session.drainHeld.get(name);
-    return { pod: name, ...(heldBy === undefined ? {} : { heldBy }) };
+    const createdAt = created.get(pod.uid);
+    return { pod: name, ...(createdAt ? { createdAt } : {}), ...(heldBy === undefined ? {} : { heldBy }) };
   });
 }
 

@@ -12,7 +12,7 @@ import { withExpiry } from '../expired-cas.ts';
 import { authoritiesOf, type Identities } from '../identities.ts';
 import { type ListedMachine, listMachines } from '../machines.ts';
 import { changesOf, observeStore, ownersOf } from '../material.ts';
-import { createOperationTime, type OperationTime } from '../operation-time.ts';
+import { clockErrorMs, createOperationTime, type OperationTime } from '../operation-time.ts';
 import type { ClusterState, Ports } from '../ports.ts';
 import type { Session } from '../session.ts';
 import { createSparingReader, type SparingReader } from './absent-workers.ts';
@@ -152,6 +152,7 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
   const observation: Observation = {
     now: memory.time.now(operation),
     watchedSince: memory.time.since(operation),
+    clockErrorMs: clockErrorMs(operation, machines),
     operation,
     store,
     machines,

@@ -3,7 +3,7 @@ import { type Context, controlPlanes, isKnown, type KnownMachine } from '../cont
 import type { Blocker } from '../decision.ts';
 import type { MachineObservation, Observation } from '../observation.ts';
 import type { BootChange } from '../track.ts';
-import { heldBy, joinTargets, nodeJoin, recordOf } from './state.ts';
+import { heldBy, joinTargets, nodeJoin, noteReturned, recordOf } from './state.ts';
 import { type Delivery, JOIN_DESCRIPTORS } from './targets.ts';
 
 type Observed = { readonly observation: Pick<Observation, 'machines' | 'operation'> };
@@ -64,8 +64,16 @@ export function bootChange(context: Context, node: KnownMachine): BootChange | u
     part: { join: targets },
     what,
     blocker: earlier.length >= MOST_BOOTS ? lostOnBoot(node, what) : undefined,
-    mark: { staged: { machine: node.name, bootIDs: [...earlier, bootId] } },
+    mark: {
+      staged: { machine: node.name, bootIDs: [...earlier, bootId] },
+      ...noteReturned(context, acceptedBy(node, targets)),
+    },
   };
+}
+
+/** Those of a node's old secrets that it accepts from others. Only control planes run trustd. */
+export function acceptedBy({ role }: MachineObservation, old: readonly JoinTarget[]): JoinTarget[] {
+  return old.filter((target) => role === 'controlplane' && JOIN_DESCRIPTORS[target].pairsWithTrustd);
 }
 
 function hasLoaded(context: Context, node: MachineObservation, targets: readonly JoinTarget[]): boolean {

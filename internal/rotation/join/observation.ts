@@ -37,7 +37,7 @@ export interface JoinObservation {
   readonly bundle: JoinFingerprints;
   /** The operation is stored in the cluster that it rotates. */
   readonly isInside?: boolean | undefined;
-  /** Whether the old bootstrap token still has its Secret. Read together with the probes. */
+  /** Whether the old bootstrap token still has its Secret. Read from its first deletion on. */
   readonly hasOldSecret?: Reading<boolean> | undefined;
   /** The old and the new tokens, tried on every control plane. Read once every node has the new ones. */
   readonly probes?: readonly RefusalProof[] | undefined;

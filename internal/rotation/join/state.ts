@@ -1,5 +1,6 @@
-import { JOIN_TARGETS, type JoinTarget, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import { isAtLeast, JOIN_TARGETS, type JoinTarget, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import type { Context } from '../context.ts';
+import type { StatusPatch } from '../decision.ts';
 import type { MachineObservation, Observation } from '../observation.ts';
 import type { JoinObservation, JoinRecord, NodeJoin } from './observation.ts';
 import { JOIN_DESCRIPTORS, type JoinDescriptor } from './targets.ts';
@@ -43,4 +44,11 @@ export function heldBy(context: Observed, node: MachineObservation, side: 'old' 
 /** Whether one of these targets has the property. */
 export function anyOf(targets: readonly JoinTarget[], has: (descriptor: JoinDescriptor) => boolean): boolean {
   return targets.some((target) => has(JOIN_DESCRIPTORS[target]));
+}
+
+/** Records old tokens that work again. Accepting ends only when they are refused. */
+export function noteReturned({ observation }: Observed, tokens: readonly JoinTarget[]): StatusPatch {
+  const { stage, joinRotation } = observation.operation.status;
+  if (tokens.length === 0 || !isAtLeast(stage, 'AwaitingCredentials')) return {};
+  return { returnedTokens: [...new Set([...(joinRotation?.returnedTokens ?? []), ...tokens])] };
 }

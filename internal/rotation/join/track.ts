@@ -14,14 +14,14 @@ import { rebooting } from '../reboot/rebooting.ts';
 import { roll } from '../reboot/roll.ts';
 import { unverifiedChecks } from '../refusals.ts';
 import { alone, type Change, type RecordState, type Track } from '../track.ts';
-import { bootChange, delivered, dueOn } from './delivery.ts';
+import { acceptedBy, bootChange, delivered, dueOn } from './delivery.ts';
 import { everyNodeRead, noForeignSecrets } from './gates.ts';
 import { startTrial, superviseTrial } from './mesh.ts';
 import { preflight } from './preflight.ts';
-import { anyOf, heldBy, joinOf, joinTargets, nodeJoin, recordOf } from './state.ts';
+import { anyOf, heldBy, joinOf, joinTargets, nodeJoin, noteReturned, recordOf } from './state.ts';
 import { withStrandingDeadline } from './stranding.ts';
 import { JOIN_DESCRIPTORS } from './targets.ts';
-import { oldTokensRefused, revokeFirst } from './verify.ts';
+import { oldTokensRefused, revokeAgain, revokeFirst } from './verify.ts';
 
 /** Longer than a call of a deleted operation can take to land, even through a proxy. */
 const ADOPTION_MS = 100_000;
@@ -41,7 +41,8 @@ export const joinTrack: Track = {
     const message = `storing new values for ${targets.join(', ')}`;
     return { kind: 'act', effect: { kind: 'write-join-record', targets }, reason: 'RecordWritten', message };
   },
-  urgent: (context) => (recordState(context).problem === undefined ? superviseTrial(context) : undefined),
+  urgent: (context) =>
+    recordState(context).problem === undefined ? (superviseTrial(context) ?? revokeAgain(context)) : undefined,
   alongside: (context) => startTrial(context) ?? revokeFirst(context),
   inspect(context) {
     const blocker = everyNodeRead(context) ?? noForeignSecrets(context);
@@ -61,12 +62,19 @@ export const joinTrack: Track = {
   conclude: oldTokensRefused,
   outcome(context) {
     const { probes = [] } = joinOf(context);
-    return `${joinTargets(context.observation).join(', ')}: replaced on every node${unverifiedChecks(probes)}${indirectChecks(probes)}`;
+    return `${joinTargets(context.observation).join(', ')}: replaced on every node${unverifiedChecks(probes)}${indirectChecks(probes)}${returned(context)}`;
   },
   abort,
   leftovers: (context) =>
-    recordState(context).isSaved ? [`the new ${joinTargets(context.observation).join(', ')} stay in use`] : [],
+    recordState(context).isSaved
+      ? [`the new ${joinTargets(context.observation).join(', ')} stay in use${returned(context)}`]
+      : [],
 };
+
+function returned({ observation }: Context): string {
+  const tokens = observation.operation.status.joinRotation?.returnedTokens?.join(' and ');
+  return tokens ? `; the old ${tokens} worked again for a time, so check the cluster for unknown nodes and CSRs` : '';
+}
 
 function recordState(context: Context): RecordState {
   const { metadata, status } = context.observation.operation;
@@ -111,6 +119,7 @@ function change(context: Context, node: KnownMachine): Change | undefined {
     changesCas: false,
     isLagging: context.stage !== 'Accepting',
     isCutOff: false,
+    mark: () => noteReturned(context, acceptedBy(node, targets)),
   };
 }
 

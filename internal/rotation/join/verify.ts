@@ -1,11 +1,11 @@
 import { isAtLeast } from '../../../api/v1alpha1/index.ts';
-import { type Context, firstBlocker, timestamp } from '../context.ts';
+import { type Context, elapsedSince, firstBlocker, timestamp } from '../context.ts';
 import { type Decision, waitFor } from '../decision.ts';
 import { BEFORE_CHANGE } from '../gates/index.ts';
 import { hold } from '../hold.ts';
 import type { Observation } from '../observation.ts';
 import { allRefused } from '../refusals.ts';
-import { anyOf, heldBy, joinOf, joinTargets } from './state.ts';
+import { anyOf, heldBy, joinOf, joinTargets, noteReturned } from './state.ts';
 
 /**
  * Whether the next decision needs the probes. They are read at the end of Accepting, because an old token would obtain
@@ -32,13 +32,26 @@ export function revokeFirst(context: Context): Decision | undefined {
   return firstBlocker(BEFORE_CHANGE, context) === undefined ? revoke(context) : undefined;
 }
 
+/** After a deletion that has failed or not lasted, the rest of the operation gets this long. */
+const REVOKE_RETRY_MS = 45_000;
+
+/** Up to Talos 1.12, a control plane with the old config creates the Secret again. So does a restore of etcd. */
+export function revokeAgain(context: Context): Decision | undefined {
+  const { spec, status } = context.observation.operation;
+  const { hasOldSecret } = joinOf(context);
+  if (spec.paused || !hasOldSecret?.known || !hasOldSecret.value) return undefined;
+  const isRecent = elapsedSince(context, status.joinRotation?.bootstrapTokenRevokedAt) < REVOKE_RETRY_MS;
+  return isRecent && ['RevokingToken', 'CallFailed'].includes(status.reason) ? undefined : revoke(context);
+}
+
 function revoke(context: Context): Decision {
+  const returned = noteReturned(context, ['bootstrap-token']);
   return {
     kind: 'act',
     effect: { kind: 'delete-bootstrap-secret' },
     reason: 'RevokingToken',
-    message: 'deleting the Secret of the old bootstrap token',
-    mark: { bootstrapTokenRevokedAt: timestamp(context) },
+    message: `deleting the Secret of the old bootstrap token${returned.returnedTokens ? ', which has come back' : ''}`,
+    mark: { bootstrapTokenRevokedAt: timestamp(context), ...returned },
   };
 }
 
@@ -48,7 +61,6 @@ export function oldTokensRefused(context: Context): Decision | undefined {
   if (probes === undefined) return waitFor({ reason: 'ProvingRefusal', message: 'trying the old and the new tokens' });
   if (hasOldSecret?.known === false)
     return hold(context, { reason: 'KubernetesUnknown', message: `the old bootstrap token: ${hasOldSecret.message}` });
-  // Up to Talos 1.12, a control plane with the old config creates it again.
   if (hasOldSecret?.value === true) return revoke(context);
   // An API server remembers a valid token for ten seconds.
   const accepted = probes.find(({ outcome }) => outcome === 'accepted');

@@ -23,9 +23,14 @@ export const ROLLOUT_REASONS: Readonly<Record<Position, Reason>> = {
 };
 
 /** Whatever was verified for a step is void once a node or the step changes. */
-export const UNVERIFIED: StatusPatch = { convergedAt: undefined, storageVerifiedAt: undefined, staleTokens: undefined };
+export const UNVERIFIED: StatusPatch = {
+  convergedAt: undefined,
+  storageVerifiedAt: undefined,
+  staleTokens: undefined,
+  verifiedAt: undefined,
+};
 
-/** How long a scan of etcd permits the removal of keys. etcd may be restored from a backup during a long pause. */
+/** How long a scan of etcd permits the process that made it to remove keys. etcd may be restored during a pause. */
 const SCAN_VALID_MS = 300_000;
 
 type Rollout = Required<Pick<Track, 'restartsApiServer' | 'change' | 'unrendered' | 'unloaded' | 'awaitNode'>>;
@@ -85,15 +90,21 @@ function changeOf(context: KeyContext, node: KeyNode, goal: Position): Change | 
     isLagging,
     // An API server that lacks a key in use, or that the new config has broken, only recovers through another config.
     isCutOff: !isReady && !mayBeRestarting && (isSuperseded || !indexes.includes(previous)),
-    before: () => release(context, goal),
-    mark: () => ({ ...UNVERIFIED, ...(!isRemoval(goal) && { rewrite: undefined }) }),
+    before: () => (position === goal ? release(context, goal) : undefined),
+    // A lagging node writes with an earlier key, so no scan from before its repair counts.
+    mark: () => ({
+      ...UNVERIFIED,
+      ...(isLagging && { scannedAt: undefined }),
+      ...(!isRemoval(goal) && { rewrite: undefined }),
+    }),
   };
 }
 
 function release(context: KeyContext, position: Position): Decision | undefined {
-  const { record, shared, status } = context;
+  const { record, status } = context;
   if (record?.encryption === undefined || !(isRemoval(position) || position === 'Before')) return undefined;
-  if (elapsedSince(shared, status.scannedAt) < SCAN_VALID_MS) return undefined;
+  if (status.scannedAt !== undefined && !isRetryDue(context, { time: status.scannedAt }, SCAN_VALID_MS))
+    return undefined;
   const { unreadable } = status;
   // Any other rotation returns to the rewrite when the scan finds an object.
   const cannotReturn = position === 'Remove' && hasRemovedLeakedKeys(context);

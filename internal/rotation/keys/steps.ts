@@ -59,7 +59,7 @@ export function settleStep(context: KeyContext): Decision | undefined {
   const unfinished = firstOf(FINAL_RULES, context);
   if (unfinished !== undefined || status.verifiedAt !== undefined) return unfinished;
   const verified = { verifiedAt: timestamp(shared) };
-  // Nothing repairs a node after this, so the last call that needs an API server comes first.
+  // No gate applies after this, so the last call that needs an API server comes first.
   if (status.fixtureWrittenAt !== undefined)
     return perform({ kind: 'remove-fixture' }, 'VerifyingKeys', { ...verified, fixtureWrittenAt: undefined });
   return acting({ kind: 'update-status' }, 'VerifyingKeys', 'every API server uses the new keys', verified);

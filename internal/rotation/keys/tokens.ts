@@ -1,4 +1,4 @@
-import { elapsedSince, type Settings, timestamp } from '../context.ts';
+import { type Settings, settledSince, timestamp } from '../context.ts';
 import { BLOCKED_RECHECK_MS, blockedBy, type Decision, waitFor } from '../decision.ts';
 import { hold } from '../hold.ts';
 import { someNames } from '../names.ts';
@@ -55,7 +55,7 @@ export function tokenWaitMs(holders: readonly TokenHolder[], settings: Settings)
 /** Gives external verifiers and holders of tokens the overlap that the spec asks for. */
 export function overlapOver({ record, spec, shared, status }: KeyContext): Decision | undefined {
   if (record?.serviceAccount === undefined) return undefined;
-  const left = (spec.tokenOverlapSeconds ?? 0) * 1_000 - elapsedSince(shared, status.convergedAt);
+  const left = (spec.tokenOverlapSeconds ?? 0) * 1_000 - settledSince(shared, status.convergedAt);
   return left > 0 ? waitMore(left, 'for the requested overlap of the service-account keys') : undefined;
 }
 
@@ -72,7 +72,7 @@ export function oldTokensGone(context: KeyContext): Decision | undefined {
   const { holders: all, secrets } = tokens.value;
   const skipped = unreadyWorkloads(context, all).filter((holder) => hasBrokenPods(context, holder));
   const holders = all.filter((holder) => !skipped.includes(holder));
-  const left = renewalMs(holders, shared.settings) - elapsedSince(shared, status.convergedAt);
+  const left = renewalMs(holders, shared.settings) - settledSince(shared, status.convergedAt);
   const { decision, held } = restartHolders(context, all);
   const restarting =
     replaceFailedPods(context, all) ??
@@ -123,7 +123,7 @@ function restartHolders(context: KeyContext, holders: readonly TokenHolder[]): R
 function networkRestarted({ shared, status }: KeyContext, held: readonly StaleWorkload[]): Decision | undefined {
   const network = held.filter(({ system }) => system === 'network');
   const waitMs = Math.min(CNI_TOKEN_MS, shared.settings.tokenWaitLimitMs ?? CNI_TOKEN_MS);
-  if (network.length === 0 || elapsedSince(shared, status.convergedAt) >= waitMs) return undefined;
+  if (network.length === 0 || settledSince(shared, status.convergedAt) >= waitMs) return undefined;
   return blockedBy({
     reason: 'OldTokensInUse',
     message: `networking may have requested its own tokens, and cannot be restarted: ${heldText(network)}; replace these pods, or the old key stays for 24 hours`,
@@ -138,7 +138,7 @@ function noStaleUse({ shared, status, nodes }: KeyContext, holders: readonly Tok
     0,
   );
   const sample = status.staleTokens;
-  const left = STALE_WATCH_MS - elapsedSince(shared, sample?.since);
+  const left = STALE_WATCH_MS - settledSince(shared, sample?.since);
   if (sample?.count === staleUses) return left > 0 ? waitMore(left, watching) : undefined;
   if (sample !== undefined && staleUses > sample.count && left > 0) {
     return blockedBy({

@@ -11,6 +11,7 @@ import { workloadsLeft } from './broken-workloads.ts';
 import { firstOf, type KeyContext, type KeyRule, keysOf, perform } from './context.ts';
 import { clusterHealthy, everyNodeRead, noForeignKeys } from './gates.ts';
 import { kmsPluginRuns } from './kms.ts';
+import { isAt } from './position.ts';
 import { preflight, routeExists } from './preflight.ts';
 import { writerFor } from './resources.ts';
 import { rolloutTo, UNVERIFIED } from './rollout.ts';
@@ -53,7 +54,8 @@ function recordState(context: KeyContext): RecordState {
   const { observation, record, status } = context;
   const message = whyLost(context);
   const problem: Blocker | undefined = message === undefined ? undefined : { reason: 'RecordLost', message };
-  const verification = status.verifiedAt === undefined ? 'pending' : 'passed';
+  const isUnchanged = context.nodes.every((node) => isAt(context, node, context.step));
+  const verification = status.verifiedAt !== undefined && (isUnchanged || record === undefined) ? 'passed' : 'pending';
   const state = { targets: context.targets, verification, problem } as const;
   if (record === undefined) return { ...state, exists: false, isSaved: false };
   const isOurs = record.owner === observation.operation.metadata.uid;

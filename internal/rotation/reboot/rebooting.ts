@@ -1,5 +1,13 @@
 import { isBehind } from '../ca/behind.ts';
-import { type Context, elapsedSince, firstBlocker, isKnown, type KnownMachine, timestamp } from '../context.ts';
+import {
+  type Context,
+  elapsedSince,
+  firstBlocker,
+  isKnown,
+  type KnownMachine,
+  settledSince,
+  timestamp,
+} from '../context.ts';
 import { type Blocker, blockedBy, type Decision, type StatusPatch, waitFor } from '../decision.ts';
 import { whyUnknown } from '../gates/every-machine-known.ts';
 import { AFTER_REBOOT, BEFORE_REBOOT } from '../gates/index.ts';
@@ -18,6 +26,7 @@ const MARKER_GONE: StatusPatch = {
   etcdRebootSince: undefined,
   etcdDraining: undefined,
   drainStartedAt: undefined,
+  drainCutoff: undefined,
   drainTriedAt: undefined,
   etcdForfeited: undefined,
 };
@@ -82,7 +91,7 @@ function sameBoot(context: Context, machine: KnownMachine): Decision {
   if (isOverdue(context) && wasAskedAgain(context)) {
     return blockedBy({ reason: 'RebootOverdue', message: `${message}; expected another one` });
   }
-  if (elapsedSince(context, context.status.etcdRestartedAt) < context.settings.rebootRetryMs) {
+  if (settledSince(context, context.status.etcdRestartedAt) < context.settings.rebootRetryMs) {
     // Asked of everybody, over new connections: one that was there goes silent with the machine, for a whole deadline.
     return waitFor({ reason: 'RebootingEtcd', message });
   }

@@ -34,7 +34,7 @@ describe('the roll of a control plane, step by step', () => {
       effect: { kind: 'cordon', machine: 'cp1' },
       reason: 'CordoningControlPlane',
       message: 'cp1: cordoning it before its reboot',
-      mark: { etcdDraining: 'cp1', drainStartedAt: '2026-11-05T12:00:00.000Z' },
+      mark: { etcdDraining: 'cp1', drainStartedAt: '2026-11-05T12:00:00.000Z', drainCutoff: undefined },
     });
   });
 
@@ -46,7 +46,7 @@ describe('the roll of a control plane, step by step', () => {
       effect: { kind: 'drain', machine: 'cp1' },
       reason: 'DrainingControlPlane',
       message: 'cp1: 2 pods to evict, including default/db-0, held by PodDisruptionBudget db',
-      mark: { drainTriedAt: '2026-11-05T12:00:00.000Z' },
+      mark: { drainTriedAt: '2026-11-05T12:00:00.000Z', drainCutoff: expect.any(String) },
     });
   });
 
@@ -106,7 +106,7 @@ describe('the roll of a control plane, step by step', () => {
       effect: { kind: 'update-status' },
       reason: 'DrainingControlPlane',
       message: 'cp1: already cordoned; draining it',
-      mark: { etcdDraining: 'cp1', drainStartedAt: '2026-11-05T12:00:00.000Z' },
+      mark: { etcdDraining: 'cp1', drainStartedAt: '2026-11-05T12:00:00.000Z', drainCutoff: undefined },
     });
   });
 });
@@ -316,7 +316,7 @@ describe('a drain', () => {
       message:
         'cp1: 1 pod to evict, including default/db-0, held by PodDisruptionBudget db; expected it to be empty by now',
       isRetry: true,
-      mark: { drainTriedAt: '2026-11-05T12:00:00.000Z' },
+      mark: { drainTriedAt: '2026-11-05T12:00:00.000Z', drainCutoff: expect.any(String) },
     });
   });
 
@@ -332,6 +332,7 @@ describe('a drain', () => {
       after: {
         etcdDraining: undefined,
         drainStartedAt: undefined,
+        drainCutoff: undefined,
         drainTriedAt: undefined,
         etcdForfeited: undefined,
         evacuation: undefined,

@@ -102,6 +102,7 @@ function releaseDrained(context: Context, waiting: readonly KnownMachine[]): Dec
     after: {
       etcdDraining: undefined,
       drainStartedAt: undefined,
+      drainCutoff: undefined,
       drainTriedAt: undefined,
       etcdForfeited: undefined,
       evacuation: undefined,
@@ -123,7 +124,7 @@ function prepare(context: Context, machine: KnownMachine): Decision | undefined 
       effect: { kind: 'cordon', machine: name },
       reason: 'CordoningControlPlane',
       message: `${name}: cordoning it before its reboot`,
-      mark: { etcdDraining: name, drainStartedAt: timestamp(context) },
+      mark: { etcdDraining: name, drainStartedAt: timestamp(context), drainCutoff: undefined },
     };
   }
   if (context.status.etcdDraining !== name || context.status.drainStartedAt === undefined) {
@@ -132,7 +133,7 @@ function prepare(context: Context, machine: KnownMachine): Decision | undefined 
       effect: { kind: 'update-status' },
       reason: 'DrainingControlPlane',
       message: `${name}: already cordoned; draining it`,
-      mark: { etcdDraining: name, drainStartedAt: timestamp(context) },
+      mark: { etcdDraining: name, drainStartedAt: timestamp(context), drainCutoff: undefined },
     };
   }
   // Pods never leave a node that is not Ready.
@@ -156,12 +157,15 @@ function drain(context: Context, name: string): Decision | undefined {
   if (elapsedSince(context, context.status.drainTriedAt) < (isLate ? BLOCKED_RECHECK_MS : DRAIN_RETRY_MS)) {
     return isLate ? blockedBy(blocker) : waitFor(blocker);
   }
+  // Creation times have whole seconds.
+  const newest = Math.max(...reading.value.map(({ createdAt = 0 }) => createdAt));
+  const { drainCutoff = new Date(newest + 1_000).toISOString() } = context.status;
   return {
     kind: 'act',
     effect: { kind: 'drain', machine: name },
     ...blocker,
     ...(isLate && { isRetry: true }),
-    mark: { drainTriedAt: timestamp(context) },
+    mark: { drainTriedAt: timestamp(context), drainCutoff },
   };
 }
 

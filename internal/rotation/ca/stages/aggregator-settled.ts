@@ -1,4 +1,4 @@
-import { type Context, elapsedSince } from '../../context.ts';
+import { type Context, settledSince } from '../../context.ts';
 import { type Decision, waitFor, waitOut } from '../../decision.ts';
 import { hold } from '../../hold.ts';
 import { short } from '../targets/descriptor.ts';
@@ -39,7 +39,7 @@ export function aggregatorSettled(context: Context): Decision | undefined {
     };
   }
   if (!published) return hold(context, { reason: 'SettlingAggregator', message });
-  const left = context.settings.aggregatorSettleMs - elapsedSince(context, condition?.lastTransitionTime);
+  const left = context.settings.aggregatorSettleMs - settledSince(context, condition?.lastTransitionTime);
   if (left <= 0) return undefined;
   return waitOut(
     {

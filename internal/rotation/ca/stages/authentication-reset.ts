@@ -1,4 +1,4 @@
-import { type Context, controlPlanes, elapsedSince, isKnown } from '../../context.ts';
+import { type Context, controlPlanes, isKnown, settledSince } from '../../context.ts';
 import { type Decision, waitFor, waitOut } from '../../decision.ts';
 import { hold } from '../../hold.ts';
 import type { AuthenticationReading } from '../../observation.ts';
@@ -26,7 +26,7 @@ export function authenticationReset(context: Context): Decision | undefined {
   const message = wrong ?? 'extension-apiserver-authentication holds only the new CAs';
   if ((condition?.status === 'True') !== (wrong === undefined)) return setCondition(wrong === undefined, message);
   if (wrong !== undefined) return reset(context, reading.value, message);
-  const left = context.settings.authenticationWatchMs - elapsedSince(context, condition?.lastTransitionTime);
+  const left = context.settings.authenticationWatchMs - settledSince(context, condition?.lastTransitionTime);
   if (left <= 0 || everyServerRefuses(context)) return undefined;
   return waitOut(
     {

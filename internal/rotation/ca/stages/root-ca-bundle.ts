@@ -1,5 +1,5 @@
 import { isAtLeast, type TalosOperation } from '../../../../api/v1alpha1/index.ts';
-import { type Context, elapsedSince, type Settings, timestamp } from '../../context.ts';
+import { type Context, elapsedSince, type Settings, settledSince, timestamp } from '../../context.ts';
 import { type Decision, waitFor, waitOut } from '../../decision.ts';
 import { hold } from '../../hold.ts';
 import { someNames } from '../../names.ts';
@@ -92,7 +92,7 @@ export function rootCaProjected(context: Context): Decision | undefined {
   const reason = 'ProjectingRootCABundle';
   const message = 'waiting for kubelets to update ca.crt in running pods';
   // The wait is bounded, or a cluster that keeps creating namespaces would never reach Issuing.
-  const waitedMs = elapsedSince(context, status.projectingSince);
+  const waitedMs = settledSince(context, status.projectingSince);
   if (waitedMs > waitMs + context.settings.graceMs) {
     const mark = { rootCaBundle: { ...status, projectingSince: timestamp(context) } };
     return { kind: 'act', effect: { kind: 'update-status' }, reason, message, mark };
@@ -114,7 +114,7 @@ export function rootCaBundleRemoved(context: Context): Decision | undefined {
     return undefined;
   const reason = 'RemovingRootCABundle';
   const quietMs = CALL_DEADLINE_MS + context.settings.quiescenceMarginMs;
-  if (status?.state === 'Publishing' && elapsedSince(context, status.changedAt) < quietMs) {
+  if (status?.state === 'Publishing' && settledSince(context, status.changedAt) < quietMs) {
     return waitFor({
       reason,
       message: 'waiting until an interrupted write of the root CA bundle can no longer take effect',
