@@ -7,13 +7,14 @@ const { positionals } = readOptions(
 Rotates a fresh real cluster of three control planes and a worker for each row, under traffic, and prints one JSON line.
 Ichor is built from the last commit. Needs Linux, root, Go and the git history.
 
-  leak            rotate --all --compromised
-  leak-released   the same with release ef8b4d6
-  leak-busy       the same with 50 requests a second and docs/examples/graceful-api-server.yaml
-  two-cas         the Talos and Kubernetes CAs
-  talosctl        the same with talosctl rotate-ca
+  leak                 rotate --all --compromised, with a client of the virtual IP
+  leak-released        the same with release 6e3ba07f
+  leak-plain-reboots   the same without the stop of kube-apiserver before a reboot
+  leak-busy            the same with 50 requests a second and docs/examples/graceful-api-server.yaml
+  two-cas              the Talos and Kubernetes CAs
+  talosctl             the same with talosctl rotate-ca
 
-By default the first three run once and the last two three times, which takes about 80 minutes.
+By default the first four run once and the last two three times, which takes about 95 minutes.
 `,
   { options: {}, allowPositionals: true },
 );

@@ -5,7 +5,7 @@ import { operatorDirectory } from '../../e2e/cluster-directory.ts';
 import { observeRotation } from '../../e2e/observed-rotation.ts';
 import { sayOnStderr } from '../../support/clock-lines.ts';
 import { takingDown } from '../../support/leaving.ts';
-import { checkOutRelease } from '../../support/released-ichor.ts';
+import { checkOutRelease, type SourceEdit } from '../../support/released-ichor.ts';
 import { tail } from '../../support/run.ts';
 import { type TalosCluster, talosCluster } from '../../talos/cluster.ts';
 import { KUBE_PROXY_PATCH } from '../../talos/kube-proxy.ts';
@@ -14,20 +14,30 @@ import { countClients } from '../../talos/workloads-clients.ts';
 import { untilHealthy } from './healthy.ts';
 import { clientFigures, type RotationFigures } from './result.ts';
 import { rotateWithTalosctl } from './talosctl-rotation.ts';
+import { countVirtualIp } from './virtual-ip-client.ts';
 
 interface Row {
   /** The arguments of `ichor cluster rotate`. Without them, talosctl rotates. */
   readonly args?: readonly string[];
-  readonly commit?: 'ef8b4d6';
+  readonly commit?: string;
+  /** A change to the source, to measure an alternative. */
+  readonly edit?: SourceEdit;
   /** 50 requests a second through the Service, and the example patch. */
   readonly isBusy?: boolean;
 }
 
 const LEAK = ['--all', '--compromised'];
 
+const REBOOT_WITHOUT_STOP: SourceEdit = {
+  file: 'internal/rotation/stop-first.ts',
+  find: "if (effect.kind === 'reboot') return !hasLongShutdownDelay(machine);",
+  replace: "if (effect.kind === 'reboot') return false;",
+};
+
 export const ROWS: Readonly<Record<string, Row>> = {
   leak: { args: LEAK },
-  'leak-released': { args: LEAK, commit: 'ef8b4d6' },
+  'leak-released': { args: LEAK, commit: '6e3ba07f' },
+  'leak-plain-reboots': { args: LEAK, edit: REBOOT_WITHOUT_STOP },
   'leak-busy': { args: LEAK, isBusy: true },
   'two-cas': { args: ['--only', 'talos,kubernetes'] },
   talosctl: {},
@@ -35,7 +45,7 @@ export const ROWS: Readonly<Record<string, Row>> = {
 
 /** The comparison with talosctl is noisy, so it runs three times. */
 export const DEFAULT_ROWS: readonly string[] = [
-  ...['leak', 'leak-released', 'leak-busy'],
+  ...['leak', 'leak-released', 'leak-plain-reboots', 'leak-busy'],
   ...['two-cas', 'talosctl', 'two-cas', 'talosctl', 'two-cas', 'talosctl'],
 ];
 
@@ -48,8 +58,9 @@ export function measureRow(name: string): Promise<object> {
   return takingDown(async ({ keep, signal }) => {
     sayOnStderr(`bench: ${name}`);
     const patches = { controlPlane: [KUBE_PROXY_PATCH, ...(row.isBusy ? [readFileSync(EXAMPLE_PATCH, 'utf8')] : [])] };
-    await using build = await checkOutRelease(row.commit ?? 'HEAD');
-    const cluster = await keep(talosCluster({ controlPlanes: 3, workers: 1, name: 'bench31', patches, signal }));
+    await using build = await checkOutRelease(row.commit ?? 'HEAD', row.edit);
+    const shape = { controlPlanes: 3, workers: 1, virtualIp: row.args === LEAK };
+    const cluster = await keep(talosCluster({ ...shape, name: 'bench31', patches, signal }));
     await deployRouteClients(cluster, { service: row.isBusy ? 20 : 250, kubePrism: 250 });
     await createSecrets(cluster, 50);
     await untilHealthy(cluster);
@@ -64,16 +75,26 @@ export function measureRow(name: string): Promise<object> {
 async function rotate(cluster: TalosCluster, args: readonly string[], program: string): Promise<RotationFigures> {
   await using directory = await operatorDirectory(cluster);
   const afterwards = (): Promise<void> => directory.handBack().then(() => untilHealthy(cluster));
-  const seen = await observeRotation({
-    cluster,
-    directory: directory.path,
-    command: 'rotate',
-    args,
-    program,
-    afterwards,
-  });
+  const observe = () =>
+    observeRotation({
+      cluster,
+      directory: directory.path,
+      command: 'rotate',
+      args,
+      program,
+      afterwards,
+    });
+  const { result: seen, virtualIp } =
+    args === LEAK
+      ? await countVirtualIp(cluster.endpoint, join(directory.path, 'kubeconfig'), observe)
+      : { result: await observe(), virtualIp: undefined };
   if (seen.exitCode !== 0) throw new Error(`ichor exited with ${seen.exitCode}:\n${tail(seen.output, 20)}`);
   sayOnStderr(seen.output);
   const { wallMs, afterwardsMs, peakRssBytes, cpuMs, stages } = seen;
-  return { wallMs, healthyMs: afterwardsMs, clients: clientFigures(seen.traffic), ...{ peakRssBytes, cpuMs, stages } };
+  return {
+    wallMs,
+    healthyMs: afterwardsMs,
+    clients: clientFigures(seen.traffic),
+    ...{ virtualIp, peakRssBytes, cpuMs, stages },
+  };
 }
