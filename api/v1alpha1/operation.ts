@@ -94,6 +94,8 @@ const CaRotationStatus = z.strictObject({
   drainTriedAt: Timestamp.optional(),
   /** The control plane that was asked to give up etcd's leadership in this step; asked once, best effort. */
   etcdForfeited: z.string().optional(),
+  /** The control plane whose kubelet was restarted so that it gives up the virtual IP, until its next apply or reboot. */
+  virtualIpMove: z.strictObject({ machine: z.string(), requestedAt: Timestamp }).optional(),
   evacuation: Evacuation.optional(),
   /** How far the host's clock has jumped ahead of the times in this status, as it does in a suspend. */
   clockJumpMs: z.int().positive().optional(),

@@ -119,6 +119,8 @@ export interface TalosReading extends SavedConfigReading {
   readonly apiServerPods?: readonly string[];
   /** The `shutdown-delay-duration` of kube-apiserver, if the config sets one. */
   readonly shutdownDelayMs?: number;
+  /** Absent unless it is a control plane whose config has a Talos virtual IP. */
+  readonly virtualIp?: 'held' | 'standby';
 }
 
 /** The Node object of a machine. */

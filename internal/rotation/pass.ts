@@ -19,6 +19,7 @@ import { hold } from './hold.ts';
 import { kubeletRestart } from './kubelet-restart.ts';
 import { merged } from './merged.ts';
 import { apiServerUnclear, appliedTo, awaitsReboot, restartDue, startedTooEarly, unproved } from './proof.ts';
+import { holdsVirtualIp } from './stop-first.ts';
 import { askTracks, type Change, changesFor, type Impact, isCutOff, isPending, withoutLeftBehind } from './track.ts';
 
 /**
@@ -75,7 +76,8 @@ function unsettled(context: Context, machine: KnownMachine): Blocker | undefined
 function firstOf({ observation }: Context, behind: readonly KnownMachine[]): KnownMachine | undefined {
   const { controllerManager } = observation.kubernetes;
   const signer = controllerManager?.known === true ? controllerManager.value : undefined;
-  return behind.find((machine) => machine.name !== signer) ?? behind[0];
+  const others = behind.filter((machine) => machine.name !== signer);
+  return others.find((machine) => !holdsVirtualIp(machine)) ?? others[0] ?? behind[0];
 }
 
 /** Rolls `part` of the operation out to the workers. The gates still cover the whole operation. */

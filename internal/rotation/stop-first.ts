@@ -1,5 +1,6 @@
-import { type Context, controlPlanes, isKnown, type KnownMachine } from './context.ts';
-import { type Act, type Decision, isConfigEffect, machinesOf } from './decision.ts';
+import { type Context, controlPlanes, isKnown, type KnownMachine, timestamp, waitedSince } from './context.ts';
+import { type Act, type Decision, isConfigEffect, machinesOf, PROVING_RECHECK_MS, waitFor } from './decision.ts';
+import { hold } from './hold.ts';
 import type { MachineObservation } from './observation.ts';
 
 /** Talos kills a container this long after it has sent SIGTERM. */
@@ -18,7 +19,44 @@ export function withStopFirst(context: Context, decision: Decision): Decision {
   const { apiServers: [container, ...others] = [], shutdownDelayMs = 0 } = machine.talos.value;
   if (container === undefined || others.length > 0) return decision;
   const delayMs = Math.min(shutdownDelayMs, STOP_TIMEOUT_MS);
-  return { ...decision, stop: { kind: 'stop-api-server', machine: machine.name, container, delayMs } };
+  const stop = { kind: 'stop-api-server', machine: machine.name, container, delayMs } as const;
+  if (machine.talos.value.virtualIp === undefined) return { ...decision, stop };
+  // A restart of the kubelet moves the virtual IP, but a stop just before it would come too soon.
+  if (decision.effect.kind === 'restart-kubelet') return holdsVirtualIp(machine) ? decision : { ...decision, stop };
+  return (
+    moveVirtualIp(context, machine) ?? { ...decision, stop, after: { ...decision.after, virtualIpMove: undefined } }
+  );
+}
+
+/** Talos moves the address within about two seconds. */
+const MOVE_MS = 15_000;
+
+/** Talos moves a virtual IP when its holder's kubelet stops, and not when a container does. Ichor asks once. */
+function moveVirtualIp(context: Context, machine: KnownMachine): Decision | undefined {
+  const { name } = machine;
+  const move = context.status.virtualIpMove;
+  const about = { reason: 'RestartingKubelet', machines: [name] } as const;
+  if (move?.machine === name) {
+    if (holdsVirtualIp(machine) && waitedSince(context, move.requestedAt) < MOVE_MS)
+      return waitFor({ ...about, message: `${name}: waiting for the virtual IP to move` }, PROVING_RECHECK_MS);
+    // The apply records the kubelet that it is to replace.
+    if (machine.talos.value.kubelet.running) return undefined;
+    return hold(context, { ...about, reason: 'ProvingMachine', message: `${name}: its kubelet is not running` });
+  }
+  const standsBy = (other: KnownMachine): boolean => other !== machine && other.talos.value.virtualIp !== undefined;
+  if (!holdsVirtualIp(machine) || !controlPlanes(context).filter(isKnown).some(standsBy)) return undefined;
+  return {
+    kind: 'act',
+    effect: { kind: 'restart-kubelet', machine: name },
+    reason: about.reason,
+    message: `${name}: restarting the kubelet to move the virtual IP to another control plane`,
+    mark: { virtualIpMove: { machine: name, requestedAt: timestamp(context) } },
+  };
+}
+
+/** Such a control plane changes last where possible, so that the address moves once in a rollout. */
+export function holdsVirtualIp({ talos }: KnownMachine): boolean {
+  return talos.value.virtualIp === 'held';
 }
 
 /** Whether the user's `shutdown-delay-duration` is longer than a stop allows. Only a running kubelet waits that long. */

@@ -1,6 +1,7 @@
 import type { SecretsBundle } from '../../pkg/bundle/index.ts';
 import { talosHas } from '../../pkg/machineconfig/index.ts';
 import type { CertificateAndKey } from '../../pkg/pki/index.ts';
+import { VIRTUAL_IP } from './virtual-ip.ts';
 
 /** `typed` has the Kubernetes material in the documents of Talos 1.14, and `typed-etcd` also has those of 1.15 for etcd. */
 export type GeneratedShape = 'legacy' | 'typed' | 'typed-etcd';
@@ -24,6 +25,7 @@ export interface ConfigurationOptions {
   /** Where kube-apiserver of a control plane listens; written where it is not 6443. */
   readonly apiServerPort?: number | undefined;
   readonly kubeSpan?: boolean | undefined;
+  readonly virtualIp?: boolean | undefined;
 }
 
 /**
@@ -33,7 +35,9 @@ export interface ConfigurationOptions {
 export function writeConfiguration(options: ConfigurationOptions): string {
   const { bundle, role, shape, hostname, endpoint, clusterName, apiServerPort } = options;
   const known = written.get(bundle) ?? new Map<string, string>();
-  const key = [role, shape, hostname, endpoint, clusterName, apiServerPort, options.kubeSpan].join('\n');
+  const key = [role, shape, hostname, endpoint, clusterName, apiServerPort, options.kubeSpan, options.virtualIp].join(
+    '\n',
+  );
   const text = known.get(key) ?? write(options);
   written.set(bundle, known.set(key, text));
   return text;
@@ -55,7 +59,7 @@ function write(options: ConfigurationOptions): string {
     ...legacyCa(1, 'ca', bundle.talos, isPlane),
     '    certSANs: []',
     '    # kept by hand: do not lose this line',
-    `    network: ${options.kubeSpan && isLegacy ? '{kubespan: {enabled: true}}' : '{}'}`,
+    `    network: {${isLegacy ? legacyNetwork(options) : ''}}`,
     'cluster:',
     ...(isLegacy ? [`    id: ${bundle.clusterId}`, `    secret: ${bundle.clusterSecret.expose()}`] : []),
     ...(isLegacy ? ['    controlPlane:', `        endpoint: ${endpoint}`] : []),
@@ -72,10 +76,24 @@ function write(options: ConfigurationOptions): string {
     ...(isLegacy ? [] : typedDocuments(role, bundle, { endpoint, clusterName })),
     ...etcdDocuments(options),
     ...(isLegacy || port === undefined ? [] : apiServerDocuments(port)),
-    ...(options.kubeSpan && !isLegacy ? [head('KubeSpanConfig', 'enabled: true')] : []),
+    ...(isLegacy ? [] : networkDocuments(options)),
     hostnameDocument(hostname),
   ];
   return `${documents.map((each) => each.join('\n')).join('\n---\n')}\n`;
+}
+
+function legacyNetwork({ role, kubeSpan, virtualIp }: ConfigurationOptions): string {
+  return [
+    ...(kubeSpan ? ['kubespan: {enabled: true}'] : []),
+    ...(virtualIp && role === 'controlplane' ? [`interfaces: [{interface: eth0, vip: {ip: ${VIRTUAL_IP}}}]`] : []),
+  ].join(', ');
+}
+
+function networkDocuments({ role, kubeSpan, virtualIp }: ConfigurationOptions): string[][] {
+  return [
+    ...(kubeSpan ? [head('KubeSpanConfig', 'enabled: true')] : []),
+    ...(virtualIp && role === 'controlplane' ? [head('Layer2VIPConfig', `name: ${VIRTUAL_IP}`, 'link: eth0')] : []),
+  ];
 }
 
 const ENDPOINT = 'https://cluster.simulated:6443';

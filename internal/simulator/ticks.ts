@@ -1,4 +1,5 @@
 import type { SimMachine } from './machine.ts';
+import { electVirtualIp } from './virtual-ip.ts';
 import type { World } from './world.ts';
 
 /** Kubelets renew their Leases every 10 s; this and the others at the pace of the world. */
@@ -11,6 +12,7 @@ export function startTicks(world: World): void {
   const { pace } = world.timing;
   every(world, CONTROL_TICK_MS * pace, () => {
     world.etcd.update();
+    electVirtualIp(world);
     world.kubernetes.control(world);
   });
   every(world, (LEASE_TICK_MS * pace) / 5, beats(world));

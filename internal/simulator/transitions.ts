@@ -11,6 +11,7 @@ import { materialOf, type OtherInputs, prints } from './material.ts';
 import { startMember } from './membership.ts';
 import type { Random } from './random.ts';
 import { draw, type Span } from './timing.ts';
+import { electVirtualIp, releaseVirtualIp } from './virtual-ip.ts';
 import type { World } from './world.ts';
 
 /** Everything that Talos does to one machine by itself, in the order and with the pace of real Talos. */
@@ -191,6 +192,7 @@ function askTrustd(world: World, machine: SimMachine): void {
 /** Stops the kubelet and starts it with what it should trust now; a client certificate of another CA is deleted. */
 export function restartKubelet(world: World, machine: SimMachine): void {
   const { kubelet } = machine;
+  if (kubelet.isRunning) releaseVirtualIp(world, machine);
   kubelet.isRunning = false;
   kubelet.readyAt = Number.POSITIVE_INFINITY;
   later(world, machine, world.timing.kubeletStart, () => {
@@ -356,6 +358,7 @@ export function beginReboot(world: World, machine: SimMachine, usesKexec = true)
   if (machine.isRebooting) return;
   machine.isRebooting = true;
   world.trace(`${machine.name} reboot begins`);
+  electVirtualIp(world);
   later(world, machine, world.timing.shutdown, () => {
     // etcd hands over by itself when it is stopped in order.
     world.etcd.forfeit(machine);

@@ -32,6 +32,8 @@ export interface WorldOptions {
   readonly apiServerPorts?: readonly number[];
   /** Nodes reach each other through KubeSpan. This host is outside the mesh. */
   readonly kubeSpan?: boolean;
+  /** The control planes share a Talos virtual IP. */
+  readonly virtualIp?: boolean;
   readonly mint: Mint;
 }
 
@@ -128,6 +130,7 @@ export function createWorld(options: WorldOptions): World<Mint> {
         hostname: name,
         apiServerPort,
         kubeSpan: options.kubeSpan,
+        virtualIp: options.virtualIp,
       });
       const isStandalone = options.standalone?.includes(name) === true;
       placements.push({ name, role, config, address: addressOf(role, placements.length + 1), isStandalone });

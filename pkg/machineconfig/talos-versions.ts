@@ -46,6 +46,7 @@ export const TALOS_FEATURES = {
   Watch: ALL,
 
   // Resources
+  'AddressStatuses.net.talos.dev': ALL,
   'ApiCertificates.secrets.talos.dev': ALL,
   'BootIDs.runtime.talos.dev': { since: 14 },
   'ConfigStatuses.kubernetes.talos.dev': ALL,

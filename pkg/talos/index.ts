@@ -75,6 +75,7 @@ export {
   SERVICE,
   type ServiceResource,
 } from './resources/machine.ts';
+export { ADDRESS_STATUS } from './resources/network.ts';
 export {
   API_CERTIFICATES,
   type ApiCertificates,

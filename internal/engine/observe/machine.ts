@@ -35,6 +35,7 @@ import type { RebootRiskReader } from './reboot-risks.ts';
 import { readConfigFile, readSavedConfig } from './saved-config.ts';
 import { lacksServingCertificate } from './serving-certificate.ts';
 import type { ConfigReader, ReplacedCas } from './standing.ts';
+import { readVirtualIp } from './virtual-ip.ts';
 
 /** Everything that the observation of one machine is made from. */
 export interface MachineInput {
@@ -127,6 +128,7 @@ async function readTalos(
     ...(unfit === undefined ? {} : { unfit }),
     ...(apiServerPort === undefined ? {} : { apiServerPort }),
     ...(shutdownDelayMs > 0 && { shutdownDelayMs }),
+    ...(isPlane && read.virtualIps.length > 0 && (await readVirtualIp(client, read.virtualIps))),
     ...(lacksCertificate && { lacksServingCertificate: true }),
     pki,
     ...(apidStartedAt !== undefined && { apidStartedAt }),

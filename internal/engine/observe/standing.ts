@@ -9,6 +9,7 @@ import {
   openMachineConfig,
   readShutdownDelayMs,
 } from '../../../pkg/machineconfig/index.ts';
+import { readVirtualIps } from '../../../pkg/machineconfig/virtual-ip.ts';
 import type { Certificate, Fingerprint } from '../../../pkg/pki/index.ts';
 import type { ConfigStanding } from '../../rotation/observation.ts';
 import { straysOf } from '../../store/lost-rotation.ts';
@@ -26,6 +27,7 @@ export interface ReadConfig {
   /** Where kube-apiserver listens; control planes only. */
   readonly apiServerPort?: number;
   readonly shutdownDelayMs: number;
+  readonly virtualIps: readonly string[];
   /** Every CA that it makes etcd trust. */
   readonly etcdCas: readonly Fingerprint[];
 }
@@ -74,6 +76,7 @@ export function createConfigReader(limit = REMEMBERED, digestOfText = digestOf):
         digest,
         ...readOf(openMachineConfig(config, where), expected),
         shutdownDelayMs: readShutdownDelayMs(config),
+        virtualIps: readVirtualIps(config),
       };
       known.set(key, read);
       const [oldest] = known.keys();
@@ -83,7 +86,10 @@ export function createConfigReader(limit = REMEMBERED, digestOfText = digestOf):
   };
 }
 
-function readOf(config: OpenMachineConfig, expected: Expected): Omit<ReadConfig, 'digest' | 'shutdownDelayMs'> {
+function readOf(
+  config: OpenMachineConfig,
+  expected: Expected,
+): Omit<ReadConfig, 'digest' | 'shutdownDelayMs' | 'virtualIps'> {
   const { problems, apiServerPort, endpoint, etcd } = config.view();
   const missed = whySecretIsMissed(config.text, expected.state.bundle);
   const [problem] = problems;

@@ -15,6 +15,7 @@ import { hold } from '../hold.ts';
 import type { MachineObservation } from '../observation.ts';
 import { remember } from '../pass.ts';
 import { appliedTo, awaitsReboot, startedTooEarly } from '../proof.ts';
+import { holdsVirtualIp } from '../stop-first.ts';
 import { bootChangeFor, withoutLeftBehind } from '../track.ts';
 import { drainsNodes } from './drain-policy.ts';
 import { evacuate, readmit } from './evacuation.ts';
@@ -55,6 +56,7 @@ export function rollOf(context: Context, among: readonly MachineObservation[]): 
     // While the remaining control planes still accept their old token.
     waiting.find((machine) => machine.role === 'worker') ??
     // The leader goes last, so that a roll costs one election.
+    waiting.find((machine) => !leadsEtcd(machine) && !holdsVirtualIp(machine)) ??
     waiting.find((machine) => !leadsEtcd(machine)) ??
     waiting[0];
   if (next === undefined) return undefined;

@@ -23,11 +23,13 @@ import {
   serviceFacts,
 } from '../../../internal/simulator/talos-answers.ts';
 import { beginReboot, restartKubelet } from '../../../internal/simulator/transitions.ts';
+import { VIRTUAL_IP, virtualIpHolder } from '../../../internal/simulator/virtual-ip.ts';
 import { withoutStack } from '../../../internal/simulator/without-stack.ts';
 import type { World } from '../../../internal/simulator/world.ts';
 import { talosHas, talosLacks } from '../../../pkg/machineconfig/index.ts';
 import { type Certificate, type Fingerprint, writeCertificates } from '../../../pkg/pki/index.ts';
 import {
+  ADDRESS_STATUS,
   type CallOptions,
   CONTROLLER_LOG,
   type Identity,
@@ -321,6 +323,17 @@ const LISTS: Readonly<
   Record<string, { readonly name: string; list(world: World, machine: SimMachine): Resource<unknown>[] }>
 > = {
   [MEMBER.type]: { name: 'List Members', list: (world, machine) => discoveredBy(world, machine).map(memberOf) },
+  [ADDRESS_STATUS.type]: {
+    name: 'List AddressStatuses',
+    list(world, machine) {
+      const { type, namespace } = ADDRESS_STATUS;
+      const ids = [
+        `eth0/${machine.address}/24`,
+        ...(virtualIpHolder(world) === machine ? [`eth0/${VIRTUAL_IP}/32`] : []),
+      ];
+      return ids.map((id) => ({ metadata: { ...memberOf(machine).metadata, type, namespace, id }, spec: undefined }));
+    },
+  },
   [KUBESPAN_PEER.type]: {
     name: 'List KubeSpanPeerStatuses',
     list(world, machine) {

@@ -1,0 +1,78 @@
+import { describe, expect, it } from 'vitest';
+import { stopApiServer } from '../../../internal/simulator/api-server-stop.ts';
+import { containersOf } from '../../../internal/simulator/talos-answers.ts';
+import { beginReboot, isListening, powerOff, restartKubelet } from '../../../internal/simulator/transitions.ts';
+import { virtualIpHolder } from '../../../internal/simulator/virtual-ip.ts';
+import { createWorld } from '../../../internal/simulator/world.ts';
+import { checkersFor, run } from '../harness/index.ts';
+import { simulations } from '../one-world.ts';
+import { brisk } from '../scenarios.ts';
+import { failuresOf } from '../verdict.ts';
+
+const { mint } = simulations();
+
+describe("the simulator's virtual IP", () => {
+  const stop = (world, node) =>
+    stopApiServer(world, node, containersOf(node).find(({ name }) => name === 'kube-apiserver').id);
+
+  it.each([
+    ['stays when the API server stops', stop, 10, 'cp1'],
+    ['moves when the kubelet restarts', restartKubelet, 3, 'cp2'],
+    ['moves when a reboot begins', beginReboot, 0, 'cp2'],
+    ['is lost with the power', (world, node) => powerOff(world, node, undefined), 50, undefined],
+    ['returns when the lease has expired', (world, node) => powerOff(world, node, undefined), 65, 'cp2'],
+  ])('%s', async (_name, disturb, seconds, holder) => {
+    const world = createWorld({ seed: 1, controlPlanes: 3, workers: 0, virtualIp: true, mint: mint() });
+
+    disturb(world, virtualIpHolder(world));
+    await world.clock.run(world.clock.sleep(seconds * 1_000));
+
+    expect(virtualIpHolder(world)?.name).toBe(holder);
+  });
+});
+
+function served() {
+  return {
+    property: 'the virtual IP leads to an API server',
+    check({ world }) {
+      const holder = virtualIpHolder(world);
+      return holder && isListening(world, holder) ? undefined : `it is on ${holder?.name}`;
+    },
+  };
+}
+
+async function rotate(targets, more = {}, checkers = [served]) {
+  const settings = { aggregatorSettleMs: 1_000, authenticationWatchMs: 1_000 };
+  const scenario = brisk('3+0', targets, { virtualIp: true, settings, ...more });
+  const result = await run(scenario, { mint: mint(), checkers: [...checkersFor(scenario), ...checkers] });
+  expect(failuresOf(scenario, result)).toEqual([]);
+  const effects = result.store.audit.filter(({ phase }) => phase === 'before');
+  return { ...result, effects, moves: effects.filter(({ message }) => message.includes('virtual IP')).length };
+}
+
+describe('the virtual IP leaves a control plane before its API server stops', () => {
+  it('for applies, once in each rollout', async () => {
+    expect(await rotate(['kubernetes-aggregator'], { shape: 'legacy' })).toMatchObject({ end: 'done', moves: 3 });
+  });
+
+  it('for reboots, and for applies that restart the kubelet', async () => {
+    expect((await rotate(['kubernetes', 'etcd'])).end).toBe('done');
+  });
+
+  it('in an abort', async () => {
+    const { end, effects, moves } = await rotate(['kubernetes-aggregator'], {
+      happenings: [{ at: 20_000, what: 'delete' }],
+    });
+
+    expect([end, moves > 1, effects.some(({ effect }) => effect === 'revert-config')]).toEqual(['gone', true, true]);
+  });
+
+  it('and a restart of the kubelet that is refused does not stop the rotation', async () => {
+    const { world } = await rotate(['kubernetes-aggregator']);
+    const moved = world.lines.findIndex(({ what }) => what.startsWith('the virtual IP moves'));
+    const call = world.lines.slice(0, moved).findLast(({ what }) => what.includes('ServiceRestart')).what;
+    const faults = [{ at: Number(call.split(' ')[1]), outcome: 'refused' }];
+
+    expect((await rotate(['kubernetes-aggregator'], { faults }, [])).end).toBe('done');
+  });
+});
