@@ -86,6 +86,7 @@ async function lookAt(
       read: () => ({
         digest: 'd',
         apiServerPort: 7443,
+        virtualIps: [],
         standing: Object.fromEntries(CA_TARGETS.map((each) => [each, { stage: 'Before' }])),
       }),
     },

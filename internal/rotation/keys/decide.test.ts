@@ -28,7 +28,7 @@ const TARGET = {
   name: 'key2',
   fingerprint: '66687aadf862bd776c8fc18b8e9f8e20089714856ee233b3902a591d0d5f2925',
 };
-const SIGNERS = { Before: [OLD], Add: [OLD, NEW], Promote: [NEW, OLD] } as const;
+const SIGNERS = { Before: [OLD], Add: [OLD, NEW], Promote: [NEW, OLD], Remove: [NEW] } as const;
 
 function keysAt(position: keyof typeof SIGNERS, server: Partial<ServerKeys> = {}, of = route): NodeKeys {
   const layout = layoutAt(of, position);
@@ -268,5 +268,30 @@ describe('whyNotRetirable', () => {
     expect(whyNotRetirable(keyContextOf({ ...healthy, machines }).shared, { name: 'cp3' })).toEqual(
       expected && expect.stringContaining(expected),
     );
+  });
+});
+
+describe('after a leak, the scan that permits the removal of the old key', () => {
+  /** cp1 has removed the old key, and the others have this config. */
+  function removing(others, watchedMs = 60_000) {
+    const status = { step: 'Remove', scannedAt: ago(10) } as const;
+    const { operation, ...rest } = seen('Dropping', [keysAt('Remove'), keysAt(others)], status);
+    const spec = { ...operation.spec, rotation: { compromised: true, nodes: rest.machines } };
+    return decide({ ...rest, watchedSince: rest.now - watchedMs, operation: { ...operation, spec } });
+  }
+
+  it('stands while no node has changed', () => {
+    expect(removing('Promote').effect).toEqual({ kind: 'apply-keys', machine: 'cp2', position: 'Remove' });
+  });
+
+  it('is void once a node that went back to writing with that key is repaired', () => {
+    const { effect, mark } = removing('Add');
+
+    expect(effect).toEqual({ kind: 'apply-keys', machine: 'cp2', position: 'Promote' });
+    expect(mark).toHaveProperty('scannedAt', undefined);
+  });
+
+  it('is repeated by another process', () => {
+    expect(removing('Promote', 5_000).effect).toEqual({ kind: 'release-keys', position: 'Remove' });
   });
 });

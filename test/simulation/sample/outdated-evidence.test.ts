@@ -26,25 +26,6 @@ async function check(scenario: Scenario, ...more) {
 }
 
 describe('a control plane that gets an earlier config', () => {
-  it('voids the scan that permits the removal of the old key', async () => {
-    const base = { ...rotation('3+0', ['etcd-encryption'], { compromised: true }), timing: BRISK };
-    const { at } = (await rehearse(base))('"machine":"cp1","position":"Remove"');
-
-    const { store } = await check({
-      ...base,
-      happenings: [{ at, what: 'revert', machine: 'cp2', steps: 1, writes: true }],
-    });
-
-    const effects = store.audit.filter(({ phase, stage }) => phase === 'before' && stage === 'Dropping');
-    const steps = effects.filter(({ effect }) => ['apply-keys', 'release-keys'].includes(effect));
-    expect(steps.slice(0, 4).map(({ effect, machine }) => machine ?? effect)).toEqual([
-      'release-keys',
-      'cp1',
-      'cp2',
-      'release-keys',
-    ]);
-  });
-
   it('voids the last verification, also while no process runs', async () => {
     const base = keyRotation('3+0', { targets: ['etcd-encryption'] });
     const { at, call } = (await rehearse(base))('store bundle');
@@ -79,7 +60,7 @@ describe('a control plane that gets an earlier config', () => {
     });
 
     const { end, operation } = await check(
-      { ...base, happenings: [{ at, what: 'revert', machine: 'cp3', steps: 9 }] },
+      { ...base, happenings: [{ at: at + 200, what: 'revert', machine: 'cp3', steps: 9 }] },
       watch,
     );
 

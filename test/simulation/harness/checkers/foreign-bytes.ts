@@ -30,7 +30,14 @@ export function foreignBytes(): Checker {
         const hostname = /^\s*hostname: (\S+)/m.exec(config)?.[1] ?? name;
         const { bundle } = store.document;
         const { apiServerPort } = viewOf(born, name);
-        const wanted = writeConfiguration({ role, shape, bundle, hostname, apiServerPort });
+        const wanted = writeConfiguration({
+          role,
+          shape,
+          bundle,
+          hostname,
+          apiServerPort,
+          virtualIp: scenario.virtualIp,
+        });
         if (withoutKeyRotation(world, withoutAddedName(config)).replace(COMMENT, '') !== wanted) {
           return `the configuration of ${name} is not what the new bundle renders`;
         }
