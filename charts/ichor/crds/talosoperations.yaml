@@ -717,6 +717,10 @@ spec:
                       description: When the drain started.
                       type: string
                       format: date-time
+                    drainCutoff:
+                      description: The drain evicts every pod that was created before this time, by the cluster's clock.
+                      type: string
+                      format: date-time
                     drainTriedAt:
                       description: When evictions were last requested.
                       type: string
@@ -724,6 +728,18 @@ spec:
                     etcdForfeited:
                       description: The control plane that was asked to give up etcd leadership.
                       type: string
+                    virtualIpMove:
+                      description: The control plane that was asked to give up the virtual IP.
+                      type: object
+                      required:
+                        - machine
+                        - requestedAt
+                      properties:
+                        machine:
+                          type: string
+                        requestedAt:
+                          type: string
+                          format: date-time
                     evacuation:
                       description: The current call to the evacuation hook and its last answer.
                       type: object
@@ -760,6 +776,11 @@ spec:
                             at:
                               type: string
                               format: date-time
+                    clockJumpMs:
+                      description: How far the host's clock jumped forward while Ichor ran. No settle time counts it.
+                      type: integer
+                      minimum: 0
+                      exclusiveMinimum: true
                     leftOutNodes:
                       description: The excluded workers that were not up to date at the end of the last stage.
                       type: array
@@ -1342,6 +1363,15 @@ spec:
                     bootstrapTokenRevokedAt:
                       type: string
                       format: date-time
+                    returnedTokens:
+                      description: Old tokens that worked again during the rotation, until Ichor revoked them.
+                      type: array
+                      items:
+                        type: string
+                        enum:
+                          - talos-token
+                          - bootstrap-token
+                          - cluster-identity
                     staged:
                       type: object
                       required:
