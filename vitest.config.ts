@@ -45,7 +45,7 @@ const PROJECTS: NonNullable<TestProjectInlineConfiguration['test']>[] = [
   // npm test
   {
     name: 'unit',
-    include: ['{api,pkg,internal,cmd,ui}/**/*.test.ts', 'test/{architecture,support,bench}/**/*.test.ts'],
+    include: ['{api,pkg,internal,cmd,ui}/**/*.test.ts', 'test/{architecture,support,bench,manual}/**/*.test.ts'],
     exclude: THOROUGH,
   },
   { name: 'thorough', include: THOROUGH },

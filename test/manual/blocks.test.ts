@@ -1,0 +1,27 @@
+import { expect, it } from 'vitest';
+import { excerpt, withOutputs } from './blocks.ts';
+
+const page = (text: string): string => `Before.\n\n<!-- output: plan -->\n\`\`\`text\n${text}\n\`\`\`\n\nAfter.\n`;
+
+it('keeps a block that differs only in fingerprints, times and layout', () => {
+  const stored = page('talos  882acb8efd6c75c0, 5 min 1 s');
+
+  expect(withOutputs(stored, { plan: 'talos bd8b407a2f13e8b1, 59 s' })).toBe(stored);
+});
+
+it('replaces a block whose words have changed', () => {
+  expect(withOutputs(page('cp1 in sync'), { plan: 'cp1 DRIFTED' })).toBe(page('cp1 DRIFTED'));
+});
+
+it('wraps a long sentence under its first word, and is then stable', () => {
+  const plan = `  - ${'word '.repeat(25)}end`;
+  const written = withOutputs(page('old'), { plan });
+
+  expect(written).toBe(page(`  - ${'word '.repeat(20)}word\n    word word word word end`));
+  expect(withOutputs(written, { plan })).toBe(written);
+});
+
+it('marks omitted lines, and fails if a part is gone', () => {
+  expect(excerpt('a\nb\nc\nd\ne\n', [/b/, /c/], [/d/, /e/])).toBe('...\nb\n...\nd\n...');
+  expect(() => excerpt('a\n', [/b/])).toThrow('no line matches /b/');
+});

@@ -1,0 +1,121 @@
+import { setTimeout } from 'node:timers/promises';
+import { MANAGEMENT_TOOLS, startManagementCluster } from '../real/controller/management.ts';
+import { startReplica } from '../real/controller/replica.ts';
+import { toolPath } from '../tools/tools.ts';
+import { excerpt, type Outputs } from './blocks.ts';
+import type { Terminal } from './terminal.ts';
+
+/** Follows one page on a lab, and returns the output for its blocks. */
+export interface Scenario {
+  readonly page: string;
+  /** The real components that it needs. */
+  readonly tools?: readonly string[];
+  readonly follow: (terminal: Terminal) => Promise<Outputs>;
+}
+
+const BLANK = /^$/;
+const SETTLE = { extra: '--settle 1s' };
+
+export const SCENARIOS: readonly Scenario[] = [
+  { page: 'README.md', follow: readme },
+  { page: 'docs/guides/first-rotation.md', follow: firstRotation },
+  { page: 'docs/guides/leaked-secrets.md', follow: leak },
+  { page: 'docs/troubleshooting.md', follow: block },
+  { page: 'docs/guides/controller.md', tools: [...MANAGEMENT_TOOLS, 'kubectl'], follow: controller },
+];
+
+async function importLab(terminal: Terminal, controlPlanes = 3): Promise<void> {
+  await terminal.run(`ichor lab up my-lab --boot-seconds 1 --control-planes ${controlPlanes}`);
+  await terminal.follow('ichor cluster import --dir prod', { extra: '--talosconfig my-lab/talosconfig' });
+}
+
+async function readme(terminal: Terminal): Promise<Outputs> {
+  await importLab(terminal);
+  const plan = await terminal.follow('ichor cluster rotate --dir prod --all --restart-workloads --dry-run');
+  return {
+    'short-plan': excerpt(
+      plan,
+      [/^Cluster /, /^(?!Plan| )/],
+      [/^Interruptions:/, /Open Talos API|workloads restart/],
+      [/^Point of no return/, /./],
+      [/^Dry run:/],
+    ),
+  };
+}
+
+async function firstRotation(terminal: Terminal): Promise<Outputs> {
+  await importLab(terminal);
+  const status = await terminal.follow('ichor cluster status --dir prod');
+  await terminal.follow('ichor etcd backup now --dir prod');
+  const rotate = 'ichor cluster rotate --dir prod --all --restart-workloads';
+  const plan = await terminal.follow(`${rotate} --dry-run`);
+  const started = await terminal.follow(`${rotate} --yes`, { ...SETTLE, exit: 5 });
+  await terminal.follow('ichor cluster credentials --dir prod --acknowledge --merge');
+  const finished = await terminal.follow('ichor cluster rotate --dir prod', SETTLE);
+  await terminal.follow('ichor cluster credentials --dir prod --merge');
+  await terminal.follow('ichor cluster bundle-export --dir prod --to prod-secrets.yaml');
+  return {
+    status: excerpt(status, [/^cluster /, BLANK], [/^NODE /, /^talosconfig:/]),
+    plan: excerpt(plan, [/^Who is cut off:/, /^--verbose/], [/^Dry run:/]),
+    'hand-off': excerpt(started, [/^New credentials verified/, /./], [/^To switch to them/]),
+    summary: excerpt(finished, [/^rotated:/, /^\S/], [/^Next steps:/, /Back up etcd/]),
+  };
+}
+
+async function leak(terminal: Terminal): Promise<Outputs> {
+  await importLab(terminal, 1);
+  await terminal.follow('ichor cluster clients --dir prod');
+  await terminal.follow('ichor cluster access --dir prod');
+  await terminal.follow('ichor etcd backup now --dir prod');
+  const rotated = await terminal.follow('ichor cluster rotate --dir prod --all --compromised', {
+    extra: `--yes --follow ${SETTLE.extra}`,
+  });
+  await terminal.follow('ichor cluster credentials --dir prod --merge');
+  await terminal.follow('ichor operation report --dir prod --format html > report.html');
+  await terminal.follow('ichor cluster bundle-export --dir prod --to prod-secrets.yaml');
+  await terminal.follow('ichor cluster status --dir prod --check');
+  return {
+    'leak-summary': excerpt(rotated, [/^Plan:/, /./], [/^Only these nodes/, BLANK], [/^rotated:/, /^\S/]),
+  };
+}
+
+async function block(terminal: Terminal): Promise<Outputs> {
+  await terminal.follow('ichor lab up my-lab');
+  await terminal.follow('ichor cluster rotate --dir my-lab --only talos --yes', { exit: 5 });
+  await terminal.follow('ichor lab break power-loss w1 --dir my-lab');
+  await terminal.follow('ichor cluster credentials --dir my-lab --acknowledge');
+  const rotation = terminal.follow('ichor cluster rotate --dir my-lab');
+  const ended = rotation.then((output) => Promise.reject(new Error(`the rotation did not block:\n${output}`)));
+  let explained = '';
+  while (!/^state +blocked/m.test(explained)) {
+    await Promise.race([setTimeout(15_000), ended]);
+    explained = await terminal.follow('ichor operation explain --dir my-lab');
+  }
+  await terminal.run('ichor lab mend --dir my-lab');
+  await rotation;
+  return { explain: excerpt(explained, [/^state /, /^next /]) };
+}
+
+/** The controller runs as a process beside a real API server, so this skips the chart and `--merge`. */
+async function controller(terminal: Terminal): Promise<Outputs> {
+  await using server = await startManagementCluster();
+  await using _replica = await startReplica(server.kubeconfig, ['--settle', '1s']);
+  terminal.env.KUBECONFIG = server.kubeconfig;
+  await terminal.run(`ln -s '${toolPath('kubectl')}' bin/kubectl`);
+  await terminal.run('kubectl create namespace ichor-system');
+  const kubectl = (words: string): Promise<string> => terminal.follow(`kubectl -n ichor-system ${words}`);
+
+  await importLab(terminal, 1);
+  await terminal.follow('ichor cluster register prod --dir prod -n ichor-system --yes');
+  await kubectl('wait taloscluster/prod --for=condition=Ready --timeout=5m');
+  const registered = await kubectl('get talosclusters');
+  await terminal.follow('ichor cluster rotate -n ichor-system --cluster prod --all --restart-workloads --dry-run');
+  await kubectl('apply -f docs/examples/rotate-all.yaml');
+  await kubectl(`wait talosoperation/rotate-all --for=jsonpath='{.status.reason}'=AwaitingCredentials --timeout=1h`);
+  const awaiting = await kubectl(`get talosoperation rotate-all -o jsonpath='{.status.advice}'`);
+  await terminal.follow('ichor cluster bundle-export prod -n ichor-system --to pending.yaml');
+  await terminal.run('ichor cluster credentials prod -n ichor-system --acknowledge');
+  await kubectl('wait talosoperation/rotate-all --for=condition=Complete --timeout=1h');
+  await terminal.follow('ichor cluster bundle-export prod -n ichor-system --to rotated.yaml');
+  return { registered, awaiting, completed: await kubectl('get talosoperations') };
+}
