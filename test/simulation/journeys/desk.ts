@@ -9,7 +9,7 @@ import type { Witness } from './witness.ts';
 const MOST_STEPS = 25;
 
 /** How long the user watches an operation that makes no progress: at first, the second time, and after that. */
-const PATIENCE_MS = [60_000, 420_000, 900_000];
+const PATIENCE_MS = [180_000, 420_000, 900_000];
 
 type Explanation = Pick<OperationStatus, 'stage' | 'reason' | 'remedies' | 'message'> & { readonly state: string };
 

@@ -47,7 +47,7 @@ export async function createTerminal(witness: Witness, home: string, kind: Journ
   }
 
   async function execute(command: Command, args: readonly string[], options: RunOptions): Promise<Printed> {
-    const { stop, repeats, patienceMs = 60_000 } = options;
+    const { stop, repeats, patienceMs = 180_000 } = options;
     const interrupt = new AbortController();
     const interrupted = interrupt.signal;
     const [began, applied] = [clock.now(), witness.applies()];

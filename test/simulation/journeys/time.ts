@@ -34,7 +34,7 @@ export function createTime(world: VirtualClock): Time {
     monotonic: world.monotonic,
     sleep: (ms, signal) =>
       sleepOn(signal, (wake) => {
-        const pollMs = Math.min(SHORTEST_POLL_MS + idleMs() / 2, LONGEST_POLL_MS);
+        const pollMs = Math.min(SHORTEST_POLL_MS + idleMs() / 4, LONGEST_POLL_MS);
         const sleeper = { at: world.monotonic() + Math.max(ms, pollMs), wake, isUser };
         sleepers.add(sleeper);
         onSleep();

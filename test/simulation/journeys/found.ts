@@ -1,0 +1,51 @@
+import type { ClusterSpec, Journey, Step } from './journey.ts';
+
+const SINGLE: ClusterSpec = { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' };
+const EARLY = { applies: 1, laterMs: 0 };
+
+function journey(steps: readonly Step[], cluster: Partial<ClusterSpec> = {}, store?: Journey['store']): Journey {
+  return { seed: 1, store, cluster: { ...SINGLE, ...cluster }, steps };
+}
+
+/** Journeys that once failed, shrunk. They are written out, so that a change of the draw does not lose them. */
+export const FOUND: Readonly<Record<string, Journey>> = {
+  'a backup from an older copy': journey([
+    { do: 'rotate', only: ['etcd-encryption'] },
+    { do: 'restore-store', back: 1 },
+    { do: 'backup' },
+    { do: 'config-apply' },
+  ]),
+  'a lost rotation to a bundle': journey([
+    { do: 'rotate', only: ['kubernetes'], to: 2, stop: 'hand-off' },
+    { do: 'lose-store' },
+    { do: 'repeat' },
+  ]),
+  'a worker that is excluded in mid-response': journey(
+    [{ do: 'leak', only: ['cluster-identity'], stop: EARLY }, { do: 'cut-off', node: 'w1' }, { do: 'exclude' }],
+    { workers: 1 },
+  ),
+  'an excluded worker after an import': journey(
+    [{ do: 'cut-off', node: 'w1' }, { do: 'leak', only: ['cluster-identity'], excludes: true }, { do: 'lose-store' }],
+    { workers: 1 },
+  ),
+  'a response to a bundle that is aborted and repeated': journey([
+    { do: 'leak', only: ['cluster-identity', 'service-account'], to: 2, stop: { applies: 1, laterMs: 2_000 } },
+    { do: 'abort' },
+    { do: 'repeat' },
+  ]),
+  'a split response to a bundle': journey([{ do: 'leak', only: ['bootstrap-token'], to: 1 }]),
+  'a second leak': journey([
+    { do: 'leak', only: ['talos'], stop: 'hand-off' },
+    { do: 'leak', only: ['talos'] },
+  ]),
+  'a leak of the bundle that is being rotated to': journey([
+    { do: 'rotate', only: ['talos'], to: 2, stop: 'hand-off' },
+    { do: 'leak', only: ['talos'], to: 2 },
+  ]),
+  'a full list of leaked secrets': journey([{ do: 'leak', only: ['cluster-identity'], fillsList: true }]),
+  'the only control plane is lost': journey([
+    { do: 'rotate', only: ['kubernetes'], stop: { applies: 2, laterMs: 2_000 } },
+    { do: 'lose-node', node: 'cp1' },
+  ]),
+  'a split response with kubectl': journey([{ do: 'leak', only: ['bootstrap-token'] }], {}, 'controller'),
+};
