@@ -144,7 +144,7 @@ export async function takeSteps(journey: Journey, witness: Witness, home: string
   await machines.powerOn();
   let complaint = await desk.follow();
   if (complaint !== undefined && (await machines.replaceLost())) complaint = await desk.follow();
-  for (let tries = 0; unanswered !== undefined && tries < 2; tries += 1) {
+  for (let tries = 0; unanswered !== undefined && tries < 2 && !(await isUnderWay()); tries += 1) {
     await rotate(unanswered, {});
     complaint = await desk.follow();
   }
