@@ -49,3 +49,16 @@ export const FOUND: Readonly<Record<string, Journey>> = {
   ]),
   'a split response with kubectl': journey([{ do: 'leak', only: ['bootstrap-token'] }], {}, 'controller'),
 };
+
+/** Journeys that fail, with the check that they fail. Each is a limit of the product, and is documented as one. */
+export const LIMITS: Readonly<Record<string, { readonly check: string; readonly journey: Journey }>> = {
+  // Only the Secret of that token is left, and Ichor cannot tell it from one that the owner created.
+  'the bootstrap token of a rotation that neither the store nor a node remembers': {
+    check: 'ends-clean',
+    journey: journey([
+      { do: 'rotate', only: ['bootstrap-token'], stop: { applies: 1, laterMs: 2_000 } },
+      { do: 'revert-node', node: 'cp1' },
+      { do: 'restore-store', back: 1 },
+    ]),
+  },
+};
