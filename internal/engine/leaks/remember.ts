@@ -36,7 +36,9 @@ export async function rememberLeaks(actor: Actor, entering: OperationStage): Pro
 
   const isOld = ({ fingerprint }: HeldSecret): boolean => !fresh.some((each) => each.fingerprint === fingerprint);
   const nodes = isStart ? { session, machines } : undefined;
-  const held = isCompromised ? await leakedSecrets(ports, operation, known, nodes) : [];
+  // Later the bundle holds new secrets, which would look like a new leak. An earlier release may have listed nothing.
+  const declares = isCompromised && (isStart || known.length === 0);
+  const held = declares ? await leakedSecrets(ports, operation, known, nodes) : [];
   const added = entriesFor(held.filter(isOld), ports, operation.metadata.name);
   const replaced = isAtLeast(entering, 'Issuing') ? targetsOfOperation(operation) : [];
   const listed = mergeLeaks(known, added).map((entry) =>

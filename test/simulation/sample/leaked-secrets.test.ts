@@ -52,6 +52,18 @@ describe('a rotation after a leak', () => {
     expect([revoked, exposed]).toEqual([['bootstrap-token'], ['cluster-identity', 'talos-token']]);
   });
 
+  it('lists nothing more in the second part of a response', async () => {
+    const cluster = await aCluster(1);
+    const respond = (only) => cluster.ichor(`cluster rotate --only ${only} --compromised --yes --follow --settle 1s`);
+    const listed = () => cluster.read('documents/leaked-secrets.yaml').match(/fingerprint: .*/g);
+    exited(await respond('bootstrap-token'));
+    const before = listed();
+
+    exited(await respond('talos-token,cluster-identity'));
+
+    expect(listed()).toEqual(before);
+  });
+
   it('revokes only the join secrets if it is aborted', async () => {
     const { end, listed, revoked } = await afterLeak(['talos', 'talos-token'], {
       happenings: [{ at: 2_000, what: 'delete' }],
