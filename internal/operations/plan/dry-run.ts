@@ -6,8 +6,11 @@ import { createCa, newJoinSecrets, Secret } from '../../../pkg/pki/index.ts';
 import { testSecretsOf } from '../../engine/keys/fixture.ts';
 import { createKeyMaterial, renderKeys } from '../../engine/keys/material.ts';
 import { onOwnServer } from '../../engine/keys/own-server.ts';
+import { withStrayCas, withStraySigners } from '../../engine/lost-rotation.ts';
 import { delivered } from '../../rotation/join/delivery.ts';
 import { positionsOf } from '../../rotation/keys/position.ts';
+import { signerStage } from '../../rotation/keys/signer.ts';
+import { changesSigner } from '../../rotation/keys/targets.ts';
 import { withoutSetAside } from '../../rotation/membership/standing.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { keyContextOf } from '../../rotation/tracks.ts';
@@ -74,31 +77,36 @@ export async function dryRun(cluster: ClusterContext, plan: RotationPlan): Promi
 
 async function caDrafts({ store, clock }: ClusterContext, { value }: RotationPlan): Promise<Draft[]> {
   if (value.ca === undefined) return [];
-  const { bundle } = await store.readState();
+  const state = await store.readState();
   const changes = await Promise.all(
     value.ca.targets.map(async ({ name: target }) => ({
       target,
-      old: caOf(bundle, target),
+      old: caOf(state.bundle, target),
       new: await createCa(target, { now: clock.now() }),
     })),
   );
   return (['Accepting', 'Issuing', 'Dropping'] as const).map((step) => ({
     track: 'ca',
     step,
-    render: (config, options) => renderStage(config, changes, step, options),
+    render: withStrayCas(state, changes, step, (config, options) => renderStage(config, changes, step, options)),
   }));
 }
 
 async function keyDrafts({ store }: ClusterContext, { value, observation }: RotationPlan): Promise<Draft[]> {
   if (value.keys === undefined) return [];
-  const { bundle } = await store.readState();
+  const state = await store.readState();
+  const { bundle } = state;
   const context = keyContextOf(observation);
   const material = await createKeyMaterial(context, bundle);
-  return KEY_STEPS.filter((step) => positionsOf(material).includes(step)).map((step) => ({
-    track: 'keys',
-    step,
-    render: (config, options) => renderKeys(config, step, { ...options, context, material, bundle }),
-  }));
+  return KEY_STEPS.filter((step) => positionsOf(material).includes(step)).map((step) => {
+    const render: Draft['render'] = (config, options) =>
+      renderKeys(config, step, { ...options, context, material, bundle });
+    return {
+      track: 'keys',
+      step,
+      render: changesSigner(context.targets) ? withStraySigners(state, signerStage(context, step), render) : render,
+    };
+  });
 }
 
 function joinDrafts(plan: RotationPlan): Draft[] {
