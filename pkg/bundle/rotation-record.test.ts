@@ -117,7 +117,7 @@ describe('rotation.yaml is refused', () => {
       'with an unknown field in an entry',
       (t: string) => `${t}    note: x\n`,
       'malformed',
-      'rotation.yaml:14: etcd.note: is an unknown field; expected crt, key, replaces',
+      'rotation.yaml:14: etcd.note: is an unknown field; expected crt, key, replaces, acceptedBy',
     ],
     [
       'without a key',

@@ -47,16 +47,17 @@ export async function writeConfiguration(
   await talosctl([...talosconfig, 'config', 'node', addresses[0] ?? '']);
 }
 
-/** Generates a role's config again, from the cluster's current secrets.yaml. Returns the file. */
+/** Generates a role's config again, from the cluster's current secrets.yaml. `edit` changes an argument. Returns the file. */
 export async function regenerateConfiguration(
   directory: string,
   patchFiles: readonly string[] = [],
   role = 'controlplane',
+  edit = (argument: string): string => argument,
 ): Promise<string> {
   const generate: string[] = JSON.parse(await readFile(join(directory, 'gen-config.json'), 'utf8'));
   const file = join(directory, `${role}.yaml`);
   const patches = patchFiles.map((patch) => `--config-patch-control-plane=@${patch}`);
-  await talosctl([...generate, ...patches, '--output-types', role, '--force', '-o', file]);
+  await talosctl([...generate.map(edit), ...patches, '--output-types', role, '--force', '-o', file]);
   return file;
 }
 

@@ -1,0 +1,95 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { createMint, storeConfiguration, unreadableObjects } from '../../../internal/simulator/index.ts';
+import { readJoinSecrets, readMachineConfig } from '../../../pkg/machineconfig/index.ts';
+import { createServiceAccountKey } from '../../../pkg/pki/index.ts';
+import { bundleText } from '../../builders/own-bundle.ts';
+import { aSimulatedCluster, exited } from '../../builders/simulated-cli.ts';
+
+const mint = await createMint(2);
+const { bundle } = mint.bundle();
+
+/** A control plane and a worker whose owner has edited their configs. */
+async function aClusterWith(edit: (config: string, node: string) => string) {
+  const cluster = await aSimulatedCluster(mint, 1, 1);
+  const { world } = cluster;
+  for (const node of world.machines()) storeConfiguration(world, node, edit(node.config, node.name), { staged: false });
+  await cluster.sleep(120_000);
+  return { ...cluster, configs: () => world.machines().map(({ config }) => config) };
+}
+
+describe('a cluster with a past', () => {
+  it('is imported with an aesgcm key and no identity, and rotated', async () => {
+    const aesgcm = `- aesgcm: {keys: [{name: mine, secret: ${btoa('m'.repeat(32))}}]}`;
+    const { ichor, world, read, configs } = await aClusterWith((config) =>
+      config
+        .replace(/^( +)- secretbox:/m, `$1${aesgcm}\n$&`)
+        .replace(/---\napiVersion: v1alpha1\nkind: DiscoveryIdentityConfig\n.*\n.*\n/, ''),
+    );
+
+    expect(exited(await ichor('cluster import --dir new --talosconfig talosconfig'))).toContain('has no cluster.id');
+    expect(read('new/documents/encryption-patch.yaml')).toContain(btoa('m'.repeat(32)));
+    exited(await ichor('cluster status --dir new --check'));
+    exited(await ichor('cluster rotate --dir new --only etcd-encryption,cluster-identity --yes --settle 1s'));
+
+    expect(configs().join()).not.toContain(btoa('m'.repeat(32)));
+    expect(configs().map((config) => readJoinSecrets(config).clusterIdentity)).toEqual([undefined, undefined]);
+    expect(world.planes().flatMap((plane) => unreadableObjects(world, plane))).toEqual([]);
+    exited(await ichor('cluster status --dir new --check'));
+  });
+
+  it('keeps through an abort what its owner had made it accept, and nothing else', async () => {
+    const [talos, kubernetes] = [mint.ca('talos', 1), mint.ca('kubernetes', 1)];
+    const serviceAccount = await createServiceAccountKey({ algorithm: 'ecdsa-p256' });
+    const { ichor, path, configs } = await aClusterWith((config, node) =>
+      node === 'cp1'
+        ? config
+            .replace('    certSANs: []\n', `$&    acceptedCAs:\n        - crt: ${btoa(talos.certificate.pem)}\n`)
+            .replace(
+              /^ +issuerURL: .*\n/m,
+              `$&accepted:\n    publicKeys:\n        - ${JSON.stringify(serviceAccount.publicKey)}\n`,
+            )
+        : config,
+    );
+    writeFileSync(join(path, 'own.yaml'), bundleText({ ...bundle, talos, kubernetes, serviceAccount }));
+    const before = configs();
+
+    exited(await ichor('cluster rotate --to own.yaml --yes --settle 1s'), 'handoff');
+    expect(configs().map((config) => readMachineConfig(config).talos.accepted.length)).toEqual([1, 1]);
+    exited(await ichor('operation abort --yes'));
+
+    expect(configs()).toEqual(before);
+    exited(await ichor('config apply --yes'));
+    expect(configs()).toEqual(before);
+    exited(await ichor('cluster status --check'));
+  });
+
+  it('is refused by the plan for what would block after the prompt', async () => {
+    const kubernetes = mint.ca('kubernetes', 1);
+    const { ichor, path, configs } = await aClusterWith((config, node) =>
+      node === 'w1'
+        ? config
+            .replace('acceptedCAs:\n', `$&    - ${JSON.stringify(kubernetes.certificate.pem)}\n`)
+            .replace(/^clusterSecret: .*\n/m, '')
+        : config,
+    );
+    writeFileSync(join(path, 'own.yaml'), bundleText({ ...bundle, kubernetes }));
+    const before = configs();
+
+    for (const [options, cause] of [
+      ['--to own.yaml', 'w1 lists the new kubernetes CA before the current one'],
+      ['--only cluster-identity', 'needs both an ID and a secret'],
+    ]) {
+      expect(exited(await ichor(`cluster rotate ${options} --dry-run`))).toMatch(
+        new RegExp(`cannot start: .*${cause}`),
+      );
+      const start = await ichor(`cluster rotate ${options} --yes`);
+      exited(start, 'refused');
+      expect(start.stderr).toContain(cause);
+    }
+
+    expect(configs()).toEqual(before);
+    expect(JSON.parse(exited(await ichor('operation list -o json')))).toEqual({ items: [] });
+  });
+});
