@@ -134,6 +134,18 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
     { ...plain('3+2', ['etcd'], 7_686), happenings: [{ at: 7_542, what: 'leave', machine: 'cp2', forMs: 39_779 }] },
   ],
   [
+    'one of three control planes is reset and another one gets its first disk back',
+    'done',
+    {
+      ...plain('3+0', ['etcd', 'kubernetes-aggregator'], 7_733),
+      happenings: [
+        { at: 368_034, what: 'restore', machine: 'cp3' },
+        { at: 336_795, what: 'leave', machine: 'cp2', forMs: 24_740 },
+        { at: 347_651, what: 'talos-view', is: 'refused', forMs: 34_542, share: 0.5 },
+      ],
+    },
+  ],
+  [
     'a key rotation is aborted while an API server restarts',
     'gone',
     {

@@ -37,11 +37,12 @@ export function timed(happenings: readonly Happening[], lastsMs: number): Happen
 /** A key rotation under the faults that `swarm` draws for this seed, and under some that concern only keys. */
 export function keySwarm(seed: number): Scenario {
   const random = createRandom(seed, 'swarm/keys');
-  const { controlPlanes, workers, shape, faultRate, outcomes, happenings = [] } = swarm(seed);
+  const { controlPlanes, workers, shape, virtualIp, faultRate, outcomes, happenings = [] } = swarm(seed);
   const lastsMs = 60_000 + controlPlanes * 70_000;
   return {
     ...{ seed, controlPlanes, workers, targets: [], settings: TOKEN_WAIT },
     ...(shape && { shape }),
+    ...(virtualIp && { virtualIp }),
     ...ambushOf({ seed, controlPlanes, workers, targets: [] }, true),
     ...(outcomes && { outcomes, faultRate: faultRate ?? 0 }),
     spec: {

@@ -6,7 +6,7 @@ import { keyRotation } from './key-scenarios.ts';
 import { simulations } from './one-world.ts';
 import type { Outcome } from './ports/index.ts';
 import { rotation } from './rotation-scenarios.ts';
-import { brisk, plain } from './scenarios.ts';
+import { brisk } from './scenarios.ts';
 import { failuresOf } from './verdict.ts';
 
 /** A run that fails a check, and is expected to. When the product passes it, move it to `found-seeds.test.ts`. */
@@ -39,15 +39,16 @@ const KNOWN_LIMITS: readonly KnownLimit[] = [
     aim: first(1, /^store evidence/, 'pause'),
   },
   {
-    name: 'one of three control planes is reset and another one gets its first disk back',
-    fails: /^O5 .* blocked/,
+    name: 'a control plane is reverted just as another one removes the old encryption key',
+    fails: /^O5 .* blocked in Dropping: ApiServerNotReady/,
     scenario: {
-      ...plain('3+0', ['etcd', 'kubernetes-aggregator'], 7_733),
-      happenings: [
-        { at: 368_034, what: 'restore', machine: 'cp3' },
-        { at: 336_795, what: 'leave', machine: 'cp2', forMs: 24_740 },
-        { at: 347_651, what: 'talos-view', is: 'refused', forMs: 34_542, share: 0.5 },
-      ],
+      ...rotation('3+0', ['etcd-encryption'], { compromised: true }),
+      ambush: {
+        after: 'apply',
+        skip: 6,
+        kills: false,
+        happenings: [{ at: 0, what: 'revert', machine: 'cp2', steps: 1 }],
+      },
     },
   },
   {

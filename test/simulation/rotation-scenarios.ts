@@ -46,7 +46,16 @@ export function rotation(topology: string, targets: readonly Target[] = TARGETS,
 /** A combined rotation under the faults that `swarm` draws for this seed, and under those that concern keys. */
 export function rotationSwarm(seed: number): Scenario {
   const random = createRandom(seed, 'swarm/rotation');
-  const { controlPlanes, workers, shape, talosVersion = '1.14.1', faultRate, outcomes, happenings = [] } = swarm(seed);
+  const {
+    controlPlanes,
+    workers,
+    shape,
+    talosVersion = '1.14.1',
+    virtualIp,
+    faultRate,
+    outcomes,
+    happenings = [],
+  } = swarm(seed);
   const targets = random.pick(TARGET_SETS);
   const hasKeys = KEY_TARGETS.some((key) => targets.includes(key));
   const compromised = random.chance(0.4);
@@ -60,6 +69,7 @@ export function rotationSwarm(seed: number): Scenario {
     ...ambushOf({ seed, controlPlanes, workers, targets: targets.filter(isCaTarget) }, hasKeys),
     ...rotationOf(targets, { compromised, restartWorkloads: random.pick(['Never', 'System', 'Rolling'] as const) }),
     ...(shape && { shape }),
+    ...(virtualIp && { virtualIp }),
     ...(outcomes && { outcomes, faultRate: faultRate ?? 0 }),
     happenings: [
       ...drawn,

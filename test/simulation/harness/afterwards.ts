@@ -79,7 +79,14 @@ function wentBack({ world, store, scenario }: Finished): SimMachine[] {
   return world.machines().filter(({ name, role, config, born }) => {
     const shape = scenario.shape ?? 'typed';
     const { apiServerPort } = viewOf(born, name);
-    const wanted = writeConfiguration({ role, shape, bundle, hostname: name, apiServerPort });
+    const wanted = writeConfiguration({
+      role,
+      shape,
+      bundle,
+      hostname: name,
+      apiServerPort,
+      virtualIp: scenario.virtualIp,
+    });
     // One that joined has the host name of another one, and an edit of a person's is not ours.
     return !name.startsWith('joined') && config.replace('# somebody was here\n', '') !== wanted;
   });

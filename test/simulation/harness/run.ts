@@ -25,6 +25,8 @@ export interface Scenario extends Circumstances {
   readonly targets: readonly CaTarget[];
   readonly talosVersion?: string;
   readonly shape?: WorldOptions['shape'];
+  /** The control planes share a virtual IP. */
+  readonly virtualIp?: boolean;
   readonly spec?: Partial<OperationSpec>;
   readonly faults?: readonly Fault[];
   /** Probability of a fault at every call that `faults` does not name. */

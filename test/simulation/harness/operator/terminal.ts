@@ -59,7 +59,8 @@ export function createTerminal(run: Finished): Terminal {
       const operation = store.operations.get(name);
       if (args === undefined || operation === undefined) {
         const { bundle } = store.document;
-        return withKeyRotation(world, writeConfiguration({ role, hostname, shape: scenario.shape ?? 'typed', bundle }));
+        const { shape = 'typed', virtualIp } = scenario;
+        return withKeyRotation(world, writeConfiguration({ role, hostname, shape, bundle, virtualIp }));
       }
       await parseCommand(args);
       const input = { ...onlookerInput(world, store, faults), operation };
