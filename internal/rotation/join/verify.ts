@@ -6,6 +6,7 @@ import { hold } from '../hold.ts';
 import type { Observation } from '../observation.ts';
 import { allRefused } from '../refusals.ts';
 import { anyOf, heldBy, joinOf, joinTargets, noteReturned } from './state.ts';
+import { JOIN_DESCRIPTORS } from './targets.ts';
 
 /**
  * Whether the next decision needs the probes. They are read at the end of Accepting, because an old token would obtain
@@ -45,7 +46,8 @@ export function revokeAgain(context: Context): Decision | undefined {
 }
 
 function revoke(context: Context): Decision {
-  const returned = noteReturned(context, ['bootstrap-token']);
+  const tokens = joinTargets(context.observation).filter((target) => JOIN_DESCRIPTORS[target].hasSecret);
+  const returned = noteReturned(context, tokens);
   return {
     kind: 'act',
     effect: { kind: 'delete-bootstrap-secret' },
