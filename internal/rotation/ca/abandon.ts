@@ -1,4 +1,4 @@
-import { type CaTarget, isAtLeast } from '../../../api/v1alpha1/index.ts';
+import { isAtLeast } from '../../../api/v1alpha1/index.ts';
 import {
   anyTarget,
   type Context,
@@ -15,7 +15,7 @@ import { everyMachineKnown } from '../gates/every-machine-known.ts';
 import { TAKING_BACK } from '../gates/index.ts';
 import { sinceLastChange } from '../hold.ts';
 import { kubeletRestart } from '../kubelet-restart.ts';
-import { CONFIG_STAGES, configStageOf, type MachineObservation } from '../observation.ts';
+import { CONFIG_STAGES, configStageOf, type MachineObservation, type TargetMaterial } from '../observation.ts';
 import { remember } from '../pass.ts';
 import { apiServerUnclear, hasPreviousApiServer } from '../proof.ts';
 import { mayStillLand } from '../quiescence.ts';
@@ -169,7 +169,7 @@ function stillTrusting(context: Context): { readonly machine: KnownMachine; read
   for (const machine of context.observation.machines.filter(isKnown)) {
     for (const target of context.targets.filter((each) => each.concerns === 'all' || machine.role === 'controlplane')) {
       const material = context.material[target.name];
-      if (material === undefined || keepsTrusting(context, machine, target.name)) continue;
+      if (material === undefined || keepsTrusting(context, machine, material)) continue;
       const { pki } = machine.talos.value;
       if (!Object.values(pki).flat().includes(material.new.fingerprint)) continue;
       const opposite = { old: material.new, new: material.old };
@@ -183,11 +183,12 @@ function stillTrusting(context: Context): { readonly machine: KnownMachine; read
 }
 
 /** Whether a node trusted the new CA before the rotation, through its own config or through a control plane's trustd. */
-function keepsTrusting(context: Context, { name, role }: KnownMachine, target: CaTarget): boolean {
-  const { acceptedBy = [] } = context.material[target] ?? {};
-  const copies = role === 'worker' && target === 'talos';
+function keepsTrusting(context: Context, { name, role, talos }: KnownMachine, material?: TargetMaterial): boolean {
+  if (material?.acceptedBy === undefined) return false;
+  const { acceptedBy } = material;
+  const isCopied = role === 'worker' && talos.value.pki.talosAccepted.includes(material.new.fingerprint);
   return (
-    acceptedBy.includes(name) || (copies && controlPlanes(context).some((plane) => acceptedBy.includes(plane.name)))
+    acceptedBy.includes(name) || (isCopied && controlPlanes(context).some((each) => acceptedBy.includes(each.name)))
   );
 }
 
@@ -207,7 +208,8 @@ function strandedWorker(context: Context): KnownMachine | undefined {
   return workers(context)
     .filter(isKnown)
     .filter(
-      (worker) => worker.talos.value.standing.talos.stage === 'Before' && !keepsTrusting(context, worker, 'talos'),
+      (worker) =>
+        worker.talos.value.standing.talos.stage === 'Before' && !keepsTrusting(context, worker, context.material.talos),
     )
     .filter(({ talos }) => talos.value.pki.talosAccepted.some((ca) => ca === issuer))
     .find(({ name }) => !context.status.applied.some((each) => each.machine === name && each.stage === 'Pending'));
