@@ -49,8 +49,9 @@ function parse({ environment }: Invocation, given: string): { location: string; 
   return { location, part: given.slice(at + 1), isFile: exists(location) };
 }
 
+/** A path such as `/dev/fd/63` is a pipe. `/dev/shm` holds ordinary files, and is a usual place for keys. */
 function labelOf(location: string): string {
-  return location === '-' || /^\/(dev|proc)\//.test(location) ? PIPED : printable(basename(location));
+  return location === '-' || /^\/(dev|proc)\/(?!shm\/)/.test(location) ? PIPED : printable(basename(location));
 }
 
 /** Errors: `refused` if `--to` names other secrets than the operation started with. */
