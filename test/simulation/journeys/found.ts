@@ -50,7 +50,7 @@ export const FOUND: Readonly<Record<string, Journey>> = {
   'a split response with kubectl': journey([{ do: 'leak', only: ['bootstrap-token'] }], {}, 'controller'),
 };
 
-/** Journeys that fail, with the check that they fail. Each is a limit of the product, and is documented as one. */
+/** Journeys that fail, with the check that they fail. Move one to `FOUND` when the product is fixed. */
 export const LIMITS: Readonly<Record<string, { readonly check: string; readonly journey: Journey }>> = {
   // Only the Secret of that token is left, and Ichor cannot tell it from one that the owner created.
   'the bootstrap token of a rotation that neither the store nor a node remembers': {
@@ -59,6 +59,24 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
       { do: 'rotate', only: ['bootstrap-token'], stop: { applies: 1, laterMs: 2_000 } },
       { do: 'revert-node', node: 'cp1' },
       { do: 'restore-store', back: 1 },
+    ]),
+  },
+  // The next step excludes the control plane, which the rotation refuses.
+  'a reverted control plane that an import finds during a split response': {
+    check: 'ends-clean',
+    journey: journey(
+      [{ do: 'leak', only: ['bootstrap-token'] }, { do: 'revert-node', node: 'cp2' }, { do: 'lose-store' }],
+      { controlPlanes: 3 },
+    ),
+  },
+  // The next rotation leaves the CA of the lost one trusted.
+  'an export that is imported in the middle of a rotation': {
+    check: 'success-is-true',
+    journey: journey([
+      { do: 'rotate', only: ['kubernetes'], stop: EARLY },
+      { do: 'export' },
+      { do: 'lose-store', importsExport: true },
+      { do: 'repeat' },
     ]),
   },
 };
