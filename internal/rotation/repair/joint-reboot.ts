@@ -1,6 +1,6 @@
 import { type Context, controlPlanes, isKnown } from '../context.ts';
 import { blockedBy, type Decision } from '../decision.ts';
-import { needingReboot } from './drift.ts';
+import { needingReboot, revokedOn } from './drift.ts';
 
 /**
  * After an expired etcd CA was replaced, every etcd still trusts only the expired one. None becomes healthy by its own
@@ -8,7 +8,8 @@ import { needingReboot } from './drift.ts';
  */
 export function jointReboot(context: Context): Decision | undefined {
   const planes = controlPlanes(context);
-  const due = needingReboot(context);
+  // A node that still has a revoked CA would load it again.
+  const due = needingReboot(context).filter((node) => revokedOn(context, node).length === 0);
   const isDown = planes.every((node) => isKnown(node) && node.talos.value.etcd?.known === false);
   const canRebootAlone = planes.length === 1 && context.observation.machinesIncomplete === undefined;
   if (!isDown || canRebootAlone || due.length === 0 || due.length < planes.length) return undefined;
