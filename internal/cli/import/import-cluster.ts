@@ -47,7 +47,7 @@ export async function importCluster(invocation: Invocation): Promise<ExitName> {
             'The nodes are in the middle of a rotation. If its directory or bundle Secret still exists, finish it there.',
             'Otherwise, start it again once the cluster is healthy. That also removes what the first attempt left on the nodes:',
             `  ichor ${next.map(shellQuote).join(' ')}`,
-            'Until then, do not generate machine configs from this bundle.',
+            'Until then, pass every machine config from this bundle through ichor operation join-config.',
           ]),
     ].join('\n'),
   );
