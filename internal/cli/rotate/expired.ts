@@ -152,7 +152,7 @@ async function bringToNodes(
 
 function summaryLines(targets: readonly CaTarget[]): string[] {
   return [
-    `Replaced the expired CA: ${targets.join(', ')}. The cluster is healthy.`,
+    `Replaced the expired CA: ${targets.join(', ')}. Every node matches the bundle.`,
     ...(targets.includes('kubernetes')
       ? ['Restart the pods that use the Kubernetes API, starting with the CNI, and replace every other kubeconfig.']
       : []),
