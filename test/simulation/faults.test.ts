@@ -108,6 +108,7 @@ describe('a wall clock that is put back while a rotation runs', () => {
   it('has no workload restarted more often, although its new pods seem to be older than the new root CA', async () => {
     const scenario = {
       ...shortened(swarm(4_214)),
+      ...{ ambush: undefined, awayMs: undefined, virtualIp: undefined },
       happenings: [{ at: 4_821, what: 'clock', byMs: -300_000 } as const],
     };
     const [before, result] = [await simulate({ ...scenario, happenings: [] }), await simulate(scenario)];

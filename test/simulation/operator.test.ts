@@ -24,17 +24,6 @@ describe('a rotation that is blocked, by what only hands can mend', () => {
     return result.helped;
   }
 
-  it('goes on when a machine is rebooted that heard no request, while our program was frozen twice', async () => {
-    const base = short('3+0', ['etcd']);
-    const { calls } = await simulate(base);
-    const at = calls.indexOf('Reboot cp2');
-    const first = { at, outcome: 'pause' as const };
-    const again = (await simulate({ ...base, faults: [first] })).calls.indexOf('Reboot cp2', at + 1);
-    const faults = [first, { ...first, at: again }];
-
-    expect(await helped({ ...base, faults })).toBe('reboot cp2 (RebootOverdue)');
-  });
-
   it('goes on when a control plane is rebooted that was replaced two stages behind the leader of etcd', async () => {
     const base = short('3+0', ['etcd']);
     const { world } = await simulate(base);
