@@ -25,6 +25,7 @@ export function whyWithdrawn(observation: PolicyObservation, tracked: Tracked, s
 function isQueuedLeakResponse({ metadata, spec, status }: TalosOperation): boolean {
   return (
     spec.rotation?.compromised === true &&
+    !spec.paused &&
     status.reason === 'ForeignOperation' &&
     metadata.deletionTimestamp === undefined
   );

@@ -30,7 +30,9 @@ export async function retireNode(invocation: Invocation): Promise<ExitName> {
   const request = retirement && { ...retirement.request, ...(replace && { replace }) };
   const changed = await setRetired({ store, clock }, operation.metadata.name, node, request);
   const resume = commandFor(invocation, target, resumeArgs(operation.spec).join(' '));
-  const next = (await runnerOf(target)) === undefined ? ` To resume it, run: ${resume}` : '';
+  const unpause = commandFor(invocation, target, `operation resume ${operation.metadata.name}`);
+  const paused = changed.spec.paused ? ` It is paused, and removes no node until you run: ${unpause}` : '';
+  const next = paused || ((await runnerOf(target)) === undefined ? ` To resume it, run: ${resume}` : '');
   const then = replace ? 'wait for a replacement' : 'finish without it';
   await output.result(
     changed,

@@ -43,7 +43,8 @@ export function pendingReconciler(context: ControllerContext): Reconciler {
     const next = nextOperation(all, cluster, allowedHooks, { keyOwner });
     if (next === undefined || next.metadata.uid === operation.metadata.uid) return undefined;
     const holdsCluster = isRunning(next) && (!isSetAside(next) || next.metadata.uid === keyOwner);
-    if (isLeakResponse(operation) && !isLeakResponse(next) && holdsCluster) return goAhead(store, operation, next);
+    const isUrgent = isLeakResponse(operation) && !operation.spec.paused;
+    if (isUrgent && !isLeakResponse(next) && holdsCluster) return goAhead(store, operation, next);
     // The operation reconciler reports why it is refused or set aside.
     if (!isPending(operation) || (!holdsCluster && (isRefused(operation) || isRefused(next)))) return undefined;
     return waitingFor(operation, next);

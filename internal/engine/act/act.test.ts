@@ -101,7 +101,8 @@ describe('letting pods back when a rotation is abandoned', () => {
     const removed: string[] = [];
     const actor = anActor({ w1: 'ok' });
     const observation = { ...actor.observed.observation, machinesIncomplete };
-    const store = { ...documentsIn(new Map()), removeRecord: async () => void removed.push('record') };
+    const removeRecord = async () => void removed.push('record');
+    const store = { ...documentsIn(new Map()), listOperations: async () => [], removeRecord };
     const ports = { ...actor.ports, store };
     return { removed, actor: { ...actor, ports, observed: { ...actor.observed, observation } } as unknown as Actor };
   }

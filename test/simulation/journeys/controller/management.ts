@@ -67,6 +67,7 @@ export async function startManagement({ time, world, connect, story }: Witness, 
   return {
     api,
     client,
+    fleet,
     store: openKubernetesStore(management, CLUSTER),
     wait,
     /** What the conditions and the UI report once the controller has read the nodes again. */
