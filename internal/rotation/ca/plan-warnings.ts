@@ -64,7 +64,8 @@ function ownersCas(context: Context, target: TargetDescriptor): string[] {
   const { strays = [] } = context.observation.store;
   const ours = [...readings.map(target.issuing), material?.old.fingerprint, material?.new.fingerprint, ...strays];
   const found = new Set<Fingerprint>(readings.flatMap(target.accepted).filter((each) => !ours.includes(each)));
-  if (found.size === 0) return [];
+  // The CAs of the operation ahead leave with it.
+  if (found.size === 0 || context.observation.isBehind) return [];
   return [
     `Besides the ${target.title}, nodes also trust ${[...found].map(short).join(', ')}. The rotation does not remove that trust.`,
   ];

@@ -24,7 +24,7 @@ export function keyNotes(context: KeyContext, encryption: EncryptionPlan | undef
   return [
     ...notes(
       'risk',
-      unready && `The rotation cannot finish until this is fixed: ${unready.message}.`,
+      unready && !observation.isBehind && `The rotation cannot finish until this is fixed: ${unready.message}.`,
       needsPatch(final) && [
         'A config generated from the bundle alone will not be able to read the stored objects. Ichor writes encryption-patch.yaml; add it to every control plane config that you generate.',
         `The patch needs talosctl gen config ${PATCH_CONTRACT}.`,
