@@ -47,6 +47,16 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     { do: 'rotate', only: ['kubernetes'], stop: { applies: 2, laterMs: 2_000 } },
     { do: 'lose-node', node: 'cp1' },
   ]),
+  'a reverted control plane that an import finds during a split response': journey(
+    [{ do: 'leak', only: ['bootstrap-token'] }, { do: 'revert-node', node: 'cp2' }, { do: 'lose-store' }],
+    { controlPlanes: 3 },
+  ),
+  'an export that is imported in the middle of a rotation': journey([
+    { do: 'rotate', only: ['kubernetes'], stop: EARLY },
+    { do: 'export' },
+    { do: 'lose-store', importsExport: true },
+    { do: 'repeat' },
+  ]),
   'a split response with kubectl': journey([{ do: 'leak', only: ['bootstrap-token'] }], {}, 'controller'),
 };
 
@@ -59,24 +69,6 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
       { do: 'rotate', only: ['bootstrap-token'], stop: { applies: 1, laterMs: 2_000 } },
       { do: 'revert-node', node: 'cp1' },
       { do: 'restore-store', back: 1 },
-    ]),
-  },
-  // The next step excludes the control plane, which the rotation refuses.
-  'a reverted control plane that an import finds during a split response': {
-    check: 'ends-clean',
-    journey: journey(
-      [{ do: 'leak', only: ['bootstrap-token'] }, { do: 'revert-node', node: 'cp2' }, { do: 'lose-store' }],
-      { controlPlanes: 3 },
-    ),
-  },
-  // The next rotation leaves the CA of the lost one trusted.
-  'an export that is imported in the middle of a rotation': {
-    check: 'success-is-true',
-    journey: journey([
-      { do: 'rotate', only: ['kubernetes'], stop: EARLY },
-      { do: 'export' },
-      { do: 'lose-store', importsExport: true },
-      { do: 'repeat' },
     ]),
   },
 };
