@@ -20,7 +20,7 @@ export const REASONS = {
   VersionUnsupported: 'The node runs a Talos version that this rotation does not support. Upgrade it first.',
   CertificateRefused: 'A CA failed validation. The message names the CA and the problem.',
   BundleMismatch:
-    'secrets.yaml is not the bundle of this cluster. Find the right file, or import the cluster from its nodes into a new directory. Nothing was changed.',
+    'secrets.yaml is not the bundle of this cluster. Find the right file, or import the cluster from its nodes into a new directory.',
   ConfigurationRefused:
     'The machine config of a node has a problem that would stop the rotation later. Fix the field named in the message. Nothing was changed.',
   ClocksDisagree:

@@ -1,11 +1,17 @@
 import { z } from 'zod';
-import { TARGETS, type TalosOperation, type Target, targetsOfOperation } from '../../api/v1alpha1/index.ts';
+import {
+  KeptOptions,
+  TARGETS,
+  type TalosOperation,
+  type Target,
+  targetsOfOperation,
+} from '../../api/v1alpha1/index.ts';
 import type { Lease } from '../../pkg/kube/index.ts';
 import type { LostRotation } from '../store/lost-rotation.ts';
 
 const ANNOTATION = 'ichor.maesh.dev/rotation';
 
-const Note = z.object({
+const Note = KeptOptions.extend({
   targets: z.array(z.enum(TARGETS)),
   compromised: z.boolean(),
   /** The uids of the operations whose cordons and test Secrets may be in the cluster. */
@@ -29,7 +35,10 @@ export function noteFor(operation: TalosOperation, rotation: string, lost: LostR
   for (const change of changes)
     fingerprints[change.name] = [...(fingerprints[change.name] ?? []), change.old, change.new];
   const targets = [...targetsOfOperation(operation), ...(lost?.targets ?? [])];
+  const { excludeNodes = lost?.excludeNodes, rotation: { to } = {} } = operation.spec;
   return {
+    ...(to && { to }),
+    ...(excludeNodes && { excludeNodes }),
     targets: TARGETS.filter((target) => targets.includes(target)),
     compromised: operation.spec.rotation?.compromised === true || lost?.compromised === true,
     owners: [...new Set([...(lost?.owners ?? []), rotation, operation.metadata.uid])],

@@ -8,8 +8,11 @@ import {
   TARGETS,
   type Target,
 } from '../../api/v1alpha1/index.ts';
-import { type Certificate, parseCertificates } from '../../pkg/pki/index.ts';
+import { type RotationRecord, type SecretsBundle, secretFingerprints } from '../../pkg/bundle/index.ts';
+import { type Certificate, joinFingerprints, parseCertificates } from '../../pkg/pki/index.ts';
 import type { DocumentStore } from './documents.ts';
+import { readJoinRecord } from './join-record.ts';
+import { readKeyRecord } from './key-record.ts';
 import { readTyped } from './typed-document.ts';
 
 /** Written by an import from nodes that are in the middle of a rotation. */
@@ -51,6 +54,30 @@ export async function readLostRotation(store: Pick<DocumentStore, 'readDocument'
   const stored = await readTyped(store, LOST_ROTATION_DOCUMENT, Stored);
   const parse = (pem: string): readonly Certificate[] => parseCertificates(pem, LOST_ROTATION_DOCUMENT);
   return stored && { ...stored, certificates: mapCas(stored.certificates, parse) };
+}
+
+/**
+ * The same without the strays that the bundle or a rotation record holds. A rotation to the lost one's source brings
+ * the same secrets again, and must not remove them.
+ */
+export async function readStraysFor(
+  store: DocumentStore,
+  { bundle, record }: { readonly bundle: SecretsBundle; readonly record: RotationRecord | undefined },
+): Promise<LostRotation | undefined> {
+  const lost = await readLostRotation(store);
+  if (lost === undefined) return undefined;
+  // A damaged record blocks its operation.
+  const keys = await readKeyRecord(store, bundle).catch(() => undefined);
+  const join = await readJoinRecord(store, bundle).catch(() => undefined);
+  const own = [
+    ...Object.values(secretFingerprints(bundle)),
+    ...CA_TARGETS.map((target) => record?.targets[target]?.certificate.fingerprint),
+    ...Object.values(joinFingerprints(join?.new ?? {})),
+    keys?.keys['service-account']?.fingerprint,
+  ];
+  const strays = Object.entries(lost.strays).map(([target, ids]) => [target, ids.filter((id) => !own.includes(id))]);
+  const certificates = mapCas(lost.certificates, (ca) => (own.includes(ca.fingerprint) ? [] : ca));
+  return { ...lost, strays: Object.fromEntries(strays), certificates };
 }
 
 /** The text of the document. */

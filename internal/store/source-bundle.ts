@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { KeptOptions, TARGETS, type TalosOperation } from '../../api/v1alpha1/index.ts';
+import { KeptOptions, TARGETS, type TalosOperation, type Target } from '../../api/v1alpha1/index.ts';
 import { bundleFromParts, differingTargets, type SecretsBundle, secretsFingerprint } from '../../pkg/bundle/index.ts';
 import type { DocumentStore } from './documents.ts';
 import { StoreError } from './error.ts';
@@ -22,7 +22,13 @@ const PartialRotation = z.object({
 export type PartialRotation = z.infer<typeof PartialRotation>;
 
 /** After an abort or without a source, only the options are left to keep. */
-const Document = PartialRotation.partial().required({ bundle: true }).extend(KeptOptions.shape);
+const Document = PartialRotation.partial()
+  .required({ bundle: true })
+  .extend({
+    ...KeptOptions.shape,
+    /** The secrets of the source that an interim rotation took off the nodes. They may return. */
+    setAside: z.array(z.enum(TARGETS)).optional(),
+  });
 
 function copyOf(fingerprint: string): string {
   return `source-${fingerprint.slice(0, 16)}.yaml`;
@@ -54,15 +60,18 @@ export async function removeSourceBundles(store: DocumentStore, open: readonly T
 }
 
 /** Records the options that the next rotation must keep, and the secrets in which the bundle differs from a source. */
-export function notePartialRotation(
+export async function notePartialRotation(
   store: DocumentStore,
   bundle: SecretsBundle,
   kept: KeptOptions,
-  source?: { readonly name: string; readonly bundle: SecretsBundle },
+  source?: { readonly name: string; readonly bundle: SecretsBundle; readonly rotated: readonly Target[] },
 ): Promise<void> {
   const remaining = source && differingTargets(bundle, source.bundle);
   if (remaining?.length === 0 || !(kept.to ?? kept.excludeNodes)) return store.removeDocument(PARTIAL_DOCUMENT);
+  const aside = source ? [...source.rotated, ...(await readSetAside(store, source.bundle))] : [];
+  const setAside = remaining?.filter((target) => aside.includes(target)) ?? [];
   return writeTyped(store, PARTIAL_DOCUMENT, {
+    ...(setAside.length > 0 && { setAside }),
     ...(source && { source: source.name, fingerprint: secretsFingerprint(source.bundle), remaining }),
     bundle: secretsFingerprint(bundle),
     ...kept,
@@ -83,6 +92,12 @@ export async function readKeptOptions(store: Reader, bundle: SecretsBundle): Pro
     excludeNodes,
   } = (await readCurrent(store, bundle)) ?? {};
   return { ...(to && { to }), ...(excludeNodes && { excludeNodes }) };
+}
+
+/** The secrets of this source that the cluster has used before, and may use again. */
+export async function readSetAside(store: Reader, source: SecretsBundle): Promise<Target[]> {
+  const stored = await readTyped(store, PARTIAL_DOCUMENT, Document);
+  return (stored?.fingerprint === secretsFingerprint(source) && stored.setAside) || [];
 }
 
 async function readCurrent(store: Reader, bundle: SecretsBundle): Promise<z.infer<typeof Document> | undefined> {

@@ -51,7 +51,7 @@ export async function readImportSource(invocation: Invocation): Promise<ImportSo
   const target = { connections: await environment.connections(), context, name: argument };
   const { warnings, ...verified } = await (file === undefined
     ? bundleFromCluster(target, environment.clock)
-    : verifyBundle(file.document, target, environment.clock.now()));
+    : verifyBundle(file.document, target, environment.clock));
   for (const warning of warnings) output.say(`note: ${warning}`);
   return { ...source, ...verified };
 }

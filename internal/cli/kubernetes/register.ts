@@ -87,7 +87,7 @@ async function fromDirectory({ options, environment, output }: Invocation, { sto
   if (flag(options, 'offline'))
     return { document, talosconfig, cluster: { name: context.name, endpoint: context.endpoints.join(', ') } };
   const target = { connections: await environment.connections(), context };
-  const { cluster, encryptionPatch, warnings } = await verifyBundle(document, target, environment.clock.now());
+  const { cluster, encryptionPatch, warnings } = await verifyBundle(document, target, environment.clock);
   for (const warning of warnings) output.say(`note: ${warning}`);
   return { document, encryptionPatch, talosconfig, cluster };
 }

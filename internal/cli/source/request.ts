@@ -1,8 +1,10 @@
-import { sourceName, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import { sourceName, TARGETS, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import type { RotationRequest } from '../../operations/request.ts';
 import { withSource } from '../../operations/source/request.ts';
+import { CliError } from '../cli-error.ts';
 import { type Invocation, text } from '../command.ts';
-import { commandFor, type Target } from '../open-target.ts';
+import type { Target } from '../open-target.ts';
+import { assessmentLines, closingAssessment } from '../status/findings.ts';
 import { checkSameSource, readSource } from './read.ts';
 
 /** Applies `--to` to a request. If there is nothing to rotate, it prints that and returns nothing. */
@@ -24,10 +26,17 @@ export async function requestWithSource(
   const resolved = await withSource({ store: cluster.store, clock: invocation.environment.clock }, request, source);
   if (resolved !== undefined) return resolved;
   const what = request.targets === undefined ? 'every secret' : 'these secrets';
+  const assessment = await closingAssessment(invocation, cluster);
+  const has = `Ichor's bundle already has ${what} of ${sourceName(source)}`;
+  const lines = assessmentLines(invocation, cluster, assessment);
+  const asked = request.targets ?? TARGETS;
+  const isOpen = assessment.findings.some(
+    ({ kind, targets }) => kind === 'Drift' || targets?.some((target) => asked.includes(target)),
+  );
+  if (isOpen) throw new CliError('refused', `${has}, but the nodes do not match it`, lines.join('\n'));
   await invocation.output.result(
-    { end: 'unchanged', source: sourceName(source) },
-    `Nothing to rotate: Ichor's bundle already has ${what} of ${sourceName(source)}.\n` +
-      `To compare the nodes with it, run: ${commandFor(invocation, cluster, 'cluster status --check')}`,
+    { end: 'unchanged', source: sourceName(source), ...assessment },
+    lines.length === 0 ? `Nothing to rotate: ${has}.` : [`${has}.`, ...lines].join('\n'),
   );
   return undefined;
 }

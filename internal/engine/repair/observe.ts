@@ -50,7 +50,7 @@ export async function observeDrift(input: ObserveInput, base: Observed): Promise
   const operations = await store.listOperations();
   const replaced = [
     ...retired.flatMap((bundle) => Object.values(fingerprintsOf(bundle))).filter(isOld),
-    ...replacedBy(operations).keys(),
+    ...[...replacedBy(operations).keys()].filter((ca) => isOld(ca) || isOutdated(ca, current, operations)),
   ];
   const revoked: RepairObservation['revoked'] = new Map([
     ...record.abandoned.filter(isOld).map((ca) => [ca, 'abandoned'] as const),
@@ -90,6 +90,19 @@ export async function observeDrift(input: ObserveInput, base: Observed): Promise
   const repair = { record, revoked, current, secrets, expendableKeys, unloaded, unread, earlier, ...leftovers };
   const kubernetes = { ...observation.kubernetes, ...(rootCaBundle && { rootCaBundle }) };
   return { ...base, observation: { ...observation, kubernetes, repair } };
+}
+
+/**
+ * Whether the bundle holds a CA for a target that has since replaced it. One certificate can serve two targets, and a
+ * rotation to a source brings back the CA that its interim rotation replaced.
+ */
+function isOutdated(ca: string, current: Record<CaTarget, string>, operations: readonly TalosOperation[]): boolean {
+  const changes = operations
+    .filter(({ status }) => status.stage === 'Done')
+    .toSorted((a, b) => a.metadata.creationTimestamp.localeCompare(b.metadata.creationTimestamp))
+    .flatMap(({ status }) => status.caRotation.certificates)
+    .filter((each) => current[each.name] === ca && (each.old === ca || each.new === ca));
+  return changes.at(-1)?.old === ca;
 }
 
 async function expendableKeysOf(

@@ -9,6 +9,7 @@ import {
 import type { Actor } from '../act/actor.ts';
 import type { EngineStore } from '../ports.ts';
 import { readingOf } from '../unknown.ts';
+import { needsInterim } from './interim.ts';
 
 /** The store's copy of the bundle that `spec.rotation.to` names. */
 export function sourceOf(store: EngineStore, { spec }: TalosOperation): Promise<SecretsBundle> {
@@ -21,7 +22,8 @@ export async function givenBundle({
   observed,
 }: Pick<Actor, 'ports' | 'observed'>): Promise<SecretsBundle | undefined> {
   const { operation } = observed.observation;
-  return operation.spec.rotation?.to && sourceOf(ports.store, operation);
+  const source = operation.spec.rotation?.to && (await sourceOf(ports.store, operation));
+  return source && needsInterim(observed.state, source, targetsOfOperation(operation)) ? undefined : source;
 }
 
 /** Notes what is left to rotate, and removes the copy of the source. Safe to repeat. */
@@ -33,8 +35,10 @@ export async function releaseSource({ ports: { store }, observed }: Actor): Prom
   // A copy that is missing or damaged must not keep the operation from ending.
   const source = to && (await readingOf(() => sourceOf(store, operation)));
   const kept = { ...(to && { to }), ...(excludeNodes && { excludeNodes }) };
-  if (source?.known && hasAnyOf(bundle, source.value, operation))
-    await notePartialRotation(store, bundle, kept, { name: sourceName(to), bundle: source.value });
+  const isDone = operation.status.stage === 'Done';
+  const rotated = isDone ? targetsOfOperation(operation) : [];
+  if (source?.known && (isDone || hasAnyOf(bundle, source.value, operation)))
+    await notePartialRotation(store, bundle, kept, { name: sourceName(to), bundle: source.value, rotated });
   else if (compromised && !(await readPartialRotation(store, bundle))) await notePartialRotation(store, bundle, kept);
   const others = (await store.listOperations()).filter(
     ({ metadata, status }) => metadata.uid !== operation.metadata.uid && status.phase !== 'Completed',

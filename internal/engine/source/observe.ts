@@ -13,6 +13,7 @@ import { type HeldSecret, leakedAmong } from '../../rotation/leaks.ts';
 import type { SourceProblem, SourceReading } from '../../rotation/source/model.ts';
 import { readJoinRecord } from '../../store/join-record.ts';
 import { readKeyRecord } from '../../store/key-record.ts';
+import { readSetAside } from '../../store/source-bundle.ts';
 import { leakedSecrets } from '../leaks/declare.ts';
 import { knownLeaks } from '../leaks/exposure.ts';
 import { secretsInBundle } from '../leaks/held.ts';
@@ -20,6 +21,7 @@ import type { Memory, Observed, ObserveInput } from '../observe/observe.ts';
 import type { ClusterState, EngineStore } from '../ports.ts';
 import { readingOf } from '../unknown.ts';
 import { sourceOf } from './bundle.ts';
+import { needsInterim } from './interim.ts';
 import { takenByOthers } from './others.ts';
 import { readUsedSecrets } from './used.ts';
 
@@ -63,6 +65,7 @@ async function compare(comparison: Comparison, now: number): Promise<SourceReadi
   const { state, next } = comparison;
   const current = state.previous ?? state.bundle;
   const differing = differingTargets(current, next);
+  const setAside = await readSetAside(comparison.store, next);
   const keyOf = (target: Target): string =>
     isCaTarget(target) ? caOf(next, target).key.expose() : next.serviceAccount.privateKey.expose();
   return {
@@ -73,9 +76,10 @@ async function compare(comparison: Comparison, now: number): Promise<SourceReadi
       ...(await takenByOthers(comparison.store, next)).map(({ target, problem }) => problemAt(target, problem)),
       ...unchanged(comparison, differing),
       ...secondSource(comparison),
-      ...usedBefore(comparison, differing),
+      ...usedBefore(comparison, differing).filter(({ target }) => !setAside.includes(target)),
       ...successorProblems(current, next, now),
     ],
+    isInterim: needsInterim(state, next, targetsOfOperation(comparison.operation)),
     cas: differing.filter(isCaTarget).map((target) => ({
       target,
       field: fieldOf(target),
@@ -103,7 +107,8 @@ function leaked({ listed, declared, operation, next }: Comparison): SourceProble
 }
 
 /** An operation continues with the records that an earlier one left, so those must hold the same secrets. */
-async function inOtherRecords({ store, state, next }: Comparison): Promise<SourceProblem[]> {
+async function inOtherRecords({ store, state, next, operation }: Comparison): Promise<SourceProblem[]> {
+  if (needsInterim(state, next, targetsOfOperation(operation))) return [];
   const keys = await readKeyRecord(store, state.bundle);
   const join = await readJoinRecord(store, state.bundle);
   return otherThan(next, { ...state.record?.targets, ...keys?.keys, join: join?.new ?? {} }).map((target) =>
@@ -111,7 +116,8 @@ async function inOtherRecords({ store, state, next }: Comparison): Promise<Sourc
   );
 }
 
-function unchanged({ operation }: Comparison, differing: readonly Target[]): SourceProblem[] {
+function unchanged({ operation, state, next }: Comparison, differing: readonly Target[]): SourceProblem[] {
+  if (needsInterim(state, next, targetsOfOperation(operation))) return [];
   return targetsOfOperation(operation)
     .filter((target) => !differing.includes(target))
     .map((target) => problemAt(target, 'is the secret that the cluster uses now'));

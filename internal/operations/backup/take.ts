@@ -15,7 +15,7 @@ import { type ClusterContext, firstAnswer } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { removePrivateFile, writeKeyFile, writePrivateFile } from '../handoff/private-file.ts';
 import { operationName } from '../operations.ts';
-import { checkNotOutdated } from '../status/outdated.ts';
+import { outdatedRefusal } from '../status/outdated.ts';
 import { observeNodes } from '../status/read-assessment.ts';
 import { type BackupStore, localKeys, readKeyring, readKnownKeys } from './backup-keys.ts';
 import { manifestPath } from './catalog.ts';
@@ -44,7 +44,8 @@ export async function takeBackup(
 ): Promise<TakenBackup> {
   // An outdated bundle would seal the snapshot with a cluster secret that may have leaked, and lacks the live key.
   const { machines } = await observeNodes(view, clock.now());
-  await checkNotOutdated({ store, view }, machines, { takesKeys: true });
+  const refusal = await outdatedRefusal({ store, view }, machines, { takesKeys: true });
+  if (refusal !== undefined) throw refusal;
   // A backup matters most when Kubernetes is down, and it only needs the Talos API.
   const planes = await view.controlPlanes().catch(async (error: unknown) => {
     const endpoints = await store.endpoints();

@@ -14,7 +14,7 @@ import { claimantOf, claimRefusal, readClaim } from '../claim.ts';
 import { type ClusterView, createClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { hasUnfinishedRotation, operationUnderWay } from '../operations.ts';
-import { outdatedError, readOutdated } from '../status/outdated.ts';
+import { outdatedRefusal } from '../status/outdated.ts';
 import { type Approval, approvalAdvice, unapprovedText, withApprovals } from './approval.ts';
 import { type ConfigPorts, type DriftReport, inspectDrift, REPAIR } from './inspect.ts';
 
@@ -72,9 +72,8 @@ export async function planConfigApply(ports: ConfigPorts, request: ApplyRequest)
   const looksRestored =
     isMoving || (describeLeftovers(report).length > 0 && repairOf(report).secrets.every(isEncryption));
   const plan = { ...report, spec, unapproved, underWay, movesData, looksRestored };
-  const { targets } = await readOutdated(ports.store, view.session, found.observation.machines);
-  if (targets.length > 0)
-    return { ...plan, repairs: false, next: undefined, blocked: outdatedError(targets, directory) };
+  const outdated = await outdatedRefusal({ ...ports, view }, found.observation.machines, { takesKeys: false });
+  if (outdated !== undefined) return { ...plan, repairs: false, next: undefined, blocked: outdated };
   if (isMoving) return { ...plan, repairs: false, next: `resuming ${underWay.metadata.name}`, blocked: undefined };
   return { ...plan, ...startOf(plan, request) };
 }

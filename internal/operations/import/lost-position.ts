@@ -68,6 +68,8 @@ export function lostPosition(configs: readonly NodeConfig[], note: ClaimNote | u
     targets: TARGETS.filter(isOpen),
     compromised: note?.compromised ?? false,
     owners: note?.owners ?? [],
+    ...(note?.to && { to: note.to }),
+    ...(note?.excludeNodes && { excludeNodes: note.excludeNodes }),
     strays,
     certificates: Object.fromEntries(certificates),
   };

@@ -1,3 +1,4 @@
+import { TARGETS } from '../../../api/v1alpha1/index.ts';
 import {
   type BundleDocument,
   BundleError,
@@ -8,15 +9,20 @@ import {
   type SecretsBundle,
 } from '../../../pkg/bundle/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
-import { isOmniEndpoint, readMachineConfig } from '../../../pkg/machineconfig/index.ts';
+import { cipherFingerprint, isOmniEndpoint, readMachineConfig } from '../../../pkg/machineconfig/index.ts';
 import { issueLeaf, talosAdminProfile } from '../../../pkg/pki/index.ts';
 import { addressOfEndpoint, proxyOfContext } from '../../../pkg/talos/index.ts';
+import { secretsInBundle } from '../../engine/leaks/held.ts';
+import { documentsIn } from '../../store/documents.ts';
 import type { LostRotation } from '../../store/lost-rotation.ts';
+import { readCurrentKeys, readRetiredKeys } from '../../store/retired-keys.ts';
 import { checkClusterName } from '../cluster-name.ts';
 import { firstAnswer } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
+import { splitAttachments } from '../export/attachments.ts';
 import { type BeyondBundle, beyondBundle } from './beyond-bundle.ts';
-import { type FirstPlane, readLostRotationFrom } from './read-lost.ts';
+import { closestPlane, currentPlane, foreignTargets, surveyWarnings } from './compare-planes.ts';
+import { type FirstPlane, readLostRotationFrom, surveyCluster } from './read-lost.ts';
 import { explainRefusal } from './refusal.ts';
 import type { ImportTarget } from './target.ts';
 
@@ -33,27 +39,27 @@ interface ControlPlane extends Pick<VerifiedBundle, 'cluster'>, FirstPlane {
   readonly address: string;
 }
 
-/**
- * Builds the bundle from the config of the first endpoint that answers, or from all nodes in the middle of a rotation.
- * Needs the os:admin role.
- */
+/** Builds the bundle from what the control planes agree on, or from all nodes in mid-rotation. Needs the os:admin role. */
 export async function bundleFromCluster(target: ImportTarget, clock: Clock): Promise<VerifiedBundle> {
   const first = await readControlPlane(target, true).catch((error: unknown) => {
     throw explainRefusal(error, target.context);
   });
-  const { secrets, cluster } = first;
+  const { cluster } = first;
   const found = await readLostRotationFrom(target, first, clock);
   if ('lost' in found) return { ...found, cluster };
-  const beyond = beyondBundle(first.config, secrets, first.address);
-  const warnings = [...beyond.warnings, ...found.warnings];
+  const survey = await surveyCluster(target, first, clock);
+  const plane = currentPlane(survey);
+  const secrets = secretsIn(plane.config, `the config of ${plane.name}`, true);
+  const beyond = beyondBundle(plane.config, secrets, plane.name);
+  const warnings = [...beyond.warnings, ...found.warnings, ...surveyWarnings(survey, secrets, plane)];
   return { ...beyond, document: bundleFromParts(secrets, { path: 'secrets.yaml' }), cluster, warnings };
 }
 
-/** Compares a bundle with a control plane, so that a wrong file is found before a rotation. Errors: `refused`. */
+/** Compares a bundle with every control plane, so that a wrong file is found early. Errors: `refused`. */
 export async function verifyBundle(
   document: BundleDocument,
   target: ImportTarget,
-  now: number,
+  clock: Clock,
 ): Promise<VerifiedBundle> {
   const { bundle, path } = document;
   const mismatch = (detail: string): OperationError =>
@@ -63,19 +69,38 @@ export async function verifyBundle(
       'Check the talosconfig context and the file, or omit --secrets to read the bundle from a control plane. Nothing was written.',
     );
   // A certificate from the bundle works even if the talosconfig has expired.
-  const credentials = await issueLeaf(bundle.talos, talosAdminProfile({ now }));
+  const credentials = await issueLeaf(bundle.talos, talosAdminProfile({ now: clock.now() }));
   const context = { ...target.context, trust: [bundle.talos.certificate], credentials };
-  const live = await readControlPlane({ ...target, context }).catch((error: unknown) => {
+  const first = await readControlPlane({ ...target, context }).catch((error: unknown) => {
     throw explainRefusal(error, target.context, { bundle, path, mismatch });
   });
+  if ('lost' in (await readLostRotationFrom({ ...target, context }, first, clock))) {
+    throw new OperationError(
+      'refused',
+      `the cluster is in the middle of a rotation, and ${path} does not hold its new secrets`,
+      'Finish it where it was started. If its keys are lost, import without --secrets. Nothing was written.',
+    );
+  }
+  const survey = await surveyCluster({ ...target, context }, first, clock);
+  const plane = closestPlane(survey, bundle);
+  const live = secretsIn(plane.config, `the config of ${plane.name}`, false);
   for (const ca of CA_TARGETS) {
-    const [running, stored] = [live.secrets, bundle].map((each) => caOf(each, ca).certificate.fingerprint);
-    if (running !== stored) throw mismatch(`${live.address} uses the ${ca} CA ${running}, but the file has ${stored}`);
+    const [running, stored] = [live, bundle].map((each) => caOf(each, ca).certificate.fingerprint);
+    if (running !== stored) throw mismatch(`${plane.name} uses the ${ca} CA ${running}, but the file has ${stored}`);
   }
-  if (hasEncryptionKey(live.secrets) && !hasEncryptionKey(bundle)) {
-    throw mismatch(`${live.address} encrypts Secrets in etcd, but the file has no encryption key`);
+  if (hasEncryptionKey(live) && !hasEncryptionKey(bundle)) {
+    throw mismatch(`${plane.name} encrypts Secrets in etcd, but the file has no encryption key`);
   }
-  return { document, cluster: live.cluster, ...beyondBundle(live.config, bundle, live.address) };
+  const beyond = beyondBundle(plane.config, bundle, plane.name);
+  // After a restore, the control planes have a key that an export holds as retired.
+  const attached = documentsIn(new Map(splitAttachments(document).attachments));
+  const keys = [...(await readCurrentKeys(attached, bundle)), ...(await readRetiredKeys(attached))];
+  const held = [...secretsInBundle(bundle).map(({ fingerprint }) => fingerprint), ...keys.map(cipherFingerprint)];
+  const compared = TARGETS.filter((each) => each !== 'etcd-encryption' || beyond.encryptionPatch === undefined);
+  const foreign = foreignTargets(survey, held, compared);
+  if (foreign.length > 0) throw mismatch(`the control planes use another ${foreign.join(', ')}`);
+  const warnings = [...beyond.warnings, ...surveyWarnings(survey, bundle, plane)];
+  return { ...beyond, document, cluster: first.cluster, warnings };
 }
 
 function hasEncryptionKey(bundle: SecretsBundle): boolean {

@@ -1,10 +1,11 @@
 import { type BundleDocument, bundleFromParts, openBundle, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
-import { layoutPatch, type MachineConfigView } from '../../../pkg/machineconfig/index.ts';
+import { layoutPatch, type MachineConfigView, readMachineConfig } from '../../../pkg/machineconfig/index.ts';
 import { issueLeaf, talosAdminProfile } from '../../../pkg/pki/index.ts';
 import { addressOfEndpoint, proxyOfContext } from '../../../pkg/talos/index.ts';
 import { decodeText } from '../../../pkg/yaml/index.ts';
-import { createSession, listMachines, type Session } from '../../engine/index.ts';
+import { createSession, listMachines, type MachineRef, type Session } from '../../engine/index.ts';
+import { readClusterCopy } from '../../engine/leaks/cluster-copy.ts';
 import { readingOf } from '../../engine/unknown.ts';
 import { KeyConflictError } from '../../rotation/keys/adopt.ts';
 import { needsPatch } from '../../rotation/keys/route.ts';
@@ -14,6 +15,7 @@ import { holderOf, isRenewed, readClaim } from '../claim.ts';
 import { noteIn } from '../claim-note.ts';
 import { OperationError } from '../error.ts';
 import { attach } from '../export/attachments.ts';
+import type { Survey } from './compare-planes.ts';
 import { type LostPosition, lostPosition, type NodeConfig } from './lost-position.ts';
 import type { ImportTarget } from './target.ts';
 
@@ -56,17 +58,7 @@ export async function readLostRotationFrom(
     const held = claim.value;
     if (held === undefined && !hasTwoEtcdCas) return { warnings: [] };
 
-    const configs: NodeConfig[] = [];
-    const warnings: string[] = [];
-    const read = async (machine: (typeof machines)[number]): Promise<string> =>
-      (await session.talos(machine, (client) => client.configuration('active'))).config.expose();
-    const readings = await Promise.all(
-      machines.map(async (machine) => ({ name: machine.name, reading: await readingOf(() => read(machine)) })),
-    );
-    for (const { name, reading } of readings) {
-      if (reading.known) configs.push({ name, config: reading.value });
-      else warnings.push(`could not read ${name}: ${reading.message}`);
-    }
+    const { configs, warnings } = await readConfigs(session, machines);
     if (!planes.some((plane) => configs.some(({ name }) => name === plane.name)))
       throw unreachable(warnings.join('; '));
 
@@ -77,6 +69,48 @@ export async function readLostRotationFrom(
   } finally {
     session.close();
   }
+}
+
+/** Reads every control plane and the cluster's list of leaked secrets. Without a list of Nodes, it reads the endpoints. */
+export async function surveyCluster(
+  target: ImportTarget,
+  first: FirstPlane & { readonly address: string; readonly config: string },
+  clock: Clock,
+): Promise<Survey> {
+  const session = await sessionFor(target, first, clock);
+  try {
+    const endpoints = target.context.endpoints.map(addressOfEndpoint);
+    const listed = (await listMachines(session, [], endpoints)).machines.filter(({ role }) => role === 'controlplane');
+    const machines = listed.length > 0 ? listed : endpoints.map((address) => ({ name: address, address }));
+    const { configs, warnings } = await readConfigs(session, machines);
+    const planes = configs.filter(({ name, config }) => readMachineConfig(config, name).role === 'controlplane');
+    const leaked = await readingOf(() => session.anyKube(machines, readClusterCopy));
+    if (!leaked.known) warnings.push(`could not read the list of leaked secrets: ${leaked.message}`);
+    return {
+      planes: planes.length > 0 ? planes : [{ name: first.address, config: first.config }],
+      leaked: leaked.known ? leaked.value : [],
+      warnings,
+    };
+  } finally {
+    session.close();
+  }
+}
+
+async function readConfigs(
+  session: Session,
+  machines: readonly MachineRef[],
+): Promise<{ configs: NodeConfig[]; warnings: string[] }> {
+  const read = async (machine: MachineRef): Promise<string> =>
+    (await session.talos(machine, (client) => client.configuration('active'))).config.expose();
+  const readings = await Promise.all(
+    machines.map(async (machine) => ({ name: machine.name, reading: await readingOf(() => read(machine)) })),
+  );
+  return {
+    configs: readings.flatMap(({ name, reading }) => (reading.known ? { name, config: reading.value } : [])),
+    warnings: readings.flatMap(({ name, reading }) =>
+      reading.known ? [] : `could not read ${name}: ${reading.message}`,
+    ),
+  };
 }
 
 function unreachable(why: string): OperationError {

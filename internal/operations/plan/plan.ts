@@ -29,6 +29,7 @@ import { storageFindings } from '../keys/plan-storage.ts';
 import { draftOperation, operationUnderWay } from '../operations.ts';
 import { withoutSharedKey } from '../policy/leak.ts';
 import { type RotationRequest, settingsOf, specOf } from '../request.ts';
+import { outdatedRefusal } from '../status/outdated.ts';
 import { workloadNotes } from '../workloads/plan.ts';
 import { backupNote } from './backup-note.ts';
 import { drainWarnings } from './drain-warnings.ts';
@@ -79,19 +80,34 @@ export async function planRotation(
   const { store, view, say } = cluster;
   const request = await withoutSharedKey(store, asked);
   const ahead = request.rotation?.compromised ? await operationUnderWay(store) : undefined;
-  if (ahead === undefined) return planFrom(cluster, request, await observeForPlan(cluster, request), true);
+  if (ahead === undefined) return planIfCurrent(cluster, request, await observeForPlan(cluster, request), true);
 
   const { name } = ahead.metadata;
   const onWaiting = (error: Error): void =>
     say?.(`waiting for an API server, which ${name} may have restarted: ${error.message}`);
   await retryHandoff(() => view.controlPlanes(), { ...cluster, onWaiting });
   const observation = withoutRecords(await observeForPlan(cluster, request), ahead.status.stage !== 'Pending');
-  const plan = await planFrom(cluster, request, observation, false);
+  const plan = await planIfCurrent(cluster, request, observation, false);
   const response = await openResponse(store);
   if (response !== undefined) return { ...plan, blocked: alreadyResponding(response) };
   const { text } = await endingOf(view, ahead);
   const warning = `${name} is in progress, and any new secret of it counts as leaked. ${text} The health of the nodes is checked after that.`;
   return { ...plan, ahead, value: { ...plan.value, notes: [...notes('risk', warning), ...plan.value.notes] } };
+}
+
+/** An outdated store changes nothing, whichever secrets it is asked to rotate. */
+async function planIfCurrent(
+  cluster: ClusterContext,
+  request: RotationRequest,
+  observation: Observation,
+  isAlone: boolean,
+): Promise<RotationPlan> {
+  const takesKeys = targetsOfOperation(observation.operation).includes('etcd-encryption');
+  const outdated = await outdatedRefusal(cluster, observation.machines, { takesKeys });
+  const plan = await planFrom(cluster, request, observation, isAlone && outdated === undefined);
+  if (outdated === undefined) return plan;
+  const { message, advice = '' } = outdated;
+  return { ...plan, blocked: { message, advice, remedies: [{ action: 'fix', description: advice }] } };
 }
 
 /** Unless the operation `isAlone`, the checks that read the store's records or etcd wait for its start. */

@@ -1,4 +1,6 @@
+import { rotationTargetsOf } from '../../../api/v1alpha1/index.ts';
 import { secretsFingerprint } from '../../../pkg/bundle/index.ts';
+import { needsInterim } from '../../engine/source/interim.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import type { RotationRequest } from '../request.ts';
 import { type Source, targetsFromSource } from './targets.ts';
@@ -10,7 +12,11 @@ export async function withSource(
   { bundle, ...origin }: Source,
 ): Promise<RotationRequest | undefined> {
   const asked = { ...request.rotation, targets: [...(request.targets ?? [])] };
-  const targets = await targetsFromSource(store, bundle, asked, clock.now());
+  const state = await store.readState();
+  const unfinished = rotationTargetsOf(asked).filter((target) => state.lost?.targets.includes(target));
+  const targets = needsInterim(state, bundle, unfinished)
+    ? unfinished
+    : await targetsFromSource(store, bundle, asked, clock.now());
   if (targets.length === 0) return undefined;
   const to = { ...origin, fingerprint: secretsFingerprint(bundle) };
   return { ...request, targets, source: bundle, rotation: { ...request.rotation, to } };

@@ -107,19 +107,15 @@ export function importStep(targets: readonly Target[], directory: string | undef
   return { ...run(how, []), args: [...args, '--talosconfig', talosconfig] };
 }
 
-/** The refusal of a command that would write with an outdated store. */
-export function outdatedError(targets: readonly Target[], directory: string | undefined): OperationError {
-  const { description, args } = importStep(targets, directory);
-  const advice = `Nothing was changed. ${description} Run: ichor ${args.map(shellQuote).join(' ')}`;
-  return new OperationError('refused', outdatedText(targets), advice);
-}
-
-/** Errors: `refused` if the store is outdated. `takesKeys` is for a command that saves the nodes' encryption keys. */
-export async function checkNotOutdated(
+/** Why a command must not write, if the store is outdated. `takesKeys` is for a command that saves the nodes' encryption keys. */
+export async function outdatedRefusal(
   { store, view }: Pick<ClusterContext, 'store' | 'view'>,
   machines: readonly MachineObservation[],
   { takesKeys }: { readonly takesKeys: boolean },
-): Promise<void> {
+): Promise<OperationError | undefined> {
   const { targets, isKeyAdded } = await readOutdated(store, view.session, machines);
-  if (targets.length > 0 && !(isKeyAdded && takesKeys)) throw outdatedError(targets, store.directory);
+  if (targets.length === 0 || (isKeyAdded && takesKeys)) return undefined;
+  const { description, args } = importStep(targets, store.directory);
+  const advice = `Nothing was changed. ${description} Run: ichor ${args.map(shellQuote).join(' ')}`;
+  return new OperationError('refused', outdatedText(targets), advice);
 }

@@ -75,8 +75,6 @@ export async function clusterStatus({ view, ...ports }: ConfigPorts & { view: Cl
   };
 }
 
-export { LOOK_AT_ALL } from './read-assessment.ts';
-
 /** One CA of the bundle. */
 export interface CertificateStatus {
   readonly name: CaTarget;

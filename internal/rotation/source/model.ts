@@ -21,6 +21,8 @@ export interface SourceCa {
 /** The bundle that `spec.rotation.to` names, compared with the cluster's. It holds no secrets. */
 export interface SourceReading {
   readonly differing: readonly Target[];
+  /** This run generates its secrets, and a second one takes the source's. */
+  readonly isInterim?: boolean;
   readonly problems: readonly SourceProblem[];
   readonly cas: readonly SourceCa[];
   /** The differing keys that have the generic PEM label `PRIVATE KEY`. */

@@ -26,7 +26,7 @@ export interface SourceFacts {
 export function sourceFacts(observation: Observation): SourceFacts | undefined {
   const { operation, source } = observation;
   const to = operation.spec.rotation?.to;
-  if (to === undefined || !source?.known) return undefined;
+  if (to === undefined || !source?.known || source.value.isInterim) return undefined;
   const targets = targetsOfOperation(operation);
   return {
     name: sourceName(to),
@@ -64,6 +64,14 @@ export function matchesNeither(source: string, remaining: readonly Target[]): st
 
 /** What the user must know before rotating to this source. `workloads` are those that mount kube-root-ca.crt. */
 export function sourceNotes(observation: Observation, workloads: readonly string[]): Note[] {
+  const { operation, source } = observation;
+  if (source?.known && source.value.isInterim) {
+    const name = sourceName(operation.spec.rotation?.to);
+    return notes(
+      'risk',
+      `The lost rotation already switched to secrets of ${name}, and the old ones may still work. This run removes them by rotating to generated secrets. Run the same command again afterwards to end on ${name}.`,
+    );
+  }
   const facts = sourceFacts(observation);
   if (facts === undefined) return [];
   const cas = newCas(observation);

@@ -8,7 +8,7 @@ import { openArchive, revokeArchive, type WritableArchive } from '../archive.ts'
 import { type DocumentStore, ENCRYPTION_PATCH_DOCUMENT } from '../documents.ts';
 import { fromFileSystem, StoreError } from '../error.ts';
 import { knownCas } from '../known-cas.ts';
-import { readLostRotation } from '../lost-rotation.ts';
+import { readStraysFor } from '../lost-rotation.ts';
 import type { ClusterStore } from '../store.ts';
 import { readAccess } from './access-files.ts';
 import { clearTemporaries, removeFile, replaceFile } from './atomic-file.ts';
@@ -179,7 +179,7 @@ class DirectoryStore implements EmbeddedStore {
 
   async readState() {
     const state = await readClusterState(this.#bundles);
-    const lost = await readLostRotation(this);
+    const lost = await readStraysFor(this, state);
     return lost === undefined ? state : { ...state, lost };
   }
 

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { JOIN_TARGETS } from '../../../api/v1alpha1/index.ts';
+import { storeConfiguration } from '../../../internal/simulator/index.ts';
 import { joinSecretsOf, openBundle } from '../../../pkg/bundle/index.ts';
 import { joinFingerprints } from '../../../pkg/pki/index.ts';
 import { aCluster, exited, mint } from './cli-cluster.ts';
@@ -117,6 +118,20 @@ describe('cluster-identity with KubeSpan', () => {
 
     exited(run, 'refused');
     expect(run.stderr).toMatch(/cp2 uses its KubeSpan address fd\S+02::1 for etcd/);
+  });
+
+  it('is repaired on a worker that went back to the old identity and left the mesh', async () => {
+    const cluster = await aCluster(1, { workers: 1, kubeSpan: true });
+    const worker = cluster.world.find('w1');
+    const stale = worker.config;
+    exited(await cluster.ichor('cluster rotate --only cluster-identity --accept-mesh-interruption --yes'));
+    storeConfiguration(cluster.world, worker, stale, { staged: false });
+    await cluster.sleep(240_000);
+    expect(exited(await cluster.ichor('cluster status'))).toMatch(/^w1 .*NotReady[\s\S]*ichor config apply/m);
+
+    exited(await cluster.ichor('config apply --yes'));
+
+    await expectReplaced(cluster, ['cluster-identity']);
   });
 
   it("is committed although a node's clock is behind", async () => {

@@ -1,0 +1,91 @@
+import { TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
+import type { LeakedSecret } from '../../../api/v1alpha1/leaked-secrets.ts';
+import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { MachineConfigError } from '../../../pkg/machineconfig/index.ts';
+import { secretsInBundle, secretsInConfig } from '../../engine/leaks/held.ts';
+import { OperationError } from '../error.ts';
+import type { NodeConfig } from './lost-position.ts';
+
+/** The control planes that an import could read, and the cluster's list of leaked secrets. */
+export interface Survey {
+  /** At least one. */
+  readonly planes: readonly NodeConfig[];
+  readonly leaked: readonly LeakedSecret[];
+  /** What could not be read. */
+  readonly warnings: readonly string[];
+}
+
+/** The fingerprint of the secret that a node works with. Empty if it has none, or if Ichor cannot read its config. */
+function valueOn({ name, config }: NodeConfig, target: Target): string {
+  try {
+    const held = secretsInConfig(config, `the config of ${name}`);
+    return held.find((each) => each.target === target && !each.isReadOnly)?.fingerprint ?? '';
+  } catch (error) {
+    if (error instanceof MachineConfigError) return '';
+    throw error;
+  }
+}
+
+function isRevoked({ leaked }: Survey, value: string): boolean {
+  return leaked.some(({ fingerprint, revoked }) => revoked && fingerprint === value);
+}
+
+/** The control planes with the cluster's value of a secret: the most common one that is not revoked. Several if they tie. */
+function leaders(survey: Survey, target: Target): NodeConfig[][] {
+  const valid = survey.planes.filter((plane) => !isRevoked(survey, valueOn(plane, target)));
+  const groups = [...Map.groupBy(valid.length > 0 ? valid : survey.planes, (plane) => valueOn(plane, target)).values()];
+  return groups.filter(({ length }) => groups.every((other) => other.length <= length));
+}
+
+/** The control plane that has the cluster's value of all nine secrets. Errors: `refused` if that cannot be told. */
+export function currentPlane(survey: Survey): NodeConfig {
+  const isCurrent = (plane: NodeConfig, target: Target): boolean => {
+    const [first, ...tied] = leaders(survey, target);
+    return tied.length === 0 && first?.includes(plane) === true;
+  };
+  const found = survey.planes.find((plane) => TARGETS.every((target) => isCurrent(plane, target)));
+  if (found !== undefined) return found;
+  const disputed = TARGETS.filter((target) => !survey.planes.every((plane) => isCurrent(plane, target)));
+  throw new OperationError(
+    'refused',
+    `${survey.planes.map(({ name }) => name).join(', ')} disagree on ${disputed.join(', ')}, and none is clearly right`,
+    'Make every control plane reachable, apply the right config with talosctl, or import the current bundle with --secrets. Nothing was written.',
+  );
+}
+
+/** The control plane that has the most secrets of a bundle. */
+export function closestPlane({ planes }: Survey, bundle: SecretsBundle): NodeConfig {
+  const held = secretsInBundle(bundle).map(({ fingerprint }) => fingerprint);
+  const shared = (plane: NodeConfig): number =>
+    TARGETS.filter((target) => held.includes(valueOn(plane, target))).length;
+  return planes.reduce((best, plane) => (shared(plane) > shared(best) ? plane : best));
+}
+
+/** The secrets whose value in the cluster is not among `held`. Control planes that went back to a revoked one do not count. */
+export function foreignTargets(survey: Survey, held: readonly string[], targets: readonly Target[]): Target[] {
+  return targets.filter((target) => {
+    const values = leaders(survey, target).flatMap((group) => group.slice(0, 1).map((plane) => valueOn(plane, target)));
+    return !values.some((value) => value === '' || held.includes(value) || isRevoked(survey, value));
+  });
+}
+
+/** What the user must know about the bundle that is imported: where nodes differ from it, and what in it has leaked. */
+export function surveyWarnings(survey: Survey, bundle: SecretsBundle, reference: NodeConfig): string[] {
+  const held = secretsInBundle(bundle);
+  const differences = survey.planes.flatMap((plane) => {
+    const other = TARGETS.filter((target) => {
+      const value = valueOn(plane, target);
+      const isHeld = held.some(({ fingerprint }) => fingerprint === value);
+      return !isHeld && (value !== valueOn(reference, target) || isRevoked(survey, value));
+    });
+    const named = other.map((target) => (isRevoked(survey, valueOn(plane, target)) ? `${target} (leaked)` : target));
+    return other.length === 0 ? [] : `${plane.name} differs from the imported bundle in ${named.join(', ')}`;
+  });
+  const leaked = held.filter((each) => survey.leaked.some(({ fingerprint }) => fingerprint === each.fingerprint));
+  const names = [...new Set(leaked.map(({ target }) => target))].join(', ');
+  return [
+    ...survey.warnings,
+    ...differences,
+    ...(names === '' ? [] : [`the bundle holds secrets that the cluster lists as leaked: ${names}`]),
+  ];
+}
