@@ -4,6 +4,7 @@ import { assess, type Compared, type Stored } from './assess.ts';
 
 const HEALTHY: Compared = {
   ...{ outdated: [], exposed: [], drift: [], rebootRequired: [], unconfirmed: [], unread: [] },
+  controlPlanes: ['cp1'],
   hasKeyOverlap: true,
 };
 const TO = { name: 'next.yaml', path: '/keys/next.yaml' };
@@ -44,7 +45,7 @@ describe('assess', () => {
     [
       'repairs the drift that would block a rotation, without an unreachable worker',
       {},
-      { drift: ['w1, talos: differs'], exposed: [leaked('etcd')], unread: [{ name: 'w2', role: 'worker' }] },
+      { drift: ['w1, talos: differs'], exposed: [leaked('etcd')], unread: ['w2'] },
       'config apply --exclude-node w2',
     ],
     [
@@ -58,6 +59,12 @@ describe('assess', () => {
       {},
       { drift: ['w1, talos: differs'], exposed: [leaked('talos', ['w1'], false)], unconfirmed: ['w1'] },
       'config apply --approve-node w1',
+    ],
+    [
+      'asks for the approval of a control plane first',
+      {},
+      { drift: ['cp1, talos-token: differs'], exposed: [leaked('etcd')], unconfirmed: ['cp1', 'w1'] },
+      'config apply --approve-node cp1',
     ],
     [
       'splits the keys off before Talos 1.14',

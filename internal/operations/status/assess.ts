@@ -44,7 +44,8 @@ export interface Compared {
   readonly drift: readonly string[];
   readonly rebootRequired: readonly string[];
   readonly unconfirmed: readonly string[];
-  readonly unread: readonly { readonly name: string; readonly role: string }[];
+  readonly unread: readonly string[];
+  readonly controlPlanes: readonly string[];
   /** Why the list of nodes may be incomplete. */
   readonly incomplete?: string | undefined;
   readonly leftOut?: LeftOut | undefined;
@@ -104,11 +105,7 @@ function nodeFindings(nodes: Compared): Finding[] {
     ...drift.map((message): Finding => ({ kind: 'Drift', message })),
     ...each('Unconfirmed', unconfirmed, 'is not confirmed after a leak'),
     ...each('RebootRequired', rebootRequired, 'needs a reboot'),
-    ...each(
-      'Unreadable',
-      unread.map(({ name }) => name),
-      'could not be checked',
-    ),
+    ...each('Unreadable', unread, 'could not be checked'),
     ...(incomplete === undefined ? [] : [{ kind: 'Unreadable' as const, message: 'the list of nodes is incomplete' }]),
   ];
 }
@@ -128,10 +125,16 @@ function nextStep(stored: Stored, nodes: Compared): NextStep {
   }
   if (lost !== undefined) return replacingStep(lost);
 
-  const away = unread.filter(({ role }) => role === 'worker').map(({ name }) => name);
+  const away = unread.filter((name) => !nodes.controlPlanes.includes(name));
   const skipped = away.filter((name) => leftOut?.nodes.includes(name));
   const repair = (description: string, ...flags: string[]): NextStep =>
     run(description, ['config', 'apply', ...flags, ...(away.length > 0 ? ['--exclude-node', away.join()] : [])]);
+  const doubt = 'Whoever has the leaked secrets could be running such a node. Remove it unless you trust it.';
+  const approval = (names: readonly string[]): NextStep =>
+    repair(`${doubt} If you do, approve it.`, '--approve-node', names.join());
+  // A control plane cannot be excluded.
+  const strangers = unconfirmed.filter((name) => nodes.controlPlanes.includes(name));
+  if (strangers.length > 0) return approval(strangers);
   const isRepairable = (node: string): boolean => !unconfirmed.includes(node) && !away.includes(node);
   const hasStale = exposed.some(({ isCurrent, nodes: names }) => !isCurrent && names.some(isRepairable));
   if (drift.some((line) => isRepairable(line.split(/[,:] /)[0] ?? '')))
@@ -145,12 +148,9 @@ function nextStep(stored: Stored, nodes: Compared): NextStep {
     return rotation(`Rotate the rest to ${partial.source}.`, partial.remaining, { ...kept, excludeNodes }, nodes);
   if (hasStale) return repair('Remove the leaked secrets from the nodes.');
   if (rebootRequired.length > 0) return repair('Reboot the control planes, so that etcd reloads its CAs.');
-  if (unconfirmed.length > 0) {
-    const doubt = 'Whoever has the leaked secrets could be running such a node. Delete its Node unless you trust it.';
-    return repair(`${doubt} If you do, approve it.`, '--approve-node', unconfirmed.join());
-  }
+  if (unconfirmed.length > 0) return approval(unconfirmed);
   if (leftOut !== undefined) return fix(`${leftOut.message}.`);
-  const names = someNames(unread.map(({ name }) => name));
+  const names = someNames(unread);
   return fix(
     incomplete === undefined
       ? `Make ${names} reachable. If a node is gone for good, delete its Node.`
