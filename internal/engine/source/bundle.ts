@@ -29,9 +29,9 @@ export async function givenBundle({
 /** Notes what is left to rotate, and removes the copy of the source. Safe to repeat. */
 export async function releaseSource({ ports: { store }, observed }: Actor): Promise<void> {
   const { operation } = observed.observation;
-  const { bundle } = observed.state;
   const { excludeNodes, rotation: { to, compromised } = {} } = operation.spec;
   if (to === undefined && !compromised) return;
+  const { bundle } = observed.state;
   // A copy that is missing or damaged must not keep the operation from ending.
   const source = to && (await readingOf(() => sourceOf(store, operation)));
   const kept = { ...(to && { to }), ...(excludeNodes && { excludeNodes }) };
