@@ -28,7 +28,9 @@ it.each([
 
   expect(imported.advised).toContain(`--to ${source}`);
   if (runs === 2) {
-    const first = exited(await cluster.run(`${imported.advised} ${UNATTENDED}`));
+    const run = await cluster.run(`${imported.advised} ${UNATTENDED}`);
+    expect(run.code, run.stdout.slice(-3_000) + run.stderr).toBe(0);
+    const first = run.stdout;
     expect(first).toContain(`Run: ichor ${imported.advised}`);
     exited(await cluster.run(`${CHECK} --dir ${imported.path}`), 'check-failed');
   }
