@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'vitest';
-import { createEnvelope } from '../../../pkg/bundle/index.ts';
-import { renderStage } from '../../../pkg/machineconfig/index.ts';
+import { createEnvelope, joinSecretsOf } from '../../../pkg/bundle/index.ts';
+import { renderJoinSecrets, renderStage } from '../../../pkg/machineconfig/index.ts';
 import { Secret } from '../../../pkg/pki/index.ts';
 import { aBundleDocument } from '../../../test/builders/bundle.ts';
 import { MADE_AT } from '../../../test/builders/certificates.ts';
@@ -21,7 +21,7 @@ const RECIPIENT = 'age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8
 /** The material of the bundle of the tests, as a machine configuration holds it. */
 async function bundleMaterial(): Promise<ClusterMaterial> {
   const { bundle } = await aBundleDocument();
-  return { ...bundle, encryption: (await someMaterial()).encryption };
+  return { ...bundle, encryption: { ...(await someMaterial()).encryption, secret: bundle.secretboxEncryptionSecret } };
 }
 
 /** A control plane's configuration whose cluster secret has its real length. */
@@ -111,6 +111,7 @@ describe('ichor cluster import', () => {
     using source = aClusterFolder();
     using folder = aFolder();
     const material = await bundleMaterial();
+    const config = renderJoinSecrets(aConfig({ material }), joinSecretsOf((await aBundleDocument()).bundle));
     // An expired talosconfig does not stand in the way: the bundle has the CA.
     writeFileSync(join(source.path, 'talosconfig'), await aTalosconfig(material.talos, MADE_AT, { validityMs: 1_000 }));
 
@@ -125,7 +126,7 @@ describe('ichor cluster import', () => {
         '--talosconfig',
         join(source.path, 'talosconfig'),
       ],
-      { directory: folder.path, now: MADE_AT + 3_600_000, connections: machines(aConfig({ material })) },
+      { directory: folder.path, now: MADE_AT + 3_600_000, connections: machines(config) },
     );
 
     assert.equal(run.code, 0, run.stderr);

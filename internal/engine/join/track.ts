@@ -6,12 +6,13 @@ import {
   joinSecretsOf,
   writeJoinRotationRecord,
 } from '../../../pkg/bundle/index.ts';
-import { deleteBootstrapSecret } from '../../../pkg/kube/index.ts';
+import { createBootstrapSecret, deleteBootstrapSecret } from '../../../pkg/kube/index.ts';
 import { pickJoinSecrets } from '../../../pkg/pki/index.ts';
 import { joinTargets, recordOf } from '../../rotation/join/state.ts';
 import { retireBackupKey } from '../../store/backup-keys.ts';
 import { JOIN_RECORD_DOCUMENT } from '../../store/index.ts';
 import { readJoinRecord } from '../../store/join-record.ts';
+import { readSetAside } from '../../store/source-bundle.ts';
 import type { Actor } from '../act/actor.ts';
 import { EffectRefusedError } from '../act/effect-error.ts';
 import { revokeStrayTokens } from '../lost-rotation.ts';
@@ -71,9 +72,16 @@ export async function writeJoinRecord(
 
 /** Deletes the Secret that makes the old bootstrap token valid. Safe to repeat. */
 export async function revokeBootstrapToken(actor: Actor): Promise<void> {
-  const { bootstrapToken } = (await storedRecord(actor)).old;
+  const { old, new: next } = await storedRecord(actor);
+  const { bootstrapToken } = old;
   if (bootstrapToken === undefined) return;
   const planes = actor.observed.machines.filter(({ role }) => role === 'controlplane');
+  // Talos creates a token's Secret only once, and an interim rotation has deleted that of the source's token.
+  const source = await givenBundle(actor);
+  const aside = source === undefined ? [] : await readSetAside(actor.ports.store, source);
+  const returning = aside.includes('bootstrap-token') ? next.bootstrapToken : undefined;
+  if (returning !== undefined)
+    await actor.session.anyKube(planes, (client) => createBootstrapSecret(client, returning));
   await actor.session.anyKube(planes, (client) => deleteBootstrapSecret(client, bootstrapToken));
   await revokeStrayTokens(actor);
 }
