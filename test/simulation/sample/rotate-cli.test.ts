@@ -247,7 +247,7 @@ describe('config apply after a rotation of both keys', () => {
 
   it.each([
     ["no control plane has the bundle's etcd-encryption key", undefined],
-    ['has one that is not a retired key of this cluster', withUnknownKey],
+    ['the bundle is out of date: the control planes use another etcd-encryption', withUnknownKey],
   ])('changes nothing if %s', async (problem, edit) => {
     const { cluster, node, stale } = await rotatedThenStale(1, edit);
 
