@@ -30,6 +30,7 @@ import { strandedRecords } from './interrupted.ts';
 import { leaveKeyToPair } from './leak.ts';
 import { reportObstacle } from './obstacle.ts';
 import { interruption, isPending, isRunning, nextOperation, type Obstacle } from './order.ts';
+import { outdatedBundle } from './outdated.ts';
 import { reusedName } from './reused-name.ts';
 import { runEngine } from './run.ts';
 import { type Resolved, resolveTargets } from './source.ts';
@@ -133,7 +134,9 @@ async function prepare(
 ): Promise<Omit<Resolved, 'bundle'>> {
   const parsed = parseOperation(operation);
   const obstacle =
-    (await whyNotStart(context, store, operation, all)) ?? (await leaveKeyToPair(context, store, parsed));
+    (await whyNotStart(context, store, operation, all)) ??
+    (await outdatedBundle(context, store, parsed)) ??
+    (await leaveKeyToPair(context, store, parsed));
   if (obstacle) return { obstacle };
   const { bundle, ...found } = await resolveTargets(store, parsed, context.clock);
   // Nothing reads the source's Secret later.

@@ -1,0 +1,180 @@
+import { dirname } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { ROTATION_POLICY } from '../../../api/v1alpha1/resources/index.ts';
+import { objectsOf } from '../../../internal/store/kubernetes/index.ts';
+import { runInProcess } from '../../builders/cli.ts';
+import { builtIchor } from '../../support/built-ichor.ts';
+import { describeReal } from '../../support/real.ts';
+import { output } from '../../support/run.ts';
+import { toolPath } from '../../tools/tools.ts';
+import { eventually, startManagedLab } from '../controller/managed-lab.ts';
+import { MANAGEMENT_TOOLS, type ManagementCluster, startManagementCluster } from '../controller/management.ts';
+import { startReplica } from '../controller/replica.ts';
+import { launchBrowser, openTab } from '../ui/browser.ts';
+import { writeTlsFiles } from '../ui/kubernetes.ts';
+import { installChart } from './installed-chart.ts';
+
+const NEEDS = { tools: [...MANAGEMENT_TOOLS, 'kubectl'], programs: ['helm', 'chromium'] };
+
+/** The values of a bundle or a rotation record: its tokens, and the keys and certificates in base64. */
+const SECRET_VALUE = /(?<=: )([A-Za-z0-9+/_-]{40,}=*|[a-z0-9]{6}\.[a-z0-9]{16})$/gm;
+
+describeReal('a user with the role ichor-operator', NEEDS, () => {
+  const stack = new AsyncDisposableStack();
+  let server: ManagementCluster;
+  let tls: Awaited<ReturnType<typeof writeTlsFiles>>;
+  beforeAll(async () => {
+    server = stack.use(await startManagementCluster());
+    tls = await writeTlsFiles(server.plane.directory);
+  });
+  afterAll(() => stack.disposeAsync());
+
+  /** A lab named prod, with the chart and a controller in its namespace. */
+  async function install() {
+    await using parts = new AsyncDisposableStack();
+    const managed = parts.use(await startManagedLab(server, { controlPlanes: 1, workers: 0 }, 'prod'));
+    const { namespace } = managed.store;
+    const chart = await installChart(server, namespace, ['ui.enabled=true', 'ui.tlsSecret=tls']);
+    const operator = await chart.addUser('operator', 'operator');
+    const ui = ['--ui-address=127.0.0.1:0', `--ui-tls-cert=${tls.certFile}`, `--ui-tls-key=${tls.keyFile}`];
+    const flags = ['-n', namespace, '--settle=1s', '--resync=5s', ...ui];
+    const replica = parts.use(await startReplica(chart.controller.kubeconfig, flags));
+    const env = { KUBECONFIG: operator.kubeconfig, PATH: `${dirname(toolPath('kubectl'))}:${process.env.PATH}` };
+    const started = parts.move();
+    return {
+      ...{ managed, namespace, operator },
+      url: `https://127.0.0.1:${/"uiPort":(\d+)/.exec(replica.log())?.[1]}`,
+      shell: (line) => output('sh', ['-c', line], { env }),
+      ichor: (line, answers?) =>
+        runInProcess([...line.split(' '), '--kubeconfig', operator.kubeconfig, '--cluster', 'prod'], { answers }),
+      [Symbol.asyncDispose]: () => started.disposeAsync(),
+    };
+  }
+
+  /** Lets a schedule rotate up to its hand-off, and returns every value that the bundle Secret then holds. */
+  async function leakDuringSchedule({ managed, namespace }) {
+    await objectsOf(server.client, ROTATION_POLICY, namespace).create('often', {
+      spec: { clusters: { names: ['prod'] }, certificateAuthorities: { maxAge: '1s' } },
+    });
+    await eventually(async () =>
+      expect((await managed.store.listOperations()).map(({ status }) => status.reason)).toEqual([
+        'AwaitingCredentials',
+      ]),
+    );
+    const { data } = await managed.secrets.get('prod-bundle');
+    const leaked = [data['secrets.yaml'], data['rotation.yaml']].flatMap((file) => atob(file).match(SECRET_VALUE));
+    expect(leaked.length).toBeGreaterThanOrEqual(18);
+    return leaked;
+  }
+
+  async function expectNoneRemains({ managed }, leaked) {
+    const { data } = await managed.secrets.get('prod-bundle');
+    const texts = [...Object.values(data).map(atob), ...managed.lab.world.machines().map(({ config }) => config)];
+    expect(leaked.filter((value) => texts.some((text) => text.includes(value))).length).toBe(0);
+    await managed.untilCondition('SecretsExposed', 'NoLeakedSecret');
+  }
+
+  it.concurrent('answers a leak during a scheduled rotation with kubectl alone', async () => {
+    await using site = await install();
+    const leaked = await leakDuringSchedule(site);
+
+    await site.shell('kubectl apply -f docs/examples/leak-response.yaml');
+    await site.managed.until('rotate-everything', { reason: 'AwaitingCredentials' });
+    const advice = await site.shell("kubectl get talosoperation rotate-everything -o jsonpath='{.status.advice}'");
+    await site.shell(advice.match(/kubectl .*/)[0]);
+    await site.shell('kubectl wait talosoperation/rotate-everything --for=condition=Complete --timeout=8m');
+
+    await expectNoneRemains(site, leaked);
+  });
+
+  it.concurrent('answers a leak during a scheduled rotation in a browser', async () => {
+    await using site = await install();
+    const leaked = await leakDuringSchedule(site);
+    await using browser = await launchBrowser();
+    await using tab = await openTab(
+      browser,
+      `${site.url}/clusters/${site.namespace}/prod#token=${site.operator.token}`,
+    );
+
+    await tab.press('Respond to a leak');
+    await tab.press('Review plan');
+    await tab.see('Plan for prod');
+    await tab.inspect('leak-plan');
+    await tab.press('Start rotation');
+    await tab.see('Rotation after a leak');
+    const name = decodeURIComponent(new URL(tab.page.url()).pathname.split('/').at(-1));
+    await site.managed.until(name, { reason: 'AwaitingCredentials' });
+    await tab.see('Ask an administrator');
+    await tab.inspect('leak-handoff');
+    await tab.confirm('Continue rotation');
+    await site.managed.until(name, { phase: 'Completed' });
+    await tab.see('Replaced 9 of 9 secrets');
+    await tab.inspect('leak-completed');
+
+    await expectNoneRemains(site, leaked);
+    expect(tab.problems).toEqual([]);
+  });
+
+  it.concurrent('sees leaked secrets that remain in kubectl get and the UI, and pastes the next step', async () => {
+    await using site = await install();
+    const { managed, shell } = site;
+    const rotation = { compromised: true, targets: ['talos-token'] };
+    await managed.apply('part', { type: 'rotation', caRotation: undefined, rotation });
+    await managed.until('part', { phase: 'Completed' });
+    await managed.untilCondition('Ready', 'NeedsAttention');
+
+    expect(await shell('kubectl get taloscluster prod')).toMatch(/NeedsAttention.*Exposed/);
+    await using browser = await launchBrowser();
+    await using tab = await openTab(
+      browser,
+      `${site.url}/clusters/${site.namespace}/prod#token=${site.operator.token}`,
+    );
+    await tab.see('Leaked secrets are in use');
+    expect(await tab.page.getByText('In sync').count()).toBe(0);
+    await tab.inspect('exposed');
+    await shell(await tab.page.locator('.command code', { hasText: 'kubectl' }).textContent());
+
+    await managed.untilCondition('Ready', 'Healthy');
+    await tab.page.getByText('Leaked secrets are in use').waitFor({ state: 'detached' });
+    expect(tab.problems).toEqual([]);
+  });
+
+  it.concurrent('cannot start an operation from a bundle that was rotated elsewhere', async () => {
+    await using site = await install();
+    const { managed, shell } = site;
+    const rotate = 'cluster rotate --only bootstrap-token --yes --follow --settle 1s --dir';
+    await output(process.execPath, [await builtIchor({ withUi: true }), ...rotate.split(' '), managed.lab.directory]);
+
+    await managed.apply('late', { type: 'repair', caRotation: undefined });
+
+    await managed.until('late', { phase: 'Pending', reason: 'BundleMismatch' });
+    await eventually(async () => expect(await shell('kubectl get taloscluster prod')).toContain('StoreOutdated'));
+  });
+
+  it.concurrent('explains, pauses, resumes, aborts and acknowledges with the CLI', async () => {
+    await using site = await install();
+    const { managed, ichor, shell } = site;
+    await managed.apply('first');
+    await managed.until('first', { reason: 'AwaitingCredentials' });
+
+    const explained = await ichor('operation explain');
+    expect(explained).toMatchObject({ code: 0, stderr: '' });
+    expect(explained.stdout.split('\n').slice(0, 5).join('\n')).toMatch(/AwaitingCredentials[\s\S]*--acknowledge/);
+    expect(await ichor('operation pause')).toMatchObject({ code: 0 });
+    await managed.until('first', { reason: 'PausedByUser' });
+    await shell((await managed.operations.get('first')).status.advice.match(/kubectl .*/)[0]);
+    await managed.until('first', { reason: 'AwaitingCredentials' });
+    expect(await ichor('operation resume')).toMatchObject({ code: 0 });
+    expect(await ichor('operation abort --yes')).toMatchObject({ code: 0 });
+    await managed.untilGone('first');
+
+    await managed.apply('second');
+    await managed.until('second', { reason: 'AwaitingCredentials' });
+    const unasked = await ichor('cluster credentials --acknowledge');
+    expect(unasked.code).not.toBe(0);
+    expect(unasked.stderr).toContain('annotate talosoperation second');
+    expect((await managed.operations.get('second')).metadata.annotations ?? {}).toEqual({});
+    expect(await ichor('cluster credentials --acknowledge', [true])).toMatchObject({ code: 0 });
+    await managed.until('second', { phase: 'Completed' });
+  });
+});
