@@ -3,6 +3,7 @@ import type { Context } from '../context.ts';
 import type { Blocker, Decision } from '../decision.ts';
 import type { Observation } from '../observation.ts';
 import { abandonableNow } from '../position.ts';
+import { isLeakResponse } from '../queue.ts';
 import { contextOf } from '../tracks.ts';
 import { fix, isDraft, orElse, run } from './remedy.ts';
 import { ADVISERS } from './table.ts';
@@ -34,5 +35,6 @@ function abort(context: Context, others: readonly Remedy[]): Remedy[] {
   const isOffered = others.some(({ args }) => args?.[1] === 'abort');
   if (isOffered || isDraft(context) || operation.metadata.deletionTimestamp !== undefined) return [];
   if (!abandonableNow(context).abandonable) return [];
-  return [run('Abort the operation.', ['operation', 'abort', operation.metadata.name])];
+  const cost = isLeakResponse(operation) ? ' The leaked CAs and keys then stay valid.' : '';
+  return [run(`Abort the operation.${cost}`, ['operation', 'abort', operation.metadata.name])];
 }

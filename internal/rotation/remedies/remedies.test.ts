@@ -38,6 +38,12 @@ describe('remedies', () => {
     expect(remedies.join()).not.toMatch(/exclude|abort/);
   });
 
+  it('say that aborting the response to a leak leaves the leaked secrets valid', () => {
+    const observation = withOperation(off('w1', 'Accepting'), { spec: { rotation: { compromised: true } } });
+
+    expect(remediesFor({ reason: 'EtcdAlarm', message: '' }, observation).at(-1).description).toMatch(/leaked.*valid/);
+  });
+
   it('keep the earlier exclusions, because the option replaces the list', () => {
     const observation = withOperation(off('w1', 'Accepting'), { spec: { excludeNodes: ['w9'] } });
 

@@ -1,3 +1,4 @@
+import { shellQuote } from '../../../../pkg/files/index.ts';
 import { askLab, type FaultInForce, LAB_FAULTS, type LabStatus } from '../../../lab/index.ts';
 import { CliError } from '../../cli-error.ts';
 import { flag, type Invocation } from '../../command.ts';
@@ -44,7 +45,8 @@ export async function breakIt(invocation: Invocation): Promise<ExitName> {
   });
   const where = machine === undefined ? '' : ` on ${machine}`;
   const lasts = found.faults.some((each) => each.fault === fault && each.machine === machine);
-  const until = lasts ? `; clear it with ichor lab mend ${[fault, machine].filter(Boolean).join(' ')}` : '';
+  const words = [fault, ...(machine === undefined ? [] : [machine]), '--dir', labDirectory(invocation)];
+  const until = lasts ? `; clear it with ichor lab mend ${words.map(shellQuote).join(' ')}` : '';
   await output.result(found, `${fault}${where}${until}`);
   return 'ok';
 }

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, afterEach, describe, it } from 'vitest';
 import { openBundle } from '../../../../pkg/bundle/index.ts';
+import { shellQuote } from '../../../../pkg/files/index.ts';
 import { aFolder, type CliRun, runInProcess } from '../../../../test/builders/cli.ts';
 import { type LabStatus, readLabRecord } from '../../../lab/index.ts';
 import { writeConfiguration } from '../../../simulator/index.ts';
@@ -154,7 +155,10 @@ describe('ichor lab', () => {
     const well = await status();
 
     assert.ok((JSON.parse(list.stdout) as { name: string }[]).some(({ name }) => name === 'frozen-apiserver'));
-    assert.equal(broken.stdout, 'etcd-stop on cp1; clear it with ichor lab mend etcd-stop cp1\n');
+    assert.equal(
+      broken.stdout,
+      `etcd-stop on cp1; clear it with ichor lab mend etcd-stop cp1 --dir ${shellQuote(directory)}\n`,
+    );
     assert.deepEqual(
       [ill.machines[0]?.etcd, ill.faults.map(({ fault, machine }) => `${fault} ${machine}`)],
       ['unhealthy', ['etcd-stop cp1']],
