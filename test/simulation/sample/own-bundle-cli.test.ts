@@ -105,7 +105,7 @@ describe('ichor cluster rotate --to', () => {
   it.each([
     [/certs.os.crt: is not valid before .* the clock of cp1/, { now: mint.startsAt + 120_000 }, {}],
     [
-      /certs.os.crt: has an ecdsa-p256 key, which needs Talos 1.11/,
+      /certs.os.crt: has an ecdsa-p256 key, which needs Talos 1.10.3/,
       { algorithm: 'ecdsa-p256' },
       { talosVersion: '1.9.5', shape: 'legacy' },
     ],
