@@ -28,7 +28,7 @@ the nodes, their configs and the Talos version from the running cluster. It chan
     },
     {
       flags: '--boot-seconds <seconds>',
-      summary: 'boot time of a node; other delays scale with it (13 matches real Talos)',
+      summary: 'boot time of a node, 0.5 to 120; other delays scale with it (13 matches real Talos)',
       default: '5',
     },
     {

@@ -137,7 +137,7 @@ function upText(status: LabStatus): string {
   return [
     statusText(status),
     '',
-    `  ichor cluster rotate --all --restart-workloads --follow --dir ${directory}`,
+    `  ichor cluster rotate --all --restart-workloads --follow --settle 2s --dir ${directory}`,
     `  ichor lab shell ${directory}`,
     '  ichor lab break --list',
     `  ichor lab down ${directory}`,
