@@ -55,7 +55,8 @@ async function aBackedUpCluster() {
 }
 
 describe('the only control plane is destroyed', () => {
-  it.each(['Accepting', 'AwaitingCredentials', 'Issuing', 'Rewriting'])(
+  // Rewriting takes no simulated time, so a rotation cannot be stopped in it.
+  it.each(['Accepting', 'AwaitingCredentials', 'Issuing'])(
     'in %s: the rotation finishes on the restored backup',
     async (stage) => {
       const cluster = await aBackedUpCluster();
