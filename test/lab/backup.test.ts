@@ -1,6 +1,6 @@
 import { createReadStream } from 'node:fs';
 import { cp, readdir, readFile, rename, stat, truncate, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createConnections } from '../../internal/engine/index.ts';
@@ -143,6 +143,7 @@ describe('ichor etcd backup', () => {
 
   it('opens backups from before and after a new cluster identity, also from an export', async () => {
     using folder = await backedUp();
+    await json(folder, `etcd backup decrypt ${folder.backup.name} --to plain.db`);
     const store = await openEmbeddedStore({ directory: folder.path, clock });
     const { bundle } = await store.readBundle();
     await store.acquireLock({ purpose: 'test' });
@@ -150,7 +151,14 @@ describe('ichor etcd backup', () => {
     await store.replaceBundle(bundleFingerprint(bundle), { join: newJoinSecrets(['cluster-identity']) });
     await store.settlePrevious('Remove');
     await store.releaseLock();
-    const later = await json<Backup>(folder, 'etcd backup now');
+    // The shared lab keeps its identity, so the command would refuse this store.
+    const layout = [{ resources: ['secrets'], ciphers: [parseEncryptionKey('secretbox', 'key2', key), IDENTITY] }];
+    const source = {
+      node: 'cp1',
+      layout: async () => layout,
+      snapshot: () => createReadStream(join(folder.path, 'plain.db')),
+    };
+    const later = await saveBackup(store, source, { directory: dirname(folder.backup.path), now: Date.now() });
 
     await expect(openSnapshot(later.path, bundle).next()).rejects.toThrow('cannot be decrypted');
     await json(folder, 'cluster bundle-export --to export.yaml');
@@ -200,14 +208,15 @@ describe('ichor etcd backup', () => {
     expect(backup).toMatchObject({ rules, keys, keysNotLoaded: keys });
   });
 
-  it('keeps a key that only the nodes have', async () => {
+  it('refuses a store that lacks the key in use, and does not learn that key', async () => {
     using folder = await backedUp();
     await replaceKey(folder);
 
-    await json(folder, 'etcd backup now');
+    const { stderr } = await ichor(folder, 'etcd backup now');
 
+    expect(stderr).toMatch(/the bundle is out of date[\s\S]*cluster import/);
     expect(await json(folder, 'etcd backup list')).toMatchObject({
-      backups: [{ missingKeys: [] }, { missingKeys: [] }],
+      backups: [{ missingKeys: [expect.anything()] }],
     });
   });
 

@@ -123,7 +123,11 @@ describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () =
       reason: 'AwaitingCredentials',
       runner: { controller: expect.any(String) },
     });
-    expect((await ichor('operation abort -n $NS --yes')).json).toEqual({ operation: name, deleted: true });
+    expect((await ichor('operation abort -n $NS --yes')).json).toEqual({
+      operation: name,
+      deleted: true,
+      findings: [],
+    });
 
     expect((await ichor('cluster rotate-ca prod -n $NS --yes --follow')).json.end).toBe('done');
     const { json: status } = await ichor('cluster status -n $NS');

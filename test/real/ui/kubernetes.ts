@@ -25,7 +25,7 @@ import type { ManagementCluster } from '../controller/management.ts';
 
 const rule = (verbs: string[], resources: string[]) => ({ apiGroups: ['ichor.maesh.dev'], verbs, resources });
 
-/** The rights that docs/guides/web-ui.md lists. */
+/** The rights that docs/reference/wire-api.md lists. */
 export const VIEWER: object[] = [
   rule(['get', 'list', 'watch'], ['talosclusters', 'talosoperations', 'rotationpolicies']),
 ];

@@ -3,16 +3,16 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ROTATION_POLICY } from '../../../api/v1alpha1/resources/index.ts';
 import { objectsOf } from '../../../internal/store/kubernetes/index.ts';
 import { runInProcess } from '../../builders/cli.ts';
+import { installChart } from '../../real/access/installed-chart.ts';
+import { eventually, startManagedLab } from '../../real/controller/managed-lab.ts';
+import { MANAGEMENT_TOOLS, type ManagementCluster, startManagementCluster } from '../../real/controller/management.ts';
+import { startReplica } from '../../real/controller/replica.ts';
+import { launchBrowser, openTab } from '../../real/ui/browser.ts';
+import { writeTlsFiles } from '../../real/ui/kubernetes.ts';
 import { builtIchor } from '../../support/built-ichor.ts';
 import { describeReal } from '../../support/real.ts';
 import { output } from '../../support/run.ts';
 import { toolPath } from '../../tools/tools.ts';
-import { eventually, startManagedLab } from '../controller/managed-lab.ts';
-import { MANAGEMENT_TOOLS, type ManagementCluster, startManagementCluster } from '../controller/management.ts';
-import { startReplica } from '../controller/replica.ts';
-import { launchBrowser, openTab } from '../ui/browser.ts';
-import { writeTlsFiles } from '../ui/kubernetes.ts';
-import { installChart } from './installed-chart.ts';
 
 const NEEDS = { tools: [...MANAGEMENT_TOOLS, 'kubectl'], programs: ['helm', 'chromium'] };
 
