@@ -80,6 +80,6 @@ it('blocks on a planted CA, waits for clients until they switch or are waived, a
   expect(rotation.printed.stdout).toMatch(/used an old credential during the rotation.*admin\/<b>@.*rotate again/s);
   expect(rotation.printed.stdout).toContain('The access list did not change');
   const page = await ichor('operation report --format html');
-  expect(page).toContain('<td>admin/&#60;b&#62;@');
+  expect(page).toContain('">admin/&#60;b&#62;@');
   expect(JSON.parse(await ichor('operation report')).report.oldCredentialUse.total).toBe(3);
 });

@@ -3,17 +3,23 @@ import type { Report } from './content.ts';
 
 const STYLE = `
 :root { color-scheme: light dark; font: 15px/1.5 Inter, system-ui, sans-serif; }
-body { max-width: 960px; margin: 0 auto; padding: 24px 20px; overflow-wrap: anywhere; background: Canvas; }
+body { max-width: 960px; margin: 0 auto; padding: 24px 20px; overflow-wrap: break-word; background: Canvas; }
 h1 { padding-bottom: 12px; border-bottom: 3px solid #f0b429; }
 h2 { margin: 32px 0 8px; font-size: 1.15rem; }
-dl { display: grid; grid-template-columns: max-content 1fr; gap: 6px 24px; }
+dl { display: grid; grid-template-columns: max-content minmax(0, 1fr); gap: 6px 24px; }
 dt { font-weight: 600; }
 dd { margin: 0; }
-table { width: 100%; border-collapse: collapse; font-size: 0.92rem; }
-th, td { min-width: 4.5em; padding: 6px 10px; border-bottom: 1px solid #8884; text-align: left; vertical-align: top; }
+table { width: 100%; table-layout: fixed; border-collapse: collapse; font-size: 0.92rem; }
+th, td { padding: 6px 10px; border-bottom: 1px solid #8884; text-align: left; vertical-align: top; }
 th { background: #8882; }
-td:first-child { min-width: min(12em, 22vw); }
-@media (width < 600px) { th, td, td:first-child { min-width: 0; padding: 6px 4px; } }
+@media (width < 800px) {
+  dl, table, tbody, tr, td { display: block; }
+  dd { margin-bottom: 6px; }
+  tr { padding: 8px 0; border-bottom: 1px solid #8884; }
+  tr:first-child { display: none; }
+  td { padding: 0; border: 0; }
+  td::before { content: attr(data-label) ": "; font-weight: 600; }
+}
 ul { padding: 12px 16px 12px 32px; border-left: 4px solid #f0b429; background: #f0b42922; }
 `;
 
@@ -78,12 +84,14 @@ function table<Key extends string>(
   const keys = Object.keys(columns) as Key[];
   return [
     `${tag('h2', title)}<table><tr>${keys.map((key) => tag('th', columns[key])).join('')}</tr>`,
-    ...rows.map((row) => `<tr>${keys.map((key) => tag('td', row[key] ?? '–')).join('')}</tr>`),
+    ...rows.map(
+      (row) => `<tr>${keys.map((key) => tag('td', row[key] ?? '–', ` data-label="${columns[key]}"`)).join('')}</tr>`,
+    ),
     '</table>',
   ];
 }
 
-/** The only way that a value enters the page. */
-function tag(name: string, text: string): string {
-  return `<${name}>${text.replaceAll(/[&<>]/g, (character) => `&#${character.charCodeAt(0)};`)}</${name}>`;
+/** The only way that a value enters the page. `attributes` are constants of this file. */
+function tag(name: string, text: string, attributes = ''): string {
+  return `<${name}${attributes}>${text.replaceAll(/[&<>]/g, (character) => `&#${character.charCodeAt(0)};`)}</${name}>`;
 }

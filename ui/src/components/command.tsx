@@ -27,7 +27,15 @@ export function Command({ line }: { line: string }): ReactNode {
   return (
     <div className="command">
       <code>
-        <Breakable text={line} />
+        {[...line.matchAll(/(-\S*)|\S+|\s+/g)].map(({ 0: text, 1: flag, index }) =>
+          flag === undefined ? (
+            <Breakable key={index} text={text} />
+          ) : (
+            <span key={index} className="flag">
+              {flag}
+            </span>
+          ),
+        )}
       </code>
       <Button className="button" onPress={() => void copy()} onBlur={() => setResult(undefined)}>
         <Icon name={result === 'Copied' ? 'check' : 'copy'} />
