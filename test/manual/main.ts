@@ -1,6 +1,7 @@
 // npm run generate:output -- [PAGE...]   follows the guides on labs, and updates the output that they show
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { ensureTools } from '../tools/tools.ts';
 import { generate } from './generate.ts';
 import { SCENARIOS } from './scenarios.ts';
 import { ROOT } from './terminal.ts';
@@ -8,6 +9,9 @@ import { ROOT } from './terminal.ts';
 const words = process.argv.slice(2);
 const chosen = SCENARIOS.filter(({ page }) => words.length === 0 || words.some((word) => page.includes(word)));
 if (chosen.length === 0) throw new Error(`choose from ${SCENARIOS.map(({ page }) => page).join(', ')}`);
+
+const tools = chosen.flatMap((scenario) => scenario.tools ?? []);
+if (tools.length > 0) await ensureTools({ required: true, only: tools });
 
 // A lab mostly waits, so the pages run together.
 await Promise.all(

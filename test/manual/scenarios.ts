@@ -1,10 +1,15 @@
 import { setTimeout } from 'node:timers/promises';
+import { MANAGEMENT_TOOLS, startManagementCluster } from '../real/controller/management.ts';
+import { startReplica } from '../real/controller/replica.ts';
+import { toolPath } from '../tools/tools.ts';
 import { excerpt, type Outputs } from './blocks.ts';
 import type { Terminal } from './terminal.ts';
 
 /** Follows one page on a lab, and returns the output for its blocks. */
 export interface Scenario {
   readonly page: string;
+  /** The real components that it needs. */
+  readonly tools?: readonly string[];
   readonly follow: (terminal: Terminal) => Promise<Outputs>;
 }
 
@@ -16,6 +21,7 @@ export const SCENARIOS: readonly Scenario[] = [
   { page: 'docs/guides/first-rotation.md', follow: firstRotation },
   { page: 'docs/guides/leaked-secrets.md', follow: leak },
   { page: 'docs/troubleshooting.md', follow: block },
+  { page: 'docs/guides/controller.md', tools: [...MANAGEMENT_TOOLS, 'kubectl'], follow: controller },
 ];
 
 async function importLab(terminal: Terminal, controlPlanes = 3): Promise<void> {
@@ -91,4 +97,28 @@ async function block(terminal: Terminal): Promise<Outputs> {
   await terminal.run('ichor lab mend --dir my-lab');
   await rotation;
   return { explain: excerpt(explained, [/^state /, /^next /]) };
+}
+
+/** The controller runs as a process beside a real API server, so this skips the chart and `--merge`. */
+async function controller(terminal: Terminal): Promise<Outputs> {
+  await using server = await startManagementCluster();
+  await using _replica = await startReplica(server.kubeconfig, ['--settle', '1s']);
+  terminal.env.KUBECONFIG = server.kubeconfig;
+  await terminal.run(`ln -s '${toolPath('kubectl')}' bin/kubectl`);
+  await terminal.run('kubectl create namespace ichor-system');
+  const kubectl = (words: string): Promise<string> => terminal.follow(`kubectl -n ichor-system ${words}`);
+
+  await importLab(terminal, 1);
+  await terminal.follow('ichor cluster register prod --dir prod -n ichor-system --yes');
+  await kubectl('wait taloscluster/prod --for=condition=Ready --timeout=5m');
+  const registered = await kubectl('get talosclusters');
+  await terminal.follow('ichor cluster rotate -n ichor-system --cluster prod --all --restart-workloads --dry-run');
+  await kubectl('apply -f docs/examples/rotate-all.yaml');
+  await kubectl(`wait talosoperation/rotate-all --for=jsonpath='{.status.reason}'=AwaitingCredentials --timeout=1h`);
+  const awaiting = await kubectl(`get talosoperation rotate-all -o jsonpath='{.status.advice}'`);
+  await terminal.follow('ichor cluster bundle-export prod -n ichor-system --to pending.yaml');
+  await terminal.run('ichor cluster credentials prod -n ichor-system --acknowledge');
+  await kubectl('wait talosoperation/rotate-all --for=condition=Complete --timeout=1h');
+  await terminal.follow('ichor cluster bundle-export prod -n ichor-system --to rotated.yaml');
+  return { registered, awaiting, completed: await kubectl('get talosoperations') };
 }
