@@ -37,7 +37,7 @@ export const REASONS = {
     'An operation with this name has already completed on this cluster, so this one does not run. Delete it. To rotate again, use another name.',
   // Reading.
   MachineUnknown:
-    'Check that the node is running and that TCP port 50000 is open to this host or to a control plane. If the node has another address, pass --node-address. To go on without a worker, pass --exclude-node.',
+    'Check that the node is running and that TCP port 50000 is open to this host or to a control plane. If the node has another address, pass --node-address. To continue without a worker, pass --exclude-node; if it misses the rotation, it may need a reset to rejoin.',
   MachineUntrusted:
     'The node rejects the client certificate, or serves a certificate from an unknown CA. Compare the fingerprints with ichor cluster status.',
   MachineInMaintenance:
