@@ -34,11 +34,12 @@ describeReal('a user with the role ichor-operator', NEEDS, () => {
     await using parts = new AsyncDisposableStack();
     const managed = parts.use(await startManagedLab(server, { controlPlanes: 1, workers: 0 }, 'prod'));
     const { namespace } = managed.store;
-    const chart = await installChart(server, namespace, ['ui.enabled=true', 'ui.tlsSecret=tls']);
+    const chart = await installChart(server, namespace);
     const operator = await chart.addUser('operator', 'operator');
     const ui = ['--ui-address=127.0.0.1:0', `--ui-tls-cert=${tls.certFile}`, `--ui-tls-key=${tls.keyFile}`];
     const flags = ['-n', namespace, '--settle=1s', '--resync=5s', ...ui];
-    const replica = parts.use(await startReplica(chart.controller.kubeconfig, flags));
+    // Only one release of a name can own the UI's ClusterRole, so the controller runs as the administrator.
+    const replica = parts.use(await startReplica(server.kubeconfig, flags));
     const env = { KUBECONFIG: operator.kubeconfig, PATH: `${dirname(toolPath('kubectl'))}:${process.env.PATH}` };
     const started = parts.move();
     return {
@@ -68,9 +69,15 @@ describeReal('a user with the role ichor-operator', NEEDS, () => {
   }
 
   async function expectNoneRemains({ managed }, leaked) {
-    const { data } = await managed.secrets.get('prod-bundle');
-    const texts = [...Object.values(data).map(atob), ...managed.lab.world.machines().map(({ config }) => config)];
-    expect(leaked.filter((value) => texts.some((text) => text.includes(value))).length).toBe(0);
+    const holders = (texts) => Object.keys(texts).filter((name) => leaked.some((value) => texts[name].includes(value)));
+    expect(holders(Object.fromEntries(managed.lab.world.machines().map(({ name, config }) => [name, config])))).toEqual(
+      [],
+    );
+    // The previous bundle is removed just after the operation completes.
+    await eventually(async () => {
+      const { data } = await managed.secrets.get('prod-bundle');
+      expect(holders(Object.fromEntries(Object.entries(data).map(([name, file]) => [name, atob(file)])))).toEqual([]);
+    });
     await managed.untilCondition('SecretsExposed', 'NoLeakedSecret');
   }
 

@@ -78,12 +78,13 @@ const FIND_PROBLEMS = `axe.run({ resultTypes: ['violations'], preload: false }).
   ...(document.documentElement.scrollWidth > innerWidth ? ['scrolls sideways'] : []),
 ])`;
 
-/** Words that are split over two lines. Digests and other long tokens may be. */
+/** Words that are split over two lines. A digest, an address or another run of over 20 characters may be. */
 const FIND_SPLIT_WORDS = `(() => {
   const found = [];
   const walker = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
   while (walker.nextNode()) {
-    for (const word of walker.currentNode.data.matchAll(/(?<![A-Za-z0-9])[A-Za-z0-9]{2,24}(?![A-Za-z0-9])/g)) {
+    const text = walker.currentNode.data.replaceAll(/[^\\s-]{21,}/g, (run) => ' '.repeat(run.length));
+    for (const word of text.matchAll(/[A-Za-z0-9]{2,}/g)) {
       const range = new Range();
       range.setStart(walker.currentNode, word.index);
       range.setEnd(walker.currentNode, word.index + word[0].length);
