@@ -2,7 +2,6 @@ import { dirname } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { ROTATION_POLICY } from '../../../api/v1alpha1/resources/index.ts';
 import { objectsOf } from '../../../internal/store/kubernetes/index.ts';
-import { runInProcess } from '../../builders/cli.ts';
 import { installChart } from '../../real/access/installed-chart.ts';
 import { eventually, startManagedLab } from '../../real/controller/managed-lab.ts';
 import { MANAGEMENT_TOOLS, type ManagementCluster, startManagementCluster } from '../../real/controller/management.ts';
@@ -11,6 +10,7 @@ import { launchBrowser, openTab } from '../../real/ui/browser.ts';
 import { writeTlsFiles } from '../../real/ui/kubernetes.ts';
 import { builtIchor } from '../../support/built-ichor.ts';
 import { describeReal } from '../../support/real.ts';
+import { runIchor } from '../../support/real-cli.ts';
 import { output } from '../../support/run.ts';
 import { toolPath } from '../../tools/tools.ts';
 
@@ -46,8 +46,7 @@ describeReal('a user with the role ichor-operator', NEEDS, () => {
       ...{ managed, namespace, operator },
       url: `https://127.0.0.1:${/"uiPort":(\d+)/.exec(replica.log())?.[1]}`,
       shell: (line) => output('sh', ['-c', line], { env }),
-      ichor: (line, answers?) =>
-        runInProcess([...line.split(' '), '--kubeconfig', operator.kubeconfig, '--cluster', 'prod'], { answers }),
+      ichor: (line, answers?) => runIchor(`${line} --kubeconfig ${operator.kubeconfig} --cluster prod`, { answers }),
       [Symbol.asyncDispose]: () => started.disposeAsync(),
     };
   }
@@ -165,23 +164,21 @@ describeReal('a user with the role ichor-operator', NEEDS, () => {
     await managed.until('first', { reason: 'AwaitingCredentials' });
 
     const explained = await ichor('operation explain');
-    expect(explained).toMatchObject({ code: 0, stderr: '' });
+    expect(explained.stderr).toBe('');
     expect(explained.stdout.split('\n').slice(0, 5).join('\n')).toMatch(/AwaitingCredentials[\s\S]*--acknowledge/);
-    expect(await ichor('operation pause')).toMatchObject({ code: 0 });
+    await ichor('operation pause');
     await managed.until('first', { reason: 'PausedByUser' });
     await shell((await managed.operations.get('first')).status.advice.match(/kubectl .*/)[0]);
     await managed.until('first', { reason: 'AwaitingCredentials' });
-    expect(await ichor('operation resume')).toMatchObject({ code: 0 });
-    expect(await ichor('operation abort --yes')).toMatchObject({ code: 0 });
+    await ichor('operation resume');
+    await ichor('operation abort --yes');
     await managed.untilGone('first');
 
     await managed.apply('second');
     await managed.until('second', { reason: 'AwaitingCredentials' });
-    const unasked = await ichor('cluster credentials --acknowledge');
-    expect(unasked.code).not.toBe(0);
-    expect(unasked.stderr).toContain('annotate talosoperation second');
+    await expect(ichor('cluster credentials --acknowledge')).rejects.toThrow('annotate talosoperation second');
     expect((await managed.operations.get('second')).metadata.annotations ?? {}).toEqual({});
-    expect(await ichor('cluster credentials --acknowledge', [true])).toMatchObject({ code: 0 });
+    await ichor('cluster credentials --acknowledge', [true]);
     await managed.until('second', { phase: 'Completed' });
   });
 });
