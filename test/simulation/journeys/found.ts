@@ -71,4 +71,16 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
       { do: 'restore-store', back: 1 },
     ]),
   },
+  // The controller runs the repair that --trust-retired-ca starts, and does not trust that CA. A directory passes.
+  'the only control plane of a TalosCluster is back on a retired Talos CA': {
+    check: 'ends-clean',
+    journey: journey(
+      [
+        { do: 'rotate', only: ['talos'] },
+        { do: 'revert-node', node: 'cp1' },
+      ],
+      {},
+      'controller',
+    ),
+  },
 };
