@@ -36,10 +36,12 @@ function cutsOffTalosApi(operation: Operation): boolean {
 }
 
 /** How to bring back a worker that has missed these operations. */
-function recoverySteps(missed: readonly Operation[]): string {
+function recoverySteps(missed: readonly Operation[], names: readonly string[]): string {
+  const isAfterLeak = missed.some(({ spec }) => spec.rotation?.compromised);
+  const repair = `ichor config apply${isAfterLeak ? ` --approve-node ${names.length === 1 ? names[0] : 'NAME'}` : ''}`;
   return missed.some(cutsOffTalosApi)
-    ? `if its Talos API still answers, run ichor config apply. After a boot it has none, so reset it at its console and apply a worker config generated from the current secrets.yaml`
-    : 'start it and run ichor config apply';
+    ? `if its Talos API still answers, run ${repair}. After a boot it has none, so reset it at its console and apply a worker config generated from the current secrets.yaml`
+    : `start it and run ${repair}`;
 }
 
 /** What to do about the workers that an operation has left out; `undefined` if there are none. */
@@ -49,7 +51,7 @@ export function leftOutNote(
   missedEarlier: readonly Operation[] = [],
 ): string | undefined {
   if (names.length === 0) return undefined;
-  const steps = recoverySteps([...missedEarlier, operation]);
+  const steps = recoverySteps([...missedEarlier, operation], names);
   return `${someNames(names, 20)} ${names.length === 1 ? 'was' : 'were'} left out and may still have the old secrets. To bring such a node back: ${steps}`;
 }
 
@@ -65,7 +67,7 @@ function exclusionWarning(operation: Operation, names: readonly string[]): strin
   const update = operation.spec.rotation?.compromised
     ? 'sends it no new secret until you approve it'
     : 'updates it only if it is reachable during the rotation';
-  return `Excluded: ${someNames(names, 20)}. Ichor does not wait for such a node, and ${update}. One that misses the rotation ${loss}. To bring it back: ${recoverySteps([operation])}.`;
+  return `Excluded: ${someNames(names, 20)}. Ichor does not wait for such a node, and ${update}. One that misses the rotation ${loss}. To bring it back: ${recoverySteps([operation], names)}.`;
 }
 
 /** The plan's warnings about the workers that are set aside. */

@@ -95,7 +95,9 @@ describe('after a rotation after a leak', () => {
     const { world, ichor, sleep, path } = await aCluster(1, { workers: 2 });
     const [w1, w2] = [world.find('w1'), world.find('w2')];
     const [old1, old2] = [w1.config, w2.config];
-    exited(await ichor(`${AFTER_LEAK} --exclude-node w2`));
+    expect(exited(await ichor(`${AFTER_LEAK} --exclude-node w2`))).toMatch(
+      /bring such a node back: [^.]*config apply --approve-node w2/,
+    );
     const current = w1.config;
     rmSync(join(path, 'operations'), { recursive: true });
 
