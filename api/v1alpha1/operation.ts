@@ -96,6 +96,8 @@ const CaRotationStatus = z.strictObject({
   etcdForfeited: z.string().optional(),
   /** The control plane whose kubelet was restarted so that it gives up the virtual IP, until its next apply or reboot. */
   virtualIpMove: z.strictObject({ machine: z.string(), requestedAt: Timestamp }).optional(),
+  /** What Ichor has waited for since its last progress, and when each cause blocks the operation. */
+  waits: z.array(z.strictObject({ cause: z.string(), until: Timestamp })).optional(),
   evacuation: Evacuation.optional(),
   /** How far the host's clock has jumped ahead of the times in this status, as it does in a suspend. */
   clockJumpMs: z.int().positive().optional(),

@@ -18,6 +18,8 @@ export interface MachineList {
   readonly strays: readonly StrayNode[];
   /** Why the Nodes could not be listed. */
   readonly incomplete: string | undefined;
+  /** The cause of that is a wrong clock. */
+  readonly clocksDiffer?: true;
 }
 
 /**
@@ -36,8 +38,15 @@ export async function listMachines(
   network.givenEndpoints = endpoints;
   const asked = candidates(known, endpoints);
   const reading = await readingOf(() => session.anyKube(asked, (client) => listNodes(client)));
-  if (!reading.known)
-    return { machines: known, strays: [], incomplete: `no API server listed the Nodes: ${reading.message}` };
+  if (!reading.known) {
+    const incomplete = `no API server listed the Nodes: ${reading.message}`;
+    return {
+      machines: known,
+      strays: [],
+      incomplete,
+      ...(reading.blamesClock === 'certainly' && { clocksDiffer: true }),
+    };
+  }
   const nodes = reading.value;
   const discovered = nodes.every((node) => addressesOf(node).length > 0) ? undefined : await discover(session, asked);
   const strays: StrayNode[] = [];

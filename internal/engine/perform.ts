@@ -16,7 +16,7 @@ import { act } from './act/act.ts';
 import type { Actor } from './act/actor.ts';
 import { type Stopping, stopApiServer } from './act/api-server.ts';
 import { type EffectOutcome, outcomeOf } from './act/effect-error.ts';
-import { countFailure, keepsFailing } from './failures.ts';
+import { storedFailures } from './failures.ts';
 import { LeakedSecretError } from './leaks/guard.ts';
 import type { Observed } from './observe/observe.ts';
 import { evidenceOf } from './report/evidence.ts';
@@ -28,10 +28,10 @@ import { messageOf } from './unknown.ts';
 /** The next decision depends on the effect, so it follows at once. */
 const AFTER_EFFECT_MS = 0;
 
-/** The first retry delay. It doubles with each failure for the same reason. */
+/** The first retry delay. It doubles with each failure in a row. */
 const AFTER_FAILURE_MS = 2_000;
 
-/** The operation is blocked after this many failures for the same reason. */
+/** The operation is blocked after this many failures in a row. */
 const FAILURES_TO_BLOCK = 4;
 
 /** Records an effect, performs it, and records its outcome. */
@@ -52,8 +52,7 @@ export async function perform(shell: Shell, observed: Observed, decision: Act): 
   if (Object.keys(mark).length > 0) operation = await write(shell, observation, operation, { decision, patch: mark });
   const actor: Actor = { ...shell, observed, owner: operation.metadata.uid, deadline, time };
   // An effect that keeps failing must not cost an API server restart on every retry.
-  const stopping =
-    shell.failures.count === 0 && decision.stop ? await stopFirst(shell, actor, decision.stop) : undefined;
+  const stopping = !shell.failures.count && decision.stop ? await stopFirst(shell, actor, decision.stop) : undefined;
   await audit(shell, decision, operation, { phase: 'before' });
   await shell.ports.afterMark?.(effect.kind);
   let failure: unknown;
@@ -134,9 +133,10 @@ async function failed(
   };
   const machine = machineNameOf(effect);
   const message = `${effect.kind}${machine === undefined ? '' : ` on ${machine}`}: ${messageOf(what.failure)}`;
-  const count = countFailure(shell.failures, message);
+  const count = (shell.failures.count ?? storedFailures(operation.status, what.decision.reason)) + 1;
+  shell.failures.count = count;
   const recheckAfterMs = Math.min(AFTER_FAILURE_MS * 2 ** (count - 1), BLOCKED_RECHECK_MS);
-  const kind = count >= FAILURES_TO_BLOCK || keepsFailing(operation.status, what.decision.message) ? 'blocked' : 'wait';
+  const kind = count >= FAILURES_TO_BLOCK ? 'blocked' : 'wait';
   const decision: Decision =
     what.failure instanceof LeakedSecretError
       ? { kind: 'blocked', reason: 'SecretLeaked', message, recheckAfterMs }

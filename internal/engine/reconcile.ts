@@ -62,7 +62,7 @@ export function createShell(options: EngineOptions, session: Session): Shell {
     session,
     identities: createIdentities(ports.clock, options.issueLeaf),
     memory: createMemory(ports.clock, options.configs),
-    failures: { text: '', count: 0 },
+    failures: {},
     waiting: undefined,
     clients: new ClientWatch(),
     settings: options.settings ?? DEFAULT_SETTINGS,

@@ -10,9 +10,10 @@ export async function readingOf<T>(read: () => Promise<T>): Promise<Reading<T>> 
     return { known: true, value: await read() };
   } catch (error) {
     const unknown = { known: false, why: whyOf(error), message: messageOf(error) } as const;
+    if (unknown.message.includes(CLOCKS_DIFFER)) return { ...unknown, blamesClock: 'certainly' };
     if (!isValidityError(error)) return unknown;
-    const hint = unknown.message.includes(CLOCKS_DIFFER) ? '' : '; check the clocks of this host and the node';
-    return { ...unknown, message: unknown.message + hint, blamesClock: true };
+    const message = `${unknown.message}; check the clocks of this host and the node`;
+    return { ...unknown, message, blamesClock: 'possibly' };
   }
 }
 

@@ -115,6 +115,9 @@ type Progress = CaRotationStatus & RepairStatus & JoinRotationStatus & Omit<KeyR
 /** Changes to the status; `undefined` removes a field. */
 export type StatusPatch = { readonly [K in keyof Progress]?: Progress[K] | undefined };
 
+/** A cause that Ichor waits for, and the time at which it blocks. */
+export type Wait = NonNullable<CaRotationStatus['waits']>[number];
+
 /** What `decide` says. Status, events, metrics and the CLI all render this one value. */
 export type Decision =
   | {
@@ -137,17 +140,19 @@ export type Decision =
       readonly reason: Reason;
       readonly message: string;
       readonly recheckAfterMs: number;
-      /**
-       * The machines whose own readings it follows from and can be ended by, none where only a person or time ends it;
-       * absent where it takes a whole look.
-       */
+      /** The nodes whose readings can end it: none if only a person or time can, absent if it depends on them all. */
       readonly watch?: readonly string[];
+      /** When it becomes a block. Absent if it ends by itself, or on the user's word. */
+      readonly limit?: Wait;
     }
   | (Omit<Blocker, 'machines'> & { readonly kind: 'blocked'; readonly recheckAfterMs: number })
   | { readonly kind: 'done'; readonly reason: 'Completed' | 'Abandoning'; readonly message: string };
 
 /** The decision to perform an effect. */
 export type Act = Extract<Decision, { kind: 'act' }>;
+
+/** The decision to wait. */
+export type Waiting = Extract<Decision, { kind: 'wait' }>;
 
 /** Why a step may not be taken now. */
 export interface Blocker {
@@ -180,7 +185,7 @@ export const SETTLE_RECHECK_MS = 5_000;
 export const BLOCKED_RECHECK_MS = 30_000;
 
 /** A wait for something that is expected to come by itself. */
-export function waitFor({ reason, message, machines }: Blocker, recheckAfterMs: number = RECHECK_MS): Decision {
+export function waitFor({ reason, message, machines }: Blocker, recheckAfterMs: number = RECHECK_MS): Waiting {
   return { kind: 'wait', reason, message, recheckAfterMs, ...(machines === undefined ? {} : { watch: machines }) };
 }
 

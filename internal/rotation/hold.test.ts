@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { CaRotationStatus, Reason } from '../../api/v1alpha1/index.ts';
 import { ago, anObservation, wasTold } from '../../test/builders/rotation.ts';
-import { hold, sinceLastChange } from './hold.ts';
+import { hold, sinceLastChange, waitsAfter } from './hold.ts';
 import { contextOf } from './tracks.ts';
 
 /** Nothing was changed but what is said. */
@@ -33,10 +33,10 @@ describe('what is in the way', () => {
     'ProvingRefusal',
   ];
 
-  it.each(passing)('is waited for within three minutes of a change of ours: %s', (reason) => {
+  it.each(passing)('is timed from the last change in the status of an earlier release: %s', (reason) => {
     const blocker = { reason, message: 'found something' };
 
-    expect(hold(changed({ etcdRestartedAt: ago(179) }), blocker)).toEqual({
+    expect(hold(changed({ etcdRestartedAt: ago(179) }), blocker)).toMatchObject({
       kind: 'wait',
       reason,
       message: 'found something',
@@ -57,6 +57,50 @@ describe('what is in the way', () => {
       expect(hold(changed({ etcdRestartedAt: ago(0) }), { reason, message: 'found something' }).kind).toBe('blocked');
     },
   );
+});
+
+describe('a wait', () => {
+  const off = (name) => ({ reason: 'MachineUnknown', message: `${name} is off`, machines: [name] });
+
+  /** The kind of each decision, as the given faults are seen at the given seconds, an hour after the last change. */
+  function kindsOf(...seen) {
+    let waits = [];
+    return seen.map(([seconds, blocker]) => {
+      const context = changed({ stageStartedAt: ago(3_600), waits });
+      const now = context.observation.now + seconds * 1_000;
+      const late = { ...context, observation: { ...context.observation, now } };
+      const decision = blocker ? hold(late, blocker) : { kind: 'wait', reason: 'AwaitingTokens' };
+      waits = waitsAfter(waits, decision, now);
+      return decision.kind;
+    });
+  }
+
+  it('blocks three minutes after its own cause began', () => {
+    expect(kindsOf([0, off('cp1')], [179, off('cp1')], [180, off('cp1')])).toEqual(['wait', 'wait', 'blocked']);
+  });
+
+  it('does not count the time of another node', () => {
+    expect(kindsOf([0, off('w1')], [200, off('w1')], [206, off('cp1')])).toEqual(['wait', 'blocked', 'wait']);
+  });
+
+  it('starts again for a fault that returns after the cluster was healthy', () => {
+    expect(kindsOf([0, off('cp1')], [6, undefined], [900, off('cp1')]).at(-1)).toBe('wait');
+  });
+
+  it('starts again for a fault that returns during a block', () => {
+    const blocked = [
+      [0, off('w1')],
+      [200, off('w1')],
+      [206, off('cp1')],
+      [212, off('w1')],
+    ];
+
+    expect(kindsOf(...blocked, [900, off('cp1')]).slice(-2)).toEqual(['blocked', 'wait']);
+  });
+
+  it('blocks for faults that alternate', () => {
+    expect(kindsOf([0, off('cp1')], [100, off('w1')], [180, off('cp1')]).at(-1)).toBe('blocked');
+  });
 });
 
 describe('the last change', () => {

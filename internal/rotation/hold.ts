@@ -1,9 +1,17 @@
 import type { Reason } from '../../api/v1alpha1/index.ts';
 import { isLeftBehind } from './ca/behind.ts';
 import { type Context, controlPlanes, elapsedSince, isKnown } from './context.ts';
-import { type Blocker, blockedBy, type Decision, PROVING_RECHECK_MS, RECHECK_MS, waitFor } from './decision.ts';
+import {
+  type Blocker,
+  blockedBy,
+  type Decision,
+  PROVING_RECHECK_MS,
+  RECHECK_MS,
+  type Wait,
+  waitFor,
+} from './decision.ts';
 
-/** What passes by itself for a while after we changed something; anything else blocks at once. */
+/** The faults that may pass by themselves. Any other blocks at once. */
 const PASSES: ReadonlySet<Reason> = new Set<Reason>([
   'MachineUnknown',
   'MachineUntrusted',
@@ -26,23 +34,42 @@ const PASSES: ReadonlySet<Reason> = new Set<Reason>([
   'MeshDown',
 ]);
 
-/**
- * Turns a blocker into a wait while the disturbance may be ours (a restart that
- * we caused is over within the grace time), and into a block after that.
- */
+/** Waits for a fault that may pass by itself, and blocks if it lasts. Before the start, every fault blocks. */
 export function hold(context: Context, blocker: Blocker): Decision {
-  return passesByItself(blocker) && sinceLastChange(context) < context.settings.graceMs
-    ? waitFor(blocker, blocker.reason === 'ProvingMachine' ? PROVING_RECHECK_MS : RECHECK_MS)
-    : blockedBy(withLeftBehind(context, blocker));
+  if (!passesByItself(blocker) || context.stage === 'Pending') return blockedBy(withLeftBehind(context, blocker));
+  const recheckAfterMs = blocker.reason === 'ProvingMachine' ? PROVING_RECHECK_MS : RECHECK_MS;
+  return waitAtMost(context, blocker, { limitMs: context.settings.graceMs, recheckAfterMs });
 }
 
-/** What is said of machines that answer and are not well. */
+/** Waits until the cause, which is the reason and its nodes, has lasted for `limitMs`. Then it blocks. */
+export function waitAtMost(
+  context: Context,
+  blocker: Blocker,
+  { limitMs, recheckAfterMs }: { readonly limitMs: number; readonly recheckAfterMs: number },
+): Decision {
+  const { now } = context.observation;
+  const { waits } = context.status;
+  const cause = [blocker.reason, ...(blocker.machines ?? [])].join(' ');
+  // Earlier releases stored no causes, and timed every wait from the last change.
+  const start = waits === undefined ? now - sinceLastChange(context) : now;
+  const stored = waits?.find((each) => each.cause === cause);
+  const end = stored === undefined ? start + limitMs : Date.parse(stored.until);
+  if (now >= end) return blockedBy(withLeftBehind(context, blocker));
+  return { ...waitFor(blocker, recheckAfterMs), limit: { cause, until: new Date(end).toISOString() } };
+}
+
+/** The causes to store with a decision. They add up until there is progress, so faults that alternate still block. */
+export function waitsAfter(waits: readonly Wait[], decision: Decision, now: number): Wait[] {
+  if (decision.kind === 'blocked') return waits.filter(({ until }) => Date.parse(until) <= now);
+  if (decision.kind !== 'wait' || decision.limit === undefined) return [];
+  const { limit } = decision;
+  return waits.some(({ cause }) => cause === limit.cause) ? [...waits] : [...waits, limit];
+}
+
+/** The faults of nodes that answer but are unhealthy. */
 const MADE_UNWELL = new Set<Reason>(['ProvingMachine', 'EtcdNotWhole', 'ApiServerNotReady', 'NodeNotReady']);
 
-/**
- * A control plane that was left behind can make others unwell: it leads an etcd that refuses them, or signs for their
- * kubelets by the old CA. The gates then keep us from telling it, and name the others alone.
- */
+/** A control plane on old CAs can break the others: it may lead etcd, or sign their kubelets' certificates. */
 function withLeftBehind(context: Context, blocker: Blocker): Blocker {
   const left = controlPlanes(context)
     .filter(isKnown)
@@ -52,12 +79,12 @@ function withLeftBehind(context: Context, blocker: Blocker): Blocker {
   return { ...blocker, message: `${blocker.message}; ${hint}` };
 }
 
-/** Whether this may pass without anybody doing something about it. */
+/** Whether the fault may pass without the user's help. */
 export function passesByItself(blocker: Blocker): boolean {
   return PASSES.has(blocker.reason);
 }
 
-/** Milliseconds since we last changed something that disturbs a machine. */
+/** Milliseconds since Ichor last changed a node or entered a stage. */
 export function sinceLastChange(context: Context): number {
   const { applied, etcdRestartedAt, etcdRebootEndedAt, stageStartedAt, apidRestarts = [] } = context.status;
   const retired = context.status.retiredNodes?.at(-1);

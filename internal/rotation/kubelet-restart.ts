@@ -1,6 +1,7 @@
 import { anyTarget, type Context, elapsedSince, type KnownMachine } from './context.ts';
 import type { Decision } from './decision.ts';
-import { appliedTo, hasPreviousApiServer, lastApply, unrendered } from './proof.ts';
+import { appliedTo, lastApply, unrendered } from './proof.ts';
+import { hasPreviousApiServer } from './restart.ts';
 import { hasLongShutdownDelay } from './stop-first.ts';
 
 /** Time for Talos to render the static pods. A kubelet that restarts sooner sees them only at its next poll. */

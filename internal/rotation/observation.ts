@@ -15,10 +15,13 @@ import type { StaleWorkload } from './workloads/model.ts';
  */
 export type Reading<T> =
   | { readonly known: true; readonly value: T }
-  | { readonly known: false; readonly why: UnknownWhy; readonly message: string; readonly blamesClock?: true };
+  | { readonly known: false; readonly why: UnknownWhy; readonly message: string; readonly blamesClock?: ClockBlame };
 
 /** Why something is unknown, as far as it changes what a person should do. */
 export type UnknownWhy = 'unreachable' | 'untrusted' | 'maintenance' | 'failed';
+
+/** Whether a wrong clock is the cause. A certificate may also really have expired. */
+type ClockBlame = 'certainly' | 'possibly';
 
 /** Where a machine's configuration stands for one target. */
 export type ConfigStanding =
@@ -288,6 +291,8 @@ export interface Observation extends ClientObservation {
   readonly machines: readonly MachineObservation[];
   /** Why the list of machines is not known to be complete; absent where it is. */
   readonly machinesIncomplete?: string;
+  /** The cause of that is a wrong clock. */
+  readonly clocksDiffer?: true;
   /** Nodes that lead to no machine of their own. Those that block the operation also make the list incomplete. */
   readonly strayNodes?: readonly StrayNode[];
   /** Machines without a Node, as far as discovery knows of any; unknown where it does not even name those in the list. */

@@ -219,7 +219,7 @@ describe('a pass', () => {
     const except = { ...done('Accepting', 'cp1', 'cp2', 'cp3'), w1: { stands: 'Accepting', runs: 'Before' } as const };
     const applied = [wasTold('w1', 'Accepting', { appliedAt: ago(5) })];
 
-    expect(decide(atStart('Accepting', { workers: 4, except, status: { applied } }))).toEqual({
+    expect(decide(atStart('Accepting', { workers: 4, except, status: { applied } }))).toMatchObject({
       kind: 'wait',
       reason: 'ProvingMachine',
       message: 'w1: apid accepts a01da01da01d; expected a01da01da01d and afafafafafaf',

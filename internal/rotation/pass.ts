@@ -18,7 +18,8 @@ import { BEFORE_CHANGE, BEFORE_ETCD_RESTART } from './gates/index.ts';
 import { hold } from './hold.ts';
 import { kubeletRestart } from './kubelet-restart.ts';
 import { merged } from './merged.ts';
-import { apiServerUnclear, appliedTo, awaitsReboot, restartDue, startedTooEarly, unproved } from './proof.ts';
+import { apiServerUnclear, appliedTo, awaitsReboot, startedTooEarly, unproved } from './proof.ts';
+import { awaitRestarts } from './restart.ts';
 import { holdsVirtualIp } from './stop-first.ts';
 import { askTracks, type Change, changesFor, type Impact, isCutOff, isPending, withoutLeftBehind } from './track.ts';
 
@@ -46,11 +47,15 @@ function passControlPlanes(context: Context): Decision | undefined {
   current.sort((a, b) => wasLeft(b) - wasLeft(a));
   const restart = all.map((machine) => kubeletRestart(context, machine)).find((each) => each !== undefined);
   if (restart !== undefined) return restart;
-  const blocker = [
-    ...current.map((machine) => unproved(context, machine)),
-    ...pending.map((machine) => unsettled(context, machine)),
-  ].find((each) => each !== undefined);
-  if (blocker !== undefined) return context.tracks[0]?.awaitNode?.(context, blocker) ?? hold(context, blocker);
+  const unsure = (blockers: readonly (Blocker | undefined)[]): Decision | undefined => {
+    const blocker = blockers.find((each) => each !== undefined);
+    return blocker && (context.tracks[0]?.awaitNode?.(context, blocker) ?? hold(context, blocker));
+  };
+  const waiting =
+    unsure(current.map((machine) => unproved(context, machine))) ??
+    awaitRestarts(context) ??
+    unsure(pending.map((machine) => unsettled(context, machine)));
+  if (waiting !== undefined) return waiting;
   const next =
     pending.find((machine) => isCutOff(context, machine)) ??
     pending.find((machine) => changesFor(context, machine).some(({ isLagging }) => isLagging)) ??
@@ -62,10 +67,8 @@ function passControlPlanes(context: Context): Decision | undefined {
 
 /** A node with an earlier config may still have a restart ahead of it. Where a track can tell, it must have loaded that config. */
 function unsettled(context: Context, machine: KnownMachine): Blocker | undefined {
-  if (isCutOff(context, machine)) return undefined;
   const tracks = context.tracks.filter((track) => track.unloaded !== undefined);
-  const due = restartDue(context, machine);
-  if (due !== undefined || tracks.length === 0) return due;
+  if (tracks.length === 0 || isCutOff(context, machine)) return undefined;
   return unproved({ ...context, tracks, status: { ...context.status, applied: [] } }, machine);
 }
 

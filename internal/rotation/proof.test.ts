@@ -320,7 +320,7 @@ describe('a proof that does not come', () => {
   ];
 
   it('is waited for within three minutes of the last change', () => {
-    expect(decide(anObservation({ except, status: { applied: told(179) } }))).toEqual({
+    expect(decide(anObservation({ except, status: { applied: told(179) } }))).toMatchObject({
       kind: 'wait',
       reason: 'ProvingMachine',
       message: 'cp2: its kube-apiserver is still container container-0; expected a new one',

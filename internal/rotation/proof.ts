@@ -1,13 +1,11 @@
-import type { CaRotationStatus } from '../../api/v1alpha1/index.ts';
 import type { TargetDescriptor } from './ca/targets/descriptor.ts';
-import { type Context, type KnownMachine, waitedSince } from './context.ts';
+import type { Context, KnownMachine } from './context.ts';
 import type { Blocker } from './decision.ts';
 import { nothingStaged } from './gates/nothing-staged.ts';
 import { UNKNOWN_DIGEST } from './node-disk.ts';
 import { CONFIG_STAGES, configStageOf, type MachineObservation } from './observation.ts';
+import { type Applied, hasPreviousApiServer, whyNotRestarted } from './restart.ts';
 import { anyRestartsApiServer, askTracks } from './track.ts';
-
-type Applied = CaRotationStatus['applied'][number];
 
 /** The state of a node before it was last sent a config in this stage. */
 export function appliedTo(context: Context, machine: MachineObservation): Applied | undefined {
@@ -63,10 +61,9 @@ export function unproved(context: Context, machine: KnownMachine): Blocker | und
     );
   }
   if (machine.talos.value.lacksServingCertificate) return servingCertificatePending(context, machine);
-  const unready = machine.role === 'controlplane' ? apiServerUnproved(context, machine) : undefined;
-  if (unready !== undefined) return unready;
-  const loaded = askTracks(context, (track) => track.unloaded?.(context, machine));
-  return loaded === undefined ? undefined : proving(machine, loaded);
+  const problem =
+    whyNotRestarted(context, machine, before) ?? askTracks(context, (track) => track.unloaded?.(context, machine));
+  return problem === undefined ? undefined : proving(machine, problem);
 }
 
 /** Without a serving certificate, logs, exec and metrics fail on the node, so no other node may follow. */
@@ -123,63 +120,10 @@ export function apiServerUnclear(context: Context, machine: KnownMachine): Block
   };
 }
 
-/** Whether the node still has the kube-apiserver from before an apply: that container, or another one in its pod. */
-export function hasPreviousApiServer(
-  machine: KnownMachine,
-  { apiServerInstance, apiServerPod, bootID }: Applied,
-): boolean {
-  const { apiServers = [], apiServerPods = [], bootId } = machine.talos.value;
-  return (
-    bootID === bootId && [...apiServers, ...apiServerPods].some((id) => id === apiServerInstance || id === apiServerPod)
-  );
-}
-
 /** Whether the node still runs the kubelet or the API server that its last apply should have replaced. */
 export function awaitsRestart(context: Context, machine: KnownMachine): boolean {
   const applied = lastApply(context, machine);
   return applied !== undefined && (isSameKubelet(machine, applied) || hasPreviousApiServer(machine, applied));
-}
-
-/** The kubelet reads its static pods every 20 s, and gives the previous one 30 s to end. */
-const RESTART_DUE_MS = 90_000;
-
-/**
- * Whether Talos has yet to replace the API server for an apply that is no longer the goal, as after an abort. A stopped
- * container that starts again in the previous pod is ready and has the new files, so it looks finished. The wait has a
- * limit, because someone's edit after an apply that was lost looks the same.
- */
-export function restartDue(context: Context, machine: KnownMachine): Blocker | undefined {
-  const applied = context.status.applied.find((each) => each.machine === machine.name);
-  if (applied?.configDigest === undefined || applied.configDigest === machine.talos.value.configDigest)
-    return undefined;
-  return hasPreviousApiServer(machine, applied) && waitedSince(context, applied.appliedAt) < RESTART_DUE_MS
-    ? proving(machine, 'its kube-apiserver has yet to restart for the previous config')
-    : undefined;
-}
-
-function apiServerUnproved(context: Context, machine: KnownMachine): Blocker | undefined {
-  const { apiServers = [], bootId } = machine.talos.value;
-  const before = lastApply(context, machine);
-  const restarts = anyRestartsApiServer(context);
-  // After a reboot everything is new, whatever the container is called.
-  if (restarts && before?.bootID === bootId && (before.apiServerInstance ?? before.apiServerPod) !== undefined) {
-    if (apiServers.length === 0) return proving(machine, 'its kube-apiserver is not running');
-    if (before.apiServerInstance !== undefined && apiServers.includes(before.apiServerInstance)) {
-      const old = before.apiServerInstance.slice(0, 12);
-      return proving(
-        machine,
-        apiServers.length === 1
-          ? `its kube-apiserver is still container ${old}; expected a new one`
-          : `its previous kube-apiserver (container ${old}) is still running beside the new one`,
-      );
-    }
-    if (hasPreviousApiServer(machine, before))
-      return proving(machine, 'its kube-apiserver restarted in the previous pod; expected a new pod');
-  }
-  const { apiServer } = machine;
-  if (apiServer?.known === true && apiServer.value.ready) return undefined;
-  const found = apiServer === undefined ? 'not asked' : apiServer.known ? apiServer.value.message : apiServer.message;
-  return proving(machine, `its kube-apiserver does not answer /readyz: ${found}`);
 }
 
 function proving(machine: MachineObservation, found: string): Blocker {

@@ -22,7 +22,7 @@ describe('after a call whose reply was lost', () => {
     expect(decideAfter([lost(seconds)])).toEqual({
       kind: 'wait',
       reason: 'NotQuiescent',
-      message: expect.stringMatching(/^the reply of cp2 to apply was lost; waiting until \d\d:\d\d:\d\d UTC/),
+      message: expect.stringMatching(/^the reply of cp2 to apply was lost; waiting \d+ s, until \d\d:\d\d:\d\d UTC/),
       recheckAfterMs: 1500,
       watch: ['cp2'],
     });
@@ -153,10 +153,10 @@ describe('after a call whose reply was lost', () => {
     expect(decideAfter([lost(9)], {}, { deleted: true })).toEqual({
       kind: 'wait',
       reason: 'NotQuiescent',
-      message: 'the reply of cp2 to apply was lost',
+      message: expect.stringContaining('the reply of cp2 to apply was lost; waiting 1 s'),
       recheckAfterMs: 1500,
       // Nothing that cp2 shows ends it.
-      watch: [],
+      watch: ['cp2'],
     });
     expect(decideAfter([lost(10)], {}, { deleted: true })).toMatchObject({ reason: 'Reverting' });
   });

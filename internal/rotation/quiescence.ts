@@ -38,11 +38,7 @@ function settle(context: Context, call: InFlight): Decision | undefined {
   if (known && (!mayLand || (call.via === undefined && machine.talos.value.bootId !== call.bootID))) {
     return forget(context, call, `${what}; it can no longer take effect`);
   }
-  if (mayLand) {
-    const until = new Date(landsUntil(context, call)).toISOString().slice(11, 19);
-    const message = `${what}${known ? '' : ', and it does not answer'}; waiting until ${until} UTC, when the call can no longer take effect`;
-    return waitFor({ reason: 'NotQuiescent', message, machines: [call.machine] });
-  }
+  if (mayLand) return awaitLostReply(context, call);
   if (machine === undefined && context.observation.machinesIncomplete === undefined) {
     return forget(context, call, `${what}; the node is no longer part of the cluster`);
   }
@@ -53,6 +49,16 @@ function settle(context: Context, call: InFlight): Decision | undefined {
     message: `${what}, and it has been unreachable since`,
     machines: [call.machine],
   });
+}
+
+/** The wait for a call that may still take effect. */
+export function awaitLostReply(context: Context, call: InFlight): Decision {
+  const answers = context.observation.machines.some((each) => each.name === call.machine && isKnown(each));
+  const end = landsUntil(context, call);
+  const left = `${Math.ceil((end - context.observation.now) / 1_000)} s, until ${new Date(end).toISOString().slice(11, 19)} UTC`;
+  const what = `the reply of ${call.machine} to ${call.call} was lost${answers ? '' : ', and it does not answer'}`;
+  const message = `${what}; waiting ${left}, when the call can no longer take effect`;
+  return waitFor({ reason: 'NotQuiescent', message, machines: [call.machine] });
 }
 
 /**

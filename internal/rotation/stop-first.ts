@@ -1,7 +1,7 @@
 import { type Context, controlPlanes, isKnown, type KnownMachine, timestamp, waitedSince } from './context.ts';
 import { type Act, type Decision, isConfigEffect, machinesOf, PROVING_RECHECK_MS, waitFor } from './decision.ts';
 import { hold } from './hold.ts';
-import type { MachineObservation } from './observation.ts';
+import { isServing } from './restart.ts';
 
 /** Talos kills a container this long after it has sent SIGTERM. */
 const STOP_TIMEOUT_MS = 10_000;
@@ -62,10 +62,6 @@ export function holdsVirtualIp({ talos }: KnownMachine): boolean {
 /** Whether the user's `shutdown-delay-duration` is longer than a stop allows. Only a running kubelet waits that long. */
 export function hasLongShutdownDelay(machine: KnownMachine): boolean {
   return (machine.talos.value.shutdownDelayMs ?? 0) > STOP_TIMEOUT_MS;
-}
-
-function isServing({ apiServer }: MachineObservation): boolean {
-  return apiServer?.known === true && apiServer.value.ready;
 }
 
 function endsApiServer({ effect, mark }: Act, machine: KnownMachine): boolean {

@@ -740,6 +740,20 @@ spec:
                         requestedAt:
                           type: string
                           format: date-time
+                    waits:
+                      description: What Ichor has waited for since its last progress, and when each cause blocks.
+                      type: array
+                      items:
+                        type: object
+                        required:
+                          - cause
+                          - until
+                        properties:
+                          cause:
+                            type: string
+                          until:
+                            type: string
+                            format: date-time
                     evacuation:
                       description: The current call to the evacuation hook and its last answer.
                       type: object

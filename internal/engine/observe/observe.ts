@@ -158,6 +158,7 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
     machines,
     kubernetes,
     ...(incomplete === undefined ? {} : { machinesIncomplete: incomplete }),
+    ...(list.clocksDiffer && { clocksDiffer: true }),
     ...(list.strays.length > 0 && { strayNodes: list.strays }),
     ...(unlisted === undefined ? {} : { unlisted }),
     ...(refusals === undefined ? {} : { refusals }),

@@ -9,6 +9,7 @@ import {
 } from '../../../api/v1alpha1/index.ts';
 import { bounded } from '../../rotation/clients/summary.ts';
 import { type Decision, retriesBlock, type StatusPatch } from '../../rotation/decision.ts';
+import { waitsAfter } from '../../rotation/hold.ts';
 import { merged } from '../../rotation/merged.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { remediesOf } from '../../rotation/remedies/index.ts';
@@ -37,7 +38,10 @@ export function statusOf(input: StatusInput): OperationStatus {
   const now = new Date(observation.now).toISOString();
   const stage = input.stage ?? status.stage;
   const update = { operation, decision, observation, patch, stage, now };
-  const caRotation = rolloutAfter(update);
+  const waits = waitsAfter(status.caRotation.waits ?? [], decision, observation.now);
+  // A block that an earlier release stored stays one.
+  const isUntimed = status.caRotation.waits === undefined && decision.kind === 'blocked';
+  const caRotation = { ...rolloutAfter(update), ...(!isUntimed && { waits }) };
   const reports = engineTracks(operation).map((track) => track.report(update, caRotation));
   const conditions = reports.flatMap((report) => report.conditions ?? []);
   return {

@@ -80,8 +80,8 @@ describe('a machine whose configuration is back', () => {
   ) => wasTold(machine, stage, { bootID: 'boot-1', apiServerInstance: 'before', appliedAt: ago(5), ...overrides });
   const waiting = {
     kind: 'wait',
-    reason: 'Reverting',
-    message: 'cp1: waiting for its kube-apiserver to restart with the old CAs',
+    reason: 'ProvingMachine',
+    message: expect.stringContaining('cp1: its kube-apiserver'),
     watch: ['cp1'],
   };
 
@@ -129,7 +129,7 @@ describe('a machine whose configuration is back', () => {
     const except = { cp1: { instance: 'before' }, cp2: { instance: 'before' } };
 
     expect(deleted({ ...back, except, status: { applied: [told({}, 'cp2')] } })).toMatchObject({
-      message: 'cp2: waiting for its kube-apiserver to restart with the old CAs',
+      message: 'cp2: its kube-apiserver is still container before; expected a new one',
     });
   });
 });

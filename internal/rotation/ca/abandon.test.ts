@@ -57,8 +57,8 @@ describe('taking the new certificate authorities back', () => {
       expect(asked(0)).toEqual({
         kind: 'wait',
         reason: 'RebootingEtcd',
-        message: 'rolling back: cp2 was asked to reboot and is still in boot boot-1',
-        recheckAfterMs: 1500,
+        message: 'cp2: its reboot has not started',
+        recheckAfterMs: 500,
       });
       expect(asked(299).kind).toBe('wait');
     });
@@ -94,8 +94,8 @@ describe('taking the new certificate authorities back', () => {
 
     expect(deleted({ except, status: { applied: [told] } })).toMatchObject({
       kind: 'wait',
-      reason: 'Reverting',
-      message: 'cp1: waiting for its kube-apiserver to restart with the old CAs',
+      reason: 'ProvingMachine',
+      message: 'cp1: its kube-apiserver is still container same; expected a new one',
     });
   });
 
@@ -103,7 +103,7 @@ describe('taking the new certificate authorities back', () => {
     const told = wasTold('cp1', 'Pending', { bootID: 'boot-1', apiServerInstance: 'before', appliedAt: ago(5) });
     const except = { cp1: { stands: 'Before', instance: ['after', 'before'] } } as const;
 
-    expect(deleted({ except, status: { applied: [told] } })).toMatchObject({ kind: 'wait', reason: 'Reverting' });
+    expect(deleted({ except, status: { applied: [told] } })).toMatchObject({ kind: 'wait', reason: 'ProvingMachine' });
   });
 
   it('goes on to the next control plane once that has restarted', () => {
@@ -307,14 +307,15 @@ describe('a machine that cannot be asked, or asked yet, while the new CAs are ta
   });
 
   it('is let go in Issuing where all are back, though a kube-apiserver does not come up again', () => {
-    const status = { applied: [wasTold('cp1', 'Pending', { bootID: 'boot-1', apiServerInstance: 'before' })] };
     const except = { cp1: { instance: [], apiServer: 'connection refused' } };
-    const back = { stage: 'Issuing', targets: ['kubernetes-aggregator'], stands: 'Before', status, except } as const;
+    const back = (seconds) => {
+      const before = { bootID: 'boot-1', apiServerInstance: 'before', appliedAt: ago(seconds) };
+      const status = { applied: [wasTold('cp1', 'Pending', before)] };
+      return { stage: 'Issuing', targets: ['kubernetes-aggregator'], stands: 'Before', status, except };
+    };
 
-    expect(deleted(back)).toMatchObject({
-      message: 'cp1: waiting for its kube-apiserver to restart with the old CAs',
-    });
-    expect(later(back)).toMatchObject({ effect: { kind: 'abandon' } });
+    expect(deleted(back(179))).toMatchObject({ message: 'cp1: its kube-apiserver is not running' });
+    expect(deleted(back(180))).toMatchObject({ effect: { kind: 'abandon' } });
   });
 
   it('is waited for until five minutes after the deletion, and named with all others of its kind after them', () => {

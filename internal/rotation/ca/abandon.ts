@@ -1,6 +1,5 @@
 import { isAtLeast } from '../../../api/v1alpha1/index.ts';
 import {
-  anyTarget,
   type Context,
   controlPlanes,
   firstBlocker,
@@ -10,28 +9,24 @@ import {
   workers,
 } from '../context.ts';
 import { type Blocker, blockedBy, type Decision, waitFor } from '../decision.ts';
-import { etcdCasRestartApiServers } from '../etcd-restart.ts';
 import { everyMachineKnown } from '../gates/every-machine-known.ts';
 import { TAKING_BACK } from '../gates/index.ts';
 import { sinceLastChange } from '../hold.ts';
 import { kubeletRestart } from '../kubelet-restart.ts';
-import { CONFIG_STAGES, configStageOf, type MachineObservation, type TargetMaterial } from '../observation.ts';
+import { CONFIG_STAGES, type TargetMaterial } from '../observation.ts';
 import { remember } from '../pass.ts';
-import { apiServerUnclear, hasPreviousApiServer } from '../proof.ts';
-import { mayStillLand } from '../quiescence.ts';
+import { apiServerUnclear } from '../proof.ts';
+import { awaitLostReply, mayStillLand } from '../quiescence.ts';
 import { readmit } from '../reboot/evacuation.ts';
-import { caImpact } from './behind.ts';
+import { awaitRestarts } from '../restart.ts';
+import { caImpact, furthestConfig } from './behind.ts';
 import { mayHoldBundle, rootCaBundleRemoved } from './stages/root-ca-bundle.ts';
 
 /** Removes the new CAs from the nodes and from the pods. An adopted record's CAs are not this operation's to remove yet. */
 export function rollBack(context: Context): Decision | undefined {
   if (context.stage === 'Pending' && context.observation.store.adoptedFrom !== undefined) return undefined;
   const late = context.status.inFlight.find((call) => mayStillLand(context, call));
-  if (late !== undefined) {
-    const message = `the reply of ${late.machine} to ${late.call} was lost`;
-    // Time alone ends it: not even another boot does.
-    return waitFor({ reason: 'NotQuiescent', message, machines: [] });
-  }
+  if (late !== undefined) return awaitLostReply(context, late);
   return takeBack(context) ?? readmit(context) ?? restoreRootCa(context);
 }
 
@@ -56,12 +51,10 @@ const BUNDLE_LEFT =
 function takeBack(context: Context): Decision | undefined {
   // Without the record nobody knows what was new; a crash after its removal ends here.
   if (context.observation.store.material === undefined) return undefined;
-  const restarting = context.observation.machines.find((machine) => isRestarting(context, machine));
+  const restarting = awaitRestarts(context);
   if (restarting !== undefined) {
-    const message = `${restarting.name}: waiting for its kube-apiserver to restart with the old CAs`;
-    return (
-      hurried(context, restarting) ?? patiently(context, { reason: 'Reverting', message, machines: [restarting.name] })
-    );
+    const planes = controlPlanes(context).filter(isKnown);
+    return planes.map((plane) => hurried(context, plane)).find((each) => each !== undefined) ?? restarting;
   }
   const machine = furthest(context) ?? strandedWorker(context);
   if (machine === undefined) {
@@ -69,9 +62,8 @@ function takeBack(context: Context): Decision | undefined {
     const left = stillTrusting(context)?.blocker ?? everyMachineKnown(context);
     return left === undefined ? undefined : patiently(context, left);
   }
-  const to = standsAt(context, machine) === 'Accepting' ? 'Before' : 'Accepting';
+  const to = furthestConfig(context, machine) === 'Accepting' ? 'Before' : 'Accepting';
   const blocker =
-    goingDown(context) ??
     firstBlocker(TAKING_BACK, context) ??
     (to === 'Before' ? stillIssuing(context) : undefined) ??
     (to === 'Before' && machine.role === 'worker' ? planeStillTrusting(context) : undefined) ??
@@ -86,7 +78,7 @@ function takeBack(context: Context): Decision | undefined {
     effect: { kind: 'revert-config', machine: machine.name, to },
     reason: 'Reverting',
     message:
-      standsAt(context, machine) === 'Before'
+      furthestConfig(context, machine) === 'Before'
         ? `${machine.name}: its apid copied the new CA from a control plane; adding and removing it to refresh apid`
         : `${machine.name}: rolling back to the old CAs`,
     mark: { applied: remember(back, context.status.applied, machine, caImpact(back, machine)) },
@@ -118,7 +110,7 @@ function whyKept(context: Context): string | undefined {
 /** Whether a machine issues with a new CA, or may: what cannot be asked was told to at most where the stage says so. */
 function mayIssue(context: Context): boolean {
   const known = context.observation.machines.filter(isKnown);
-  if (known.some((machine) => CONFIG_STAGES.indexOf(standsAt(context, machine)) >= ISSUING)) return true;
+  if (known.some((machine) => CONFIG_STAGES.indexOf(furthestConfig(context, machine)) >= ISSUING)) return true;
   return stillIssuing(context) !== undefined;
 }
 
@@ -128,19 +120,6 @@ const ISSUING = CONFIG_STAGES.indexOf('Issuing');
 function isPatient(context: Context): boolean {
   const sinceDeletion = waitedSince(context, context.observation.operation.metadata.deletionTimestamp);
   return Math.min(sinceDeletion, sinceLastChange(context)) < context.settings.abandonPatienceMs;
-}
-
-/**
- * A control plane that was asked to reboot and is still up: a moment later it is not, and nobody else's kube-apiserver
- * restarts then. One that has not gone down in all the time after which it would be asked again was not heard.
- */
-export function goingDown(context: Context): Blocker | undefined {
-  const { etcdRebooting, etcdRebootBootID, etcdRestartedAt } = context.status;
-  const machine = context.observation.machines.find(({ name }) => name === etcdRebooting);
-  if (machine === undefined || !isKnown(machine) || machine.talos.value.bootId !== etcdRebootBootID) return undefined;
-  if (waitedSince(context, etcdRestartedAt) >= context.settings.rebootRetryMs) return undefined;
-  const message = `${machine.name} was asked to reboot and is still in boot ${etcdRebootBootID}`;
-  return { reason: 'RebootingEtcd', message };
 }
 
 /**
@@ -228,39 +207,18 @@ function stillLoading({ material }: Context, { name, role, talos }: KnownMachine
 /** The machine that stands furthest on; control planes first among equals. */
 function furthest(context: Context): KnownMachine | undefined {
   const known = context.observation.machines.filter(isKnown);
-  const stageOf = (machine: KnownMachine) => CONFIG_STAGES.indexOf(standsAt(context, machine));
+  const stageOf = (machine: KnownMachine) => CONFIG_STAGES.indexOf(furthestConfig(context, machine));
   const most = Math.max(0, ...known.map(stageOf));
   return most === 0 ? undefined : known.find((machine) => stageOf(machine) === most);
 }
 
-/** How far the machine is in any target. */
-function standsAt(context: Context, machine: KnownMachine): (typeof CONFIG_STAGES)[number] {
-  const stages = context.targets.map(({ name }) => {
-    const { stage } = machine.talos.value.standing[name];
-    return stage === 'Accepting' && context.material[name]?.acceptedBy?.includes(machine.name) ? 'Before' : stage;
-  });
-  return [...CONFIG_STAGES].reverse().find((stage) => stages.includes(stage)) ?? 'Before';
-}
-
-/** The stage under which a machine that goes back is remembered. */
+/** The stage under which an apply that rolls back is recorded. */
 const STAGE_OF = { Before: 'Pending', Accepting: 'Accepting' } as const;
 
 /** Replaces the previous kube-apiserver of a node that has gone back, as the rollout does for one that has advanced. */
-function hurried(context: Context, machine: MachineObservation): Decision | undefined {
-  if (!isKnown(machine)) return undefined;
-  const stage = standsAt(context, machine) === 'Before' ? 'Pending' : 'Accepting';
+function hurried(context: Context, machine: KnownMachine): Decision | undefined {
+  const stage = furthestConfig(context, machine) === 'Before' ? 'Pending' : 'Accepting';
   return kubeletRestart({ ...context, stage, tracks: [] }, machine);
-}
-
-/** It has what it was told, and its kube-apiserver has not been seen to restart; one that refused it will not restart. */
-function isRestarting(context: Context, machine: MachineObservation): boolean {
-  const restarts = anyTarget(context, (target) => target.restartsApiServer) || etcdCasRestartApiServers(context);
-  if (machine.role === 'worker' || !restarts) return false;
-  const told = context.status.applied.find((each) => each.machine === machine.name);
-  if (told === undefined || !isKnown(machine) || told.bootID !== machine.talos.value.bootId) return false;
-  if (configStageOf(told.stage) !== standsAt(context, machine)) return false;
-  const isReady = machine.apiServer?.known === true && machine.apiServer.value.ready;
-  return !isReady || hasPreviousApiServer(machine, told);
 }
 
 /** Without the record nothing can be taken back, but the status still says by what to know who holds a new CA. */

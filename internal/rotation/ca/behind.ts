@@ -30,6 +30,15 @@ export function caImpact(context: Context, machine: KnownMachine): Impact {
   };
 }
 
+/** The latest config that a node has for any CA. A CA that its owner had already accepted does not count. */
+export function furthestConfig({ targets, material }: Context, machine: KnownMachine): (typeof CONFIG_STAGES)[number] {
+  const stages = targets.map(({ name }) => {
+    const { stage } = machine.talos.value.standing[name];
+    return stage === 'Accepting' && material[name]?.acceptedBy?.includes(machine.name) ? 'Before' : stage;
+  });
+  return CONFIG_STAGES.findLast((stage) => stages.includes(stage)) ?? 'Before';
+}
+
 /** The CAs that workers drop before the control planes do. */
 export function droppedFirstByWorkers({ stage, targets }: Pick<Context, 'stage' | 'targets'>): Context['targets'] {
   return configStageOf(stage) === 'Dropping' ? targets.filter((target) => target.workersDropFirst) : [];

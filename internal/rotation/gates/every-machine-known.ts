@@ -1,31 +1,27 @@
-import { CLOCKS_DIFFER } from '../../../pkg/pki/errors.ts';
 import type { Context } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 import { wrongExclusion } from '../excluded.ts';
 import type { MachineObservation } from '../observation.ts';
 
-/** A machine that does not answer is unknown: nothing is done, and nothing counts as done, while there is one. */
+/** Nothing is changed, and nothing counts as verified, while a node cannot be read. */
 export function everyMachineKnown(context: Context): Blocker | undefined {
-  const blocker = wrongExclusion(context) ?? firstUnknown(context);
+  const { machines, clocksDiffer } = context.observation;
+  const blocker = firstUnknown(context);
+  const first = machines.find(({ talos }) => !talos.known)?.talos;
   // Later, a wrong clock is usually that of a node that has just booted, and waiting fixes it.
-  const isClock = context.stage === 'Pending' && blocker?.message.includes(CLOCKS_DIFFER);
-  return blocker && isClock ? { ...blocker, reason: 'ClocksDisagree' } : blocker;
+  const isClock =
+    context.stage === 'Pending' && (first?.known === false ? first.blamesClock === 'certainly' : clocksDiffer);
+  return wrongExclusion(context) ?? (blocker && isClock ? { ...blocker, reason: 'ClocksDisagree' } : blocker);
 }
 
-function firstUnknown(context: Context): Blocker | undefined {
-  const { machines, machinesIncomplete, strayNodes = [] } = context.observation;
-  // A Node that was left behind also explains what is wrong with the machine that took its address.
-  if (machinesIncomplete !== undefined && strayNodes.length > 0)
-    return { reason: 'MachineListIncomplete', message: machinesIncomplete };
-  for (const machine of machines) {
-    const blocker = whyUnknown(machine);
-    if (blocker !== undefined) return blocker;
-  }
-  if (machinesIncomplete === undefined && !machines.some((machine) => machine.role === 'controlplane')) {
-    return { reason: 'MachineListIncomplete', message: 'no control plane was found' };
-  }
-  if (machinesIncomplete !== undefined) return { reason: 'MachineListIncomplete', message: machinesIncomplete };
-  return undefined;
+function firstUnknown({ observation }: Context): Blocker | undefined {
+  const { machines, machinesIncomplete, strayNodes = [] } = observation;
+  const hasPlane = machines.some(({ role }) => role === 'controlplane');
+  const message = machinesIncomplete ?? (hasPlane ? undefined : 'no control plane was found');
+  const incomplete = message === undefined ? undefined : ({ reason: 'MachineListIncomplete', message } as const);
+  // A stray Node also explains what is wrong with the machine that took its address.
+  if (machinesIncomplete !== undefined && strayNodes.length > 0) return incomplete;
+  return machines.map(whyUnknown).find((each) => each !== undefined) ?? incomplete;
 }
 
 /** Why a machine could not be read, by what a person should do about it. */

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { CLOCKS_DIFFER } from '../../../pkg/pki/errors.ts';
 import type { MachineOptions } from '../../../test/builders/machine.ts';
 import { anObservation, type ObservationOptions } from '../../../test/builders/rotation.ts';
 import { contextOf } from '../tracks.ts';
@@ -37,9 +36,9 @@ describe('everyMachineKnown', () => {
   });
 
   it('names the clocks as the reason before a rotation starts, and waits for them later', () => {
-    const machinesIncomplete = `no API server listed the Nodes: ${CLOCKS_DIFFER}`;
-    const reasonIn = (stage: 'Pending' | 'Issuing') =>
-      everyMachineKnown({ ...context({ machinesIncomplete }), stage })?.reason;
+    const unlisted = context({ machinesIncomplete: 'no API server listed the Nodes' });
+    const dated = { ...unlisted, observation: { ...unlisted.observation, clocksDiffer: true as const } };
+    const reasonIn = (stage: 'Pending' | 'Issuing') => everyMachineKnown({ ...dated, stage })?.reason;
 
     expect([reasonIn('Pending'), reasonIn('Issuing')]).toEqual(['ClocksDisagree', 'MachineListIncomplete']);
   });

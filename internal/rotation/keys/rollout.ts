@@ -1,8 +1,8 @@
 import type { Reason } from '../../../api/v1alpha1/index.ts';
-import { type Context, elapsedSince, type KnownMachine } from '../context.ts';
-import { blockedBy, type Decision, PROVING_RECHECK_MS, type StatusPatch, waitFor } from '../decision.ts';
-import { sinceLastChange } from '../hold.ts';
-import { lastApply } from '../proof.ts';
+import type { Context, KnownMachine } from '../context.ts';
+import { blockedBy, type Decision, PROVING_RECHECK_MS, type StatusPatch } from '../decision.ts';
+import { hold } from '../hold.ts';
+import { isServing } from '../restart.ts';
 import type { Change, Track } from '../track.ts';
 import { type KeyContext, type KeyNode, keysOf, perform } from './context.ts';
 import { STEP_WORDS } from './effects.ts';
@@ -49,10 +49,11 @@ export function rolloutTo(goalOf: (context: KeyContext) => Position): Rollout {
       const running = node.talos.value.apiServers?.length ?? 0;
       return running === 1 ? whyNotLoaded(keys, node) : `${running} API servers are running`;
     }),
-    awaitNode: (context, blocker) =>
-      sinceLastChange(context) < context.settings.graceMs
-        ? waitFor({ ...blocker, reason: ROLLOUT_REASONS[goalOf(keysOf(context))] }, PROVING_RECHECK_MS)
-        : blockedBy({ reason: 'ApiServerNotReady', message: blocker.message }),
+    awaitNode(context, blocker) {
+      const held = hold(context, { ...blocker, reason: 'ApiServerNotReady' });
+      const reason = ROLLOUT_REASONS[goalOf(keysOf(context))];
+      return held.kind === 'wait' ? { ...held, reason, recheckAfterMs: PROVING_RECHECK_MS } : held;
+    },
   };
 }
 
@@ -76,10 +77,6 @@ function changeOf(context: KeyContext, node: KeyNode, goal: Position): Change | 
   const isAnyAhead = context.nodes.some((other) => Math.min(...indexesOf(context, other)) > previous + 1);
   const position = (isLagging && !isAnyAhead && POSITIONS[previous]) || goal;
   const isSuperseded = indexes.includes(0) && !isAt(context, node, 'Before');
-  const isReady = node.apiServer?.known === true && node.apiServer.value.ready;
-  // A second config during a restart causes another restart, and the first one would pass for it.
-  const sinceApply = elapsedSince(context.shared, lastApply(context.shared, node)?.appliedAt);
-  const mayBeRestarting = (goal === 'Before' || isSuperseded) && sinceApply < context.shared.settings.graceMs;
   return {
     part: { position },
     reason: ROLLOUT_REASONS[position],
@@ -89,7 +86,7 @@ function changeOf(context: KeyContext, node: KeyNode, goal: Position): Change | 
     changesCas: false,
     isLagging,
     // An API server that lacks a key in use, or that the new config has broken, only recovers through another config.
-    isCutOff: !isReady && !mayBeRestarting && (isSuperseded || !indexes.includes(previous)),
+    isCutOff: !isServing(node) && (isSuperseded || !indexes.includes(previous)),
     before: () => (position === goal ? release(context, goal) : undefined),
     // A lagging node writes with an earlier key, so no scan from before its repair counts.
     mark: () => ({

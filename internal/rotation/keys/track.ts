@@ -1,11 +1,11 @@
 import { isAtLeast } from '../../../api/v1alpha1/index.ts';
 import { cipherFingerprint } from '../../../pkg/machineconfig/index.ts';
-import { goingDown } from '../ca/abandon.ts';
-import { type Context, elapsedSince, isKnown, type Step, timestamp } from '../context.ts';
-import { type Blocker, blockedBy, type Decision, waitFor } from '../decision.ts';
+import { type Context, type Step, timestamp } from '../context.ts';
+import { type Blocker, blockedBy, type Decision } from '../decision.ts';
 import { hold } from '../hold.ts';
 import { pass } from '../pass.ts';
 import { adoption, quiescence } from '../quiescence.ts';
+import { awaitRestarts } from '../restart.ts';
 import { alone, type RecordState, type Track } from '../track.ts';
 import { workloadsLeft } from './broken-workloads.ts';
 import { firstOf, type KeyContext, type KeyRule, keysOf, perform } from './context.ts';
@@ -96,23 +96,12 @@ function revert(context: KeyContext): Decision | undefined {
   if (shared.stage === 'Pending' || record === undefined) return undefined;
   const late = quiescence(shared);
   if (late !== undefined) return late;
-  const reboot = goingDown(shared) ?? comingUp(shared);
-  if (reboot !== undefined) return waitFor(reboot);
   const unread = everyNodeRead(context) ?? noForeignKeys(context);
-  if (unread !== undefined) return hold(shared, unread);
+  if (unread !== undefined) return awaitRestarts(shared) ?? hold(shared, unread);
   // If a node already writes with the new key, the status was out of date and the rotation can only go forward.
   if (stepOfNodes(context) !== 'Add') return followNodes(context);
   const unhealthy = clusterHealthy(context);
   return pass(alone(shared, revertingTrack)) ?? (unhealthy && hold(shared, unhealthy));
-}
-
-/** A kubelet that has just booted may start the static pod that it read before an apply, and replace it later. */
-function comingUp(context: Context): Blocker | undefined {
-  const { etcdRebooting, etcdRestartedAt } = context.status;
-  const node = context.observation.machines.filter(isKnown).find(({ name }) => name === etcdRebooting);
-  if (node?.talos.value.apiServers?.length !== 0) return undefined;
-  if (elapsedSince(context, etcdRestartedAt) >= context.settings.rebootRetryMs) return undefined;
-  return { reason: 'RebootingEtcd', message: `${node.name} has rebooted; waiting for its kube-apiserver to start` };
 }
 
 function inStep(context: KeyContext): Decision | undefined {

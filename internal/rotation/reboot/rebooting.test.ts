@@ -360,20 +360,17 @@ describe('a machine that is back in another boot', () => {
   });
 
   it.each([
-    ['blocked', 600, 180, {}],
-    ['wait', 600, 179, {}],
-    ['wait', 179, 600, {}],
-    ['wait', 600, 500, { apiServer: 'failing: etcd' }],
-    ['wait', 600, 500, { node: { ...OURS, bootId: 'boot-1' } }],
-  ])(
-    'is %s on a worker %i s after the request and %i s after its kubelet started, with %j',
-    (kind, request, up, own) => {
-      const talos = { kubelet: { running: true, healthy: true, startedAt: Date.parse(ago(up)) } };
-      const except = { w1: { node: { ready: false, readyMessage: 'no heartbeat' } } };
+    ['blocked', 180, {}],
+    ['wait', 179, {}],
+    ['wait', 500, { apiServer: 'failing: etcd' }],
+    ['wait', 500, { node: { ...OURS, bootId: 'boot-1' } }],
+  ])('is %s on a worker that has been unhealthy for %i s, with %j', (kind, seconds, own) => {
+    const except = { w1: { node: { ready: false, readyMessage: 'no heartbeat' } } };
+    const observation = asked(600, { ...ANOTHER, ...own }, { except });
+    observation.operation.status.caRotation.waits = [{ cause: 'NodeNotReady', until: ago(seconds - 180) }];
 
-      expect(decide(asked(request, { ...ANOTHER, talos, ...own }, { except })).kind).toBe(kind);
-    },
-  );
+    expect(decide(observation).kind).toBe(kind);
+  });
 
   it('is looked at together with another one that is not well: it may go away again meanwhile', () => {
     const except = { cp1: { talos: { etcdService: { running: true, healthy: false } } } };

@@ -14,6 +14,7 @@ import { AFTER_REBOOT, BEFORE_REBOOT } from '../gates/index.ts';
 import { hold, passesByItself } from '../hold.ts';
 import { kubeletRestartAfterBoot } from '../kubelet-restart.ts';
 import type { MachineObservation } from '../observation.ts';
+import { isServing } from '../restart.ts';
 import { withoutLeftBehind } from '../track.ts';
 import { drainsNodes } from './drain-policy.ts';
 import { readmit } from './evacuation.ts';
@@ -103,7 +104,7 @@ function sameBoot(context: Context, machine: KnownMachine): Decision {
   if (blocker !== undefined) {
     const found = `${message}; ${blocker.message}`;
     const isForOthersAlone = firstBlocker(BEFORE_REBOOT, withoutLeftBehind(asked)) === undefined;
-    return isForOthersAlone ? takenBack(found) : hold(context, { reason: blocker.reason, message: found });
+    return isForOthersAlone ? takenBack(found) : hold(context, { ...blocker, message: found });
   }
   const isUncordoned = machine.node.known && machine.node.value?.cordoned === false;
   if (isUncordoned && drainsNodes(context.observation)) return drainAgain(machine, message);
@@ -148,17 +149,11 @@ function withRebooted({ name }: KnownMachine, blocker: Blocker): Blocker {
   return machines === undefined || machines.includes(name) ? blocker : { ...blocker, machines: [name, ...machines] };
 }
 
-/** The reboot's long deadline is for the node that boots. Once that is healthy, other trouble gets the usual grace time. */
-function outlastsReboot(context: Context, machine: KnownMachine, blocker: Blocker): boolean {
-  const { bootId, kubelet } = machine.talos.value;
-  const { node, apiServer } = machine;
-  const isReady = node.known && node.value?.ready === true && node.value.bootId === bootId;
-  const isServing = apiServer === undefined || (apiServer.known && apiServer.value.ready);
-  if (!isReady || !isServing || blocker.machines?.includes(machine.name)) return false;
-  const { now } = context.observation;
-  // The kubelet's start is by the node's clock, which may be behind.
-  const upMs = Math.min(now - (kubelet.startedAt ?? now), elapsedSince(context, context.status.etcdRestartedAt));
-  return upMs >= context.settings.graceMs;
+/** Whether the fault may be part of the reboot: it names the node, or the node is not healthy yet. */
+function isPartOfReboot(machine: KnownMachine, blocker: Blocker): boolean {
+  const { name, role, node, talos } = machine;
+  const isReady = node.known && node.value?.ready === true && node.value.bootId === talos.value.bootId;
+  return !isReady || (role === 'controlplane' && !isServing(machine)) || blocker.machines?.includes(name) === true;
 }
 
 function back(context: Context, machine: KnownMachine): Decision {
@@ -185,9 +180,11 @@ function back(context: Context, machine: KnownMachine): Decision {
   const blocker = firstBlocker(AFTER_REBOOT, withoutLeftBehind(context));
   if (blocker !== undefined) {
     const message = `${machine.name} is back; ${blocker.message}`;
-    return isOverdue(context) || !passesByItself(blocker) || outlastsReboot(context, machine, blocker)
-      ? blockedBy({ ...blocker, message })
-      : waitFor(withRebooted(machine, { ...blocker, reason: 'RebootingEtcd', message }));
+    const wait = waitFor(withRebooted(machine, { ...blocker, reason: 'RebootingEtcd', message }));
+    if (passesByItself(blocker) && isPartOfReboot(machine, blocker))
+      return isOverdue(context) ? blockedBy({ ...blocker, message }) : wait;
+    const held = hold(context, { ...blocker, message });
+    return held.kind === 'wait' ? { ...held, ...wait } : held;
   }
   // Storage first: pods that are let back may ask for it at once.
   const storage = readmit(context);

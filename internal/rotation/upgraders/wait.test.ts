@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { anObservation } from '../../../test/builders/rotation.ts';
+import { ago, anObservation } from '../../../test/builders/rotation.ts';
 import { contextOf } from '../tracks.ts';
 import { upgraderWarnings, yieldToUpgrades } from './wait.ts';
 
@@ -12,6 +12,16 @@ const beside = (upgraders, options = {}) => contextOf({ ...anObservation(options
 it.each(['apply-config', 'apply-keys', 'revert-config', 'cordon', 'reboot'])('holds %s during an upgrade', (kind) => {
   expect(yieldToUpgrades(beside(tuppr(['Node w1'])), act(kind))).toMatchObject({ reason: 'UpgradeInProgress' });
   expect(yieldToUpgrades(beside(tuppr([])), act(kind))).toEqual(act(kind));
+});
+
+it('reports an upgrade that has lasted an hour as a block, with a remedy', () => {
+  const waitingFor = (seconds) => {
+    const waits = [{ cause: 'UpgradeInProgress', until: ago(seconds - 3_600) }];
+    return yieldToUpgrades(beside(tuppr(['Node w1']), { status: { waits } }), act('reboot'));
+  };
+
+  expect(waitingFor(3_599).kind).toBe('wait');
+  expect(waitingFor(3_600)).toMatchObject({ kind: 'blocked', remedies: [{ description: expect.stringContaining('suspend') }] });
 });
 
 it('still uncordons a node, which the upgrade may be waiting for', () => {

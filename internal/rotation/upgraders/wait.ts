@@ -1,8 +1,13 @@
 import type { Context } from '../context.ts';
-import { type Decision, type Effect, isConfigEffect, SETTLE_RECHECK_MS, waitFor } from '../decision.ts';
+import { type Decision, type Effect, isConfigEffect, SETTLE_RECHECK_MS } from '../decision.ts';
+import { waitAtMost } from '../hold.ts';
 import { someNames } from '../names.ts';
 import type { Observation } from '../observation.ts';
+import { fix } from '../remedies/remedy.ts';
 import type { UpgraderReading } from './model.ts';
+
+/** After this time the wait is reported as a block. The rotation still continues when the upgrade ends. */
+const UPGRADE_LIMIT_MS = 3_600_000;
 
 const ANNOTATE = 'kubectl annotate talosupgrades,kubernetesupgrades --all tuppr.home-operations.com/suspend';
 
@@ -24,7 +29,9 @@ export function yieldToUpgrades(context: Context, decision: Decision): Decision 
     const work = isUrgent ? jobs : active;
     if (work.length === 0) continue;
     const message = `${name} is upgrading the cluster (${someNames(work)}); waiting for it to finish`;
-    return waitFor({ reason: 'UpgradeInProgress', message }, SETTLE_RECHECK_MS);
+    const remedies = [fix(`Let ${name} finish, or find out why it has stalled. ${HOW_TO_SUSPEND[name]}`)] as const;
+    const pace = { limitMs: UPGRADE_LIMIT_MS, recheckAfterMs: SETTLE_RECHECK_MS };
+    return waitAtMost(context, { reason: 'UpgradeInProgress', message, remedies }, pace);
   }
   return decision;
 }

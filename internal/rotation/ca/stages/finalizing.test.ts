@@ -49,7 +49,7 @@ describe('Finalizing', () => {
     const refusals = [apid, { ...etcd, outcome: 'unknown', message: 'timeout' }] as const;
     const expected = { reason: 'ProvingRefusal', message: 'etcd client certificate at 10.0.0.2:2379: timeout' };
 
-    expect(decide(finalizing({ refusals, status: { stageStartedAt: ago(179) } }))).toEqual({
+    expect(decide(finalizing({ refusals, status: { stageStartedAt: ago(179) } }))).toMatchObject({
       ...expected,
       kind: 'wait',
       recheckAfterMs: 1500,

@@ -82,7 +82,7 @@ describe.each(['Accepting', 'AwaitingCredentials'] as const)('before the aggrega
       message: 'extension-apiserver-authentication does not hold the new aggregator CA dfdfdfdfdfdf yet',
     };
 
-    expect(decide(settling({ kubernetes, status: { stageStartedAt: ago(60) } }))).toEqual({
+    expect(decide(settling({ kubernetes, status: { stageStartedAt: ago(60) } }))).toMatchObject({
       ...expected,
       kind: 'wait',
       recheckAfterMs: 1500,
@@ -178,7 +178,7 @@ describe('before the old Kubernetes CA is dropped', () => {
     };
     const soon = { conditions: [], status: { stageStartedAt: ago(60) } };
 
-    expect(decide(issuing({ rootCa }, soon))).toEqual({ ...expected, kind: 'wait', recheckAfterMs: 1500 });
+    expect(decide(issuing({ rootCa }, soon))).toMatchObject({ ...expected, kind: 'wait', recheckAfterMs: 1500 });
     expect(decide(issuing({ rootCa }, { conditions: [] }))).toMatchObject({ ...expected, kind: 'blocked' });
   });
 
@@ -378,7 +378,7 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
     };
     const missing = reading({ present: false });
 
-    expect(decide(finalizing(missing, { status: { stageStartedAt: ago(60) } }))).toEqual({
+    expect(decide(finalizing(missing, { status: { stageStartedAt: ago(60) } }))).toMatchObject({
       ...expected,
       kind: 'wait',
       recheckAfterMs: 1500,

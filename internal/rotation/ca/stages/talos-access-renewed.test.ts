@@ -37,6 +37,7 @@ describe('before the old Talos CA is dropped', () => {
 
     assert.deepEqual(decision, {
       kind: 'wait',
+      limit: { cause: 'RenewingTalosAccess', until: '2026-11-05T12:02:59.000Z' },
       reason: 'RenewingTalosAccess',
       message:
         'Secrets with a certificate of the old Talos CA: default/backup (used by a, b, c and 1 more); waiting for Talos to renew them',
