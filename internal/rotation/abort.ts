@@ -1,4 +1,4 @@
-import { conditionOf } from './ca/stages/condition.ts';
+import { conditionOf, setCondition } from './ca/stages/condition.ts';
 import type { Context } from './context.ts';
 import type { Decision } from './decision.ts';
 import { abandonableNow, isSuperseded } from './position.ts';
@@ -27,14 +27,7 @@ export function aborted(context: Context): Decision | undefined {
 
 function held(context: Context, message: string): Decision | undefined {
   if (conditionOf(context, 'DeletionHeld')?.status === 'True') return undefined;
-  const reason = 'PastPointOfNoReturn';
-  return {
-    kind: 'act',
-    effect: { kind: 'update-status' },
-    reason,
-    message,
-    conditions: [{ type: 'DeletionHeld', status: 'True', reason, message }],
-  };
+  return setCondition('DeletionHeld', true, { reason: 'PastPointOfNoReturn', message });
 }
 
 function release(context: Context, why: string): Decision {

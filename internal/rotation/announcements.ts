@@ -1,5 +1,5 @@
 import type { OperationStage } from '../../api/v1alpha1/index.ts';
-import type { Decision, Effect } from './decision.ts';
+import { type Decision, type Effect, machinesOf } from './decision.ts';
 
 /** What the cluster itself is told of a decision; shown as an event of Kubernetes. */
 export interface Announcement {
@@ -46,12 +46,6 @@ export function announcementsOf(decision: Decision, stage: OperationStage): Anno
     default:
       return machinesOf(effect).map((name) => about({ kind: 'Node', name }, message));
   }
-}
-
-/** Empty for what is written to the store alone. */
-function machinesOf(effect: Effect): readonly string[] {
-  if ('machines' in effect) return effect.machines;
-  return 'machine' in effect ? [effect.machine] : [];
 }
 
 function inCamelCase(kind: Effect['kind']): string {

@@ -1,6 +1,6 @@
 import type { OperationSpec, TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { Context } from './context.ts';
-import type { Blocker, Decision, StatusPatch } from './decision.ts';
+import { type Blocker, type Decision, type StatusPatch, updateStatus } from './decision.ts';
 import { pendingRetirements } from './membership/retirements.ts';
 import { someNames } from './names.ts';
 import type { MachineObservation, Observation } from './observation.ts';
@@ -73,13 +73,9 @@ export function withdrawApprovals({ observation: { operation } }: Context): Deci
   const { approvedNodes = [] } = operation.status.caRotation;
   const names = withdrawn(operation).filter((name) => approvedNodes.some((each) => each.name === name));
   if (names.length === 0) return undefined;
-  return {
-    kind: 'act',
-    effect: { kind: 'update-status' },
-    reason: 'NodesLeftOut',
-    message: `no new secret goes to ${someNames(names)} without a new approval`,
-    mark: { approvedNodes: approvedNodes.filter(({ name }) => !names.includes(name)) },
-  };
+  const message = `no new secret goes to ${someNames(names)} without a new approval`;
+  const kept = approvedNodes.filter(({ name }) => !names.includes(name));
+  return updateStatus('NodesLeftOut', message, { approvedNodes: kept });
 }
 
 /** The nodes that a rotation after a leak has confirmed and not left out. `undefined` for any other operation. */

@@ -1,6 +1,6 @@
 import { isApproved } from './approved-nodes.ts';
 import type { Settings } from './context.ts';
-import { type Act, type Decision, machinesOf } from './decision.ts';
+import { type Act, type Decision, machinesOf, updateStatus } from './decision.ts';
 import { leftOutNote } from './excluded.ts';
 import { concernsWorkers, isExcluded, unlistedWorkers } from './membership/standing.ts';
 import type { MachineObservation, Observation } from './observation.ts';
@@ -82,11 +82,7 @@ function endsStage(decision: Decision): decision is Act & { effect: { kind: 'ent
 }
 
 function record(names: readonly string[]): Decision {
-  return {
-    kind: 'act',
-    effect: { kind: 'update-status' },
-    reason: 'NodesLeftOut',
-    message: names.length === 0 ? 'every excluded node is up to date' : `going on without ${names.join(', ')}`,
-    mark: { leftOutNodes: names.length === 0 ? undefined : [...names] },
-  };
+  if (names.length === 0)
+    return updateStatus('NodesLeftOut', 'every excluded node is up to date', { leftOutNodes: undefined });
+  return updateStatus('NodesLeftOut', `going on without ${names.join(', ')}`, { leftOutNodes: [...names] });
 }

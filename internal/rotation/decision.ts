@@ -165,36 +165,34 @@ export interface Blocker {
   readonly remedies?: Remedies;
 }
 
-/** How soon to look again while something that we started is under way. */
+/** How soon to observe again during a step. */
 export const RECHECK_MS = 1_500;
 
-/**
- * How soon to look again while one machine that was told restarts its processes:
- * that takes seconds, nine times in a rotation, and the next machine waits for it.
- */
+/** The same while one node restarts its processes. That takes seconds, and the next node waits for it. */
 export const PROVING_RECHECK_MS = 500;
 
-/**
- * How soon to look again while only time has to pass: a look then notices what
- * undoes the wait, and costs every machine a dozen calls. Looks at one machine
- * alone are never the only ones for longer than that.
- */
+/** The same while only time has to pass. It is also the longest interval between readings of all nodes. */
 export const SETTLE_RECHECK_MS = 5_000;
 
-/** How soon to look again when a person has to do something. */
+/** The same when the user has to act. */
 export const BLOCKED_RECHECK_MS = 30_000;
 
-/** A wait for something that is expected to come by itself. */
+/** The decision to change only the status. */
+export function updateStatus(reason: Reason, message: string, mark: StatusPatch): Act {
+  return { kind: 'act', effect: { kind: 'update-status' }, reason, message, mark };
+}
+
+/** A wait for something that is expected to happen by itself. */
 export function waitFor({ reason, message, machines }: Blocker, recheckAfterMs: number = RECHECK_MS): Waiting {
   return { kind: 'wait', reason, message, recheckAfterMs, ...(machines === undefined ? {} : { watch: machines }) };
 }
 
-/** A wait for a span of time to be over; looked at again at its end, and now and then before. */
+/** A wait for a period to end. */
 export function waitOut(blocker: Blocker, leftMs: number): Decision {
   return waitFor(blocker, Math.min(SETTLE_RECHECK_MS, Math.max(1, leftMs)));
 }
 
-/** A stop that needs a person, or at least more time than anybody should watch. */
+/** A stop that needs the user. */
 export function blockedBy({ reason, message, remedies }: Blocker): Decision {
   return { kind: 'blocked', reason, message, ...(remedies && { remedies }), recheckAfterMs: BLOCKED_RECHECK_MS };
 }

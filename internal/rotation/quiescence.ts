@@ -1,21 +1,19 @@
 import type { CaRotationStatus } from '../../api/v1alpha1/index.ts';
 import { type Context, isKnown, waitedSince } from './context.ts';
-import { type Decision, waitFor, waitOut } from './decision.ts';
+import { type Decision, updateStatus, waitFor, waitOut } from './decision.ts';
 import { hold } from './hold.ts';
 
 type InFlight = CaRotationStatus['inFlight'][number];
 
-/** Longest time that a call which changes a machine may take, ms; its caller gives up then. */
+/** The timeout of a call that changes a node. */
 export const CALL_DEADLINE_MS = 30_000;
 
 /** A proxying apid retransmits a request for this long after we have given up (its TCP_USER_TIMEOUT). */
 const PROXY_MARGIN_MS = 60_000;
 
 /**
- * After a call whose reply was lost, nothing further is sent until it can no
- * longer take effect: its deadline and a margin are past and the machine has
- * answered a new call since, or it is in another boot. A boot-ID marker alone
- * does not protect quorum: a reboot that timed out can land after it was cleared.
+ * After a lost reply, sends nothing until that call can no longer take effect. A reboot marker alone would not protect
+ * quorum, because a request that timed out can arrive after the marker is cleared.
  */
 export function quiescence(context: Context): Decision | undefined {
   for (const call of context.status.inFlight) {
@@ -42,7 +40,7 @@ function settle(context: Context, call: InFlight): Decision | undefined {
   if (machine === undefined && context.observation.machinesIncomplete === undefined) {
     return forget(context, call, `${what}; the node is no longer part of the cluster`);
   }
-  // A machine that is being rebooted is expected to be silent; its own step says how long.
+  // A node that is rebooting is expected to be silent, and has its own deadline.
   if (context.status.etcdRebooting === call.machine) return undefined;
   return hold(context, {
     reason: 'MachineUnknown',
@@ -61,10 +59,7 @@ export function awaitLostReply(context: Context, call: InFlight): Decision {
   return waitFor({ reason: 'NotQuiescent', message, machines: [call.machine] });
 }
 
-/**
- * Whether nobody can say yet that the call has ended. Its deadline is a time of its maker's clock: where another
- * process made it, this one waits once more as long as a call may take.
- */
+/** A deadline is by the caller's clock, so after a resume this process waits for a full timeout again. */
 export function mayStillLand(context: Context, call: InFlight): boolean {
   return context.observation.now < landsUntil(context, call);
 }
@@ -74,14 +69,8 @@ function landsUntil({ observation, settings }: Context, { deadline, via }: InFli
   return end + settings.quiescenceMarginMs + (via === undefined ? 0 : PROXY_MARGIN_MS);
 }
 
-function forget(context: Context, call: InFlight, message: string): Decision {
-  return {
-    kind: 'act',
-    effect: { kind: 'update-status' },
-    reason: 'NotQuiescent',
-    message,
-    mark: { inFlight: context.status.inFlight.filter((each) => each !== call) },
-  };
+function forget({ status }: Context, call: InFlight, message: string): Decision {
+  return updateStatus('NotQuiescent', message, { inFlight: status.inFlight.filter((each) => each !== call) });
 }
 
 /**

@@ -42,14 +42,9 @@ function restoreRootCa(context: Context): Decision | undefined {
 const BUNDLE_LEFT =
   'the root CA bundle could not be removed: run kubectl delete validatingadmissionpolicybinding,validatingadmissionpolicy ichor-root-ca-bundle';
 
-/**
- * Takes the new certificate authorities back, one machine at a time and one
- * stage at a time: nothing is trusted any more whose key is about to go. What is
- * in the way is waited for a while; a machine that cannot be asked keeps the
- * extra trust, and the message of the end names it.
- */
+/** Rolls back one node and one stage at a time. A node that stays unreachable is named in the last message. */
 function takeBack(context: Context): Decision | undefined {
-  // Without the record nobody knows what was new; a crash after its removal ends here.
+  // Only the record says which CAs are new. A crash after its removal ends here.
   if (context.observation.store.material === undefined) return undefined;
   const restarting = awaitRestarts(context);
   if (restarting !== undefined) {
@@ -58,7 +53,7 @@ function takeBack(context: Context): Decision | undefined {
   }
   const machine = furthest(context) ?? strandedWorker(context);
   if (machine === undefined) {
-    // Whoever is not seen may stand anywhere; an empty list is no cluster without machines.
+    // A node that cannot be read may have any config.
     const left = stillTrusting(context)?.blocker ?? everyMachineKnown(context);
     return left === undefined ? undefined : patiently(context, left);
   }
@@ -85,12 +80,7 @@ function takeBack(context: Context): Decision | undefined {
   };
 }
 
-/**
- * Waits for what is in the way, for a while. After that the rotation is let go
- * all the same, so that a machine that does not answer holds nobody for ever; except
- * while one that answers trusts a new CA, or any may issue with one: the only copies
- * of that CA are the record and the credentials made of it.
- */
+/** Waits for a limited time. The abort then ends without that node, unless the new keys are still needed. */
 function patiently(context: Context, blocker: Blocker): Decision | undefined {
   if (isPatient(context)) return waitFor(blocker);
   const why = whyKept(context);
@@ -98,7 +88,7 @@ function patiently(context: Context, blocker: Blocker): Decision | undefined {
   return blockedBy({ ...blocker, message: `${blocker.message}; the new keys are kept, because ${why}` });
 }
 
-/** Why the new keys may not go. Without them nobody who holds the old CA reaches a machine that issues with a new one. */
+/** Why the record must stay. It has the only copy of the new keys. */
 function whyKept(context: Context): string | undefined {
   if (mayIssue(context)) return 'a node may still issue certificates with them';
   if (context.stage !== 'Pending' && !controlPlanes(context).some(isKnown))
@@ -107,7 +97,7 @@ function whyKept(context: Context): string | undefined {
   return trusting === undefined ? undefined : `${trusting.name} still trusts their CA`;
 }
 
-/** Whether a machine issues with a new CA, or may: what cannot be asked was told to at most where the stage says so. */
+/** Whether any node may issue certificates from a new CA. */
 function mayIssue(context: Context): boolean {
   const known = context.observation.machines.filter(isKnown);
   if (known.some((machine) => CONFIG_STAGES.indexOf(furthestConfig(context, machine)) >= ISSUING)) return true;
@@ -116,17 +106,13 @@ function mayIssue(context: Context): boolean {
 
 const ISSUING = CONFIG_STAGES.indexOf('Issuing');
 
-/** Whether what is in the way is still waited for: so long after the deletion, or after the last machine that was told. */
+/** The wait runs from the deletion or from the last apply, whichever is later. */
 function isPatient(context: Context): boolean {
   const sinceDeletion = waitedSince(context, context.observation.operation.metadata.deletionTimestamp);
   return Math.min(sinceDeletion, sinceLastChange(context)) < context.settings.abandonPatienceMs;
 }
 
-/**
- * A machine that still shows a certificate of a new CA, or that may have been told to
- * issue with it and cannot be asked: nobody stops trusting the new ones before. What a
- * worker accepts meanwhile is what the control plane gave it that it asked last.
- */
+/** No node stops trusting a new CA while another may serve a certificate from it. */
 function stillIssuing(context: Context): Blocker | undefined {
   for (const machine of context.observation.machines.filter(isKnown)) {
     for (const target of context.targets) {
@@ -139,11 +125,7 @@ function stillIssuing(context: Context): Blocker | undefined {
   return isAtLeast(context.stage, 'Issuing') ? everyMachineKnown(context) : undefined;
 }
 
-/**
- * A machine whose configuration is back and whose resources are not yet: the key
- * of a CA is not let go while anybody trusts it. Back at the beginning is where
- * the opposite rotation ends.
- */
+/** A node that has the old config and still trusts a new CA. It is verified as the end of the opposite rotation. */
 function stillTrusting(context: Context): { readonly machine: KnownMachine; readonly blocker: Blocker } | undefined {
   for (const machine of context.observation.machines.filter(isKnown)) {
     for (const target of context.targets.filter((each) => each.concerns === 'all' || machine.role === 'controlplane')) {
@@ -204,7 +186,7 @@ function stillLoading({ material }: Context, { name, role, talos }: KnownMachine
     : undefined;
 }
 
-/** The machine that stands furthest on; control planes first among equals. */
+/** The node with the latest config. Control planes come first. */
 function furthest(context: Context): KnownMachine | undefined {
   const known = context.observation.machines.filter(isKnown);
   const stageOf = (machine: KnownMachine) => CONFIG_STAGES.indexOf(furthestConfig(context, machine));
@@ -221,7 +203,7 @@ function hurried(context: Context, machine: KnownMachine): Decision | undefined 
   return kubeletRestart({ ...context, stage, tracks: [] }, machine);
 }
 
-/** Without the record nothing can be taken back, but the status still says by what to know who holds a new CA. */
+/** Without the record nothing can be rolled back, but the status has the fingerprints of the new CAs. */
 function leftWithoutRecord({ observation, status }: Context): string[] {
   if (observation.store.material !== undefined || status.certificates.length === 0) return [];
   const holders = observation.machines.filter(({ talos }) => {

@@ -1,6 +1,6 @@
 import type { RetireRequest } from '../../../api/v1alpha1/index.ts';
 import { type Context, controlPlanes, isKnown, timestamp } from '../context.ts';
-import { blockedBy, type Decision } from '../decision.ts';
+import { blockedBy, type Decision, updateStatus } from '../decision.ts';
 import type { EtcdReading, MachineObservation } from '../observation.ts';
 import { pendingRetirements, vacancyOf } from './retirements.ts';
 
@@ -134,11 +134,8 @@ export function awaitReplacement(context: Context): Decision | undefined {
     });
   }
   if (vacancy !== undefined || last.replacedAt !== undefined || !planes.every(isKnown)) return undefined;
-  return {
-    kind: 'act',
-    effect: { kind: 'update-status' },
-    reason: 'RetiringNode',
-    message: `a control plane has joined in place of ${last.name}`,
-    mark: { retiredNodes: retiredNodes.with(-1, { ...last, replacedAt: timestamp(context) }) },
-  };
+  const replaced = retiredNodes.with(-1, { ...last, replacedAt: timestamp(context) });
+  return updateStatus('RetiringNode', `a control plane has joined in place of ${last.name}`, {
+    retiredNodes: replaced,
+  });
 }

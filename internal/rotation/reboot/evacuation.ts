@@ -3,39 +3,33 @@ import { type Context, elapsedSince, timestamp } from '../context.ts';
 import { BLOCKED_RECHECK_MS, type Blocker, blockedBy, type Decision, waitOut } from '../decision.ts';
 import { hold } from '../hold.ts';
 
-/** How soon a hook that is at work is asked again. */
+/** The interval between calls of a hook that is still working. */
 const HOOK_RETRY_MS = 5_000;
 
 type Call = EvacuationStatus['call'];
 
 const REASONS = { evacuate: 'EvacuatingStorage', readmit: 'ReadmittingStorage' } as const;
 
-/**
- * Asks the evacuation hook until what the machine stores is away; that of one machine at
- * a time is. `undefined` where it is away, or nobody set a hook.
- */
+/** Calls the hook, if there is one, until the node's storage is evacuated. Any other node is readmitted first. */
 export function evacuate(context: Context, machine: string): Decision | undefined {
   const isOther = context.status.evacuation !== undefined && context.status.evacuation.machine !== machine;
   return (isOther ? readmit(context) : undefined) ?? ask(context, machine, 'evacuate');
 }
 
-/** Asks the hook until the storage of whoever was evacuated is back; `undefined` where it is, or nobody's is to come back. */
+/** Calls the hook until the evacuated node's storage is readmitted. */
 export function readmit(context: Context): Decision | undefined {
   const { machines, machinesIncomplete } = context.observation;
   const { evacuation } = context.status;
   if (evacuation === undefined) return undefined;
   const { machine } = evacuation;
   if (machines.some(({ name }) => name === machine)) return ask(context, machine, 'readmit');
-  // Who has left the cluster stores nothing for it any more.
+  // The node has left the cluster.
   if (machinesIncomplete === undefined) return undefined;
   const message = `the storage of ${machine} must be readmitted, but it is not in the node list: ${machinesIncomplete}`;
   return hold(context, { reason: 'MachineListIncomplete', message });
 }
 
-/**
- * What another process heard is not relied on, because nobody knows what has become of that storage since: each process
- * asks for itself. What was heard last is in the message all the same.
- */
+/** An answer to an earlier process is shown but not trusted, because the storage may have changed since. */
 function ask(context: Context, machine: string, call: Call): Decision | undefined {
   const { observation, settings, status } = context;
   const { evacuationHook } = observation.operation.spec;
@@ -57,7 +51,7 @@ function ask(context: Context, machine: string, call: Call): Decision | undefine
     effect: { kind: call, machine },
     ...blocker,
     ...(needsSomebody && { isRetry: true }),
-    // From here on it is owed to this machine that its storage is let back, whatever the hook answers.
+    // Once this is stored, the node is readmitted later, whatever the hook answers.
     mark: { ...(call === 'evacuate' ? { etcdDraining: machine } : {}), evacuation: asked },
   };
 }

@@ -8,7 +8,7 @@ import {
   settledSince,
   timestamp,
 } from '../context.ts';
-import { type Blocker, blockedBy, type Decision, type StatusPatch, waitFor } from '../decision.ts';
+import { type Blocker, blockedBy, type Decision, type StatusPatch, updateStatus, waitFor } from '../decision.ts';
 import { whyUnknown } from '../gates/every-machine-known.ts';
 import { AFTER_REBOOT, BEFORE_REBOOT } from '../gates/index.ts';
 import { hold, passesByItself } from '../hold.ts';
@@ -18,30 +18,27 @@ import { isServing } from '../restart.ts';
 import { withoutLeftBehind } from '../track.ts';
 import { drainsNodes } from './drain-policy.ts';
 import { readmit } from './evacuation.ts';
-import { rebootEffect } from './roll.ts';
+import { NOT_DRAINING, rebootEffect } from './roll.ts';
 
-/** What the marker leaves when the machine is back. */
 const MARKER_GONE: StatusPatch = {
+  ...NOT_DRAINING,
   etcdRebooting: undefined,
   etcdRebootBootID: undefined,
   etcdRebootSince: undefined,
-  etcdDraining: undefined,
-  drainStartedAt: undefined,
-  drainCutoff: undefined,
-  drainTriedAt: undefined,
-  etcdForfeited: undefined,
 };
 
 /**
- * While a node reboots, nothing else is done: wait for another boot,
- * then for the whole gate, then let storage and pods back and count it. A boot that does not
- * change is asked for again; a machine that does not come back stops the roll.
+ * Follows the reboot that the status records. It waits for a new boot ID and for the gates, and then readmits the
+ * node's storage and uncordons it. No other node changes meanwhile.
  */
 export function rebooting(context: Context): Decision | undefined {
   const name = context.status.etcdRebooting;
   if (name === undefined) return undefined;
   const machine = context.observation.machines.find((each) => each.name === name);
-  if (machine === undefined && context.observation.machinesIncomplete === undefined) return left(name);
+  if (machine === undefined && context.observation.machinesIncomplete === undefined) {
+    const message = `${name} was rebooting and is no longer part of the cluster`;
+    return updateStatus('RebootingEtcd', message, { ...MARKER_GONE, evacuation: undefined });
+  }
   if (machine === undefined || !isKnown(machine)) return away(context, name, machine && whyAway(machine));
   return machine.talos.value.bootId === context.status.etcdRebootBootID
     ? sameBoot(context, machine)
@@ -54,25 +51,14 @@ function whyAway(machine: MachineObservation): Blocker | undefined {
   return why && !machine.talos.known && machine.talos.blamesClock ? { ...why, reason: 'MachineUnknown' } : why;
 }
 
-/** Whether the twenty minutes are over; a marker of an older Ichor has only the time of the request. */
+/** Releases before `etcdRebootSince` stored only the time of the last request. */
 function isOverdue(context: Context): boolean {
   const { etcdRebootSince, etcdRestartedAt } = context.status;
   return elapsedSince(context, etcdRebootSince ?? etcdRestartedAt) > context.settings.rebootDeadlineMs;
 }
 
-/** Kubernetes has no Node for it and the list is complete: somebody removed it, and the stage is asked again of the others. */
-function left(name: string): Decision {
-  return {
-    kind: 'act',
-    effect: { kind: 'update-status' },
-    reason: 'RebootingEtcd',
-    message: `${name} was rebooting and is no longer part of the cluster`,
-    mark: { ...MARKER_GONE, evacuation: undefined },
-  };
-}
-
 function away(context: Context, name: string, why: Blocker | undefined): Decision {
-  // It answers, so it is up: a machine that shows an unknown certificate, or has lost its configuration, is not rebooting.
+  // A node that answers with an unknown certificate, or in maintenance mode, has finished booting.
   if (why !== undefined && why.reason !== 'MachineUnknown') return hold(context, why);
   const message = `${name} is rebooting: ${why?.message ?? 'it is not in the node list'}`;
   const minutes = Math.round(context.settings.rebootDeadlineMs / 60_000);
@@ -81,19 +67,19 @@ function away(context: Context, name: string, why: Blocker | undefined): Decisio
     : waitFor({ reason: 'RebootingEtcd', message, ...(why?.machines && { machines: why.machines }) });
 }
 
-/** Whoever was away for the twenty minutes, after the marker and before the call, has not asked at all. */
+/** Ichor may have been killed between the marker and the call, so a reboot is overdue only after a second request. */
 function wasAskedAgain({ status }: Context): boolean {
   return status.etcdRebootSince === undefined || status.etcdRestartedAt !== status.etcdRebootSince;
 }
 
-/** Asks again for a reboot that did not happen, behind the same gates as the first time. */
+/** Repeats a request that had no effect, behind the same gates as the first. */
 function sameBoot(context: Context, machine: KnownMachine): Decision {
   const message = `${machine.name} still reports boot ${context.status.etcdRebootBootID}`;
   if (isOverdue(context) && wasAskedAgain(context)) {
     return blockedBy({ reason: 'RebootOverdue', message: `${message}; expected another one` });
   }
   if (settledSince(context, context.status.etcdRestartedAt) < context.settings.rebootRetryMs) {
-    // Asked of everybody, over new connections: one that was there goes silent with the machine, for a whole deadline.
+    // It names no node to watch: an open connection to a rebooting node hangs until its deadline.
     return waitFor({ reason: 'RebootingEtcd', message });
   }
   if (context.observation.operation.spec.paused) {
@@ -104,10 +90,19 @@ function sameBoot(context: Context, machine: KnownMachine): Decision {
   if (blocker !== undefined) {
     const found = `${message}; ${blocker.message}`;
     const isForOthersAlone = firstBlocker(BEFORE_REBOOT, withoutLeftBehind(asked)) === undefined;
-    return isForOthersAlone ? takenBack(found) : hold(context, { ...blocker, message: found });
+    if (!isForOthersAlone) return hold(context, { ...blocker, message: found });
+    // Another node needs its config first, and no config is applied while a reboot is recorded.
+    return updateStatus(
+      'RebootingEtcd',
+      `${found}; applying the config to that node before retrying the reboot`,
+      MARKER_GONE,
+    );
   }
   const isUncordoned = machine.node.known && machine.node.value?.cordoned === false;
-  if (isUncordoned && drainsNodes(context.observation)) return drainAgain(machine, message);
+  if (isUncordoned && drainsNodes(context.observation)) {
+    const again = `${message}, and is no longer cordoned; draining it again before retrying the reboot`;
+    return updateStatus('RebootingEtcd', again, { ...MARKER_GONE, etcdDraining: machine.name });
+  }
   return {
     kind: 'act',
     effect: rebootEffect(context, machine),
@@ -117,33 +112,7 @@ function sameBoot(context: Context, machine: KnownMachine): Decision {
   };
 }
 
-/**
- * Whoever was left behind meanwhile is not well before it is told, and nobody is
- * told while a reboot is marked. This one was not heard in all the time that it
- * had, so it is taken back, and asked for anew by the roll when everybody is told.
- */
-function takenBack(found: string): Decision {
-  return {
-    kind: 'act',
-    effect: { kind: 'update-status' },
-    reason: 'RebootingEtcd',
-    message: `${found}; applying the config to that node before retrying the reboot`,
-    mark: MARKER_GONE,
-  };
-}
-
-/** Somebody has let pods back since the drain: the roll prepares the same machine anew, and asks then. */
-function drainAgain({ name }: KnownMachine, found: string): Decision {
-  return {
-    kind: 'act',
-    effect: { kind: 'update-status' },
-    reason: 'RebootingEtcd',
-    message: `${found}, and is no longer cordoned; draining it again before retrying the reboot`,
-    mark: { ...MARKER_GONE, etcdDraining: name },
-  };
-}
-
-/** What is in the way is said of the machine that reboots as well, so it follows from the readings of both. */
+/** Also watches the node that rebooted, because it may go down again. */
 function withRebooted({ name }: KnownMachine, blocker: Blocker): Blocker {
   const { machines } = blocker;
   return machines === undefined || machines.includes(name) ? blocker : { ...blocker, machines: [name, ...machines] };
@@ -163,7 +132,7 @@ function back(context: Context, machine: KnownMachine): Decision {
     ? ({ kind: 'uncordon', machine: machine.name } as const)
     : ({ kind: 'update-status' } as const);
   if (isBehind(context, machine)) {
-    // It came back on an older configuration: the pass gives it the stage's again, and the next reboot is measured from this boot.
+    // The rollout applies the config again, and the node then needs another reboot.
     return (
       readmit(context) ?? {
         kind: 'act',
@@ -176,7 +145,7 @@ function back(context: Context, machine: KnownMachine): Decision {
   }
   const restart = kubeletRestartAfterBoot(context, machine);
   if (restart !== undefined) return restart;
-  // A machine that was left behind is told by the pass, which comes after the marker: waiting for it here would be waiting for ever.
+  // A node that is cut off gets its config only after this step, so waiting for it would never end.
   const blocker = firstBlocker(AFTER_REBOOT, withoutLeftBehind(context));
   if (blocker !== undefined) {
     const message = `${machine.name} is back; ${blocker.message}`;
@@ -186,7 +155,7 @@ function back(context: Context, machine: KnownMachine): Decision {
     const held = hold(context, { ...blocker, message });
     return held.kind === 'wait' ? { ...held, ...wait } : held;
   }
-  // Storage first: pods that are let back may ask for it at once.
+  // Pods that return may need the storage at once.
   const storage = readmit(context);
   if (storage !== undefined) return storage;
   return {

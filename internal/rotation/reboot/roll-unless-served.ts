@@ -9,10 +9,8 @@ import { rollOf } from './roll.ts';
 const PROBE_PATIENCE_MS = 30_000;
 
 /**
- * The roll after Issuing is needed only where a machine does not already serve a
- * leaf of the new CA on 2379 and 2380: a running etcd picks up a new leaf at the
- * next handshake (docs/reference/talos-observed.md). Where a probe proves that a machine does, its
- * reboot is skipped; where it cannot be proved, it is done.
+ * In Issuing, reboots only the control planes that are not seen to serve the new certificate on 2379 and 2380. A
+ * running etcd loads it at the next handshake (docs/reference/talos-observed.md).
  */
 export function rollUnlessServed(context: Context): Decision | undefined {
   if (!anyTarget(context, (target) => target.rolled)) return rollOf(context, []);
@@ -35,7 +33,7 @@ export function rollUnlessServed(context: Context): Decision | undefined {
   );
 }
 
-/** The new leaf is no proof of what its etcd trusts, where the machine came back two stages behind. */
+/** On a node that came back two stages behind, the new certificate does not show which CAs etcd trusts. */
 function trustsTooLittle(context: Context, machine: MachineObservation): boolean {
   return isKnown(machine) && startedTooEarly(context, machine);
 }

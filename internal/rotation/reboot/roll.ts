@@ -9,7 +9,16 @@ import {
   type KnownMachine,
   timestamp,
 } from '../context.ts';
-import { BLOCKED_RECHECK_MS, type Blocker, blockedBy, type Decision, type Effect, waitFor } from '../decision.ts';
+import {
+  BLOCKED_RECHECK_MS,
+  type Blocker,
+  blockedBy,
+  type Decision,
+  type Effect,
+  type StatusPatch,
+  updateStatus,
+  waitFor,
+} from '../decision.ts';
 import { BEFORE_REBOOT } from '../gates/index.ts';
 import { hold } from '../hold.ts';
 import type { MachineObservation } from '../observation.ts';
@@ -20,8 +29,17 @@ import { bootChangeFor, withoutLeftBehind } from '../track.ts';
 import { drainsNodes } from './drain-policy.ts';
 import { evacuate, readmit } from './evacuation.ts';
 
-/** How soon pods that have not gone are asked again. */
+/** The interval between eviction requests. */
 const DRAIN_RETRY_MS = 5_000;
+
+/** Clears what the status records about the preparation of a reboot. */
+export const NOT_DRAINING: StatusPatch = {
+  etcdDraining: undefined,
+  drainStartedAt: undefined,
+  drainCutoff: undefined,
+  drainTriedAt: undefined,
+  etcdForfeited: undefined,
+};
 
 /**
  * Reboots nodes one at a time: evacuate, cordon, drain, give up leadership, write the marker, reboot. Control planes need
@@ -47,13 +65,13 @@ export function rollOf(context: Context, among: readonly MachineObservation[]): 
   if (release !== undefined) return release;
   const { etcdDraining } = context.status;
   const next =
-    // The one that is drained already goes on: two are never cordoned at a time.
+    // Only one node is cordoned at a time.
     waiting.find((machine) => machine.name === etcdDraining) ??
     waiting.find((machine) => bootChangeFor(context, machine)?.isDown) ??
-    // Not all of the others can connect to its etcd: none of them goes while it counts.
+    // Its etcd refuses some members, so quorum would not survive the reboot of another.
     waiting.find((machine) => isRolled && machine.role === 'controlplane' && startedTooEarly(context, machine)) ??
     waiting.find((machine) => machine.name === context.status.evacuation?.machine) ??
-    // While the remaining control planes still accept their old token.
+    // Workers go while the remaining control planes still accept their old token.
     waiting.find((machine) => machine.role === 'worker') ??
     // The leader goes last, so that a roll costs one election.
     waiting.find((machine) => !leadsEtcd(machine) && !holdsVirtualIp(machine)) ??
@@ -67,28 +85,15 @@ export function rollOf(context: Context, among: readonly MachineObservation[]): 
   return prepare(context, next) ?? reboot(context, next);
 }
 
-/**
- * A machine stands at the stage without our record of when (it was at the stage
- * before us, or the record was lost): from now on only another boot proves that
- * its etcd has read the certificates.
- */
+/** The status has no record of when this node got its config, so only another boot proves that etcd has loaded it. */
 function markUnmarked(context: Context, machine: KnownMachine): Decision {
-  return {
-    kind: 'act',
-    effect: { kind: 'update-status' },
-    reason: 'RollingControlPlanes',
-    message: `${machine.name} has the config for this stage, but no reboot is recorded; it will be rebooted`,
-    // Its kube-apiserver is left out: no restart of it is to come before that reboot.
-    mark: {
-      applied: remember(context, context.status.applied, machine, {
-        ...caImpact(context, machine),
-        restartsApiServer: false,
-      }),
-    },
-  };
+  const message = `${machine.name} has the config for this stage, but no reboot is recorded; it will be rebooted`;
+  const impact = { ...caImpact(context, machine), restartsApiServer: false };
+  const applied = remember(context, context.status.applied, machine, impact);
+  return updateStatus('RollingControlPlanes', message, { applied });
 }
 
-/** A machine that was being evacuated or drained and rebooted by itself, serves the new leaf by now, or left the cluster. */
+/** Releases a drained node that has rebooted by itself, serves the new certificate, or has left the cluster. */
 function releaseDrained(context: Context, waiting: readonly KnownMachine[]): Decision | undefined {
   const name = context.status.etcdDraining ?? context.status.evacuation?.machine;
   if (name === undefined || waiting.some((machine) => machine.name === name)) return undefined;
@@ -101,43 +106,25 @@ function releaseDrained(context: Context, waiting: readonly KnownMachine[]): Dec
     effect: isOurs ? { kind: 'uncordon', machine: name } : { kind: 'update-status' },
     reason: 'RollingControlPlanes',
     message: `${name} was being drained but no longer needs a reboot; uncordoning it`,
-    after: {
-      etcdDraining: undefined,
-      drainStartedAt: undefined,
-      drainCutoff: undefined,
-      drainTriedAt: undefined,
-      etcdForfeited: undefined,
-      evacuation: undefined,
-    },
+    after: { ...NOT_DRAINING, evacuation: undefined },
   };
 }
 
 function prepare(context: Context, machine: KnownMachine): Decision | undefined {
   const { name } = machine;
-  // Whoever cordoned it: what it stores is away before its pods are asked to go.
+  // Storage moves before the pods do, even if someone else cordoned the node.
   const storage = evacuate(context, name);
   if (storage !== undefined) return storage;
   // No cordon either: it would keep a self-hosted controller from being scheduled after the reboot.
   if (!drainsNodes(context.observation)) return forfeit(context, machine);
   const node = machine.node.known ? machine.node.value : undefined;
+  const mark = { etcdDraining: name, drainStartedAt: timestamp(context), drainCutoff: undefined };
   if (node !== undefined && !node.cordoned) {
-    return {
-      kind: 'act',
-      effect: { kind: 'cordon', machine: name },
-      reason: 'CordoningControlPlane',
-      message: `${name}: cordoning it before its reboot`,
-      mark: { etcdDraining: name, drainStartedAt: timestamp(context), drainCutoff: undefined },
-    };
+    const message = `${name}: cordoning it before its reboot`;
+    return { kind: 'act', effect: { kind: 'cordon', machine: name }, reason: 'CordoningControlPlane', message, mark };
   }
-  if (context.status.etcdDraining !== name || context.status.drainStartedAt === undefined) {
-    return {
-      kind: 'act',
-      effect: { kind: 'update-status' },
-      reason: 'DrainingControlPlane',
-      message: `${name}: already cordoned; draining it`,
-      mark: { etcdDraining: name, drainStartedAt: timestamp(context), drainCutoff: undefined },
-    };
-  }
+  if (context.status.etcdDraining !== name || context.status.drainStartedAt === undefined)
+    return updateStatus('DrainingControlPlane', `${name}: already cordoned; draining it`, mark);
   // Pods never leave a node that is not Ready.
   const isStranded = node?.ready !== true && bootChangeFor(context, machine)?.isDown === true;
   return (isStranded ? undefined : drain(context, name)) ?? forfeit(context, machine);
@@ -155,7 +142,7 @@ function drain(context: Context, name: string): Decision | undefined {
   const pods = reading.value.length === 1 ? '1 pod' : `${reading.value.length} pods`;
   const message = `${name}: ${pods} to evict, including ${pod}${heldBy === undefined ? '' : `, held by ${heldBy}`}${isLate ? '; expected it to be empty by now' : ''}`;
   const blocker: Blocker = { reason: 'DrainingControlPlane', message };
-  // Pods need a moment to go, and a budget that is exhausted now may be free later: asked again, but not at every look.
+  // A disruption budget that refuses an eviction now may allow it later.
   if (elapsedSince(context, context.status.drainTriedAt) < (isLate ? BLOCKED_RECHECK_MS : DRAIN_RETRY_MS)) {
     return isLate ? blockedBy(blocker) : waitFor(blocker);
   }
@@ -184,7 +171,7 @@ function forfeit(context: Context, machine: KnownMachine): Decision | undefined 
     effect: { kind: 'forfeit-leadership', machine: machine.name },
     reason: 'RebootingEtcd',
     message: `${machine.name} is the etcd leader; transferring leadership before its reboot`,
-    // Asked once, best effort: etcd hands over by itself when it stops.
+    // One try is enough, because etcd also transfers leadership when it stops.
     mark: { etcdForfeited: machine.name },
   };
 }

@@ -21,7 +21,10 @@ it('reports an upgrade that has lasted an hour as a block, with a remedy', () =>
   };
 
   expect(waitingFor(3_599).kind).toBe('wait');
-  expect(waitingFor(3_600)).toMatchObject({ kind: 'blocked', remedies: [{ description: expect.stringContaining('suspend') }] });
+  expect(waitingFor(3_600)).toMatchObject({
+    kind: 'blocked',
+    remedies: [{ description: expect.stringContaining('suspend') }],
+  });
 });
 
 it('still uncordons a node, which the upgrade may be waiting for', () => {

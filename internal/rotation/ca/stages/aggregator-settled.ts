@@ -2,7 +2,7 @@ import { type Context, settledSince } from '../../context.ts';
 import { type Decision, waitFor, waitOut } from '../../decision.ts';
 import { hold } from '../../hold.ts';
 import { short } from '../targets/descriptor.ts';
-import { conditionOf } from './condition.ts';
+import { conditionOf, setCondition } from './condition.ts';
 
 /**
  * Before the front-proxy certificate is signed by the new aggregator CA,
@@ -27,17 +27,8 @@ export function aggregatorSettled(context: Context): Decision | undefined {
   const message = published
     ? `extension-apiserver-authentication holds the new aggregator CA ${short(material.new.fingerprint)}`
     : `extension-apiserver-authentication does not hold the new aggregator CA ${short(material.new.fingerprint)} yet`;
-  if ((condition?.status === 'True') !== published) {
-    return {
-      kind: 'act',
-      effect: { kind: 'update-status' },
-      reason: 'SettlingAggregator',
-      message,
-      conditions: [
-        { type: 'AggregatorAccepted', status: published ? 'True' : 'False', reason: 'SettlingAggregator', message },
-      ],
-    };
-  }
+  if ((condition?.status === 'True') !== published)
+    return setCondition('AggregatorAccepted', published, { reason: 'SettlingAggregator', message });
   if (!published) return hold(context, { reason: 'SettlingAggregator', message });
   const left = context.settings.aggregatorSettleMs - settledSince(context, condition?.lastTransitionTime);
   if (left <= 0) return undefined;

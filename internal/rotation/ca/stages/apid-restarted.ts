@@ -1,7 +1,7 @@
 import type { ApidRestart } from '../../../../api/v1alpha1/index.ts';
 import { workerBatchSize } from '../../batch-size.ts';
 import { type Context, elapsedSince, isKnown, type KnownMachine, timestamp } from '../../context.ts';
-import { type Decision, waitFor } from '../../decision.ts';
+import { type Decision, updateStatus, waitFor } from '../../decision.ts';
 import { someNames } from '../../names.ts';
 import { appliedTo, awaitsReboot } from '../../proof.ts';
 
@@ -88,5 +88,5 @@ function record(context: Context, names: readonly string[], result: Partial<Apid
     names.includes(each.machine) ? { ...each, ...result } : each,
   );
   const message = `${someNames(names)}: ${text}`;
-  return { kind: 'act', effect: { kind: 'update-status' }, reason, message, mark: { apidRestarts } };
+  return updateStatus(reason, message, { apidRestarts });
 }

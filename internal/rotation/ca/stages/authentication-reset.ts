@@ -3,7 +3,7 @@ import { type Decision, waitFor, waitOut } from '../../decision.ts';
 import { hold } from '../../hold.ts';
 import type { AuthenticationReading } from '../../observation.ts';
 import { short } from '../targets/descriptor.ts';
-import { conditionOf } from './condition.ts';
+import { conditionOf, setCondition } from './condition.ts';
 
 /**
  * kube-apiserver only adds to extension-apiserver-authentication, so the old CAs would stay in it. Ichor deletes it once
@@ -24,7 +24,7 @@ export function authenticationReset(context: Context): Decision | undefined {
   const wrong = whatIsWrong(context, reading.value);
   const condition = conditionOf(context, 'AuthenticationReset');
   const message = wrong ?? 'extension-apiserver-authentication holds only the new CAs';
-  if ((condition?.status === 'True') !== (wrong === undefined)) return setCondition(wrong === undefined, message);
+  if ((condition?.status === 'True') !== (wrong === undefined)) return setReset(wrong === undefined, message);
   if (wrong !== undefined) return reset(context, reading.value, message);
   const left = context.settings.authenticationWatchMs - settledSince(context, condition?.lastTransitionTime);
   if (left <= 0 || everyServerRefuses(context)) return undefined;
@@ -60,16 +60,8 @@ function reset(context: Context, reading: AuthenticationReading, message: string
   };
 }
 
-function setCondition(isReset: boolean, message: string): Decision {
-  return {
-    kind: 'act',
-    effect: { kind: 'update-status' },
-    reason: 'ResettingAuthentication',
-    message,
-    conditions: [
-      { type: 'AuthenticationReset', status: isReset ? 'True' : 'False', reason: 'ResettingAuthentication', message },
-    ],
-  };
+function setReset(isReset: boolean, message: string): Decision {
+  return setCondition('AuthenticationReset', isReset, { reason: 'ResettingAuthentication', message });
 }
 
 function whatIsWrong(context: Context, reading: AuthenticationReading): string | undefined {

@@ -1,7 +1,15 @@
 import type { OperationCondition } from '../../../../api/v1alpha1/index.ts';
 import type { Context } from '../../context.ts';
+import type { Blocker, Decision } from '../../decision.ts';
 
 /** A condition of the operation's status, or `undefined` where it was never set. */
 export function conditionOf(context: Context, type: OperationCondition['type']): OperationCondition | undefined {
   return context.observation.operation.status.conditions.find((condition) => condition.type === type);
+}
+
+/** The decision to set a condition. */
+export function setCondition(type: OperationCondition['type'], isTrue: boolean, about: Blocker): Decision {
+  const { reason, message } = about;
+  const condition = { type, status: isTrue ? 'True' : 'False', reason, message } as const;
+  return { kind: 'act', effect: { kind: 'update-status' }, reason, message, conditions: [condition] };
 }

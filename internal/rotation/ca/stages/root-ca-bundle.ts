@@ -1,6 +1,6 @@
 import { isAtLeast, type TalosOperation } from '../../../../api/v1alpha1/index.ts';
 import { type Context, elapsedSince, type Settings, settledSince, timestamp } from '../../context.ts';
-import { type Decision, waitFor, waitOut } from '../../decision.ts';
+import { type Decision, updateStatus, waitFor, waitOut } from '../../decision.ts';
 import { hold } from '../../hold.ts';
 import { someNames } from '../../names.ts';
 import type { KubernetesObservation, RootCaBundleReading } from '../../observation.ts';
@@ -95,7 +95,7 @@ export function rootCaProjected(context: Context): Decision | undefined {
   const waitedMs = settledSince(context, status.projectingSince);
   if (waitedMs > waitMs + context.settings.graceMs) {
     const mark = { rootCaBundle: { ...status, projectingSince: timestamp(context) } };
-    return { kind: 'act', effect: { kind: 'update-status' }, reason, message, mark };
+    return updateStatus(reason, message, mark);
   }
   const leftMs = waitMs - Math.max(ageMs, waitedMs);
   if (leftMs <= 0) return undefined;

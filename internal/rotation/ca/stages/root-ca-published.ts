@@ -2,7 +2,7 @@ import type { Context } from '../../context.ts';
 import { type Decision, waitFor } from '../../decision.ts';
 import { hold } from '../../hold.ts';
 import { someNames } from '../../names.ts';
-import { conditionOf } from './condition.ts';
+import { conditionOf, setCondition } from './condition.ts';
 import { bundleInUse } from './root-ca-bundle.ts';
 
 /** As old as the cluster: where its kube-root-ca.crt is stale again, the old CA was published again. */
@@ -24,17 +24,8 @@ export function rootCaPublished(context: Context): Decision | undefined {
   // The condition keeps the moment: pods that started before it have read the old CA.
   const wasPublished = conditionOf(context, 'RootCaPublished')?.status === 'True';
   // A namespace that was made this moment does not undo it, or its workloads would be restarted again and again.
-  if (published ? !wasPublished : wasPublished && stale.includes(OLDEST_NAMESPACE)) {
-    return {
-      kind: 'act',
-      effect: { kind: 'update-status' },
-      reason: 'PublishingRootCA',
-      message,
-      conditions: [
-        { type: 'RootCaPublished', status: published ? 'True' : 'False', reason: 'PublishingRootCA', message },
-      ],
-    };
-  }
+  if (published ? !wasPublished : wasPublished && stale.includes(OLDEST_NAMESPACE))
+    return setCondition('RootCaPublished', published, { reason: 'PublishingRootCA', message });
   if (published) return undefined;
   // One that was made this moment is not worth a block; one that does not come at all is.
   return wasPublished

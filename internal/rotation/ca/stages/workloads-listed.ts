@@ -1,6 +1,6 @@
 import { MAX_NAMED_WORKLOADS } from '../../../../api/v1alpha1/index.ts';
 import type { Context } from '../../context.ts';
-import type { Decision } from '../../decision.ts';
+import { type Decision, updateStatus } from '../../decision.ts';
 import { hold } from '../../hold.ts';
 import { someNames } from '../../names.ts';
 
@@ -13,12 +13,7 @@ export function workloadsListed(context: Context): Decision | undefined {
   const owners = all.slice(0, MAX_NAMED_WORKLOADS);
   const before = context.status.staleWorkloads ?? { total: 0, owners: [] };
   if (before.total === all.length && before.owners.join() === owners.join()) return undefined;
-  return {
-    kind: 'act',
-    effect: { kind: 'update-status' },
-    reason: 'WorkloadsListed',
-    message:
-      all.length === 0 ? 'no workload needs a restart' : `not restarted with the new Kubernetes CA: ${someNames(all)}`,
-    mark: { staleWorkloads: { total: all.length, owners } },
-  };
+  const message =
+    all.length === 0 ? 'no workload needs a restart' : `not restarted with the new Kubernetes CA: ${someNames(all)}`;
+  return updateStatus('WorkloadsListed', message, { staleWorkloads: { total: all.length, owners } });
 }
