@@ -28,6 +28,27 @@ describe('an excluded worker that returns', () => {
     await cluster.expectRotated(['cp1', 'w1', 'w2']);
   });
 
+  it.each([
+    [0, 'kubernetes,bootstrap-token'],
+    [2, 'kubernetes'],
+  ])('after it left a response to a leak with %i configs is repaired as advised', async (applies, targets) => {
+    const cluster = await aTroubledCluster(1, 2);
+    const { world, ok, sleep } = cluster;
+    const command = `cluster rotate --only ${targets} --compromised`;
+    const configs = new Set();
+    const isDue = () => configs.add(world.find('w1').config).size > applies;
+    await cluster.until(`${command} --yes --follow --settle 1s`, isDue);
+    setCutOff(world, world.find('w1'), true);
+    expect(await cluster.finish(`${command} --exclude-node w1`)).toContain('run ichor config apply --approve-node w1');
+    setCutOff(world, world.find('w1'), false);
+    await sleep(60_000);
+    expect(await ok('cluster status')).toMatch(/w1 .*NotReady/);
+
+    await ok('config apply --approve-node w1 --yes');
+
+    await cluster.expectRotated(['cp1', 'w1', 'w2']);
+  });
+
   it('two rotations of the Talos CA later, without a boot, is repaired with the archived CA', async () => {
     const cluster = await aTroubledCluster(1, 2);
     const w1 = cluster.world.find('w1');

@@ -61,3 +61,41 @@ describe('a restart that was undone', () => {
     expect(await cluster()(replaced)).toBeUndefined();
   });
 });
+
+describe('a workload with a dead pod on an excluded node', () => {
+  async function read(kind, uids, isRequested = true) {
+    const owner = { apiVersion: 'apps/v1', kind: kind === 'Deployment' ? 'ReplicaSet' : kind, name: 'db' };
+    const status = { conditions: [{ type: 'Ready', status: 'True' }] };
+    const items = [
+      aPod('dead', { owner, spec: { nodeName: 'w1' }, status: { conditions: [] } }),
+      ...uids.map((uid) => aPod(uid, { owner, metadata: { uid }, spec: { nodeName: 'w2' }, status })),
+    ];
+    const annotations = isRequested ? { 'kubectl.kubernetes.io/restartedAt': new Date(NOW).toISOString() } : {};
+    const db = aWorkload('db', { spec: { replicas: 2, selector: {}, template: { metadata: { annotations } } } });
+    const client = {
+      request: async ({ path }) => (path.endsWith('/db') ? db : { items: path.endsWith('/pods') ? items : [] }),
+    };
+    const workload = { owner: `default/${kind}/db`, pods: 1, restartable: true };
+    const request = { at: NOW, generation: 1, pods: new Set(['old']) };
+    const requests = new Map(isRequested ? [[workload.owner, request]] : []);
+    const query = { policy: 'Rolling', now: NOW, changedAt: () => NOW, requests, excluded: ['w1'] };
+    return (await readRollouts(client, query, [{ namespace: 'default', workload }]))[0];
+  }
+
+  it('is restarted at once if it is a Deployment, and loses no pod to an eviction', async () => {
+    expect(await read('Deployment', ['old'], false)).toEqual({
+      owner: 'default/Deployment/db',
+      pods: 1,
+      restartable: true,
+    });
+    expect(await read('Deployment', ['old'])).not.toHaveProperty('evict');
+    expect(await read('Deployment', ['old'])).toHaveProperty('restart');
+    expect(await read('Deployment', ['new'])).toBeUndefined();
+  });
+
+  it('is reported at once if it is a StatefulSet', async () => {
+    expect((await read('StatefulSet', ['old'], false))?.heldBy).toBe(
+      'its pod dead is not ready on the excluded node w1',
+    );
+  });
+});

@@ -41,6 +41,12 @@ export interface RolloutQuery {
   readonly excluded?: readonly string[] | undefined;
 }
 
+interface Restart extends Pick<RolloutQuery, 'excluded'> {
+  readonly request: RestartRequest | undefined;
+  /** It was requested, and the workload no longer has its annotation. */
+  readonly isUndone: boolean;
+}
+
 const HELD_RECHECK_MS = 20_000;
 
 /** How long a budget's status may take to count the new pods of a finished restart. */
@@ -123,11 +129,8 @@ async function readRollout(client: KubeClient, query: RolloutQuery, entry: Entry
   if (why !== undefined) return { heldBy: why };
   const annotated = restartAskedAt(object);
   const since = isRestartAfter(annotated, query.changedAt(name.namespace)) ? annotated : undefined;
-  const progress =
-    (await progressPastExcluded(client, name, object, { request, excluded: query.excluded })) ??
-    (request !== undefined && since === undefined
-      ? await progressWithoutAnnotation(client, name, object, request)
-      : progressOf(name, object, since));
+  const restart = { request, isUndone: request !== undefined && since === undefined, excluded: query.excluded };
+  const progress = (await progressByPods(client, name, object, restart)) ?? progressOf(name, object, since);
   if (progress === 'replaced' && request === undefined) return progress;
   const covering = await coveringBudgets(client, name.namespace, object);
   const budgets = covering.length === 0 ? {} : { budgets: covering.map((each) => `${name.namespace}/${each.name}`) };
@@ -145,49 +148,45 @@ function progressOf({ kind }: WorkloadName, object: WorkloadObject, since: numbe
   return since === undefined ? {} : 'replaced';
 }
 
-/** Something removed the annotation that Ichor wrote, and would remove the next one too. The old pods are evicted instead. */
-async function progressWithoutAnnotation(
-  client: KubeClient,
-  name: WorkloadName,
-  object: WorkloadObject,
-  request: RestartRequest,
-): Promise<Rollout> {
-  const inProgress = (message: string): Rollout => ({ restart: { message, since: request.evictedAt ?? request.at } });
-  if ((object.metadata.generation ?? 0) < request.generation) return inProgress('the API server has an old copy of it');
-  const rollout = rolloutState(name.kind, object);
-  if (!rollout.done) return inProgress(rollout.message);
-  // The workload's status lags behind an eviction. Its pods don't.
-  const pods = await listWorkloadPods(client, name, object);
-  const ready = pods.filter(({ isReady }) => isReady).length;
-  const wanted = Math.max(pods.length, wantedPods(name.kind, object));
-  if (ready < wanted) return inProgress(`${ready} of ${wanted} pods are ready`);
-  const old = pods.find(({ uid }) => request.pods.has(uid));
-  return old === undefined ? 'replaced' : { evict: { name: old.name, uid: old.uid } };
-}
-
 /**
- * A DaemonSet's pod on a node that is off never becomes available. It uses up `maxUnavailable`, so the rollout stops,
- * and the other pods are evicted instead. `undefined` for a workload without that problem.
+ * Judges a restart by its pods where the workload's status cannot tell. `undefined` for any other workload.
+ *
+ * - Something removed the annotation that Ichor wrote, and would remove the next one too. The old pods are evicted.
+ * - A pod on an excluded node may never become available or go away. A Deployment rolls past it, and a DaemonSet stops,
+ *   so its other pods are evicted. A StatefulSet might not recreate an evicted pod.
  */
-async function progressPastExcluded(
+async function progressByPods(
   client: KubeClient,
   name: WorkloadName,
   object: WorkloadObject,
-  { request, excluded = [] }: { readonly request: RestartRequest | undefined } & Pick<RolloutQuery, 'excluded'>,
+  { request, isUndone, excluded = [] }: Restart,
 ): Promise<Rollout | undefined> {
-  if (name.kind !== 'DaemonSet' || excluded.length === 0) return undefined;
+  if (!isUndone && excluded.length === 0) return undefined;
+  const since = request?.evictedAt ?? request?.at;
+  const inProgress = (message: string): Rollout => ({ restart: { message, ...(since !== undefined && { since }) } });
+  if ((object.metadata.generation ?? 0) < (request?.generation ?? 0))
+    return inProgress('the API server has an old copy of it');
   const all = await listWorkloadPods(client, name, object);
-  const pods = all.filter(({ node = '' }) => !excluded.includes(node));
-  if (pods.length === all.length) return undefined;
-  const ready = pods.filter(({ isReady }) => isReady).length;
-  const wanted = Math.max(all.length, wantedPods(name.kind, object)) - (all.length - pods.length);
-  if (ready < wanted) {
-    const since = request?.evictedAt ?? request?.at;
-    return { restart: { message: `${ready} of ${wanted} pods are ready`, ...(since !== undefined && { since }) } };
+  const stuck = all.filter(
+    ({ node = '', isReady }) => excluded.includes(node) && (name.kind === 'DaemonSet' || !isReady),
+  );
+  const pods = all.filter((pod) => !stuck.includes(pod));
+  const old = pods.find(({ uid }) => request?.pods.has(uid));
+  const [first] = stuck;
+  if (first === undefined) {
+    if (!isUndone) return undefined;
+    const rollout = rolloutState(name.kind, object);
+    if (!rollout.done) return inProgress(rollout.message);
+  } else if (name.kind === 'StatefulSet' && (old !== undefined || request === undefined)) {
+    return { heldBy: `its pod ${first.name} is not ready on the excluded node ${first.node}` };
   }
-  if (request === undefined) return {};
-  const old = pods.find(({ uid }) => request.pods.has(uid));
-  return old === undefined ? 'replaced' : { evict: { name: old.name, uid: old.uid } };
+  // The workload's status lags behind an eviction. Its pods don't.
+  const ready = pods.filter(({ isReady }) => isReady).length;
+  const wanted = Math.max(all.length, wantedPods(name.kind, object)) - stuck.length;
+  if (ready < wanted) return inProgress(`${ready} of ${wanted} pods are ready`);
+  if (old === undefined) return request === undefined ? {} : 'replaced';
+  const isRolling = name.kind === 'Deployment' && !isUndone;
+  return isRolling ? inProgress(`${old.name} is not replaced yet`) : { evict: { name: old.name, uid: old.uid } };
 }
 
 /** The first of these budgets that allows no disruption, in one clause. */

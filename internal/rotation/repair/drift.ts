@@ -1,5 +1,5 @@
 import { CA_TARGETS, type CaTarget, type Target } from '../../../api/v1alpha1/index.ts';
-import { HELD_CAS } from '../ca/targets/repair.ts';
+import { CUTS_OFF, HELD_CAS } from '../ca/targets/repair.ts';
 import { isKnown, type KnownMachine } from '../context.ts';
 import { repairOf, type Seen } from './model.ts';
 
@@ -29,6 +29,17 @@ export function revokedOn(seen: Seen, machine: KnownMachine): RevokedCa[] {
 /** Whether a node uses a revoked CA for one of these targets. */
 export function usesRevoked(seen: Seen, machine: KnownMachine, targets: readonly CaTarget[]): boolean {
   return revokedOn(seen, machine).some(({ target, isInUse }) => isInUse && targets.includes(target));
+}
+
+/**
+ * Whether a node cannot become healthy before its repair. A kubelet keeps its certificate for as long as the worker
+ * accepts that CA, and needs the current bootstrap token to request another.
+ */
+export function isCutOff(seen: Seen, machine: KnownMachine): boolean {
+  if (usesRevoked(seen, machine, CUTS_OFF)) return true;
+  if (machine.role !== 'worker' || !machine.node.known || machine.node.value?.ready === true) return false;
+  const hasOldCa = revokedOn(seen, machine).some(({ target }) => CUTS_OFF.includes(target));
+  return hasOldCa || staleOn(seen, machine, ['bootstrap-token']).length > 0;
 }
 
 /** One line for each revoked CA on each node. */

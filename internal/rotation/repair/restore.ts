@@ -6,12 +6,12 @@ import {
   type Target,
 } from '../../../api/v1alpha1/index.ts';
 import { descriptorsOf } from '../ca/targets/index.ts';
-import { CUTS_OFF, RESTARTS_NOTHING } from '../ca/targets/repair.ts';
+import { RESTARTS_NOTHING } from '../ca/targets/repair.ts';
 import { type Context, type KnownMachine, waitedSince } from '../context.ts';
 import { JOIN_DESCRIPTORS } from '../join/targets.ts';
 import { changesEncryption } from '../keys/targets.ts';
 import type { Change } from '../track.ts';
-import { isServing, revokedOn, staleOn, usesRevoked } from './drift.ts';
+import { isCutOff, isServing, revokedOn, staleOn, usesRevoked } from './drift.ts';
 import { repairOf } from './model.ts';
 
 /** How long a node gets to load a config. Also longer than a lost call can take to land, even through a proxy. */
@@ -52,8 +52,8 @@ export function unrendered(context: Context, node: KnownMachine): string | undef
  */
 export function change(context: Context, node: KnownMachine): Change | undefined {
   if (loadingOn(context, node).length > 0) return undefined;
-  const isCutOff = usesRevoked(context, node, CUTS_OFF);
-  const isPartial = !isCutOff && usesRevoked(context, node, RESTARTS_NOTHING);
+  const isDown = isCutOff(context, node);
+  const isPartial = !isDown && usesRevoked(context, node, RESTARTS_NOTHING);
   const cas = isPartial ? RESTARTS_NOTHING : [...new Set(revokedOn(context, node).map(({ target }) => target))];
   // A worker needs the current Talos token to get a certificate. The bootstrap token restarts the kubelet.
   const join = staleOn(context, node, JOIN_TARGETS).filter(
@@ -67,7 +67,7 @@ export function change(context: Context, node: KnownMachine): Change | undefined
   if (targets.length === 0) return undefined;
   // A kubelet that was cut off may never have replaced the kube-apiserver, which then already has the right files.
   const restarts = (property: 'restartsApiServer' | 'restartsKubelet'): boolean =>
-    !isCutOff &&
+    !isDown &&
     (join.some((target) => JOIN_DESCRIPTORS[target].restartsKubernetes) ||
       descriptorsOf(cas).some((each) => each[property]));
   const restartsForEtcd =
@@ -79,13 +79,13 @@ export function change(context: Context, node: KnownMachine): Change | undefined
     part: { restore: { cas, keys, join } },
     reason: 'ApplyingConfiguration',
     message: (name) => `applying the config to ${name} (${targets.join(', ')})`,
-    restartsApiServer: restarts('restartsApiServer') || (!isCutOff && (keys.length > 0 || restartsForEtcd)),
+    restartsApiServer: restarts('restartsApiServer') || (!isDown && (keys.length > 0 || restartsForEtcd)),
     restartsKubelet: restarts('restartsKubelet'),
     // Reboots follow from the record, and the config digest shows whether the apply happened.
     changesCas: false,
     isLagging: false,
     // An API server that cannot decrypt the stored Secrets never becomes ready, and nor does a node outside the mesh.
-    isCutOff: isCutOff || (changesEncryption(keys) && !isServing(node)) || isOutsideMesh(context, node, join),
+    isCutOff: isDown || (changesEncryption(keys) && !isServing(node)) || isOutsideMesh(context, node, join),
     mark: () => ({ restored: [...others, entry] }),
   };
 }

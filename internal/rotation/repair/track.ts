@@ -1,6 +1,6 @@
 import { nodesApproved } from '../approved-nodes.ts';
 import { rootCaBundleRemoved } from '../ca/stages/root-ca-bundle.ts';
-import { CUTS_OFF, RESTARTS_NOTHING } from '../ca/targets/repair.ts';
+import { RESTARTS_NOTHING } from '../ca/targets/repair.ts';
 import {
   type Context,
   controlPlanes,
@@ -23,7 +23,7 @@ import { readmit } from '../reboot/evacuation.ts';
 import { rebooting } from '../reboot/rebooting.ts';
 import { roll } from '../reboot/roll.ts';
 import type { BootChange, Track } from '../track.ts';
-import { isServing, needingReboot, usesRevoked } from './drift.ts';
+import { isCutOff, isServing, needingReboot, usesRevoked } from './drift.ts';
 import { jointReboot } from './joint-reboot.ts';
 import { AUTHENTICATION, oldPublishedCas } from './leftovers.ts';
 import { awaitLegacyCalls, legacyStatus } from './legacy.ts';
@@ -105,11 +105,11 @@ function loaded(context: Context): Decision | undefined {
 /** Nodes that a revoked CA has cut off come first and with weaker gates: the cluster cannot be healthy without them. */
 function reconnect(context: Context): Decision | undefined {
   const known = context.observation.machines.filter(isKnown);
-  const node = known.find((each) => usesRevoked(context, each, [...CUTS_OFF, ...RESTARTS_NOTHING]));
+  const node = known.find((each) => isCutOff(context, each) || usesRevoked(context, each, RESTARTS_NOTHING));
   if (node === undefined) return undefined;
-  if (!usesRevoked(context, node, CUTS_OFF)) return apply(context, [node]);
+  if (!isCutOff(context, node)) return apply(context, [node]);
   const isAffected = (each: KnownMachine): boolean =>
-    usesRevoked(context, each, CUTS_OFF) ||
+    isCutOff(context, each) ||
     repairOf(context).record.rebootIfDown.includes(each.talos.value.bootId) ||
     bootChange(context, each)?.isDown === true ||
     (appliedInBoot(context, each) !== undefined && unproved(context, each) !== undefined);

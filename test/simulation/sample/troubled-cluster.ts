@@ -59,6 +59,7 @@ export async function aTroubledCluster(controlPlanes, workers, more = {}) {
   return {
     ...cluster,
     ok,
+    until,
     stopIn,
     /** Loses a node when the rotation has entered the stage, and waits until Kubernetes has noticed. */
     async loseIn(stage, name, command) {
