@@ -98,6 +98,16 @@ describe('a wait', () => {
     expect(kindsOf(...blocked, [900, off('cp1')]).slice(-2)).toEqual(['blocked', 'wait']);
   });
 
+  it.each([
+    ['ends with progress', { reason: 'ApplyingConfiguration' }, 0],
+    ['outlasts a repetition of its own step', { reason: 'PublishingRootCABundle' }, 1],
+    ['outlasts a search for its cause', { reason: 'VerifyingKeys', isRetry: true }, 1],
+  ])('%s', (_name, act, left) => {
+    const waits = [{ cause: 'PublishingRootCABundle', until: ago(-60) }];
+
+    expect(waitsAfter(waits, { kind: 'act', ...act }, 0)).toHaveLength(left);
+  });
+
   it('blocks for faults that alternate', () => {
     expect(kindsOf([0, off('cp1')], [100, off('w1')], [180, off('cp1')]).at(-1)).toBe('blocked');
   });

@@ -61,6 +61,9 @@ export function waitAtMost(
 /** The causes to store with a decision. They add up until there is progress, so faults that alternate still block. */
 export function waitsAfter(waits: readonly Wait[], decision: Decision, now: number): Wait[] {
   if (decision.kind === 'blocked') return waits.filter(({ until }) => Date.parse(until) <= now);
+  // A step that is repeated while its wait lasts is no progress.
+  if (decision.kind === 'act')
+    return waits.filter(({ cause }) => decision.isRetry || cause.split(' ')[0] === decision.reason);
   if (decision.kind !== 'wait' || decision.limit === undefined) return [];
   const { limit } = decision;
   return waits.some(({ cause }) => cause === limit.cause) ? [...waits] : [...waits, limit];

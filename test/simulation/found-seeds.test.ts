@@ -257,6 +257,19 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
       ],
     }),
   ],
+  [
+    'a control plane is reverted just as another one removes a leaked encryption key',
+    'done',
+    {
+      ...rotation('3+0', ['etcd-encryption'], { compromised: true }),
+      ambush: {
+        after: 'apply',
+        skip: 6,
+        kills: false,
+        happenings: [{ at: 0, what: 'revert', machine: 'cp2', steps: 1 }],
+      },
+    },
+  ],
 ];
 
 describe('what the swarm found', () => {

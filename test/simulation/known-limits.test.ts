@@ -39,19 +39,6 @@ const KNOWN_LIMITS: readonly KnownLimit[] = [
     aim: first(1, /^store evidence/, 'pause'),
   },
   {
-    name: 'a control plane is reverted just as another one removes the old encryption key',
-    fails: /^O5 .* blocked in Dropping: ApiServerNotReady/,
-    scenario: {
-      ...rotation('3+0', ['etcd-encryption'], { compromised: true }),
-      ambush: {
-        after: 'apply',
-        skip: 6,
-        kills: false,
-        happenings: [{ at: 0, what: 'revert', machine: 'cp2', steps: 1 }],
-      },
-    },
-  },
-  {
     name: 'a node hears neither request to reboot',
     fails: /^L1 .* reboot cp1 \(RebootOverdue\)/,
     scenario: brisk('1+0', ['etcd'], { operator: 'ordinary' }),

@@ -4,7 +4,9 @@ import type { EncryptionKey } from '../../../pkg/pki/index.ts';
 import { ciphersOf, distinct, includesCipher } from '../../rotation/keys/adopt.ts';
 import { isLeader } from '../../rotation/keys/cleanup.ts';
 import type { KeyContext, KeyNode } from '../../rotation/keys/context.ts';
+import { indexesOf } from '../../rotation/keys/position.ts';
 import { writerFor } from '../../rotation/keys/resources.ts';
+import { isRemoval, POSITIONS } from '../../rotation/keys/route.ts';
 import { someNames } from '../../rotation/names.ts';
 import { readCurrentKeys, readRetiredKeys } from '../../store/retired-keys.ts';
 import type { EngineStore } from '../ports.ts';
@@ -25,10 +27,16 @@ export function prefixOf({ nodes }: KeyContext): string {
   return nodes[0]?.keys.value.flags.etcdPrefix ?? REGISTRY;
 }
 
-/** The layouts of the control planes, without those that went back to a retired write key, unless all did. */
+/**
+ * The layouts that say which keys are in use. Once a control plane has removed a key, it is no longer one of them. A
+ * control plane that went back to a retired write key does not count, unless all did.
+ */
 export async function currentLayouts({ context, ports }: Scanner): Promise<EncryptionLayout[]> {
   const retired = await readRetiredKeys(ports.store);
-  const layouts = context.nodes.map(({ keys }) => keys.value.layout);
+  const positionOf = (node: KeyNode): number => indexesOf(context, node)[0] ?? 0;
+  const furthest = Math.max(...context.nodes.map(positionOf));
+  const nodes = context.nodes.filter((node) => !isRemoval(POSITIONS[furthest]) || positionOf(node) === furthest);
+  const layouts = nodes.map(({ keys }) => keys.value.layout);
   const current = layouts.filter((layout) => !includesCipher(retired, writerFor(layout, 'secrets')));
   return current.length > 0 ? current : layouts;
 }

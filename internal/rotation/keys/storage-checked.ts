@@ -33,7 +33,7 @@ export function withUnreadableNamed(context: KeyContext, decision: Decision): De
   if (sinceLastChange(shared) < START_MS) return decision;
   const { unreadable } = status;
   if (unreadable === undefined || isRetryDue(context, unreadable, RECHECK_MS))
-    return perform({ kind: 'find-unreadable' }, 'VerifyingKeys');
+    return { ...perform({ kind: 'find-unreadable' }, 'VerifyingKeys'), isRetry: true };
   const { message } = unreadable;
   return message === undefined ? decision : blockedBy({ reason: 'ObjectUnreadable', message });
 }
