@@ -270,6 +270,21 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
       },
     },
   ],
+  [
+    'an abort would restart etcd on one of two members',
+    'gone',
+    {
+      ...{ seed: 5_200_062, controlPlanes: 3, workers: 1, targets: CA_TARGETS },
+      ...{ talosVersion: '1.15.0', shape: 'typed-etcd', virtualIp: true },
+      ...{ faultRate: 0.08, outcomes: ['lost', 'dropped'], awayMs: 330_000 },
+      happenings: [
+        { at: 409_239, what: 'power-loss', machine: 'cp1', forMs: 83_202 },
+        { at: 176_066, what: 'delete' },
+        { at: 70_344, what: 'edit', machine: 'w1' },
+        { at: 485_761, what: 'leave', machine: 'cp2', how: 'reset', forMs: 101_325 },
+      ],
+    },
+  ],
 ];
 
 describe('what the swarm found', () => {

@@ -9,6 +9,8 @@ import {
   workers,
 } from '../context.ts';
 import { type Blocker, blockedBy, type Decision, waitFor } from '../decision.ts';
+import { mayRestartEtcd } from '../etcd-restart.ts';
+import { etcdKeepsQuorum } from '../gates/etcd-keeps-quorum.ts';
 import { everyMachineKnown } from '../gates/every-machine-known.ts';
 import { TAKING_BACK } from '../gates/index.ts';
 import { sinceLastChange } from '../hold.ts';
@@ -58,8 +60,10 @@ function takeBack(context: Context): Decision | undefined {
     return left === undefined ? undefined : patiently(context, left);
   }
   const to = furthestConfig(context, machine) === 'Accepting' ? 'Before' : 'Accepting';
+  const back = { ...context, stage: STAGE_OF[to] };
   const blocker =
     firstBlocker(TAKING_BACK, context) ??
+    (mayRestartEtcd(back, machine) ? etcdKeepsQuorum(context) : undefined) ??
     (to === 'Before' ? stillIssuing(context) : undefined) ??
     (to === 'Before' && machine.role === 'worker' ? planeStillTrusting(context) : undefined) ??
     (to === 'Before' ? stillLoading(context, machine) : undefined) ??
@@ -67,7 +71,6 @@ function takeBack(context: Context): Decision | undefined {
   if (blocker !== undefined) {
     return patiently(context, { ...blocker, message: `rolling back: ${blocker.message}` });
   }
-  const back = { ...context, stage: STAGE_OF[to] };
   return {
     kind: 'act',
     effect: { kind: 'revert-config', machine: machine.name, to },
