@@ -2,6 +2,7 @@ import type { CommandText } from '../../api/v1alpha1/index.ts';
 import { shellQuote } from '../../pkg/files/index.ts';
 import { isKubeError } from '../../pkg/kube/index.ts';
 import type { Runner } from '../operations/operations.ts';
+import { commandLine } from '../store/command-line.ts';
 import { StoreError } from '../store/index.ts';
 import { CliError } from './cli-error.ts';
 import { type Command, type Invocation, type OptionValues, text } from './command.ts';
@@ -104,17 +105,20 @@ export function directoryOption(target: Target): string {
 
 /** A command to suggest for this cluster, safe to paste. It gets only the options that it accepts. */
 export function commandFor(invocation: Pick<Invocation, 'options'>, target: Target, words: string): string {
+  return ['ichor', words, ...acceptedSelection(invocation, target, words).map(shellQuote)].join(' ');
+}
+
+function acceptedSelection(invocation: Pick<Invocation, 'options'>, target: Target, words: string): string[] {
   const isNamed = ({ path, alias }: Command): boolean =>
     [path, [...path.slice(0, -1), alias]].some((name) => `${words} `.startsWith(`${name.join(' ')} `));
   const accepted = COMMANDS.find(isNamed)?.options.flatMap(({ flags }) => flags.split(/[ ,]+/));
   // The selection is a list of flags, each followed by its value.
-  const kept = selectionOf(invocation, target).filter(
+  return selectionOf(invocation, target).filter(
     (_, index, all) => accepted?.includes(all[index - (index % 2)] ?? '') ?? true,
   );
-  return ['ichor', words, ...kept.map(shellQuote)].join(' ');
 }
 
 /** Writes the commands of remedies in the same way. */
 export function remedyCommands(invocation: Pick<Invocation, 'options'>, target: Target): CommandText {
-  return (args) => commandFor(invocation, target, args.map(shellQuote).join(' '));
+  return (args) => commandLine(args, acceptedSelection(invocation, target, args.join(' ')));
 }

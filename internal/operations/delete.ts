@@ -1,6 +1,8 @@
 import {
+  type Abandonable,
   isRepair,
   type JoinTarget,
+  type OperationStage,
   operationAbandonable,
   REASONS,
   type TalosOperation,
@@ -12,46 +14,43 @@ import { contextOf } from '../rotation/tracks.ts';
 import type { ClusterStore } from '../store/index.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { OperationError } from './error.ts';
-import { findOperation, isUnderWay } from './operations.ts';
+import { findOperation, isUnderWay, resumeCommand } from './operations.ts';
 
-/** Errors: `refused` if the operation is past its point of no return. */
-export function checkDeletable(operation: TalosOperation): void {
+/**
+ * Whether an abort is still possible. With a view, the nodes are asked too, because they are ahead of a copied store.
+ * If they cannot be read, the stored stage decides.
+ */
+export async function abortability(
+  operation: TalosOperation,
+  view?: ClusterView,
+): Promise<Abandonable & { readonly stage: OperationStage }> {
+  const stored = { ...operationAbandonable(operation), stage: operation.status.stage };
+  if (!stored.abandonable || isRepair(operation.spec)) return stored;
+  const observation = await view?.observe(operation).catch(() => undefined);
+  return observation ? abandonableNow(contextOf(observation)) : stored;
+}
+
+/** Errors: `refused` if it is too late for an abort. `resume` is the command that continues the operation. */
+export function checkDeletable(
+  operation: TalosOperation,
+  { abandonable, why, stage }: Awaited<ReturnType<typeof abortability>>,
+  resume: string = resumeCommand(operation),
+): void {
   const { metadata, status } = operation;
-  const { abandonable, why } = operationAbandonable(operation);
   if (!isUnderWay(operation) || abandonable || status.stage === 'Done') return;
+  if (stage !== status.stage) {
+    throw new OperationError(
+      'refused',
+      `${metadata.name} is stored in stage ${status.stage}, but the nodes have reached ${stage}, past the point of no return: ${why}`,
+      `This copy of the directory is out of date. Use the current one, or bring this one up to date with: ${resume}\nNothing was changed.`,
+    );
+  }
   throw new OperationError(
     'refused',
-    `${metadata.name} is in stage ${status.stage}, past its point of no return: ${why}`,
+    `${metadata.name} is in stage ${stage}, past its point of no return: ${why}`,
     status.reason === 'RecordLost'
       ? REASONS.RecordLost
       : 'Finish the rotation. You can delete the operation after it completes.',
-  );
-}
-
-/** Whether an abort is possible by the nodes, which are ahead of a copied store. Nothing if they cannot be read. */
-export async function abandonableByNodes(
-  operation: TalosOperation,
-  view: ClusterView,
-): Promise<ReturnType<typeof abandonableNow> | undefined> {
-  if (operation.status.stage === 'Done' || isRepair(operation.spec)) return undefined;
-  const observation = await view.observe(operation).catch(() => undefined);
-  return observation && abandonableNow(contextOf(observation));
-}
-
-/** Errors: `refused` if the nodes are past the point of no return. `resume` is the command that continues the operation. */
-export async function checkNodesAllowAbort(
-  operation: TalosOperation,
-  view: ClusterView,
-  resume: string,
-): Promise<void> {
-  const { metadata, status } = operation;
-  const found = await abandonableByNodes(operation, view);
-  if (found === undefined || found.abandonable) return;
-  const { why, stage } = found;
-  throw new OperationError(
-    'refused',
-    `${metadata.name} is stored in stage ${status.stage}, but the nodes have reached ${stage}, past the point of no return: ${why}`,
-    `This copy of the directory is out of date. Use the current one, or bring this one up to date with: ${resume}\nNothing was changed.`,
   );
 }
 
@@ -60,7 +59,8 @@ export async function checkNodesAllowAbort(
  * Errors: `not-found`, `refused` past the point of no return.
  */
 export async function requestDeletion(store: ClusterStore, name: string): Promise<'deleted' | 'marked'> {
-  checkDeletable(await findOperation(store, name));
+  const operation = await findOperation(store, name);
+  checkDeletable(operation, await abortability(operation));
   const marked = await store.deleteOperation(name);
   return marked === undefined || marked.metadata.finalizers.length === 0 ? 'deleted' : 'marked';
 }

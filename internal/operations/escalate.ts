@@ -9,7 +9,7 @@ import { declareLeak } from '../engine/leaks/declare.ts';
 import { isLeakResponse } from '../rotation/queue.ts';
 import type { ClusterStore } from '../store/index.ts';
 import type { ClusterContext, ClusterView } from './cluster-view.ts';
-import { abandonableByNodes } from './delete.ts';
+import { abortability } from './delete.ts';
 import { changeSpec, isUnderWay, openOperations, operationUnderWay, type SpecChange } from './operations.ts';
 import { revisionOf } from './policy/leak.ts';
 import type { RotationRequest } from './request.ts';
@@ -46,7 +46,7 @@ export async function endingOf(view: ClusterView, ahead: TalosOperation): Promis
   // No rotation starts on nodes that have drifted.
   if (isRepair(ahead.spec) && ahead.status.phase !== 'Paused')
     return { aborts: false, text: 'Ichor finishes that repair first.' };
-  const { abandonable, why } = (await abandonableByNodes(ahead, view)) ?? operationAbandonable(ahead);
+  const { abandonable, why } = await abortability(ahead, view);
   const text = abandonable
     ? `Ichor aborts it first (${why}).`
     : `Ichor finishes it first, without waiting for clients or tokens. It is too late to abort it: ${why}.`;

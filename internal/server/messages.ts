@@ -121,7 +121,7 @@ export function operationMessage(
       oldFingerprint: each.old ?? '',
       newFingerprint: each.new,
     })),
-    abandonable: operationAbandonable(operation).abandonable,
+    abandonable: operationAbandonable(operation).abandonable && stop?.pastReturn !== metadata.name,
     ...(nodes && {
       ...nodeGrid(operation, nodes),
       history: briefHistory(status.history, nodes).map((entry) => ({ ...entry, time: timestampOf(entry.time) })),

@@ -1,5 +1,5 @@
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from '@connectrpc/connect';
-import { operationAbandonable, REQUESTED_BY_ANNOTATION, type TalosOperation } from '../../api/v1alpha1/index.ts';
+import { REQUESTED_BY_ANNOTATION, type TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { Clock } from '../../pkg/clock/index.ts';
 import { PointOfNoReturnSchema } from '../../proto/generated/ichor/v1/plan_pb.ts';
 import type { RotationService } from '../../proto/generated/ichor/v1/service_pb.ts';
@@ -7,7 +7,7 @@ import type { Connections } from '../engine/index.ts';
 import { messageOf } from '../engine/unknown.ts';
 import { auditUserAction } from '../operations/audit.ts';
 import { createClusterView } from '../operations/cluster-view.ts';
-import { requestDeletion } from '../operations/delete.ts';
+import { abortability, checkDeletable, requestDeletion } from '../operations/delete.ts';
 import { OperationError } from '../operations/error.ts';
 import { type Fleet, newestFirst } from '../operations/fleet/fleet.ts';
 import { confirmDownload, downloadCredentials } from '../operations/handoff/download.ts';
@@ -183,10 +183,8 @@ function lifecycle(shared: Shared) {
       const call = await gate.admit(request, context, RIGHTS.DeleteOperation);
       const { store } = call.cluster;
       const operation = await findOperation(store, request.name);
-      const outcome = await requestDeletion(store, request.name).catch(async (error: unknown) => {
-        if (!(error instanceof OperationError) || error.exit !== 'refused') throw error;
-        throw tooLate(error, await findOperation(store, request.name));
-      });
+      using live = store.directory === undefined ? undefined : connect(shared, call, context);
+      const outcome = await deleteUnlessTooLate(store, operation, live?.view);
       await record(shared, call, operation, 'deleted the operation');
       if (outcome === 'marked') await call.cluster.resume(request.name);
       return {};
@@ -277,7 +275,21 @@ async function record(
   return operationResponse(cluster, operation);
 }
 
-function tooLate({ message }: OperationError, operation: TalosOperation): ConnectError {
-  const value = { stage: operation.status.stage, why: operationAbandonable(operation).why };
-  return new ConnectError(message, Code.FailedPrecondition, undefined, [{ desc: PointOfNoReturnSchema, value }]);
+async function deleteUnlessTooLate(
+  store: HandoffOptions['store'],
+  operation: TalosOperation,
+  view: HandoffOptions['view'] | undefined,
+): ReturnType<typeof requestDeletion> {
+  const { name } = operation.metadata;
+  const found = await abortability(operation, view);
+  try {
+    checkDeletable(operation, found);
+    return await requestDeletion(store, name);
+  } catch (error) {
+    if (!(error instanceof OperationError) || error.exit !== 'refused') throw error;
+    // The operation may have passed the point while the nodes were read.
+    const { stage, why } = found.abandonable ? await abortability(await findOperation(store, name)) : found;
+    const details = [{ desc: PointOfNoReturnSchema, value: { stage, why } }];
+    throw new ConnectError(error.message, Code.FailedPrecondition, undefined, details);
+  }
 }

@@ -1,6 +1,6 @@
 import { isRepair, type TalosOperation, tracksOf } from '../../../api/v1alpha1/index.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
-import { checkDeletable, checkNodesAllowAbort, requestDeletion } from '../../operations/delete.ts';
+import { abortability, checkDeletable, requestDeletion } from '../../operations/delete.ts';
 import { settleLeftovers } from '../../operations/handoff/finish.ts';
 import { findOperation, isUnderWay, resumeCommand } from '../../operations/operations.ts';
 import { DEFAULT_SETTINGS } from '../../rotation/context.ts';
@@ -24,13 +24,7 @@ export async function deleteOperation(invocation: Invocation): Promise<ExitName>
   await checkRunOptions(invocation, cluster);
   const operation = await operationFor(invocation, cluster);
   const { name } = operation.metadata;
-  checkDeletable(operation);
-  if (cluster.kind === 'directory') {
-    const { connections, clock } = invocation.environment;
-    using view = createClusterView({ store, connections: await connections(), clock });
-    const resume = commandFor(invocation, cluster, resumeCommand(operation).replace('ichor ', ''));
-    await checkNodesAllowAbort(operation, view, resume);
-  }
+  await checkAbort(invocation, cluster, operation);
   const undoing = isRepair(operation.spec) ? '' : ' and roll it back';
   const question = isUnderWay(operation)
     ? `Abort ${name} (stage ${operation.status.stage})${undoing}?`
@@ -49,6 +43,15 @@ export async function deleteOperation(invocation: Invocation): Promise<ExitName>
   }
   await lockCluster(cluster.store, invocation, `aborting ${name}`);
   return await rollBack(invocation, cluster, name);
+}
+
+/** The controller asks the nodes itself, and its users may lack the right to do so. */
+async function checkAbort(invocation: Invocation, cluster: Target, operation: TalosOperation): Promise<void> {
+  const { connections, clock } = invocation.environment;
+  const { kind, store } = cluster;
+  using view = kind === 'directory' ? createClusterView({ store, connections: await connections(), clock }) : undefined;
+  const resume = commandFor(invocation, cluster, resumeCommand(operation).replace('ichor ', ''));
+  checkDeletable(operation, await abortability(operation, view), resume);
 }
 
 /** Without a name, only `delete` falls back to the newest completed operation. */

@@ -1,5 +1,4 @@
 import type { Assessment, Finding, NextStep } from '../../../api/v1alpha1/index.ts';
-import { shellQuote } from '../../../pkg/files/index.ts';
 import { messageOf } from '../../engine/unknown.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { assessCluster } from '../../operations/status/read-assessment.ts';
@@ -17,12 +16,7 @@ export function assessmentLines(invocation: Invocation, cluster: Target, { findi
 }
 
 function stepText(invocation: Invocation, cluster: Target, { description, args }: NextStep): string {
-  if (args === undefined) return description;
-  // An import names a directory of its own.
-  const command = args.includes('--dir')
-    ? `ichor ${args.map(shellQuote).join(' ')}`
-    : remedyCommands(invocation, cluster)(args);
-  return `${description} Run: ${command}`;
+  return args === undefined ? description : `${description} Run: ${remedyCommands(invocation, cluster)(args)}`;
 }
 
 /** The assessment that closes a command. The command's work is done, so a failure to read the cluster is only a finding. */

@@ -1,6 +1,5 @@
 import { adviceText, isRepair, type OperationSpec, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
-import { shellQuote } from '../../../pkg/files/index.ts';
 import { isApproved } from '../../rotation/approved-nodes.ts';
 import type { Decision } from '../../rotation/decision.ts';
 import { remediesFor } from '../../rotation/remedies/index.ts';
@@ -9,6 +8,7 @@ import { repairOf, type SecretDrift } from '../../rotation/repair/model.ts';
 import { secretObjection } from '../../rotation/repair/objections.ts';
 import { firstStep, isUnfinished } from '../../rotation/repair/plan.ts';
 import { contextOf } from '../../rotation/tracks.ts';
+import { commandLine } from '../../store/command-line.ts';
 import { replacingStep } from '../../store/lost-rotation.ts';
 import { claimantOf, claimRefusal, readClaim } from '../claim.ts';
 import { type ClusterView, createClusterView } from '../cluster-view.ts';
@@ -54,7 +54,7 @@ export async function planConfigApply(ports: ConfigPorts, request: ApplyRequest)
   if (lost !== undefined && underWay === undefined)
     throw refused(
       'this cluster was imported in the middle of a rotation',
-      `Run: ichor ${[...replacingStep(lost).args, ...(directory ? ['--dir', directory] : [])].map(shellQuote).join(' ')}\n`,
+      `Run: ${commandLine(replacingStep(lost).args, directory ? ['--dir', directory] : [])}\n`,
     );
   if (underWay === undefined ? await hasUnfinishedRotation(ports.store) : !isRepair(underWay.spec) && !isMoving) {
     throw new OperationError('refused', 'a rotation is in progress', 'Finish it or abort it first.');

@@ -1,13 +1,15 @@
 import { basename } from 'node:path';
 import type { Remedy } from '../../../api/v1alpha1/index.ts';
-import { shellQuote } from '../../../pkg/files/index.ts';
 import { messageOf } from '../../engine/unknown.ts';
+import { commandLine } from '../../store/command-line.ts';
 import { createClusterView } from '../cluster-view.ts';
+import { abortability } from '../delete.ts';
 import { OperationError } from '../error.ts';
 import { isBundleBackupStale } from '../export/directory.ts';
-import { findOperation } from '../operations.ts';
+import { findOperation, operationUnderWay } from '../operations.ts';
 import { COPIES_ELSEWHERE, staleCopiesOf } from '../stale-copies.ts';
 import { materialsOf } from '../status/materials.ts';
+import type { Stop } from '../status/progress.ts';
 import { clusterStatus } from '../status/status.ts';
 import { createDirectoryRunner, type DirectoryOptions } from './directory-runner.ts';
 import { activeOperationOf, type ClusterOverview, type Fleet, type FleetCluster, type NodeOverview } from './fleet.ts';
@@ -15,6 +17,7 @@ import { activeOperationOf, type ClusterOverview, type Fleet, type FleetCluster,
 /** What only the nodes can tell. */
 interface Survey extends Pick<ClusterOverview, 'checkedAt' | 'drift' | 'findings' | 'next' | 'problem'> {
   readonly nodes: readonly NodeOverview[];
+  readonly pastReturn?: Stop['pastReturn'];
 }
 
 const UNREAD = { drift: [], findings: [], next: undefined };
@@ -38,7 +41,7 @@ export function createDirectoryFleet(options: DirectoryOptions): Fleet & AsyncDi
   /** Answers at once and refreshes in the background: an unreachable node must not hold up a page. */
   function latestSurvey(maxAgeMs: number): Survey {
     if (clock.monotonic() - surveyedAt > maxAgeMs) {
-      surveying ??= takeSurvey(options, survey).then((taken) => {
+      surveying ??= takeSurvey(options, survey, runner.stop).then((taken) => {
         survey = taken;
         surveyedAt = clock.monotonic();
         surveying = undefined;
@@ -53,7 +56,7 @@ export function createDirectoryFleet(options: DirectoryOptions): Fleet & AsyncDi
       store.listOperations(),
       runner.stop(),
     ]);
-    const { nodes: _nodes, ...found } = latestSurvey(OVERVIEW_MAX_AGE_MS);
+    const { nodes: _nodes, pastReturn: _pastReturn, ...found } = latestSurvey(OVERVIEW_MAX_AGE_MS);
     return {
       namespace: '',
       name,
@@ -76,6 +79,10 @@ export function createDirectoryFleet(options: DirectoryOptions): Fleet & AsyncDi
     selection: ['--dir', store.directory],
     commandsFor: (_, remedy) => commandsOf(remedy, store.directory),
     overview,
+    async stop() {
+      const stop = await runner.stop();
+      return stop && { ...stop, pastReturn: latestSurvey(NODE_LIST_MAX_AGE_MS).pastReturn };
+    },
     staleCopies: async () => [...(await staleCopiesOf(store)), COPIES_ELSEWHERE],
     nodes: async () => latestSurvey(NODE_LIST_MAX_AGE_MS).nodes,
     operations: () => store.listOperations(),
@@ -105,14 +112,12 @@ export function createDirectoryFleet(options: DirectoryOptions): Fleet & AsyncDi
   };
 }
 
-/** An import names a directory of its own. */
 function commandsOf({ args }: Remedy, directory: string): string[] {
-  if (args === undefined) return [];
-  return [['ichor', ...args, ...(args.includes('--dir') ? [] : ['--dir', directory])].map(shellQuote).join(' ')];
+  return args === undefined ? [] : [commandLine(args, ['--dir', directory])];
 }
 
 /** While Kubernetes is down, the nodes of the previous survey stay listed. */
-async function takeSurvey({ ports }: DirectoryOptions, previous: Survey): Promise<Survey> {
+async function takeSurvey({ ports }: DirectoryOptions, previous: Survey, stop: FleetCluster['stop']): Promise<Survey> {
   const checkedAt = new Date(ports.clock.now()).toISOString();
   const lastKnown = previous.nodes.map((node) => ({ ...node, problem: 'Unknown' }));
   try {
@@ -129,7 +134,9 @@ async function takeSurvey({ ports }: DirectoryOptions, previous: Survey): Promis
     const unready = operation === null ? nodes.filter(({ problem }) => problem !== '').length : 0;
     const problem = incomplete ?? (unready > 0 ? `Nodes not ready: ${unready} of ${nodes.length}.` : '');
     const next = step && { description: step.description, commands: commandsOf(step, ports.store.directory) };
-    return { checkedAt, drift, findings, next, problem, nodes: nodes.length > 0 ? nodes : lastKnown };
+    const stopped = (await stop()) && (await operationUnderWay(ports.store));
+    const pastReturn = stopped && !(await abortability(stopped, view)).abandonable ? stopped.metadata.name : undefined;
+    return { checkedAt, drift, findings, next, problem, pastReturn, nodes: nodes.length > 0 ? nodes : lastKnown };
   } catch (error) {
     return { ...UNREAD, checkedAt, problem: messageOf(error), nodes: lastKnown };
   }

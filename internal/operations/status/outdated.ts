@@ -1,7 +1,6 @@
 import { join } from 'node:path';
 import { CA_TARGETS, type NextStep, TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
 import { caOf } from '../../../pkg/bundle/index.ts';
-import { shellQuote } from '../../../pkg/files/index.ts';
 import { knownLeaks } from '../../engine/leaks/exposure.ts';
 import { encryptionKey, secretsInBundle, secretsOnNode } from '../../engine/leaks/held.ts';
 import { secretDrift } from '../../engine/observe/secret-drift.ts';
@@ -12,6 +11,8 @@ import { isKnown, type KnownMachine } from '../../rotation/context.ts';
 import { leakedAmong } from '../../rotation/leaks.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { run } from '../../rotation/remedies/remedy.ts';
+import type { SecretDrift } from '../../rotation/repair/model.ts';
+import { commandLine } from '../../store/command-line.ts';
 import { type ClusterStore, readRepairRecord } from '../../store/index.ts';
 import { readKeyRecord } from '../../store/key-record.ts';
 import { straysOf } from '../../store/lost-rotation.ts';
@@ -28,12 +29,14 @@ export interface Outdated {
 
 /**
  * Finds the secrets for which most control planes have a value that this store has never had. A value that it has had,
- * or that was revoked after a leak, is drift: the node went back, and the store is right.
+ * or that was revoked after a leak, is drift: the node went back, and the store is right. `known` is the
+ * drift of these machines, if the caller has read it.
  */
 export async function readOutdated(
   store: ClusterStore,
   session: Pick<Session, 'talos' | 'anyKube'>,
   machines: readonly MachineObservation[],
+  known?: readonly SecretDrift[],
 ): Promise<Outdated> {
   const planes = machines.filter(({ role }) => role === 'controlplane');
   const isMost = (count: number): boolean => count * 2 > planes.length;
@@ -41,7 +44,8 @@ export async function readOutdated(
   if (isMost(refusing.length)) return { targets: ['talos'], isKeyAdded: false };
 
   const { bundle, lost, record } = await store.readState();
-  const { drift } = await secretDrift(store, session, planes);
+  const all = known ?? (await secretDrift(store, session, planes)).drift;
+  const drift = all.filter(({ machine }) => planes.some(({ name }) => name === machine));
   const stored = (await readCurrentKeys(store, bundle)).map(({ secret }) => encryptionKey(secret).fingerprint);
   const isRekeying = await readKeyRecord(store, bundle).then(Boolean, () => true);
   /** The values that a node works with and the store lacks. A CA has two fingerprints: its certificate's and its key's. */
@@ -108,14 +112,21 @@ export function importStep(targets: readonly Target[], directory: string | undef
 }
 
 /** Why a command must not write, if the store is outdated. `takesKeys` is for a command that saves the nodes' encryption keys. */
-export async function outdatedRefusal(
+export async function outdatedForWrite(
   { store, view }: Pick<ClusterContext, 'store' | 'view'>,
   machines: readonly MachineObservation[],
   { takesKeys }: { readonly takesKeys: boolean },
-): Promise<OperationError | undefined> {
+): Promise<{ readonly message: string; readonly advice: string } | undefined> {
   const { targets, isKeyAdded } = await readOutdated(store, view.session, machines);
   if (targets.length === 0 || (isKeyAdded && takesKeys)) return undefined;
   const { description, args } = importStep(targets, store.directory);
-  const advice = `Nothing was changed. ${description} Run: ichor ${args.map(shellQuote).join(' ')}`;
-  return new OperationError('refused', outdatedText(targets), advice);
+  return { message: outdatedText(targets), advice: `${description} Run: ${commandLine(args)}` };
+}
+
+/** {@link outdatedForWrite} as a command's error. */
+export async function outdatedRefusal(
+  ...args: Parameters<typeof outdatedForWrite>
+): Promise<OperationError | undefined> {
+  const found = await outdatedForWrite(...args);
+  return found && new OperationError('refused', found.message, `Nothing was changed. ${found.advice}`);
 }

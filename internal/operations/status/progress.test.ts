@@ -105,6 +105,7 @@ describe('standingOf', () => {
       'Queued',
       withStatus(anOperation(), { phase: 'Pending', reason: 'ForeignOperation', remedies: [{ action: 'fix' }] }),
     ],
+    ['Queued', withStatus(anOperation(), { phase: 'Pending', reason: 'CallFailed', remedies: [{ action: 'fix' }] })],
     ['ActionRequired', withStatus(anOperation(), { reason: 'AwaitingCredentials' })],
   ])('is %s in case %#', (state, operation) => {
     expect(standingOf(operation).state).toBe(state);

@@ -11,6 +11,7 @@ import {
   tracksOf,
 } from '../../../api/v1alpha1/index.ts';
 import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
+import { isRefused } from '../../rotation/queue.ts';
 import { openStages } from '../../rotation/summaries.ts';
 import { isUnderWay } from '../operations.ts';
 
@@ -30,9 +31,11 @@ export type OperationState =
 export interface Stop {
   readonly message: string;
   readonly advice: string;
+  /** The operation that the nodes show to be past its point of no return. Only a process would record that. */
+  readonly pastReturn?: string | undefined;
 }
 
-export interface Standing extends Stop {
+export interface Standing extends Pick<Stop, 'message' | 'advice'> {
   readonly state: OperationState;
   readonly reason: string;
   /** They take the place of `advice`, which is only the general advice for the reason. */
@@ -46,10 +49,11 @@ export function standingOf(operation: TalosOperation, stop?: Stop): Standing {
   const stored = { reason, message, remedies, advice: adviceFor(reason) };
   const isAbandoning = metadata.deletionTimestamp !== undefined && operationAbandonable(operation).abandonable;
   if (!isUnderWay(operation)) return { ...stored, state: 'Completed' };
-  if (status.phase === 'Pending' && remedies.length > 0)
-    return { ...stored, state: reason === 'ForeignOperation' ? 'Queued' : 'Refused' };
+  if (isRefused(operation)) return { ...stored, state: 'Refused' };
+  if (status.phase === 'Pending' && remedies.length > 0) return { ...stored, state: 'Queued' };
   if (spec.paused && !isAbandoning) return { ...stored, state: 'Paused' };
-  if (stop !== undefined) return { ...stop, state: 'Stopped', reason: 'Stopped', remedies: [] };
+  if (stop !== undefined)
+    return { message: stop.message, advice: stop.advice, state: 'Stopped', reason: 'Stopped', remedies: [] };
   if (status.phase === 'Paused' && status.reason !== 'PausedByUser') return { ...stored, state: 'Blocked' };
   if (isAbandoning) return { ...stored, state: 'Abandoning' };
   return {

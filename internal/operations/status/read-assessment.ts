@@ -6,6 +6,7 @@ import { secretsInReplacements } from '../../engine/leaks/held.ts';
 import { type SecretDriftReport, secretDrift } from '../../engine/observe/secret-drift.ts';
 import { isKnown } from '../../rotation/context.ts';
 import type { Observation } from '../../rotation/observation.ts';
+import { repairOf } from '../../rotation/repair/model.ts';
 import { JOIN_RECORD_DOCUMENT, KEY_RECORD_DOCUMENT } from '../../store/documents.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { readJoinRecord } from '../../store/join-record.ts';
@@ -53,8 +54,9 @@ export async function assessCluster(ports: ConfigPorts, view: ClusterView): Prom
   const planes = seen.machines.filter(isKnown).filter(({ role }) => role === 'controlplane');
   const { machines, unconfirmed = [] } = report?.observation ?? seen;
   const isRead = (name: string): boolean => machines.some((each) => each.name === name && isKnown(each));
+  const drifted = report ? repairOf(report).secrets : secrets.drift;
   const compared: Compared = {
-    outdated: (await readOutdated(store, view.session, machines)).targets,
+    outdated: (await readOutdated(store, view.session, machines, drifted)).targets,
     exposed: exposure.exposed,
     drift: report?.drift ?? [...driftOf(seen), ...secrets.drift.map(({ line }) => line)],
     rebootRequired: report?.rebootRequired ?? [],

@@ -7,6 +7,7 @@ import {
   type Remedy,
 } from '../../../api/v1alpha1/index.ts';
 import { shellQuote } from '../../../pkg/files/index.ts';
+import { commandLine } from '../command-line.ts';
 import type { ObjectName } from './objects.ts';
 
 type AdvisedStatus = Pick<OperationStatus, 'reason' | 'message' | 'remedies' | 'caRotation'>;
@@ -31,7 +32,7 @@ function kubectlRemedy(cluster: ObjectName, operation: string, { args, patch }: 
 export function controllerCommands(cluster: ObjectName, operation: string, remedy: Remedy): string[] {
   // The controller runs only the hooks that its administrator allows, so a hook is skipped by removing the field.
   const args = remedy.field === 'spec.evacuationHook' ? undefined : remedy.args;
-  const ichor = args && ['ichor', ...args, ...clusterSelection(cluster)].map(shellQuote).join(' ');
+  const ichor = args && commandLine(args, clusterSelection(cluster));
   return [ichor, kubectlRemedy(cluster, operation, remedy)].filter((command) => command !== undefined);
 }
 
@@ -40,9 +41,7 @@ export function nextStepCommands(cluster: ObjectName, step: NextStep): string[] 
   const { args, operation } = step;
   if (operation !== undefined) return controllerCommands(cluster, operation, step);
   if (args === undefined) return [];
-  // An import names a directory of its own.
-  const selection = args.includes('--dir') ? [] : clusterSelection(cluster);
-  const ichor = ['ichor', ...args, ...selection].map(shellQuote).join(' ');
+  const ichor = commandLine(args, clusterSelection(cluster));
   const spec = specOf(step);
   if (spec === undefined) return [ichor];
   const manifest = JSON.stringify({

@@ -1,10 +1,32 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { TARGETS } from '../../../api/v1alpha1/index.ts';
+import { createSilentLogger } from '../../../internal/telemetry/index.ts';
 import { aCaCluster } from './ca-cluster.ts';
 import { CHECK, exited, failedChecksOf } from './cli-cluster.ts';
 import { expectRecovery, importAfterLoss, stopAfterApplies } from './lost-directory.ts';
+
+async function expectNoAbortInTheUi({ world, sleep }, directory) {
+  // After ca-cluster.ts, which mocks a part of the engine.
+  const { createDirectoryFleet } = await import('../../../internal/operations/fleet/directory.ts');
+  const { createService } = await import('../../../internal/server/service.ts');
+  const { aCliEnvironment } = await import('../../builders/cli.ts');
+  const { createFaultPlan, createProcess, createSimConnections } = await import('../ports/index.ts');
+  const store = await aCliEnvironment({ directory }).environment.openStore({ directory, credentials: {} });
+  const connections = createSimConnections(world, createProcess('ui'), createFaultPlan(world, []));
+  const [ports, log] = [{ store, connections, clock: { ...world.clock, sleep } }, createSilentLogger()];
+  const { signal } = new AbortController();
+  await using fleet = createDirectoryFleet({ ports, log, signal });
+  const service = createService({ ...ports, fleet, log, version: '' });
+  const context = { values: { get: () => async () => ({ name: 'admin', authorize: async () => undefined }) }, signal };
+  const [{ metadata }] = await store.listOperations();
+  const request = { namespace: '', cluster: basename(directory), name: metadata.name };
+  const shown = async () => (await service.getOperation(request, context)).operation;
+
+  await expect.poll(shown, { timeout: 20_000 }).toMatchObject({ state: 'Stopped', abandonable: false });
+  await expect(service.deleteOperation(request, context)).rejects.toThrow('the nodes have reached Dropping');
+}
 
 describe('a copy of the directory from the hand-off, after the rotation has finished', () => {
   const rotate = 'cluster rotate --only talos,kubernetes --compromised --yes --settle 1s';
@@ -19,6 +41,7 @@ describe('a copy of the directory from the hand-off, after the rotation has fini
     const abort = await cluster.run(`operation abort --yes --dir ${copy}`);
     exited(abort, 'refused');
     expect(abort.stderr).toContain('the nodes have reached Dropping');
+    await expectNoAbortInTheUi(cluster, copy);
     const published = () => readFileSync(join(copy, 'audit.jsonl'), 'utf8').split('publish-root-ca-bundle').length;
     const before = published();
     exited(await cluster.run(`${rotate} --follow --dir ${copy}`));

@@ -1,0 +1,6 @@
+import { shellQuote } from '../../pkg/files/index.ts';
+
+/** An ichor command that can be pasted, with the options that select a store. An import names a directory of its own. */
+export function commandLine(args: readonly string[], selection: readonly string[] = []): string {
+  return ['ichor', ...args, ...(args.includes('--dir') ? [] : selection)].map(shellQuote).join(' ');
+}
