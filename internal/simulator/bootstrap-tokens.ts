@@ -42,7 +42,9 @@ export function applyBootstrapManifest(world: World, machine: SimMachine): void 
     }
     const id = { namespace: NAMESPACE, name };
     const uid = uidOf(`${name}/${storage.revision}`);
-    const metadata = { ...id, uid, resourceVersion: '', creationTimestamp: toTime(world.clock.now()) };
+    const creationTimestamp = toTime(world.clock.now());
+    const managedFields = [{ manager: 'talos', operation: 'Update' }];
+    const metadata = { ...id, uid, resourceVersion: '', creationTimestamp, managedFields };
     SECRETS.create?.(world, { ...bootstrapSecret(token), metadata } as KubeObject);
     const object = { ...id, resource: SECRETS, key: keysFor(machine, SECRETS)[0] ?? IDENTITY };
     storage.atRest.set(etcdKeyOf(object), object);

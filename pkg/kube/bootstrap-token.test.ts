@@ -18,7 +18,8 @@ function aSecret(id, metadata = {}, more = {}) {
 it("tells the tokens of Talos from a user's, and leaves out those that no API server accepts", async () => {
   const items = [
     aSecret('talos1', FROM_MANIFEST),
-    aSecret('byhand'),
+    aSecret('talos2', { managedFields: [{ manager: 'talos' }] }),
+    aSecret('byhand', { managedFields: [{ manager: 'kubectl-create' }] }),
     aSecret('inline', FROM_MANIFEST, { description: 'for my other nodes' }),
     aSecret('groups', FROM_MANIFEST, { 'auth-extra-groups': 'system:bootstrappers:mine' }),
     aSecret('delete', { ...FROM_MANIFEST, deletionTimestamp: '2026-01-01T00:00:00Z' }),
@@ -30,6 +31,7 @@ it("tells the tokens of Talos from a user's, and leaves out those that no API se
 
   expect(listed.map(({ token, isFromTalos }) => [token.expose().slice(0, 6), isFromTalos])).toEqual([
     ['talos1', true],
+    ['talos2', true],
     ['byhand', false],
     ['inline', false],
     ['groups', false],

@@ -9,8 +9,9 @@ const TYPE = 'bootstrap.kubernetes.io/token';
 
 const NODE_GROUP = 'system:bootstrappers:nodes';
 
-/** From 1.13, Talos marks the objects that it creates from its manifests. */
+/** From 1.13, Talos marks the objects that it creates from its manifests. Every version is their field manager. */
 const INVENTORY = { annotation: 'config.k8s.io/owning-inventory', name: 'talos-bootstrap-manifests-inventory' };
+const FIELD_MANAGER = 'talos';
 
 /** How long kube-apiserver keeps accepting a token whose Secret was deleted. */
 export const TOKEN_CACHE_MS = 10_000;
@@ -58,7 +59,7 @@ export async function readBootstrapSecret(
 /** A bootstrap token that API servers accept. */
 export interface ListedBootstrapToken {
   readonly token: Secret<'token'>;
-  /** Talos created its Secret for the `cluster.token` of a machine config. Always false before Talos 1.13. */
+  /** Talos created its Secret for the `cluster.token` of a machine config. */
   readonly isFromTalos: boolean;
 }
 
@@ -75,11 +76,12 @@ export async function listBootstrapTokens(client: KubeClient): Promise<ListedBoo
     const isValid =
       /^[a-z0-9]{6}\.[a-z0-9]{16}$/.test(text) && metadata.name === `bootstrap-token-${field('token-id')}`;
     if (!isValid || metadata.deletionTimestamp !== undefined) return [];
-    // The user's own manifests get the annotation too, so the content must also be exactly that of Talos.
-    const isFromTalos =
-      metadata.annotations?.[INVENTORY.annotation] === INVENTORY.name &&
-      field('auth-extra-groups') === NODE_GROUP &&
-      Object.keys(data).length === 4;
+    const { managedFields = [] } = metadata as { readonly managedFields?: readonly { readonly manager?: string }[] };
+    const isMarked =
+      metadata.annotations?.[INVENTORY.annotation] === INVENTORY.name ||
+      managedFields.some(({ manager }) => manager === FIELD_MANAGER);
+    // The user's own manifests get the same marks, so the content must also be exactly that of Talos.
+    const isFromTalos = isMarked && field('auth-extra-groups') === NODE_GROUP && Object.keys(data).length === 4;
     return [{ token: Secret.of('token', text), isFromTalos }];
   });
 }
