@@ -40,6 +40,10 @@ import { keyOwnerAmong } from './turns.ts';
 const STANDBY_MS = 2_000;
 const BLOCKED_MS = 5_000;
 
+/** How long the Lease stays free for the CLI before the controller checks a repair again. */
+const LEFT_TO_CLI_MS = 120_000;
+const LEFT_TO_CLI = Symbol('left to the CLI');
+
 /** A replica waits this long per Lease that it holds before it asks for another, so the least busy one wins. */
 const YIELD_MS = 100;
 const LONGEST_YIELD_MS = 2_000;
@@ -65,8 +69,10 @@ export function operationReconciler(context: ControllerContext): Reconciler {
       const stop = AbortSignal.any([signal, lease.lost]);
       let last: string | undefined;
       while (!stop.aborted) {
-        last = await runNext({ ...context, signal: stop }, name, lease, last);
-        if (last === undefined) return undefined;
+        const ran = await runNext({ ...context, signal: stop }, name, lease, last);
+        if (ran === undefined) return undefined;
+        if (ran === LEFT_TO_CLI) return LEFT_TO_CLI_MS;
+        last = ran;
       }
       context.log.info(signal.aborted ? 'releasing the Lease' : 'lost the Lease', { cluster: keyOf(name) });
       return 0;
@@ -80,7 +86,7 @@ async function runNext(
   name: ObjectName,
   lease: HeldLease,
   last: string | undefined,
-): Promise<string | undefined> {
+): Promise<string | typeof LEFT_TO_CLI | undefined> {
   const { client, clock, signal } = context;
   const clusters = objectsOf<TalosCluster>(client, TALOS_CLUSTER, name.namespace);
   const operations = objectsOf<OperationResource>(client, TALOS_OPERATION, name.namespace);
@@ -114,7 +120,7 @@ async function runNext(
       const started = { phase: 'InProgress', reason: 'Starting', message: 'running preflight checks' } as const;
       await store.updateOperation(operation, { status: { ...operation.status, ...started, ...found, conditions: [] } });
     }
-    await runEngine(context, store, next);
+    if (await runEngine(context, store, next)) return LEFT_TO_CLI;
   } catch (error) {
     if (signal.aborted) return uid;
     const obstacle = obstacleFrom(error, name);

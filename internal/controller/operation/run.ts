@@ -1,4 +1,5 @@
 import { tmpdir } from 'node:os';
+import { isRepair, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { OperationResource } from '../../../api/v1alpha1/resources/index.ts';
 import { type EngineStore, type EvacuationHook, type Reconciled, saysTheSame } from '../../engine/index.ts';
 import { controllerOwner } from '../../operations/claim.ts';
@@ -13,12 +14,16 @@ import { keyOf } from '../queue.ts';
 import { hookRefusal } from './order.ts';
 import { shouldYield } from './turns.ts';
 
-/** Runs the engine on one operation until it ends or the context's signal aborts. */
+/**
+ * Runs the engine on one operation until it ends or the context's signal aborts.
+ *
+ * @returns whether it stopped so that the CLI can take the operation over
+ */
 export async function runEngine(
   context: ControllerContext,
   store: KubernetesStore,
   resource: OperationResource,
-): Promise<void> {
+): Promise<boolean> {
   const { clock, connections, settings, signal, log } = context;
   const { name, uid } = resource.metadata;
   const startedAt = clock.monotonic();
@@ -48,7 +53,7 @@ export async function runEngine(
       context.beforeFirstReboot();
   }
 
-  await driveOperation(
+  const { operation } = await driveOperation(
     {
       ports: { clock, connections, store: engineStore, evacuation: allowedHooksOnly(context), afterMark },
       settings,
@@ -59,12 +64,21 @@ export async function runEngine(
       async onLook(reconciled) {
         report(reconciled);
         await noteRebootRequired(context, store, reconciled);
+        if (needsCli(reconciled.operation)) return true;
         if (await shouldYield(context, store, reconciled.operation, clock.monotonic() - startedAt)) return true;
         // Another controller's finalizer may keep an abandoned operation in existence.
         return reconciled.operation.metadata.finalizers.length === 0;
       },
     },
     name,
+  );
+  return operation !== undefined && needsCli(operation);
+}
+
+/** Only `ichor config apply --trust-retired-ca` may repair a node on a retired Talos CA, and it needs the Lease. */
+function needsCli({ metadata, spec, status }: TalosOperation): boolean {
+  return (
+    isRepair(spec) && status.phase === 'Paused' && status.reason === 'MachineUntrusted' && !metadata.deletionTimestamp
   );
 }
 

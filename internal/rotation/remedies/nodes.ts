@@ -15,7 +15,7 @@ import {
   restore,
   withoutControlPlane,
 } from './members.ts';
-import { fix } from './remedy.ts';
+import { fix, run } from './remedy.ts';
 
 /**
  * The remedies for an unhealthy node or cluster. Gates report the first symptom, which may be on another node than the
@@ -46,7 +46,12 @@ function forUnreadable(context: Context, machine: MachineObservation): Remedy[] 
   if (why === 'untrusted') {
     const compare = `${node} and Ichor do not trust each other's certificates. Compare the fingerprints with ichor cluster status.`;
     const wipe = `If ${node} has returned with old secrets, reset it at its console and apply`;
-    return [fix(compare), configure(context, machine, wipe), ...without];
+    const retry = run('Run the repair from the CLI, which also reads nodes on a retired CA.', ['config', 'apply']);
+    return [
+      isRepair(context.observation.operation.spec) ? retry : fix(compare),
+      configure(context, machine, wipe),
+      ...without,
+    ];
   }
   const description = `Power on ${node}, or open its TCP port 50000 to this host or to a control plane. If it has another address, pass --node-address, or with the controller set spec.address of its TalosMachine.`;
   const lockedOut = `If ${node} is running and has booted with an old Talos CA or Talos token, it has no Talos API, so no command can repair it. Reset it at its console and apply`;

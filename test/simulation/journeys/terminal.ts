@@ -65,7 +65,9 @@ export async function createTerminal(witness: Witness, home: string, kind: Journ
         connections: witness.connect(),
         interrupted,
       });
-      const own = { clock: time.forUser(() => (witness.calls() > calls ? 0 : clock.now() - changedAt)) };
+      // Longer polls would delay the renewals of a repair's Lease until it is lost.
+      const holdsLease = remote !== undefined && command.name === 'config apply';
+      const own = { clock: time.forUser(() => (holdsLease || witness.calls() > calls ? 0 : clock.now() - changedAt)) };
       const line = [...args, ...unattended(command, args, stop !== 'hand-off'), ...store().optionsFor(command, args)];
       return { code: await runCli(line, { ...environment, ...own, openStore: openQuickStore }), ...printed };
     }
