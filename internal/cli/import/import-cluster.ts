@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path';
 import { shellQuote } from '../../../pkg/files/index.ts';
 import { checkNoBundle, createClusterDirectory } from '../../operations/import/create-directory.ts';
-import { replacingStep } from '../../store/lost-rotation.ts';
+import { replacingStep, SECOND_RUN } from '../../store/lost-rotation.ts';
 import { CliError } from '../cli-error.ts';
 import { type Invocation, list, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
@@ -47,6 +47,7 @@ export async function importCluster(invocation: Invocation): Promise<ExitName> {
             'The nodes are in the middle of a rotation. If its directory or bundle Secret still exists, finish it there.',
             'Otherwise, start it again once the cluster is healthy. That also removes what the first attempt left on the nodes:',
             `  ichor ${next.map(shellQuote).join(' ')}`,
+            ...(lost?.to ? [SECOND_RUN] : []),
             'Until then, pass every machine config from this bundle through ichor operation join-config.',
           ]),
     ].join('\n'),

@@ -28,6 +28,7 @@ it.each([
 
   expect(imported.advised).toContain(`--to ${source}`);
   if (runs === 2) {
+    expect(exited(await cluster.run(`cluster status --dir ${imported.path}`))).toContain('needs a second run');
     const run = await cluster.run(`${imported.advised} ${UNATTENDED}`);
     expect(run.code, run.stdout.slice(-3_000) + run.stderr).toBe(0);
     const first = run.stdout;
