@@ -39,9 +39,12 @@ function cutsOffTalosApi(operation: Operation): boolean {
 function recoverySteps(missed: readonly Operation[], names: readonly string[]): string {
   const isAfterLeak = missed.some(({ spec }) => spec.rotation?.compromised);
   const repair = `ichor config apply${isAfterLeak ? ` --approve-node ${names.length === 1 ? names[0] : 'NAME'}` : ''}`;
-  return missed.some(cutsOffTalosApi)
-    ? `if its Talos API still answers, run ${repair}. After a boot it has none, so reset it at its console and apply a worker config generated from the current secrets.yaml`
-    : `start it and run ${repair}`;
+  const reset = 'reset it at its console and apply a worker config generated from the current secrets.yaml';
+  // Anyone with the leaked key could pose as a node on that CA.
+  if (missed.some((each) => each.spec.rotation?.compromised && targetsOfOperation(each).includes('talos')))
+    return reset;
+  if (!missed.some(cutsOffTalosApi)) return `start it and run ${repair}`;
+  return `if its Talos API still answers, run ${repair}. After a boot it has none, so ${reset}`;
 }
 
 /** What to do about the workers that an operation has left out; `undefined` if there are none. */

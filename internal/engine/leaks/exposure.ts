@@ -1,5 +1,5 @@
 import type { LeakedSecret } from '../../../api/v1alpha1/leaked-secrets.ts';
-import { leakedAmong, mergeLeaks } from '../../rotation/leaks.ts';
+import { mergeLeaks } from '../../rotation/leaks.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import type { ClusterStore, DocumentStore } from '../../store/index.ts';
 import { readLeaks } from '../../store/leaked-secrets.ts';
@@ -54,21 +54,25 @@ export async function readExposure(
   const found = await Promise.all(
     machines.map(async (machine) => {
       const held = machine.talos.known ? await secretsOnNode(session, machine).catch(() => undefined) : undefined;
-      return { name: machine.name, entries: held && leakedAmong(leaked, held) };
+      return { name: machine.name, held };
     }),
   );
   const { bundle } = await store.readState();
-  const current = leakedAmong(leaked, [
-    ...secretsInBundle(bundle),
-    ...secretsInLayout(await readCurrentLayout(store, bundle)),
-  ]);
-  const nodesWith = (entry: LeakedSecret): string[] =>
-    found.filter(({ entries }) => entries?.includes(entry)).map(({ name }) => name);
+  const current = [...secretsInBundle(bundle), ...secretsInLayout(await readCurrentLayout(store, bundle))];
+  const onNodes = found.flatMap(({ name, held = [] }) => held.map((secret) => ({ name, ...secret })));
+  const byFingerprint = Map.groupBy(onNodes, ({ fingerprint }) => fingerprint);
+  // A key is listed once, and two targets may share it.
+  const exposed = leaked.flatMap((entry) =>
+    [...Map.groupBy(byFingerprint.get(entry.fingerprint) ?? [], ({ target }) => target)].map(([target, holders]) => ({
+      ...entry,
+      target,
+      nodes: [...new Set(holders.map(({ name }) => name))],
+      isCurrent: current.some((each) => each.target === target && each.fingerprint === entry.fingerprint),
+    })),
+  );
   return {
-    exposed: leaked
-      .map((entry) => ({ ...entry, nodes: nodesWith(entry), isCurrent: current.includes(entry) }))
-      .filter(({ nodes }) => nodes.length > 0),
-    unread: found.filter(({ entries }) => entries === undefined).map(({ name }) => name),
+    exposed,
+    unread: found.filter(({ held }) => held === undefined).map(({ name }) => name),
     hasLeaked: true,
   };
 }

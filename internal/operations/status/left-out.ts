@@ -1,4 +1,4 @@
-import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { isRepair, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { leftOutNote } from '../../rotation/excluded.ts';
 import { concernsWorkers } from '../../rotation/membership/standing.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
@@ -27,4 +27,13 @@ export function leftOutOf(
     nodes.some((name) => status.caRotation.leftOutNodes?.includes(name));
   const message = leftOutNote(last, nodes, started.slice(started.findLastIndex((each) => !hasLeftOut(each)) + 1));
   return message === undefined ? undefined : { operation: last.metadata.name, nodes, message };
+}
+
+/** The nodes that the user has approved for a repair since the last rotation, and so no longer wants to exclude. */
+export function approvedSinceRotation(operations: readonly TalosOperation[]): string[] {
+  const ordered = operations.toSorted((a, b) =>
+    a.metadata.creationTimestamp.localeCompare(b.metadata.creationTimestamp),
+  );
+  const since = ordered.slice(ordered.findLastIndex(({ spec }) => !isRepair(spec)) + 1);
+  return since.flatMap(({ spec }) => spec.repair?.nodes?.map(({ name }) => name) ?? []);
 }

@@ -17,7 +17,7 @@ import { type ConfigPorts, inspectDrift } from '../config/inspect.ts';
 import { draftOperation, operationUnderWay } from '../operations.ts';
 import { assess, type Compared, type Stored } from './assess.ts';
 import { driftOf } from './drift.ts';
-import { leftOutOf } from './left-out.ts';
+import { approvedSinceRotation, leftOutOf } from './left-out.ts';
 import { readOutdated } from './outdated.ts';
 
 /** An assessment, with the readings behind it. */
@@ -55,6 +55,7 @@ export async function assessCluster(ports: ConfigPorts, view: ClusterView): Prom
   const { machines, unconfirmed = [] } = report?.observation ?? seen;
   const isRead = (name: string): boolean => machines.some((each) => each.name === name && isKnown(each));
   const drifted = report ? repairOf(report).secrets : secrets.drift;
+  const operations = await store.listOperations();
   const compared: Compared = {
     outdated: (await readOutdated(store, view.session, machines, drifted)).targets,
     exposed: exposure.exposed,
@@ -64,11 +65,14 @@ export async function assessCluster(ports: ConfigPorts, view: ClusterView): Prom
     unread: observation.machines.map(({ name }) => name).filter((name) => !isRead(name) || secrets.unread.has(name)),
     controlPlanes: machines.filter(({ role }) => role === 'controlplane').map(({ name }) => name),
     incomplete: seen.machinesIncomplete,
-    leftOut: leftOutOf(await store.listOperations(), observation.machines),
+    leftOut: leftOutOf(operations, observation.machines),
     hasKeyOverlap: planes.every(({ talos }) => talosHas(talos.value.version, 'kubernetesDocuments')),
   };
+  const back = approvedSinceRotation(operations);
   // An excluded Node that has since been deleted would be refused by name.
-  const excludeNodes = stored.kept?.excludeNodes?.filter((name) => seen.machines.some((each) => each.name === name));
+  const excludeNodes = stored.kept?.excludeNodes?.filter(
+    (name) => seen.machines.some((each) => each.name === name) && !(back.includes(name) && isRead(name)),
+  );
   const assessment = assess({ ...stored, kept: { ...stored.kept, excludeNodes } }, compared);
   return { assessment, stored, compared, observation, secrets, exposure };
 }

@@ -58,29 +58,31 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     { do: 'repeat' },
   ]),
   'a split response with kubectl': journey([{ do: 'leak', only: ['bootstrap-token'] }], {}, 'controller'),
+  'the bootstrap token of a rotation that neither the store nor a node remembers': journey([
+    { do: 'rotate', only: ['bootstrap-token'], stop: { applies: 1, laterMs: 2_000 } },
+    { do: 'revert-node', node: 'cp1' },
+    { do: 'restore-store', back: 1 },
+  ]),
+  'the only control plane of a TalosCluster is back on a retired Talos CA': journey(
+    [
+      { do: 'rotate', only: ['talos'] },
+      { do: 'revert-node', node: 'cp1' },
+    ],
+    {},
+    'controller',
+  ),
+  'a worker that is approved between the parts of a split response': journey(
+    [
+      { do: 'power-off', node: 'w1' },
+      { do: 'leak', only: ['service-account', 'kubernetes'], to: 1, excludes: true },
+      { do: 'power-on' },
+    ],
+    { workers: 1 },
+  ),
+  'a leaked CA that Kubernetes and etcd share': journey([{ do: 'leak', only: ['talos'] }, { do: 'lose-store' }], {
+    past: 'shared-ca',
+  }),
 };
 
 /** Journeys that fail, with the check that they fail. Move one to `FOUND` when the product is fixed. */
-export const LIMITS: Readonly<Record<string, { readonly check: string; readonly journey: Journey }>> = {
-  // Only the Secret of that token is left, and Ichor cannot tell it from one that the owner created.
-  'the bootstrap token of a rotation that neither the store nor a node remembers': {
-    check: 'ends-clean',
-    journey: journey([
-      { do: 'rotate', only: ['bootstrap-token'], stop: { applies: 1, laterMs: 2_000 } },
-      { do: 'revert-node', node: 'cp1' },
-      { do: 'restore-store', back: 1 },
-    ]),
-  },
-  // The controller runs the repair that --trust-retired-ca starts, and does not trust that CA. A directory passes.
-  'the only control plane of a TalosCluster is back on a retired Talos CA': {
-    check: 'ends-clean',
-    journey: journey(
-      [
-        { do: 'rotate', only: ['talos'] },
-        { do: 'revert-node', node: 'cp1' },
-      ],
-      {},
-      'controller',
-    ),
-  },
-};
+export const LIMITS: Readonly<Record<string, { readonly check: string; readonly journey: Journey }>> = {};

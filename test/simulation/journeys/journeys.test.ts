@@ -14,7 +14,9 @@ describe('journeys', () => {
     expectOutcome(journeyOf(seed)),
   );
 
-  it.each([105, 128])('seed %i passes with the controller', (seed) => expectOutcome(journeyOf(seed, 'controller')));
+  it.each([105, 128, 129])('seed %i passes with the controller', (seed) =>
+    expectOutcome(journeyOf(seed, 'controller')),
+  );
 
   it.each(Object.entries(FOUND))('%s', (_, journey) => expectOutcome(journey));
 
