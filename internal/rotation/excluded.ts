@@ -1,4 +1,4 @@
-import { TALOS_API_TARGETS, type TalosOperation, targetsOfOperation } from '../../api/v1alpha1/index.ts';
+import { isCaTarget, TALOS_API_TARGETS, type TalosOperation, targetsOfOperation } from '../../api/v1alpha1/index.ts';
 import type { Context } from './context.ts';
 import type { Blocker } from './decision.ts';
 import { concernsWorkers, setAside, unlistedWorkers } from './membership/standing.ts';
@@ -37,12 +37,11 @@ function cutsOffTalosApi(operation: Operation): boolean {
 
 /** How to bring back a worker that has missed these operations. */
 function recoverySteps(missed: readonly Operation[], names: readonly string[]): string {
-  const isAfterLeak = missed.some(({ spec }) => spec.rotation?.compromised);
-  const repair = `ichor config apply${isAfterLeak ? ` --approve-node ${names.length === 1 ? names[0] : 'NAME'}` : ''}`;
+  const leaked = missed.filter(({ spec }) => spec.rotation?.compromised).flatMap((each) => targetsOfOperation(each));
+  const repair = `ichor config apply${leaked.length > 0 ? ` --approve-node ${names.length === 1 ? names[0] : 'NAME'}` : ''}`;
   const reset = 'reset it at its console and apply a worker config generated from the current secrets.yaml';
   // Anyone with the leaked key could pose as a node on that CA.
-  if (missed.some((each) => each.spec.rotation?.compromised && targetsOfOperation(each).includes('talos')))
-    return reset;
+  if (leaked.some((target) => isCaTarget(target) && TALOS_API_TARGETS.includes(target))) return reset;
   if (!missed.some(cutsOffTalosApi)) return `start it and run ${repair}`;
   return `if its Talos API still answers, run ${repair}. After a boot it has none, so ${reset}`;
 }

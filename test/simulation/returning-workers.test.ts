@@ -64,6 +64,14 @@ describe('an excluded worker that returns', () => {
     await cluster.expectRotated(['cp1', 'w1', 'w2']);
   });
 
+  it('is told to be reset if it has missed the replacement of a leaked Talos CA', async () => {
+    const cluster = await withWorkerOff();
+
+    const printed = await cluster.finish('cluster rotate --only talos --compromised --exclude-node w1');
+
+    expect(printed).toContain('To bring such a node back: reset it at its console');
+  });
+
   it('is told to be reset if an earlier rotation replaced its Talos token', async () => {
     const cluster = await withWorkerOff();
     await cluster.finish(`cluster rotate --only talos-token ${WITHOUT}`);

@@ -1,6 +1,7 @@
-import { CA_TARGETS, type CaTarget, type Target } from '../../../api/v1alpha1/index.ts';
+import { CA_TARGETS, type CaTarget, JOIN_TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
 import { CUTS_OFF, HELD_CAS } from '../ca/targets/repair.ts';
 import { isKnown, type KnownMachine } from '../context.ts';
+import { JOIN_DESCRIPTORS } from '../join/targets.ts';
 import { repairOf, type Seen } from './model.ts';
 
 /** A revoked CA on a node. */
@@ -39,7 +40,7 @@ export function isCutOff(seen: Seen, machine: KnownMachine): boolean {
   if (usesRevoked(seen, machine, CUTS_OFF)) return true;
   if (machine.role !== 'worker' || !machine.node.known || machine.node.value?.ready === true) return false;
   const hasOldCa = revokedOn(seen, machine).some(({ target }) => CUTS_OFF.includes(target));
-  return hasOldCa || staleOn(seen, machine, ['bootstrap-token']).length > 0;
+  return hasOldCa || staleOn(seen, machine, JOIN_TARGETS).some((target) => JOIN_DESCRIPTORS[target].restartsKubernetes);
 }
 
 /** One line for each revoked CA on each node. */
