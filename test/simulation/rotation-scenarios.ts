@@ -9,6 +9,7 @@ import {
   withRotationDefaults,
 } from '../../api/v1alpha1/index.ts';
 import { createRandom } from '../../internal/simulator/index.ts';
+import { talosHas } from '../../pkg/machineconfig/index.ts';
 import type { Scenario } from './harness/index.ts';
 import { keyHappeningsOf, TOKEN_WAIT, timed, withFixedPlanes } from './key-scenarios.ts';
 import { plain, shortened, swarm } from './scenarios.ts';
@@ -56,7 +57,11 @@ export function rotationSwarm(seed: number): Scenario {
     outcomes,
     happenings = [],
   } = swarm(seed);
-  const targets = random.pick(TARGET_SETS);
+  // Before Talos 1.14, Ichor refuses to rotate a key together with other secrets.
+  const isSupported = (target: Target): boolean =>
+    talosHas(talosVersion, 'kubernetesDocuments') || !KEY_TARGETS.some((key) => key === target);
+  const chosen = random.pick(TARGET_SETS);
+  const targets = chosen.every(isSupported) ? chosen : chosen.filter(isSupported);
   const hasKeys = KEY_TARGETS.some((key) => targets.includes(key));
   const compromised = random.chance(0.4);
   const lastsMs = 60_000 + controlPlanes * (targets === JOIN_TARGETS ? 15_000 : 150_000);

@@ -10,20 +10,27 @@ const SILENT_MS = 1_380_000;
 /** Five minutes until a reboot that was not heard is requested again, and a margin. */
 const RECOVERY_MS = 340_000;
 
-/** Returns how long Ichor has been waiting since it last acted, blocked, or `restarts` was true. */
+/** How long Ichor says that it waits for tokens, unless the scenario cuts that short. */
+const TOKEN_WAIT_MS = 86_400_000;
+
+/**
+ * Returns how long Ichor has been waiting since it last acted, blocked, or `restarts` was true. The time that the user
+ * asked for is not counted: a pause, and the declared wait for tokens.
+ */
 function timeWaits(restarts: (moment: Moment) => boolean): (moment: Moment) => number {
   let seen = 0;
   let waitedMs = 0;
+  let tokensMs = 0;
   return (moment) => {
-    const { faults, latest } = moment;
+    const { faults, latest, scenario } = moment;
     for (; seen < faults.looks.length; seen += 1) {
-      const { kind, at } = faults.looks[seen];
-      waitedMs = kind === 'wait' ? waitedMs + Math.min(at - (faults.looks[seen - 1]?.at ?? 0), AWAY_MS) : 0;
+      const { kind, at, reason } = faults.looks[seen];
+      const gapMs = latest.spec.paused ? 0 : Math.min(at - (faults.looks[seen - 1]?.at ?? 0), AWAY_MS);
+      [waitedMs, tokensMs] = kind === 'wait' ? [waitedMs + gapMs, tokensMs] : [0, 0];
+      if (kind === 'wait' && reason === 'AwaitingTokens') tokensMs += gapMs;
     }
-    // A pause and the wait for tokens are what the user asked for.
-    const isRequested = latest.spec.paused || latest.status.reason === 'AwaitingTokens';
-    if (isRequested || restarts(moment)) waitedMs = 0;
-    return waitedMs;
+    if (restarts(moment)) [waitedMs, tokensMs] = [0, 0];
+    return waitedMs - Math.min(tokensMs, scenario.settings?.tokenWaitLimitMs ?? TOKEN_WAIT_MS);
   };
 }
 
@@ -40,7 +47,7 @@ export function loud(): Checker {
   };
 }
 
-/** L3: a process that has resumed the operation continues soon, once nothing disturbs the cluster. */
+/** L3: a process that has resumed the operation continues soon after the last fault. L5 times the wait during it. */
 export function recovery(): Checker {
   const active = new Set(['p0']);
   const waitedMs = timeWaits(({ world, budget, faults: { looks } }) => {
