@@ -7,6 +7,8 @@ import type { RunOptions, Terminal } from './terminal.ts';
 import type { Witness } from './witness.ts';
 
 const MOST_STEPS = 25;
+const MOST_REPEATS = 3;
+const CIRCLES = 'the advice goes in circles';
 
 /** How long the user watches an operation that makes no progress: at first, the second time, and after that. */
 const PATIENCE_MS = [180_000, 420_000, 900_000];
@@ -20,6 +22,8 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
   const { story, sleep } = witness;
   const hands: Hands = machines.hands;
   let tried = new Set<string>();
+  /** The advice of the status that has been followed with success. */
+  let followed: string[] = [];
 
   /** Runs a command. If it fails, does the first thing that the error names. */
   async function attempt(line: string, options: RunOptions = {}): Promise<Result> {
@@ -53,7 +57,9 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
     if (/out of date/.test(output)) commands.push('cluster import');
     const next = commands.find((each) => !tried.has(each));
     if (next === undefined) return { complaint: /^(Check failed|error): .*/m.exec(output)?.[0] ?? `exit code ${code}` };
+    if (followed.filter((each) => each === next).length >= MOST_REPEATS) return { complaint: CIRCLES };
     const { code: outcome } = await attempt(next);
+    if (outcome === 0) followed.push(next);
     if (outcome === 0 && !next.startsWith('cluster import')) tried = new Set([next]);
     return undefined;
   }
@@ -80,6 +86,9 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
     const operator = createOperator(hands, isFrugal);
     let stalls = 0;
     tried = new Set();
+    followed = [];
+    // A service that the last command restarted gets time to start.
+    await sleep(30_000);
     for (let steps = 0; steps < MOST_STEPS; steps += 1) {
       const explanation = await terminal.json<Explanation>('operation explain');
       if (explanation === undefined || explanation.state === 'done') {
@@ -92,7 +101,7 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
       if (patienceMs === undefined) return `${state} in ${stage}, ${reason}: ${message}`;
       stalls = (await push(explanation, operator, patienceMs)) ? 0 : stalls + 1;
     }
-    return 'the advice goes in circles';
+    return CIRCLES;
   }
 
   return {

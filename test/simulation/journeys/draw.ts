@@ -1,83 +1,48 @@
-import { JOIN_TARGETS, TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
+import { isCaTarget, JOIN_TARGETS, TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
 import { shapeFor } from '../../../internal/simulator/configuration.ts';
 import { createRandom, type Random } from '../../../internal/simulator/index.ts';
 import { type ClusterSpec, type Journey, PASTS, type Request, type Step, type Stop } from './journey.ts';
+import { type Event, plotOf } from './plot.ts';
 
-type Kind = Step['do'];
-
-/**
- * Steps that bear on each other. A journey draws from one to three groups only: with every kind of step in every
- * journey, the sequences that need three particular ones would be too rare.
- */
-const GROUPS: readonly (readonly Kind[])[] = [
-  ['leak', 'leak', 'repeat'],
-  ['leak', 'abort', 'abort', 'repeat', 'follow'],
-  ['lose-store', 'lose-store', 'repeat', 'export'],
-  ['restore-store', 'restore-store', 'backup', 'config-apply'],
-  ['power-off', 'power-off', 'exclude', 'exclude', 'power-on', 'leak'],
-  ['revert-node', 'revert-node', 'edit-config', 'change-token', 'config-apply'],
-  ['lose-node', 'replace-node', 'backup'],
-];
-
+/** Draws the steps, and then a cluster that is seldom larger than they need, because every node costs time. */
 export function journeyOf(seed: number, store?: Journey['store']): Journey {
   const random = createRandom(seed, 'journey');
-  const groups = Array.from({ length: random.pick([1, 2, 2, 3]) }, () => random.pick(GROUPS));
-  const kinds: Kind[] = ['rotate', ...groups.flat()];
-  const cluster = clusterOf(random, kinds.includes('power-off'));
   const usual = requestOf(random);
-  const steps: Step[] = [];
-  for (let left = random.between(2, 6); left > 0; left -= 1) {
-    const useful = kinds.filter((kind) => isUseful(kind, steps));
-    const request = random.chance(0.7) ? usual : requestOf(random);
-    if (useful.length > 0) steps.push(stepOf(random, random.pick(useful), cluster, request));
-  }
+  // Any other leak ends in a rotation of all nine secrets, which takes as long as four small journeys.
+  const plot = plotOf(random, random.chance(isJoinOnly(usual) ? 0.8 : 0.1) ? 'leak' : 'rotate');
+  const cluster = clusterOf(random, plot, isJoinOnly(usual));
+  const steps = plot.map((event, index) =>
+    stepOf(random, event, cluster, index < 3 || random.chance(0.6) ? usual : requestOf(random)),
+  );
   // A schedule generates secrets, so it does not mix with a bundle of the user's.
-  if (random.chance(0.1) && steps.every((step) => !('to' in step && step.to))) steps.unshift({ do: 'schedule' });
-  const isFrugal = random.chance(0.5);
-  // A command that was stopped says to run it again, and many users do that first.
-  if (isUseful('repeat', steps) && random.chance(0.5)) steps.push({ do: 'repeat' });
-  // A worker that only loses its network comes back with its Talos API, and one that boots may not.
-  const isCut = random.chance(0.5);
-  const drawn = steps.map((step): Step => (isCut && step.do === 'power-off' ? { ...step, do: 'cut-off' } : step));
-  return { seed, store, cluster, steps: drawn, isFrugal };
+  const hasBundle = steps.some((step) => 'to' in step && step.to !== undefined);
+  const drawn = steps.filter((step) => !hasBundle || step.do !== 'schedule');
+  return { seed, store, cluster, steps: withRoutine(seed, drawn, usual), isFrugal: random.chance(0.5) };
 }
 
-/** Whether a step is likely to do something after these. The guess only steers the draw: any step is valid at any time. */
-function isUseful(kind: Kind, steps: readonly Step[]): boolean {
-  const latest = (...kinds: Kind[]): Step | undefined => steps.findLast((step) => kinds.includes(step.do));
-  const rotation = latest('rotate', 'leak', 'repeat');
-  const isStopped = rotation !== undefined && 'stop' in rotation && rotation.stop !== undefined;
-  const isRunning = isStopped && latest('rotate', 'leak', 'repeat', 'abort', 'follow', 'lose-store') === rotation;
-  const isOff = latest('power-off', 'power-on')?.do === 'power-off';
-  const count = steps.filter((step) => step.do === kind).length;
-  if (rotation === undefined) return kind === 'rotate' || kind === 'leak' || (kind === 'power-off' && !isOff);
-  if (kind === 'leak' || kind === 'rotate') return count < 2 && (kind === 'leak' || !isRunning);
-  if (kind === steps.at(-1)?.do) return false;
-  switch (kind) {
-    case 'abort':
-      return isRunning;
-    case 'exclude':
-      return isRunning && isOff;
-    case 'repeat':
-      return isStopped && (!isRunning || steps.at(-1) !== rotation);
-    case 'config-apply':
-      return !isRunning && steps.at(-1) !== rotation;
-    case 'power-on':
-    case 'power-off':
-      return isOff === (kind === 'power-on');
-    default:
-      return true;
-  }
+/** Many owners take a backup first, and rotate the same secrets again one day. */
+function withRoutine(seed: number, steps: readonly Step[], { only }: Request): Step[] {
+  const random = createRandom(seed, 'journey/routine');
+  const backup: Step[] = steps[0]?.do !== 'backup' && random.chance(0.4) ? [{ do: 'backup' }] : [];
+  const prunes = only?.includes('etcd-encryption') === true;
+  const again: Step[] = [{ do: 'power-on' }, { do: 'follow' }, { do: 'rotate', only, prunes }];
+  return [...backup, ...steps, ...(only !== undefined && random.chance(prunes ? 0.5 : 0.1) ? again : [])];
 }
 
-function clusterOf(random: Random, needsWorker: boolean): ClusterSpec {
-  const version = random.pick(['1.12.4', '1.13.9', '1.14.1', '1.14.1', '1.14.1', '1.14.1', '1.14.1', '1.15.0']);
-  const past = random.chance(0.25) ? random.pick(PASTS) : undefined;
+function isJoinOnly({ only = TARGETS }: Request): boolean {
+  return only.every((target) => JOIN_TARGETS.some((each) => each === target));
+}
+
+function clusterOf(random: Random, plot: readonly Event[], isCheap: boolean): ClusterSpec {
+  const version = random.pick(['1.12.4', '1.13.9', '1.15.0', ...Array<string>(7).fill('1.14.1')]);
+  const past = random.chance(0.2) ? random.pick(PASTS) : undefined;
   const isLegacy = past === 'aescbc' || past === 'no-identity' || past === 'owners-ca' || random.chance(0.15);
   const shape = isLegacy ? 'legacy' : shapeFor(version);
+  const hitsNode = plot.some(({ kind }) => kind.endsWith('-node'));
+  const needsWorker = plot.some(({ kind }) => kind === 'power-off');
   return {
-    controlPlanes: random.pick([1, 1, 1, 3]),
-    workers: needsWorker ? random.pick([1, 1, 2]) : random.pick([0, 1]),
+    controlPlanes: random.chance(hitsNode ? (isCheap ? 0.6 : 0.15) : 0.03) ? 3 : 1,
+    workers: needsWorker ? random.pick([1, 1, 1, 2]) : Number(random.chance(hitsNode ? 0.3 : 0.15)),
     version,
     shape,
     // Only a typed document can name this provider.
@@ -85,32 +50,42 @@ function clusterOf(random: Random, needsWorker: boolean): ClusterSpec {
   };
 }
 
+/** Most requests name one or two targets. The random search covers the combinations. */
 function requestOf(random: Random): Request {
-  const some = (): Target[] => [...new Set([random.pick(TARGETS), random.pick(TARGETS), random.pick(TARGETS)])];
-  const only = oneOf<readonly Target[]>(random, [
-    undefined,
+  const choices: readonly (readonly Target[])[] = [
+    JOIN_TARGETS,
     JOIN_TARGETS,
     [random.pick(JOIN_TARGETS)],
-    [random.pick(['talos', 'kubernetes'] as const)],
+    [random.pick(JOIN_TARGETS)],
+    ['talos'],
+    ['talos'],
+    ['kubernetes'],
     ['etcd-encryption'],
-    some(),
-    some(),
-  ]);
-  return { only, to: random.chance(0.35) ? random.between(1, 2) : undefined };
+    ['etcd-encryption'],
+    [...new Set([random.pick(TARGETS), random.pick(TARGETS)])],
+  ];
+  return {
+    only: random.chance(0.03) ? undefined : random.pick(choices),
+    to: random.chance(0.5) ? random.between(1, 2) : undefined,
+  };
 }
 
-function stepOf(random: Random, kind: Kind, { controlPlanes, workers }: ClusterSpec, request: Request): Step {
-  const stop = oneOf<Stop>(random, [
-    undefined,
-    undefined,
-    (request.only ?? TARGETS).some((each) => each === 'talos' || each === 'kubernetes') ? 'hand-off' : undefined,
-    ...[1, 1, 2, 3].map((stages) => ({
-      applies: random.between(1, stages * (controlPlanes + workers)),
-      laterMs: random.pick([0, 2_000, 10_000]),
-    })),
-  ]);
-  const [plane, worker] = [`cp${random.between(1, controlPlanes)}`, `w${random.between(1, Math.max(1, workers))}`];
-  const rotation = { ...request, stop, excludes: random.chance(0.7), triesFirst: random.chance(0.3) };
+function stopOf(random: Random, { controlPlanes, workers }: ClusterSpec, request: Request): Stop {
+  const targets = request.only ?? TARGETS;
+  if (targets.some((each) => each === 'talos' || each === 'kubernetes') && random.chance(0.3)) return 'hand-off';
+  // Each stage sends every node one config.
+  const stages = isJoinOnly(request) ? 1 : random.pick([1, 2, 2, 3]);
+  const nodes = controlPlanes + (targets.some(isCaTarget) || isJoinOnly(request) ? workers : 0);
+  return { applies: (stages - 1) * nodes + random.between(1, nodes), laterMs: random.pick([0, 0, 2_000, 10_000]) };
+}
+
+function stepOf(random: Random, { kind, isStopped }: Event, cluster: ClusterSpec, request: Request): Step {
+  const { controlPlanes, workers } = cluster;
+  const stop = isStopped ? stopOf(random, cluster, request) : undefined;
+  // Ichor asks the first endpoint first, so that node is hit most often.
+  const plane = `cp${random.chance(0.5) ? 1 : random.between(1, controlPlanes)}`;
+  const worker = `w${random.between(1, Math.max(1, workers))}`;
+  const rotation = { ...request, stop, excludes: random.chance(0.85), triesFirst: random.chance(0.3) };
   switch (kind) {
     case 'rotate':
       return { do: kind, ...rotation };
@@ -119,24 +94,21 @@ function stepOf(random: Random, kind: Kind, { controlPlanes, workers }: ClusterS
     case 'repeat':
     case 'abort':
     case 'config-apply':
-      return { do: kind, stop: random.chance(0.3) ? stop : undefined };
+      return { do: kind, stop };
     case 'restore-store':
-      return { do: kind, back: random.between(1, 3) };
+      return { do: kind, back: random.pick([1, 1, 2, 3]) };
     case 'lose-store':
       return { do: kind, importsExport: random.chance(0.5) };
     case 'power-off':
-      return { do: kind, node: random.chance(0.85) ? worker : plane };
+    case 'cut-off':
+      // A worker that only loses its network comes back with its Talos API, and one that boots may not.
+      return { do: random.chance(0.65) ? 'cut-off' : 'power-off', node: random.chance(0.9) ? worker : plane };
     case 'lose-node':
     case 'replace-node':
     case 'revert-node':
     case 'edit-config':
-      return { do: kind, node: workers > 0 && random.chance(0.4) ? worker : plane };
+      return { do: kind, node: workers > 0 && random.chance(0.6) ? worker : plane };
     default:
       return { do: kind };
   }
-}
-
-/** Like `pick`, for choices that include none. */
-function oneOf<T>(random: Random, choices: readonly (T | undefined)[]): T | undefined {
-  return choices[random.between(0, choices.length - 1)];
 }

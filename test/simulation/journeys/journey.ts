@@ -27,6 +27,8 @@ export interface Request {
 export interface Rotation extends Request {
   /** Excludes the workers that are off. */
   readonly excludes?: boolean | undefined;
+  /** Keeps as few retired encryption keys as Ichor allows. */
+  readonly prunes?: boolean | undefined;
   readonly triesFirst?: boolean | undefined;
   readonly stop?: Stop | undefined;
 }

@@ -1,7 +1,7 @@
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { HeldSecret } from '../../../internal/rotation/leaks.ts';
-import { storedObjects } from '../../../internal/simulator/index.ts';
+import { createBackups } from './backups.ts';
 import { hasStarted, isRefusal, type Result } from './checks/facts.ts';
 import { createDesk } from './desk.ts';
 import type { Journey, Rotation, Step } from './journey.ts';
@@ -13,7 +13,7 @@ import { Violation, type Witness } from './witness.ts';
 
 /** Takes the steps of a journey, and then follows the advice. Returns the store's final secrets, or throws a violation. */
 export async function takeSteps(journey: Journey, witness: Witness, home: string): Promise<HeldSecret[]> {
-  const { world, story } = witness;
+  const { story } = witness;
   await using terminal = await createTerminal(witness, home, journey.store);
   const isUnderWay = async (): Promise<boolean> =>
     ((await terminal.json<{ state: string }>('operation explain --stored'))?.state ?? 'done') !== 'done';
@@ -33,24 +33,19 @@ export async function takeSteps(journey: Journey, witness: Witness, home: string
     },
   });
   const desk = createDesk(witness, terminal, machines, journey.isFrugal === true);
-  /** The encryption keys that the objects in each backup need. */
-  const backups = new Map<string, string[]>();
+  const backups = createBackups(witness, terminal, home);
   const copies: (() => void)[] = [];
   let last: string | undefined;
   /** The response to a leak that has not changed a node yet. The user runs it until it does. */
   let unanswered: string | undefined;
   let exported: string | undefined;
 
-  async function listed(): Promise<string[]> {
-    const list = await terminal.json<{ backups: { name: string }[] }>('etcd backup list');
-    return list?.backups.map(({ name }) => name) ?? [];
-  }
-
-  function lineOf({ only, to, excludes }: Rotation, isCompromised: boolean): string {
+  function lineOf({ only, to, excludes, prunes }: Rotation, isCompromised: boolean): string {
     const off = excludes ? machines.offWorkers() : [];
     return [
       `cluster rotate ${only === undefined ? '--all' : `--only ${only.join()}`}`,
       ...(to === undefined ? [] : [`--to ../own-${to}.yaml`]),
+      ...(prunes ? ['--keep-retired-keys 1'] : []),
       ...(isCompromised ? ['--compromised'] : []),
       ...(off.length === 0 ? [] : [`--exclude-node ${off.join()}`]),
     ].join(' ');
@@ -91,12 +86,8 @@ export async function takeSteps(journey: Journey, witness: Witness, home: string
         return machines.offWorkers().length > 0 && desk.own(`operation resume --exclude-node ${machines.offWorkers()}`);
       case 'follow':
         return desk.follow();
-      case 'backup': {
-        const keys = storedObjects(world).map(({ key }) => key.secret);
-        const { code } = await desk.own('etcd backup now');
-        const name = code === 0 && (await listed()).find((each) => !backups.has(each));
-        return name && backups.set(name, keys);
-      }
+      case 'backup':
+        return backups.take(desk.own);
       case 'export': {
         const file = join(home, `export-${story.length}.yaml`);
         if ((await desk.own(`cluster bundle-export --to ${file}`)).code === 0) exported = file;
@@ -122,16 +113,6 @@ export async function takeSteps(journey: Journey, witness: Witness, home: string
     }
   }
 
-  async function openBackups(): Promise<void> {
-    for (const name of await listed()) {
-      const file = join(home, `${name}.db`);
-      const { code } = await terminal.run(`etcd backup decrypt ${name} --to ${file}`);
-      const patch = code === 0 && existsSync(`${file}.patch.yaml`) ? readFileSync(`${file}.patch.yaml`, 'utf8') : '';
-      if (code !== 0 || backups.get(name)?.some((key) => !patch.includes(key)))
-        throw new Violation('backups-open', `the backup ${name} does not open, or its patch lacks a key`);
-    }
-  }
-
   const imported = await terminal.importAgain();
   if (imported.code !== 0) throw new Violation('cluster-imports', /error: .*/.exec(imported.output)?.[0] ?? '');
   for (const step of journey.steps) {
@@ -151,6 +132,6 @@ export async function takeSteps(journey: Journey, witness: Witness, home: string
   const { bundle } = await terminal.stored();
   witness.ask((check) => check.ended?.({ complaint, bundle }));
   witness.throwIfFailed();
-  await openBackups();
+  await backups.openAll();
   return bundle;
 }

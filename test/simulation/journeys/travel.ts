@@ -22,9 +22,10 @@ export async function travel(journey: Journey): Promise<Outcome> {
   if (journey.store === undefined || outcome.violation !== undefined || journey.steps.some(dependsOnStore))
     return outcome;
   const other = await travelOnce({ ...journey, store: undefined });
-  if (other.violation !== undefined || other.ending === outcome.ending) return outcome;
+  const story = [...outcome.story, '--- the same journey in a directory', ...other.story];
+  if (other.violation !== undefined || other.ending === outcome.ending) return { ...other, story };
   const message = `the controller ends with ${outcome.ending}; a directory ends with ${other.ending}`;
-  return { ...outcome, violation: new Violation('stores-end-alike', message) };
+  return { story, violation: new Violation('stores-end-alike', message) };
 }
 
 /** The stores stop at different moments and keep different things in a backup, so such journeys may end differently. */

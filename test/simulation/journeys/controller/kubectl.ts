@@ -21,13 +21,17 @@ function describe({ metadata, status }: OperationResource): string {
 }
 
 /** Does with create, patch, annotate and delete what the CLI does in a directory, and reports the CLI's exit code. */
-export function createKubectl({ time, world }: Witness, { api, client }: ManagementCluster) {
+export function createKubectl({ time, world }: Witness, { api, client, restart }: ManagementCluster) {
   const operations = objectsOf<OperationResource>(client, TALOS_OPERATION, CLUSTER.namespace);
   const policies = objectsOf(client, ROTATION_POLICY, CLUSTER.namespace);
   const open = (): OperationResource[] => api.all<OperationResource>('talosoperations').filter(isOpen);
   const active = (): OperationResource | undefined => open().find(hasStarted) ?? open()[0];
   const clock = time.forUser();
+  const random = world.random('controller');
   let created = 0;
+
+  /** Half of the changes to a running operation are made while the controller is being replaced. */
+  const change = (write: () => Promise<unknown>): Promise<unknown> => (random.chance(0.5) ? restart(write) : write());
 
   function checkOrder(): void {
     const waiting = open().find((each) => each.spec.rotation?.compromised && isQueued(each))?.metadata;
@@ -88,7 +92,7 @@ export function createKubectl({ time, world }: Witness, { api, client }: Managem
   }
 
   async function abort(name: string, watching: Watching): Promise<Printed> {
-    await operations.delete(name);
+    await change(() => operations.delete(name));
     const { code, stdout } = await watch(name, watching);
     return { code: code === 10 ? 0 : code, stdout };
   }
@@ -103,7 +107,7 @@ export function createKubectl({ time, world }: Witness, { api, client }: Managem
     async exclude(excludeNodes: readonly string[]): Promise<Printed> {
       const operation = active();
       if (operation === undefined) return none;
-      await operations.patch(operation.metadata.name, { spec: { excludeNodes } });
+      await change(() => operations.patch(operation.metadata.name, { spec: { excludeNodes } }));
       return { code: 0, stdout: operation.spec.rotation?.compromised ? 'excluded until you approve it' : 'excluded' };
     },
     async schedule(): Promise<void> {

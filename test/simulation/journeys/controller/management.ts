@@ -45,29 +45,42 @@ export async function startManagement({ time, world, connect, story }: Witness, 
     const data = { 'secrets.yaml': Buffer.from(bundleText(bundle)).toString('base64') };
     await objectsOf(client, SECRET, CLUSTER.namespace).create(`own-${number}`, { data });
   }
-  const controller = startController({
-    management,
-    namespaces: [CLUSTER.namespace],
-    identity: 'controller',
-    clock: time.background,
-    connections: connect(),
-    log: {
-      ...createSilentLogger(),
-      warn: (text, fields) => story.push(`controller: ${text}\n${JSON.stringify(fields)}`),
-    },
-    settings: settingsOf({ settleMs: 1_000 }),
-    resyncMs: RESYNC_MS,
-    allowedHooks: [],
-    env: {},
-  });
-  const { context } = controller;
-  const fleet = createKubernetesFleet({ ...context, policies: startInformer(ROTATION_POLICY, context) });
+  const start = () =>
+    startController({
+      management,
+      namespaces: [CLUSTER.namespace],
+      identity: 'controller',
+      clock: time.background,
+      connections: connect(),
+      log: {
+        ...createSilentLogger(),
+        warn: (text, fields) => story.push(`controller: ${text}\n${JSON.stringify(fields)}`),
+      },
+      settings: settingsOf({ settleMs: 1_000 }),
+      resyncMs: RESYNC_MS,
+      allowedHooks: [],
+      env: {},
+    });
+  const fleetOf = ({ context }: ReturnType<typeof start>) =>
+    createKubernetesFleet({ ...context, policies: startInformer(ROTATION_POLICY, context) });
+  let controller = start();
+  let fleet = fleetOf(controller);
+  const stop = () => Promise.all([controller[Symbol.asyncDispose](), time.forUser().sleep(15_000)]);
   const wait = (ms: number): Promise<void> => time.during(time.forUser().sleep(ms));
 
   return {
     api,
     client,
-    fleet,
+    get fleet() {
+      return fleet;
+    },
+    /** Replaces the controller with a new one, and does something while neither runs. */
+    async restart(meanwhile: () => Promise<unknown>): Promise<void> {
+      await stop();
+      await meanwhile();
+      controller = start();
+      fleet = fleetOf(controller);
+    },
     store: openKubernetesStore(management, CLUSTER),
     wait,
     /** What the conditions and the UI report once the controller has read the nodes again. */
@@ -85,8 +98,7 @@ export async function startManagement({ time, world, connect, story }: Witness, 
       };
     },
     async [Symbol.asyncDispose](): Promise<void> {
-      const stopped = Promise.resolve(controller[Symbol.asyncDispose]());
-      await time.during(Promise.all([stopped, time.forUser().sleep(15_000)]));
+      await time.during(stop());
       server[Symbol.dispose]();
     },
   };

@@ -1,0 +1,87 @@
+import type { Random } from '../../../internal/simulator/index.ts';
+import type { Step } from './journey.ts';
+
+type Kind = Step['do'];
+
+/** A step without its options. */
+export interface Event {
+  readonly kind: Kind;
+  /** The user stops following this command. */
+  readonly isStopped: boolean;
+}
+
+/** How often each kind is drawn, relative to the others. */
+type Weights = Partial<Record<Kind, number>>;
+
+const BEFORE: Record<'rotate' | 'leak', Weights> = {
+  rotate: { backup: 4, 'power-off': 1, export: 1, schedule: 1, 'edit-config': 1 },
+  leak: { 'power-off': 6, backup: 2, schedule: 1 },
+};
+
+const ANY_TIME: Weights = {
+  'lose-store': 1,
+  'restore-store': 1,
+  'revert-node': 1,
+  'replace-node': 1,
+  'lose-node': 1,
+  'change-token': 1,
+  backup: 1,
+  export: 1,
+  leak: 1,
+};
+
+/** An ordinary rotation depends most on its store, and the response to a leak on which nodes it trusts. */
+const INCIDENTS: Record<'rotate' | 'leak', Record<'stopped' | 'finished', Weights>> = {
+  rotate: {
+    stopped: { ...ANY_TIME, 'lose-store': 16, 'lose-node': 5, leak: 4, abort: 3, 'power-off': 1 },
+    finished: { ...ANY_TIME, 'restore-store': 12, 'revert-node': 3, 'edit-config': 1, rotate: 1 },
+  },
+  leak: {
+    stopped: { ...ANY_TIME, abort: 12, 'power-off': 10, leak: 4, follow: 1 },
+    finished: { ...ANY_TIME, 'revert-node': 12, 'lose-store': 12, 'restore-store': 2 },
+  },
+};
+
+/** The steps that depend most on what the previous one changed. */
+const REACTIONS: Partial<Record<Kind, Weights>> = {
+  abort: { repeat: 10, rotate: 1, 'lose-store': 1 },
+  'lose-store': { repeat: 8, 'config-apply': 1 },
+  'restore-store': { backup: 4, 'config-apply': 1, repeat: 1, export: 1 },
+  'revert-node': { 'lose-store': 5, 'config-apply': 1, repeat: 1 },
+  'change-token': { 'config-apply': 1, backup: 1, repeat: 1 },
+  'edit-config': { 'config-apply': 1, rotate: 1 },
+  'power-off': { exclude: 1 },
+  exclude: { 'power-on': 1, follow: 1 },
+  backup: { 'config-apply': 3, rotate: 1 },
+  export: { 'lose-store': 1 },
+};
+
+/**
+ * The kinds of a journey's steps: a rotation, a few incidents, and a short chain of reactions to each. If every step
+ * were drawn alone, a fault that needs three particular ones would be too rare. Any step is valid at any time.
+ */
+export function plotOf(random: Random, first: 'rotate' | 'leak'): Event[] {
+  const events: Event[] = [];
+  const add = (kind: Kind, stopChance: number): void =>
+    void events.push({ kind, isStopped: random.chance(stopChance) });
+  const draw = (weights: Weights): Kind =>
+    random.pick(Object.entries(weights).flatMap(([kind, weight]) => Array<Kind>(weight).fill(kind as Kind)));
+
+  if (random.chance(0.35)) add(draw(BEFORE[first]), 0);
+  // A rotation that waits for a node is stopped anyway.
+  add(first, events[0]?.kind === 'power-off' ? 0.25 : 0.6);
+  for (let incidents = random.pick([1, 1, 1, 1, 1, 1, 2, 2, 3]); incidents > 0; incidents -= 1) {
+    add(draw(INCIDENTS[first][isUnderWay(events) ? 'stopped' : 'finished']), 0.2);
+    for (const chance of [0.9, 0.4]) {
+      const reactions = REACTIONS[(events.at(-1) as Event).kind];
+      if (reactions === undefined || !random.chance(chance)) break;
+      add(draw(reactions), 0.2);
+    }
+  }
+  return events;
+}
+
+function isUnderWay(events: readonly Event[]): boolean {
+  const last = events.findLast(({ kind }) => /^(rotate|leak|repeat|abort|follow|lose-store)$/.test(kind));
+  return last?.isStopped === true && last.kind !== 'follow' && last.kind !== 'lose-store';
+}
