@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import type { CaTarget } from '../../api/v1alpha1/index.ts';
 import { createMint, type Mint } from '../../internal/simulator/index.ts';
+import { aimedAtAborts, aimedAtKeys, aimedAtLeaks, aimedAtRestarts } from './aimed-scenarios.ts';
 import { checkersFor, type RunResult, recoveryFaults, run, type Scenario, singleFaults } from './harness/index.ts';
 import { keySwarm } from './key-scenarios.ts';
 import { nodeSwarm } from './node-scenarios.ts';
@@ -18,7 +19,14 @@ const SWARMS: Readonly<Record<string, (seed: number) => Scenario>> = {
   combined: rotationSwarm,
   'talos-1.15': nextTalosSwarm,
   nodes: nodeSwarm,
+  'aimed-restarts': aimedAtRestarts,
+  'aimed-aborts': aimedAtAborts,
+  'aimed-keys': aimedAtKeys,
+  'aimed-leaks': aimedAtLeaks,
 };
+
+/** A type's share of the work, where it is not 1. */
+const SHARES: Readonly<Record<string, number>> = { 'aimed-restarts': 4, 'aimed-aborts': 2 };
 
 // The journeys have their own options and their own cluster.
 if (process.argv.slice(2).some((each) => /^(--journey|(--type=)?(controller-)?journeys)$/.test(each))) {
@@ -40,7 +48,7 @@ const { values } = parseArgs({
     shrink: { type: 'string', default: 'yes' },
     /** Every call and outcome of one topology and target set, as in `3+0:etcd,talos`. */
     enumerate: { type: 'string' },
-    /** The operation types that random scenarios are drawn for, in turn. */
+    /** The types that random scenarios are drawn for. */
     type: { type: 'string', default: Object.keys(SWARMS).join() },
     /** The swarm in a brisk world, whose rotations take a fifth of the looks. */
     short: { type: 'boolean', default: false },
@@ -89,14 +97,19 @@ async function* scenarios(stock: Mint): AsyncGenerator<Scenario> {
   } else yield* randomScenarios();
 }
 
+/** The type that has had the least work runs its next seed. Work is counted in looks, so the order is the same on any host. */
 function* randomScenarios(): Generator<Scenario> {
   const swarms = values.type.split(',').map((type) => {
-    const found = SWARMS[type];
-    if (found === undefined) throw new Error(`--type: found "${type}"; expected ${Object.keys(SWARMS).join(', ')}`);
-    return found;
+    const draw = SWARMS[type];
+    if (draw === undefined) throw new Error(`--type: found "${type}"; expected ${Object.keys(SWARMS).join(', ')}`);
+    return { draw, share: SHARES[type] ?? 1, seed: Number(values.seed), work: 0 };
   });
-  for (let seed = Number(values.seed); ; seed += 1) {
-    for (const draw of swarms) yield values.short ? shortened(draw(seed)) : draw(seed);
+  for (;;) {
+    const next = swarms.reduce((least, each) => (each.work < least.work ? each : least));
+    const [scenario, looks] = [next.draw(next.seed), totals.looks];
+    yield values.short ? shortened(scenario) : scenario;
+    next.seed += 1;
+    next.work += ((totals.looks - looks) * (scenario.controlPlanes + scenario.workers)) / next.share;
   }
 }
 

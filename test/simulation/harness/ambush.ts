@@ -3,7 +3,7 @@ import type { Aim } from './call-classes.ts';
 import type { Happening } from './happenings.ts';
 
 /** The steps after which Ichor relies on something that it has just done or seen. */
-export const AMBUSH_POINTS = ['stop', 'marker', 'apply', 'verification', 'last-verification'] as const;
+export const AMBUSH_POINTS = ['stop', 'marker', 'apply', 'verification', 'last-verification', 'bundle'] as const;
 
 /** Faults that are aimed just after a step, where random times would rarely fall. */
 export interface Ambush {
@@ -14,11 +14,16 @@ export interface Ambush {
   readonly kills: boolean;
   /** Their times count from the step. */
   readonly happenings: readonly Happening[];
+  /** A second one, whose steps count from this one. */
+  readonly next?: Ambush;
 }
 
 /** Calls `spring` before the first mutating call after the step. */
-export function aimAt({ after, skip, kills }: Ambush, store: SimStore, spring: () => void): Aim {
+export function aimAt(ambush: Ambush, store: SimStore, spring: (happenings: readonly Happening[]) => void): Aim {
+  const { after, skip, kills, happenings } = ambush;
+  let next: Aim | undefined;
   const seen = new Set<unknown>([undefined]);
+  const { document } = store;
   let previous = '';
   let calls = 0;
   /** A value that is new at each step of the kind. */
@@ -27,13 +32,16 @@ export function aimAt({ after, skip, kills }: Ambush, store: SimStore, spring: (
     if (after === 'marker') return status?.caRotation.etcdRebootBootID;
     if (after === 'last-verification') return status?.keyRotation?.verifiedAt;
     if (after === 'verification') return status?.stage === 'Pending' ? undefined : status?.stage;
+    if (after === 'bundle') return store.document === document ? undefined : store.document;
     return previous.startsWith(after === 'stop' ? 'Restart kube-apiserver' : 'ApplyConfiguration') ? calls : undefined;
   }
-  return ({ call }) => {
+  return (target) => {
+    if (next !== undefined) return next(target);
     const value = step();
-    [previous, calls] = [call, calls + 1];
+    [previous, calls] = [target.call, calls + 1];
     if (seen.has(value) || seen.add(value).size !== skip + 2) return undefined;
-    spring();
+    spring(happenings);
+    next = ambush.next && aimAt(ambush.next, store, spring);
     return kills ? 'crash-before' : undefined;
   };
 }

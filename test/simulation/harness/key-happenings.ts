@@ -11,7 +11,9 @@ export type KeyHappening =
   /** Talos cannot write the API server's key files, so a restart loads the previous keys. */
   | { readonly what: 'stale-key-files'; readonly machine: string; readonly forMs: number }
   /** The first rewrite misses a Secret and reports no failure, as in a namespace that was deleted by force. */
-  | { readonly what: 'missed-secret' };
+  | { readonly what: 'missed-secret' }
+  /** Replication from another cluster puts a Secret into etcd under the first key. */
+  | { readonly what: 'replicated-secret' };
 
 const POLL_MS = 50;
 
@@ -36,6 +38,7 @@ export function watchKeys(world: World, operation: TalosOperation | undefined): 
 /** Performs the happening if it is a `KeyHappening`. */
 export function happenToKeys(world: World, operation: TalosOperation | undefined, happening: Happening): void {
   if (happening.what === 'missed-secret') missing.add(world);
+  if (happening.what === 'replicated-secret') addSecrets(world, 1, storageKeysOf(world.planes()[0]?.born ?? '')[0]);
   const machine = 'machine' in happening ? world.find(happening.machine) : undefined;
   if (machine?.isUp !== true || operation === undefined) return;
   if (happening.what === 'revert') revert(world, machine, happening);

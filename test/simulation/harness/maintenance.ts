@@ -9,6 +9,8 @@ import { rotateStorageKey } from './manual-key-rotation.ts';
 /** The work on a cluster that goes on beside a rotation, and its delays. */
 export type Maintenance =
   | { readonly what: 'upgrade'; readonly machine: string; readonly to: string }
+  /** An upgrade is staged for the next boot, and withdrawn later. */
+  | { readonly what: 'stage-upgrade'; readonly machine: string; readonly forMs: number }
   /** A person rotates the key of encryption at rest; typed configurations only. */
   | { readonly what: 'rotate-key' }
   /** A person keeps a Node cordoned; where we have cordoned it, they remove our annotation. */
@@ -32,6 +34,14 @@ export function maintain(world: World, store: SimStore, operation: string, happe
   switch (happening.what) {
     case 'upgrade':
       on(happening.machine, (machine) => upgrade(world, machine, happening.to));
+      return;
+    case 'stage-upgrade':
+      on(happening.machine, ({ hardware, version }) => {
+        hardware.stagedVersion = version;
+        world.clock.schedule(happening.forMs, () => {
+          hardware.stagedVersion = undefined;
+        });
+      });
       return;
     case 'rotate-key':
       rotateStorageKey(world);

@@ -137,13 +137,7 @@ export async function run(scenario: Scenario, options: RunOptions): Promise<RunR
   const budget = createBudget();
   const happen = (happenings: readonly Happening[]): void => schedule(world, store, NAME, happenings, budget.note);
   const { ambush } = scenario;
-  if (ambush !== undefined)
-    aimFaults(
-      store,
-      faults,
-      planned,
-      aimAt(ambush, store, () => happen(ambush.happenings)),
-    );
+  if (ambush !== undefined) aimFaults(store, faults, planned, aimAt(ambush, store, happen));
   if (options.beside !== undefined) await world.clock.run(options.beside(world, store));
   // Single-node scenarios are the cheap way to search the cordon and the drain, so they drain by default.
   store.create(NAME, { drain: 'Always', ...scenario.spec, caRotation: { targets: [...scenario.targets] } });

@@ -28,7 +28,7 @@ import { tokensAccepted } from './tokens-accepted.ts';
 import { trustOverlap } from './trust-overlap.ts';
 import { truthful } from './truthful.ts';
 import { validInTime } from './valid-in-time.ts';
-import { oldCaDistrusted, restartBudget } from './workloads.ts';
+import { oldCaDistrusted, podsTrustServers, restartBudget } from './workloads.ts';
 
 type Checkers = readonly (() => Checker)[];
 
@@ -58,7 +58,7 @@ const COMMON: Checkers = [
 ];
 
 const OF_TRACK: Readonly<Record<TrackName, Checkers>> = {
-  ca: [handOff, noEarlyDrop, everyMachineCounted, soundRecord, oldCaDistrusted],
+  ca: [handOff, noEarlyDrop, everyMachineCounted, soundRecord, oldCaDistrusted, podsTrustServers],
   keys: [tokensOverlap, tokensRenewed],
   join: [trustdFound, tokensRefusedFirst],
   repair: [],

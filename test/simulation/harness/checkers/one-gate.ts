@@ -42,6 +42,7 @@ function whyUnprepared(moment: Moment, machine: SimMachine, staged: string | und
     if (pod !== undefined) return `${pod.name} runs on it`;
   }
   if (![machine.config, staged].includes(machine.persistent)) return 'its disk has another config';
+  if (machine.hardware.stagedVersion !== undefined) return 'it has a staged upgrade';
   if (world.etcd.alarms.length > 0) return `etcd raises ${world.etcd.alarms.join()}`;
   if (world.etcd.members.some(({ learner }) => learner)) return 'etcd has a learner';
   const other = required(moment).find(

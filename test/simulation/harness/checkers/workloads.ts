@@ -56,4 +56,27 @@ export function oldCaDistrusted(): Checker {
   };
 }
 
+/** A kubelet syncs a pod's volumes at least this often. A rehearsal cuts it to the settle time. */
+const KUBELET_SYNC_MS = 90_000;
+const SYNC_MARGIN_MS = 5_000;
+
+/** S1: where both CAs are published for pods, the kubelets have had time to deliver them before the new one is served. */
+export function podsTrustServers(): Checker {
+  let publishedAt: number | undefined;
+  return {
+    property: 'S1 running pods trust the API servers',
+    check(moment) {
+      const { world, scenario } = moment;
+      const now = world.clock.monotonic();
+      if (printsIn(world.kubernetes.rootCas.get('kube-system') ?? '').length > 1) publishedAt ??= now;
+      const syncMs = Math.min(KUBELET_SYNC_MS, scenario.settings?.aggregatorSettleMs ?? KUBELET_SYNC_MS);
+      if (publishedAt === undefined || now - publishedAt >= syncMs - SYNC_MARGIN_MS) return undefined;
+      const early = world.planes().find((plane) => servingIssuer(plane) === pairOf(moment, 'kubernetes').new);
+      return (
+        early && `${early.name} serves the new CA ${Math.round((now - publishedAt) / 1_000)} s after it was published`
+      );
+    },
+  };
+}
+
 const printsIn = once((pem) => (pem === '' ? [] : parseCertificates(pem).map(({ fingerprint }) => fingerprint)));

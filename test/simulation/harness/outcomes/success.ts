@@ -97,7 +97,7 @@ function findingsOf(scene: Scene): (readonly [string, string | undefined])[] {
   const { metadata, status } = scene.latest;
   const isAbort = metadata.deletionTimestamp !== undefined && !['Finalizing', 'Done'].includes(status.stage);
   const ofNode = (each: SimMachine): string | undefined =>
-    unreadableOn(scene, each) ?? (isAbort ? unknownOn(scene, each) : oldOn(scene, each));
+    unreadableOn(scene, each) ?? (isAbort ? (unknownOn(scene, each) ?? replacedOn(scene, each)) : oldOn(scene, each));
   return [['', isAbort ? undefined : oldInCluster(scene)], ...nodes.map((each) => [each.name, ofNode(each)] as const)];
 }
 
@@ -117,6 +117,15 @@ function unknownOn({ store, before, latest }: Scene, { name, config, persistent 
     ),
   );
   return target && `the operation was aborted, and ${name} accepts a ${target} secret that the store lacks`;
+}
+
+/** An abort may keep some of the new secrets in the bundle. No node then has the ones that they replaced. */
+function replacedOn({ store, before }: Scene, { name, config }: SimMachine): string | undefined {
+  const target = TARGETS.find((each) => {
+    const old = inBundle(before, each);
+    return inBundle(store.document.bundle, each) !== old && heldBy(config)[each].uses === old;
+  });
+  return target && `the operation was aborted, and ${name} uses the ${target} secret that the bundle has replaced`;
 }
 
 function oldOn({ before, latest }: Scene, machine: SimMachine): string | undefined {
