@@ -85,4 +85,10 @@ export const FOUND: Readonly<Record<string, Journey>> = {
 };
 
 /** Journeys that fail, with the check that they fail. Move one to `FOUND` when the product is fixed. */
-export const LIMITS: Readonly<Record<string, { readonly check: string; readonly journey: Journey }>> = {};
+export const LIMITS: Readonly<Record<string, { readonly check: string; readonly journey: Journey }>> = {
+  // The new store does not know the response, so the same command declares a new leak of all that the store holds.
+  'a split response to a bundle is repeated after an import': {
+    check: 'refusal-is-true',
+    journey: journey([{ do: 'leak', only: ['talos'], to: 2 }, { do: 'lose-store' }, { do: 'repeat' }]),
+  },
+};
