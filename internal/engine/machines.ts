@@ -1,7 +1,7 @@
 import { listNodes, type NodeView } from '../../pkg/kube/index.ts';
 import { splitAddress } from '../../pkg/net/index.ts';
 import { APID_PORT, MEMBER } from '../../pkg/talos/index.ts';
-import type { StrayNode } from '../rotation/membership/standing.ts';
+import type { StrayNode } from '../rotation/membership/participation.ts';
 import { type AddressClaim, successorsOf } from '../rotation/membership/strays.ts';
 import { explicitAddress, type NetworkNode } from './reach/network.ts';
 import type { MachineRef, Session } from './session.ts';

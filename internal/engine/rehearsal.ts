@@ -5,7 +5,7 @@ import type { Settings } from '../rotation/context.ts';
 import { decide } from '../rotation/decide.ts';
 import type { Blocker, ConfigChange, Effect } from '../rotation/decision.ts';
 import { passesByItself } from '../rotation/hold.ts';
-import { withoutSetAside } from '../rotation/membership/standing.ts';
+import { withoutSetAside } from '../rotation/membership/participation.ts';
 import { fix } from '../rotation/remedies/remedy.ts';
 import type { Actor } from './act/actor.ts';
 import { KEY_TOOLS } from './keys/tools.ts';

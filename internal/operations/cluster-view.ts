@@ -22,7 +22,7 @@ import {
   unreachableEndpoints,
 } from '../engine/index.ts';
 import { observeOperation } from '../engine/tracks.ts';
-import type { StrayNode } from '../rotation/membership/standing.ts';
+import type { StrayNode } from '../rotation/membership/participation.ts';
 import { describeStrays } from '../rotation/membership/strays.ts';
 import type { Observation } from '../rotation/observation.ts';
 import type { ClusterStore } from '../store/index.ts';

@@ -7,7 +7,7 @@ import {
   RESUME_COMMANDS,
   type TalosOperation,
 } from '../../api/v1alpha1/index.ts';
-import { withdrawnFromSpec } from '../rotation/approved-nodes.ts';
+import { withdrawnFromSpec } from '../rotation/membership/approvals.ts';
 import { isLeakResponse, isRefused } from '../rotation/queue.ts';
 import { DRAFT_UID } from '../rotation/remedies/remedy.ts';
 import { JOIN_RECORD_DOCUMENT, KEY_RECORD_DOCUMENT } from '../store/documents.ts';

@@ -2,7 +2,6 @@ import { tracksOf } from '../../api/v1alpha1/index.ts';
 import { trustIsKnown } from './access/gate.ts';
 import { type Context, firstBlocker, type Gate } from './context.ts';
 import type { Blocker } from './decision.ts';
-import { wrongExclusion } from './excluded.ts';
 import { configurationsFit } from './gates/configurations-fit.ts';
 import { etcdKeepsQuorum } from './gates/etcd-keeps-quorum.ts';
 import { whyUnknown } from './gates/every-machine-known.ts';
@@ -14,6 +13,7 @@ import { isKeyObservation } from './keys/observation.ts';
 import { keyIsNotShared } from './keys/pair.ts';
 import { kubernetesSupported } from './keys/preflight.ts';
 import { talosSupportsKeys } from './keys/signer.ts';
+import { wrongExclusion } from './membership/exclusions.ts';
 import type { Observation } from './observation.ts';
 
 // A response to a leak is planned while another operation runs. That one restarts nodes and has its own secrets on them,

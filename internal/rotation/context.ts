@@ -63,8 +63,8 @@ export interface Context {
   readonly targets: readonly TargetDescriptor[];
   readonly material: Readonly<Partial<Record<CaTarget, TargetMaterial>>>;
   /** Nodes that the gates skip, because they cannot become healthy before they get their next config. */
-  readonly leftBehind?: ReadonlySet<string>;
-  /** The workers that were removed from `observation`; see membership/standing.ts. */
+  readonly cutOff?: ReadonlySet<string>;
+  /** The workers that were removed from `observation`; see membership/participation.ts. */
   readonly setAside?: readonly MachineObservation[];
   /** The node that is about to reboot. Set only while the gates check that the others can do without it. */
   readonly rebooted?: string;

@@ -1,9 +1,9 @@
 import { ROTATION_FINALIZER } from '../../api/v1alpha1/index.ts';
 import { aborted } from './abort.ts';
-import { withdrawApprovals } from './approved-nodes.ts';
-import { withExcludedWorkers } from './best-effort.ts';
 import { type Context, DEFAULT_SETTINGS, firstDecision, type Settings, type Step } from './context.ts';
 import { blockedBy, type Decision, SETTLE_RECHECK_MS, waitFor } from './decision.ts';
+import { withdrawApprovals } from './membership/approvals.ts';
+import { withExcludedWorkers } from './membership/excluded-workers.ts';
 import { awaitReplacement, retire } from './membership/retire.ts';
 import type { Observation } from './observation.ts';
 import { caughtUp } from './position.ts';

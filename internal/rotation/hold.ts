@@ -1,5 +1,5 @@
 import type { Reason } from '../../api/v1alpha1/index.ts';
-import { isLeftBehind } from './ca/behind.ts';
+import { isTwoStagesBehind } from './ca/behind.ts';
 import { type Context, controlPlanes, elapsedSince, isKnown } from './context.ts';
 import {
   type Blocker,
@@ -36,7 +36,7 @@ const PASSES: ReadonlySet<Reason> = new Set<Reason>([
 
 /** Waits for a fault that may pass by itself, and blocks if it lasts. Before the start, every fault blocks. */
 export function hold(context: Context, blocker: Blocker): Decision {
-  if (!passesByItself(blocker) || context.stage === 'Pending') return blockedBy(withLeftBehind(context, blocker));
+  if (!passesByItself(blocker) || context.stage === 'Pending') return blockedBy(withLikelyCause(context, blocker));
   const recheckAfterMs = blocker.reason === 'ProvingMachine' ? PROVING_RECHECK_MS : RECHECK_MS;
   return waitAtMost(context, blocker, { limitMs: context.settings.graceMs, recheckAfterMs });
 }
@@ -54,7 +54,7 @@ export function waitAtMost(
   const start = waits === undefined ? now - sinceLastChange(context) : now;
   const stored = waits?.find((each) => each.cause === cause);
   const end = stored === undefined ? start + limitMs : Date.parse(stored.until);
-  if (now >= end) return blockedBy(withLeftBehind(context, blocker));
+  if (now >= end) return blockedBy(withLikelyCause(context, blocker));
   return { ...waitFor(blocker, recheckAfterMs), limit: { cause, until: new Date(end).toISOString() } };
 }
 
@@ -73,10 +73,10 @@ export function waitsAfter(waits: readonly Wait[], decision: Decision, now: numb
 const MADE_UNWELL = new Set<Reason>(['ProvingMachine', 'EtcdNotWhole', 'ApiServerNotReady', 'NodeNotReady']);
 
 /** A control plane on old CAs can break the others: it may lead etcd, or sign their kubelets' certificates. */
-function withLeftBehind(context: Context, blocker: Blocker): Blocker {
+function withLikelyCause(context: Context, blocker: Blocker): Blocker {
   const left = controlPlanes(context)
     .filter(isKnown)
-    .find((machine) => isLeftBehind(context, machine));
+    .find((machine) => isTwoStagesBehind(context, machine));
   if (left === undefined || !MADE_UNWELL.has(blocker.reason) || blocker.machines?.includes(left.name)) return blocker;
   const hint = `${left.name} is back on old CAs and may be the cause: copy the CAs from another control plane into its config and reboot it (etcd may be without quorum until it is back)`;
   return { ...blocker, message: `${blocker.message}; ${hint}` };

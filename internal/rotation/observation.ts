@@ -2,7 +2,7 @@ import type { CaTarget, OperationStage, TalosOperation, Target } from '../../api
 import type { Certificate, Fingerprint } from '../../pkg/pki/index.ts';
 import type { ClientObservation } from './clients/observation.ts';
 import type { JoinObservation, NodeJoin } from './join/observation.ts';
-import type { StrayNode } from './membership/standing.ts';
+import type { StrayNode } from './membership/participation.ts';
 import type { RebootRisks, SavedConfigReading } from './node-disk.ts';
 import type { RepairObservation } from './repair/model.ts';
 import type { SourceReading } from './source/model.ts';

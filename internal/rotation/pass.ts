@@ -1,5 +1,4 @@
 import { type CaRotationStatus, tracksOf } from '../../api/v1alpha1/index.ts';
-import { nodesApproved } from './approved-nodes.ts';
 import { workerBatchSize } from './batch-size.ts';
 import {
   type Context,
@@ -17,11 +16,12 @@ import { everyMachineKnown } from './gates/every-machine-known.ts';
 import { BEFORE_CHANGE, BEFORE_ETCD_RESTART } from './gates/index.ts';
 import { hold } from './hold.ts';
 import { kubeletRestart } from './kubelet-restart.ts';
+import { nodesApproved } from './membership/approvals.ts';
 import { merged } from './merged.ts';
 import { apiServerUnclear, appliedTo, awaitsReboot, startedTooEarly, unproved } from './proof.ts';
 import { awaitRestarts } from './restart.ts';
 import { holdsVirtualIp } from './stop-first.ts';
-import { askTracks, type Change, changesFor, type Impact, isCutOff, isPending, withoutLeftBehind } from './track.ts';
+import { askTracks, type Change, changesFor, type Impact, isCutOff, isPending, withoutCutOff } from './track.ts';
 
 /**
  * The one rollout. It brings every node to the current config of every track: control planes one at a time, each
@@ -103,7 +103,7 @@ function passWorkers(context: Context, part: Context): Decision | undefined {
 /** Why this node cannot be changed now. */
 function inTheWay(context: Context, machine: KnownMachine): Blocker | undefined {
   const isAskedOfOthers = isCutOff(context, machine) || (machine.role === 'worker' && isAnyPlaneAlong(context));
-  const asked = isAskedOfOthers ? withoutLeftBehind(context) : context;
+  const asked = isAskedOfOthers ? withoutCutOff(context) : context;
   const gates = mayRestartEtcd(context, machine) && !isAskedOfOthers ? BEFORE_ETCD_RESTART : BEFORE_CHANGE;
   return firstBlocker(gates, { ...asked, rebooted: machine.name }) ?? apiServerUnclear(asked, machine);
 }

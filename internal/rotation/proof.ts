@@ -112,7 +112,7 @@ export function apiServerUnclear(context: Context, machine: KnownMachine): Block
   const { apiServers } = machine.talos.value;
   if (apiServers === undefined || !anyRestartsApiServer(context)) return undefined;
   // On a node that is cut off, it may be unable to start with the current config.
-  if (apiServers.length === 1 || (apiServers.length === 0 && context.leftBehind?.has(machine.name))) return undefined;
+  if (apiServers.length === 1 || (apiServers.length === 0 && context.cutOff?.has(machine.name))) return undefined;
   return {
     reason: 'ApiServerNotReady',
     message: `${machine.name}: ${apiServers.length === 0 ? 'no kube-apiserver is running' : `${apiServers.length} kube-apiservers are running`}; expected exactly one before applying the config`,

@@ -1,12 +1,12 @@
 import { isAtLeast, OPERATION_STAGES, type OperationStage } from '../../api/v1alpha1/index.ts';
 import { trustIsKnown } from './access/gate.ts';
-import { approveNodes } from './approved-nodes.ts';
 import { acknowledged, repaired } from './ca/stages/awaiting-credentials.ts';
 import { awaitClients } from './clients/wait.ts';
 import { type Context, firstBlocker, firstDecision, type Step } from './context.ts';
 import { blockedBy, type Decision } from './decision.ts';
 import { BEFORE_CHANGE } from './gates/index.ts';
 import { hold } from './hold.ts';
+import { approveNodes } from './membership/approvals.ts';
 import { merged } from './merged.ts';
 import { pass } from './pass.ts';
 import { roll } from './reboot/roll.ts';

@@ -133,11 +133,11 @@ export function isCutOff(context: Context, node: KnownMachine): boolean {
 }
 
 /** The context for gates that must not wait for the nodes that are cut off, or down until they reboot. */
-export function withoutLeftBehind(context: Context): Context {
+export function withoutCutOff(context: Context): Context {
   const left = context.observation.machines.filter(
     (each) => isKnown(each) && (isCutOff(context, each) || bootChangeFor(context, each)?.isDown),
   );
-  return { ...context, leftBehind: new Set(left.map((each) => each.name)) };
+  return { ...context, cutOff: new Set(left.map((each) => each.name)) };
 }
 
 /** What the node's next reboot carries. */

@@ -6,7 +6,7 @@ import { type Context, DEFAULT_SETTINGS, type Settings } from './context.ts';
 import { joinTrack } from './join/track.ts';
 import { type KeyContext, keysOf } from './keys/context.ts';
 import { keyTrack } from './keys/track.ts';
-import { setAside, withoutSetAside } from './membership/standing.ts';
+import { setAside, withoutSetAside } from './membership/participation.ts';
 import type { Observation } from './observation.ts';
 import { repairTrack } from './repair/track.ts';
 import type { Track } from './track.ts';

@@ -3,7 +3,7 @@ import { secondLeakAdvice } from '../../operations/escalate.ts';
 import { nextOf } from '../../operations/operations.ts';
 import { setOperationPaused } from '../../operations/pause.ts';
 import { checkExcludable } from '../../operations/resume.ts';
-import { newExclusionWarning } from '../../rotation/excluded.ts';
+import { newExclusionWarning } from '../../rotation/membership/exclusions.ts';
 import { isLeakResponse } from '../../rotation/queue.ts';
 import { clientOptionsOf } from '../clients/options.ts';
 import type { Invocation } from '../command.ts';

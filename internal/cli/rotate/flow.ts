@@ -18,7 +18,7 @@ import { type RotateCommand, type RotationRequest, settingsOf } from '../../oper
 import { checkResumable, resumedSpec, withImpliedTargets } from '../../operations/resume.ts';
 import type { RunOutcome } from '../../operations/run.ts';
 import { startOperation } from '../../operations/start.ts';
-import { newExclusionWarning } from '../../rotation/excluded.ts';
+import { newExclusionWarning } from '../../rotation/membership/exclusions.ts';
 import { isLeakResponse } from '../../rotation/queue.ts';
 import { createSilentLogger, type Logger } from '../../telemetry/index.ts';
 import { CliError } from '../cli-error.ts';

@@ -6,9 +6,9 @@ import { type SecretRow, secretRows } from '../../operations/report/secret-rows.
 import type { RotateCommand } from '../../operations/request.ts';
 import { sourceOutcome } from '../../operations/source/outcome.ts';
 import { apidFailures } from '../../rotation/ca/stages/apid-restarted.ts';
-import { leftOutNote } from '../../rotation/excluded.ts';
 import { indirectChecks } from '../../rotation/indirect.ts';
 import { NOT_ROTATED } from '../../rotation/keys/plan.ts';
+import { leftOutNote } from '../../rotation/membership/exclusions.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { unverifiedChecks } from '../../rotation/refusals.ts';
 import { type Evidence, readEvidence } from '../../store/evidence.ts';

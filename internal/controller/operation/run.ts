@@ -5,7 +5,7 @@ import { type EngineStore, type EvacuationHook, type Reconciled, saysTheSame } f
 import { controllerOwner } from '../../operations/claim.ts';
 import { createEvacuationHook } from '../../operations/hook/evacuation-hook.ts';
 import { driveOperation } from '../../operations/run.ts';
-import { withdrawnFromSpec } from '../../rotation/approved-nodes.ts';
+import { withdrawnFromSpec } from '../../rotation/membership/approvals.ts';
 import { StoreError } from '../../store/index.ts';
 import type { KubernetesStore } from '../../store/kubernetes/index.ts';
 import type { ControllerContext } from '../context.ts';

@@ -1,7 +1,7 @@
 import { isRepair, type TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { type ConfirmedNode, confirmedBy, isAmong } from '../../rotation/approved-nodes.ts';
 import { isKnown } from '../../rotation/context.ts';
 import { leakedAmong } from '../../rotation/leaks.ts';
+import { type ConfirmedNode, confirmedBy, isAmong } from '../../rotation/membership/approvals.ts';
 import { type ConfirmedNodes, readConfirmedNodes, saveConfirmedNodes } from '../../store/confirmed-nodes.ts';
 import { readLeaks } from '../../store/leaked-secrets.ts';
 import type { Actor } from '../act/actor.ts';

@@ -3,12 +3,12 @@ import { parseJoinRotationRecord } from '../../../pkg/bundle/index.ts';
 import type { KubeClient } from '../../../pkg/kube/index.ts';
 import { readMachineConfig } from '../../../pkg/machineconfig/index.ts';
 import { MEMBER, type TalosMachine } from '../../../pkg/talos/index.ts';
-import { disagreements, type Named } from '../../rotation/access/membership.ts';
+import { disagreements, type Named } from '../../rotation/access/disagreements.ts';
 import type { AccessItem, AccessKind, AccessList } from '../../rotation/access/model.ts';
 import { ACCESS_KINDS, type NodeTrust } from '../../rotation/access/targets.ts';
 import { type KnownTrust, unknownTrust } from '../../rotation/access/trust.ts';
 import { printable } from '../../rotation/clients/printable.ts';
-import { type StrayNode, standingOf } from '../../rotation/membership/standing.ts';
+import { participationOf, type StrayNode } from '../../rotation/membership/participation.ts';
 import { strayProblem } from '../../rotation/membership/strays.ts';
 import { JOIN_RECORD_DOCUMENT } from '../../store/index.ts';
 import { readKeyRecord } from '../../store/key-record.ts';
@@ -59,7 +59,7 @@ export async function readAccess(input: InventoryInput): Promise<AccessList> {
   const evidence = { holds: heldByNodes(session, machines), authorities };
   // What cannot be checked on a node that the operation does without is listed, and blocks nothing.
   const trustOf = (machine: ListedMachine): Promise<NodeTrust[] | undefined> => {
-    const standing = operation ? standingOf(operation, machine) : 'member';
+    const standing = operation ? participationOf(operation, machine) : 'member';
     const kinds: AccessKind[] = standing === 'member' ? ['trusted-ca', 'service-account-key'] : [];
     return check(kinds, `the machine config of ${machine.name}`, async () => {
       if (standing === 'excluded') throw new Error('the node is excluded');

@@ -1,7 +1,7 @@
 import type { OperationStatus } from '../../../api/v1alpha1/index.ts';
 import { type BundleReplacements, bundleFingerprint } from '../../../pkg/bundle/index.ts';
-import { isApproved } from '../../rotation/approved-nodes.ts';
 import { type ConfigChange, type Effect, machinesOf } from '../../rotation/decision.ts';
+import { isApproved } from '../../rotation/membership/approvals.ts';
 import { writeRepairRecord } from '../../store/index.ts';
 import { rememberConfirmed } from '../access/confirmed-nodes.ts';
 import { joinTrack, revokeBootstrapToken, writeJoinRecord } from '../join/track.ts';

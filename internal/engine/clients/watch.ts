@@ -7,7 +7,7 @@ import {
 import type { Activity } from '../../rotation/clients/model.ts';
 import { summarize } from '../../rotation/clients/summary.ts';
 import { apisOf } from '../../rotation/clients/targets.ts';
-import { standingOf } from '../../rotation/membership/standing.ts';
+import { participationOf } from '../../rotation/membership/participation.ts';
 import { writeAccessBaseline } from '../../store/client-evidence.ts';
 import { checksAccess, compareAccess } from '../access/observe.ts';
 import type { Observed, ObserveInput } from '../observe/observe.ts';
@@ -114,7 +114,7 @@ function read(
   { state, observation }: Observed,
 ): Promise<void> {
   // A log that cannot be read holds the wait for clients, so only the members count.
-  const machines = memory.machines.filter((each) => standingOf(observation.operation, each) === 'member');
+  const machines = memory.machines.filter((each) => participationOf(observation.operation, each) === 'member');
   const startedAt = ports.clock.monotonic();
   const work = async (): Promise<void> => {
     run.session.network.nodes = session.network.nodes;

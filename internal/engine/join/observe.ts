@@ -2,12 +2,12 @@ import { type JoinRotationRecord, joinSecretsOf } from '../../../pkg/bundle/inde
 import { readBootstrapSecret } from '../../../pkg/kube/index.ts';
 import { joinFingerprints } from '../../../pkg/pki/index.ts';
 import { readLoadedJoinSecrets } from '../../../pkg/talos/index.ts';
-import { isApproved } from '../../rotation/approved-nodes.ts';
 import { delivered } from '../../rotation/join/delivery.ts';
 import type { JoinObservation, NodeJoin } from '../../rotation/join/observation.ts';
 import { joinTargets, nodeJoin } from '../../rotation/join/state.ts';
 import { needsProbes } from '../../rotation/join/verify.ts';
-import { withoutSetAside } from '../../rotation/membership/standing.ts';
+import { isApproved } from '../../rotation/membership/approvals.ts';
+import { withoutSetAside } from '../../rotation/membership/participation.ts';
 import type { MachineObservation, Observation } from '../../rotation/observation.ts';
 import { readJoinRecord } from '../../store/join-record.ts';
 import { viaAny } from '../observe/kubernetes.ts';

@@ -4,7 +4,7 @@ import { keyStatusOf } from '../../rotation/keys/context.ts';
 import type { KeyMachine, KeyObservation } from '../../rotation/keys/observation.ts';
 import { currentKeyMaterial } from '../../rotation/keys/restored.ts';
 import { routeRequest } from '../../rotation/keys/route.ts';
-import { withValidExclusions } from '../../rotation/membership/standing.ts';
+import { withValidExclusions } from '../../rotation/membership/participation.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { readCurrentEncryption } from '../../store/current-encryption.ts';
 import { readKeyRecord, readSuppliedKey } from '../../store/key-record.ts';

@@ -1,8 +1,8 @@
 import { REQUESTED_BY_ANNOTATION, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { apidFailures } from '../../rotation/ca/stages/apid-restarted.ts';
 import { oldCredentialUse } from '../../rotation/clients/report.ts';
-import { leftOutNote } from '../../rotation/excluded.ts';
 import { changesSigner } from '../../rotation/keys/targets.ts';
+import { leftOutNote } from '../../rotation/membership/exclusions.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import type { Evidence } from '../../store/evidence.ts';
 import { confirmationsOf } from './confirmations.ts';

@@ -1,7 +1,7 @@
 import { adviceText, isRepair, type OperationSpec, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
-import { isApproved } from '../../rotation/approved-nodes.ts';
 import type { Decision } from '../../rotation/decision.ts';
+import { isApproved } from '../../rotation/membership/approvals.ts';
 import { remediesFor } from '../../rotation/remedies/index.ts';
 import { describeLeftovers } from '../../rotation/repair/leftovers.ts';
 import { repairOf, type SecretDrift } from '../../rotation/repair/model.ts';

@@ -1,5 +1,5 @@
 import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
-import { isApproved } from '../../rotation/approved-nodes.ts';
+import { isApproved } from '../../rotation/membership/approvals.ts';
 import type { MachineObservation, Observation } from '../../rotation/observation.ts';
 import { OperationError } from '../error.ts';
 

@@ -11,7 +11,7 @@ import { delivered } from '../../rotation/join/delivery.ts';
 import { positionsOf } from '../../rotation/keys/position.ts';
 import { signerStage } from '../../rotation/keys/signer.ts';
 import { changesSigner } from '../../rotation/keys/targets.ts';
-import { withoutSetAside } from '../../rotation/membership/standing.ts';
+import { withoutSetAside } from '../../rotation/membership/participation.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { keyContextOf } from '../../rotation/tracks.ts';
 import type { ClusterContext, ClusterView } from '../cluster-view.ts';

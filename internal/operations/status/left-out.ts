@@ -1,6 +1,6 @@
 import { isRepair, type TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { leftOutNote } from '../../rotation/excluded.ts';
-import { concernsWorkers } from '../../rotation/membership/standing.ts';
+import { leftOutNote } from '../../rotation/membership/exclusions.ts';
+import { concernsWorkers } from '../../rotation/membership/participation.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 
 /** Workers that missed the last rotation and have not come back. */

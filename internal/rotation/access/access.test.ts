@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { disagreements, type Membership } from './membership.ts';
+import { disagreements, type Membership } from './disagreements.ts';
 import { accessChanges, itemText } from './model.ts';
 import type { NodeTrust } from './targets.ts';
 import { unknownTrust } from './trust.ts';

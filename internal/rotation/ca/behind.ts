@@ -13,7 +13,7 @@ export function isBehind(context: Context, machine: KnownMachine): boolean {
  * Whether a node is two stages behind, as it is after its disk was restored. Nodes that are one stage apart trust each
  * other. This one cannot become healthy before it gets the current config.
  */
-export function isLeftBehind(context: Context, machine: KnownMachine): boolean {
+export function isTwoStagesBehind(context: Context, machine: KnownMachine): boolean {
   return stagesBehind(context, machine) > 1;
 }
 
@@ -26,7 +26,7 @@ export function caImpact(context: Context, machine: KnownMachine): Impact {
       (mayRestartEtcd(context, machine) && machine.talos.value.etcdRestart?.restartsApiServer === true),
     restartsKubelet: targets.some((each) => each.restartsKubelet && stagesBehindIn(context, machine, each) > 0),
     changesCas: true,
-    isCutOff: isLeftBehind(context, machine),
+    isCutOff: isTwoStagesBehind(context, machine),
   };
 }
 

@@ -300,11 +300,11 @@ describe('whatever is observed', () => {
     always(({ decision, context }) => {
       const effect = effectOf(decision);
       if (effect?.kind !== 'apply-config' && effect?.kind !== 'apply-configs') return;
-      const leftBehind = new Set(
+      const cutOff = new Set(
         context.observation.machines.filter((one) => isTwoBehind(context, one)).map(({ name: each }) => each),
       );
       const [told = ''] = disturbed(effect);
-      expect(firstBlocker(BEFORE_CHANGE, leftBehind.has(told) ? { ...context, leftBehind } : context)).toBeUndefined();
+      expect(firstBlocker(BEFORE_CHANGE, cutOff.has(told) ? { ...context, cutOff } : context)).toBeUndefined();
     });
   });
 

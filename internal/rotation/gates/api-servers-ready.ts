@@ -5,7 +5,7 @@ import { readyzFailure } from '../restart.ts';
 /** Every kube-apiserver answers /readyz on its own machine, never through a load balancer. */
 export function apiServersReady(context: Context): Blocker | undefined {
   for (const machine of controlPlanes(context)) {
-    const found = context.leftBehind?.has(machine.name) ? undefined : readyzFailure(machine);
+    const found = context.cutOff?.has(machine.name) ? undefined : readyzFailure(machine);
     if (found === undefined) continue;
     return {
       reason: 'ApiServerNotReady',

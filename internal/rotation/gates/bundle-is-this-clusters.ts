@@ -1,6 +1,6 @@
-import { nodesApproved } from '../approved-nodes.ts';
 import { type Context, isKnown } from '../context.ts';
 import type { Blocker } from '../decision.ts';
+import { nodesApproved } from '../membership/approvals.ts';
 
 /** Before the start, every machine carries exactly what the bundle holds: nothing is generated for a cluster that the bundle does not fit. */
 export function bundleIsThisClusters(context: Context): Blocker | undefined {

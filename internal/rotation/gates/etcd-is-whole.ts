@@ -12,7 +12,7 @@ import type { EtcdReading, MachineObservation } from '../observation.ts';
  */
 export function etcdIsWhole(context: Context): Blocker | undefined {
   const members: Member[] = [];
-  const asked = controlPlanes(context).filter((machine) => !context.leftBehind?.has(machine.name));
+  const asked = controlPlanes(context).filter((machine) => !context.cutOff?.has(machine.name));
   const left = controlPlanes(context).length - asked.length;
   for (const machine of asked) {
     const member = memberOn(machine);

@@ -141,7 +141,7 @@ describe('etcdIsWhole', () => {
 describe('etcdIsWhole while cp3 is told that was left behind', () => {
   function others(options: ObservationOptions) {
     const context = contextOf(anObservation({ targets: ['etcd'], ...options }));
-    return etcdIsWhole({ ...context, leftBehind: new Set(['cp3']) });
+    return etcdIsWhole({ ...context, cutOff: new Set(['cp3']) });
   }
   const sick: MachineOptions = { talos: { etcdService: { running: false, healthy: false } } };
 

@@ -1,6 +1,6 @@
 import type { Context } from '../context.ts';
 import type { Blocker } from '../decision.ts';
-import { wrongExclusion } from '../excluded.ts';
+import { wrongExclusion } from '../membership/exclusions.ts';
 import type { MachineObservation } from '../observation.ts';
 
 /** Nothing is changed, and nothing counts as verified, while a node cannot be read. */

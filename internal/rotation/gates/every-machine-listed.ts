@@ -1,6 +1,6 @@
 import { anyTarget, type Context } from '../context.ts';
 import type { Blocker } from '../decision.ts';
-import { isExcluded, unlistedWorkers } from '../membership/standing.ts';
+import { isExcluded, unlistedWorkers } from '../membership/participation.ts';
 
 /**
  * No machine of the cluster is without a Node. Machines are listed from Kubernetes: one whose kubelet does not

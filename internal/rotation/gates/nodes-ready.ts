@@ -7,10 +7,9 @@ import { configStageOf, type MachineObservation } from '../observation.ts';
 export function nodesReady(context: Context): Blocker | undefined {
   // No Node can stay Ready while every control plane needs its next config to recover.
   const planes = controlPlanes(context);
-  if (planes.length > 0 && planes.every(({ name }) => context.leftBehind?.has(name))) return undefined;
+  if (planes.length > 0 && planes.every(({ name }) => context.cutOff?.has(name))) return undefined;
   for (const machine of context.observation.machines) {
-    if (context.leftBehind?.has(machine.name) || isShutOut(context, machine) || cannotRegister(context, machine))
-      continue;
+    if (context.cutOff?.has(machine.name) || isShutOut(context, machine) || cannotRegister(context, machine)) continue;
     if (!machine.node.known)
       return { reason: 'KubernetesUnknown', message: `the Node of ${machine.name}: ${machine.node.message}` };
     const node = machine.node.value;

@@ -1,9 +1,9 @@
-import { nodesApproved } from '../approved-nodes.ts';
 import { type Context, controlPlanes, elapsedSince, firstBlocker, isKnown, timestamp } from '../context.ts';
 import { type Blocker, blockedBy, type Decision, waitFor } from '../decision.ts';
 import { BEFORE_CHANGE } from '../gates/index.ts';
 import { nothingStaged } from '../gates/nothing-staged.ts';
 import { hold } from '../hold.ts';
+import { nodesApproved } from '../membership/approvals.ts';
 import { someNames } from '../names.ts';
 import type { MachineObservation } from '../observation.ts';
 import { remember } from '../pass.ts';

@@ -31,7 +31,7 @@ export function noForeignKeys(context: KeyContext): Blocker | undefined {
 
 /** etcd has exactly its members, and the API servers and Nodes are ready, except on nodes that need a config to recover. */
 export function clusterHealthy({ shared }: KeyContext, except: readonly KeyNode[] = []): Blocker | undefined {
-  return firstBlocker(BEFORE_CHANGE, { ...shared, leftBehind: new Set(except.map(({ name }) => name)) });
+  return firstBlocker(BEFORE_CHANGE, { ...shared, cutOff: new Set(except.map(({ name }) => name)) });
 }
 
 /** Why a node's API server is not verified to run with the keys in the node's config. */

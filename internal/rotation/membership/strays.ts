@@ -1,6 +1,6 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { someNames } from '../names.ts';
-import { isDispensable, type StrayNode } from './standing.ts';
+import { isDispensable, type StrayNode } from './participation.ts';
 
 /** What tells two Nodes with one address apart. */
 export interface AddressClaim {

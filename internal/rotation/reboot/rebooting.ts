@@ -15,7 +15,7 @@ import { hold, passesByItself } from '../hold.ts';
 import { kubeletRestartAfterBoot } from '../kubelet-restart.ts';
 import type { MachineObservation } from '../observation.ts';
 import { isServing } from '../restart.ts';
-import { withoutLeftBehind } from '../track.ts';
+import { withoutCutOff } from '../track.ts';
 import { drainsNodes } from './drain-policy.ts';
 import { readmit } from './evacuation.ts';
 import { NOT_DRAINING, rebootEffect } from './roll.ts';
@@ -89,7 +89,7 @@ function sameBoot(context: Context, machine: KnownMachine): Decision {
   const blocker = firstBlocker(BEFORE_REBOOT, asked);
   if (blocker !== undefined) {
     const found = `${message}; ${blocker.message}`;
-    const isForOthersAlone = firstBlocker(BEFORE_REBOOT, withoutLeftBehind(asked)) === undefined;
+    const isForOthersAlone = firstBlocker(BEFORE_REBOOT, withoutCutOff(asked)) === undefined;
     if (!isForOthersAlone) return hold(context, { ...blocker, message: found });
     // Another node needs its config first, and no config is applied while a reboot is recorded.
     return updateStatus(
@@ -146,7 +146,7 @@ function back(context: Context, machine: KnownMachine): Decision {
   const restart = kubeletRestartAfterBoot(context, machine);
   if (restart !== undefined) return restart;
   // A node that is cut off gets its config only after this step, so waiting for it would never end.
-  const blocker = firstBlocker(AFTER_REBOOT, withoutLeftBehind(context));
+  const blocker = firstBlocker(AFTER_REBOOT, withoutCutOff(context));
   if (blocker !== undefined) {
     const message = `${machine.name} is back; ${blocker.message}`;
     const wait = waitFor(withRebooted(machine, { ...blocker, reason: 'RebootingEtcd', message }));

@@ -25,7 +25,7 @@ import type { MachineObservation } from '../observation.ts';
 import { remember } from '../pass.ts';
 import { appliedTo, awaitsReboot, startedTooEarly } from '../proof.ts';
 import { holdsVirtualIp } from '../stop-first.ts';
-import { bootChangeFor, withoutLeftBehind } from '../track.ts';
+import { bootChangeFor, withoutCutOff } from '../track.ts';
 import { drainsNodes } from './drain-policy.ts';
 import { evacuate, readmit } from './evacuation.ts';
 
@@ -79,7 +79,7 @@ export function rollOf(context: Context, among: readonly MachineObservation[]): 
     waiting[0];
   if (next === undefined) return undefined;
   const change = bootChangeFor(context, next);
-  const gated = change?.isDown ? withoutLeftBehind(context) : context;
+  const gated = change?.isDown ? withoutCutOff(context) : context;
   const blocker = change?.blocker ?? firstBlocker(BEFORE_REBOOT, { ...gated, rebooted: next.name });
   if (blocker !== undefined) return hold(context, blocker);
   return prepare(context, next) ?? reboot(context, next);

@@ -1,8 +1,8 @@
 import { isRepair, type Remedy } from '../../../api/v1alpha1/index.ts';
 import { type Context, controlPlanes, isKnown } from '../context.ts';
+import { isExcluded, unlistedWorkers } from '../membership/participation.ts';
 import { remainsOf } from '../membership/retire.ts';
 import { pendingRetirements } from '../membership/retirements.ts';
-import { isExcluded, unlistedWorkers } from '../membership/standing.ts';
 import { blockingStrays } from '../membership/strays.ts';
 import { fix, isDraft, resumeWith, run, type Setting } from './remedy.ts';
 

@@ -1,5 +1,5 @@
 import { adviceFor, isRepair, type Remedy } from '../../../api/v1alpha1/index.ts';
-import { isBehind, isLeftBehind } from '../ca/behind.ts';
+import { isBehind, isTwoStagesBehind } from '../ca/behind.ts';
 import { anyTarget, type Context, controlPlanes, isKnown } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 import { changesTrustdToken } from '../join/targets.ts';
@@ -28,7 +28,7 @@ export function forHealth(context: Context, blocker: Blocker): Remedy[] {
   if (unreadable !== undefined) return forUnreadable(context, unreadable);
   return [
     ...forReturned(context),
-    ...forLeftBehind(context),
+    ...forTwoStagesBehind(context),
     ...forOldEtcd(context),
     ...forStrayMembers(context),
     fix(adviceFor(blocker.reason)),
@@ -89,12 +89,12 @@ function lendToken(context: Context, { name: node, role }: MachineObservation): 
 }
 
 /** A control plane that is two stages behind can make the others unhealthy, and then no gate lets Ichor update it. */
-function forLeftBehind(context: Context): Remedy[] {
+function forTwoStagesBehind(context: Context): Remedy[] {
   const planes = controlPlanes(context).filter(isKnown);
-  const model = planes.find((machine) => !isLeftBehind(context, machine));
+  const model = planes.find((machine) => !isTwoStagesBehind(context, machine));
   if (model === undefined) return [];
   return planes
-    .filter((machine) => isLeftBehind(context, machine))
+    .filter((machine) => isTwoStagesBehind(context, machine))
     .map(({ name: node }) => ({
       action: 'copy-secrets',
       node,

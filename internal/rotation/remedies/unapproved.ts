@@ -1,6 +1,6 @@
 import { isRepair, type Remedy } from '../../../api/v1alpha1/index.ts';
-import { isApproved } from '../approved-nodes.ts';
 import type { Context } from '../context.ts';
+import { isApproved } from '../membership/approvals.ts';
 import type { MachineObservation } from '../observation.ts';
 import { fix, isDraft, rotateWith, run } from './remedy.ts';
 

@@ -1,4 +1,3 @@
-import { nodesApproved } from '../approved-nodes.ts';
 import { rootCaBundleRemoved } from '../ca/stages/root-ca-bundle.ts';
 import { RESTARTS_NOTHING } from '../ca/targets/repair.ts';
 import {
@@ -16,6 +15,7 @@ import { etcdIsWhole } from '../gates/etcd-is-whole.ts';
 import { noOtherOperation } from '../gates/no-other-operation.ts';
 import { nothingStaged } from '../gates/nothing-staged.ts';
 import { hold, sinceLastChange } from '../hold.ts';
+import { nodesApproved } from '../membership/approvals.ts';
 import { apply } from '../pass.ts';
 import { unproved } from '../proof.ts';
 import { quiescence } from '../quiescence.ts';
@@ -113,13 +113,13 @@ function reconnect(context: Context): Decision | undefined {
     repairOf(context).record.rebootIfDown.includes(each.talos.value.bootId) ||
     bootChange(context, each)?.isDown === true ||
     (appliedInBoot(context, each) !== undefined && unproved(context, each) !== undefined);
-  const leftBehind = new Set(known.filter(isAffected).map(({ name }) => name));
+  const cutOff = new Set(known.filter(isAffected).map(({ name }) => name));
   const planes = controlPlanes(context);
   // If the other control planes are no majority, they cannot become healthy before this repair.
-  const canBeHealthy = planes.filter(({ name }) => !leftBehind.has(name)).length * 2 > planes.length;
+  const canBeHealthy = planes.filter(({ name }) => !cutOff.has(name)).length * 2 > planes.length;
   const gates =
     canBeHealthy && context.observation.machinesIncomplete === undefined ? [etcdIsWhole, apiServersReady] : [];
-  const blocker = firstBlocker(gates, { ...context, leftBehind });
+  const blocker = firstBlocker(gates, { ...context, cutOff });
   return blocker === undefined ? apply(context, [node]) : hold(context, blocker);
 }
 

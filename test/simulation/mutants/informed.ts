@@ -50,7 +50,7 @@ export const INFORMED_MUTANTS: readonly Mutant[] = [
     name: 'after a reboot, Ichor waits for a node that only the next step can repair',
     huntedBy: 'search',
     edits: [
-      edit(REBOOTING, 'firstBlocker(AFTER_REBOOT, withoutLeftBehind(context))', 'firstBlocker(AFTER_REBOOT, context)'),
+      edit(REBOOTING, 'firstBlocker(AFTER_REBOOT, withoutCutOff(context))', 'firstBlocker(AFTER_REBOOT, context)'),
     ],
   },
   {
@@ -64,7 +64,7 @@ export const INFORMED_MUTANTS: readonly Mutant[] = [
     huntedBy: 'search',
     loses: 'a secret',
     edits: [
-      edit('internal/rotation/approved-nodes.ts', ': isAmong(status.caRotation.approvedNodes, node);', ': true;'),
+      edit('internal/rotation/membership/approvals.ts', ': isAmong(status.caRotation.approvedNodes, node);', ': true;'),
     ],
   },
   {

@@ -1,9 +1,9 @@
-import type { OperationSpec, TalosOperation } from '../../api/v1alpha1/index.ts';
-import type { Context } from './context.ts';
-import { type Blocker, type Decision, type StatusPatch, updateStatus } from './decision.ts';
-import { pendingRetirements } from './membership/retirements.ts';
-import { someNames } from './names.ts';
-import type { MachineObservation, Observation } from './observation.ts';
+import type { OperationSpec, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import type { Context } from '../context.ts';
+import { type Blocker, type Decision, type StatusPatch, updateStatus } from '../decision.ts';
+import { someNames } from '../names.ts';
+import type { MachineObservation, Observation } from '../observation.ts';
+import { pendingRetirements } from './retirements.ts';
 
 /** A node that may receive secrets after a leak. Without an address, any address will do. */
 export interface ConfirmedNode {

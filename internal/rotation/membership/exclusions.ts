@@ -1,9 +1,9 @@
-import { isCaTarget, TALOS_API_TARGETS, type TalosOperation, targetsOfOperation } from '../../api/v1alpha1/index.ts';
-import type { Context } from './context.ts';
-import type { Blocker } from './decision.ts';
-import { concernsWorkers, setAside, unlistedWorkers } from './membership/standing.ts';
-import { someNames } from './names.ts';
-import type { MachineObservation, Observation } from './observation.ts';
+import { isCaTarget, TALOS_API_TARGETS, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import type { Context } from '../context.ts';
+import type { Blocker } from '../decision.ts';
+import { someNames } from '../names.ts';
+import type { MachineObservation, Observation } from '../observation.ts';
+import { concernsWorkers, setAside, unlistedWorkers } from './participation.ts';
 
 type Operation = Pick<TalosOperation, 'spec' | 'status'>;
 

@@ -1,9 +1,9 @@
-import { isApproved } from './approved-nodes.ts';
-import type { Settings } from './context.ts';
-import { type Act, type Decision, machinesOf, updateStatus } from './decision.ts';
-import { leftOutNote } from './excluded.ts';
-import { concernsWorkers, isExcluded, unlistedWorkers } from './membership/standing.ts';
-import type { MachineObservation, Observation } from './observation.ts';
+import type { Settings } from '../context.ts';
+import { type Act, type Decision, machinesOf, updateStatus } from '../decision.ts';
+import type { MachineObservation, Observation } from '../observation.ts';
+import { isApproved } from './approvals.ts';
+import { leftOutNote } from './exclusions.ts';
+import { concernsWorkers, isExcluded, unlistedWorkers } from './participation.ts';
 
 /** Decides for an observation, without the workers that are set aside. */
 type Decide = (observation: Observation) => Decision;

@@ -28,10 +28,10 @@ export type Node = Pick<MachineObservation, 'name' | 'role'> & Partial<Pick<Stra
  * - `retiring`: a lost control plane that is removed before anything else happens.
  * - `no-address`, `left-behind`: a stray Node. It blocks the operation until it is fixed, deleted or excluded.
  */
-export type Standing = 'member' | 'unconcerned' | 'excluded' | 'retiring' | StrayNode['stray'];
+export type Participation = 'member' | 'unconcerned' | 'excluded' | 'retiring' | StrayNode['stray'];
 
-/** The standing of a node in an operation. */
-export function standingOf(operation: Operation, { name, role, stray }: Node): Standing {
+/** How a node takes part in an operation. */
+export function participationOf(operation: Operation, { name, role, stray }: Node): Participation {
   // If a stray Node does hide a control plane, the etcd gate finds its member.
   const mayBeExcluded = role === 'worker' || stray !== undefined;
   if (mayBeExcluded && operation.spec.excludeNodes?.includes(name)) return 'excluded';
@@ -47,7 +47,7 @@ export function concernsWorkers(operation: Operation): boolean {
 
 /** Whether the user has excluded this node. */
 export function isExcluded(operation: Operation, node: Node): boolean {
-  return standingOf(operation, node) === 'excluded';
+  return participationOf(operation, node) === 'excluded';
 }
 
 /** The operation without the exclusions that name a control plane, which have no effect. */
@@ -58,8 +58,8 @@ export function withValidExclusions(operation: TalosOperation, nodes: readonly N
 
 /** Whether the operation continues while this node is unreachable. */
 export function isDispensable(operation: Operation, node: Node): boolean {
-  const standing = standingOf(operation, node);
-  return standing === 'excluded' || standing === 'unconcerned';
+  const participation = participationOf(operation, node);
+  return participation === 'excluded' || participation === 'unconcerned';
 }
 
 /** The machines without a Node that answer. Each counts as a worker: the etcd gate finds a control plane by its member. */
