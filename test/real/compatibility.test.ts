@@ -1,8 +1,9 @@
-import { globSync, readFileSync } from 'node:fs';
+import { globSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { CA_TARGETS } from '../../api/v1alpha1/index.ts';
-import { caOf } from '../../pkg/bundle/index.ts';
+import { CA_TARGETS, TARGETS } from '../../api/v1alpha1/index.ts';
+import { caOf, differingTargets } from '../../pkg/bundle/index.ts';
+import { aNewBundle, bundleText } from '../builders/own-bundle.ts';
 import { bundleIn, expectNothingLeft } from '../e2e/end-state.ts';
 import { buildIchor, startIchor, untilAudit } from '../e2e/ichor-process.ts';
 import { apiAnswers } from '../support/api-answers.ts';
@@ -65,6 +66,7 @@ const COMMANDS_SINCE = {
     'cluster rotate --only talos-token --compromised --yes',
     'operation list',
   ],
+  '6e3ba07f': [['cluster rotate --to missing.yaml --dry-run', 6], 'cluster status --metrics-file ../status.prom'],
 };
 
 /** Prints everything in a source tree that programs can depend on, one item a line. */
@@ -149,7 +151,7 @@ function releaseSuite(commit: (typeof RELEASES)[number]) {
   });
 
   // From ef8b4d6 on, one combined rotation covers the records of every family.
-  it.concurrent.each(commit === 'ef8b4d6' ? [] : CA_STOPS)(
+  it.concurrent.each(RELEASES.indexOf(commit) >= RELEASES.indexOf('ef8b4d6') ? [] : CA_STOPS)(
     'completes a rotation that the release left in %s, with the same keys',
     async (stage, effect) => {
       await using lab = await aLab();
@@ -229,6 +231,44 @@ function releaseSuite(commit: (typeof RELEASES)[number]) {
       expect(json.operation).toMatchObject({ metadata: { uid: stopped.metadata.uid }, status: { phase: 'Completed' } });
       expect(record).toContain(btoa((await bundleIn(directory)).talos.certificate.pem));
       expect((await lab.ask(CURRENT, 'cluster status --check')).code).toBe(0);
+    },
+    900_000,
+  );
+
+  it.concurrent.each(commit === '6e3ba07f' ? [commit] : [])(
+    'continues a split response to a leak from the documents of %s',
+    async () => {
+      await using lab = await aLab();
+      const { directory } = lab;
+      const [source, next] = [join(directory, '../next.yaml'), await aNewBundle()];
+      writeFileSync(source, bundleText(next), { mode: 0o600 });
+      const rotate = (only: string) =>
+        `cluster rotate --only ${only} --compromised --to ${source} --yes --follow --settle 1s`;
+      const first = await lab.ask(released, rotate('talos'));
+      expect(first.code, first.stderr).toBe(0);
+      const { findings } = (await lab.ask(CURRENT, 'cluster status')).json;
+      expect(findings.map(({ kind }) => kind)).toEqual(expect.arrayContaining(['Exposed', 'Unfinished']));
+      const old = startIchor([...rotate('talos-token').split(' '), '--dir', directory], {
+        home: directory,
+        program: released,
+      });
+      await untilAudit(
+        directory,
+        old,
+        0,
+        (each) => each.operation !== first.json.operation.metadata.name && each.effect?.startsWith('apply-') === true,
+      );
+      old.kill9();
+      expect(await old.ended, old.output()).toBe(137);
+      expect(readdirSync(join(directory, 'documents')).sort().join()).toMatch(
+        /confirmed-nodes.*leaked-secrets.*partial-rotation.*source-/,
+      );
+
+      const { code, stderr } = await lab.ask(CURRENT, rotate('talos-token'));
+
+      expect(code, stderr).toBe(0);
+      const differing = differingTargets(await bundleIn(directory), next);
+      expect(differing).toEqual(TARGETS.filter((target) => !target.startsWith('talos')));
     },
     900_000,
   );
