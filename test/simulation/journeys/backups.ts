@@ -10,6 +10,8 @@ import { Violation, type Witness } from './witness.ts';
 export function createBackups({ world }: Witness, terminal: Terminal, home: string) {
   /** The encryption keys that the objects in each backup need. */
   const needs = new Map<string, string[]>();
+  /** The owner copies the files elsewhere, so they outlive the directory. */
+  const [folder, kept] = [join(home, 'prod', 'backups'), join(home, 'kept-backups')];
 
   async function listed(): Promise<string[]> {
     const list = await terminal.json<{ backups: { name: string }[] }>('etcd backup list');
@@ -33,16 +35,17 @@ export function createBackups({ world }: Witness, terminal: Terminal, home: stri
       const { code } = await run('etcd backup now');
       const name = code === 0 && (await listed()).find((each) => !needs.has(each));
       if (name) needs.set(name, keys);
+      if (existsSync(folder)) cpSync(folder, kept, { recursive: true });
     },
 
     /** Opens every listed backup. In a directory it does so again with only an export and the backups' files. */
     async openAll(): Promise<void> {
-      const folder = join(home, 'prod', 'backups');
       const names = await listed();
+      if (names.length === 0) return;
+      if (existsSync(kept)) cpSync(kept, folder, { recursive: true });
       for (const name of names) await open(name);
-      if (names.length === 0 || terminal.store().views !== undefined) return;
-      const [exported, kept] = [join(home, 'last-export.yaml'), join(home, 'kept-backups')];
-      cpSync(folder, kept, { recursive: true });
+      if (terminal.store().views !== undefined) return;
+      const exported = join(home, 'last-export.yaml');
       await terminal.run(`cluster bundle-export --to ${exported}`);
       const { code } = await terminal.importAgain(` --secrets ${exported}`);
       if (code !== 0) throw new Violation('backups-open', 'an export of the final store cannot be imported');
