@@ -91,4 +91,21 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
     check: 'refusal-is-true',
     journey: journey([{ do: 'leak', only: ['talos'], to: 2 }, { do: 'lose-store' }, { do: 'repeat' }]),
   },
+  // Ichor refuses to rotate, because the API server is not ready, but `cluster status --check` exits with 0.
+  'the only control plane is back on an old encryption key when the cluster is imported': {
+    check: 'ends-clean',
+    journey: {
+      ...journey([
+        { do: 'backup' },
+        { do: 'rotate', only: ['etcd-encryption'], to: 2 },
+        { do: 'revert-node', node: 'cp1' },
+        { do: 'lose-store' },
+        { do: 'repeat' },
+        { do: 'power-on' },
+        { do: 'follow' },
+        { do: 'rotate', only: ['etcd-encryption'], prunes: true },
+      ]),
+      seed: 3,
+    },
+  },
 };
