@@ -4,6 +4,7 @@ import type { Aim } from './harness/call-classes.ts';
 import { checkersFor, run, type Scenario } from './harness/index.ts';
 import { keyRotation } from './key-scenarios.ts';
 import { simulations } from './one-world.ts';
+import OPEN_FINDINGS from './open-findings.json' with { type: 'json' };
 import type { Outcome } from './ports/index.ts';
 import { rotation } from './rotation-scenarios.ts';
 import { brisk } from './scenarios.ts';
@@ -73,5 +74,15 @@ describe('a known limit', () => {
     const result = await run(scenario, { mint: mint(), checkers: checkersFor(scenario), aim });
 
     expect(failuresOf(scenario, result)).toEqual([expect.stringMatching(fails)]);
+  });
+});
+
+describe('a finding of the random search that is not fixed', () => {
+  const { mint } = simulations();
+
+  it.each(OPEN_FINDINGS)('$name', async ({ fails, scenario }) => {
+    const result = await run(scenario, { mint: mint(), checkers: checkersFor(scenario) });
+
+    expect(failuresOf(scenario, result)).toContainEqual(expect.stringMatching(`^${fails} `));
   });
 });
