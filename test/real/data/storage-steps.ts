@@ -67,8 +67,14 @@ export async function startStorageSteps(route: Route, quotaBytes: number) {
         spec: { ...operation.spec, type: 'KeyRotation', keyRotation: state.spec },
         status: { ...operation.status, stage: 'Rewriting', keyRotation: state.status },
       },
-      machines: base.machines.map((machine) => ({ ...machine, keys: { known: true, value: keys } })),
-      record: { known: true, value: { targets: state.status.targets, encryption: { route } } },
+      machines: base.machines.map((machine) => ({
+        ...machine,
+        keys: { known: true, value: { server: { known: false }, ...keys } },
+      })),
+      record: {
+        known: true,
+        value: { targets: state.status.targets, encryption: { route, origins: [], superseded: [] } },
+      },
     };
     return {
       ...{ session, owner: 'test', time: clock, ports: { clock, store }, identities: { issue: issueLeaf } },
