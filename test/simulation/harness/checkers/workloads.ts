@@ -66,7 +66,9 @@ export function podsTrustServers(): Checker {
   return {
     property: 'S1 running pods trust the API servers',
     check(moment) {
-      const { world, scenario } = moment;
+      const { world, scenario, latest } = moment;
+      // With Skip, the user has asked Ichor not to wait for pods.
+      if (latest.spec.rootCaBundle === 'Skip') return undefined;
       const now = world.clock.monotonic();
       if (printsIn(world.kubernetes.rootCas.get('kube-system') ?? '').length > 1) publishedAt ??= now;
       const syncMs = Math.min(KUBELET_SYNC_MS, scenario.settings?.aggregatorSettleMs ?? KUBELET_SYNC_MS);
