@@ -1,5 +1,4 @@
-import { CLOCKS_DIFFER } from '../../pkg/pki/errors.ts';
-import { isValidityError, isWrongNameError } from '../../pkg/talos/errors.ts';
+import { isClockError, isValidityError, isWrongNameError } from '../../pkg/talos/errors.ts';
 import { OperationError } from '../operations/error.ts';
 import type { ExitName } from './exit-codes.ts';
 
@@ -86,7 +85,7 @@ function adviceAbout(error: Error & { readonly kind?: unknown; readonly path?: u
   if (name === 'BundleError' && kind === 'passphrase')
     return 'Run in a terminal to be prompted, or set ICHOR_PASSPHRASE.';
   if (name !== 'TalosError') return undefined;
-  if (error.message.includes(CLOCKS_DIFFER))
+  if (isClockError(error))
     return 'Check the time on this host first, then on the node. Fix the wrong clock and try again.';
   if (isValidityError(error)) {
     return 'A certificate has expired or is not valid yet. Compare the clock of this host with talosctl time. If it is right, renew the credentials with: ichor cluster credentials';

@@ -1,6 +1,5 @@
 import { isKubeError } from '../../pkg/kube/index.ts';
-import { CLOCKS_DIFFER } from '../../pkg/pki/errors.ts';
-import { isWrongNameError } from '../../pkg/talos/errors.ts';
+import { isClockError, isWrongNameError } from '../../pkg/talos/errors.ts';
 import { isTalosError, isValidityError } from '../../pkg/talos/index.ts';
 import type { Reading, UnknownWhy } from '../rotation/observation.ts';
 
@@ -10,7 +9,7 @@ export async function readingOf<T>(read: () => Promise<T>): Promise<Reading<T>> 
     return { known: true, value: await read() };
   } catch (error) {
     const unknown = { known: false, why: whyOf(error), message: messageOf(error) } as const;
-    if (unknown.message.includes(CLOCKS_DIFFER)) return { ...unknown, blamesClock: 'certainly' };
+    if (isClockError(error)) return { ...unknown, blamesClock: 'certainly' };
     if (!isValidityError(error)) return unknown;
     const message = `${unknown.message}; check the clocks of this host and the node`;
     return { ...unknown, message, blamesClock: 'possibly' };

@@ -1,5 +1,3 @@
-import { CLOCKS_DIFFER } from '../pki/errors.ts';
-
 /**
  * Why a call to a machine failed, decided once, here, for the whole product.
  *
@@ -81,14 +79,27 @@ export function isTalosError(error: unknown, ...kinds: readonly TalosErrorKind[]
   return error instanceof TalosError && (kinds.length === 0 || kinds.includes(error.kind));
 }
 
+/** The code of a refusal of a client certificate's dates, although they are valid on this host. */
+export const CLOCKS_DIFFER_CODE = 'ERR_CLOCKS_DIFFER';
+
 /** True if the node's certificate is from a trusted CA, but does not list the address that was dialed. */
 export function isWrongNameError(error: unknown): boolean {
-  if (!(error instanceof Error)) return false;
-  return ('code' in error && error.code === 'ERR_TLS_CERT_ALTNAME_INVALID') || isWrongNameError(error.cause);
+  return codesOf(error).includes('ERR_TLS_CERT_ALTNAME_INVALID');
+}
+
+/** True if either side refused a certificate for its dates, in a way that only a wrong clock can cause. */
+export function isClockError(error: unknown): boolean {
+  return codesOf(error).some((code) => code === CLOCKS_DIFFER_CODE || code === 'CERT_NOT_YET_VALID');
 }
 
 /** True if either side refused a certificate for its dates. A wrong clock is the usual cause. */
 export function isValidityError(error: unknown): boolean {
   if (!isTalosError(error, 'untrusted-client', 'untrusted-server')) return false;
-  return error.detail.includes(CLOCKS_DIFFER) || /\bexpired\b|not.yet.valid/.test(error.detail);
+  return isClockError(error) || codesOf(error).some((code) => /CERT_HAS_EXPIRED|ALERT_CERTIFICATE_EXPIRED/.test(code));
+}
+
+/** The codes of an error and of its causes. */
+function codesOf(error: unknown): string[] {
+  if (!(error instanceof Error)) return [];
+  return [...('code' in error ? [String(error.code)] : []), ...codesOf(error.cause)];
 }

@@ -2,9 +2,8 @@ import { createServer, type Server } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { afterEach, describe, expect, it } from 'vitest';
 import { aClient, aServerLeaf, aTalosCa, aTalosServer } from '../../test/builders/talos-server.ts';
-import { CLOCKS_DIFFER } from '../pki/errors.ts';
 import { type CertificateAndKey, toPkcs8 } from '../pki/index.ts';
-import { isWrongNameError } from './errors.ts';
+import { isClockError, isWrongNameError } from './errors.ts';
 import { createTalosMachine, probeTls, proveRefused, TalosError, type TlsProbeOptions } from './index.ts';
 import { clockFailure } from './transport/connection.ts';
 import { TransportFailure } from './transport/failure.ts';
@@ -151,6 +150,7 @@ describe('certificates out of their time', () => {
 
     expect(error).toMatchObject({ kind: 'untrusted-server' });
     expect(String(error)).toContain('not-yet-valid (CERT_NOT_YET_VALID)');
+    expect(isClockError(error)).toBe(true);
   });
 
   it('of the client are blamed on the clocks only if they are valid here', async () => {
@@ -159,10 +159,10 @@ describe('certificates out of their time', () => {
     const refusal = new TransportFailure('untrusted-client', 'not-done', '', {
       code: 'ERR_SSL_SSL/TLS_ALERT_CERTIFICATE_EXPIRED',
     });
-    const messageAt = (now: number) => clockFailure(refusal, { trust: [ca.certificate], credentials }, now)?.message;
+    const failureAt = (now: number) => clockFailure(refusal, { trust: [ca.certificate], credentials }, now);
 
-    expect(messageAt(Date.now())).toContain(CLOCKS_DIFFER);
-    expect(messageAt(credentials.certificate.notAfter + 1)).toBeUndefined();
+    expect(isClockError(failureAt(Date.now()))).toBe(true);
+    expect(failureAt(credentials.certificate.notAfter + 1)).toBeUndefined();
   });
 
   it('for another address are named as such', async () => {

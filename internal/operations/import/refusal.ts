@@ -1,6 +1,5 @@
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
-import { CLOCKS_DIFFER } from '../../../pkg/pki/errors.ts';
-import { isValidityError, isWrongNameError } from '../../../pkg/talos/errors.ts';
+import { isClockError, isValidityError, isWrongNameError } from '../../../pkg/talos/errors.ts';
 import { isTalosError } from '../../../pkg/talos/index.ts';
 import { OperationError } from '../error.ts';
 import type { ImportTarget } from './target.ts';
@@ -20,7 +19,7 @@ export function explainRefusal(
 ): unknown {
   if (!isTalosError(error, 'untrusted-server', 'untrusted-client') || isWrongNameError(error)) return error;
   if (given === undefined) {
-    const isRejected = error.kind === 'untrusted-client' && !error.detail.includes(CLOCKS_DIFFER);
+    const isRejected = error.kind === 'untrusted-client' && !isClockError(error);
     if (!isRejected) return error;
     // The usual advice needs a cluster directory, and there is none yet.
     const until = new Date(credentials.certificate.notAfter).toISOString();

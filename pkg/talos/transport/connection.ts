@@ -3,13 +3,15 @@ import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { type Client, connectivityState } from '@grpc/grpc-js';
 import { firstHop, tunnel } from '../../net/index.ts';
-import { CLOCKS_DIFFER } from '../../pki/errors.ts';
 import type { Certificate } from '../../pki/index.ts';
+import { CLOCKS_DIFFER_CODE } from '../errors.ts';
 import type { Identity } from '../machine.ts';
 import { TransportFailure } from './failure.ts';
 import { createGrpcClient } from './grpc-channel.ts';
 import { type Endpoint, handshake, refusalOf, secureContext, servedChain } from './socket.ts';
 import { alertText, clientRefusal, connectionTrouble, serverRefusal } from './trust.ts';
+
+const CLOCKS_DIFFER = 'the clocks of this host and the node differ';
 
 /** Time for TCP to connect: three SYNs. A firewall that drops packets shows only as this timeout. */
 const CONNECT_MS = 4_000;
@@ -78,7 +80,7 @@ export function clockFailure(
   const chain = [credentials?.certificate, ...trust];
   if (!chain.every((each) => each !== undefined && each.notBefore <= now && now < each.notAfter)) return undefined;
   const detail = `${CLOCKS_DIFFER}: it is ${new Date(now).toISOString()} here, and the node rejected the dates of a client certificate that is valid now`;
-  return new TransportFailure('untrusted-client', 'not-done', detail, error.cause);
+  return new TransportFailure('untrusted-client', 'not-done', detail, coded(CLOCKS_DIFFER_CODE));
 }
 
 async function connect(
@@ -187,7 +189,7 @@ function untrustedServer(
   const trusted = trust.map(({ fingerprint }) => fingerprint).join(', ') || 'none';
   const cause = serverRefusal(code) === 'not-yet-valid' ? `${CLOCKS_DIFFER}: ` : '';
   const detail = `${cause}${serverRefusal(code)} (${code}): the node served ${what}; trusted CAs: ${trusted}`;
-  return new TransportFailure('untrusted-server', 'not-done', detail);
+  return new TransportFailure('untrusted-server', 'not-done', detail, coded(code));
 }
 
 /** Only a node in maintenance mode accepts a client without a certificate. No request is sent. */
