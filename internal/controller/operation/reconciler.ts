@@ -120,7 +120,7 @@ async function runNext(
       const started = { phase: 'InProgress', reason: 'Starting', message: 'running preflight checks' } as const;
       await store.updateOperation(operation, { status: { ...operation.status, ...started, ...found, conditions: [] } });
     }
-    if (await runEngine(context, store, next)) return LEFT_TO_CLI;
+    if ((await runEngine(context, store, next)) === 'cli') return LEFT_TO_CLI;
   } catch (error) {
     if (signal.aborted) return uid;
     const obstacle = obstacleFrom(error, name);

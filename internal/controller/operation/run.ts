@@ -1,5 +1,4 @@
 import { tmpdir } from 'node:os';
-import { isRepair, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { OperationResource } from '../../../api/v1alpha1/resources/index.ts';
 import { type EngineStore, type EvacuationHook, type Reconciled, saysTheSame } from '../../engine/index.ts';
 import { controllerOwner } from '../../operations/claim.ts';
@@ -12,18 +11,18 @@ import type { ControllerContext } from '../context.ts';
 import { noteRebootRequired } from '../machine/reboot-required.ts';
 import { keyOf } from '../queue.ts';
 import { hookRefusal } from './order.ts';
-import { shouldYield } from './turns.ts';
+import { type Successor, shouldYield } from './turns.ts';
 
 /**
  * Runs the engine on one operation until it ends or the context's signal aborts.
  *
- * @returns whether it stopped so that the CLI can take the operation over
+ * @returns whom it made way for, if that is why it stopped
  */
 export async function runEngine(
   context: ControllerContext,
   store: KubernetesStore,
   resource: OperationResource,
-): Promise<boolean> {
+): Promise<Successor | undefined> {
   const { clock, connections, settings, signal, log } = context;
   const { name, uid } = resource.metadata;
   const startedAt = clock.monotonic();
@@ -53,7 +52,8 @@ export async function runEngine(
       context.beforeFirstReboot();
   }
 
-  const { operation } = await driveOperation(
+  let successor: Successor | undefined;
+  await driveOperation(
     {
       ports: { clock, connections, store: engineStore, evacuation: allowedHooksOnly(context), afterMark },
       settings,
@@ -64,22 +64,14 @@ export async function runEngine(
       async onLook(reconciled) {
         report(reconciled);
         await noteRebootRequired(context, store, reconciled);
-        if (needsCli(reconciled.operation)) return true;
-        if (await shouldYield(context, store, reconciled.operation, clock.monotonic() - startedAt)) return true;
+        successor = await shouldYield(context, store, reconciled.operation, clock.monotonic() - startedAt);
         // Another controller's finalizer may keep an abandoned operation in existence.
-        return reconciled.operation.metadata.finalizers.length === 0;
+        return successor !== undefined || reconciled.operation.metadata.finalizers.length === 0;
       },
     },
     name,
   );
-  return operation !== undefined && needsCli(operation);
-}
-
-/** Only `ichor config apply --trust-retired-ca` may repair a node on a retired Talos CA, and it needs the Lease. */
-function needsCli({ metadata, spec, status }: TalosOperation): boolean {
-  return (
-    isRepair(spec) && status.phase === 'Paused' && status.reason === 'MachineUntrusted' && !metadata.deletionTimestamp
-  );
+  return successor;
 }
 
 /** Checked on every call, because the spec can change after the operation has started. */

@@ -1,4 +1,4 @@
-import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { isRepair, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import type { OperationResource } from '../../../api/v1alpha1/resources/index.ts';
 import { isRefused, isSetAside } from '../../rotation/queue.ts';
 import { readRecordOwner } from '../../store/key-record.ts';
@@ -24,17 +24,23 @@ export async function keyOwnerAmong(
   }
 }
 
-/** Whether the operation that has run for `elapsedMs` should let another one run. */
+/** Who gets the cluster when the controller stops an unfinished operation. */
+export type Successor = 'cli' | 'operation';
+
+/** Whom the operation that has run for `elapsedMs` should make way for, if anyone. */
 export async function shouldYield(
   { operations, clusters, allowedHooks }: ControllerContext,
   store: KubernetesStore,
   operation: TalosOperation,
   elapsedMs: number,
-): Promise<boolean> {
-  if (!isSetAside(operation)) return false;
-  const { uid } = operation.metadata;
-  const others = operations.ofCluster(store).filter(({ metadata }) => metadata.uid !== uid);
+): Promise<Successor | undefined> {
+  const { metadata, spec, status } = operation;
+  if (metadata.deletionTimestamp !== undefined) return undefined;
+  // Only `ichor config apply --trust-retired-ca` may repair a node on a retired Talos CA, and it needs the Lease.
+  if (isRepair(spec) && status.phase === 'Paused' && status.reason === 'MachineUntrusted') return 'cli';
+  if (!isSetAside(operation)) return undefined;
+  const others = operations.ofCluster(store).filter((each) => each.metadata.uid !== metadata.uid);
   const next = nextOperation(others, clusters.get(store), allowedHooks);
-  if (next === undefined || ((isSetAside(next) || isRefused(next)) && elapsedMs < TURN_MS)) return false;
-  return operation.metadata.deletionTimestamp === undefined && (await readRecordOwner(store)) !== uid;
+  if (next === undefined || ((isSetAside(next) || isRefused(next)) && elapsedMs < TURN_MS)) return undefined;
+  return (await readRecordOwner(store)) === metadata.uid ? undefined : 'operation';
 }
