@@ -58,9 +58,14 @@ export function checkDeletable(
  * Deletes a finished operation, or marks an active one so that whoever runs it rolls it back.
  * Errors: `not-found`, `refused` past the point of no return.
  */
-export async function requestDeletion(store: ClusterStore, name: string): Promise<'deleted' | 'marked'> {
+export async function requestDeletion(
+  store: ClusterStore,
+  name: string,
+  view: ClusterView | undefined,
+  resume?: string,
+): Promise<'deleted' | 'marked'> {
   const operation = await findOperation(store, name);
-  checkDeletable(operation, await abortability(operation));
+  checkDeletable(operation, await abortability(operation, view), resume);
   const marked = await store.deleteOperation(name);
   return marked === undefined || marked.metadata.finalizers.length === 0 ? 'deleted' : 'marked';
 }

@@ -7,7 +7,7 @@ import type { Connections } from '../engine/index.ts';
 import { messageOf } from '../engine/unknown.ts';
 import { auditUserAction } from '../operations/audit.ts';
 import { createClusterView } from '../operations/cluster-view.ts';
-import { abortability, checkDeletable, requestDeletion } from '../operations/delete.ts';
+import { abortability, requestDeletion } from '../operations/delete.ts';
 import { OperationError } from '../operations/error.ts';
 import { type Fleet, newestFirst } from '../operations/fleet/fleet.ts';
 import { confirmDownload, downloadCredentials } from '../operations/handoff/download.ts';
@@ -281,14 +281,11 @@ async function deleteUnlessTooLate(
   view: HandoffOptions['view'] | undefined,
 ): ReturnType<typeof requestDeletion> {
   const { name } = operation.metadata;
-  const found = await abortability(operation, view);
   try {
-    checkDeletable(operation, found);
-    return await requestDeletion(store, name);
+    return await requestDeletion(store, name, view);
   } catch (error) {
     if (!(error instanceof OperationError) || error.exit !== 'refused') throw error;
-    // The operation may have passed the point while the nodes were read.
-    const { stage, why } = found.abandonable ? await abortability(await findOperation(store, name)) : found;
+    const { stage, why } = await abortability(await findOperation(store, name), view);
     const details = [{ desc: PointOfNoReturnSchema, value: { stage, why } }];
     throw new ConnectError(error.message, Code.FailedPrecondition, undefined, details);
   }

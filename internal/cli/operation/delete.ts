@@ -18,19 +18,23 @@ import { runRotation } from '../rotate/run.ts';
 
 /** `ichor operation delete`: refuses what cannot be gone back from, abandons the rest. */
 export async function deleteOperation(invocation: Invocation): Promise<ExitName> {
-  const { output } = invocation;
+  const { output, environment } = invocation;
   await using cluster = await openTarget(invocation, { names: 'operation', bundle: true });
   const { store } = cluster;
   await checkRunOptions(invocation, cluster);
   const operation = await operationFor(invocation, cluster);
   const { name } = operation.metadata;
-  await checkAbort(invocation, cluster, operation);
+  const ports = { store, connections: await environment.connections(), clock: environment.clock };
+  // The controller asks the nodes itself, and its users may lack the right to do so.
+  using view = cluster.kind === 'directory' ? createClusterView(ports) : undefined;
+  const resume = commandFor(invocation, cluster, resumeCommand(operation).replace('ichor ', ''));
+  checkDeletable(operation, await abortability(operation, view), resume);
   const undoing = isRepair(operation.spec) ? '' : ' and roll it back';
   const question = isUnderWay(operation)
     ? `Abort ${name} (stage ${operation.status.stage})${undoing}?`
     : `Delete the completed operation ${name}?`;
   if (!(await confirm(invocation, await clusterHeading(cluster), question))) return 'declined';
-  if ((await requestDeletion(store, name)) === 'deleted') {
+  if ((await requestDeletion(store, name, view, resume)) === 'deleted') {
     await output.result({ operation: name, deleted: true }, `${name} deleted`);
     return 'ok';
   }
@@ -43,15 +47,6 @@ export async function deleteOperation(invocation: Invocation): Promise<ExitName>
   }
   await lockCluster(cluster.store, invocation, `aborting ${name}`);
   return await rollBack(invocation, cluster, name);
-}
-
-/** The controller asks the nodes itself, and its users may lack the right to do so. */
-async function checkAbort(invocation: Invocation, cluster: Target, operation: TalosOperation): Promise<void> {
-  const { connections, clock } = invocation.environment;
-  const { kind, store } = cluster;
-  using view = kind === 'directory' ? createClusterView({ store, connections: await connections(), clock }) : undefined;
-  const resume = commandFor(invocation, cluster, resumeCommand(operation).replace('ichor ', ''));
-  checkDeletable(operation, await abortability(operation, view), resume);
 }
 
 /** Without a name, only `delete` falls back to the newest completed operation. */
