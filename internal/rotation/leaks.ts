@@ -57,13 +57,14 @@ export function continuedLeak(state: LeakState, targets: readonly Target[]): rea
 
 /**
  * The targets of a `compromised` rotation to a source. It skips a secret that the source shares with the bundle only if
- * an earlier part or attempt installed it. Any other stays a target, so that the source is refused.
+ * a part of an unfinished response installed it. Any other stays a target, so that the source is refused.
  */
 export function targetsAfterLeak(state: LeakState, asked: readonly Target[], differing: readonly Target[]): Target[] {
   const isInstalled = (target: Target): boolean =>
     !differing.includes(target) && !isListed(state, target) && state.leaked.some((each) => each.target === target);
   const rest = asked.filter((target) => !isInstalled(target));
-  return rest.length > 0 && continuedLeak(state, rest) ? rest : [...asked];
+  const isOpen = rest.length > 0 ? continuedLeak(state, rest) : leakedAmong(state.leaked, state.bundle).length > 0;
+  return isOpen ? rest : [...asked];
 }
 
 /** The union of two lists. No entry is ever removed, and a revoked secret stays revoked. */

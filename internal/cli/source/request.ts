@@ -34,6 +34,8 @@ export async function requestWithSource(
     ({ kind, targets }) => kind === 'Drift' || targets?.some((target) => asked.includes(target)),
   );
   if (isOpen) throw new CliError('refused', `${has}, but the nodes do not match it`, lines.join('\n'));
+  if (request.rotation?.compromised)
+    invocation.output.say('If the secrets have leaked again, rotate all of them with --compromised to another bundle.');
   await invocation.output.result(
     { end: 'unchanged', source: sourceName(source), ...assessment },
     lines.length === 0 ? `Nothing to rotate: ${has}.` : [`${has}.`, ...lines].join('\n'),

@@ -1,5 +1,6 @@
 import { sourceName, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import { differingTargets, type SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { readLeaks } from '../../store/leaked-secrets.ts';
 import {
   notePartialRotation,
   readPartialRotation,
@@ -37,9 +38,13 @@ export async function releaseSource({ ports: { store }, observed }: Actor): Prom
   const kept = { ...(to && { to }), ...(excludeNodes && { excludeNodes }) };
   const isDone = operation.status.stage === 'Done';
   const rotated = isDone ? targetsOfOperation(operation) : [];
-  if (source?.known && (isDone || hasAnyOf(bundle, source.value, operation)))
+  const hasStarted = operation.status.stage !== 'Pending';
+  // A response that was refused leaves no options behind, unless it has listed the leak already.
+  const isOpen = hasStarted || (await readLeaks(store)).some((each) => each.operation === operation.metadata.name);
+  if (source?.known && hasStarted && (isDone || hasAnyOf(bundle, source.value, operation)))
     await notePartialRotation(store, bundle, kept, { name: sourceName(to), bundle: source.value, rotated });
-  else if (compromised && !(await readPartialRotation(store, bundle))) await notePartialRotation(store, bundle, kept);
+  else if (compromised && isOpen && !(await readPartialRotation(store, bundle)))
+    await notePartialRotation(store, bundle, kept);
   const others = (await store.listOperations()).filter(
     ({ metadata, status }) => metadata.uid !== operation.metadata.uid && status.phase !== 'Completed',
   );

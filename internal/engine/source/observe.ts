@@ -71,7 +71,7 @@ async function compare(comparison: Comparison, now: number): Promise<SourceReadi
   return {
     differing,
     problems: [
-      ...leaked(comparison),
+      ...leaked(comparison, differing),
       ...(comparison.keepsRecords ? await inOtherRecords(comparison) : []),
       ...(await takenByOthers(comparison.store, next)).map(({ target, problem }) => problemAt(target, problem)),
       ...unchanged(comparison, differing),
@@ -94,14 +94,19 @@ async function compare(comparison: Comparison, now: number): Promise<SourceReadi
 }
 
 /** A listed secret must not come back. After a leak, the bundle must not even keep one. */
-function leaked({ listed, declared, operation, next }: Comparison): SourceProblem[] {
+function leaked({ listed, declared, operation, next }: Comparison, differing: readonly Target[]): SourceProblem[] {
   const refusesBundle = operation.spec.rotation?.compromised === true;
+  // Ichor cannot tell a finished response that is repeated from a second leak.
+  const isAnswer = (target: Target): boolean =>
+    !differing.includes(target) && listed.some((each) => each.target === target);
   return secretsInBundle(next).flatMap((secret) => {
     const [entry] = leakedAmong(listed, [secret]);
     if (entry === undefined && !declared.some(({ fingerprint }) => fingerprint === secret.fingerprint)) return [];
     const problem = entry
       ? `has leaked, as the operation ${entry.operation} recorded`
-      : 'is the same as in the leaked bundle, or was stored with it. Generate a new one';
+      : isAnswer(secret.target)
+        ? 'is already in use, in place of a leaked secret. After another leak, generate a new one'
+        : 'is the same as in the leaked bundle, or was stored with it. Generate a new one';
     return { ...problemAt(secret.target, problem), refusesBundle };
   });
 }
