@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { Remedy } from './remedy.ts';
 import { RotationSpec, TARGETS } from './rotation.ts';
-import type { RotationSource } from './source.ts';
+import { type RotationSource, sourceName } from './source.ts';
 
 /** What can be wrong with a cluster, most serious first. */
 export const FINDING_KINDS = [
@@ -12,6 +12,7 @@ export const FINDING_KINDS = [
   'Drift',
   'Unconfirmed',
   'RebootRequired',
+  'NotReady',
   'Unreadable',
 ] as const;
 
@@ -56,7 +57,7 @@ export function rotationStep(
   const { targets, compromised, to, excludeNodes = [] } = request;
   return {
     action: 'run',
-    description,
+    description: [description, ...sourceHint(to)].join(' '),
     args: [
       ...['cluster', 'rotate', ...(targets.length === TARGETS.length ? ['--all'] : ['--only', targets.join()])],
       ...(compromised ? ['--compromised'] : []),
@@ -66,6 +67,11 @@ export function rotationStep(
     rotation: { targets: [...targets], ...(compromised && { compromised }), ...(to && { to }) },
     ...(excludeNodes.length > 0 && { excludeNodes }),
   };
+}
+
+/** Explains the placeholder in a command for a source that has no path. */
+export function sourceHint(to: RotationSource | undefined): string[] {
+  return to && sourceArgument(to) === 'FILE' ? [`FILE is a copy of ${sourceName(to)}.`] : [];
 }
 
 /** A piped bundle has no path, and earlier releases stored only the name of a file. */

@@ -309,6 +309,7 @@ spec:
                           - Drift
                           - Unconfirmed
                           - RebootRequired
+                          - NotReady
                           - Unreadable
                       message:
                         description: What is wrong.

@@ -1,4 +1,5 @@
 import { join, resolve } from 'node:path';
+import { sourceHint } from '../../../api/v1alpha1/index.ts';
 import { shellQuote } from '../../../pkg/files/index.ts';
 import { checkNoBundle, createClusterDirectory } from '../../operations/import/create-directory.ts';
 import { replacingStep, SECOND_RUN } from '../../store/lost-rotation.ts';
@@ -47,6 +48,7 @@ export async function importCluster(invocation: Invocation): Promise<ExitName> {
             'The nodes are in the middle of a rotation. If its directory or bundle Secret still exists, finish it there.',
             'Otherwise, start it again once the cluster is healthy. That also removes what the first attempt left on the nodes:',
             `  ichor ${next.map(shellQuote).join(' ')}`,
+            ...sourceHint(lost?.to),
             ...(lost?.to ? [SECOND_RUN] : []),
             'Until then, pass every machine config from this bundle through ichor operation join-config.',
           ]),

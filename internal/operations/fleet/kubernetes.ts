@@ -202,7 +202,7 @@ function nodeProblem(conditions: readonly ResourceCondition[]): string {
 }
 
 function isRotating({ reason }: ResourceCondition): boolean {
-  return reason.endsWith('RotationInProgress');
+  return reason.endsWith('InProgress');
 }
 
 function problemIn(conditions: readonly ResourceCondition[] = []): string {

@@ -1,4 +1,12 @@
-import { CA_TARGETS, type CaTarget, JOIN_TARGETS, TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
+import {
+  CA_TARGETS,
+  type CaTarget,
+  JOIN_TARGETS,
+  type RotationSource,
+  sourceName,
+  TARGETS,
+  type Target,
+} from '../../../api/v1alpha1/index.ts';
 import { bundlePartsOf, caOf, joinSecretsOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import {
   type EncryptionLayout,
@@ -68,12 +76,17 @@ export function lostPosition(configs: readonly NodeConfig[], note: ClaimNote | u
     targets: TARGETS.filter(isOpen),
     compromised: note?.compromised ?? false,
     owners: note?.owners ?? [],
-    ...(note?.to && { to: note.to }),
+    ...(note?.to && { to: outsideKubernetes(note.to) }),
     ...(note?.excludeNodes && { excludeNodes: note.excludeNodes }),
     strays,
     certificates: Object.fromEntries(certificates),
   };
   return { bundle, layout: isOpen('etcd-encryption') ? adoptLayouts(layouts) : [], lost };
+}
+
+/** A lost rotation is finished from a directory, which cannot read a Secret. */
+function outsideKubernetes({ secretRef, ...rest }: RotationSource): RotationSource {
+  return secretRef ? { ...rest, name: sourceName({ secretRef }) } : rest;
 }
 
 function whereOf({ name }: NodeConfig): string {

@@ -3,7 +3,7 @@ import { Assessment, type Target } from '../../../api/v1alpha1/index.ts';
 import { assess, type Compared, type Stored } from './assess.ts';
 
 const HEALTHY: Compared = {
-  ...{ outdated: [], exposed: [], drift: [], rebootRequired: [], unconfirmed: [], unread: [] },
+  ...{ outdated: [], exposed: [], drift: [], rebootRequired: [], unconfirmed: [], unread: [], notReady: [] },
   controlPlanes: ['cp1'],
   hasKeyOverlap: true,
 };
@@ -21,6 +21,16 @@ function assessed(stored: Partial<Stored>, nodes: Partial<Compared>): Assessment
 describe('assess', () => {
   it('has no step for a healthy cluster', () => {
     expect(assessed({}, {})).toEqual({ findings: [] });
+  });
+
+  it.each([
+    [true, 'cp1 has an API server that is not ready', 'log of kube-apiserver on cp1'],
+    [false, 'cp1 is not Ready', 'Make cp1 Ready'],
+  ])('reports a node that is not ready (API server: %s)', (isApiServer, message, step) => {
+    const { findings, next } = assessed({}, { notReady: [{ name: 'cp1', isApiServer }] });
+
+    expect(findings).toEqual([{ kind: 'NotReady', message, nodes: ['cp1'] }]);
+    expect(next?.description).toContain(step);
   });
 
   it.each<[string, Partial<Stored>, Partial<Compared>, string]>([

@@ -45,6 +45,8 @@ export interface Compared {
   readonly rebootRequired: readonly string[];
   readonly unconfirmed: readonly string[];
   readonly unread: readonly string[];
+  /** The nodes that Kubernetes reports as not Ready, and those whose API server says that it is not ready. */
+  readonly notReady: readonly { readonly name: string; readonly isApiServer: boolean }[];
   readonly controlPlanes: readonly string[];
   /** Why the list of nodes may be incomplete. */
   readonly incomplete?: string | undefined;
@@ -94,7 +96,7 @@ function storeFindings({ underWay, stranded, lost, partial }: Stored): Finding[]
 }
 
 function nodeFindings(nodes: Compared): Finding[] {
-  const { outdated, exposed, drift, rebootRequired, unconfirmed, unread, incomplete } = nodes;
+  const { outdated, exposed, drift, rebootRequired, unconfirmed, notReady, unread, incomplete } = nodes;
   const each = (kind: Finding['kind'], names: readonly string[], state: string): Finding[] =>
     names.map((name) => ({ kind, message: `${name} ${state}`, nodes: [name] }));
   return [
@@ -105,6 +107,9 @@ function nodeFindings(nodes: Compared): Finding[] {
     ...drift.map((message): Finding => ({ kind: 'Drift', message })),
     ...each('Unconfirmed', unconfirmed, 'is not confirmed after a leak'),
     ...each('RebootRequired', rebootRequired, 'needs a reboot'),
+    ...notReady.flatMap(({ name, isApiServer }) =>
+      each('NotReady', [name], isApiServer ? 'has an API server that is not ready' : 'is not Ready'),
+    ),
     ...each('Unreadable', unread, 'could not be checked'),
     ...(incomplete === undefined ? [] : [{ kind: 'Unreadable' as const, message: 'the list of nodes is incomplete' }]),
   ];
@@ -150,11 +155,21 @@ function nextStep(stored: Stored, nodes: Compared): NextStep {
   if (rebootRequired.length > 0) return repair('Reboot the control planes, so that etcd reloads its CAs.');
   if (unconfirmed.length > 0) return approval(unconfirmed);
   if (leftOut !== undefined) return fix(`${leftOut.message}.`);
+  if (nodes.notReady.length > 0) return readinessStep(nodes.notReady);
   const names = someNames(unread);
   return fix(
     incomplete === undefined
       ? `Make ${names} reachable. If a node is gone for good, delete its Node.`
       : `Fix the list of nodes: ${incomplete}.`,
+  );
+}
+
+function readinessStep(notReady: Compared['notReady']): NextStep {
+  const server = notReady.find(({ isApiServer }) => isApiServer)?.name;
+  return fix(
+    server === undefined
+      ? `Make ${someNames(notReady.map(({ name }) => name))} Ready. If a node is gone for good, delete its Node.`
+      : `Read the log of kube-apiserver on ${server}. If it cannot decrypt objects, add their encryption key to its config, or restore etcd from a backup.`,
   );
 }
 

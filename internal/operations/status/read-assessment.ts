@@ -63,6 +63,8 @@ export async function assessCluster(ports: ConfigPorts, view: ClusterView): Prom
     rebootRequired: report?.rebootRequired ?? [],
     unconfirmed: report ? unconfirmed : [],
     unread: observation.machines.map(({ name }) => name).filter((name) => !isRead(name) || secrets.unread.has(name)),
+    // An operation restarts API servers and reboots nodes, and reports those that do not come back.
+    notReady: stored.underWay ? [] : observation.machines.filter(isKnown).flatMap(unreadiness),
     controlPlanes: machines.filter(({ role }) => role === 'controlplane').map(({ name }) => name),
     incomplete: seen.machinesIncomplete,
     leftOut: leftOutOf(operations, observation.machines),
@@ -81,6 +83,11 @@ export async function assessCluster(ports: ConfigPorts, view: ClusterView): Prom
 export function observeNodes(view: ClusterView, now: number): Promise<Observation> {
   const draft = draftOperation(LOOK_AT_ALL, now);
   return view.observe({ ...draft, status: { ...draft.status, stage: 'Done' } });
+}
+
+function unreadiness({ name, node, apiServer }: Observation['machines'][number]): Compared['notReady'] {
+  const isApiServer = apiServer?.known === true && !apiServer.value.ready;
+  return isApiServer || (node.known && !node.value?.ready) ? [{ name, isApiServer }] : [];
 }
 
 function isListed({ name, address }: Observation['machines'][number]): boolean {

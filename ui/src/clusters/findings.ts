@@ -28,6 +28,7 @@ const KINDS: Readonly<Record<string, Finding & { readonly title: string }>> = {
   Drift: { tone: 'warning', label: 'Drift', title: 'Nodes differ from the secrets bundle' },
   Unconfirmed: { tone: 'warning', label: 'Unconfirmed node', title: 'Nodes are not confirmed after a leak' },
   RebootRequired: { tone: 'warning', label: 'Reboot required', title: 'Control planes need a reboot' },
+  NotReady: { tone: 'danger', label: 'Node not ready', title: 'Nodes are not ready' },
   Unreadable: { tone: 'warning', label: 'Not fully checked', title: 'Not every node could be checked' },
 };
 
