@@ -11,7 +11,11 @@ const READS =
 /** The commands that an output tells the user to run, in its order. Each must parse. */
 export async function commandsIn(output: string): Promise<string[]> {
   const sentences = output.replaceAll(/([.;]) (?=[A-Za-z])/g, '$1\n');
-  const lines = [...sentences.matchAll(COMMAND)].map(([, text = '']) => commandAtStartOf(text));
+  // The user has each bundle as a file and as a Secret.
+  const file = /FILE is a copy of Secret (own-\d)/.exec(output)?.[1];
+  const lines = [...sentences.matchAll(COMMAND)].map(([, text = '']) =>
+    commandAtStartOf(file ? text.replace('--to FILE', `--to ../${file}.yaml`) : text),
+  );
   const commands = lines.filter((line) => !READS.test(line));
   for (const line of commands) {
     await parseCommand(line.split(' ')).catch((error: Error) => {

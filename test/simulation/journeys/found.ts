@@ -82,30 +82,36 @@ export const FOUND: Readonly<Record<string, Journey>> = {
   'a leaked CA that Kubernetes and etcd share': journey([{ do: 'leak', only: ['talos'] }, { do: 'lose-store' }], {
     past: 'shared-ca',
   }),
+  'a part of a response to a bundle is repeated after an import': journey([
+    { do: 'leak', only: ['talos'], to: 2 },
+    { do: 'lose-store' },
+    { do: 'repeat' },
+  ]),
+  'a finished response to a bundle is repeated with kubectl after an import': journey(
+    [
+      { do: 'leak', only: ['talos-token', 'bootstrap-token', 'cluster-identity'], to: 2 },
+      { do: 'lose-store' },
+      { do: 'repeat' },
+    ],
+    {},
+    'controller',
+  ),
+  'a lost rotation to a Secret is finished from a directory': journey(
+    [{ do: 'rotate', only: ['talos'], to: 2, stop: 'hand-off' }, { do: 'lose-store' }],
+    {},
+    'controller',
+  ),
 };
 
 /** Journeys that fail, with the check that they fail. Move one to `FOUND` when the product is fixed. */
 export const LIMITS: Readonly<Record<string, { readonly check: string; readonly journey: Journey }>> = {
-  // The new store does not know the response, so the same command declares a new leak of all that the store holds.
-  'a split response to a bundle is repeated after an import': {
-    check: 'refusal-is-true',
-    journey: journey([{ do: 'leak', only: ['talos'], to: 2 }, { do: 'lose-store' }, { do: 'repeat' }]),
-  },
-  // Ichor refuses to rotate, because the API server is not ready, but `cluster status --check` exits with 0.
+  // The status reports the API server, but neither the store nor a node has the key that it needs.
   'the only control plane is back on an old encryption key when the cluster is imported': {
     check: 'ends-clean',
-    journey: {
-      ...journey([
-        { do: 'backup' },
-        { do: 'rotate', only: ['etcd-encryption'], to: 2 },
-        { do: 'revert-node', node: 'cp1' },
-        { do: 'lose-store' },
-        { do: 'repeat' },
-        { do: 'power-on' },
-        { do: 'follow' },
-        { do: 'rotate', only: ['etcd-encryption'], prunes: true },
-      ]),
-      seed: 3,
-    },
+    journey: journey([
+      { do: 'rotate', only: ['etcd-encryption'] },
+      { do: 'revert-node', node: 'cp1' },
+      { do: 'lose-store' },
+    ]),
   },
 };

@@ -86,9 +86,12 @@ export async function startManagement({ time, world, connect, story }: Witness, 
     /** What the conditions and the UI report once the controller has read the nodes again. */
     async views(): Promise<Views> {
       await wait(RESYNC_MS * 1.25);
-      const { conditions = [] } = api.all<TalosCluster>('talosclusters')[0]?.status ?? {};
-      const isBad = ({ type, status }: { type: string; status: string }): boolean =>
-        type === 'Ready' ? status !== 'True' : ['Drifted', 'SecretsExposed'].includes(type) && status === 'True';
+      const { conditions = [], findings: listed = [] } = api.all<TalosCluster>('talosclusters')[0]?.status ?? {};
+      // Only the reason `Healthy` means that there is no finding. While an operation runs, `Ready` only says so.
+      const isBad = ({ type, status, reason }: { type: string; status: string; reason: string }): boolean => {
+        if (type === 'Ready') return reason.endsWith('InProgress') ? listed.length > 0 : reason !== 'Healthy';
+        return ['Drifted', 'SecretsExposed'].includes(type) && status === 'True';
+      };
       const overview = await (await fleet.open({ namespace: CLUSTER.namespace, cluster: CLUSTER.name })).overview();
       const findings = findingsOf(clusterMessage(overview), world.clock.now()).map(({ label }) => label);
       return {

@@ -31,7 +31,9 @@ export async function controllerStore(witness: Witness, home: string): Promise<S
         : new Map(
             api
               .all('secrets')
-              .flatMap(({ data = {} }) => Object.entries(data).filter(([key]) => key.endsWith('.yaml'))),
+              .flatMap(({ data = {} }) => Object.entries(data))
+              // Every refresh of the status may write the history, whatever the user does.
+              .filter(([key]) => key.endsWith('.yaml') && key !== 'cluster-history.yaml'),
           ),
     copy() {
       const secrets = api.all('secrets');
