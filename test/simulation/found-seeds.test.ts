@@ -285,6 +285,18 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
       ],
     },
   ],
+  [
+    'the only control plane is reverted after the old encryption key is removed, and writes a Secret',
+    'done',
+    {
+      ...rotation('1+1', ['etcd-encryption']),
+      ...{ seed: 6_300_293, awayMs: 30_000, operator: 'ordinary' },
+      ambush: {
+        ...{ after: 'bundle', skip: 0, kills: true },
+        happenings: [{ at: 0, what: 'revert', machine: 'cp1', steps: 9, writes: true }],
+      },
+    },
+  ],
 ];
 
 describe('what the swarm found', () => {

@@ -120,6 +120,9 @@ export function stepOfNodes(context: KeyContext): KeyStep | undefined {
   const furthest = Math.max(...indexes.map((each) => Math.min(...each)));
   const recorded = POSITIONS.indexOf(context.step);
   const stepAt = (index: number): KeyStep | undefined => KEY_STEPS[index - 1];
+  // Every node has the old keys again, as when the only one is restored, so objects may need them.
+  const removal = POSITIONS.indexOf('Remove');
+  if (recorded > removal && indexes.length > 0 && Math.max(...indexes.flat()) < removal) return 'Promote';
   const isFirstRemoval = stepAt(Math.max(furthest, recorded)) === 'Remove';
   if (isFirstRemoval && hasRemovedLeakedKeys(context)) return 'Remove';
   if (furthest <= recorded) return stepAt(isRemoval(context.step) && slowest < recorded - 1 ? recorded - 1 : recorded);

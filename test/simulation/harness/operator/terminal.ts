@@ -4,7 +4,7 @@ import { flag, list, type OptionValues, text } from '../../../../internal/cli/co
 import { workloadOptionsOf } from '../../../../internal/cli/workload-options.ts';
 import { renderJoinConfig } from '../../../../internal/engine/join-config.ts';
 import { writeConfiguration } from '../../../../internal/simulator/configuration.ts';
-import { storageKeysOf } from '../../../../internal/simulator/encryption.ts';
+import { isSameKey, storageKeysOf } from '../../../../internal/simulator/encryption.ts';
 import { storedObjects, storeUnder } from '../../../../internal/simulator/kube/at-rest.ts';
 import { parseCommand } from '../../../support/parse-command.ts';
 import { type Finished, onlookerInput } from '../afterwards.ts';
@@ -74,14 +74,15 @@ function withSpec(operation: TalosOperation, change: Partial<OperationSpec>): Ta
   return { ...operation, metadata: { ...metadata, generation: metadata.generation + 1 }, spec: { ...spec, ...change } };
 }
 
-/** Stores the objects that a retired key opens under the current key. */
+/** As the command does: an object that no control plane reads, and whose key is in the store, goes under a key that all have. */
 function reencrypt({ world, store }: Finished): void {
-  const retired = store.texts.get('retired-keys.yaml') ?? '';
-  const isRetired = ({ secret }: { readonly secret: string }): boolean => secret !== '' && retired.includes(secret);
-  const key = world
-    .planes()
-    .flatMap(({ config }) => storageKeysOf(config).slice(0, 1))
-    .find((each) => !isRetired(each));
+  const stored = ['retired-keys.yaml', 'keyrotation.yaml'].map((name) => store.texts.get(name)).join();
+  const [first = [], ...others] = world.planes().map(({ config }) => storageKeysOf(config));
+  const key = first.find((each) => others.every((keys) => keys.some((other) => isSameKey(each, other))));
   if (key === undefined) return;
-  for (const object of storedObjects(world)) if (isRetired(object.key)) storeUnder(world, { ...object, key });
+  for (const object of storedObjects(world)) {
+    const isRead = [first, ...others].flat().some((each) => isSameKey(each, object.key));
+    if (!isRead && object.key.secret !== '' && stored.includes(object.key.secret))
+      storeUnder(world, { ...object, key });
+  }
 }
