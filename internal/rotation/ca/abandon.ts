@@ -21,7 +21,7 @@ import { apiServerUnclear } from '../proof.ts';
 import { awaitLostReply, mayStillLand } from '../quiescence.ts';
 import { readmit } from '../reboot/evacuation.ts';
 import { awaitRestarts } from '../restart.ts';
-import { caImpact, furthestConfig } from './behind.ts';
+import { caImpact, furthestConfig, issuingNewCa } from './behind.ts';
 import { mayHoldBundle, rootCaBundleRemoved } from './stages/root-ca-bundle.ts';
 
 /** Removes the new CAs from the nodes and from the pods. An adopted record's CAs are not this operation's to remove yet. */
@@ -118,12 +118,10 @@ function isPatient(context: Context): boolean {
 /** No node stops trusting a new CA while another may serve a certificate from it. */
 function stillIssuing(context: Context): Blocker | undefined {
   for (const machine of context.observation.machines.filter(isKnown)) {
-    for (const target of context.targets) {
-      const issuer = context.material[target.name]?.new.fingerprint;
-      if (issuer === undefined || !target.shown(machine.talos.value.pki).includes(issuer)) continue;
-      const message = `${machine.name} still serves a certificate from the new ${target.title}`;
-      return { reason: 'Reverting', message, machines: [machine.name] };
-    }
+    const target = issuingNewCa(context, machine);
+    if (target === undefined) continue;
+    const message = `${machine.name} still serves a certificate from the new ${target.title}`;
+    return { reason: 'Reverting', message, machines: [machine.name] };
   }
   return isAtLeast(context.stage, 'Issuing') ? everyMachineKnown(context) : undefined;
 }

@@ -54,3 +54,10 @@ function stagesBehindIn(context: Context, machine: KnownMachine, { name }: Targe
   if (standing.stage === 'NotConcerned' || standing.stage === 'Foreign') return 0;
   return wanted - CONFIG_STAGES.indexOf(standing.stage);
 }
+
+/** A target for which the node issues with the new CA, or serves a certificate from it. */
+export function issuingNewCa({ targets, material }: Context, { talos }: KnownMachine): TargetDescriptor | undefined {
+  return targets.find(
+    ({ name, shown }) => material[name] && shown(talos.value.pki).includes(material[name].new.fingerprint),
+  );
+}

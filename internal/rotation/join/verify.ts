@@ -10,11 +10,13 @@ import { JOIN_DESCRIPTORS } from './targets.ts';
 
 /**
  * Whether the next decision needs the probes. They are read at the end of Accepting, because an old token would obtain
- * certificates from the new CAs, and again at the end of the operation.
+ * certificates from the new CAs, and again at the end of the operation or of its abort.
  */
 export function needsProbes(observation: Observation): boolean {
-  const { stage, caRotation } = observation.operation.status;
-  const isDue = stage === 'Finalizing' || (stage !== 'Pending' && !isAtLeast(stage, 'Issuing'));
+  const { metadata, status } = observation.operation;
+  const { stage, caRotation } = status;
+  const last = metadata.deletionTimestamp === undefined ? 'AwaitingCredentials' : 'Issuing';
+  const isDue = stage === 'Finalizing' || (stage !== 'Pending' && isAtLeast(last, stage));
   const isAtRest = observation.machines.every(
     (node) => node.join?.known && heldBy({ observation }, node, 'old').length === 0 && isServing(node),
   );

@@ -1,5 +1,5 @@
 import { adviceFor, isRepair, type Remedy } from '../../../api/v1alpha1/index.ts';
-import { isBehind, isTwoStagesBehind } from '../ca/behind.ts';
+import { furthestConfig, isBehind, issuingNewCa, isTwoStagesBehind } from '../ca/behind.ts';
 import { anyTarget, type Context, controlPlanes, isKnown } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 import { changesTrustdToken } from '../join/targets.ts';
@@ -130,6 +130,7 @@ function forStrayMembers(context: Context): Remedy[] {
 function suspects(context: Context): MachineObservation[] {
   const { machines, operation } = context.observation;
   const isVerifying = context.stage !== 'Pending' && operation.metadata.deletionTimestamp === undefined;
+  const isAnyIssuing = machines.filter(isKnown).some((each) => furthestConfig(context, each) === 'Issuing');
   const found = [
     ...controlPlanes(context).filter((machine) => !hasHealthyEtcd(machine)),
     ...machines.filter(({ name }) => name === context.status.etcdRebooting),
@@ -138,6 +139,8 @@ function suspects(context: Context): MachineObservation[] {
     ...machines.filter(isKnown).filter((each) => isVerifying && !isBehind(context, each) && unproved(context, each)),
     ...machines.filter(isKnown).filter((each) => !isVerifying && awaitsRestart(context, each)),
     ...machines.filter(({ node }) => node.known && node.value?.ready === false),
+    // A worker that booted during Issuing keeps its certificate until it boots again.
+    ...(isVerifying || isAnyIssuing ? [] : machines.filter(isKnown).filter((each) => issuingNewCa(context, each))),
   ];
   return [...new Set(found)].slice(0, MOST_SUSPECTS);
 }
