@@ -1,6 +1,8 @@
 import { conditionOf, setCondition } from './ca/stages/condition.ts';
 import type { Context } from './context.ts';
+import { isCordonedByUs } from './context.ts';
 import type { Decision } from './decision.ts';
+import { act } from './decision.ts';
 import { abandonableNow, isSuperseded } from './position.ts';
 import { start } from './stages.ts';
 import { askTracks } from './track.ts';
@@ -15,7 +17,7 @@ export function aborted(context: Context): Decision | undefined {
   const { abandonable, why, stage } = abandonableNow(context);
   if (!abandonable && isSuperseded(context)) {
     const message = 'its record is gone and the nodes match the bundle, so there is nothing to finish or roll back';
-    return { kind: 'act', effect: { kind: 'abandon', uncordon: [], keepsRecord: true }, reason: 'Abandoning', message };
+    return act({ kind: 'abandon', uncordon: [], keepsRecord: true }, 'Abandoning', message);
   }
   if (!abandonable) return held(context, `in ${stage} it is too late to roll back: ${why}`);
   // Tracks undo nothing in Pending, so a status that was copied before the first apply has to start first.
@@ -34,21 +36,17 @@ function release(context: Context, why: string): Decision {
   const owner = context.stage === 'Pending' && askTracks(context, (track) => track.record(context).adoptedFrom);
   if (typeof owner === 'string') {
     // This operation has changed nothing yet, and the record may hold the only copy of secrets that nodes use.
-    return {
-      kind: 'act',
-      effect: { kind: 'abandon', uncordon: [], keepsRecord: true },
-      reason: 'Abandoning',
-      message: `aborted in Pending: the record and the node configs belong to operation ${owner} and were kept`,
-    };
+    const message = `aborted in Pending: the record and the node configs belong to operation ${owner} and were kept`;
+    return act({ kind: 'abandon', uncordon: [], keepsRecord: true }, 'Abandoning', message);
   }
-  const cordoned = context.observation.machines.filter(({ node }) => node.known && node.value?.cordonedByUs === true);
+  const cordoned = context.observation.machines.filter(isCordonedByUs);
   const { etcdRebooting, etcdDraining } = context.status;
   const names = new Set([...cordoned.map(({ name }) => name), etcdRebooting, etcdDraining]);
   const leftovers = context.tracks.flatMap((track) => track.leftovers?.(context) ?? []);
-  return {
-    kind: 'act',
-    effect: { kind: 'abandon', uncordon: [...names].filter((name) => name !== undefined).sort() },
-    reason: 'Abandoning',
-    message: [`aborted in ${context.stage}: ${why}`, ...leftovers].join('; '),
-  };
+  const uncordon = [...names].filter((name) => name !== undefined).sort();
+  return act(
+    { kind: 'abandon', uncordon },
+    'Abandoning',
+    [`aborted in ${context.stage}: ${why}`, ...leftovers].join('; '),
+  );
 }

@@ -1,6 +1,6 @@
 import { tracksOf } from '../../api/v1alpha1/index.ts';
 import { trustIsKnown } from './access/gate.ts';
-import { type Context, firstBlocker, type Gate } from './context.ts';
+import { type Context, firstOf, type Gate } from './context.ts';
 import type { Blocker } from './decision.ts';
 import { configurationsFit } from './gates/configurations-fit.ts';
 import { etcdKeepsQuorum } from './gates/etcd-keeps-quorum.ts';
@@ -8,7 +8,7 @@ import { whyUnknown } from './gates/every-machine-known.ts';
 import { versionsSupported } from './gates/versions-supported.ts';
 import { delivered } from './join/delivery.ts';
 import { meshBlocker } from './join/mesh.ts';
-import { firstOf, keysOf } from './keys/context.ts';
+import { keysOf } from './keys/context.ts';
 import { isKeyObservation } from './keys/observation.ts';
 import { keyIsNotShared } from './keys/pair.ts';
 import { kubernetesSupported } from './keys/preflight.ts';
@@ -49,7 +49,7 @@ export function withoutRecords(observation: Observation, isBehind: boolean): Obs
 
 /** Why an operation could not start even after the one ahead of it has ended. */
 export function lastingBlocker(context: Context): Blocker | undefined {
-  return firstBlocker(LASTING, context);
+  return firstOf(LASTING, context);
 }
 
 function workersAnswer({ observation }: Context): Blocker | undefined {

@@ -96,22 +96,28 @@ export function isKnown(machine: MachineObservation): machine is KnownMachine {
   return machine.talos.known;
 }
 
-/** The first gate that is in the way, asked in order. */
-export function firstBlocker(gates: readonly Gate[], context: Context): Blocker | undefined {
-  for (const gate of gates) {
-    const blocker = gate(context);
-    if (blocker !== undefined) return blocker;
+/** Whether Ichor has cordoned the node. */
+export function isCordonedByUs({ node }: MachineObservation): boolean {
+  return node.known && node.value?.cordonedByUs === true;
+}
+
+/** The answer for the first item that has one. Later items are not asked. */
+export function firstAnswer<T, R>(items: readonly T[], ask: (item: T) => R | undefined): R | undefined {
+  for (const item of items) {
+    const answer = ask(item);
+    if (answer !== undefined) return answer;
   }
   return undefined;
 }
 
-/** The answer of the first step that has one. */
-export function firstDecision(steps: readonly Step[], context: Context): Decision | undefined {
-  for (const step of steps) {
-    const decision = step(context);
-    if (decision !== undefined) return decision;
-  }
-  return undefined;
+/** The answer of the first of these gates or steps that has one. */
+export function firstOf<C, R>(rules: readonly ((context: C) => R | undefined)[], context: C): R | undefined {
+  return firstAnswer(rules, (rule) => rule(context));
+}
+
+/** The first answer for a node whose Talos API answered. */
+export function askNodes<R>({ observation }: Context, ask: (node: KnownMachine) => R | undefined): R | undefined {
+  return firstAnswer(observation.machines.filter(isKnown), ask);
 }
 
 /** Whether a CA of this rotation has the property. */

@@ -1,7 +1,7 @@
 import { ROTATION_FINALIZER } from '../../api/v1alpha1/index.ts';
 import { aborted } from './abort.ts';
-import { type Context, DEFAULT_SETTINGS, firstDecision, type Settings, type Step } from './context.ts';
-import { blockedBy, type Decision, SETTLE_RECHECK_MS, waitFor } from './decision.ts';
+import { type Context, DEFAULT_SETTINGS, firstOf, type Settings, type Step } from './context.ts';
+import { act, blockedBy, type Decision, SETTLE_RECHECK_MS, waitFor } from './decision.ts';
 import { withdrawApprovals } from './membership/approvals.ts';
 import { withExcludedWorkers } from './membership/excluded-workers.ts';
 import { awaitReplacement, retire } from './membership/retire.ts';
@@ -38,7 +38,7 @@ function decideForOthers(observation: Observation, settings: Settings): Decision
   const context = contextOf(observation, settings);
   const { stage } = observation.operation.status;
   if (stage === 'Done') return over(context);
-  const next = firstDecision(RULES, context) ?? runStage(context, stage);
+  const next = firstOf(RULES, context) ?? runStage(context, stage);
   const decision = withStopFirst(context, yieldToUpgrades(context, next));
   return context.tracks.reduce((told, track) => track.explain?.(context, told) ?? told, decision);
 }
@@ -62,7 +62,7 @@ function over(context: Context): Decision {
   if (unsaved.length > 0) return replaceBundle(context);
   const { message } = status;
   return open.length > 0 || metadata.finalizers.includes(ROTATION_FINALIZER)
-    ? { kind: 'act', effect: { kind: 'complete' }, reason: 'Completed', message }
+    ? act({ kind: 'complete' }, 'Completed', message)
     : { kind: 'done', reason: 'Completed', message };
 }
 

@@ -177,9 +177,14 @@ export const SETTLE_RECHECK_MS = 5_000;
 /** The same when the user has to act. */
 export const BLOCKED_RECHECK_MS = 30_000;
 
+/** The decision to perform an effect. */
+export function act(effect: Effect, reason: Reason, message: string, rest: Partial<Act> = {}): Act {
+  return { kind: 'act', effect, reason, message, ...rest };
+}
+
 /** The decision to change only the status. */
 export function updateStatus(reason: Reason, message: string, mark: StatusPatch): Act {
-  return { kind: 'act', effect: { kind: 'update-status' }, reason, message, mark };
+  return act({ kind: 'update-status' }, reason, message, { mark });
 }
 
 /** A wait for something that is expected to happen by itself. */

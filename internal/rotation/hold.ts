@@ -41,6 +41,11 @@ export function hold(context: Context, blocker: Blocker): Decision {
   return waitAtMost(context, blocker, { limitMs: context.settings.graceMs, recheckAfterMs });
 }
 
+/** Holds for something that could not be read from Kubernetes. */
+export function unreadable(context: Context, what: string, { message }: { readonly message: string }): Decision {
+  return hold(context, { reason: 'KubernetesUnknown', message: `${what}: ${message}` });
+}
+
 /** Waits until the cause, which is the reason and its nodes, has lasted for `limitMs`. Then it blocks. */
 export function waitAtMost(
   context: Context,

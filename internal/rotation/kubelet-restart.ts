@@ -1,7 +1,8 @@
 import { anyTarget, type Context, elapsedSince, type KnownMachine } from './context.ts';
 import type { Decision } from './decision.ts';
+import { act } from './decision.ts';
 import { appliedTo, lastApply, unrendered } from './proof.ts';
-import { hasPreviousApiServer } from './restart.ts';
+import { type Applied, hasPreviousApiServer } from './restart.ts';
 import { hasLongShutdownDelay } from './stop-first.ts';
 
 /** Time for Talos to render the static pods. A kubelet that restarts sooner sees them only at its next poll. */
@@ -39,12 +40,15 @@ export function kubeletRestartAfterBoot(context: Context, machine: KnownMachine)
   return kubelet.startedAt < etcdService.startedAt + ETCD_START_MS ? restart(context, applied) : undefined;
 }
 
-function restart({ status }: Context, applied: Context['status']['applied'][number]): Decision {
-  return {
-    kind: 'act',
-    effect: { kind: 'restart-kubelet', machine: applied.machine },
-    reason: 'RestartingKubelet',
-    message: `${applied.machine}: restarting the kubelet to start the new kube-apiserver sooner`,
-    mark: { applied: status.applied.map((each) => (each === applied ? { ...each, kubeletRestarted: true } : each)) },
+/** The decision to restart a node's kubelet, once for this apply. */
+export function restartKubelet({ status }: Context, machine: string, applied: Applied, message: string): Decision {
+  const mark = {
+    applied: status.applied.map((each) => (each === applied ? { ...each, kubeletRestarted: true } : each)),
   };
+  return act({ kind: 'restart-kubelet', machine }, 'RestartingKubelet', message, { mark });
+}
+
+function restart(context: Context, applied: Applied): Decision {
+  const message = `${applied.machine}: restarting the kubelet to start the new kube-apiserver sooner`;
+  return restartKubelet(context, applied.machine, applied, message);
 }

@@ -3,14 +3,15 @@ import { workerBatchSize } from './batch-size.ts';
 import {
   type Context,
   controlPlanes,
-  firstBlocker,
-  firstDecision,
+  firstAnswer,
+  firstOf,
   isKnown,
   type KnownMachine,
   timestamp,
   workers,
 } from './context.ts';
 import type { Blocker, Decision, Effect } from './decision.ts';
+import { act } from './decision.ts';
 import { mayRestartEtcd } from './etcd-restart.ts';
 import { everyMachineKnown } from './gates/every-machine-known.ts';
 import { BEFORE_CHANGE, BEFORE_ETCD_RESTART } from './gates/index.ts';
@@ -18,7 +19,7 @@ import { hold } from './hold.ts';
 import { kubeletRestart } from './kubelet-restart.ts';
 import { nodesApproved } from './membership/approvals.ts';
 import { merged } from './merged.ts';
-import { apiServerUnclear, appliedTo, awaitsReboot, startedTooEarly, unproved } from './proof.ts';
+import { apiServerUnclear, appliedTo, hasRebooted, startedTooEarly, unproved } from './proof.ts';
 import { awaitRestarts } from './restart.ts';
 import { holdsVirtualIp } from './stop-first.ts';
 import { askTracks, type Change, changesFor, type Impact, isCutOff, isPending, withoutCutOff } from './track.ts';
@@ -45,21 +46,19 @@ function passControlPlanes(context: Context): Decision | undefined {
   // A node that was cut off is named first: until its etcd has restarted, others cannot join.
   const wasLeft = (machine: KnownMachine): number => Number(appliedTo(context, machine)?.leftBehind === true);
   current.sort((a, b) => wasLeft(b) - wasLeft(a));
-  const restart = all.map((machine) => kubeletRestart(context, machine)).find((each) => each !== undefined);
+  const restart = firstAnswer(all, (machine) => kubeletRestart(context, machine));
   if (restart !== undefined) return restart;
-  const unsure = (blockers: readonly (Blocker | undefined)[]): Decision | undefined => {
-    const blocker = blockers.find((each) => each !== undefined);
-    return blocker && (context.tracks[0]?.awaitNode?.(context, blocker) ?? hold(context, blocker));
-  };
+  const awaited = (blocker: Blocker | undefined): Decision | undefined =>
+    blocker && (context.tracks[0]?.awaitNode?.(context, blocker) ?? hold(context, blocker));
   const waiting =
-    unsure(current.map((machine) => unproved(context, machine))) ??
+    awaited(firstAnswer(current, (machine) => unproved(context, machine))) ??
     awaitRestarts(context) ??
-    unsure(pending.map((machine) => unsettled(context, machine)));
+    awaited(firstAnswer(pending, (machine) => unsettled(context, machine)));
   if (waiting !== undefined) return waiting;
   const next =
     pending.find((machine) => isCutOff(context, machine)) ??
     pending.find((machine) => changesFor(context, machine).some(({ isLagging }) => isLagging)) ??
-    firstOf(context, pending);
+    nextPlane(context, pending);
   if (next === undefined) return undefined;
   const gate = inTheWay(context, next);
   return gate === undefined ? apply(context, [next]) : hold(context, gate);
@@ -76,7 +75,7 @@ function unsettled(context: Context, machine: KnownMachine): Blocker | undefined
  * The kube-controller-manager leader goes last if kubelets are about to request certificates. Nothing signs them for
  * about 15 s after it restarts, and a kubelet that waits for one cannot restart its kube-apiserver.
  */
-function firstOf({ observation }: Context, behind: readonly KnownMachine[]): KnownMachine | undefined {
+function nextPlane({ observation }: Context, behind: readonly KnownMachine[]): KnownMachine | undefined {
   const { controllerManager } = observation.kubernetes;
   const signer = controllerManager?.known === true ? controllerManager.value : undefined;
   const others = behind.filter((machine) => machine.name !== signer);
@@ -87,8 +86,7 @@ function firstOf({ observation }: Context, behind: readonly KnownMachine[]): Kno
 function passWorkers(context: Context, part: Context): Decision | undefined {
   const all = workers(context).filter(isKnown);
   const behind = all.filter((machine) => isPending(part, machine));
-  const waiting = all.filter((machine) => !isPending(part, machine)).map((machine) => unproved(part, machine));
-  const blocker = waiting.find((each) => each !== undefined);
+  const blocker = firstAnswer(all, (machine) => (behind.includes(machine) ? undefined : unproved(part, machine)));
   if (blocker !== undefined) return hold(context, blocker);
   const [first] = behind;
   if (first === undefined) return undefined;
@@ -105,7 +103,7 @@ function inTheWay(context: Context, machine: KnownMachine): Blocker | undefined 
   const isAskedOfOthers = isCutOff(context, machine) || (machine.role === 'worker' && isAnyPlaneAlong(context));
   const asked = isAskedOfOthers ? withoutCutOff(context) : context;
   const gates = mayRestartEtcd(context, machine) && !isAskedOfOthers ? BEFORE_ETCD_RESTART : BEFORE_CHANGE;
-  return firstBlocker(gates, { ...asked, rebooted: machine.name }) ?? apiServerUnclear(asked, machine);
+  return firstOf(gates, { ...asked, rebooted: machine.name }) ?? apiServerUnclear(asked, machine);
 }
 
 /**
@@ -121,27 +119,17 @@ function isAnyPlaneAlong(context: Context): boolean {
 /** One apply for each node, with the changes of every track in `part`. */
 export function apply(context: Context, machines: readonly KnownMachine[], part: Context = context): Decision {
   const changes = machines.flatMap((machine) => changesFor(part, machine));
-  const before = firstDecision(
-    changes.flatMap((change) => change.before ?? []),
-    part,
-  );
+  const before = firstAnswer(changes, (change) => change.before?.(part));
   if (before !== undefined) return before;
   const names = machines.map((machine) => machine.name);
   const [first] = changes;
   if (first === undefined) throw new Error(`${names.join(', ')} needs no change`);
-  return {
-    kind: 'act',
-    effect: effectOf(names, changes),
-    reason: first.reason,
-    message: first.message(names.join(', ')),
-    mark: {
-      ...merged(changes.map((change) => change.mark?.(names))),
-      applied: machines.reduce(
-        (applied, machine) => remember(context, applied, machine, impactOf(changesFor(context, machine))),
-        context.status.applied,
-      ),
-    },
-  };
+  const applied = machines.reduce(
+    (earlier, machine) => remember(context, earlier, machine, impactOf(changesFor(context, machine))),
+    context.status.applied,
+  );
+  const mark = { ...merged(changes.map((change) => change.mark?.(names))), applied };
+  return act(effectOf(names, changes), first.reason, first.message(names.join(', ')), { mark });
 }
 
 function effectOf(names: readonly string[], changes: readonly Change[]): Effect {
@@ -168,15 +156,10 @@ export function remember(
   machine: KnownMachine,
   impact: Impact,
 ): CaRotationStatus['applied'] {
-  const {
-    bootId,
-    configDigest,
-    kubelet,
-    apiServers: [apiServerInstance] = [],
-    apiServerPods = [],
-  } = machine.talos.value;
+  const { bootId, configDigest, kubelet, apiServers = [], apiServerPods = [] } = machine.talos.value;
+  const [apiServerInstance] = apiServers;
   const apiServerPod = apiServerPods.length === 1 ? apiServerPods[0] : undefined;
-  const hasRebooted = appliedTo(context, machine) !== undefined && !awaitsReboot(context, machine);
+
   const entry = {
     machine: machine.name,
     stage: context.stage,
@@ -191,7 +174,7 @@ export function remember(
     // An apply that did not happen is sent again for CAs. Other tracks may withdraw theirs, and verify the node as it is.
     ...(impact.changesCas && tracksOf(context.observation.operation.spec).length === 1 ? {} : { configDigest }),
     // The key track adds changes after the stage's reboot.
-    ...(!impact.changesCas && hasRebooted && { rebooted: true }),
+    ...(!impact.changesCas && hasRebooted(context, machine) && { rebooted: true }),
     appliedAt: timestamp(context),
   };
   return [...applied.filter((each) => each.machine !== machine.name), entry];

@@ -11,6 +11,7 @@ import {
 } from '../../api/v1alpha1/index.ts';
 import { type Context, controlPlanes, isKnown, type KnownMachine } from './context.ts';
 import type { Decision } from './decision.ts';
+import { act } from './decision.ts';
 import { heldBy, joinOf, nodeJoin } from './join/state.ts';
 import { keysOf } from './keys/context.ts';
 import { indexesOf } from './keys/position.ts';
@@ -80,12 +81,8 @@ export function caughtUp(context: Context): Decision | undefined {
   if (isAtLeast(stored, shown)) return undefined;
   const stage = earliest([shown, ...context.tracks.flatMap((track) => track.reached?.(context) ?? [])]);
   if (isAtLeast(stored, stage)) return undefined;
-  return {
-    kind: 'act',
-    effect: { kind: 'enter-stage', stage },
-    reason: 'StageProved',
-    message: `the stored status says ${stored}, but the control planes have reached ${stage}; continuing from there`,
-  };
+  const message = `the stored status says ${stored}, but the control planes have reached ${stage}; continuing from there`;
+  return act({ kind: 'enter-stage', stage }, 'StageProved', message);
 }
 
 /** Whether a node holds the bundle's secrets of a track, and none that the operation set out to replace. */

@@ -25,6 +25,11 @@ export function awaitsReboot(context: Context, machine: KnownMachine): boolean {
   return applied?.bootID === machine.talos.value.bootId && applied.rebooted !== true;
 }
 
+/** Whether the node has rebooted since it got this stage's CAs. */
+export function hasRebooted(context: Context, machine: KnownMachine): boolean {
+  return appliedTo(context, machine) !== undefined && !awaitsReboot(context, machine);
+}
+
 /** Whether the node came back two stages behind and has not rebooted since its update. Its etcd has the old trust list. */
 export function startedTooEarly(context: Context, machine: KnownMachine): boolean {
   return appliedTo(context, machine)?.leftBehind === true && awaitsReboot(context, machine);
@@ -54,12 +59,11 @@ export function unproved(context: Context, machine: KnownMachine): Blocker | und
   if (!kubelet.running || !kubelet.healthy) return proving(machine, 'its kubelet is not running and healthy');
   const before = lastApply(context, machine);
   // A kubelet reads its CAs when it starts, and Talos renders them a moment before it stops the old one.
-  if (isSameKubelet(machine, before)) {
+  if (isSameKubelet(machine, before))
     return proving(
       machine,
       `its kubelet is still the one that started at ${before?.kubeletStartedAt}; expected a new one`,
     );
-  }
   if (machine.talos.value.lacksServingCertificate) return servingCertificatePending(context, machine);
   const problem =
     whyNotRestarted(context, machine, before) ?? askTracks(context, (track) => track.unloaded?.(context, machine));
@@ -75,10 +79,8 @@ function servingCertificatePending({ observation }: Context, { name, talos }: Kn
     ? reading.value.findLast(({ node, createdAt }) => node === name && createdAt >= since)
     : undefined;
   const found = request === undefined ? '' : `; CSR ${request.name} is ${request.state}`;
-  return {
-    reason: 'KubeletCertificatePending',
-    message: `${name}: the kubelet has no serving certificate from the new CA${found}`,
-  };
+  const message = `${name}: the kubelet has no serving certificate from the new CA${found}`;
+  return { reason: 'KubeletCertificatePending', message };
 }
 
 function isSameKubelet(machine: KnownMachine, before: Applied | undefined): boolean {

@@ -1,5 +1,5 @@
 import type { CaRotationStatus } from '../../api/v1alpha1/index.ts';
-import { type Context, isKnown, waitedSince } from './context.ts';
+import { type Context, firstAnswer, isKnown, waitedSince } from './context.ts';
 import { type Decision, updateStatus, waitFor, waitOut } from './decision.ts';
 import { hold } from './hold.ts';
 
@@ -11,16 +11,15 @@ export const CALL_DEADLINE_MS = 30_000;
 /** A proxying apid retransmits a request for this long after we have given up (its TCP_USER_TIMEOUT). */
 const PROXY_MARGIN_MS = 60_000;
 
+/** Longer than a call of a deleted operation can take to land, even through a proxy. */
+const ADOPTION_MS = CALL_DEADLINE_MS + PROXY_MARGIN_MS + 10_000;
+
 /**
  * After a lost reply, sends nothing until that call can no longer take effect. A reboot marker alone would not protect
  * quorum, because a request that timed out can arrive after the marker is cleared.
  */
 export function quiescence(context: Context): Decision | undefined {
-  for (const call of context.status.inFlight) {
-    const decision = settle(context, call);
-    if (decision !== undefined) return decision;
-  }
-  return undefined;
+  return firstAnswer(context.status.inFlight, (call) => settle(context, call));
 }
 
 function settle(context: Context, call: InFlight): Decision | undefined {
@@ -77,8 +76,8 @@ function forget({ status }: Context, call: InFlight, message: string): Decision 
  * An operation that finds the record of one that was removed by force continues with it, because nodes may already use
  * its secrets. Nothing says which calls of that operation are still in flight, so it waits for all of them.
  */
-export function adoption(context: Context, owner: string, waitMs: number): Decision | undefined {
-  const left = waitMs - waitedSince(context, context.observation.operation.metadata.creationTimestamp);
+export function adoption(context: Context, owner: string): Decision | undefined {
+  const left = ADOPTION_MS - waitedSince(context, context.observation.operation.metadata.creationTimestamp);
   const message = `resuming from the record of operation ${owner}; waiting until its last requests can no longer take effect`;
   return left > 0 ? waitOut({ reason: 'NotQuiescent', message }, left) : undefined;
 }

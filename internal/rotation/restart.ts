@@ -1,6 +1,6 @@
 import type { CaRotationStatus } from '../../api/v1alpha1/index.ts';
 import { furthestConfig } from './ca/behind.ts';
-import { type Context, isKnown, type KnownMachine, settledSince, waitedSince } from './context.ts';
+import { askNodes, type Context, type KnownMachine, settledSince, waitedSince } from './context.ts';
 import { type Blocker, type Decision, PROVING_RECHECK_MS, waitFor } from './decision.ts';
 import { configStageOf, type MachineObservation } from './observation.ts';
 import { anyRestartsApiServer } from './track.ts';
@@ -13,8 +13,7 @@ export type Applied = CaRotationStatus['applied'][number];
 
 /** Waits while any record is open. */
 export function awaitRestarts(context: Context): Decision | undefined {
-  const open = context.observation.machines.filter(isKnown).map((machine) => openRestart(context, machine));
-  const blocker = open.find((each) => each !== undefined);
+  const blocker = askNodes(context, (machine) => openRestart(context, machine));
   return blocker && waitFor(blocker, PROVING_RECHECK_MS);
 }
 

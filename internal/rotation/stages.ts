@@ -2,8 +2,8 @@ import { isAtLeast, OPERATION_STAGES, type OperationStage } from '../../api/v1al
 import { trustIsKnown } from './access/gate.ts';
 import { acknowledged, repaired } from './ca/stages/awaiting-credentials.ts';
 import { awaitClients } from './clients/wait.ts';
-import { type Context, firstBlocker, firstDecision, type Step } from './context.ts';
-import { blockedBy, type Decision } from './decision.ts';
+import { type Context, firstOf, isCordonedByUs, type Step } from './context.ts';
+import { act, blockedBy, type Decision } from './decision.ts';
 import { BEFORE_CHANGE } from './gates/index.ts';
 import { hold } from './hold.ts';
 import { approveNodes } from './membership/approvals.ts';
@@ -32,7 +32,7 @@ const STEPS: Readonly<Record<OpenStage, readonly Step[]>> = {
 
 /** The next step of the stage, or the move to the next stage. */
 export function runStage(context: Context, stage: OpenStage): Decision {
-  return firstDecision(STEPS[stage], context) ?? leave(context, stage);
+  return firstOf(STEPS[stage], context) ?? leave(context, stage);
 }
 
 /** The stages that this operation passes through, without Done. */
@@ -48,7 +48,7 @@ function leave(context: Context, current: OpenStage): Decision {
   const next = stagesFor(context).find((stage) => !isAtLeast(current, stage));
   if (next !== undefined) return awaitClients(context.observation, next) ?? enter(context, next);
   const message = context.tracks.map((track) => track.outcome(context)).join('; ');
-  return { kind: 'act', effect: { kind: 'enter-stage', stage: 'Done' }, reason: 'Completed', message };
+  return act({ kind: 'enter-stage', stage: 'Done' }, 'Completed', message);
 }
 
 /** Starts where the nodes are, which is past Accepting if an earlier operation left its records. */
@@ -57,24 +57,17 @@ export function start(context: Context): Decision {
   const first = OPERATION_STAGES.find((stage) => reached.includes(stage)) ?? 'Accepting';
   if (isAtLeast(first, 'Issuing') || !reached.some((stage) => isAtLeast(stage, 'Issuing')))
     return enter(context, first);
-  return blockedBy({
-    reason: 'ForeignOperation',
-    message: 'an earlier rotation of only some of these targets is unfinished; rotate exactly those to finish it',
-  });
+  const message = 'an earlier rotation of only some of these targets is unfinished; rotate exactly those to finish it';
+  return blockedBy({ reason: 'ForeignOperation', message });
 }
 
 function enter(context: Context, stage: OperationStage): Decision {
   const entries = context.tracks.map((track) => track.enter?.(context, stage));
   const approval = context.stage === 'Pending' ? approveNodes(context) : undefined;
   const patches = [...entries.map((entry) => entry?.after), approval].filter((patch) => patch !== undefined);
-  return {
-    kind: 'act',
-    effect: { kind: 'enter-stage', stage },
-    reason: 'StageProved',
-    message: `${context.observation.operation.status.stage} is verified on every node; entering ${stage}`,
-    ...(entries[0] && { reason: entries[0].reason, message: entries[0].message }),
-    ...(patches.length > 0 && { after: merged(patches) }),
-  };
+  const verified = `${context.observation.operation.status.stage} is verified on every node; entering ${stage}`;
+  const { reason = 'StageProved', message = verified } = entries[0] ?? {};
+  return act({ kind: 'enter-stage', stage }, reason, message, patches.length > 0 ? { after: merged(patches) } : {});
 }
 
 function preflight(context: Context): Decision | undefined {
@@ -94,7 +87,7 @@ function alongside(context: Context): Decision | undefined {
 
 function proved(context: Context): Decision | undefined {
   const gates = new Set([...BEFORE_CHANGE, ...context.tracks.flatMap((track) => track.stageGates)]);
-  const blocker = firstBlocker([...gates], context);
+  const blocker = firstOf([...gates], context);
   return blocker === undefined ? undefined : hold(context, blocker);
 }
 
@@ -117,18 +110,13 @@ function saved(context: Context): Decision | undefined {
 /** The decision to write the new secrets of every track to the bundle, in one step. */
 export function replaceBundle(context: Context): Decision {
   const names = context.tracks.flatMap((track) => track.record(context).targets).join(', ');
-  return {
-    kind: 'act',
-    effect: { kind: 'replace-bundle' },
-    reason: 'ReplacingBundle',
-    message: `replacing ${names} in the bundle`,
-  };
+  return act({ kind: 'replace-bundle' }, 'ReplacingBundle', `replacing ${names} in the bundle`);
 }
 
 /** A node that is lost after the last verification cannot keep the operation from completing. One that changes voids it. */
 function finalRollout(context: Context): Decision | undefined {
   const isVerified = context.tracks.every((track) => track.record(context).verification === 'passed');
-  return isVerified ? undefined : firstDecision(ROLLOUT, context);
+  return isVerified ? undefined : firstOf(ROLLOUT, context);
 }
 
 function concluded(context: Context): Decision | undefined {
@@ -136,12 +124,8 @@ function concluded(context: Context): Decision | undefined {
 }
 
 function uncordoned({ observation }: Context): Decision | undefined {
-  const left = observation.machines.find(({ node }) => node.known && node.value?.cordonedByUs === true);
+  const left = observation.machines.find(isCordonedByUs);
   if (left === undefined) return undefined;
-  return {
-    kind: 'act',
-    effect: { kind: 'uncordon', machine: left.name },
-    reason: 'RollingControlPlanes',
-    message: `${left.name} is still cordoned by this rotation; uncordoning it`,
-  };
+  const message = `${left.name} is still cordoned by this rotation; uncordoning it`;
+  return act({ kind: 'uncordon', machine: left.name }, 'RollingControlPlanes', message);
 }

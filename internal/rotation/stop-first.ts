@@ -1,5 +1,5 @@
 import { type Context, controlPlanes, isKnown, type KnownMachine, timestamp, waitedSince } from './context.ts';
-import { type Act, type Decision, isConfigEffect, machinesOf, PROVING_RECHECK_MS, waitFor } from './decision.ts';
+import { type Act, act, type Decision, isConfigEffect, machinesOf, PROVING_RECHECK_MS, waitFor } from './decision.ts';
 import { hold } from './hold.ts';
 import { isServing } from './restart.ts';
 
@@ -45,13 +45,9 @@ function moveVirtualIp(context: Context, machine: KnownMachine): Decision | unde
   }
   const standsBy = (other: KnownMachine): boolean => other !== machine && other.talos.value.virtualIp !== undefined;
   if (!holdsVirtualIp(machine) || !controlPlanes(context).filter(isKnown).some(standsBy)) return undefined;
-  return {
-    kind: 'act',
-    effect: { kind: 'restart-kubelet', machine: name },
-    reason: about.reason,
-    message: `${name}: restarting the kubelet to move the virtual IP to another control plane`,
-    mark: { virtualIpMove: { machine: name, requestedAt: timestamp(context) } },
-  };
+  const message = `${name}: restarting the kubelet to move the virtual IP to another control plane`;
+  const mark = { virtualIpMove: { machine: name, requestedAt: timestamp(context) } };
+  return act({ kind: 'restart-kubelet', machine: name }, about.reason, message, { mark });
 }
 
 /** Such a control plane changes last where possible, so that the address moves once in a rollout. */

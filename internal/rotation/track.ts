@@ -1,5 +1,14 @@
 import type { OperationStage, Reason, Target } from '../../api/v1alpha1/index.ts';
-import { anyTarget, type Context, controlPlanes, type Gate, isKnown, type KnownMachine, type Step } from './context.ts';
+import {
+  anyTarget,
+  type Context,
+  controlPlanes,
+  firstAnswer,
+  type Gate,
+  isKnown,
+  type KnownMachine,
+  type Step,
+} from './context.ts';
 import type { Act, Blocker, ConfigChange, Decision, StatusPatch } from './decision.ts';
 import { etcdCasRestartApiServers } from './etcd-restart.ts';
 
@@ -110,11 +119,7 @@ export interface Track {
 
 /** The first answer that a track gives, in the operation's order of tracks. */
 export function askTracks<T>(context: Context, ask: (track: Track) => T | undefined): T | undefined {
-  for (const track of context.tracks) {
-    const answer = ask(track);
-    if (answer !== undefined) return answer;
-  }
-  return undefined;
+  return firstAnswer(context.tracks, ask);
 }
 
 /** What the next apply to this node carries. Empty if its config is current. */

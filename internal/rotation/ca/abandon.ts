@@ -1,14 +1,15 @@
 import { isAtLeast } from '../../../api/v1alpha1/index.ts';
 import {
+  askNodes,
   type Context,
   controlPlanes,
-  firstBlocker,
+  firstOf,
   isKnown,
   type KnownMachine,
   waitedSince,
   workers,
 } from '../context.ts';
-import { type Blocker, blockedBy, type Decision, waitFor } from '../decision.ts';
+import { act, type Blocker, blockedBy, type Decision, waitFor } from '../decision.ts';
 import { mayRestartEtcd } from '../etcd-restart.ts';
 import { etcdKeepsQuorum } from '../gates/etcd-keeps-quorum.ts';
 import { everyMachineKnown } from '../gates/every-machine-known.ts';
@@ -49,10 +50,7 @@ function takeBack(context: Context): Decision | undefined {
   // Only the record says which CAs are new. A crash after its removal ends here.
   if (context.observation.store.material === undefined) return undefined;
   const restarting = awaitRestarts(context);
-  if (restarting !== undefined) {
-    const planes = controlPlanes(context).filter(isKnown);
-    return planes.map((plane) => hurried(context, plane)).find((each) => each !== undefined) ?? restarting;
-  }
+  if (restarting !== undefined) return askNodes(context, (node) => hurried(context, node)) ?? restarting;
   const machine = furthest(context) ?? strandedWorker(context);
   if (machine === undefined) {
     // A node that cannot be read may have any config.
@@ -62,7 +60,7 @@ function takeBack(context: Context): Decision | undefined {
   const to = furthestConfig(context, machine) === 'Accepting' ? 'Before' : 'Accepting';
   const back = { ...context, stage: STAGE_OF[to] };
   const blocker =
-    firstBlocker(TAKING_BACK, context) ??
+    firstOf(TAKING_BACK, context) ??
     (mayRestartEtcd(back, machine) ? etcdKeepsQuorum(context) : undefined) ??
     (to === 'Before' ? stillIssuing(context) : undefined) ??
     (to === 'Before' && machine.role === 'worker' ? planeStillTrusting(context) : undefined) ??
@@ -71,16 +69,12 @@ function takeBack(context: Context): Decision | undefined {
   if (blocker !== undefined) {
     return patiently(context, { ...blocker, message: `rolling back: ${blocker.message}` });
   }
-  return {
-    kind: 'act',
-    effect: { kind: 'revert-config', machine: machine.name, to },
-    reason: 'Reverting',
-    message:
-      furthestConfig(context, machine) === 'Before'
-        ? `${machine.name}: its apid copied the new CA from a control plane; adding and removing it to refresh apid`
-        : `${machine.name}: rolling back to the old CAs`,
-    mark: { applied: remember(back, context.status.applied, machine, caImpact(back, machine)) },
-  };
+  const message =
+    furthestConfig(context, machine) === 'Before'
+      ? `${machine.name}: its apid copied the new CA from a control plane; adding and removing it to refresh apid`
+      : `${machine.name}: rolling back to the old CAs`;
+  const applied = remember(back, context.status.applied, machine, caImpact(back, machine));
+  return act({ kind: 'revert-config', machine: machine.name, to }, 'Reverting', message, { mark: { applied } });
 }
 
 /** Waits for a limited time. The abort then ends without that node, unless the new keys are still needed. */
@@ -117,13 +111,15 @@ function isPatient(context: Context): boolean {
 
 /** No node stops trusting a new CA while another may serve a certificate from it. */
 function stillIssuing(context: Context): Blocker | undefined {
-  for (const machine of context.observation.machines.filter(isKnown)) {
-    const target = issuingNewCa(context, machine);
-    if (target === undefined) continue;
-    const message = `${machine.name} still serves a certificate from the new ${target.title}`;
-    return { reason: 'Reverting', message, machines: [machine.name] };
-  }
-  return isAtLeast(context.stage, 'Issuing') ? everyMachineKnown(context) : undefined;
+  const serving = askNodes(context, (node) => {
+    const title = issuingNewCa(context, node)?.title;
+    return title ? reverting(node, `${node.name} still serves a certificate from the new ${title}`) : undefined;
+  });
+  return serving ?? (isAtLeast(context.stage, 'Issuing') ? everyMachineKnown(context) : undefined);
+}
+
+function reverting({ name }: KnownMachine, message: string): Blocker {
+  return { reason: 'Reverting', message, machines: [name] };
 }
 
 /** A node that has the old config and still trusts a new CA. It is verified as the end of the opposite rotation. */
@@ -136,9 +132,7 @@ function stillTrusting(context: Context): { readonly machine: KnownMachine; read
       if (!Object.values(pki).flat().includes(material.new.fingerprint)) continue;
       const opposite = { old: material.new, new: material.old };
       const found = target.prove({ pki, role: machine.role, stage: 'Dropping', material: opposite });
-      if (found === undefined) continue;
-      const message = `${machine.name}: ${found}`;
-      return { machine, blocker: { reason: 'Reverting', message, machines: [machine.name] } };
+      if (found !== undefined) return { machine, blocker: reverting(machine, `${machine.name}: ${found}`) };
     }
   }
   return undefined;
@@ -178,12 +172,12 @@ function strandedWorker(context: Context): KnownMachine | undefined {
 }
 
 /** Talos merges configs that arrive in quick succession, and a stranded worker would then see no change. */
-function stillLoading({ material }: Context, { name, role, talos }: KnownMachine): Blocker | undefined {
+function stillLoading({ material }: Context, node: KnownMachine): Blocker | undefined {
   const issuer = material.talos?.new.fingerprint;
-  const { talosAccepted, talosRootAccepted } = talos.value.pki;
-  if (role !== 'worker' || issuer === undefined) return undefined;
-  return talosAccepted.includes(issuer) && !talosRootAccepted.includes(issuer)
-    ? { reason: 'Reverting', message: `${name} has not loaded its config yet`, machines: [name] }
+  const { talosAccepted, talosRootAccepted } = node.talos.value.pki;
+  const isLoading = issuer !== undefined && talosAccepted.includes(issuer) && !talosRootAccepted.includes(issuer);
+  return node.role === 'worker' && isLoading
+    ? reverting(node, `${node.name} has not loaded its config yet`)
     : undefined;
 }
 
@@ -201,7 +195,7 @@ const STAGE_OF = { Before: 'Pending', Accepting: 'Accepting' } as const;
 /** Replaces the previous kube-apiserver of a node that has gone back, as the rollout does for one that has advanced. */
 function hurried(context: Context, machine: KnownMachine): Decision | undefined {
   const stage = furthestConfig(context, machine) === 'Before' ? 'Pending' : 'Accepting';
-  return kubeletRestart({ ...context, stage, tracks: [] }, machine);
+  return machine.role === 'worker' ? undefined : kubeletRestart({ ...context, stage, tracks: [] }, machine);
 }
 
 /** Without the record nothing can be rolled back, but the status has the fingerprints of the new CAs. */

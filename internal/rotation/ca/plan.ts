@@ -12,7 +12,7 @@ import {
   type Context,
   controlPlanes,
   DEFAULT_SETTINGS,
-  firstBlocker,
+  firstOf,
   type Gate,
   type Settings,
   type Step,
@@ -88,7 +88,7 @@ export function planOf(
   const durations = durationsOf(measured);
   const stages = CA_STAGES.filter((name) => concerns(context, name)).map((name) => planStage(context, name, durations));
   const certain = stages.filter((stage) => !stage.rebootsSkippable);
-  const blocker = context.stage === 'Pending' ? firstBlocker(gatesOfStart(context), context) : undefined;
+  const blocker = context.stage === 'Pending' ? firstOf(gatesOfStart(context), context) : undefined;
   return {
     targets: context.targets.map(({ name, title }) => ({ name, title })),
     controlPlanes: controlPlanes(context).map((machine) => machine.name),

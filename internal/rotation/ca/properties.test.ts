@@ -9,7 +9,7 @@ import {
 } from '../../../api/v1alpha1/index.ts';
 import { type MachineOptions, pkiAt, type Stands } from '../../../test/builders/machine.ts';
 import { aCondition, ago, anObservation, type ObservationOptions, wasTold } from '../../../test/builders/rotation.ts';
-import { type Context, controlPlanes, firstBlocker, isKnown } from '../context.ts';
+import { type Context, controlPlanes, firstOf, isKnown } from '../context.ts';
 import { decide } from '../decide.ts';
 import type { Decision, Effect } from '../decision.ts';
 import { BEFORE_CHANGE, BEFORE_REBOOT, STAGE_PROVED } from '../gates/index.ts';
@@ -304,14 +304,14 @@ describe('whatever is observed', () => {
         context.observation.machines.filter((one) => isTwoBehind(context, one)).map(({ name: each }) => each),
       );
       const [told = ''] = disturbed(effect);
-      expect(firstBlocker(BEFORE_CHANGE, cutOff.has(told) ? { ...context, cutOff } : context)).toBeUndefined();
+      expect(firstOf(BEFORE_CHANGE, cutOff.has(told) ? { ...context, cutOff } : context)).toBeUndefined();
     });
   });
 
   it('no machine is cordoned, drained or rebooted while a gate is in the way, asked for again or not', () => {
     always(({ decision, context }) => {
       if (!['reboot', 'cordon', 'drain'].includes(effectOf(decision)?.kind ?? '')) return;
-      expect(firstBlocker(BEFORE_REBOOT, context)).toBeUndefined();
+      expect(firstOf(BEFORE_REBOOT, context)).toBeUndefined();
     });
   });
 
@@ -344,7 +344,7 @@ describe('whatever is observed', () => {
   it('a stage is left only when every machine stands at it, is proved, and every gate is open', () => {
     always(({ each, decision, context }) => {
       if (effectOf(decision)?.kind !== 'enter-stage' || each.operation.status.stage === 'Pending') return;
-      expect(firstBlocker(STAGE_PROVED, context)).toBeUndefined();
+      expect(firstOf(STAGE_PROVED, context)).toBeUndefined();
       for (const one of each.machines.filter(isKnown)) {
         expect(isBehind(context, one)).toBe(false);
         expect(unproved(context, one)).toBeUndefined();

@@ -1,5 +1,5 @@
 import type { CaTarget, OperationStage } from '../../../api/v1alpha1/index.ts';
-import { anyTarget, type Context, firstDecision, isKnown, type KnownMachine } from '../context.ts';
+import { anyTarget, type Context, firstOf, isKnown, type KnownMachine } from '../context.ts';
 import { controlPlanePodsReady } from '../gates/control-plane-pods-ready.ts';
 import { everyMachineListed } from '../gates/every-machine-listed.ts';
 import { noForeignConfiguration } from '../gates/no-foreign-configuration.ts';
@@ -45,7 +45,7 @@ export const caTrack: Track = {
     context.targets.map((target) => foundInstead(context, node, target)).find((found) => found !== undefined),
   stageGates: [everyMachineListed, controlPlanePodsReady],
   settle: (context) =>
-    firstDecision([...new Set(context.targets.flatMap((target) => target.settle[context.stage] ?? []))], context),
+    firstOf([...new Set(context.targets.flatMap((target) => target.settle[context.stage] ?? []))], context),
   conclude: (context) => oldCredentialsRefused(context) ?? quiet(context),
   outcome,
   abort: rollBack,

@@ -1,17 +1,12 @@
-import { type Context, controlPlanes } from '../context.ts';
+import { type Context, controlPlanes, firstAnswer } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 import { readyzFailure } from '../restart.ts';
 
-/** Every kube-apiserver answers /readyz on its own machine, never through a load balancer. */
+/** Every kube-apiserver answers /readyz on its own node, not through a load balancer. */
 export function apiServersReady(context: Context): Blocker | undefined {
-  for (const machine of controlPlanes(context)) {
+  return firstAnswer(controlPlanes(context), (machine) => {
     const found = context.cutOff?.has(machine.name) ? undefined : readyzFailure(machine);
-    if (found === undefined) continue;
-    return {
-      reason: 'ApiServerNotReady',
-      message: `kube-apiserver on ${machine.name}: ${found}; expected /readyz to answer ok`,
-      machines: [machine.name],
-    };
-  }
-  return undefined;
+    const message = `kube-apiserver on ${machine.name}: ${found}; expected /readyz to answer ok`;
+    return found === undefined ? undefined : { reason: 'ApiServerNotReady', message, machines: [machine.name] };
+  });
 }

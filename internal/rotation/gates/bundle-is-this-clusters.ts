@@ -2,18 +2,15 @@ import { type Context, isKnown } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 import { nodesApproved } from '../membership/approvals.ts';
 
-/** Before the start, every machine carries exactly what the bundle holds: nothing is generated for a cluster that the bundle does not fit. */
+/** Before the start, every node has exactly the bundle's CAs. */
 export function bundleIsThisClusters(context: Context): Blocker | undefined {
-  for (const machine of context.observation.machines) {
-    if (!isKnown(machine)) continue;
+  for (const { name, talos } of context.observation.machines.filter(isKnown)) {
     for (const target of context.targets) {
-      const standing = machine.talos.value.standing[target.name];
+      const standing = talos.value.standing[target.name];
       if (standing.stage === 'Before' || standing.stage === 'NotConcerned') continue;
       const found = standing.stage === 'Foreign' ? standing.why : `it is already at stage ${standing.stage}`;
-      return {
-        reason: 'BundleMismatch',
-        message: `${machine.name}, ${target.name}: ${found}; expected what secrets.yaml holds`,
-      };
+      const message = `${name}, ${target.name}: ${found}; expected what secrets.yaml holds`;
+      return { reason: 'BundleMismatch', message };
     }
   }
   return nodesApproved(context);

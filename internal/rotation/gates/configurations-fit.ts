@@ -1,14 +1,9 @@
 import { type Context, isKnown } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 
-/** Before the start, no configuration has a fault for which it could not be changed later: by then others would be told already. */
+/** Before the start, every config can be changed. Later, the refusal would come after other nodes have changed. */
 export function configurationsFit(context: Context): Blocker | undefined {
-  for (const machine of context.observation.machines) {
-    if (!isKnown(machine) || machine.talos.value.unfit === undefined) continue;
-    return {
-      reason: 'ConfigurationRefused',
-      message: `${machine.name}: its config cannot be rotated: ${machine.talos.value.unfit}`,
-    };
-  }
-  return undefined;
+  const node = context.observation.machines.filter(isKnown).find(({ talos }) => talos.value.unfit !== undefined);
+  const message = `${node?.name}: its config cannot be rotated: ${node?.talos.value.unfit}`;
+  return node && { reason: 'ConfigurationRefused', message };
 }

@@ -1,14 +1,11 @@
 import type { Context } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 
-/** kube-apiserver, kube-controller-manager and kube-scheduler pods are Ready: healthy when we say done. */
+/** The pods of kube-apiserver, kube-controller-manager and kube-scheduler are Ready. */
 export function controlPlanePodsReady(context: Context): Blocker | undefined {
   const reading = context.observation.kubernetes.unreadyControlPlanePods;
   if (reading === undefined) return { reason: 'KubernetesUnknown', message: 'control plane pods: not read' };
   if (!reading.known) return { reason: 'KubernetesUnknown', message: `control plane pods: ${reading.message}` };
-  if (reading.value.length === 0) return undefined;
-  return {
-    reason: 'ControlPlanePodNotReady',
-    message: `not Ready: ${reading.value.join(', ')}; expected every control plane pod Ready`,
-  };
+  const message = `not Ready: ${reading.value.join(', ')}; expected every control plane pod Ready`;
+  return reading.value.length === 0 ? undefined : { reason: 'ControlPlanePodNotReady', message };
 }

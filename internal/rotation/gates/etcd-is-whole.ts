@@ -1,14 +1,10 @@
-import { type Context, controlPlanes, isKnown } from '../context.ts';
+import { type Context, controlPlanes, firstAnswer, isKnown } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 import type { EtcdReading, MachineObservation } from '../observation.ts';
 
 /**
- * etcd is whole: every control plane's etcd Running and healthy, a leader seen,
- * exactly one voting member per control plane, no alarm, asked on each machine
- * (a working API says nothing about etcd). Each machine is asked for
- * itself first, so that the message names the one that is unwell. Members are
- * compared by ID, because a name may be learned late. Of a machine that was left
- * behind only so much is asked as the others say of it.
+ * On every control plane, etcd is healthy, sees a leader, has no alarm and lists one voter per control plane. Each
+ * node's own health comes first, so that the message names the unhealthy one. Members are compared by ID.
  */
 export function etcdIsWhole(context: Context): Blocker | undefined {
   const members: Member[] = [];
@@ -20,11 +16,7 @@ export function etcdIsWhole(context: Context): Blocker | undefined {
     members.push(member);
   }
   const ids = members.map((member) => member.etcd.memberId);
-  for (const member of members) {
-    const blocker = listsTheOthers(member, ids, left);
-    if (blocker !== undefined) return blocker;
-  }
-  return undefined;
+  return firstAnswer(members, (member) => listsTheOthers(member, ids, left));
 }
 
 interface Member {
@@ -64,10 +56,8 @@ function listsTheOthers({ where, etcd }: Member, ids: readonly string[], left: n
   }
   if (!members.some((member) => member.id === memberId)) return notWhole(`${where} does not list itself (${memberId})`);
   const stranger = members.find((member) => !ids.includes(member.id));
-  if (stranger !== undefined) {
-    return notWhole(`${where} lists ${stranger.name || 'a member'} (${stranger.id}), which is on no control plane`);
-  }
-  return undefined;
+  const name = stranger?.name || 'a member';
+  return stranger && notWhole(`${where} lists ${name} (${stranger.id}), which is on no control plane`);
 }
 
 function notWhole(message: string): Blocker {

@@ -3,10 +3,8 @@ import type { Blocker } from '../decision.ts';
 import { isExcluded, unlistedWorkers } from '../membership/participation.ts';
 
 /**
- * No machine of the cluster is without a Node. Machines are listed from Kubernetes: one whose kubelet does not
- * register (`skipNodeRegistration`), or whose Node somebody deleted, is told of no stage, keeps the old CAs, and
- * nobody trusts it any more once they are dropped. Discovery may be off or late, so only one that answers counts;
- * discovery that could not be asked is not off.
+ * Every machine has a Node. One without it would keep the old CAs and lose access in Dropping. Discovery may be off or
+ * out of date, so only a machine that answers counts.
  */
 export function everyMachineListed(context: Context): Blocker | undefined {
   const { operation, unlisted, join } = context.observation;
@@ -20,8 +18,6 @@ export function everyMachineListed(context: Context): Blocker | undefined {
   const found = unlistedWorkers(context.observation).filter((each) => !isExcluded(operation, each));
   if (found.length === 0) return undefined;
   const names = found.map(({ name, address }) => `${name} (${address})`).join(', ');
-  return {
-    reason: 'MachineListIncomplete',
-    message: `discovery lists cluster members without a Node: ${names}; expected a Node for every machine, because one without it (machine.kubelet.skipNodeRegistration) is not rotated and loses access in Dropping`,
-  };
+  const message = `discovery lists cluster members without a Node: ${names}; expected a Node for every machine, because one without it (machine.kubelet.skipNodeRegistration) is not rotated and loses access in Dropping`;
+  return { reason: 'MachineListIncomplete', message };
 }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ObservationOptions } from '../../../test/builders/rotation.ts';
 import { anObservation } from '../../../test/builders/rotation.ts';
-import { firstBlocker } from '../context.ts';
+import { firstOf } from '../context.ts';
 import { contextOf } from '../tracks.ts';
 import { AFTER_REBOOT, BEFORE_CHANGE, BEFORE_REBOOT, PREFLIGHT, STAGE_PROVED } from './index.ts';
 
@@ -27,11 +27,7 @@ const WRONG: Readonly<Record<string, ObservationOptions>> = {
 };
 
 /** What is said first while everything from `from` on is wrong. */
-function firstReasons(
-  gates: Parameters<typeof firstBlocker>[0],
-  stage: 'Pending' | 'Accepting',
-  names: readonly string[],
-) {
+function firstReasons(gates: Parameters<typeof firstOf>[0], stage: 'Pending' | 'Accepting', names: readonly string[]) {
   return names.map((_, from) => {
     const wrong = names.slice(from).map((name) => WRONG[name] ?? {});
     const store = Object.assign({}, ...wrong.map((each) => each.store ?? {})) as ObservationOptions['store'] & object;
@@ -43,7 +39,7 @@ function firstReasons(
       ...wrong,
       { store, except, talos },
     );
-    return firstBlocker(gates, contextOf(anObservation(merged)))?.reason;
+    return firstOf(gates, contextOf(anObservation(merged)))?.reason;
   });
 }
 

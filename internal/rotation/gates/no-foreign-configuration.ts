@@ -1,16 +1,13 @@
-import { type Context, isKnown } from '../context.ts';
+import { askNodes, type Context, firstAnswer } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 
-/** Nobody else changed what we are rotating: a foreign edit is shown, never overwritten. */
+/** Nobody else has changed the CAs that are being rotated. Such an edit is reported, never overwritten. */
 export function noForeignConfiguration(context: Context): Blocker | undefined {
-  for (const machine of context.observation.machines) {
-    if (!isKnown(machine)) continue;
-    for (const { name } of context.targets) {
+  return askNodes(context, (machine) =>
+    firstAnswer(context.targets, ({ name }) => {
       const standing = machine.talos.value.standing[name];
-      if (standing.stage === 'Foreign') {
-        return { reason: 'ForeignConfiguration', message: `${machine.name}, ${name}: ${standing.why}` };
-      }
-    }
-  }
-  return undefined;
+      if (standing.stage !== 'Foreign') return undefined;
+      return { reason: 'ForeignConfiguration', message: `${machine.name}, ${name}: ${standing.why}` };
+    }),
+  );
 }

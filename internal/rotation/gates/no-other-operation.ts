@@ -4,9 +4,6 @@ import type { Blocker } from '../decision.ts';
 /** One operation per cluster at a time. */
 export function noOtherOperation(context: Context): Blocker | undefined {
   const others = context.observation.store.otherOperations;
-  if (others.length === 0) return undefined;
-  return {
-    reason: 'ForeignOperation',
-    message: `${others.join(', ')} is already in progress on this cluster`,
-  };
+  const message = `${others.join(', ')} is already in progress on this cluster`;
+  return others.length === 0 ? undefined : { reason: 'ForeignOperation', message };
 }

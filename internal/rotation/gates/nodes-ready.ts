@@ -18,10 +18,8 @@ export function nodesReady(context: Context): Blocker | undefined {
     if (!node.ready)
       return { reason: 'NodeNotReady', message: `Node ${node.name}: ${node.readyMessage}; expected Ready` };
     if (machine.talos.known && node.bootId !== '' && node.bootId !== machine.talos.value.bootId) {
-      return {
-        reason: 'NodeNotReady',
-        message: `Node ${node.name} last reported Ready before its reboot; expected its kubelet to report boot ${machine.talos.value.bootId}`,
-      };
+      const message = `Node ${node.name} last reported Ready before its reboot; expected its kubelet to report boot ${machine.talos.value.bootId}`;
+      return { reason: 'NodeNotReady', message };
     }
   }
   return undefined;
@@ -35,22 +33,12 @@ function cannotRegister(context: Context, machine: MachineObservation): boolean 
   return anyOf(heldBy(context, machine, 'old'), ({ hasSecret }) => hasSecret);
 }
 
-/**
- * A kubelet keeps its client certificate of the old CA until it is told to drop
- * that CA, so API servers that have dropped it refuse the kubelets of
- * machines that are still to be told. Their Nodes cannot stay Ready, and telling
- * them is what brings them back: waiting for them would be waiting for ever.
- */
+/** An API server that has dropped the old CA refuses a kubelet that has not. Only its next config lets that kubelet in. */
 function isShutOut(context: Context, machine: MachineObservation): boolean {
   if (configStageOf(context.stage) !== 'Dropping' || !isKnown(machine)) return false;
   const { kubelet, standing } = machine.talos.value;
+  const planes = controlPlanes(context).filter(isKnown);
   return context.targets
-    .filter((target) => target.restartsKubelet && standing[target.name].stage === 'Issuing')
-    .some(
-      ({ name }) =>
-        kubelet.running &&
-        controlPlanes(context)
-          .filter(isKnown)
-          .some((plane) => plane.talos.value.standing[name].stage === 'Dropping'),
-    );
+    .filter(({ name, restartsKubelet }) => restartsKubelet && kubelet.running && standing[name].stage === 'Issuing')
+    .some(({ name }) => planes.some(({ talos }) => talos.value.standing[name].stage === 'Dropping'));
 }

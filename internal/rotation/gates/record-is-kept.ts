@@ -1,28 +1,21 @@
 import { isAtLeast } from '../../../api/v1alpha1/index.ts';
+import { short } from '../ca/targets/descriptor.ts';
 import type { Context } from '../context.ts';
+import { firstAnswer } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 
-/**
- * Once machines may have been told, the record must be there and hold the very
- * certificate authorities that the status names. Without it every proof would be
- * asked of nothing, and with another one a third CA would be handed out.
- */
+/** Once nodes may have the new CAs, the record must exist and hold the CAs that the status names. */
 export function recordIsKept(context: Context): Blocker | undefined {
   if (!isAtLeast(context.stage, 'Accepting')) return undefined;
   const { material } = context.observation.store;
-  if (material === undefined) {
+  if (material === undefined)
     return {
       reason: 'RecordLost',
       message: `the rotation record with the new CAs is missing in stage ${context.stage}`,
     };
-  }
-  for (const { name, new: expected } of context.status.certificates) {
+  return firstAnswer(context.status.certificates, ({ name, new: expected }) => {
     const found = material[name]?.new.fingerprint;
-    if (found === expected) continue;
-    return {
-      reason: 'RecordLost',
-      message: `the rotation record holds ${found?.slice(0, 12) ?? 'nothing'} for ${name}; expected ${expected.slice(0, 12)}, which this rotation began with`,
-    };
-  }
-  return undefined;
+    const message = `the rotation record holds ${short(found)} for ${name}; expected ${expected.slice(0, 12)}, which this rotation began with`;
+    return found === expected ? undefined : { reason: 'RecordLost', message };
+  });
 }

@@ -1,4 +1,5 @@
 import type { Context } from '../context.ts';
+import { firstAnswer } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 
 /**
@@ -6,24 +7,17 @@ import type { Blocker } from '../decision.ts';
  * plane. The risks are only read for operations that reboot.
  */
 export function safeToReboot({ observation, rebooted }: Context): Blocker | undefined {
-  for (const { name, rebootRisks } of observation.machines) {
-    if (rebootRisks === undefined || name !== (rebooted ?? name)) continue;
-    if (!rebootRisks.known) {
+  return firstAnswer(observation.machines, ({ name, rebootRisks }) => {
+    if (rebootRisks === undefined || name !== (rebooted ?? name)) return undefined;
+    if (!rebootRisks.known)
       return { reason: 'MachineUnknown', message: `cannot check that ${name} can reboot: ${rebootRisks.message}` };
-    }
     const { stagedUpgrade, timeProblem } = rebootRisks.value;
-    if (stagedUpgrade !== undefined) {
+    if (stagedUpgrade !== undefined)
       return {
         reason: 'UpgradeStaged',
         message: `a reboot of ${name} would install the staged upgrade ${stagedUpgrade}`,
       };
-    }
-    if (timeProblem !== undefined) {
-      return {
-        reason: 'TimeServerUnreachable',
-        message: `${name} cannot reach any time server, so etcd would not start after a reboot (${timeProblem})`,
-      };
-    }
-  }
-  return undefined;
+    const message = `${name} cannot reach any time server, so etcd would not start after a reboot (${timeProblem})`;
+    return timeProblem === undefined ? undefined : { reason: 'TimeServerUnreachable', message };
+  });
 }

@@ -1,24 +1,17 @@
-import { type Context, isKnown } from '../context.ts';
+import { askNodes, type Context, firstAnswer } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 
-/** Every machine runs a Talos that can rotate every target. */
+/** Every node runs a Talos version that can rotate every target. */
 export function versionsSupported(context: Context): Blocker | undefined {
-  for (const machine of context.observation.machines) {
-    if (!isKnown(machine)) continue;
-    const [major, minor] = parseVersion(machine.talos.value.version);
-    for (const target of context.targets) {
-      const [wantedMajor, wantedMinor] = target.minimumTalos;
-      const enough = major > wantedMajor || (major === wantedMajor && minor >= wantedMinor);
-      if (target.concerns === 'controlplane' && machine.role === 'worker') continue;
-      if (!enough) {
-        return {
-          reason: target.tooOld,
-          message: `${machine.name} runs Talos ${machine.talos.value.version}; the ${target.title} needs ${wantedMajor}.${wantedMinor} or later`,
-        };
-      }
-    }
-  }
-  return undefined;
+  return askNodes(context, ({ name, role, talos: { value } }) =>
+    firstAnswer(context.targets, ({ concerns, title, tooOld, minimumTalos: [wantedMajor, wantedMinor] }) => {
+      const [major, minor] = parseVersion(value.version);
+      const isEnough = major > wantedMajor || (major === wantedMajor && minor >= wantedMinor);
+      if (isEnough || (concerns === 'controlplane' && role === 'worker')) return undefined;
+      const message = `${name} runs Talos ${value.version}; the ${title} needs ${wantedMajor}.${wantedMinor} or later`;
+      return { reason: tooOld, message };
+    }),
+  );
 }
 
 function parseVersion(version: string): [number, number] {

@@ -1,16 +1,16 @@
 import type { Context } from '../context.ts';
+import { firstAnswer } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 import { joinOf, joinTargets, nodeJoin, recordOf } from './state.ts';
 import { JOIN_DESCRIPTORS } from './targets.ts';
 
 /** The join secrets of every node could be read. */
 export function everyNodeRead({ observation }: Context): Blocker | undefined {
-  for (const { name, join } of observation.machines) {
-    if (join?.known !== false) continue;
+  return firstAnswer(observation.machines, ({ name, join }) => {
+    if (join?.known !== false) return undefined;
     const message = `cannot read the join secrets of ${name}: ${join.message}`;
     return { reason: 'MachineUnknown', message, machines: [name] };
-  }
-  return undefined;
+  });
 }
 
 /** Every node has the old or the new value. Someone else's change is reported, never overwritten. */
@@ -23,12 +23,10 @@ export function noForeignSecrets(context: Context): Blocker | undefined {
       if (found === undefined || known.some((values) => values[target] === found)) continue;
       if (context.observation.store.strays?.includes(found)) continue;
       const { title } = JOIN_DESCRIPTORS[target];
-      return record === undefined
-        ? { reason: 'BundleMismatch', message: `the ${title} of ${node.name} is not the one in secrets.yaml` }
-        : {
-            reason: 'ForeignConfiguration',
-            message: `the ${title} of ${node.name} is neither the old nor the new one`,
-          };
+      const [reason, what] = record
+        ? (['ForeignConfiguration', 'neither the old nor the new one'] as const)
+        : (['BundleMismatch', 'not the one in secrets.yaml'] as const);
+      return { reason, message: `the ${title} of ${node.name} is ${what}` };
     }
   }
   return undefined;

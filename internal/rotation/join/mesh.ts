@@ -1,5 +1,5 @@
-import { type Context, controlPlanes, elapsedSince, firstBlocker, isKnown, timestamp } from '../context.ts';
-import { type Blocker, blockedBy, type Decision, waitFor } from '../decision.ts';
+import { type Context, controlPlanes, elapsedSince, firstOf, isKnown, timestamp } from '../context.ts';
+import { act, type Blocker, blockedBy, type Decision, waitFor } from '../decision.ts';
 import { BEFORE_CHANGE } from '../gates/index.ts';
 import { nothingStaged } from '../gates/nothing-staged.ts';
 import { hold } from '../hold.ts';
@@ -105,29 +105,19 @@ function missingTunnel(
 export function startTrial(context: Context): Decision | undefined {
   const nodes = due(context).filter(isKnown);
   if (nodes.length === 0) return undefined;
-  const gates = [
-    nodesApproved,
-    ...BEFORE_CHANGE,
-    everyNodeRead,
-    noForeignSecrets,
-    nothingStaged,
-    meshIsUp,
-    meshBlocker,
-  ];
-  const blocker = firstBlocker(gates, context);
+  const own = [everyNodeRead, noForeignSecrets, nothingStaged, meshIsUp, meshBlocker];
+  const blocker = firstOf([nodesApproved, ...BEFORE_CHANGE, ...own], context);
   if (blocker !== undefined) return hold(context, blocker);
   const machines = nodes.map(({ name }) => name);
-  return {
-    kind: 'act',
-    effect: { kind: 'apply-configs', machines, join: delivered(context, 'mesh'), tryMs: TRIAL_MS },
-    reason: 'ApplyingConfiguration',
-    message: `${someNames(machines)}: trying the new cluster identity on all nodes at once`,
+  const effect = { kind: 'apply-configs', machines, join: delivered(context, 'mesh'), tryMs: TRIAL_MS } as const;
+  const message = `${someNames(machines)}: trying the new cluster identity on all nodes at once`;
+  return act(effect, 'ApplyingConfiguration', message, {
     mark: {
       meshTrials: (context.observation.operation.status.joinRotation?.meshTrials ?? 0) + 1,
       meshTrialStartedAt: timestamp(context),
       applied: nodes.reduce((applied, node) => remember(context, applied, node, NO_IMPACT), context.status.applied),
     },
-  };
+  });
 }
 
 /** Commits a trial or waits for its rollback. Once any node has committed, the others follow without a gate. */
@@ -145,7 +135,7 @@ export function superviseTrial(context: Context): Decision | undefined {
   const found =
     missing.length > 0
       ? `${someNames(missing)} did not get it`
-      : firstBlocker([...BEFORE_CHANGE, everyNodeRead, meshIsRenewed], context)?.message;
+      : firstOf([...BEFORE_CHANGE, everyNodeRead, meshIsRenewed], context)?.message;
   if (found === undefined && elapsedMs < COMMIT_WITHIN_MS) return commit(context, trying);
   const doing = missing.length === 0 && elapsedMs < COMMIT_WITHIN_MS ? 'trying' : 'waiting for Talos to roll back';
   const blocker: Blocker = {
@@ -161,12 +151,8 @@ function commit(context: Context, nodes: readonly MachineObservation[]): Decisio
   const stranger = nodesApproved(context);
   if (stranger !== undefined) return hold(context, stranger);
   const machines = nodes.map(({ name }) => name);
-  return {
-    kind: 'act',
-    effect: { kind: 'apply-configs', machines, join: delivered(context, 'mesh') },
-    reason: 'ApplyingConfiguration',
-    message: `${someNames(machines)}: committing the new cluster identity`,
-  };
+  const message = `${someNames(machines)}: committing the new cluster identity`;
+  return act({ kind: 'apply-configs', machines, join: delivered(context, 'mesh') }, 'ApplyingConfiguration', message);
 }
 
 function due(context: Context): MachineObservation[] {

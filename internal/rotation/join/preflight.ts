@@ -1,4 +1,4 @@
-import { type Context, firstBlocker } from '../context.ts';
+import { type Context, firstOf } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 import { gatesOfStart } from '../gates/index.ts';
 import { delivered } from './delivery.ts';
@@ -11,8 +11,8 @@ import { JOIN_DESCRIPTORS } from './targets.ts';
 export function preflight(context: Context): Blocker | undefined {
   const checksMesh = delivered(context, 'mesh').length > 0 && recordOf(context) === undefined;
   return (
-    firstBlocker(gatesOfStart(context), { ...context, targets: [] }) ??
-    firstBlocker([everyNodeRead, inBundle, noForeignSecrets, ...(checksMesh ? [meshIsUp, meshBlocker] : [])], context)
+    firstOf(gatesOfStart(context), { ...context, targets: [] }) ??
+    firstOf([everyNodeRead, inBundle, noForeignSecrets, ...(checksMesh ? [meshIsUp, meshBlocker] : [])], context)
   );
 }
 

@@ -1,6 +1,7 @@
 import { isAtLeast } from '../../../api/v1alpha1/index.ts';
-import { type Context, controlPlanes, isKnown, type KnownMachine } from '../context.ts';
+import { type Context, controlPlanes, firstOf, isKnown, type KnownMachine } from '../context.ts';
 import type { Decision } from '../decision.ts';
+import { act } from '../decision.ts';
 import { controlPlanePodsReady } from '../gates/control-plane-pods-ready.ts';
 import { everyMachineKnown } from '../gates/every-machine-known.ts';
 import { everyMachineListed } from '../gates/every-machine-listed.ts';
@@ -23,9 +24,6 @@ import { withStrandingDeadline } from './stranding.ts';
 import { JOIN_DESCRIPTORS } from './targets.ts';
 import { oldTokensRefused, revokeAgain, revokeFirst } from './verify.ts';
 
-/** Longer than a call of a deleted operation can take to land, even through a proxy. */
-const ADOPTION_MS = 100_000;
-
 /**
  * The two join tokens and the cluster identity. Talos has room for one value of each, so there is no overlap: every
  * node gets the new ones in Accepting, and they are never rolled back.
@@ -36,10 +34,10 @@ export const joinTrack: Track = {
   preflight,
   prepare(context) {
     const { exists, adoptedFrom } = recordState(context);
-    if (exists) return adoptedFrom === undefined ? undefined : adoption(context, adoptedFrom, ADOPTION_MS);
+    if (exists) return adoptedFrom === undefined ? undefined : adoption(context, adoptedFrom);
     const targets = joinTargets(context.observation);
     const message = `storing new values for ${targets.join(', ')}`;
-    return { kind: 'act', effect: { kind: 'write-join-record', targets }, reason: 'RecordWritten', message };
+    return act({ kind: 'write-join-record', targets }, 'RecordWritten', message);
   },
   urgent: (context) =>
     recordState(context).problem === undefined ? (superviseTrial(context) ?? revokeAgain(context)) : undefined,
@@ -156,17 +154,9 @@ function abort(whole: Context): Decision | undefined {
   const unread = everyMachineKnown(context) ?? everyNodeRead(context);
   if (unread !== undefined) return hold(context, unread);
   if (!isBegun) return readmit(context);
-  return (
-    startTrial(context) ??
-    pass(context) ??
-    roll(context) ??
-    joinTrack.settle(context) ?? {
-      kind: 'act',
-      effect: { kind: 'replace-bundle', only: 'join' },
-      reason: 'ReplacingBundle',
-      message: `keeping the new ${joinTargets(context.observation).join(', ')} in the bundle`,
-    }
-  );
+  const message = `keeping the new ${joinTargets(context.observation).join(', ')} in the bundle`;
+  const saved = act({ kind: 'replace-bundle', only: 'join' }, 'ReplacingBundle', message);
+  return firstOf([startTrial, pass, roll, joinTrack.settle], context) ?? saved;
 }
 
 /** While the other tracks roll back, a node may get an old config. One that cannot be read no longer holds the abort. */

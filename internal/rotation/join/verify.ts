@@ -1,10 +1,11 @@
 import { isAtLeast } from '../../../api/v1alpha1/index.ts';
-import { type Context, elapsedSince, firstBlocker, timestamp } from '../context.ts';
-import { type Decision, waitFor } from '../decision.ts';
+import { type Context, elapsedSince, firstOf, timestamp } from '../context.ts';
+import { act, type Decision, waitFor } from '../decision.ts';
 import { BEFORE_CHANGE } from '../gates/index.ts';
-import { hold } from '../hold.ts';
+import { hold, unreadable } from '../hold.ts';
 import type { Observation } from '../observation.ts';
 import { allRefused } from '../refusals.ts';
+import { isServing } from '../restart.ts';
 import { anyOf, heldBy, joinOf, joinTargets, noteReturned } from './state.ts';
 import { JOIN_DESCRIPTORS } from './targets.ts';
 
@@ -18,13 +19,10 @@ export function needsProbes(observation: Observation): boolean {
   const last = metadata.deletionTimestamp === undefined ? 'AwaitingCredentials' : 'Issuing';
   const isDue = stage === 'Finalizing' || (stage !== 'Pending' && isAtLeast(last, stage));
   const isAtRest = observation.machines.every(
-    (node) => node.join?.known && heldBy({ observation }, node, 'old').length === 0 && isServing(node),
+    (node) =>
+      node.join?.known && heldBy({ observation }, node, 'old').length === 0 && (!node.apiServer || isServing(node)),
   );
   return isDue && isAtRest && caRotation.etcdRebooting === undefined;
-}
-
-function isServing({ apiServer }: Observation['machines'][number]): boolean {
-  return apiServer === undefined || (apiServer.known && apiServer.value.ready);
 }
 
 /** The old bootstrap token goes before anything else. Running kubelets use their certificates and do not notice. */
@@ -32,7 +30,7 @@ export function revokeFirst(context: Context): Decision | undefined {
   const { observation } = context;
   if (observation.operation.status.joinRotation?.bootstrapTokenRevokedAt !== undefined) return undefined;
   if (!anyOf(joinTargets(observation), ({ hasSecret }) => hasSecret)) return undefined;
-  return firstBlocker(BEFORE_CHANGE, context) === undefined ? revoke(context) : undefined;
+  return firstOf(BEFORE_CHANGE, context) === undefined ? revoke(context) : undefined;
 }
 
 /** After a deletion that has failed or not lasted, the rest of the operation gets this long. */
@@ -50,21 +48,16 @@ export function revokeAgain(context: Context): Decision | undefined {
 function revoke(context: Context): Decision {
   const tokens = joinTargets(context.observation).filter((target) => JOIN_DESCRIPTORS[target].hasSecret);
   const returned = noteReturned(context, tokens);
-  return {
-    kind: 'act',
-    effect: { kind: 'delete-bootstrap-secret' },
-    reason: 'RevokingToken',
-    message: `deleting the Secret of the old bootstrap token${returned.returnedTokens ? ', which has come back' : ''}`,
-    mark: { bootstrapTokenRevokedAt: timestamp(context), ...returned },
-  };
+  const message = `deleting the Secret of the old bootstrap token${returned.returnedTokens ? ', which has come back' : ''}`;
+  const mark = { bootstrapTokenRevokedAt: timestamp(context), ...returned };
+  return act({ kind: 'delete-bootstrap-secret' }, 'RevokingToken', message, { mark });
 }
 
 /** Every control plane refuses the old tokens and accepts the new ones, and the old Secret has not come back. */
 export function oldTokensRefused(context: Context): Decision | undefined {
   const { probes, hasOldSecret } = joinOf(context);
   if (probes === undefined) return waitFor({ reason: 'ProvingRefusal', message: 'trying the old and the new tokens' });
-  if (hasOldSecret?.known === false)
-    return hold(context, { reason: 'KubernetesUnknown', message: `the old bootstrap token: ${hasOldSecret.message}` });
+  if (hasOldSecret?.known === false) return unreadable(context, 'the old bootstrap token', hasOldSecret);
   if (hasOldSecret?.value === true) return revoke(context);
   // An API server remembers a valid token for ten seconds.
   const accepted = probes.find(({ outcome }) => outcome === 'accepted');

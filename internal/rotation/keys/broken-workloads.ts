@@ -1,10 +1,11 @@
 import type { KeyRotationStatus } from '../../../api/v1alpha1/index.ts';
 import { timestamp } from '../context.ts';
 import type { Decision } from '../decision.ts';
+import { act } from '../decision.ts';
 import { someNames } from '../names.ts';
 import { isRestartedBy, type StaleWorkload } from '../workloads/model.ts';
 import { heldText } from '../workloads/restart.ts';
-import { acting, type KeyContext } from './context.ts';
+import type { KeyContext } from './context.ts';
 import type { TokenHolder } from './observation.ts';
 import { swapsSigner } from './signer.ts';
 
@@ -43,7 +44,7 @@ export function replaceFailedPods(context: KeyContext, holders: readonly TokenHo
   if (holder?.failed === undefined || !swapsSigner(context)) return undefined;
   const failed = holder.failed.slice(0, MAX_DELETED_PODS);
   const message = `${holder.owner}: deleting pods that failed with the old service-account key: ${someNames(failed.map(({ name }) => name))}`;
-  return acting({ kind: 'restart-workload', owner: holder.owner, failed }, 'AwaitingTokens', message);
+  return act({ kind: 'restart-workload', owner: holder.owner, failed }, 'AwaitingTokens', message);
 }
 
 /** Keeps the status's list of skipped workloads current, for the summary and the report. */
@@ -83,7 +84,6 @@ function listed(
   const message = workloads.length === 0 ? undefined : `${text}: ${heldText(workloads)}`;
   if (evidence.find((each) => each.check === check)?.message === message) return undefined;
   const entry = message === undefined ? [] : [{ check, time: timestamp(shared), message }];
-  return acting({ kind: 'update-status' }, 'AwaitingTokens', message ?? `${text}: none`, {
-    evidence: [...evidence.filter((each) => each.check !== check), ...entry],
-  });
+  const after = { evidence: [...evidence.filter((each) => each.check !== check), ...entry] };
+  return act({ kind: 'update-status' }, 'AwaitingTokens', message ?? `${text}: none`, { after });
 }

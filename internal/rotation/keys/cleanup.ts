@@ -1,8 +1,8 @@
 import type { KeyRotationStatus } from '../../../api/v1alpha1/index.ts';
 import { elapsedSince, timestamp, waitedSince } from '../context.ts';
-import { blockedBy, type Decision, SETTLE_RECHECK_MS, waitFor, waitOut } from '../decision.ts';
+import { act, blockedBy, type Decision, SETTLE_RECHECK_MS, waitFor, waitOut } from '../decision.ts';
 import { hold } from '../hold.ts';
-import { acting, type KeyContext, type KeyNode, perform } from './context.ts';
+import { type KeyContext, type KeyNode, perform } from './context.ts';
 import { clusterHealthy } from './gates.ts';
 import { isRetryDue } from './retry.ts';
 import { COMPACTION_RECHECK_MS, compactionMinutes } from './room.ts';
@@ -17,7 +17,7 @@ const COMPACTION_SETTLE_MS = 3_000;
 export function startCleanup({ observation, shared }: KeyContext, why: string, attempt: number = 1): Decision {
   const { generation } = observation.operation.metadata;
   const cleanup = { startedAt: timestamp(shared), generation, attempt, defragmented: [] };
-  return acting({ kind: 'update-status' }, 'CompactingEtcd', why, { cleanup });
+  return act({ kind: 'update-status' }, 'CompactingEtcd', why, { after: { cleanup } });
 }
 
 /** Compacts etcd, then defragments these members one at a time. `undefined` once that is done. */

@@ -8,7 +8,8 @@ import {
   type TalosOperation,
 } from '../../../api/v1alpha1/index.ts';
 import { type Context, isKnown, type KnownMachine } from '../context.ts';
-import type { Act, Decision, Effect, StatusPatch } from '../decision.ts';
+import type { Act, Decision, StatusPatch } from '../decision.ts';
+import { act } from '../decision.ts';
 import { type KeyEffect, wordsForKeyEffect } from './effects.ts';
 import {
   isKeyObservation,
@@ -71,24 +72,7 @@ function isRead(machine: KeyMachine): machine is KeyNode {
   return isKnown(machine) && machine.keys.known;
 }
 
-/** The first answer of these rules or gates. */
-export function firstOf<T>(
-  rules: readonly ((context: KeyContext) => T | undefined)[],
-  context: KeyContext,
-): T | undefined {
-  for (const rule of rules) {
-    const answer = rule(context);
-    if (answer !== undefined) return answer;
-  }
-  return undefined;
-}
-
-/** The decision to perform an effect. */
-export function acting(effect: Effect, reason: Reason, message: string, after: StatusPatch = {}): Act {
-  return { kind: 'act', effect, reason, message, after };
-}
-
 /** The decision to perform a key effect that its own description explains. */
 export function perform(effect: KeyEffect, reason: Reason, after: StatusPatch = {}): Act {
-  return acting(effect, reason, wordsForKeyEffect(effect), after);
+  return act(effect, reason, wordsForKeyEffect(effect), { after });
 }

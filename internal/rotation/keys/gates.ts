@@ -1,5 +1,5 @@
 import { cipherLabel } from '../../../pkg/machineconfig/index.ts';
-import { firstBlocker } from '../context.ts';
+import { firstOf } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 import { everyMachineKnown } from '../gates/every-machine-known.ts';
 import { BEFORE_CHANGE } from '../gates/index.ts';
@@ -23,15 +23,13 @@ export function noForeignKeys(context: KeyContext): Blocker | undefined {
   const node = context.nodes.find((each) => indexesOf(context, each).length === 0);
   if (node === undefined) return undefined;
   const { layout, serviceAccount } = node.keys.value;
-  return {
-    reason: 'ForeignConfiguration',
-    message: `the keys of ${node.name} match no step of this rotation: it has ${ciphersOf(layout).map(cipherLabel).join(', ')} and signs tokens with ${serviceAccount?.issuer.slice(0, 12) ?? 'no key'}`,
-  };
+  const message = `the keys of ${node.name} match no step of this rotation: it has ${ciphersOf(layout).map(cipherLabel).join(', ')} and signs tokens with ${serviceAccount?.issuer.slice(0, 12) ?? 'no key'}`;
+  return { reason: 'ForeignConfiguration', message };
 }
 
 /** etcd has exactly its members, and the API servers and Nodes are ready, except on nodes that need a config to recover. */
 export function clusterHealthy({ shared }: KeyContext, except: readonly KeyNode[] = []): Blocker | undefined {
-  return firstBlocker(BEFORE_CHANGE, { ...shared, cutOff: new Set(except.map(({ name }) => name)) });
+  return firstOf(BEFORE_CHANGE, { ...shared, cutOff: new Set(except.map(({ name }) => name)) });
 }
 
 /** Why a node's API server is not verified to run with the keys in the node's config. */

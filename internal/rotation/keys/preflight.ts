@@ -1,13 +1,13 @@
 import { type EncryptionLayout, layoutDigest } from '../../../pkg/machineconfig/index.ts';
 import { Secret } from '../../../pkg/pki/index.ts';
-import { firstBlocker } from '../context.ts';
+import { firstOf } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 import { configurationsFit } from '../gates/configurations-fit.ts';
 import { noOtherOperation } from '../gates/no-other-operation.ts';
 import { nothingStaged } from '../gates/nothing-staged.ts';
 import { stateHealthy } from '../gates/state-healthy.ts';
 import { adoptLayouts, KeyConflictError } from './adopt.ts';
-import { firstOf, type KeyContext } from './context.ts';
+import type { KeyContext } from './context.ts';
 import { clusterHealthy, everyNodeRead, noForeignKeys, whyNotLoaded } from './gates.ts';
 import { kmsPluginRuns } from './kms.ts';
 import type { EncryptionPlan } from './observation.ts';
@@ -30,7 +30,7 @@ export function preflight(context: KeyContext): Blocker | undefined {
       ({ shared }) => noOtherOperation(shared),
       everyNodeRead,
       talosSupportsKeys,
-      ({ shared }) => firstBlocker([configurationsFit, nothingStaged, stateHealthy], shared),
+      ({ shared }) => firstOf([configurationsFit, nothingStaged, stateHealthy], shared),
       clusterHealthy,
       kubernetesSupported,
       ...(context.record === undefined ? [signerInBundle, routeExists] : [noForeignKeys]),
@@ -79,10 +79,8 @@ function oneEtcd({ nodes }: KeyContext, layout: EncryptionLayout): Blocker | und
   for (const { name, keys } of nodes) {
     const resource = keys.value.flags.storedElsewhere.find((each) => writerFor(layout, each).provider !== 'identity');
     if (resource === undefined) continue;
-    return {
-      reason: 'StorageUnsupported',
-      message: `--etcd-servers-overrides on ${name} keeps ${resource} in another etcd, which Ichor cannot check`,
-    };
+    const message = `--etcd-servers-overrides on ${name} keeps ${resource} in another etcd, which Ichor cannot check`;
+    return { reason: 'StorageUnsupported', message };
   }
   return undefined;
 }
@@ -94,10 +92,8 @@ export function kubernetesSupported(context: KeyContext): Blocker | undefined {
   if (members.every(({ kubernetes }) => !isOlder(kubernetes, 34) && kubernetes === members[0]?.kubernetes))
     return undefined;
   const found = members.map(({ name, kubernetes }) => `${kubernetes} on ${name}`).join(', ');
-  return {
-    reason: 'KubernetesUnsupported',
-    message: `key rotation needs one Kubernetes version, 1.34 or later; found ${found}`,
-  };
+  const message = `key rotation needs one Kubernetes version, 1.34 or later; found ${found}`;
+  return { reason: 'KubernetesUnsupported', message };
 }
 
 function signerInBundle(context: KeyContext): Blocker | undefined {

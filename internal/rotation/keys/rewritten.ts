@@ -1,9 +1,9 @@
 import type { KeyRotationStatus } from '../../../api/v1alpha1/index.ts';
 import { timestamp } from '../context.ts';
-import { blockedBy, type Decision } from '../decision.ts';
+import { act, blockedBy, type Decision } from '../decision.ts';
 import { hold } from '../hold.ts';
 import { cleanUp, startCleanup } from './cleanup.ts';
-import { acting, type KeyContext, perform } from './context.ts';
+import { type KeyContext, perform } from './context.ts';
 import { isRetryDue } from './retry.ts';
 import { lacksRoom, membersOf, sizesKnown, usageOf } from './room.ts';
 
@@ -25,7 +25,7 @@ export function rewritten(context: KeyContext): Decision | undefined {
   if (rewrite === undefined) return roomMade(context) ?? perform(effect, 'Migrating');
   const { finishedAt, remaining, generation, round, failed } = rewrite;
   if (finishedAt === undefined)
-    return roomMade(context) ?? acting(effect, 'Migrating', `${rewrite.done} of ${rewrite.total} objects rewritten`);
+    return roomMade(context) ?? act(effect, 'Migrating', `${rewrite.done} of ${rewrite.total} objects rewritten`);
   const hasChanged = failed.some(({ kind }) => kind === 'Changed');
   if (remaining === undefined && !hasChanged) {
     // The check writes test Secrets, which must be removed again if it is repeated after their removal.
@@ -36,7 +36,7 @@ export function rewritten(context: KeyContext): Decision | undefined {
   // Each automatic retry would let the webhook change one more object.
   const retryMs = hasChanged ? NEVER : Math.min(FIRST_RETRY_MS * 2 ** (round - 1), LONGEST_RETRY_MS);
   if (isRetryDue(context, { time: finishedAt, generation }, retryMs))
-    return roomMade(context) ?? acting(effect, 'Migrating', `retrying; ${message}`);
+    return roomMade(context) ?? act(effect, 'Migrating', `retrying; ${message}`);
   const isUnreadable = failed.some(({ kind }) => kind === 'Unreadable');
   return blockedBy({
     reason: hasChanged ? 'ObjectChanged' : isUnreadable ? 'ObjectUnreadable' : 'MigrationFailed',

@@ -6,11 +6,11 @@ import {
   OPERATION_STAGES,
   type OperationStage,
 } from '../../../api/v1alpha1/index.ts';
-import { timestamp } from '../context.ts';
-import { type Act, blockedBy, type Decision, SETTLE_RECHECK_MS, type StatusPatch, waitFor } from '../decision.ts';
+import { firstOf, timestamp } from '../context.ts';
+import { type Act, act, blockedBy, type Decision, SETTLE_RECHECK_MS, type StatusPatch, waitFor } from '../decision.ts';
 import { controlPlanePodsReady } from '../gates/control-plane-pods-ready.ts';
 import { hold } from '../hold.ts';
-import { acting, firstOf, type KeyContext, type KeyRule, perform } from './context.ts';
+import { type KeyContext, type KeyRule, perform } from './context.ts';
 import { STEP_WORDS } from './effects.ts';
 import { kmsKeyShared } from './kms.ts';
 import { hasRemovedLeakedKeys, indexesOf, positionsOf } from './position.ts';
@@ -62,7 +62,7 @@ export function settleStep(context: KeyContext): Decision | undefined {
   // No gate applies after this, so the last call that needs an API server comes first.
   if (status.fixtureWrittenAt !== undefined)
     return perform({ kind: 'remove-fixture' }, 'VerifyingKeys', { ...verified, fixtureWrittenAt: undefined });
-  return acting({ kind: 'update-status' }, 'VerifyingKeys', 'every API server uses the new keys', verified);
+  return act({ kind: 'update-status' }, 'VerifyingKeys', 'every API server uses the new keys', { after: verified });
 }
 
 function nextStep({ step, record }: KeyContext): KeyStep | undefined {
@@ -87,10 +87,8 @@ export function followNodes(context: KeyContext): Decision | undefined {
   const reached = shared.tracks.flatMap((track) => track.reached?.(shared) ?? []);
   const stage = OPERATION_STAGES.find((each) => reached.includes(each)) ?? 'Accepting';
   if (step === undefined || (step !== 'Add' && !isAtLeast(stage, 'Issuing') && !isAtLeast(shared.stage, 'Issuing'))) {
-    return blockedBy({
-      reason: 'ForeignConfiguration',
-      message: `a control plane is ahead of step ${context.step}, and more than one step ahead of another node or secret`,
-    });
+    const message = `a control plane is ahead of step ${context.step}, and more than one step ahead of another node or secret`;
+    return blockedBy({ reason: 'ForeignConfiguration', message });
   }
   const moving = moveTo(step);
   return isAtLeast(observation.operation.status.stage, stage)
@@ -105,7 +103,7 @@ export function startOf(step: KeyStep): StatusPatch {
 
 function moveTo(step: KeyStep, patch: StatusPatch = {}): Act {
   const message = `next step: ${STEP_WORDS[step]}`;
-  return acting({ kind: 'update-status' }, ROLLOUT_REASONS[step], message, { ...startOf(step), ...patch });
+  return act({ kind: 'update-status' }, ROLLOUT_REASONS[step], message, { after: { ...startOf(step), ...patch } });
 }
 
 /**
@@ -136,7 +134,7 @@ function converged({ status, step, record, shared }: KeyContext): Decision | und
   const after = { convergedAt: timestamp(shared), restart: undefined };
   // The old private key, which signs the test token, leaves with the old bundle.
   return record?.serviceAccount === undefined || record.bundleReplaced
-    ? acting({ kind: 'update-status' }, ROLLOUT_REASONS[step], 'every API server has loaded its keys', after)
+    ? act({ kind: 'update-status' }, ROLLOUT_REASONS[step], 'every API server has loaded its keys', { after })
     : perform({ kind: 'verify-tokens', step }, 'VerifyingKeys', after);
 }
 

@@ -1,5 +1,5 @@
 import { type Settings, settledSince, timestamp } from '../context.ts';
-import { BLOCKED_RECHECK_MS, blockedBy, type Decision, waitFor } from '../decision.ts';
+import { act, BLOCKED_RECHECK_MS, blockedBy, type Decision, waitFor } from '../decision.ts';
 import { hold } from '../hold.ts';
 import { someNames } from '../names.ts';
 import { isRestartedBy, type StaleWorkload } from '../workloads/model.ts';
@@ -11,7 +11,7 @@ import {
   replaceFailedPods,
   unreadyWorkloads,
 } from './broken-workloads.ts';
-import { acting, type KeyContext } from './context.ts';
+import type { KeyContext } from './context.ts';
 import type { TokenHolder } from './observation.ts';
 
 /** The lifetime of an automatically mounted token. The API server extends it to a year, and counts later uses as stale. */
@@ -83,10 +83,8 @@ export function oldTokensGone(context: KeyContext): Decision | undefined {
   const network = networkRestarted(context, held);
   if (network !== undefined) return network;
   if (secrets.length > 0) {
-    return blockedBy({
-      reason: 'OldTokensInUse',
-      message: `token Secrets that the old key signed: ${someNames(secrets)}`,
-    });
+    const message = `token Secrets that the old key signed: ${someNames(secrets)}`;
+    return blockedBy({ reason: 'OldTokensInUse', message });
   }
   if (left > 0) return waitMore(left, `for the kubelets to renew the tokens of ${ownersOf(holders)}`);
   return watchesStaleUse(holders, shared.settings) ? noStaleUse(context, holders) : undefined;
@@ -124,10 +122,8 @@ function networkRestarted({ shared, status }: KeyContext, held: readonly StaleWo
   const network = held.filter(({ system }) => system === 'network');
   const waitMs = Math.min(CNI_TOKEN_MS, shared.settings.tokenWaitLimitMs ?? CNI_TOKEN_MS);
   if (network.length === 0 || settledSince(shared, status.convergedAt) >= waitMs) return undefined;
-  return blockedBy({
-    reason: 'OldTokensInUse',
-    message: `networking may have requested its own tokens, and cannot be restarted: ${heldText(network)}; replace these pods, or the old key stays for 24 hours`,
-  });
+  const message = `networking may have requested its own tokens, and cannot be restarted: ${heldText(network)}; replace these pods, or the old key stays for 24 hours`;
+  return blockedBy({ reason: 'OldTokensInUse', message });
 }
 
 /** A client that never rereads its token file only shows in the API servers' count of stale tokens. */
@@ -141,14 +137,11 @@ function noStaleUse({ shared, status, nodes }: KeyContext, holders: readonly Tok
   const left = STALE_WATCH_MS - settledSince(shared, sample?.since);
   if (sample?.count === staleUses) return left > 0 ? waitMore(left, watching) : undefined;
   if (sample !== undefined && staleUses > sample.count && left > 0) {
-    return blockedBy({
-      reason: 'OldTokensInUse',
-      message: `a client does not reload its token. The audit annotation authentication.k8s.io/stale-token names it; candidates are ${ownersOf(holders)}`,
-    });
+    const message = `a client does not reload its token. The audit annotation authentication.k8s.io/stale-token names it; candidates are ${ownersOf(holders)}`;
+    return blockedBy({ reason: 'OldTokensInUse', message });
   }
-  return acting({ kind: 'update-status' }, 'AwaitingTokens', `waiting ${watching}`, {
-    staleTokens: { count: staleUses, since: timestamp(shared) },
-  });
+  const after = { staleTokens: { count: staleUses, since: timestamp(shared) } };
+  return act({ kind: 'update-status' }, 'AwaitingTokens', `waiting ${watching}`, { after });
 }
 
 function waitMore(leftMs: number, why: string): Decision {

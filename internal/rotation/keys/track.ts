@@ -1,6 +1,6 @@
 import { isAtLeast } from '../../../api/v1alpha1/index.ts';
 import { cipherFingerprint } from '../../../pkg/machineconfig/index.ts';
-import { type Context, type Step, timestamp } from '../context.ts';
+import { type Context, firstOf, type Step, timestamp } from '../context.ts';
 import { type Blocker, blockedBy, type Decision } from '../decision.ts';
 import { hold } from '../hold.ts';
 import { pass } from '../pass.ts';
@@ -8,7 +8,7 @@ import { adoption, quiescence } from '../quiescence.ts';
 import { awaitRestarts } from '../restart.ts';
 import { alone, type RecordState, type Track } from '../track.ts';
 import { workloadsLeft } from './broken-workloads.ts';
-import { firstOf, type KeyContext, type KeyRule, keysOf, perform } from './context.ts';
+import { type KeyContext, type KeyRule, keysOf, perform } from './context.ts';
 import { clusterHealthy, everyNodeRead, noForeignKeys } from './gates.ts';
 import { kmsPluginRuns } from './kms.ts';
 import { isAt } from './position.ts';
@@ -19,9 +19,6 @@ import { finalLayout, routeRequest } from './route.ts';
 import { enterStage, followNodes, STEP_STAGES, settleStep, stepOfNodes } from './steps.ts';
 import { storageChecked, withUnreadableNamed } from './storage-checked.ts';
 import { versionsKept } from './versions.ts';
-
-/** Longer than a call of a deleted operation can take to land, even through a proxy. */
-const ADOPTION_MS = 100_000;
 
 /** The etcd encryption key and the service-account key. Their configs are the steps in `steps.ts`. */
 export const keyTrack: Track = {
@@ -80,7 +77,7 @@ function prepare(context: KeyContext): Decision | undefined {
   const { record, shared, status } = context;
   if (record === undefined) return perform({ kind: 'write-key-record' }, 'KeysStored');
   const { adoptedFrom } = recordState(context);
-  const waiting = adoptedFrom === undefined ? undefined : adoption(shared, adoptedFrom, ADOPTION_MS);
+  const waiting = adoptedFrom === undefined ? undefined : adoption(shared, adoptedFrom);
   if (waiting !== undefined || record.encryption === undefined) return waiting;
   if (status.fixtureWrittenAt !== undefined) return storageChecked(context);
   return perform({ kind: 'write-fixture' }, 'Starting', { fixtureWrittenAt: timestamp(shared) });

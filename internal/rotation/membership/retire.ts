@@ -1,6 +1,6 @@
 import type { RetireRequest } from '../../../api/v1alpha1/index.ts';
 import { type Context, controlPlanes, isKnown, timestamp } from '../context.ts';
-import { blockedBy, type Decision, updateStatus } from '../decision.ts';
+import { act, blockedBy, type Decision, updateStatus } from '../decision.ts';
 import type { EtcdReading, MachineObservation } from '../observation.ts';
 import { pendingRetirements, vacancyOf } from './retirements.ts';
 
@@ -95,17 +95,14 @@ export function retire(context: Context): Decision | undefined {
   const { applied, retiredNodes = [] } = context.status;
   const memberID = request.memberID ?? member?.id;
   const retired = { name, memberID, remaining: remaining - Number(isReplaced), retiredAt: timestamp(context) };
-  return {
-    kind: 'act',
-    effect: isReplaced ? { kind: 'update-status' } : { kind: 'retire-node', machine: name, memberId: member?.id },
-    reason: 'RetiringNode',
-    message: isReplaced ? `${name} has already been replaced` : `remove ${name} from etcd and Kubernetes`,
-    after: {
-      retiredNodes: [...retiredNodes, retired],
-      // A replacement with the same name has had none of this.
-      applied: applied.filter(({ machine }) => machine !== name),
-    },
+  // A replacement with the same name has had none of the applies.
+  const after = {
+    retiredNodes: [...retiredNodes, retired],
+    applied: applied.filter(({ machine }) => machine !== name),
   };
+  if (isReplaced) return act({ kind: 'update-status' }, 'RetiringNode', `${name} has already been replaced`, { after });
+  const effect = { kind: 'retire-node', machine: name, memberId: member?.id } as const;
+  return act(effect, 'RetiringNode', `remove ${name} from etcd and Kubernetes`, { after });
 }
 
 /** Talos removes the old member by itself when an empty control plane joins under its name. */
@@ -127,15 +124,9 @@ export function awaitReplacement(context: Context): Decision | undefined {
   if (last === undefined || machinesIncomplete !== undefined || isPastNodes(context)) return undefined;
   const planes = controlPlanes(context);
   const vacancy = vacancyOf(operation, planes.length);
-  if (vacancy?.choice === 'replace') {
-    return blockedBy({
-      reason: 'AwaitingReplacement',
-      message: `${last.name} was retired; waiting for a control plane to replace it`,
-    });
-  }
+  const message = `${last.name} was retired; waiting for a control plane to replace it`;
+  if (vacancy?.choice === 'replace') return blockedBy({ reason: 'AwaitingReplacement', message });
   if (vacancy !== undefined || last.replacedAt !== undefined || !planes.every(isKnown)) return undefined;
-  const replaced = retiredNodes.with(-1, { ...last, replacedAt: timestamp(context) });
-  return updateStatus('RetiringNode', `a control plane has joined in place of ${last.name}`, {
-    retiredNodes: replaced,
-  });
+  const mark = { retiredNodes: retiredNodes.with(-1, { ...last, replacedAt: timestamp(context) }) };
+  return updateStatus('RetiringNode', `a control plane has joined in place of ${last.name}`, mark);
 }

@@ -1,6 +1,6 @@
 import type { EvacuationStatus } from '../../../api/v1alpha1/index.ts';
 import { type Context, elapsedSince, timestamp } from '../context.ts';
-import { BLOCKED_RECHECK_MS, type Blocker, blockedBy, type Decision, waitOut } from '../decision.ts';
+import { act, BLOCKED_RECHECK_MS, type Blocker, blockedBy, type Decision, waitOut } from '../decision.ts';
 import { hold } from '../hold.ts';
 
 /** The interval between calls of a hook that is still working. */
@@ -46,14 +46,12 @@ function ask(context: Context, machine: string, call: Call): Decision | undefine
   const pauseMs = needsSomebody ? BLOCKED_RECHECK_MS : HOOK_RETRY_MS;
   const leftMs = isHeard ? pauseMs - elapsedSince(context, answer.at) : 0;
   if (leftMs > 0) return needsSomebody ? blockedBy(blocker) : waitOut(blocker, leftMs);
-  return {
-    kind: 'act',
-    effect: { kind: call, machine },
-    ...blocker,
+  // Once this is stored, the node is readmitted later, whatever the hook answers.
+  const mark = { ...(call === 'evacuate' && { etcdDraining: machine }), evacuation: asked };
+  return act({ kind: call, machine }, blocker.reason, blocker.message, {
+    mark,
     ...(needsSomebody && { isRetry: true }),
-    // Once this is stored, the node is readmitted later, whatever the hook answers.
-    mark: { ...(call === 'evacuate' ? { etcdDraining: machine } : {}), evacuation: asked },
-  };
+  });
 }
 
 function blockerOf({ machine, call, answer }: EvacuationStatus, asked: string, isLate: boolean): Blocker {

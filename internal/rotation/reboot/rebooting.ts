@@ -2,13 +2,13 @@ import { isBehind } from '../ca/behind.ts';
 import {
   type Context,
   elapsedSince,
-  firstBlocker,
+  firstOf,
   isKnown,
   type KnownMachine,
   settledSince,
   timestamp,
 } from '../context.ts';
-import { type Blocker, blockedBy, type Decision, type StatusPatch, updateStatus, waitFor } from '../decision.ts';
+import { act, type Blocker, blockedBy, type Decision, type StatusPatch, updateStatus, waitFor } from '../decision.ts';
 import { whyUnknown } from '../gates/every-machine-known.ts';
 import { AFTER_REBOOT, BEFORE_REBOOT } from '../gates/index.ts';
 import { hold, passesByItself } from '../hold.ts';
@@ -18,7 +18,7 @@ import { isServing } from '../restart.ts';
 import { withoutCutOff } from '../track.ts';
 import { drainsNodes } from './drain-policy.ts';
 import { readmit } from './evacuation.ts';
-import { NOT_DRAINING, rebootEffect } from './roll.ts';
+import { NOT_DRAINING, rebootEffect, releaseEffect } from './roll.ts';
 
 const MARKER_GONE: StatusPatch = {
   ...NOT_DRAINING,
@@ -86,30 +86,22 @@ function sameBoot(context: Context, machine: KnownMachine): Decision {
     return waitFor({ reason: 'PausedByUser', message: `paused; ${message}` }, 5_000);
   }
   const asked: Context = { ...context, rebooted: machine.name };
-  const blocker = firstBlocker(BEFORE_REBOOT, asked);
+  const blocker = firstOf(BEFORE_REBOOT, asked);
   if (blocker !== undefined) {
     const found = `${message}; ${blocker.message}`;
-    const isForOthersAlone = firstBlocker(BEFORE_REBOOT, withoutCutOff(asked)) === undefined;
+    const isForOthersAlone = firstOf(BEFORE_REBOOT, withoutCutOff(asked)) === undefined;
     if (!isForOthersAlone) return hold(context, { ...blocker, message: found });
     // Another node needs its config first, and no config is applied while a reboot is recorded.
-    return updateStatus(
-      'RebootingEtcd',
-      `${found}; applying the config to that node before retrying the reboot`,
-      MARKER_GONE,
-    );
+    const first = `${found}; applying the config to that node before retrying the reboot`;
+    return updateStatus('RebootingEtcd', first, MARKER_GONE);
   }
   const isUncordoned = machine.node.known && machine.node.value?.cordoned === false;
   if (isUncordoned && drainsNodes(context.observation)) {
     const again = `${message}, and is no longer cordoned; draining it again before retrying the reboot`;
     return updateStatus('RebootingEtcd', again, { ...MARKER_GONE, etcdDraining: machine.name });
   }
-  return {
-    kind: 'act',
-    effect: rebootEffect(context, machine),
-    reason: 'RebootingEtcd',
-    message: `${message}; requesting the reboot again`,
-    mark: { etcdRestartedAt: timestamp(context) },
-  };
+  const mark = { etcdRestartedAt: timestamp(context) };
+  return act(rebootEffect(context, machine), 'RebootingEtcd', `${message}; requesting the reboot again`, { mark });
 }
 
 /** Also watches the node that rebooted, because it may go down again. */
@@ -126,27 +118,16 @@ function isPartOfReboot(machine: KnownMachine, blocker: Blocker): boolean {
 }
 
 function back(context: Context, machine: KnownMachine): Decision {
-  const node = machine.node.known ? machine.node.value : undefined;
-  const uncordon = node?.cordonedByUs === true;
-  const effect = uncordon
-    ? ({ kind: 'uncordon', machine: machine.name } as const)
-    : ({ kind: 'update-status' } as const);
+  const effect = releaseEffect(machine);
+  const released = { ...MARKER_GONE, evacuation: undefined };
   if (isBehind(context, machine)) {
-    // The rollout applies the config again, and the node then needs another reboot.
-    return (
-      readmit(context) ?? {
-        kind: 'act',
-        effect,
-        reason: 'RebootingEtcd',
-        message: `${machine.name} came back with the configuration of an earlier stage; reapplying the config and rebooting it again`,
-        after: { ...MARKER_GONE, evacuation: undefined },
-      }
-    );
+    const message = `${machine.name} came back with the configuration of an earlier stage; reapplying the config and rebooting it again`;
+    return readmit(context) ?? act(effect, 'RebootingEtcd', message, { after: released });
   }
   const restart = kubeletRestartAfterBoot(context, machine);
   if (restart !== undefined) return restart;
   // A node that is cut off gets its config only after this step, so waiting for it would never end.
-  const blocker = firstBlocker(AFTER_REBOOT, withoutCutOff(context));
+  const blocker = firstOf(AFTER_REBOOT, withoutCutOff(context));
   if (blocker !== undefined) {
     const message = `${machine.name} is back; ${blocker.message}`;
     const wait = waitFor(withRebooted(machine, { ...blocker, reason: 'RebootingEtcd', message }));
@@ -155,22 +136,16 @@ function back(context: Context, machine: KnownMachine): Decision {
     const held = hold(context, { ...blocker, message });
     return held.kind === 'wait' ? { ...held, ...wait } : held;
   }
-  // Pods that return may need the storage at once.
-  const storage = readmit(context);
-  if (storage !== undefined) return storage;
-  return {
-    kind: 'act',
-    effect,
-    reason: 'RebootingEtcd',
-    message: `${machine.name} has rebooted and etcd is healthy`,
-    after: {
-      ...MARKER_GONE,
-      evacuation: undefined,
-      // A slow boot must not use up the time that the other control plane pods get to become Ready.
-      etcdRebootEndedAt: timestamp(context),
-      ...(machine.role === 'controlplane' && {
-        etcdRestarted: [...context.status.etcdRestarted.filter((each) => each !== machine.name), machine.name],
-      }),
-    },
+  const after = {
+    ...released,
+    // A slow boot must not use up the time that the other control plane pods get to become Ready.
+    etcdRebootEndedAt: timestamp(context),
+    ...(machine.role === 'controlplane' && {
+      etcdRestarted: [...context.status.etcdRestarted.filter((each) => each !== machine.name), machine.name],
+    }),
   };
+  // Pods that return may need the storage at once.
+  return (
+    readmit(context) ?? act(effect, 'RebootingEtcd', `${machine.name} has rebooted and etcd is healthy`, { after })
+  );
 }

@@ -4,12 +4,14 @@ import {
   type Context,
   controlPlanes,
   elapsedSince,
-  firstBlocker,
+  firstOf,
+  isCordonedByUs,
   isKnown,
   type KnownMachine,
   timestamp,
 } from '../context.ts';
 import {
+  act,
   BLOCKED_RECHECK_MS,
   type Blocker,
   blockedBy,
@@ -20,7 +22,7 @@ import {
   waitFor,
 } from '../decision.ts';
 import { BEFORE_REBOOT } from '../gates/index.ts';
-import { hold } from '../hold.ts';
+import { hold, unreadable } from '../hold.ts';
 import type { MachineObservation } from '../observation.ts';
 import { remember } from '../pass.ts';
 import { appliedTo, awaitsReboot, startedTooEarly } from '../proof.ts';
@@ -80,7 +82,7 @@ export function rollOf(context: Context, among: readonly MachineObservation[]): 
   if (next === undefined) return undefined;
   const change = bootChangeFor(context, next);
   const gated = change?.isDown ? withoutCutOff(context) : context;
-  const blocker = change?.blocker ?? firstBlocker(BEFORE_REBOOT, { ...gated, rebooted: next.name });
+  const blocker = change?.blocker ?? firstOf(BEFORE_REBOOT, { ...gated, rebooted: next.name });
   if (blocker !== undefined) return hold(context, blocker);
   return prepare(context, next) ?? reboot(context, next);
 }
@@ -97,17 +99,15 @@ function markUnmarked(context: Context, machine: KnownMachine): Decision {
 function releaseDrained(context: Context, waiting: readonly KnownMachine[]): Decision | undefined {
   const name = context.status.etcdDraining ?? context.status.evacuation?.machine;
   if (name === undefined || waiting.some((machine) => machine.name === name)) return undefined;
-  const storage = readmit(context);
-  if (storage !== undefined) return storage;
-  const machine = context.observation.machines.find((each) => each.name === name);
-  const isOurs = machine?.node.known === true && machine.node.value?.cordonedByUs === true;
-  return {
-    kind: 'act',
-    effect: isOurs ? { kind: 'uncordon', machine: name } : { kind: 'update-status' },
-    reason: 'RollingControlPlanes',
-    message: `${name} was being drained but no longer needs a reboot; uncordoning it`,
-    after: { ...NOT_DRAINING, evacuation: undefined },
-  };
+  const effect = releaseEffect(context.observation.machines.find((each) => each.name === name));
+  const message = `${name} was being drained but no longer needs a reboot; uncordoning it`;
+  const after = { ...NOT_DRAINING, evacuation: undefined };
+  return readmit(context) ?? act(effect, 'RollingControlPlanes', message, { after });
+}
+
+/** Uncordons a node, unless someone else cordoned it. */
+export function releaseEffect(machine: MachineObservation | undefined): Effect {
+  return machine && isCordonedByUs(machine) ? { kind: 'uncordon', machine: machine.name } : { kind: 'update-status' };
 }
 
 function prepare(context: Context, machine: KnownMachine): Decision | undefined {
@@ -119,10 +119,10 @@ function prepare(context: Context, machine: KnownMachine): Decision | undefined 
   if (!drainsNodes(context.observation)) return forfeit(context, machine);
   const node = machine.node.known ? machine.node.value : undefined;
   const mark = { etcdDraining: name, drainStartedAt: timestamp(context), drainCutoff: undefined };
-  if (node !== undefined && !node.cordoned) {
-    const message = `${name}: cordoning it before its reboot`;
-    return { kind: 'act', effect: { kind: 'cordon', machine: name }, reason: 'CordoningControlPlane', message, mark };
-  }
+  if (node !== undefined && !node.cordoned)
+    return act({ kind: 'cordon', machine: name }, 'CordoningControlPlane', `${name}: cordoning it before its reboot`, {
+      mark,
+    });
   if (context.status.etcdDraining !== name || context.status.drainStartedAt === undefined)
     return updateStatus('DrainingControlPlane', `${name}: already cordoned; draining it`, mark);
   // Pods never leave a node that is not Ready.
@@ -133,8 +133,7 @@ function prepare(context: Context, machine: KnownMachine): Decision | undefined 
 function drain(context: Context, name: string): Decision | undefined {
   const reading = context.observation.kubernetes.draining;
   if (reading === undefined) return waitFor({ reason: 'DrainingControlPlane', message: `${name}: listing its pods` });
-  if (!reading.known)
-    return hold(context, { reason: 'KubernetesUnknown', message: `pods of ${name}: ${reading.message}` });
+  if (!reading.known) return unreadable(context, `pods of ${name}`, reading);
   const [first] = reading.value;
   if (first === undefined) return undefined;
   const { pod, heldBy } = reading.value.find((each) => each.heldBy !== undefined) ?? first;
@@ -149,13 +148,8 @@ function drain(context: Context, name: string): Decision | undefined {
   // Creation times have whole seconds.
   const newest = Math.max(...reading.value.map(({ createdAt = 0 }) => createdAt));
   const { drainCutoff = new Date(newest + 1_000).toISOString() } = context.status;
-  return {
-    kind: 'act',
-    effect: { kind: 'drain', machine: name },
-    ...blocker,
-    ...(isLate && { isRetry: true }),
-    mark: { drainTriedAt: timestamp(context), drainCutoff },
-  };
+  const mark = { drainTriedAt: timestamp(context), drainCutoff };
+  return act({ kind: 'drain', machine: name }, blocker.reason, message, { mark, ...(isLate && { isRetry: true }) });
 }
 
 function leadsEtcd(machine: KnownMachine): boolean {
@@ -163,17 +157,14 @@ function leadsEtcd(machine: KnownMachine): boolean {
   return etcd?.known === true && etcd.value.leaderId === etcd.value.memberId && etcd.value.members.length > 1;
 }
 
+/** One try is enough, because etcd also transfers leadership when it stops. */
 function forfeit(context: Context, machine: KnownMachine): Decision | undefined {
-  const leads = leadsEtcd(machine);
-  if (!leads || context.status.etcdForfeited === machine.name) return undefined;
-  return {
-    kind: 'act',
-    effect: { kind: 'forfeit-leadership', machine: machine.name },
-    reason: 'RebootingEtcd',
-    message: `${machine.name} is the etcd leader; transferring leadership before its reboot`,
-    // One try is enough, because etcd also transfers leadership when it stops.
-    mark: { etcdForfeited: machine.name },
-  };
+  const { name } = machine;
+  if (!leadsEtcd(machine) || context.status.etcdForfeited === name) return undefined;
+  const message = `${name} is the etcd leader; transferring leadership before its reboot`;
+  return act({ kind: 'forfeit-leadership', machine: name }, 'RebootingEtcd', message, {
+    mark: { etcdForfeited: name },
+  });
 }
 
 /** The effect that reboots a node, with the change that it needs a reboot for. */
@@ -187,17 +178,12 @@ function reboot(context: Context, machine: KnownMachine): Decision {
   const why = change
     ? `to load ${change.what}`
     : `so that etcd and kube-apiserver load the certificates for ${context.stage}`;
-  return {
-    kind: 'act',
-    effect: rebootEffect(context, machine),
-    reason: 'RebootingEtcd',
-    message: `${machine.name}: rebooting ${why}`,
-    mark: {
-      ...change?.mark,
-      etcdRebooting: machine.name,
-      etcdRebootBootID: machine.talos.value.bootId,
-      etcdRestartedAt: timestamp(context),
-      etcdRebootSince: timestamp(context),
-    },
+  const mark = {
+    ...change?.mark,
+    etcdRebooting: machine.name,
+    etcdRebootBootID: machine.talos.value.bootId,
+    etcdRestartedAt: timestamp(context),
+    etcdRebootSince: timestamp(context),
   };
+  return act(rebootEffect(context, machine), 'RebootingEtcd', `${machine.name}: rebooting ${why}`, { mark });
 }

@@ -2,11 +2,10 @@ import { type Context, isKnown, timestamp } from '../context.ts';
 import type { Decision, StatusPatch } from '../decision.ts';
 import { adoption } from '../quiescence.ts';
 import { LEGACY_OWNER, repairOf } from './model.ts';
-import { LOAD_MS } from './restore.ts';
 
 /** Earlier releases kept a repair's progress in its record. The last call of such a repair may still land. */
 export function awaitLegacyCalls(context: Context): Decision | undefined {
-  return repairOf(context).record.legacy && adoption(context, LEGACY_OWNER, LOAD_MS);
+  return repairOf(context).record.legacy && adoption(context, LEGACY_OWNER);
 }
 
 /** That progress as the status of an operation, so that the rollout verifies its applies and finishes its reboot. */

@@ -1,6 +1,7 @@
 import { READ_AT_START } from '../ca/targets/repair.ts';
 import { type Context, isKnown, type KnownMachine, waitedSince } from '../context.ts';
 import type { Decision } from '../decision.ts';
+import { act } from '../decision.ts';
 import { isServing, needingReboot, usesRevoked } from './drift.ts';
 import { type RepairRecord, repairOf, secretsOf } from './model.ts';
 import { appliedInBoot, LOAD_MS } from './restore.ts';
@@ -34,7 +35,7 @@ export function recordKept(context: Context): Decision | undefined {
   if (stored.legacy === undefined && lists.every((list) => stored[list].join() === record[list].join()))
     return undefined;
   const message = 'recording pending reboots and stale tokens';
-  return { kind: 'act', effect: { kind: 'write-repair-record', record }, reason: 'Repairing', message };
+  return act({ kind: 'write-repair-record', record }, 'Repairing', message);
 }
 
 function bootOf({ talos }: KnownMachine): string {

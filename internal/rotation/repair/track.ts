@@ -1,20 +1,13 @@
 import { rootCaBundleRemoved } from '../ca/stages/root-ca-bundle.ts';
 import { RESTARTS_NOTHING } from '../ca/targets/repair.ts';
-import {
-  type Context,
-  controlPlanes,
-  firstBlocker,
-  firstDecision,
-  isKnown,
-  type KnownMachine,
-  waitedSince,
-} from '../context.ts';
-import { type Blocker, blockedBy, type Decision, waitFor } from '../decision.ts';
+import { askNodes, type Context, controlPlanes, firstOf, isKnown, type KnownMachine, waitedSince } from '../context.ts';
+import { act, type Blocker, blockedBy, type Decision, waitFor } from '../decision.ts';
 import { apiServersReady } from '../gates/api-servers-ready.ts';
 import { etcdIsWhole } from '../gates/etcd-is-whole.ts';
 import { noOtherOperation } from '../gates/no-other-operation.ts';
 import { nothingStaged } from '../gates/nothing-staged.ts';
-import { hold, sinceLastChange } from '../hold.ts';
+import { hold, sinceLastChange, unreadable } from '../hold.ts';
+import { restartKubelet } from '../kubelet-restart.ts';
 import { nodesApproved } from '../membership/approvals.ts';
 import { apply } from '../pass.ts';
 import { unproved } from '../proof.ts';
@@ -47,10 +40,7 @@ export const repairTrack: Track = {
       ? { reason: 'StageProved', message: 'bringing the nodes back to the bundle', after: legacyStatus(context) }
       : undefined,
   alongside: (context) =>
-    firstDecision(
-      [repairable, recordKept, revokeEarly, loaded, reconnect, rejoinKubelet, jointReboot, rebootDown],
-      context,
-    ),
+    firstOf([repairable, recordKept, revokeEarly, loaded, reconnect, rejoinKubelet, jointReboot, rebootDown], context),
   change(context, node) {
     const due = change(context, node);
     return due && { ...due, before: unstaged };
@@ -58,7 +48,7 @@ export const repairTrack: Track = {
   bootChange,
   unrendered,
   stageGates: [],
-  settle: (context) => firstDecision([revokeTokens, resetAuthentication, rootCaBundleRemoved], context),
+  settle: (context) => firstOf([revokeTokens, resetAuthentication, rootCaBundleRemoved], context),
   conclude: () => undefined,
   outcome(context) {
     const skipped = needingReboot(context).map(({ name }) => name);
@@ -119,7 +109,7 @@ function reconnect(context: Context): Decision | undefined {
   const canBeHealthy = planes.filter(({ name }) => !cutOff.has(name)).length * 2 > planes.length;
   const gates =
     canBeHealthy && context.observation.machinesIncomplete === undefined ? [etcdIsWhole, apiServersReady] : [];
-  const blocker = firstBlocker(gates, { ...context, cutOff });
+  const blocker = firstOf(gates, { ...context, cutOff });
   return blocker === undefined ? apply(context, [node]) : hold(context, blocker);
 }
 
@@ -128,22 +118,19 @@ function reconnect(context: Context): Decision | undefined {
  * discards such a certificate when the kubelet starts.
  */
 function rejoinKubelet(context: Context): Decision | undefined {
-  for (const machine of context.observation.machines.filter(isKnown)) {
+  if (waitedSince(context, context.status.applied.at(-1)?.appliedAt) < LOAD_MS) return undefined;
+  return askNodes(context, (machine) => {
     const { name, node } = machine;
     const own = appliedInBoot(context, machine);
-    if (own?.leftBehind !== true || own.kubeletRestarted || !node.known || node.value?.ready !== false) continue;
-    if (waitedSince(context, context.status.applied.at(-1)?.appliedAt) < LOAD_MS) continue;
-    return {
-      kind: 'act',
-      effect: { kind: 'restart-kubelet', machine: name },
-      reason: 'RestartingKubelet',
-      message: `${name} is not Ready: restarting its kubelet to request a new certificate`,
-      mark: {
-        applied: context.status.applied.map((each) => (each === own ? { ...own, kubeletRestarted: true } : each)),
-      },
-    };
-  }
-  return undefined;
+    if (own?.leftBehind !== true || own.kubeletRestarted || !node.known || node.value?.ready !== false)
+      return undefined;
+    return restartKubelet(
+      context,
+      name,
+      own,
+      `${name} is not Ready: restarting its kubelet to request a new certificate`,
+    );
+  });
 }
 
 /** The rollout would wait for ever for a control plane that is down until it reboots. */
@@ -177,13 +164,10 @@ function revokeTokens(context: Context): Decision | undefined {
   const { record, oldTokenIds } = repairOf(context);
   if (record.staleTokenIds.length > 0) {
     const message = `deleting the Secrets of the stale bootstrap tokens (${record.staleTokenIds.join(', ')})`;
-    return { kind: 'act', effect: { kind: 'revoke-stale-tokens' }, reason: 'RevokingToken', message };
+    return act({ kind: 'revoke-stale-tokens' }, 'RevokingToken', message);
   }
   return oldTokenIds?.known === false
-    ? hold(context, {
-        reason: 'KubernetesUnknown',
-        message: `cannot list the bootstrap tokens: ${oldTokenIds.message}`,
-      })
+    ? unreadable(context, 'cannot list the bootstrap tokens', oldTokenIds)
     : undefined;
 }
 
@@ -195,7 +179,7 @@ function resetAuthentication(context: Context): Decision | undefined {
     return hold(context, { reason, message: `cannot read ${name}` });
   if (oldPublishedCas(context).length === 0) return undefined;
   const { uid } = authentication.value;
-  return { kind: 'act', effect: { kind: 'reset-authentication', uid }, reason, message: `resetting ${name}` };
+  return act({ kind: 'reset-authentication', uid }, reason, `resetting ${name}`);
 }
 
 function unstaged(context: Context): Decision | undefined {

@@ -29,7 +29,7 @@ export const INFORMED_MUTANTS: readonly Mutant[] = [
     name: 'a reboot that is retried after a resume skips its gates',
     huntedBy: 'search',
     loses: 'quorum',
-    edits: [edit(REBOOTING, 'const blocker = firstBlocker(BEFORE_REBOOT, asked);', 'const blocker = undefined;')],
+    edits: [edit(REBOOTING, 'const blocker = firstOf(BEFORE_REBOOT, asked);', 'const blocker = undefined;')],
   },
   {
     name: 'leaked fingerprints are neither listed nor checked',
@@ -49,9 +49,7 @@ export const INFORMED_MUTANTS: readonly Mutant[] = [
   {
     name: 'after a reboot, Ichor waits for a node that only the next step can repair',
     huntedBy: 'search',
-    edits: [
-      edit(REBOOTING, 'firstBlocker(AFTER_REBOOT, withoutCutOff(context))', 'firstBlocker(AFTER_REBOOT, context)'),
-    ],
+    edits: [edit(REBOOTING, 'firstOf(AFTER_REBOOT, withoutCutOff(context))', 'firstOf(AFTER_REBOOT, context)')],
   },
   {
     name: 'both scans of etcd are ignored',

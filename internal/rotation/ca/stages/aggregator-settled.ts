@@ -1,27 +1,20 @@
 import { type Context, settledSince } from '../../context.ts';
 import { type Decision, waitFor, waitOut } from '../../decision.ts';
-import { hold } from '../../hold.ts';
+import { hold, unreadable } from '../../hold.ts';
 import { short } from '../targets/descriptor.ts';
 import { conditionOf, setCondition } from './condition.ts';
 
 /**
- * Before the front-proxy certificate is signed by the new aggregator CA,
- * extension-apiserver-authentication must hold it, and extension API servers get
- * two minutes to read it. The clock is a condition, so it survives a restart.
+ * Extension API servers get two minutes to read the new aggregator CA from extension-apiserver-authentication before it
+ * signs the front-proxy certificate. A condition stores the time, so it survives a restart.
  */
 export function aggregatorSettled(context: Context): Decision | undefined {
   const target = context.targets.find((each) => each.published === 'requestheader');
   const material = target === undefined ? undefined : context.material[target.name];
   const reading = context.observation.kubernetes.authentication;
-  if (material === undefined || reading === undefined) {
+  if (material === undefined || reading === undefined)
     return waitFor({ reason: 'SettlingAggregator', message: 'reading extension-apiserver-authentication' });
-  }
-  if (!reading.known) {
-    return hold(context, {
-      reason: 'KubernetesUnknown',
-      message: `extension-apiserver-authentication: ${reading.message}`,
-    });
-  }
+  if (!reading.known) return unreadable(context, 'extension-apiserver-authentication', reading);
   const published = reading.value.present && reading.value.requestheader.includes(material.new.fingerprint);
   const condition = conditionOf(context, 'AggregatorAccepted');
   const message = published
@@ -32,11 +25,6 @@ export function aggregatorSettled(context: Context): Decision | undefined {
   if (!published) return hold(context, { reason: 'SettlingAggregator', message });
   const left = context.settings.aggregatorSettleMs - settledSince(context, condition?.lastTransitionTime);
   if (left <= 0) return undefined;
-  return waitOut(
-    {
-      reason: 'SettlingAggregator',
-      message: `${message}; extension API servers have ${Math.ceil(left / 1000)} s more to read it`,
-    },
-    left,
-  );
+  const waiting = `${message}; extension API servers have ${Math.ceil(left / 1000)} s more to read it`;
+  return waitOut({ reason: 'SettlingAggregator', message: waiting }, left);
 }

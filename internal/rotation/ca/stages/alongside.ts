@@ -1,4 +1,4 @@
-import { anyTarget, type Context, controlPlanes, firstBlocker, isKnown, type Step } from '../../context.ts';
+import { anyTarget, type Context, controlPlanes, firstOf, isKnown, type Step } from '../../context.ts';
 import type { Decision } from '../../decision.ts';
 import { BEFORE_CHANGE } from '../../gates/index.ts';
 import { unproved } from '../../proof.ts';
@@ -15,7 +15,7 @@ export function alongside(context: Context): Decision | undefined {
       if (decision === undefined) continue;
       // A target's later steps depend on its earlier ones.
       if (decision.kind !== 'act') break;
-      return firstBlocker(BEFORE_CHANGE, context) === undefined ? decision : undefined;
+      return firstOf(BEFORE_CHANGE, context) === undefined ? decision : undefined;
     }
   }
   return undefined;

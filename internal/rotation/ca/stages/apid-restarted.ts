@@ -1,9 +1,9 @@
 import type { ApidRestart } from '../../../../api/v1alpha1/index.ts';
 import { workerBatchSize } from '../../batch-size.ts';
 import { type Context, elapsedSince, isKnown, type KnownMachine, timestamp } from '../../context.ts';
-import { type Decision, updateStatus, waitFor } from '../../decision.ts';
+import { act, type Decision, updateStatus, waitFor } from '../../decision.ts';
 import { someNames } from '../../names.ts';
-import { appliedTo, awaitsReboot } from '../../proof.ts';
+import { hasRebooted } from '../../proof.ts';
 
 /** apid drains its calls for 10 s, and Talos starts it again 5 s later. */
 const RESTART_MS = 45_000;
@@ -35,11 +35,8 @@ export function apidRestarted(context: Context): Decision | undefined {
     const message = failed[0]?.entry.message ?? 'the same apid process is still running';
     return record(context, names(failed), { state: 'Failed', message }, `cannot restart apid: ${message}`);
   }
-  if (open.length > 0)
-    return request(
-      context,
-      open.map(({ node }) => node),
-    );
+  const again = open.map(({ node }) => node);
+  if (again.length > 0) return request(context, again);
   const left = nodes.filter((node) => !entries.has(node.name) && !hasRebooted(context, node));
   if (left.length === 0) return undefined;
   return request(context, left.slice(0, left[0]?.role === 'worker' ? workerBatchSize(context) : 1));
@@ -51,10 +48,6 @@ export function apidFailures(restarts: readonly ApidRestart[] = []): string | un
   if (failed.length === 0) return undefined;
   const names = failed.map(({ machine, message }) => `${machine} (${message})`);
   return `apid could not be restarted, so connections opened under the old Talos CA may still work until a reboot: ${someNames(names, 20)}`;
-}
-
-function hasRebooted(context: Context, node: KnownMachine): boolean {
-  return appliedTo(context, node) !== undefined && !awaitsReboot(context, node);
 }
 
 function startOf({ talos: { value } }: KnownMachine): string | undefined {
@@ -74,13 +67,9 @@ function request(context: Context, nodes: readonly KnownMachine[]): Decision {
     const requestedAt = timestamp(context);
     return { machine: node.name, state: 'Requested', ...(startedAt && { startedAt }), requestedAt, attempts };
   });
-  return {
-    kind: 'act',
-    effect: { kind: 'restart-apid', machines },
-    reason,
-    message: `${machines.join(', ')}: restarting apid to end connections opened under the old CA`,
-    mark: { apidRestarts: [...before.filter(({ machine }) => !machines.includes(machine)), ...added] },
-  };
+  const message = `${machines.join(', ')}: restarting apid to end connections opened under the old CA`;
+  const apidRestarts = [...before.filter(({ machine }) => !machines.includes(machine)), ...added];
+  return act({ kind: 'restart-apid', machines }, reason, message, { mark: { apidRestarts } });
 }
 
 function record(context: Context, names: readonly string[], result: Partial<ApidRestart>, text: string): Decision {

@@ -1,6 +1,6 @@
 import { type Context, controlPlanes, isKnown, settledSince } from '../../context.ts';
-import { type Decision, waitFor, waitOut } from '../../decision.ts';
-import { hold } from '../../hold.ts';
+import { act, type Decision, waitFor, waitOut } from '../../decision.ts';
+import { hold, unreadable } from '../../hold.ts';
 import type { AuthenticationReading } from '../../observation.ts';
 import { short } from '../targets/descriptor.ts';
 import { conditionOf, setCondition } from './condition.ts';
@@ -12,15 +12,9 @@ import { conditionOf, setCondition } from './condition.ts';
  */
 export function authenticationReset(context: Context): Decision | undefined {
   const reading = context.observation.kubernetes.authentication;
-  if (reading === undefined) {
+  if (reading === undefined)
     return waitFor({ reason: 'ResettingAuthentication', message: 'reading extension-apiserver-authentication' });
-  }
-  if (!reading.known) {
-    return hold(context, {
-      reason: 'KubernetesUnknown',
-      message: `extension-apiserver-authentication: ${reading.message}`,
-    });
-  }
+  if (!reading.known) return unreadable(context, 'extension-apiserver-authentication', reading);
   const wrong = whatIsWrong(context, reading.value);
   const condition = conditionOf(context, 'AuthenticationReset');
   const message = wrong ?? 'extension-apiserver-authentication holds only the new CAs';
@@ -28,13 +22,8 @@ export function authenticationReset(context: Context): Decision | undefined {
   if (wrong !== undefined) return reset(context, reading.value, message);
   const left = context.settings.authenticationWatchMs - settledSince(context, condition?.lastTransitionTime);
   if (left <= 0 || everyServerRefuses(context)) return undefined;
-  return waitOut(
-    {
-      reason: 'ResettingAuthentication',
-      message: `${message}; watching it for ${Math.ceil(left / 1000)} s more`,
-    },
-    left,
-  );
+  const watching = `${message}; watching it for ${Math.ceil(left / 1000)} s more`;
+  return waitOut({ reason: 'ResettingAuthentication', message: watching }, left);
 }
 
 /** An API server publishes the CAs that it accepts, so one that refuses the old ones cannot publish them again. */
@@ -52,12 +41,8 @@ const FILES = { requestheader: 'requestheader-client-ca-file', client: 'client-c
 function reset(context: Context, reading: AuthenticationReading, message: string): Decision {
   // A missing one is written again by whichever API server is first.
   if (!reading.present) return hold(context, { reason: 'ResettingAuthentication', message });
-  return {
-    kind: 'act',
-    effect: { kind: 'reset-authentication', uid: reading.uid },
-    reason: 'ResettingAuthentication',
-    message: `${message}; deleting it so that the API servers recreate it`,
-  };
+  const deleting = `${message}; deleting it so that the API servers recreate it`;
+  return act({ kind: 'reset-authentication', uid: reading.uid }, 'ResettingAuthentication', deleting);
 }
 
 function setReset(isReset: boolean, message: string): Decision {

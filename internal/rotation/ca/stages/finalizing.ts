@@ -20,10 +20,8 @@ export function quiet({ observation: { now, watchedSince }, settings, status }: 
   const hasTakenOver = watchedSince > Date.parse(status.stageStartedAt ?? '');
   const left = watchedSince + CALL_DEADLINE_MS + settings.quiescenceMarginMs - now;
   if (status.rootCaBundle === undefined || !hasTakenOver || left <= 0) return undefined;
-  return waitOut(
-    { reason: 'NotQuiescent', message: 'waiting until writes by the previous process can no longer take effect' },
-    left,
-  );
+  const message = 'waiting until writes by the previous process can no longer take effect';
+  return waitOut({ reason: 'NotQuiescent', message }, left);
 }
 
 /** The result for the CAs, with what could not be verified. */

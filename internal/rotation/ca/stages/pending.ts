@@ -1,17 +1,14 @@
 import { adoptsTargets } from '../../../../api/v1alpha1/index.ts';
-import { type Context, firstBlocker } from '../../context.ts';
-import { type Blocker, blockedBy, type Decision } from '../../decision.ts';
+import { type Context, firstOf } from '../../context.ts';
+import { act, type Blocker, blockedBy, type Decision } from '../../decision.ts';
 import { certificatesPass } from '../../gates/certificates-pass.ts';
 import { gatesOfStart } from '../../gates/index.ts';
 import { hold } from '../../hold.ts';
 import { adoption } from '../../quiescence.ts';
 
-/** A call of the earlier operation may take 30 s to land, and a kube-apiserver that it restarted 48 s to return. */
-const ADOPTION_MS = 90_000;
-
 /** Why the CAs cannot be rotated. Once the record exists, the targets are fixed and nodes may have changed. */
 export function preflight(context: Context): Blocker | undefined {
-  return context.observation.store.material === undefined ? firstBlocker(gatesOfStart(context), context) : undefined;
+  return context.observation.store.material === undefined ? firstOf(gatesOfStart(context), context) : undefined;
 }
 
 /** Stores the new CAs and checks them as they were read back, before any node gets them. */
@@ -20,13 +17,13 @@ export function prepare(context: Context): Decision | undefined {
   if (material === undefined) {
     const targets = context.targets.map((target) => target.name);
     const message = `storing new CAs for ${targets.join(', ')}`;
-    return { kind: 'act', effect: { kind: 'write-record', targets }, reason: 'RecordWritten', message };
+    return act({ kind: 'write-record', targets }, 'RecordWritten', message);
   }
   const damaged = certificatesPass(context);
   if (damaged !== undefined) return blockedBy(damaged);
   if (adoptedFrom === undefined) return undefined;
-  const blocker = firstBlocker(gatesOfStart(context), context);
-  return blocker === undefined ? adoption(context, adoptedFrom, ADOPTION_MS) : hold(context, blocker);
+  const blocker = firstOf(gatesOfStart(context), context);
+  return blocker === undefined ? adoption(context, adoptedFrom) : hold(context, blocker);
 }
 
 /** Why the record of an earlier rotation cannot be adopted. */

@@ -1,7 +1,7 @@
 import { isAtLeast, type TalosOperation } from '../../../../api/v1alpha1/index.ts';
 import { type Context, elapsedSince, type Settings, settledSince, timestamp } from '../../context.ts';
-import { type Decision, updateStatus, waitFor, waitOut } from '../../decision.ts';
-import { hold } from '../../hold.ts';
+import { act, type Decision, updateStatus, waitFor, waitOut } from '../../decision.ts';
+import { hold, unreadable } from '../../hold.ts';
 import { someNames } from '../../names.ts';
 import type { KubernetesObservation, RootCaBundleReading } from '../../observation.ts';
 import { CALL_DEADLINE_MS } from '../../quiescence.ts';
@@ -62,14 +62,10 @@ export function rootCaBundled(context: Context): Decision | undefined {
   const message = `writing both Kubernetes CAs to kube-root-ca.crt in ${where}`;
   if (Math.abs(elapsedSince(context, status?.changedAt)) < REPUBLISH_MS) return hold(context, { reason, message });
   const next = { ...status, changedAt: timestamp(context) };
-  return {
-    kind: 'act',
-    effect: { kind: 'publish-root-ca-bundle' },
-    reason,
-    message,
+  return act({ kind: 'publish-root-ca-bundle' }, reason, message, {
     mark: { rootCaBundle: { ...next, state: 'Publishing' } },
     after: { rootCaBundle: { ...next, state: 'Published' } },
-  };
+  });
 }
 
 /** The same ahead of the stage's other work, which a steady flow of new namespaces must not starve. */
@@ -106,8 +102,7 @@ export function rootCaProjected(context: Context): Decision | undefined {
 export function rootCaBundleRemoved(context: Context): Decision | undefined {
   const reading = context.observation.kubernetes.rootCaBundle;
   if (reading === undefined) return undefined;
-  if (!reading.known)
-    return hold(context, { reason: 'KubernetesUnknown', message: `kube-root-ca.crt: ${reading.message}` });
+  if (!reading.known) return unreadable(context, 'kube-root-ca.crt', reading);
   const { policy, marked } = reading.value;
   const status = context.status.rootCaBundle;
   if ((policy === 'absent' || policy === 'unsupported') && marked.length === 0 && !mayHoldBundle(context))
@@ -121,14 +116,11 @@ export function rootCaBundleRemoved(context: Context): Decision | undefined {
     });
   }
   const changedAt = timestamp(context);
-  return {
-    kind: 'act',
-    effect: { kind: 'remove-root-ca-bundle' },
-    reason,
-    message: 'restoring kube-root-ca.crt to a single CA and deleting its admission policy',
+  const message = 'restoring kube-root-ca.crt to a single CA and deleting its admission policy';
+  return act({ kind: 'remove-root-ca-bundle' }, reason, message, {
     mark: { rootCaBundle: { state: 'Removing', changedAt } },
     after: { rootCaBundle: { state: 'Removed', changedAt } },
-  };
+  });
 }
 
 /** Whether the status says that the bundle or its policy may be in the cluster. */

@@ -1,6 +1,6 @@
 import type { Context } from '../../context.ts';
 import { type Decision, waitFor } from '../../decision.ts';
-import { hold } from '../../hold.ts';
+import { hold, unreadable } from '../../hold.ts';
 import { someNames } from '../../names.ts';
 import { conditionOf, setCondition } from './condition.ts';
 import { bundleInUse } from './root-ca-bundle.ts';
@@ -13,8 +13,7 @@ export function rootCaPublished(context: Context): Decision | undefined {
   const reading = context.observation.kubernetes.rootCa;
   if (reading === undefined)
     return waitFor({ reason: 'PublishingRootCA', message: 'reading kube-root-ca.crt of every namespace' });
-  if (!reading.known)
-    return hold(context, { reason: 'KubernetesUnknown', message: `kube-root-ca.crt: ${reading.message}` });
+  if (!reading.known) return unreadable(context, 'kube-root-ca.crt', reading);
   const { stale, total } = reading.value;
   const published = stale.length === 0;
   const expected = bundleInUse(context.observation) === undefined ? 'the new CA' : 'the bundle of both CAs';

@@ -1,6 +1,6 @@
 import type { Context } from '../../context.ts';
 import { blockedBy, type Decision, waitFor } from '../../decision.ts';
-import { hold } from '../../hold.ts';
+import { unreadable } from '../../hold.ts';
 import { someNames } from '../../names.ts';
 import type { StaleWorkload } from '../../workloads/model.ts';
 import { heldText, restartStale } from '../../workloads/restart.ts';
@@ -20,7 +20,7 @@ export function workloadsRestarted(context: Context): Decision | undefined {
   const reading = context.observation.kubernetes.stalePods;
   if (reading === undefined)
     return waitFor({ reason: 'RestartingWorkloads', message: 'listing pods that started with the old root CA' });
-  if (!reading.known) return hold(context, { reason: 'KubernetesUnknown', message: `pods: ${reading.message}` });
+  if (!reading.known) return unreadable(context, 'pods', reading);
   if (policy === 'Wait') return workloadsListed(context) ?? awaitOwners(reading.value);
   const reason = 'RestartingWorkloads';
   const { decision, held } = restartStale(context, {
@@ -30,10 +30,8 @@ export function workloadsRestarted(context: Context): Decision | undefined {
     symptom: 'started with the old root CA',
   });
   if (decision !== undefined || held.length === 0) return decision;
-  return blockedBy({
-    reason,
-    message: `pods that started with the old root CA cannot be restarted: ${heldText(held)}; replace these pods yourself`,
-  });
+  const message = `pods that started with the old root CA cannot be restarted: ${heldText(held)}; replace these pods yourself`;
+  return blockedBy({ reason, message });
 }
 
 function awaitOwners(stale: readonly StaleWorkload[]): Decision | undefined {
