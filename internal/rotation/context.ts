@@ -96,6 +96,16 @@ export function isKnown(machine: MachineObservation): machine is KnownMachine {
   return machine.talos.known;
 }
 
+/** Whether the node's etcd member is the leader. */
+export function isLeader({ talos: { value } }: KnownMachine): boolean {
+  return value.etcd?.known === true && value.etcd.value.leaderId === value.etcd.value.memberId;
+}
+
+/** Whether the node's etcd service is running and healthy. */
+export function hasHealthyEtcd({ talos }: MachineObservation): boolean {
+  return talos.known && talos.value.etcdService?.running === true && talos.value.etcdService.healthy;
+}
+
 /** Whether Ichor has cordoned the node. */
 export function isCordonedByUs({ node }: MachineObservation): boolean {
   return node.known && node.value?.cordonedByUs === true;

@@ -74,7 +74,7 @@ function preflight(context: Context): Decision | undefined {
   const { observation } = context;
   const blocker =
     sourceIsUsable(observation) ?? askTracks(context, (track) => track.preflight(context)) ?? trustIsKnown(observation);
-  return blocker === undefined ? undefined : blockedBy(blocker);
+  return blocker && blockedBy(blocker);
 }
 
 function prepared(context: Context): Decision | undefined {

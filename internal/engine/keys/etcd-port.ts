@@ -1,6 +1,6 @@
 import { type EtcdClient, EtcdError } from '../../../pkg/etcd/index.ts';
 import { etcdClientProfile } from '../../../pkg/pki/index.ts';
-import { isLeader } from '../../rotation/keys/cleanup.ts';
+import { isLeader } from '../../rotation/context.ts';
 import { authoritiesOf, type IssueLeaf } from '../identities.ts';
 import { locate } from '../observe/refusals.ts';
 import type { Scanner } from './scan.ts';

@@ -1,8 +1,8 @@
 import { type Census, type CensusGroup, isUnder, REGISTRY, type Storage, takeCensus } from '../../../pkg/etcd/index.ts';
 import { type Cipher, cipherLabel, type EncryptionLayout, isLocalKey } from '../../../pkg/machineconfig/index.ts';
 import type { EncryptionKey } from '../../../pkg/pki/index.ts';
+import { isLeader } from '../../rotation/context.ts';
 import { ciphersOf, distinct, includesCipher } from '../../rotation/keys/adopt.ts';
-import { isLeader } from '../../rotation/keys/cleanup.ts';
 import type { KeyContext, KeyNode } from '../../rotation/keys/context.ts';
 import { indexesOf } from '../../rotation/keys/position.ts';
 import { writerFor } from '../../rotation/keys/resources.ts';

@@ -55,22 +55,11 @@ export function outagesOf(
   const planes = controlPlanes(context).length;
   const alone = planes === 1;
   const server = alone ? 'the Kubernetes API' : `one of ${planes} kube-apiservers`;
-  const outages: PlanOutage[] = [];
-  if (restarts > 0) {
-    outages.push({
-      what: `${server}, while it restarts`,
-      times: restarts,
-      aboutMsEach: durations.apiServerPauseMs,
-    });
-  }
-  if (reboots > 0) {
-    outages.push({
-      what: alone
-        ? 'the Kubernetes API and etcd, while the only control plane reboots'
-        : `${server} and one etcd member, while its node reboots`,
-      times: reboots,
-      aboutMsEach: durations.apiServerAwayMs,
-    });
-  }
-  return outages;
+  const rebooting = alone
+    ? 'the Kubernetes API and etcd, while the only control plane reboots'
+    : `${server} and one etcd member, while its node reboots`;
+  return [
+    { what: `${server}, while it restarts`, times: restarts, aboutMsEach: durations.apiServerPauseMs },
+    { what: rebooting, times: reboots, aboutMsEach: durations.apiServerAwayMs },
+  ].filter(({ times }) => times > 0);
 }

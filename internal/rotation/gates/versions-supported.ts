@@ -1,20 +1,13 @@
-import { askNodes, type Context, firstAnswer } from '../context.ts';
+import { askNodes, type Context } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 
-/** Every node runs a Talos version that can rotate every target. */
+/** Every node that holds one of the CAs runs Talos 1.9 or later. */
 export function versionsSupported(context: Context): Blocker | undefined {
-  return askNodes(context, ({ name, role, talos: { value } }) =>
-    firstAnswer(context.targets, ({ concerns, title, tooOld, minimumTalos: [wantedMajor, wantedMinor] }) => {
-      const [major, minor] = parseVersion(value.version);
-      const isEnough = major > wantedMajor || (major === wantedMajor && minor >= wantedMinor);
-      if (isEnough || (concerns === 'controlplane' && role === 'worker')) return undefined;
-      const message = `${name} runs Talos ${value.version}; the ${title} needs ${wantedMajor}.${wantedMinor} or later`;
-      return { reason: tooOld, message };
-    }),
-  );
-}
-
-function parseVersion(version: string): [number, number] {
-  const match = /^v?(\d+)\.(\d+)/.exec(version);
-  return match === null ? [0, 0] : [Number(match[1]), Number(match[2])];
+  return askNodes(context, ({ name, role, talos: { value } }) => {
+    const [major = 0, minor = 0] = /^v?(\d+)\.(\d+)/.exec(value.version)?.slice(1).map(Number) ?? [];
+    const target = context.targets.find(({ concerns }) => concerns === 'all' || role === 'controlplane');
+    if (target === undefined || major > 1 || (major === 1 && minor >= 9)) return undefined;
+    const message = `${name} runs Talos ${value.version}; the ${target.title} needs 1.9 or later`;
+    return { reason: 'VersionUnsupported', message };
+  });
 }

@@ -1,5 +1,5 @@
 import type { KeyRotationStatus } from '../../../api/v1alpha1/index.ts';
-import { elapsedSince, timestamp, waitedSince } from '../context.ts';
+import { elapsedSince, isLeader, timestamp, waitedSince } from '../context.ts';
 import { act, blockedBy, type Decision, SETTLE_RECHECK_MS, waitFor, waitOut } from '../decision.ts';
 import { hold } from '../hold.ts';
 import { type KeyContext, type KeyNode, perform } from './context.ts';
@@ -58,11 +58,6 @@ export function disturbed(
   time: string,
 ): KeyRotationStatus['applied'] {
   return status.applied.map((each) => (each.machine === name ? { ...each, appliedAt: time } : each));
-}
-
-/** Whether a node's member leads etcd. */
-export function isLeader({ talos: { value } }: KeyNode): boolean {
-  return value.etcd?.known === true && value.etcd.value.leaderId === value.etcd.value.memberId;
 }
 
 /** The shortest `--etcd-compaction-interval` among the API servers, or 0 if none of them compacts. */

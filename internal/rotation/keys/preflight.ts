@@ -1,6 +1,6 @@
 import { type EncryptionLayout, layoutDigest } from '../../../pkg/machineconfig/index.ts';
 import { Secret } from '../../../pkg/pki/index.ts';
-import { firstOf } from '../context.ts';
+import { firstAnswer, firstOf } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 import { configurationsFit } from '../gates/configurations-fit.ts';
 import { noOtherOperation } from '../gates/no-other-operation.ts';
@@ -103,18 +103,13 @@ function signerInBundle(context: KeyContext): Blocker | undefined {
     ({ keys }) =>
       keys.value.serviceAccount?.issuer !== observation.bundleSigner && !signsWithStray(context, keys.value),
   );
-  return (
-    other && {
-      reason: 'BundleMismatch',
-      message: `${other.name} signs tokens with a service-account key that is not in the bundle`,
-    }
-  );
+  const message = `${other?.name} signs tokens with a service-account key that is not in the bundle`;
+  return other && { reason: 'BundleMismatch', message };
 }
 
 function keysLoaded(context: KeyContext): Blocker | undefined {
-  for (const node of context.nodes) {
+  return firstAnswer(context.nodes, (node) => {
     const why = whyNotLoaded(context, node);
-    if (why !== undefined) return { reason: 'ApiServerNotReady', message: `${node.name}: ${why}` };
-  }
-  return undefined;
+    return why === undefined ? undefined : { reason: 'ApiServerNotReady', message: `${node.name}: ${why}` };
+  });
 }

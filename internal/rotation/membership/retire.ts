@@ -1,5 +1,5 @@
 import type { RetireRequest } from '../../../api/v1alpha1/index.ts';
-import { type Context, controlPlanes, isKnown, timestamp } from '../context.ts';
+import { type Context, controlPlanes, hasHealthyEtcd, isKnown, timestamp } from '../context.ts';
 import { act, blockedBy, type Decision, updateStatus } from '../decision.ts';
 import type { EtcdReading, MachineObservation } from '../observation.ts';
 import { pendingRetirements, vacancyOf } from './retirements.ts';
@@ -16,10 +16,6 @@ export interface Remains {
 
 function etcdOf({ talos }: MachineObservation): EtcdReading | undefined {
   return talos.known && talos.value.etcd?.known ? talos.value.etcd.value : undefined;
-}
-
-function hasHealthyEtcd({ talos }: MachineObservation): boolean {
-  return talos.known && talos.value.etcdService?.healthy === true;
 }
 
 /** Only a member that has a leader knows the current list. */

@@ -7,6 +7,7 @@ import {
   firstOf,
   isCordonedByUs,
   isKnown,
+  isLeader,
   type KnownMachine,
   timestamp,
 } from '../context.ts';
@@ -76,8 +77,8 @@ export function rollOf(context: Context, among: readonly MachineObservation[]): 
     // Workers go while the remaining control planes still accept their old token.
     waiting.find((machine) => machine.role === 'worker') ??
     // The leader goes last, so that a roll costs one election.
-    waiting.find((machine) => !leadsEtcd(machine) && !holdsVirtualIp(machine)) ??
-    waiting.find((machine) => !leadsEtcd(machine)) ??
+    waiting.find((machine) => !isLeader(machine) && !holdsVirtualIp(machine)) ??
+    waiting.find((machine) => !isLeader(machine)) ??
     waiting[0];
   if (next === undefined) return undefined;
   const change = bootChangeFor(context, next);
@@ -152,15 +153,11 @@ function drain(context: Context, name: string): Decision | undefined {
   return act({ kind: 'drain', machine: name }, blocker.reason, message, { mark, ...(isLate && { isRetry: true }) });
 }
 
-function leadsEtcd(machine: KnownMachine): boolean {
-  const { etcd } = machine.talos.value;
-  return etcd?.known === true && etcd.value.leaderId === etcd.value.memberId && etcd.value.members.length > 1;
-}
-
 /** One try is enough, because etcd also transfers leadership when it stops. */
 function forfeit(context: Context, machine: KnownMachine): Decision | undefined {
   const { name } = machine;
-  if (!leadsEtcd(machine) || context.status.etcdForfeited === name) return undefined;
+  const isAlone = controlPlanes(context).length === 1;
+  if (!isLeader(machine) || isAlone || context.status.etcdForfeited === name) return undefined;
   const message = `${name} is the etcd leader; transferring leadership before its reboot`;
   return act({ kind: 'forfeit-leadership', machine: name }, 'RebootingEtcd', message, {
     mark: { etcdForfeited: name },

@@ -18,7 +18,7 @@ export const USERS_TURN: ReadonlySet<Reason> = new Set<Reason>([
 /** The ways out of a block or a refusal, best first. An abort is the last one, while it is possible. */
 export function remediesFor(blocker: Blocker, observation: Observation): Remedies {
   const context = contextOf(observation);
-  const own = blocker.remedies ?? ADVISERS[blocker.reason](context, blocker);
+  const own = blocker.remedies ?? ADVISERS[blocker.reason]?.(context, blocker) ?? [];
   const remedies = orElse(own, fix(adviceFor(blocker.reason)));
   return USERS_TURN.has(blocker.reason) ? remedies : [...remedies, ...abort(context, remedies)];
 }

@@ -1,6 +1,6 @@
 import { adviceFor, isRepair, type Remedy } from '../../../api/v1alpha1/index.ts';
 import { furthestConfig, isBehind, issuingNewCa, isTwoStagesBehind } from '../ca/behind.ts';
-import { anyTarget, type Context, controlPlanes, isKnown } from '../context.ts';
+import { anyTarget, type Context, controlPlanes, hasHealthyEtcd, isKnown } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 import { changesTrustdToken } from '../join/targets.ts';
 import type { MachineObservation } from '../observation.ts';
@@ -146,10 +146,6 @@ function suspects(context: Context): MachineObservation[] {
 }
 
 const MOST_SUSPECTS = 3;
-
-function hasHealthyEtcd({ talos }: MachineObservation): boolean {
-  return talos.known && talos.value.etcdService?.running === true && talos.value.etcdService.healthy;
-}
 
 /** Never advises a reboot that would cost etcd a quorum that it has, unless there is only one control plane. */
 function reboot(context: Context, machine: MachineObservation): Remedy[] {

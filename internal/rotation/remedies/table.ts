@@ -9,9 +9,6 @@ import { forUnapproved } from './unapproved.ts';
 /** The reason reports progress, or a wait that ends by itself. */
 const progress: Adviser = (_, { reason }) => [{ action: 'wait', description: adviceFor(reason) }];
 
-/** The message names a cause outside Ichor, and the reason's advice says how to fix it. */
-const manual: Adviser = (_, { reason }) => [fix(adviceFor(reason))];
-
 /** The user can fix the cause, or change an option to continue despite it. */
 function fixOr(how: string, otherwise: string, change: Change, command: typeof resumeWith = resumeWith): Adviser {
   return (context) => [fix(how), command(context, otherwise, change)];
@@ -38,8 +35,8 @@ function forApproval(context: Context): Remedy[] {
   return [rotateWith(context, 'Let the API servers use the new keys.', approval)];
 }
 
-/** How to find the remedies for each reason. A blocker that knows better carries its own. */
-export const ADVISERS: Readonly<Record<Reason, Adviser>> = {
+/** How to find the remedies for a reason. For any other, the user fixes the cause as the reason's advice says. */
+export const ADVISERS: Readonly<Partial<Record<Reason, Adviser>>> = {
   // Unhealthy nodes.
   ApiServerNotReady: forHealth,
   ControlPlanePodNotReady: forHealth,
@@ -122,57 +119,6 @@ export const ADVISERS: Readonly<Record<Reason, Adviser>> = {
     'Continue without restarting workloads.',
     NO_RESTARTS,
   ),
-
-  // A cause to fix.
-  AggregatorUnsupported: manual,
-  BundleMismatch: manual,
-  BundleUnavailable: manual,
-  CallFailed: manual,
-  CertificateRefused: manual,
-  ClocksDisagree: manual,
-  ClusterNotFound: manual,
-  CompactingEtcd: manual,
-  CompletionUnverified: manual,
-  ConfigurationRefused: manual,
-  EtcdAlarm: manual,
-  EtcdSpaceLow: manual,
-  EvacuatingStorage: manual,
-  ForeignConfiguration: manual,
-  ForeignOperation: manual,
-  InvalidExclusion: manual,
-  InvalidSpec: manual,
-  SourceRefused: manual,
-  UpgradeInProgress: manual,
-  JoinSecretUnsupported: manual,
-  KeyConflict: manual,
-  KeySharedWithPair: manual,
-  SecretLeaked: manual,
-  KeyOverlapUnsupported: manual,
-  KmsPluginMissing: manual,
-  KubeletCertificatePending: manual,
-  KubernetesUnsupported: manual,
-  MembershipChanged: manual,
-  MeshDown: manual,
-  MigrationFailed: manual,
-  NameReused: manual,
-  ObjectChanged: manual,
-  OldCredentialAccepted: manual,
-  PublishingRootCA: manual,
-  ReadmittingStorage: manual,
-  RecordLost: manual,
-  RemovingRootCABundle: manual,
-  RenewingTalosAccess: manual,
-  RepairRefused: manual,
-  ResettingAuthentication: manual,
-  RotationInterrupted: manual,
-  SettlingAggregator: manual,
-  StateUnhealthy: manual,
-  StorageUnsupported: manual,
-  TimeServerUnreachable: manual,
-  UnknownTrust: manual,
-  UpgradeStaged: manual,
-  VerifyingKeys: manual,
-  VersionUnsupported: manual,
 
   // Nothing to do.
   Abandoning: progress,

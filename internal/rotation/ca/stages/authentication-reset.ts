@@ -5,6 +5,8 @@ import type { AuthenticationReading } from '../../observation.ts';
 import { short } from '../targets/descriptor.ts';
 import { conditionOf, setCondition } from './condition.ts';
 
+const reason = 'ResettingAuthentication';
+
 /**
  * kube-apiserver only adds to extension-apiserver-authentication, so the old CAs would stay in it. Ichor deletes it once
  * every API server is verified, because one with an old CA would write that CA back. If not every API server can be
@@ -12,18 +14,18 @@ import { conditionOf, setCondition } from './condition.ts';
  */
 export function authenticationReset(context: Context): Decision | undefined {
   const reading = context.observation.kubernetes.authentication;
-  if (reading === undefined)
-    return waitFor({ reason: 'ResettingAuthentication', message: 'reading extension-apiserver-authentication' });
+  if (reading === undefined) return waitFor({ reason, message: 'reading extension-apiserver-authentication' });
   if (!reading.known) return unreadable(context, 'extension-apiserver-authentication', reading);
   const wrong = whatIsWrong(context, reading.value);
   const condition = conditionOf(context, 'AuthenticationReset');
   const message = wrong ?? 'extension-apiserver-authentication holds only the new CAs';
-  if ((condition?.status === 'True') !== (wrong === undefined)) return setReset(wrong === undefined, message);
+  if ((condition?.status === 'True') !== (wrong === undefined))
+    return setCondition('AuthenticationReset', wrong === undefined, { reason, message });
   if (wrong !== undefined) return reset(context, reading.value, message);
   const left = context.settings.authenticationWatchMs - settledSince(context, condition?.lastTransitionTime);
   if (left <= 0 || everyServerRefuses(context)) return undefined;
   const watching = `${message}; watching it for ${Math.ceil(left / 1000)} s more`;
-  return waitOut({ reason: 'ResettingAuthentication', message: watching }, left);
+  return waitOut({ reason, message: watching }, left);
 }
 
 /** An API server publishes the CAs that it accepts, so one that refuses the old ones cannot publish them again. */
@@ -40,13 +42,9 @@ const FILES = { requestheader: 'requestheader-client-ca-file', client: 'client-c
 
 function reset(context: Context, reading: AuthenticationReading, message: string): Decision {
   // A missing one is written again by whichever API server is first.
-  if (!reading.present) return hold(context, { reason: 'ResettingAuthentication', message });
+  if (!reading.present) return hold(context, { reason, message });
   const deleting = `${message}; deleting it so that the API servers recreate it`;
-  return act({ kind: 'reset-authentication', uid: reading.uid }, 'ResettingAuthentication', deleting);
-}
-
-function setReset(isReset: boolean, message: string): Decision {
-  return setCondition('AuthenticationReset', isReset, { reason: 'ResettingAuthentication', message });
+  return act({ kind: 'reset-authentication', uid: reading.uid }, reason, deleting);
 }
 
 function whatIsWrong(context: Context, reading: AuthenticationReading): string | undefined {

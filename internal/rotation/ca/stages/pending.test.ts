@@ -64,7 +64,7 @@ describe('Pending', () => {
 
   it("sends nothing with another one's record until nothing of that one can still land", () => {
     const store = { material: material(['talos']), adoptedFrom: 'uid-of-before' };
-    const young = (seconds: number, watchedMs = 90_000) => {
+    const young = (seconds: number, watchedMs = 100_000) => {
       const observation = anObservation({ stage: 'Pending', targets: ['talos'], store, watchedMs });
       const { operation } = observation;
       return decide({
@@ -73,16 +73,16 @@ describe('Pending', () => {
       });
     };
 
-    expect(young(89)).toEqual({
+    expect(young(99)).toEqual({
       kind: 'wait',
       reason: 'NotQuiescent',
       message:
         'resuming from the record of operation uid-of-before; waiting until its last requests can no longer take effect',
       recheckAfterMs: 1000,
     });
-    expect(young(90)).toMatchObject({ kind: 'act' });
+    expect(young(100)).toMatchObject({ kind: 'act' });
     // Begun by somebody whose clock is behind.
-    expect(young(3_600, 89_000)).toMatchObject({ kind: 'wait', recheckAfterMs: 1000 });
+    expect(young(3_600, 99_000)).toMatchObject({ kind: 'wait', recheckAfterMs: 1000 });
   });
 
   it.each([

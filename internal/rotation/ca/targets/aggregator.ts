@@ -14,8 +14,6 @@ export const aggregator: TargetDescriptor = {
   restartsKubelet: false,
   rolled: false,
   workersDropFirst: false,
-  minimumTalos: [1, 9],
-  tooOld: 'VersionUnsupported',
   prove: (input) =>
     proveAccepted('the aggregation layer', input.pki.aggregatorAccepted, input) ??
     proveIssuing('the aggregation layer', input.pki.aggregatorIssuing, input),

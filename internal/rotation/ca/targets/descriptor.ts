@@ -1,4 +1,4 @@
-import type { CaStage, CaTarget, Reason } from '../../../../api/v1alpha1/index.ts';
+import type { CaStage, CaTarget } from '../../../../api/v1alpha1/index.ts';
 import type { Fingerprint } from '../../../../pkg/pki/index.ts';
 import type { Step } from '../../context.ts';
 import type { Note } from '../../notes.ts';
@@ -23,7 +23,7 @@ export interface ProofInput {
   readonly isAhead?: boolean;
 }
 
-/** One thing that can be replaced, as data: nothing outside `targets/` asks which target it has. */
+/** What differs between the CAs. No code outside `targets/` asks which one it has. */
 export interface TargetDescriptor {
   readonly name: CaTarget;
   readonly title: string;
@@ -37,10 +37,7 @@ export interface TargetDescriptor {
   readonly restartsKubelet: boolean;
   /** Whether a process reads its trust pool at start only, so that control planes must reboot after a pass. */
   readonly rolled: boolean;
-  /**
-   * Whether workers drop the old CA before control planes do: where control planes
-   * refuse what a worker shows until the worker itself has dropped it (ADR 0009).
-   */
+  /** Whether workers drop the old CA first, because a control plane without it would refuse them (ADR 0009). */
   readonly workersDropFirst: boolean;
   /** The CAs that a control plane accepts for it. */
   readonly accepted: (pki: PkiReading) => readonly Fingerprint[];
@@ -54,11 +51,7 @@ export interface TargetDescriptor {
   readonly notes: readonly Note[];
   /** What must be read of the cluster in a stage for this target. */
   readonly needs: Readonly<Partial<Record<CaStage, readonly ReadingName[]>>>;
-  /** Lowest Talos version that can rotate it, as [major, minor]. */
-  readonly minimumTalos: readonly [number, number];
-  /** What is said of a machine with an older one. */
-  readonly tooOld: Reason;
-  /** What the machine runs with instead of this stage's material, or `undefined` when it is proved. */
+  /** What the node has in place of this stage's certificates, or `undefined` if they are right. */
   readonly prove: (input: ProofInput) => string | undefined;
   /** What else must come true in a stage once every machine is proved. */
   readonly settle: Readonly<Partial<Record<CaStage, readonly Step[]>>>;

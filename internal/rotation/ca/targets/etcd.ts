@@ -3,10 +3,8 @@ import { notes } from '../../notes.ts';
 import { type ProofInput, proveIssuing, short, type TargetDescriptor } from './descriptor.ts';
 
 /**
- * The etcd CA. Talos has one field for it, so both certificates stand in it, the
- * signing one first. etcd and kube-apiserver read their trust pool at start
- * only, so control planes reboot after a pass. Two rounds of reboots suffice
- * (docs/adr/0001-two-rolls-for-the-etcd-ca.md).
+ * The etcd CA. Its one field holds both certificates, the signing one first. etcd and kube-apiserver read it only at
+ * start, so control planes reboot in two stages (docs/adr/0001-two-rolls-for-the-etcd-ca.md).
  */
 export const etcd: TargetDescriptor = {
   name: 'etcd',
@@ -17,8 +15,6 @@ export const etcd: TargetDescriptor = {
   restartsKubelet: false,
   rolled: true,
   workersDropFirst: false,
-  minimumTalos: [1, 9],
-  tooOld: 'VersionUnsupported',
   prove: (input) => proveTrustFile(input) ?? proveIssuing("etcd's certificate", input.pki.etcdLeafIssuer, input),
   accepted: (pki) => pki.etcdTrusted,
   shown: (pki) => [pki.etcdLeafIssuer],

@@ -9,9 +9,8 @@ import { workloadsRestarted } from '../stages/workloads-restarted.ts';
 import { proveAccepted, proveIssuing, type TargetDescriptor } from './descriptor.ts';
 
 /**
- * The Kubernetes API CA: static pods and kubelets restart at every pass. A kubelet
- * asks for a client certificate of the new CA only when it is told to drop the old
- * one (docs/reference/talos-observed.md), so workers are told before an API server drops it.
+ * The Kubernetes API CA. Static pods and kubelets restart in every stage. A kubelet requests a new client certificate
+ * only when it drops the old CA (docs/reference/talos-observed.md), so workers drop it first.
  */
 export const kubernetes: TargetDescriptor = {
   name: 'kubernetes',
@@ -22,8 +21,6 @@ export const kubernetes: TargetDescriptor = {
   restartsKubelet: true,
   rolled: false,
   workersDropFirst: true,
-  minimumTalos: [1, 9],
-  tooOld: 'VersionUnsupported',
   prove: (input) =>
     (input.role === 'controlplane'
       ? (proveAccepted('kube-apiserver', input.pki.kubernetesAccepted, input) ??

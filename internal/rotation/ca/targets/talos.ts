@@ -3,11 +3,7 @@ import { apidRestarted } from '../stages/apid-restarted.ts';
 import { talosAccessRenewed } from '../stages/talos-access-renewed.ts';
 import { proveAccepted, proveIssuing, type TargetDescriptor } from './descriptor.ts';
 
-/**
- * The Talos API CA. apid and trustd swap certificates and trust in place: no
- * process restarts. A worker's apid accepts what the trustd that answered it
- * accepts, so control planes come first.
- */
+/** The Talos API CA. No process restarts. A worker's apid copies its trust from trustd, so control planes go first. */
 export const talos: TargetDescriptor = {
   name: 'talos',
   title: 'Talos API CA',
@@ -17,8 +13,6 @@ export const talos: TargetDescriptor = {
   restartsKubelet: false,
   rolled: false,
   workersDropFirst: false,
-  minimumTalos: [1, 9],
-  tooOld: 'VersionUnsupported',
   prove: (input) =>
     // A worker that joined with the final config accepts the old CA for as long as trustd does.
     (input.role === 'worker' && input.isAhead ? undefined : proveAccepted('apid', input.pki.talosAccepted, input)) ??
