@@ -37,7 +37,13 @@ export const BLIND_MUTANTS: readonly Mutant[] = [
     name: 'an abort in Pending removes the record that the operation took over from another one',
     huntedBy: 'search',
     loses: 'a secret',
-    edits: [edit('internal/rotation/abort.ts', 'keepsRecord: true },\n', '},\n')],
+    edits: [
+      edit(
+        'internal/rotation/abort.ts',
+        "were kept`;\n    return act({ kind: 'abandon', uncordon: [], keepsRecord: true }",
+        "were kept`;\n    return act({ kind: 'abandon', uncordon: [] }",
+      ),
+    ],
   },
   {
     name: 'a node is rebooted although it has lost its time server or staged an upgrade since the start',

@@ -16,7 +16,7 @@ export const INFORMED_MUTANTS: readonly Mutant[] = [
     edits: [
       edit(
         REBOOTING,
-        '      etcdRebootEndedAt: timestamp(context),\n',
+        '    etcdRebootEndedAt: timestamp(context),\n',
         `      etcdRebootEndedAt: timestamp(context),
       ...(context.tracks.length > 1 && !context.status.etcdRestarted.includes(machine.name) && {
         applied: context.status.applied.map((each) =>
