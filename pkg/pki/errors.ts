@@ -36,3 +36,6 @@ export class PkiError extends Error {
     this.line = details.line;
   }
 }
+
+/** In the message of a refusal for a certificate's dates that only a wrong clock can cause. */
+export const CLOCKS_DIFFER = 'the clocks of this host and the node differ';

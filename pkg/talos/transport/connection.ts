@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { type Client, connectivityState } from '@grpc/grpc-js';
 import { firstHop, tunnel } from '../../net/index.ts';
+import { CLOCKS_DIFFER } from '../../pki/errors.ts';
 import type { Certificate } from '../../pki/index.ts';
 import { CLOCKS_DIFFER_CODE } from '../errors.ts';
 import type { Identity } from '../machine.ts';
@@ -10,8 +11,6 @@ import { TransportFailure } from './failure.ts';
 import { createGrpcClient } from './grpc-channel.ts';
 import { type Endpoint, handshake, refusalOf, secureContext, servedChain } from './socket.ts';
 import { alertText, clientRefusal, connectionTrouble, serverRefusal } from './trust.ts';
-
-const CLOCKS_DIFFER = 'the clocks of this host and the node differ';
 
 /** Time for TCP to connect: three SYNs. A firewall that drops packets shows only as this timeout. */
 const CONNECT_MS = 4_000;
