@@ -74,15 +74,22 @@ function withSpec(operation: TalosOperation, change: Partial<OperationSpec>): Ta
   return { ...operation, metadata: { ...metadata, generation: metadata.generation + 1 }, spec: { ...spec, ...change } };
 }
 
-/** As the command does: an object that no control plane reads, and whose key is in the store, goes under a key that all have. */
+/**
+ * As the command does, stores each unreadable object whose key is in the store under a key that the control planes share.
+ * One that writes with a retired key does not count, unless all do. A retired key that one has removed is not in use.
+ */
 function reencrypt({ world, store }: Finished): void {
-  const stored = ['retired-keys.yaml', 'keyrotation.yaml'].map((name) => store.texts.get(name)).join();
-  const [first = [], ...others] = world.planes().map(({ config }) => storageKeysOf(config));
-  const key = first.find((each) => others.every((keys) => keys.some((other) => isSameKey(each, other))));
+  const isIn = (name: string, secret = ''): boolean =>
+    secret !== '' && store.texts.get(name)?.includes(secret) === true;
+  const all = world.planes().map(({ config }) => storageKeysOf(config));
+  const current = all.filter(([writer]) => !isIn('retired-keys.yaml', writer?.secret));
+  const planes = current.length > 0 ? current : all;
+  const shared = planes.flat().filter((each) => planes.every((keys) => keys.some((other) => isSameKey(each, other))));
+  const [key] = shared;
   if (key === undefined) return;
   for (const object of storedObjects(world)) {
-    const isRead = [first, ...others].flat().some((each) => isSameKey(each, object.key));
-    if (!isRead && object.key.secret !== '' && stored.includes(object.key.secret))
-      storeUnder(world, { ...object, key });
+    const isRetired = isIn('retired-keys.yaml', object.key.secret);
+    const isRead = (isRetired ? shared : planes.flat()).some((each) => isSameKey(each, object.key));
+    if (!isRead && (isRetired || isIn('keyrotation.yaml', object.key.secret))) storeUnder(world, { ...object, key });
   }
 }
