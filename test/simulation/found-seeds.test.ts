@@ -297,6 +297,51 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
       },
     },
   ],
+  [
+    'a worker copies the new Talos CA from a control plane that is reverted during an abort',
+    'gone',
+    {
+      seed: 7200142,
+      controlPlanes: 1,
+      workers: 1,
+      targets: ['talos'],
+      spec: {
+        type: 'Rotation',
+        rotation: { targets: ['talos'], compromised: false },
+        restartWorkloads: 'System',
+        paused: false,
+        previousBundle: 'Remove',
+        caRotation: { targets: ['talos'] },
+      },
+      settings: { tokenWaitLimitMs: 60000, aggregatorSettleMs: 20000, authenticationWatchMs: 20000 },
+      happenings: [],
+      timing: {
+        staticPodPoll: [500, 3000],
+        podStop: [500, 1000],
+        apiServerExit: [500, 2500],
+        podStart: [1000, 2000],
+        shutdown: [500, 1500],
+        boot: [2000, 4000],
+        etcdStart: [500, 1500],
+        podsAfterBoot: [1000, 3000],
+        eviction: [300, 1200],
+      },
+      awayMs: 30000,
+      operator: 'ordinary',
+      ambush: {
+        after: 'apply',
+        skip: 2,
+        kills: true,
+        happenings: [{ at: 0, what: 'delete' }],
+        next: {
+          after: 'apply',
+          skip: 2,
+          kills: true,
+          happenings: [{ at: 0, what: 'revert', machine: 'cp1', steps: 1, writes: true }],
+        },
+      },
+    },
+  ],
 ];
 
 describe('what the swarm found', () => {

@@ -1,6 +1,6 @@
 import { adviceFor, isRepair, type Remedy } from '../../../api/v1alpha1/index.ts';
 import { furthestConfig, isBehind, issuingNewCa, isTwoStagesBehind } from '../ca/behind.ts';
-import { anyTarget, type Context, controlPlanes, hasHealthyEtcd, isKnown } from '../context.ts';
+import { anyTarget, type Context, controlPlanes, hasHealthyEtcd, isKnown, type KnownMachine } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 import { changesTrustdToken } from '../join/targets.ts';
 import type { MachineObservation } from '../observation.ts';
@@ -130,22 +130,27 @@ function forStrayMembers(context: Context): Remedy[] {
 function suspects(context: Context): MachineObservation[] {
   const { machines, operation } = context.observation;
   const isVerifying = context.stage !== 'Pending' && operation.metadata.deletionTimestamp === undefined;
-  const isAnyIssuing = machines.filter(isKnown).some((each) => furthestConfig(context, each) === 'Issuing');
   const found = [
     ...controlPlanes(context).filter((machine) => !hasHealthyEtcd(machine)),
     ...machines.filter(({ name }) => name === context.status.etcdRebooting),
     ...machines.filter(({ talos }) => talos.known && talos.value.etcdRestart?.isDue),
     ...controlPlanes(context).filter(({ apiServer }) => apiServer?.known !== true || !apiServer.value.ready),
     ...machines.filter(isKnown).filter((each) => isVerifying && !isBehind(context, each) && unproved(context, each)),
-    ...machines.filter(isKnown).filter((each) => !isVerifying && awaitsRestart(context, each)),
+    ...machines.filter(isKnown).filter((each) => !isVerifying && needsBoot(context, each)),
     ...machines.filter(({ node }) => node.known && node.value?.ready === false),
-    // A worker that booted during Issuing keeps its certificate until it boots again.
-    ...(isVerifying || isAnyIssuing ? [] : machines.filter(isKnown).filter((each) => issuingNewCa(context, each))),
   ];
   return [...new Set(found)].slice(0, MOST_SUSPECTS);
 }
 
 const MOST_SUSPECTS = 3;
+
+/** In an abort. A worker's apid keeps the certificate and trust that it got from a control plane that has rolled back. */
+function needsBoot(context: Context, node: KnownMachine): boolean {
+  const stages = context.observation.machines.filter(isKnown).map((each) => furthestConfig(context, each));
+  if (awaitsRestart(context, node) || (issuingNewCa(context, node) && !stages.includes('Issuing'))) return true;
+  const trusts = node.talos.value.pki.talosAccepted.some((ca) => ca === context.material.talos?.new.fingerprint);
+  return trusts && node.role === 'worker' && stages.every((stage) => stage === 'Before');
+}
 
 /** Never advises a reboot that would cost etcd a quorum that it has, unless there is only one control plane. */
 function reboot(context: Context, machine: MachineObservation): Remedy[] {
