@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { sayOnStderr } from '../support/clock-lines.ts';
 import { output } from '../support/run.ts';
 import type { TalosCluster } from './cluster.ts';
 import { namespaceName } from './host/network.ts';
@@ -46,6 +47,8 @@ export async function countClients<Name extends string, T>(
       const processes = new Map<number, ClientStats>();
       const read = async (): Promise<ClientStats> => {
         const stats = JSON.parse(await fetchOnWorker(cluster, `http://127.0.0.1:${port}/stats`)) as ClientStats;
+        const failed = stats.failures - (processes.get(stats.startedAt)?.failures ?? 0);
+        if (failed > 0) sayOnStderr(`${name}: ${failed} failed: ${stats.lastError}`);
         processes.set(stats.startedAt, stats);
         return stats;
       };

@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs';
 import { get } from 'node:https';
 import { credentialsIn } from '../../e2e/kubeconfig-credentials.ts';
+import { sayOnStderr } from '../../support/clock-lines.ts';
 
 const EVERY_MS = 100;
 const TIMEOUT_MS = 3_000;
@@ -27,7 +28,11 @@ export async function countVirtualIp<T>(
   const timer = setInterval(() => {
     const at = statSync(kubeconfig, { throwIfNoEntry: false })?.mtimeMs ?? loaded.at;
     if (at !== loaded.at) loaded = { at, credentials: credentialsIn(kubeconfig) };
-    outcomes.push(ask(server, loaded.credentials));
+    const report = (outcome: string): string => {
+      if (outcome !== '200') sayOnStderr(`virtual IP: 1 failed: ${outcome}`);
+      return outcome;
+    };
+    outcomes.push(ask(server, loaded.credentials).then(report));
   }, EVERY_MS);
   const result = await work().finally(() => clearInterval(timer));
   const failures = (await Promise.all(outcomes)).filter((outcome) => outcome !== '200');
