@@ -6,6 +6,9 @@ import type { MachineRef, Session } from '../session.ts';
 /** An API server that crashes stays in the `kubernetes` Service until its lease of this length expires. */
 const ENDPOINT_LEASE_MS = 15_000;
 
+/** The EndpointSlice of the `kubernetes` Service. */
+export const SERVICE_SLICE_PATH = '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes';
+
 /** A control plane, with the IDs of the kube-apiserver containers that run on it now. */
 export interface ApiServerInput {
   readonly session: Session;
@@ -54,7 +57,7 @@ async function isReportedReady({ session, machine, running, now }: ApiServerInpu
 export async function readServiceAddresses(client: KubeClient): Promise<readonly string[]> {
   const slice = await client.request<{ endpoints?: readonly { addresses: readonly string[] }[] | null }>({
     method: 'GET',
-    path: '/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes',
+    path: SERVICE_SLICE_PATH,
     doing: 'read the endpoints of the kubernetes Service',
   });
   return slice.endpoints?.flatMap(({ addresses }) => addresses) ?? [];

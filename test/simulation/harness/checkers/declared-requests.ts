@@ -6,7 +6,7 @@ const DECLARED: readonly RegExp[] = [
   /^GET \/api\/v1\/(nodes|pods|namespaces|configmaps)$/,
   /^(GET|PATCH) \/api\/v1\/nodes\/[^/]+$/,
   /^GET \/api\/v1\/namespaces\/default$/,
-  /^GET \/apis\/discovery\.k8s\.io\/v1\/namespaces\/default\/endpointslices\/kubernetes$/,
+  /^(GET|PATCH) \/apis\/discovery\.k8s\.io\/v1\/namespaces\/default\/endpointslices\/kubernetes$/,
   /^GET \/api\/v1\/namespaces\/[^/]+\/pods(\/[^/]+)?$/,
   /^POST \/api\/v1\/namespaces\/[^/]+\/pods\/[^/]+\/eviction$/,
   /^GET \/apis\/coordination\.k8s\.io\/v1\/namespaces\/kube-node-lease\/leases$/,
