@@ -101,11 +101,7 @@ export function straysOf(lost: LostRotation | undefined): string[] {
   return Object.values(lost?.strays ?? {}).flat();
 }
 
-/** For a lost rotation to a source bundle. */
-export const SECOND_RUN = 'If the nodes had already switched to the new secrets, the command needs a second run.';
-
 /** The rotation that brings the cluster to a clean state. */
 export function replacingStep(lost: LostRotation): ReturnType<typeof rotationStep> {
-  const again = lost.to ? ` ${SECOND_RUN}` : '';
-  return rotationStep(`Start the lost rotation again. That also removes what it left on the nodes.${again}`, lost);
+  return rotationStep('Start the lost rotation again. That also removes what it left on the nodes.', lost);
 }

@@ -2,7 +2,7 @@ import { join, resolve } from 'node:path';
 import { sourceHint } from '../../../api/v1alpha1/index.ts';
 import { shellQuote } from '../../../pkg/files/index.ts';
 import { checkNoBundle, createClusterDirectory } from '../../operations/import/create-directory.ts';
-import { replacingStep, SECOND_RUN } from '../../store/lost-rotation.ts';
+import { replacingStep } from '../../store/lost-rotation.ts';
 import { CliError } from '../cli-error.ts';
 import { type Invocation, list, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
@@ -49,7 +49,6 @@ export async function importCluster(invocation: Invocation): Promise<ExitName> {
             'Otherwise, start it again once the cluster is healthy. That also removes what the first attempt left on the nodes:',
             `  ichor ${next.map(shellQuote).join(' ')}`,
             ...sourceHint(lost?.to),
-            ...(lost?.to ? [SECOND_RUN] : []),
             'Until then, pass every machine config from this bundle through ichor operation join-config.',
           ]),
     ].join('\n'),

@@ -34,6 +34,7 @@ import { afterAbort } from './after-abort.ts';
 import { checkRunOptions } from './check-options.ts';
 import { dryRunText } from './dry-run-text.ts';
 import { replaceExpired } from './expired.ts';
+import { wasInterim } from './interim.ts';
 import { notDue } from './not-due.ts';
 import { type Offer, offerBackup, offerRestarts } from './offers.ts';
 import { leaveKeyToPair } from './pair-leak.ts';
@@ -46,8 +47,18 @@ import { staleCopiesFor } from './stale.ts';
 import { storeCommandFor } from './suggest.ts';
 import { summaryOf } from './summary.ts';
 
+/** `interim`: a rotation has finished, and it takes another one to reach the bundle of `--to`. */
+type Ending = ExitName | 'interim';
+
 /** Plans a rotation, asks for confirmation and runs it, or resumes the one in progress. */
 export async function rotate(invocation: Invocation, command: RotateCommand): Promise<ExitName> {
+  const ending = await rotateOnce(invocation, command);
+  if (ending !== 'interim') return ending;
+  invocation.output.say('The secrets of the lost rotation are gone. Starting the rotation to your bundle.');
+  return rotate({ ...invocation, options: { ...invocation.options, ifOlderThan: undefined } }, command);
+}
+
+async function rotateOnce(invocation: Invocation, command: RotateCommand): Promise<Ending> {
   const { options, environment, output } = invocation;
   const { clock } = environment;
   const asked = readRequest(command, options, environment.workingDirectory);
@@ -125,7 +136,7 @@ async function startOrResume(
   starting: Starting,
   context: RunContext,
   resumed: TalosOperation | undefined,
-): Promise<ExitName> {
+): Promise<Ending> {
   const { cluster, view, request } = starting;
   const { store } = cluster;
   const { clock } = context.environment;
@@ -293,7 +304,7 @@ async function conclude(
   invocation: Invocation,
   { cluster, view, request, plan }: Starting & { readonly plan: unknown },
   outcome: RunOutcome,
-): Promise<ExitName> {
+): Promise<Ending> {
   const { output, environment, options } = invocation;
   const { end, operation, observation } = outcome;
   const { clock } = environment;
@@ -321,6 +332,7 @@ async function conclude(
     return 'abandoned';
   }
   await renewCredentials(invocation, cluster, view);
+  if (text(options, 'to') !== undefined && (await wasInterim(cluster.store, operation))) return 'interim';
   const summary = await summaryOf(invocation, cluster, { command: request.command, operation, observation });
   await output.result({ end, operation, plan, ...summary.value }, summary.text);
   return 'ok';

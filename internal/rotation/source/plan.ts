@@ -69,7 +69,7 @@ export function sourceNotes(observation: Observation, workloads: readonly string
     const name = sourceName(operation.spec.rotation?.to);
     return notes(
       'risk',
-      `The lost rotation already switched to secrets of ${name}, and the old ones may still work. This run removes them by rotating to generated secrets. Run the same command again afterwards to end on ${name}.`,
+      `The lost rotation already switched to secrets of ${name}, and the old ones may still work. This rotation removes them by going to generated secrets. A second one follows, and ends on ${name}.`,
     );
   }
   const facts = sourceFacts(observation);
