@@ -100,7 +100,7 @@ function adviceAbout(error: Error & { readonly kind?: unknown; readonly path?: u
     return "These credentials do not trust the node's CA. They are out of date or for another cluster.";
   }
   if (kind === 'untrusted-client') {
-    return 'The node rejected the client certificate. It has expired or predates a rotation. To renew it, run: ichor cluster credentials';
+    return 'The node rejected the client certificate. It has expired or predates a rotation. Unless ichor cluster status finds the bundle out of date, renew it with: ichor cluster credentials';
   }
   return undefined;
 }

@@ -21,6 +21,9 @@ export interface Diagnosis {
 /** A new process waits out the grace period again, and retries the step. The status knows that neither has helped. */
 function stillBlocked({ status }: TalosOperation, decision: Decision): Decision {
   const wasBlocked = status.phase === 'Paused' && status.reason !== 'PausedByUser';
+  // Only the effect itself shows that it fails, and an explanation runs none.
+  const keepsFailing = wasBlocked && decision.kind === 'act' && ['CallFailed', 'SecretLeaked'].includes(status.reason);
+  if (keepsFailing) return blockedBy({ reason: status.reason, message: status.message });
   const waitsAgain = wasBlocked && decision.kind === 'wait' && decision.reason === status.reason;
   return waitsAgain || retriesBlock(status, decision) ? blockedBy(decision) : decision;
 }

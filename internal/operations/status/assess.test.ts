@@ -4,6 +4,7 @@ import { assess, type Compared, type Stored } from './assess.ts';
 
 const HEALTHY: Compared = {
   ...{ outdated: [], exposed: [], drift: [], rebootRequired: [], unconfirmed: [], unread: [], notReady: [] },
+  untrusted: [],
   controlPlanes: ['cp1'],
   hasKeyOverlap: true,
 };
@@ -59,6 +60,12 @@ describe('assess', () => {
       'config apply --exclude-node w2',
     ],
     [
+      'replaces a leaked bootstrap token, and does not restore its Secret first',
+      {},
+      { drift: ['kube-system/bootstrap-token-a, bootstrap-token: is valid'], exposed: [leaked('bootstrap-token')] },
+      'cluster rotate --only bootstrap-token --compromised',
+    ],
+    [
       'answers a leak without an unconfirmed node',
       {},
       { drift: ['w1, talos: differs'], exposed: [leaked('etcd')], unconfirmed: ['w1'] },
@@ -95,6 +102,12 @@ describe('assess', () => {
     ],
   ])('%s', (_, stored, nodes, command) => {
     expect(assessed(stored, nodes).next?.args?.join(' ')).toBe(command);
+  });
+
+  it('advises a reset for a worker on an unknown Talos CA, although it was left out', () => {
+    const leftOut = { operation: 'repair-1', nodes: ['w1'], message: 'start it' };
+    const { next } = assessed({}, { unread: ['w1'], untrusted: ['w1'], leftOut });
+    expect(next?.description).toMatch(/Talos CA of w1\..* reset it at its console/);
   });
 
   it('lists the most serious finding first', () => {

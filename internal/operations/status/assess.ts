@@ -45,6 +45,8 @@ export interface Compared {
   readonly rebootRequired: readonly string[];
   readonly unconfirmed: readonly string[];
   readonly unread: readonly string[];
+  /** The unread nodes that answer, but with a Talos CA that this store cannot use. */
+  readonly untrusted: readonly string[];
   /** The nodes that Kubernetes reports as not Ready, and those whose API server says that it is not ready. */
   readonly notReady: readonly { readonly name: string; readonly isApiServer: boolean }[];
   readonly controlPlanes: readonly string[];
@@ -142,11 +144,13 @@ function nextStep(stored: Stored, nodes: Compared): NextStep {
   if (strangers.length > 0) return approval(strangers);
   const isRepairable = (node: string): boolean => !unconfirmed.includes(node) && !away.includes(node);
   const hasStale = exposed.some(({ isCurrent, nodes: names }) => !isCurrent && names.some(isRepairable));
-  if (drift.some((line) => isRepairable(line.split(/[,:] /)[0] ?? '')))
+  const leaked = targetsOf(exposed.filter(({ isCurrent }) => isCurrent));
+  // Drift that is not a node's is a bootstrap token's Secret, and repairing it would restore the bundle's token.
+  const drifted = drift.map((line) => line.split(/[,:] /)[0] ?? '');
+  if (drifted.some((subject) => (subject.includes('/') ? !leaked.includes('bootstrap-token') : isRepairable(subject))))
     return repair('Bring the nodes back to the bundle.');
 
   const excludeNodes = [...new Set([...(kept?.excludeNodes ?? []), ...skipped, ...unconfirmed])];
-  const leaked = targetsOf(exposed.filter(({ isCurrent }) => isCurrent));
   if (leaked.length > 0)
     return rotation('Replace the leaked secrets.', leaked, { ...kept, excludeNodes, compromised: true }, nodes);
   if (partial !== undefined)
@@ -154,6 +158,8 @@ function nextStep(stored: Stored, nodes: Compared): NextStep {
   if (hasStale) return repair('Remove the leaked secrets from the nodes.');
   if (rebootRequired.length > 0) return repair('Reboot the control planes, so that etcd reloads its CAs.');
   if (unconfirmed.length > 0) return approval(unconfirmed);
+  const foreign = away.filter((name) => nodes.untrusted.includes(name));
+  if (foreign.length > 0) return resetStep(foreign, directory);
   if (leftOut !== undefined) return fix(`${leftOut.message}.`);
   if (nodes.notReady.length > 0) return readinessStep(nodes.notReady);
   const names = someNames(unread);
@@ -162,6 +168,13 @@ function nextStep(stored: Stored, nodes: Compared): NextStep {
       ? `Make ${names} reachable. If a node is gone for good, delete its Node.`
       : `Fix the list of nodes: ${incomplete}.`,
   );
+}
+
+/** The controller cannot read every archived bundle, so the CLI may reach a node that it cannot. */
+function resetStep(names: readonly string[], directory: string | undefined): NextStep {
+  const reset = 'reset it at its console and apply a worker config generated from the current secrets.yaml';
+  const unless = directory === undefined ? ', unless ichor config apply can read it' : '';
+  return fix(`Ichor does not have the Talos CA of ${someNames(names)}. To bring such a node back, ${reset}${unless}.`);
 }
 
 function readinessStep(notReady: Compared['notReady']): NextStep {

@@ -40,8 +40,7 @@ export async function readOutdated(
 ): Promise<Outdated> {
   const planes = machines.filter(({ role }) => role === 'controlplane');
   const isMost = (count: number): boolean => count * 2 > planes.length;
-  const refusing = planes.filter(({ talos }) => !talos.known && talos.why === 'untrusted' && !talos.blamesClock);
-  if (isMost(refusing.length)) return { targets: ['talos'], isKeyAdded: false };
+  if (isMost(planes.filter(isUntrusted).length)) return { targets: ['talos'], isKeyAdded: false };
 
   const { bundle, lost, record } = await store.readState();
   const all = known ?? (await secretDrift(store, session, planes)).drift;
@@ -88,6 +87,11 @@ export async function readOutdated(
     .map(({ target }) => target);
   const isKeyAdded = targets.join() === 'etcd-encryption' && !drift.some(isEncryption);
   return { targets: TARGETS.filter((target) => targets.includes(target)), isKeyAdded };
+}
+
+/** Whether a node and this store refuse each other's certificates, for another cause than a clock. */
+export function isUntrusted({ talos }: MachineObservation): boolean {
+  return !talos.known && talos.why === 'untrusted' && !talos.blamesClock;
 }
 
 function isEncryption({ target }: { readonly target: Target }): boolean {

@@ -13,12 +13,12 @@ import { readJoinRecord } from '../../store/join-record.ts';
 import { readKeyRecord } from '../../store/key-record.ts';
 import { readKeptOptions, readPartialRotation } from '../../store/source-bundle.ts';
 import type { ClusterView } from '../cluster-view.ts';
-import { type ConfigPorts, inspectDrift } from '../config/inspect.ts';
+import { type ConfigPorts, inspectDrift, REPAIR } from '../config/inspect.ts';
 import { draftOperation, operationUnderWay } from '../operations.ts';
 import { assess, type Compared, type Stored } from './assess.ts';
 import { driftOf } from './drift.ts';
 import { approvedSinceRotation, leftOutOf } from './left-out.ts';
-import { readOutdated } from './outdated.ts';
+import { isUntrusted, readOutdated } from './outdated.ts';
 
 /** An assessment, with the readings behind it. */
 export interface Assessed {
@@ -56,13 +56,16 @@ export async function assessCluster(ports: ConfigPorts, view: ClusterView): Prom
   const isRead = (name: string): boolean => machines.some((each) => each.name === name && isKnown(each));
   const drifted = report ? repairOf(report).secrets : secrets.drift;
   const operations = await store.listOperations();
+  // A store that no control plane accepts gets no list of Nodes either.
+  const answering = machines.length > 0 ? machines : (await view.observe(draftOperation(REPAIR, clock.now()))).machines;
   const compared: Compared = {
-    outdated: (await readOutdated(store, view.session, machines, drifted)).targets,
+    outdated: (await readOutdated(store, view.session, answering, drifted)).targets,
     exposed: exposure.exposed,
     drift: report?.drift ?? [...driftOf(seen), ...secrets.drift.map(({ line }) => line)],
     rebootRequired: report?.rebootRequired ?? [],
     unconfirmed: report ? unconfirmed : [],
     unread: observation.machines.map(({ name }) => name).filter((name) => !isRead(name) || secrets.unread.has(name)),
+    untrusted: machines.filter(isUntrusted).map(({ name }) => name),
     // An operation restarts API servers and reboots nodes, and reports those that do not come back.
     notReady: stored.underWay ? [] : observation.machines.filter(isKnown).flatMap(unreadiness),
     controlPlanes: machines.filter(({ role }) => role === 'controlplane').map(({ name }) => name),

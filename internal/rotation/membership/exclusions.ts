@@ -67,7 +67,7 @@ export function newExclusionWarning(operation: Operation, given: readonly string
 function exclusionWarning(operation: Operation, names: readonly string[]): string {
   const loss = cutsOffTalosApi(operation) ? 'boots without a Talos API' : 'keeps the old secrets';
   const update = operation.spec.rotation?.compromised
-    ? 'sends it no new secret until you approve it'
+    ? 'sends it no new secret while it has a leaked one, until you approve it'
     : 'updates it only if it is reachable during the rotation';
   return `Excluded: ${someNames(names, 20)}. Ichor does not wait for such a node, and ${update}. One that misses the rotation ${loss}. To bring it back: ${recoverySteps([operation], names)}.`;
 }

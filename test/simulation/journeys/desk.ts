@@ -35,7 +35,8 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
     const again = amended(line, error);
     if (again !== undefined && !tried.has(again)) return attempt(again, options);
     if (options.isOwn) return result;
-    if (error.includes('Add a control plane') && (await hands({ action: 'add-control-plane', description: '' }))) {
+    const adds = error.includes('Add a control plane');
+    if (adds ? await hands({ action: 'add-control-plane', description: '' }) : await machines.followText(error)) {
       await sleep(120_000);
       tried.delete(line);
       return result;

@@ -96,6 +96,17 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     {},
     'controller',
   ),
+  'a lost rotation to a bundle had already switched': journey([
+    { do: 'rotate', only: ['cluster-identity'], to: 2, stop: EARLY },
+    { do: 'lose-store' },
+    { do: 'repeat' },
+  ]),
+  'a restored store has a record, and no control plane accepts it': journey([
+    { do: 'rotate', only: ['talos'], stop: 'hand-off' },
+    { do: 'abort' },
+    { do: 'rotate', only: ['talos'] },
+    { do: 'restore-store', back: 2 },
+  ]),
   'a lost rotation to a Secret is finished from a directory': journey(
     [{ do: 'rotate', only: ['talos'], to: 2, stop: 'hand-off' }, { do: 'lose-store' }],
     {},
@@ -108,10 +119,13 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
   // The status reports the API server, but neither the store nor a node has the key that it needs.
   'the only control plane is back on an old encryption key when the cluster is imported': {
     check: 'ends-clean',
-    journey: journey([
-      { do: 'rotate', only: ['etcd-encryption'] },
-      { do: 'revert-node', node: 'cp1' },
-      { do: 'lose-store' },
-    ]),
+    journey: {
+      ...journey([
+        { do: 'rotate', only: ['etcd-encryption'] },
+        { do: 'revert-node', node: 'cp1' },
+        { do: 'lose-store' },
+      ]),
+      isReckless: true,
+    },
   },
 };

@@ -57,4 +57,6 @@ export interface Journey {
   readonly steps: readonly Step[];
   /** The owner provides a new machine only as a last resort. */
   readonly isFrugal?: boolean | undefined;
+  /** Steps may destroy the last copy of an encryption key that is in use. No advice can bring that data back. */
+  readonly isReckless?: boolean | undefined;
 }

@@ -97,12 +97,23 @@ export function createMachines(
       return lost.length > 0;
     },
 
-    /** Does what a status asks for in words. Returns false if it asks for nothing that is possible. */
+    /** Does what an output asks for in words. Returns false if it asks for nothing that is possible. */
     async followText(output: string): Promise<boolean> {
       const silent = membersOf(world).find(
         ({ isUp, apid, name }) => isUp && apid.state !== 'serving' && output.includes(name),
       );
       if (silent !== undefined && /reset it at its console/i.test(output)) return replace(silent);
+      const next = /^Next: .*/m.exec(output)?.[0] ?? '';
+      const foreign = world.find(/does not have the Talos CA of ([\w-]+)/.exec(next)?.[1] ?? '');
+      if (foreign !== undefined) return replace(foreign);
+      const stale = world.find(/^error: (\S+) runs Talos .* needs a reboot/m.exec(output)?.[1] ?? '');
+      if (stale !== undefined && output.includes('talosctl apply-config --mode reboot')) {
+        story.push(`the user applies a current config to ${stale.name}, with a reboot`);
+        storeConfiguration(world, stale, await ichor.configFor(stale, undefined), { staged: true });
+        beginReboot(world, stale);
+        await sleep(120_000);
+        return true;
+      }
       const old = world.planes().filter(({ version }) => /^1\.1[23]\./.test(version));
       if (old.length === 0 || !/upgrade the control planes to Talos 1\.14/i.test(output)) return false;
       story.push('the user upgrades the control planes');

@@ -5,6 +5,7 @@ import { createBackups } from './backups.ts';
 import { hasStarted, isRefusal, type Result } from './checks/facts.ts';
 import { createDesk } from './desk.ts';
 import type { Journey, Rotation, Step } from './journey.ts';
+import { destroysLastKey } from './last-key.ts';
 import { leak } from './leak.ts';
 import { createMachines } from './machines.ts';
 import { currentConfig } from './new-config.ts';
@@ -60,7 +61,7 @@ export async function takeSteps(journey: Journey, witness: Witness, home: string
     const isAnswered = hasStarted(result) && (result.code === 0 || witness.applies() > applies);
     if (line === unanswered && isAnswered) unanswered = undefined;
     // A bundle that cannot be used is no reason to leave a leak unanswered.
-    if (line === unanswered && isRefusal(result) && /own-\d\.yaml:/.test(result.output))
+    if (line === unanswered && isRefusal(result) && /own-\d(\.yaml)?:/.test(result.output))
       unanswered = line.replace(/ --to \S+/, '');
     return result;
   }
@@ -117,8 +118,11 @@ export async function takeSteps(journey: Journey, witness: Witness, home: string
   if (imported.code !== 0) throw new Violation('cluster-imports', /error: .*/.exec(imported.output)?.[0] ?? '');
   for (const step of journey.steps) {
     if (/^(rotate|leak|repeat|abort|follow)$/.test(step.do)) copies.push(terminal.store().copy());
-    story.push(`--- ${JSON.stringify(step)}`);
-    await take(step);
+    const isSkipped = !journey.isReckless && destroysLastKey(witness.world, step, (await terminal.stored()).all);
+    story.push(
+      `--- ${JSON.stringify(step)}${isSkipped ? ' is skipped, because it destroys the last copy of a key' : ''}`,
+    );
+    if (!isSkipped) await take(step);
   }
   story.push('--- the user follows the advice');
   await terminal.store().schedule?.(false);

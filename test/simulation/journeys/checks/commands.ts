@@ -41,9 +41,10 @@ export function dryRunAgrees(): Check {
       const dry = last;
       last = result;
       if (dry?.isDryRun !== true || !isRotation(result)) return undefined;
-      const promised = dry.code === 0 && !dry.output.includes('cannot start');
+      const promised = dry.code === 0 && /^Dry run: /m.test(dry.output);
       if (promised && isRefusal(result)) return 'the dry run passed, and the rotation was refused';
-      if (isRefusal(dry) && hasStarted(result)) return 'the dry run was refused, and the rotation started';
+      if ((isRefusal(dry) || dry.output.includes('bundle already has')) && hasStarted(result))
+        return 'the dry run found nothing to start, and the rotation started';
       return undefined;
     },
   };

@@ -76,7 +76,7 @@ export function oldSecretsStayGone({ world }: Facts): Check {
   };
 }
 
-/** A node that was excluded from the response to a leak gets no secret until the user approves it. */
+/** A node that was excluded from the response to a leak, and has a leaked secret, gets no secret without approval. */
 export function excludedGetNothing({ world, leaked }: Facts): Check {
   const barred = new Set<SimMachine>();
   let running: Command | undefined;
@@ -93,7 +93,8 @@ export function excludedGetNothing({ world, leaked }: Facts): Check {
     },
     sent(machine, config) {
       const gained = gainedBy(machine, config).filter(({ fingerprint }) => !leaked.has(fingerprint));
-      if (!barred.has(machine) || gained.length === 0) return undefined;
+      const isExposed = heldBy(machine).some(({ fingerprint }) => leaked.has(fingerprint));
+      if (!barred.has(machine) || !isExposed || gained.length === 0) return undefined;
       served = `${machine.name} was excluded after a leak, and is sent the ${named(gained)} without approval`;
       return mayConfirm(running) ? undefined : served;
     },
