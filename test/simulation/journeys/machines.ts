@@ -106,8 +106,10 @@ export function createMachines(
       const next = /^Next: .*/m.exec(output)?.[0] ?? '';
       const foreign = world.find(/does not have the Talos CA of ([\w-]+)/.exec(next)?.[1] ?? '');
       if (foreign !== undefined) return replace(foreign);
-      const stale = world.find(/^error: (\S+) runs Talos .* needs a reboot/m.exec(output)?.[1] ?? '');
-      if (stale !== undefined && output.includes('talosctl apply-config --mode reboot')) {
+      const stale = output.includes('to one control plane with talosctl')
+        ? world.planes().find(({ isUp }) => isUp)
+        : world.find(/^error: (\S+) runs Talos .* needs a reboot/m.exec(output)?.[1] ?? '');
+      if (stale !== undefined && output.includes('Apply a config generated from the current bundle')) {
         story.push(`the user applies a current config to ${stale.name}, with a reboot`);
         storeConfiguration(world, stale, await ichor.configFor(stale, undefined), { staged: true });
         beginReboot(world, stale);
