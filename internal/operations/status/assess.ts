@@ -159,7 +159,7 @@ function nextStep(stored: Stored, nodes: Compared): NextStep {
   if (rebootRequired.length > 0) return repair('Reboot the control planes, so that etcd reloads its CAs.');
   if (unconfirmed.length > 0) return approval(unconfirmed);
   const foreign = away.filter((name) => nodes.untrusted.includes(name));
-  if (foreign.length > 0) return resetStep(foreign, directory);
+  if (foreign.length > 0) return resetStep(foreign, skipped, directory);
   if (leftOut !== undefined) return fix(`${leftOut.message}.`);
   if (nodes.notReady.length > 0) return readinessStep(nodes.notReady);
   const names = someNames(unread);
@@ -171,10 +171,13 @@ function nextStep(stored: Stored, nodes: Compared): NextStep {
 }
 
 /** The controller cannot read every archived bundle, so the CLI may reach a node that it cannot. */
-function resetStep(names: readonly string[], directory: string | undefined): NextStep {
+function resetStep(names: readonly string[], skipped: readonly string[], directory: string | undefined): NextStep {
+  const why = skipped.length === 0 ? '' : `${someNames(skipped)} ${skipped.length === 1 ? 'was' : 'were'} left out. `;
   const reset = 'reset it at its console and apply a worker config generated from the current secrets.yaml';
   const unless = directory === undefined ? ', unless ichor config apply can read it' : '';
-  return fix(`Ichor does not have the Talos CA of ${someNames(names)}. To bring such a node back, ${reset}${unless}.`);
+  return fix(
+    `${why}Ichor does not have the Talos CA of ${someNames(names)}. To bring such a node back: ${reset}${unless}.`,
+  );
 }
 
 function readinessStep(notReady: Compared['notReady']): NextStep {
