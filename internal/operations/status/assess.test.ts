@@ -5,6 +5,7 @@ import { assess, type Compared, type Stored } from './assess.ts';
 const HEALTHY: Compared = {
   ...{ outdated: [], exposed: [], drift: [], rebootRequired: [], unconfirmed: [], unread: [], notReady: [] },
   untrusted: [],
+  workers: ['w1', 'w2'],
   controlPlanes: ['cp1'],
   hasKeyOverlap: true,
 };
@@ -60,10 +61,13 @@ describe('assess', () => {
       'config apply --exclude-node w2',
     ],
     [
-      'replaces a leaked bootstrap token, and does not restore its Secret first',
+      'replaces a revoked secret of the bundle, and restores it nowhere first',
       {},
-      { drift: ['kube-system/bootstrap-token-a, bootstrap-token: is valid'], exposed: [leaked('bootstrap-token')] },
-      'cluster rotate --only bootstrap-token --compromised',
+      {
+        drift: ['w1, bootstrap-token: differs', 'kube-system/bootstrap-token-a, bootstrap-token: is valid'],
+        exposed: [{ ...leaked('bootstrap-token'), revoked: true }],
+      },
+      'cluster rotate --only bootstrap-token --compromised --exclude-node w1',
     ],
     [
       'answers a leak without an unconfirmed node',

@@ -50,6 +50,7 @@ export interface Compared {
   /** The nodes that Kubernetes reports as not Ready, and those whose API server says that it is not ready. */
   readonly notReady: readonly { readonly name: string; readonly isApiServer: boolean }[];
   readonly controlPlanes: readonly string[];
+  readonly workers: readonly string[];
   /** Why the list of nodes may be incomplete. */
   readonly incomplete?: string | undefined;
   readonly leftOut?: LeftOut | undefined;
@@ -145,12 +146,15 @@ function nextStep(stored: Stored, nodes: Compared): NextStep {
   const isRepairable = (node: string): boolean => !unconfirmed.includes(node) && !away.includes(node);
   const hasStale = exposed.some(({ isCurrent, nodes: names }) => !isCurrent && names.some(isRepairable));
   const leaked = targetsOf(exposed.filter(({ isCurrent }) => isCurrent));
-  // Drift that is not a node's is a bootstrap token's Secret, and repairing it would restore the bundle's token.
-  const drifted = drift.map((line) => line.split(/[,:] /)[0] ?? '');
-  if (drifted.some((subject) => (subject.includes('/') ? !leaked.includes('bootstrap-token') : isRepairable(subject))))
+  const revoked: readonly string[] = targetsOf(exposed.filter((each) => each.isCurrent && each.revoked));
+  const drifted = drift.map((line) => line.split(/[,:] /));
+  // A repair would give these the bundle's revoked secret, so the response goes first and leaves them out.
+  const ahead = drifted.flatMap(([subject = '', target = '']) => (revoked.includes(target) ? subject : []));
+  if (drifted.some(([subject = '']) => isRepairable(subject) && !ahead.includes(subject)))
     return repair('Bring the nodes back to the bundle.');
 
-  const excludeNodes = [...new Set([...(kept?.excludeNodes ?? []), ...skipped, ...unconfirmed])];
+  const workersAhead = nodes.workers.filter((name) => ahead.includes(name));
+  const excludeNodes = [...new Set([...(kept?.excludeNodes ?? []), ...skipped, ...unconfirmed, ...workersAhead])];
   if (leaked.length > 0)
     return rotation('Replace the leaked secrets.', leaked, { ...kept, excludeNodes, compromised: true }, nodes);
   if (partial !== undefined)

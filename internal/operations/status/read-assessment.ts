@@ -69,6 +69,7 @@ export async function assessCluster(ports: ConfigPorts, view: ClusterView): Prom
     // An operation restarts API servers and reboots nodes, and reports those that do not come back.
     notReady: stored.underWay ? [] : observation.machines.filter(isKnown).flatMap(unreadiness),
     controlPlanes: machines.filter(({ role }) => role === 'controlplane').map(({ name }) => name),
+    workers: machines.filter(({ role }) => role === 'worker').map(({ name }) => name),
     incomplete: seen.machinesIncomplete,
     leftOut: leftOutOf(operations, observation.machines),
     hasKeyOverlap: planes.every(({ talos }) => talosHas(talos.value.version, 'kubernetesDocuments')),

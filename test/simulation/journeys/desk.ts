@@ -69,11 +69,10 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
   async function push(explanation: Explanation, operator: Operator, patienceMs: number): Promise<boolean> {
     const { output } = await terminal.run('operation explain');
     const isBlocked = explanation.state === 'blocked';
-    const isHelped = isBlocked && (await operator.help(explanation));
-    if (isHelped) {
-      story.push(`the user follows the remedy: ${operator.deeds.at(-1)}`);
-      await sleep(60_000);
-    }
+    const hasRemedy = isBlocked && (await operator.help(explanation));
+    if (hasRemedy) story.push(`the user follows the remedy: ${operator.deeds.at(-1)}`);
+    const isHelped = hasRemedy || (isBlocked && (await machines.followText(output)));
+    if (isHelped) await sleep(60_000);
     // The controller needs no command to continue, so the user only watches.
     const isRun = /^runner +controller/m.test(output);
     const resume = isRun ? 'cluster rotate' : /resume (?:it )?with ichor (.*)$/m.exec(output)?.[1];

@@ -107,6 +107,14 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     { do: 'rotate', only: ['talos'] },
     { do: 'restore-store', back: 2 },
   ]),
+  'an import takes revoked secrets from the only control plane, and a worker has the newer ones': journey(
+    [
+      { do: 'leak', only: ['talos-token', 'bootstrap-token', 'cluster-identity'] },
+      { do: 'revert-node', node: 'cp1' },
+      { do: 'lose-store' },
+    ],
+    { workers: 1 },
+  ),
   'a lost rotation to a Secret is finished from a directory': journey(
     [{ do: 'rotate', only: ['talos'], to: 2, stop: 'hand-off' }, { do: 'lose-store' }],
     {},

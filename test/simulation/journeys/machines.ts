@@ -13,6 +13,8 @@ import { membersOf } from './checks/facts.ts';
 import type { NodeEvent } from './journey.ts';
 import type { Witness } from './witness.ts';
 
+const TALOS_TOKEN = /(?<=^machine:$[\s\S]*?^ +token: )\S+/m;
+
 export type Machines = ReturnType<typeof createMachines>;
 
 /** What happens to the machines, and what their owner does to them without Ichor. */
@@ -23,8 +25,13 @@ export function createMachines(
   const { world, story, sleep } = witness;
   const hands = createHands(world, ichor);
   let tokens = 0;
+  /** The Talos token that each machine had before the owner last changed it. */
+  const earlier = new Map<SimMachine, string>();
 
   const isOff = (machine: SimMachine): boolean => (!machine.isUp || machine.isCutOff) && !world.lost.has(machine);
+
+  const setToken = (machine: SimMachine, token: string): void =>
+    void storeConfiguration(world, machine, machine.config.replace(TALOS_TOKEN, token), { staged: false });
 
   async function replace(machine: SimMachine): Promise<boolean> {
     const isReplaced = await hands({
@@ -46,6 +53,46 @@ export function createMachines(
     await sleep(1_000);
     powerOn(world, machine);
     await sleep(120_000);
+  }
+
+  function undoToken(output: string): boolean {
+    if (!/Talos join token[\s\S]*Undo the change/.test(output) || earlier.size === 0) return false;
+    story.push('the user undoes the change of the Talos token');
+    for (const [machine, token] of earlier) setToken(machine, token);
+    earlier.clear();
+    return true;
+  }
+
+  async function reset(output: string): Promise<boolean> {
+    if (!/reset it at its console/i.test(output)) return false;
+    const machine =
+      membersOf(world).find(({ isUp, apid, name }) => isUp && apid.state !== 'serving' && output.includes(name)) ??
+      world.find(/^Next: .*does not have the Talos CA of ([\w-]+)/m.exec(output)?.[1] ?? '');
+    return machine !== undefined && replace(machine);
+  }
+
+  async function applyByHand(output: string): Promise<boolean> {
+    const machine = output.includes('to one control plane with talosctl')
+      ? world.planes().find(({ isUp }) => isUp)
+      : world.find(/^error: (\S+) runs Talos .* needs a reboot/m.exec(output)?.[1] ?? '');
+    if (machine === undefined || !output.includes('Apply a config generated from the current bundle')) return false;
+    story.push(`the user applies a current config to ${machine.name}, with a reboot`);
+    storeConfiguration(world, machine, await ichor.configFor(machine, undefined), { staged: true });
+    beginReboot(world, machine);
+    await sleep(120_000);
+    return true;
+  }
+
+  async function upgrade(output: string): Promise<boolean> {
+    const old = world.planes().filter(({ version }) => /^1\.1[23]\./.test(version));
+    if (old.length === 0 || !/upgrade the control planes to Talos 1\.14/i.test(output)) return false;
+    story.push('the user upgrades the control planes');
+    for (const machine of old) {
+      machine.hardware.stagedVersion = '1.14.1';
+      beginReboot(world, machine);
+      await sleep(120_000);
+    }
+    return true;
   }
 
   return {
@@ -70,11 +117,8 @@ export function createMachines(
     async changeToken(): Promise<void> {
       tokens += 1;
       for (const machine of membersOf(world).filter((each) => !isOff(each))) {
-        const config = machine.config.replace(
-          /(?<=^machine:$[\s\S]*?^ +token: )\S+/m,
-          `hand0${tokens}.0123456789abcdef`,
-        );
-        storeConfiguration(world, machine, config, { staged: false });
+        earlier.set(machine, TALOS_TOKEN.exec(machine.config)?.[0] ?? '');
+        setToken(machine, `hand0${tokens}.0123456789abcdef`);
       }
       await sleep(60_000);
     },
@@ -98,33 +142,7 @@ export function createMachines(
     },
 
     /** Does what an output asks for in words. Returns false if it asks for nothing that is possible. */
-    async followText(output: string): Promise<boolean> {
-      const silent = membersOf(world).find(
-        ({ isUp, apid, name }) => isUp && apid.state !== 'serving' && output.includes(name),
-      );
-      if (silent !== undefined && /reset it at its console/i.test(output)) return replace(silent);
-      const next = /^Next: .*/m.exec(output)?.[0] ?? '';
-      const foreign = world.find(/does not have the Talos CA of ([\w-]+)/.exec(next)?.[1] ?? '');
-      if (foreign !== undefined) return replace(foreign);
-      const stale = output.includes('to one control plane with talosctl')
-        ? world.planes().find(({ isUp }) => isUp)
-        : world.find(/^error: (\S+) runs Talos .* needs a reboot/m.exec(output)?.[1] ?? '');
-      if (stale !== undefined && output.includes('Apply a config generated from the current bundle')) {
-        story.push(`the user applies a current config to ${stale.name}, with a reboot`);
-        storeConfiguration(world, stale, await ichor.configFor(stale, undefined), { staged: true });
-        beginReboot(world, stale);
-        await sleep(120_000);
-        return true;
-      }
-      const old = world.planes().filter(({ version }) => /^1\.1[23]\./.test(version));
-      if (old.length === 0 || !/upgrade the control planes to Talos 1\.14/i.test(output)) return false;
-      story.push('the user upgrades the control planes');
-      for (const machine of old) {
-        machine.hardware.stagedVersion = '1.14.1';
-        beginReboot(world, machine);
-        await sleep(120_000);
-      }
-      return true;
-    },
+    followText: async (output: string): Promise<boolean> =>
+      undoToken(output) || (await reset(output)) || (await applyByHand(output)) || upgrade(output),
   };
 }
