@@ -88,16 +88,20 @@ describeReal(
       const following = followKubeconfig(kubeconfig, traffic);
       stack.defer(() => clearInterval(following));
 
-      const rotation = start(
-        'cluster rotate --all --compromised --exclude-node w1 --yes --follow --settle 5s'.split(' '),
-      );
-      const applied = await untilAudit(directory.path, rotation, 0, (entry) =>
+      const unattended = ['--yes', '--follow', '--settle', '5s'];
+      const first = start([...'cluster rotate --all --compromised --exclude-node w1'.split(' '), ...unattended]);
+      const applied = await untilAudit(directory.path, first, 0, (entry) =>
         fits(entry, { stage: 'Issuing', effect: 'apply-config', phase: 'after' }),
       );
-      expect(applied, rotation.output()).toBeDefined();
+      expect(applied, first.output()).toBeDefined();
       const lost = cluster.machine(applied.machine);
       await lost.powerOff();
       await replaceAsAdvised(lost);
+      // After a leak the replacement needs approval, and the command that gives it needs the directory's lock.
+      const approve = await advised(new RegExp(`--approve-node ${lost.name}`));
+      first.child.kill('SIGINT');
+      await first.ended;
+      const rotation = start([...approve, ...unattended]);
 
       expect(await rotation.ended, rotation.output()).toBe(0);
       const { requests, retried, failed, failures, lostWrites } = await traffic.stop();
