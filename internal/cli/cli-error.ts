@@ -97,7 +97,7 @@ function adviceAbout(error: Error & { readonly kind?: unknown; readonly path?: u
   }
   if (kind === 'permission') return 'Use a talosconfig with the os:admin role.';
   if (kind === 'untrusted-server') {
-    return "These credentials do not trust the node's CA. They are out of date or for another cluster.";
+    return "These credentials do not trust the node's CA. They are out of date or for another cluster. If the cluster is imported, ichor cluster status gives the next step.";
   }
   if (kind === 'untrusted-client') {
     return 'The node rejected the client certificate. It has expired or predates a rotation. Unless ichor cluster status finds the bundle out of date, renew it with: ichor cluster credentials';

@@ -77,7 +77,8 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
     const isRun = /^runner +controller/m.test(output);
     const resume = isRun ? 'cluster rotate' : /resume (?:it )?with ichor (.*)$/m.exec(output)?.[1];
     const calls = witness.calls();
-    if (resume !== undefined) await attempt(resume, { patienceMs });
+    const result = resume === undefined ? undefined : await attempt(resume, { patienceMs });
+    if (result?.output.includes('cluster status gives the next step')) await followStatus();
     return isHelped || (!isBlocked && witness.calls() > calls);
   }
 
