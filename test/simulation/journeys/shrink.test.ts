@@ -1,0 +1,27 @@
+import { expect, it, vi } from 'vitest';
+import { shrink } from './shrink.ts';
+import { travel } from './travel.ts';
+
+// A journey with a rotation to a bundle fails one check if its store is lost, and another one otherwise.
+vi.mock('./travel.ts', () => ({
+  async travel({ steps }) {
+    const check = steps.some((step) => step.do === 'lose-store') ? 'wanted' : 'another';
+    return { story: [], violation: steps.some(({ to }) => to) ? { check } : undefined };
+  },
+}));
+
+it('keeps only what the same failure needs', async () => {
+  const journey = {
+    seed: 1,
+    cluster: { controlPlanes: 3, workers: 2, version: '1.12.4', shape: 'legacy', past: 'aescbc' },
+    steps: [{ do: 'backup' }, { do: 'rotate', to: 2, stop: 'hand-off' }, { do: 'lose-store' }, { do: 'repeat' }],
+  };
+
+  const small = await shrink(journey, await travel(journey));
+
+  expect(small.journey).toEqual({
+    seed: 1,
+    cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' },
+    steps: [{ do: 'rotate', to: 2 }, { do: 'lose-store' }],
+  });
+});
