@@ -11,7 +11,7 @@ import { failuresOf } from './verdict.ts';
 /** What `ichor cluster status` says of drift in the world that a run has left. */
 async function driftIn({ world, store }: RunResult): Promise<string[]> {
   const draft = store.create('draft', { caRotation: { targets: [...CA_TARGETS] } });
-  return driftOf(await createOnlooker(world, store, createFaultPlan(world, []))(draft));
+  return driftOf(await createOnlooker(world, store, createFaultPlan(world, []))(draft)).map(({ line }) => line);
 }
 
 const aRotation = (targets: Scenario['targets'], afterwards: readonly Happening[]): Scenario => ({

@@ -50,7 +50,8 @@ export async function runConfigApply(invocation: Invocation): Promise<ExitName> 
   const heading = identity ? `Cluster ${identity.name} (${identity.endpoint})` : await clusterHeading(cluster);
   output.say([heading, ...planLines(plan, request)].join('\n'));
   const unapproved = plan.unapproved.map(({ name }) => name);
-  const result = { drift: plan.drift, rebootRequired: plan.rebootRequired, unapproved, applied: false };
+  const drift = plan.drift.map(({ line }) => line);
+  const result = { drift, rebootRequired: plan.rebootRequired, unapproved, applied: false };
   if (blocked !== undefined && !dryRun) throw blocked;
   if (dryRun || plan.next === undefined) {
     const text = await unchangedText(invocation, cluster, plan);
@@ -116,10 +117,10 @@ function skippedLines({ unapproved }: ApplyPlan): string[] {
 
 function planLines(plan: ApplyPlan, { spec }: ApplyRequest): string[] {
   const { drift, rebootRequired, next, blocked } = plan;
-  const lines = drift.length === 0 ? ['Found no drift.'] : ['Drift:', ...drift.map((line) => `  ${line}`)];
+  const lines = drift.length === 0 ? ['Found no drift.'] : ['Drift:', ...drift.map(({ line }) => `  ${line}`)];
   if (rebootRequired.length > 0)
     lines.push(`Reboot required, so that etcd reloads its CAs: ${rebootRequired.join(', ')}`);
-  if (!spec.repair?.skipReboots && (rebootRequired.length > 0 || drift.some((line) => line.includes(', etcd: ')))) {
+  if (!spec.repair?.skipReboots && (rebootRequired.length > 0 || drift.some(({ target }) => target === 'etcd'))) {
     lines.push(
       'Ichor drains and reboots control planes where etcd needs it. A drain deletes emptyDir data and pods without a',
       'controller, and a single control plane is unavailable while it reboots. To reboot them yourself, use --skip-reboots.',
@@ -130,7 +131,7 @@ function planLines(plan: ApplyPlan, { spec }: ApplyRequest): string[] {
       'Ichor rewrites the objects in etcd with the current key, removes the retired keys, and compacts and defragments',
       'etcd. Each kube-apiserver restarts up to five times, one at a time. The bundle does not change.',
     );
-  } else if (drift.some((line) => line.includes(', etcd-encryption: '))) {
+  } else if (drift.some(({ target }) => target === 'etcd-encryption')) {
     lines.push(
       'Secrets that were written with the retired key keep a restarted API server from becoming ready. If that happens,',
       'run ichor etcd reencrypt while this command waits.',

@@ -29,6 +29,7 @@ import { secondsOf } from '../keys/request.ts';
 import { commandFor, expectedName, openTarget, type Target } from '../open-target.ts';
 import { refuseOwnFile } from '../own-files.ts';
 import { type MetricsFile, openMetricsFile } from '../progress/metrics-file.ts';
+import { type SourceReader, sourceReader } from '../source/read.ts';
 import { requestWithSource } from '../source/request.ts';
 import { afterAbort } from './after-abort.ts';
 import { checkRunOptions } from './check-options.ts';
@@ -52,13 +53,17 @@ type Ending = ExitName | 'interim';
 
 /** Plans a rotation, asks for confirmation and runs it, or resumes the one in progress. */
 export async function rotate(invocation: Invocation, command: RotateCommand): Promise<ExitName> {
-  const ending = await rotateOnce(invocation, command);
-  if (ending !== 'interim') return ending;
+  const read = sourceReader(invocation);
+  const first = await rotateOnce(invocation, command, read);
+  if (first !== 'interim') return first;
   invocation.output.say('The secrets of the lost rotation are gone. Starting the rotation to your bundle.');
-  return rotate({ ...invocation, options: { ...invocation.options, ifOlderThan: undefined } }, command);
+  const options = { ...invocation.options, ifOlderThan: undefined };
+  const second = await rotateOnce({ ...invocation, options }, command, read);
+  if (second !== 'interim') return second;
+  throw new CliError('check-failed', 'the cluster does not have your bundle yet', 'Run the same command again.');
 }
 
-async function rotateOnce(invocation: Invocation, command: RotateCommand): Promise<Ending> {
+async function rotateOnce(invocation: Invocation, command: RotateCommand, read: SourceReader): Promise<Ending> {
   const { options, environment, output } = invocation;
   const { clock } = environment;
   const asked = readRequest(command, options, environment.workingDirectory);
@@ -87,7 +92,7 @@ async function rotateOnce(invocation: Invocation, command: RotateCommand): Promi
     renew: () => renewCredentials(invocation, cluster, view),
   });
   if (replaced !== undefined) return replaced;
-  const sourced = await requestWithSource(invocation, cluster, own, resumed);
+  const sourced = await requestWithSource(invocation, { cluster, read }, own, resumed);
   if (sourced === undefined) return 'ok';
   const request = withImpliedTargets(sourced, resumed ?? underWay, (await store.readState()).lost);
   const starting = { cluster, view, request };

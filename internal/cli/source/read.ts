@@ -15,12 +15,18 @@ const SECRET_PREFIX = 'secret/';
 const PIPED = 'the piped bundle';
 
 /** Reads the bundle that `--to` names. `chosen` selects among several bundles, as an earlier run did. */
-export async function readSource(
-  invocation: Invocation,
-  cluster: Target,
-  given: string,
-  chosen?: string,
-): Promise<Source> {
+export type SourceReader = (cluster: Target, given: string, chosen?: string) => Promise<Source>;
+
+/** Reads only once: a command may run two rotations, and a pipe cannot be read again. */
+export function sourceReader(invocation: Invocation): SourceReader {
+  let source: Source | undefined;
+  return async (cluster, given, chosen) => {
+    source ??= await readSource(invocation, cluster, given, chosen);
+    return source;
+  };
+}
+
+async function readSource(invocation: Invocation, cluster: Target, given: string, chosen?: string): Promise<Source> {
   const { location, part, isFile } = parse(invocation, given);
   if (!isFile && location.startsWith(SECRET_PREFIX) && cluster.kind === 'controller') {
     const secretRef = { name: location.slice(SECRET_PREFIX.length), ...(part !== undefined && { key: part }) };
@@ -57,7 +63,7 @@ function labelOf(location: string): string {
 /** Errors: `refused` if `--to` names other secrets than the operation started with. */
 export async function checkSameSource(
   invocation: Invocation,
-  cluster: Target,
+  { cluster, read }: { readonly cluster: Target; readonly read: SourceReader },
   given: string,
   { metadata, spec, status }: TalosOperation,
 ): Promise<void> {
@@ -75,7 +81,7 @@ export async function checkSameSource(
     : `${to.name} (`.startsWith(`${labelOf(location)} (`);
   // The controller has not read its Secret yet.
   if (to.fingerprint === undefined && isSameName) return;
-  const source = await readSource(invocation, cluster, given, to.fingerprint).catch((error: unknown) => {
+  const source = await read(cluster, given, to.fingerprint).catch((error: unknown) => {
     if (!isSameName) throw error;
     invocation.output.say(`note: ${messageOf(error)}. Resuming with Ichor's copy of ${sourceName(to)}`);
   });

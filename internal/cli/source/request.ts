@@ -5,24 +5,24 @@ import { CliError } from '../cli-error.ts';
 import { type Invocation, text } from '../command.ts';
 import type { Target } from '../open-target.ts';
 import { assessmentLines, closingAssessment } from '../status/findings.ts';
-import { checkSameSource, readSource } from './read.ts';
+import { checkSameSource, type SourceReader } from './read.ts';
 
 /** Applies `--to` to a request. If there is nothing to rotate, it prints that and returns nothing. */
 export async function requestWithSource(
   invocation: Invocation,
-  cluster: Target,
+  { cluster, read }: { readonly cluster: Target; readonly read: SourceReader },
   request: RotationRequest,
   underWay: TalosOperation | undefined,
 ): Promise<RotationRequest | undefined> {
   const given = text(invocation.options, 'to');
   if (given === undefined) return request;
   if (underWay !== undefined) {
-    await checkSameSource(invocation, cluster, given, underWay);
+    await checkSameSource(invocation, { cluster, read }, given, underWay);
     // The first run skipped the named secrets that did not differ.
     const isSame = targetsOfOperation(underWay).every((target) => request.targets?.includes(target));
     return isSame ? { ...request, targets: undefined } : request;
   }
-  const source = await readSource(invocation, cluster, given);
+  const source = await read(cluster, given);
   const resolved = await withSource({ store: cluster.store, clock: invocation.environment.clock }, request, source);
   if (resolved !== undefined) return resolved;
   const what = request.targets === undefined ? 'every secret' : 'these secrets';

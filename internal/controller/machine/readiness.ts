@@ -14,7 +14,7 @@ export function machineReadiness(
   const { etcd } = talos.value.standing;
   if (etcd.stage === 'Foreign') return verdict('False', 'RebootRequired', `etcd CA: ${etcd.why}`);
   const own = (secrets?.drift ?? []).filter((each) => each.machine === machine.name);
-  const drift = [...driftOf({ machines: [machine] }), ...own.map(({ line }) => line)];
+  const drift = [...driftOf({ machines: [machine] }), ...own].map(({ line }) => line);
   if (drift.length > 0) return verdict('False', 'ConfigurationDrift', drift.join('; '));
   if (staleBoots.includes(talos.value.bootId)) {
     return verdict('False', 'RebootRequired', 'etcd trusts the CA of an aborted rotation until this node reboots');

@@ -5,7 +5,7 @@ import { isKnown } from '../../rotation/context.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { describeRevoked, needingReboot } from '../../rotation/repair/drift.ts';
 import { describeLeftovers } from '../../rotation/repair/leftovers.ts';
-import { repairOf } from '../../rotation/repair/model.ts';
+import { type Drift, repairOf } from '../../rotation/repair/model.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { type ClusterIdentity, type ClusterView, createClusterView } from '../cluster-view.ts';
 import { draftOperation } from '../operations.ts';
@@ -22,8 +22,7 @@ export interface DriftReport {
   readonly identity: ClusterIdentity | undefined;
   /** The observation with the bundle's Talos CA alone. */
   readonly first: Observation;
-  /** One line per difference. */
-  readonly drift: readonly string[];
+  readonly drift: readonly Drift[];
   readonly rebootRequired: readonly string[];
   /** Nodes that could only be read with a retired Talos CA. */
   readonly onRetiredCa: readonly string[];
@@ -56,19 +55,15 @@ async function reportOf(view: ClusterView, observation: Observation): Promise<Om
   const seen = { observation };
   const { current, secrets } = repairOf(seen);
   const revoked = describeRevoked(seen);
-  const subjects = new Set(revoked.map((line) => line.split(': ')[0]));
+  const isNew = ({ machine, target }: Drift): boolean =>
+    !revoked.some((each) => each.machine === machine && each.target === target);
   const distrusting = observation.machines
     .filter(isKnown)
     .filter(({ talos }) => talos.value.pki.apidIssuer !== current.talos);
   return {
     observation,
     identity: await identityOf(view, observation),
-    drift: [
-      ...revoked,
-      ...driftOf(observation).filter((line) => !subjects.has(line.split(': ')[0])),
-      ...secrets.map(({ line }) => line),
-      ...describeLeftovers(seen),
-    ],
+    drift: [...revoked, ...driftOf(observation).filter(isNew), ...secrets, ...describeLeftovers(seen)],
     rebootRequired: needingReboot(seen).map(({ name }) => name),
     onRetiredCa: distrusting.map(({ name }) => name),
   };

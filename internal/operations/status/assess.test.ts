@@ -20,6 +20,8 @@ function assessed(stored: Partial<Stored>, nodes: Partial<Compared>): Assessment
   return Assessment.parse(assess({ directory: '/prod', stranded: [], ...stored }, { ...HEALTHY, ...nodes }));
 }
 
+const differs = (machine, target) => ({ machine, target, line: `${machine}, ${target}: differs` });
+
 describe('assess', () => {
   it('has no step for a healthy cluster', () => {
     expect(assessed({}, {})).toEqual({ findings: [] });
@@ -39,7 +41,7 @@ describe('assess', () => {
     [
       'imports an outdated store before anything else',
       {},
-      { outdated: ['talos-token'], drift: ['cp1, talos-token: differs'], exposed: [leaked('etcd')] },
+      { outdated: ['talos-token'], drift: [differs('cp1', 'talos-token')], exposed: [leaked('etcd')] },
       'cluster import --dir /prod-new --talosconfig /prod/talosconfig',
     ],
     [
@@ -57,14 +59,14 @@ describe('assess', () => {
     [
       'repairs the drift that would block a rotation, without an unreachable worker',
       {},
-      { drift: ['w1, talos: differs'], exposed: [leaked('etcd')], unread: ['w2'] },
+      { drift: [differs('w1', 'talos')], exposed: [leaked('etcd')], unread: ['w2'] },
       'config apply --exclude-node w2',
     ],
     [
       'replaces a revoked secret of the bundle, and restores it nowhere first',
       {},
       {
-        drift: ['w1, bootstrap-token: differs', 'kube-system/bootstrap-token-a, bootstrap-token: is valid'],
+        drift: [differs('w1', 'bootstrap-token'), { target: 'bootstrap-token', line: 'an old token is valid' }],
         exposed: [{ ...leaked('bootstrap-token'), revoked: true }],
       },
       'cluster rotate --only bootstrap-token --compromised --exclude-node w1',
@@ -72,19 +74,19 @@ describe('assess', () => {
     [
       'answers a leak without an unconfirmed node',
       {},
-      { drift: ['w1, talos: differs'], exposed: [leaked('etcd')], unconfirmed: ['w1'] },
+      { drift: [differs('w1', 'talos')], exposed: [leaked('etcd')], unconfirmed: ['w1'] },
       'cluster rotate --only etcd --compromised --exclude-node w1',
     ],
     [
       'asks for an approval last',
       {},
-      { drift: ['w1, talos: differs'], exposed: [leaked('talos', ['w1'], false)], unconfirmed: ['w1'] },
+      { drift: [differs('w1', 'talos')], exposed: [leaked('talos', ['w1'], false)], unconfirmed: ['w1'] },
       'config apply --approve-node w1',
     ],
     [
       'asks for the approval of a control plane first',
       {},
-      { drift: ['cp1, talos-token: differs'], exposed: [leaked('etcd')], unconfirmed: ['cp1', 'w1'] },
+      { drift: [differs('cp1', 'talos-token')], exposed: [leaked('etcd')], unconfirmed: ['cp1', 'w1'] },
       'config apply --approve-node cp1',
     ],
     [

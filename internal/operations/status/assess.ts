@@ -15,6 +15,7 @@ import {
 import type { ExposedSecret } from '../../engine/leaks/exposure.ts';
 import { someNames } from '../../rotation/names.ts';
 import { fix, run } from '../../rotation/remedies/remedy.ts';
+import type { Drift } from '../../rotation/repair/model.ts';
 import { matchesNeither } from '../../rotation/source/plan.ts';
 import { type LostRotation, replacingStep } from '../../store/lost-rotation.ts';
 import type { PartialRotation } from '../../store/source-bundle.ts';
@@ -40,8 +41,7 @@ export interface Compared {
   /** The secrets for which the control planes have a value that the store has never had. */
   readonly outdated: readonly Target[];
   readonly exposed: readonly ExposedSecret[];
-  /** One line for each difference. One about a node starts with its name. */
-  readonly drift: readonly string[];
+  readonly drift: readonly Drift[];
   readonly rebootRequired: readonly string[];
   readonly unconfirmed: readonly string[];
   readonly unread: readonly string[];
@@ -107,7 +107,7 @@ function nodeFindings(nodes: Compared): Finding[] {
       ? [{ kind: 'StoreOutdated' as const, message: outdatedText(outdated), targets: [...outdated] }]
       : []),
     ...exposureFindings(exposed),
-    ...drift.map((message): Finding => ({ kind: 'Drift', message })),
+    ...drift.map(({ line }): Finding => ({ kind: 'Drift', message: line })),
     ...each('Unconfirmed', unconfirmed, 'is not confirmed after a leak'),
     ...each('RebootRequired', rebootRequired, 'needs a reboot'),
     ...notReady.flatMap(({ name, isApiServer }) =>
@@ -146,12 +146,13 @@ function nextStep(stored: Stored, nodes: Compared): NextStep {
   const isRepairable = (node: string): boolean => !unconfirmed.includes(node) && !away.includes(node);
   const hasStale = exposed.some(({ isCurrent, nodes: names }) => !isCurrent && names.some(isRepairable));
   const leaked = targetsOf(exposed.filter(({ isCurrent }) => isCurrent));
-  const revoked: readonly string[] = targetsOf(exposed.filter((each) => each.isCurrent && each.revoked));
-  const drifted = drift.map((line) => line.split(/[,:] /));
+  const revoked = targetsOf(exposed.filter((each) => each.isCurrent && each.revoked));
   // A repair would give these the bundle's revoked secret, so the response goes first and leaves them out.
-  const ahead = drifted.flatMap(([subject = '', target = '']) => (revoked.includes(target) ? subject : []));
-  if (drifted.some(([subject = '']) => isRepairable(subject) && !ahead.includes(subject)))
-    return repair('Bring the nodes back to the bundle.');
+  const isAhead = ({ target }: Drift): boolean => target !== undefined && revoked.includes(target);
+  const ahead = drift.filter(isAhead).flatMap(({ machine }) => machine ?? []);
+  const needsRepair = (each: Drift): boolean =>
+    each.machine === undefined ? !isAhead(each) : isRepairable(each.machine) && !ahead.includes(each.machine);
+  if (drift.some(needsRepair)) return repair('Bring the nodes back to the bundle.');
 
   const workersAhead = nodes.workers.filter((name) => ahead.includes(name));
   const excludeNodes = [...new Set([...(kept?.excludeNodes ?? []), ...skipped, ...unconfirmed, ...workersAhead])];

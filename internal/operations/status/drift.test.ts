@@ -14,13 +14,17 @@ describe('driftOf', () => {
     const why = 'the configuration holds c01c01c01c01; the bundle holds cfcfcfcfcfcf';
     const cp2 = aMachine({ name: 'cp2', standing: { etcd: { stage: 'Foreign', why } } });
 
-    assert.deepEqual(driftOf({ machines: [cp1, cp2] }), [`cp2, etcd: ${why}`]);
+    assert.deepEqual(driftOf({ machines: [cp1, cp2] }), [
+      { machine: 'cp2', target: 'etcd', line: `cp2, etcd: ${why}` },
+    ]);
   });
 
   it('names a machine that shows a certificate of the Talos CA of before', () => {
     const w1 = aMachine({ name: 'w1', role: 'worker', unknown: 'untrusted' });
 
-    assert.deepEqual(driftOf({ machines: [cp1, w1] }), ['w1: the certificate it shows is signed by no known CA']);
+    assert.deepEqual(driftOf({ machines: [cp1, w1] }), [
+      { machine: 'w1', line: 'w1: the certificate it shows is signed by no known CA' },
+    ]);
   });
 
   it('claims nothing about a machine that does not answer', () => {

@@ -1,22 +1,21 @@
 import { CA_TARGETS } from '../../../api/v1alpha1/index.ts';
 import type { Observation } from '../../rotation/observation.ts';
+import type { Drift } from '../../rotation/repair/model.ts';
 
-/**
- * Machines that do not run on what the bundle holds, one sentence each: somebody
- * else changed the configuration, or the machine came back with an older disk. Such
- * a machine may show a certificate that nothing here trusts any more.
- */
-export function driftOf({ machines }: Pick<Observation, 'machines'>): string[] {
-  return machines.flatMap(({ name, talos }) => {
-    if (!talos.known) return talos.why === 'untrusted' ? [`${name}: ${talos.message}`] : [];
+/** The CAs on each node that differ from the bundle, and the nodes whose certificate no known CA has signed. */
+export function driftOf({ machines }: Pick<Observation, 'machines'>): Drift[] {
+  return machines.flatMap(({ name, talos }): Drift[] => {
+    if (!talos.known) return talos.why === 'untrusted' ? [{ machine: name, line: `${name}: ${talos.message}` }] : [];
     return CA_TARGETS.flatMap((target) => {
       const standing = talos.value.standing[target];
-      return standing.stage === 'Foreign' ? [`${name}, ${target}: ${standing.why}`] : [];
+      return standing.stage === 'Foreign'
+        ? [{ machine: name, target, line: `${name}, ${target}: ${standing.why}` }]
+        : [];
     });
   });
 }
 
-/** What is said of it to people: a machine that did not answer is never counted among those without drift. */
+/** The drift section of the status. It never says "no drift" while a node is unread. */
 export function driftLines(
   drift: readonly string[],
   machines: readonly { readonly name: string; readonly isKnown: boolean }[],

@@ -61,7 +61,7 @@ export async function assessCluster(ports: ConfigPorts, view: ClusterView): Prom
   const compared: Compared = {
     outdated: (await readOutdated(store, view.session, answering, drifted)).targets,
     exposed: exposure.exposed,
-    drift: report?.drift ?? [...driftOf(seen), ...secrets.drift.map(({ line }) => line)],
+    drift: report?.drift ?? [...driftOf(seen), ...secrets.drift],
     rebootRequired: report?.rebootRequired ?? [],
     unconfirmed: report ? unconfirmed : [],
     unread: observation.machines.map(({ name }) => name).filter((name) => !isRead(name) || secrets.unread.has(name)),

@@ -54,7 +54,8 @@ export async function clusterStatus({ view, ...ports }: ConfigPorts & { view: Cl
   const { store, clock } = ports;
   const { assessment, stored, compared, observation, secrets } = await assessCluster(ports, view);
   const { underWay, lost, stranded, partial } = stored;
-  const { drift, rebootRequired, exposed, unconfirmed, leftOut } = compared;
+  const { rebootRequired, exposed, unconfirmed, leftOut } = compared;
+  const drift = compared.drift.map(({ line }) => line);
   const { bundle } = await store.readState();
   const policy = pairPolicy(await store.policies?.());
   return {

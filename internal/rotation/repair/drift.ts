@@ -2,7 +2,7 @@ import { CA_TARGETS, type CaTarget, JOIN_TARGETS, type Target } from '../../../a
 import { CUTS_OFF, HELD_CAS } from '../ca/targets/repair.ts';
 import { isKnown, type KnownMachine } from '../context.ts';
 import { JOIN_DESCRIPTORS } from '../join/targets.ts';
-import { repairOf, type Seen } from './model.ts';
+import { type Drift, repairOf, type Seen } from './model.ts';
 
 /** A revoked CA on a node. */
 export interface RevokedCa {
@@ -43,16 +43,15 @@ export function isCutOff(seen: Seen, machine: KnownMachine): boolean {
   return hasOldCa || staleOn(seen, machine, JOIN_TARGETS).some((target) => JOIN_DESCRIPTORS[target].restartsKubernetes);
 }
 
-/** One line for each revoked CA on each node. */
-export function describeRevoked(seen: Seen): string[] {
-  return seen.observation.machines
-    .filter(isKnown)
-    .flatMap((machine) =>
-      revokedOn(seen, machine).map(
-        ({ target, fingerprint, isInUse }) =>
-          `${machine.name}, ${target}: ${isInUse ? 'uses' : 'still accepts'} the ${repairOf(seen).revoked.get(fingerprint)} CA ${fingerprint.slice(0, 16)}`,
-      ),
-    );
+/** Each revoked CA on each node. */
+export function describeRevoked(seen: Seen): Drift[] {
+  return seen.observation.machines.filter(isKnown).flatMap((machine) =>
+    revokedOn(seen, machine).map(({ target, fingerprint, isInUse }) => ({
+      machine: machine.name,
+      target,
+      line: `${machine.name}, ${target}: ${isInUse ? 'uses' : 'still accepts'} the ${repairOf(seen).revoked.get(fingerprint)} CA ${fingerprint.slice(0, 16)}`,
+    })),
+  );
 }
 
 /** The control planes whose running etcd may trust a revoked CA beside the current one. */

@@ -1,4 +1,4 @@
-import type { CaTarget, JoinTarget, KeyTarget } from '../../../api/v1alpha1/index.ts';
+import type { CaTarget, JoinTarget, KeyTarget, Target } from '../../../api/v1alpha1/index.ts';
 import type { Observation, Reading } from '../observation.ts';
 
 /** The owner of the cordons that `config apply` set before a repair was an operation. */
@@ -26,12 +26,13 @@ export interface RepairRecord {
   };
 }
 
+/** A difference from the bundle, on a node or in a Kubernetes object. `line` reads `SUBJECT, TARGET: difference`. */
+export type Drift = Readonly<{ machine?: string; target?: Target; line: string }>;
+
 /** A key or join secret on a node that is not the bundle's. */
-export interface SecretDrift {
+export interface SecretDrift extends Drift {
   readonly machine: string;
   readonly target: KeyTarget | JoinTarget;
-  /** `NODE, TARGET: difference`, like the lines for CAs. */
-  readonly line: string;
   /** The fingerprint of the node's value, or of each of its encryption keys. */
   readonly found: readonly string[];
   /** For a bootstrap token, the ID of the node's. Talos has created a Secret for it. */
