@@ -30,10 +30,10 @@ import { strandedRecords } from './interrupted.ts';
 import { leaveKeyToPair } from './leak.ts';
 import { reportObstacle } from './obstacle.ts';
 import { interruption, isPending, isRunning, nextOperation, type Obstacle } from './order.ts';
-import { outdatedBundle } from './outdated.ts';
 import { reusedName } from './reused-name.ts';
 import { runEngine } from './run.ts';
 import { type Resolved, resolveTargets } from './source.ts';
+import { nodeObstacle } from './start-checks.ts';
 import { keyOwnerAmong } from './turns.ts';
 
 /** How often a standby replica reads the Lease. */
@@ -141,7 +141,7 @@ async function prepare(
   const parsed = parseOperation(operation);
   const obstacle =
     (await whyNotStart(context, store, operation, all)) ??
-    (await outdatedBundle(context, store, parsed)) ??
+    (await nodeObstacle(context, store, parsed)) ??
     (await leaveKeyToPair(context, store, parsed));
   if (obstacle) return { obstacle };
   const { bundle, ...found } = await resolveTargets(store, parsed, context.clock);

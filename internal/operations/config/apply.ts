@@ -101,7 +101,10 @@ function startOf(
 function blockedBy(step: Decision, { observation }: DriftReport): OperationError {
   const { reason, message } = step;
   if (reason === 'RepairRefused') return refused(message);
-  const remedies = remediesFor({ reason, message }, observation);
+  // This is the command that a TalosOperation's remedy would send the user to.
+  const remedies = remediesFor({ reason, message }, observation).filter(
+    ({ args }) => args?.join(' ') !== 'config apply',
+  );
   return new OperationError('refused', message, `${adviceText({ reason, remedies })}\nNothing was changed.`);
 }
 

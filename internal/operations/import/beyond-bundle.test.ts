@@ -59,6 +59,12 @@ describe('an import', () => {
     expect([bundle.secretboxEncryptionSecret, bundle.aescbcEncryptionSecret].filter(Boolean)).toHaveLength(1);
   });
 
+  it('says how to generate a config that keeps an aescbc key', () => {
+    expect(imported(forSecrets({ aescbc: key('key1', 'a') }, IDENTITY)).warnings.join()).toContain(
+      '--talos-version v1.2',
+    );
+  });
+
   it('does not hide an outdated key behind a patch', () => {
     const { bundle } = imported(forSecrets({ secretbox: key('key2', 'a') }));
 

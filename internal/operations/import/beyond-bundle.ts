@@ -59,7 +59,8 @@ function encryptionBeyond(config: string, bundle: SecretsBundle, where: string):
   // Another key under the same name means that the bundle is out of date, which a patch would hide.
   const unused = held.filter((key) => !ciphers.map(cipherFingerprint).includes(cipherFingerprint(key)));
   if (unused.some((key) => ciphers.some((cipher) => clashes(cipher, key)))) return { warnings: [] };
-  if (isGeneratedFrom(layout, held)) return { warnings: held.length > 1 ? [TWO_KEYS] : [] };
+  const hasAescbc = bundle.aescbcEncryptionSecret !== undefined;
+  if (isGeneratedFrom(layout, held)) return { warnings: held.length > 1 ? [TWO_KEYS] : hasAescbc ? [AESCBC_KEY] : [] };
   return {
     encryptionPatch: layoutPatch(layout),
     warnings: [
@@ -67,6 +68,9 @@ function encryptionBeyond(config: string, bundle: SecretsBundle, where: string):
     ],
   };
 }
+
+const AESCBC_KEY =
+  'the cluster encrypts with aescbc. talosctl gen config writes that key only with --talos-version v1.2, and a control plane without it cannot read Secrets. Rotating etcd-encryption moves to secretbox';
 
 const TWO_KEYS =
   'the cluster has both a secretbox and an aescbc key, and talosctl gen config refuses a bundle with both. Rotating etcd-encryption leaves one key';

@@ -32,6 +32,7 @@ import { type RotationRequest, settingsOf, specOf } from '../request.ts';
 import { outdatedRefusal } from '../status/outdated.ts';
 import { workloadNotes } from '../workloads/plan.ts';
 import { backupNote } from './backup-note.ts';
+import { deadBootstrapTokens } from './bootstrap-tokens.ts';
 import { drainWarnings } from './drain-warnings.ts';
 import { expiryWarnings } from './expiry-warnings.ts';
 import { SLOW_BOOT_WARNING } from './hardware-warnings.ts';
@@ -105,8 +106,10 @@ async function planIfCurrent(
   const takesKeys = targetsOfOperation(observation.operation).includes('etcd-encryption');
   const outdated = await outdatedRefusal(cluster, observation.machines, { takesKeys });
   const plan = await planFrom(cluster, request, observation, isAlone && outdated === undefined);
-  if (outdated === undefined) return plan;
-  const { message, advice = '' } = outdated;
+  const { operation, machines } = observation;
+  const found = outdated ?? (plan.blocked ? undefined : await deadBootstrapTokens(cluster.view, operation, machines));
+  if (found === undefined) return plan;
+  const { message, advice = '' } = found;
   return { ...plan, blocked: { message, advice, remedies: [{ action: 'fix', description: advice }] } };
 }
 

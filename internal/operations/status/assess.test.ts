@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Assessment, type Target } from '../../../api/v1alpha1/index.ts';
-import { assess, type Compared, type Stored } from './assess.ts';
+import { assess } from './assess.ts';
+import type { Compared, Stored } from './facts.ts';
 
 const HEALTHY: Compared = {
   ...{ outdated: [], exposed: [], drift: [], rebootRequired: [], unconfirmed: [], unread: [], notReady: [] },

@@ -1,13 +1,16 @@
 import { join } from 'node:path';
 import { CA_TARGETS, type NextStep, TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
-import { caOf } from '../../../pkg/bundle/index.ts';
+import { caOf, type SecretsBundle, secretFingerprints } from '../../../pkg/bundle/index.ts';
+import { cipherFingerprint } from '../../../pkg/machineconfig/index.ts';
 import { knownLeaks } from '../../engine/leaks/exposure.ts';
 import { encryptionKey, secretsInBundle, secretsOnNode } from '../../engine/leaks/held.ts';
 import { secretDrift } from '../../engine/observe/secret-drift.ts';
+import { replacementsOf } from '../../engine/report/evidence.ts';
 import type { Session } from '../../engine/session.ts';
 import { readUsedSecrets } from '../../engine/source/used.ts';
 import { HELD_CAS } from '../../rotation/ca/targets/repair.ts';
 import { isKnown, type KnownMachine } from '../../rotation/context.ts';
+import { ciphersOf } from '../../rotation/keys/adopt.ts';
 import { leakedAmong } from '../../rotation/leaks.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { run } from '../../rotation/remedies/remedy.ts';
@@ -16,7 +19,9 @@ import { commandLine } from '../../store/command-line.ts';
 import { type ClusterStore, readRepairRecord } from '../../store/index.ts';
 import { readKeyRecord } from '../../store/key-record.ts';
 import { straysOf } from '../../store/lost-rotation.ts';
-import { readCurrentKeys } from '../../store/retired-keys.ts';
+import { readCurrentKeys, readCurrentLayout } from '../../store/retired-keys.ts';
+import { claimantOf, readClaim } from '../claim.ts';
+import { noteIn } from '../claim-note.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 
@@ -72,21 +77,64 @@ export async function readOutdated(
   const agreed = [...Map.groupBy(found, ({ target, ids }) => `${target} ${ids[0]}`).values()]
     .filter(({ length }) => isMost(length))
     .flatMap((group) => group.slice(0, 1));
-  if (agreed.length === 0) return { targets: [], isKeyAdded: false };
+  const started = await startedElsewhere(store, session, planes.filter(isKnown));
+  if (agreed.length === 0) return { targets: started, isKeyAdded: false };
 
   const revoked = (await knownLeaks(store, session, machines)).filter((entry) => entry.revoked);
   const earlier = new Set([
     ...(await readUsedSecrets(store, 'readable')),
     ...(await readRepairRecord(store)).abandoned,
     ...straysOf(lost),
+    ...stored,
     ...revoked.map(({ fingerprint }) => fingerprint),
   ]);
-  const superseded = leakedAmong(revoked, secretsInBundle(bundle)).map(({ target }) => target);
+  const superseded = [
+    ...leakedAmong(revoked, secretsInBundle(bundle)).map(({ target }) => target),
+    ...(await replacedSince(store, bundle)),
+  ];
   const targets = agreed
     .filter(({ target, ids }) => superseded.includes(target) || !ids.some((id) => earlier.has(id)))
     .map(({ target }) => target);
-  const isKeyAdded = targets.join() === 'etcd-encryption' && !drift.some(isEncryption);
-  return { targets: TARGETS.filter((target) => targets.includes(target)), isKeyAdded };
+  const isKeyAdded = targets.join() === 'etcd-encryption' && !drift.some(isEncryption) && started.length === 0;
+  return { targets: TARGETS.filter((target) => targets.includes(target) || started.includes(target)), isKeyAdded };
+}
+
+/** The secrets of the bundle that an operation has replaced. A bundle Secret can be restored without its operations. */
+async function replacedSince(store: ClusterStore, bundle: SecretsBundle): Promise<Target[]> {
+  const changes = (await store.listOperations())
+    .filter(({ status }) => status.phase === 'Completed')
+    .toSorted((a, b) => a.metadata.creationTimestamp.localeCompare(b.metadata.creationTimestamp))
+    .flatMap(replacementsOf);
+  const [writer] = ciphersOf(await readCurrentLayout(store, bundle)).map(cipherFingerprint);
+  const own = { ...secretFingerprints(bundle), 'etcd-encryption': writer };
+  return TARGETS.filter((target) => {
+    const last = changes.findLast((each) => each.target === target && [each.old, each.new].includes(own[target]));
+    return own[target] !== undefined && last !== undefined && last.new !== own[target];
+  });
+}
+
+/**
+ * The targets of a claimed rotation that this store knows nothing of, if a control plane has a secret of theirs that the
+ * store lacks. Until Issuing, such a secret is only accepted, which is no drift.
+ */
+async function startedElsewhere(
+  store: ClusterStore,
+  session: Pick<Session, 'talos' | 'anyKube'>,
+  planes: readonly KnownMachine[],
+): Promise<Target[]> {
+  const claim = planes.length === 0 ? undefined : await session.anyKube(planes, readClaim).catch(() => undefined);
+  const note = claim && noteIn(claim);
+  if (note === undefined) return [];
+  const { bundle, lost } = await store.readState();
+  const uids = (await store.listOperations()).map(({ metadata }) => metadata.uid);
+  const ours = [...uids, ...(lost?.owners ?? []), (await claimantOf(store, '', undefined)).rotation];
+  if (note.owners.some((owner) => ours.includes(owner))) return [];
+  const keys = (await readCurrentKeys(store, bundle)).map(({ secret }) => encryptionKey(secret));
+  const stored = [...secretsInBundle(bundle), ...keys].map(({ fingerprint }) => fingerprint);
+  const held = (await Promise.all(planes.map((plane) => secretsOnNode(session, plane).catch(() => [])))).flat();
+  return note.targets.filter((target) =>
+    held.some((each) => each.target === target && !stored.includes(each.fingerprint)),
+  );
 }
 
 /** Whether a node and this store refuse each other's certificates, for another cause than a clock. */

@@ -7,16 +7,20 @@ import { type SecretDriftReport, secretDrift } from '../../engine/observe/secret
 import { isKnown } from '../../rotation/context.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { repairOf } from '../../rotation/repair/model.ts';
+import { objectionText } from '../../rotation/repair/objections.ts';
+import { contextOf } from '../../rotation/tracks.ts';
 import { JOIN_RECORD_DOCUMENT, KEY_RECORD_DOCUMENT } from '../../store/documents.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { readJoinRecord } from '../../store/join-record.ts';
 import { readKeyRecord } from '../../store/key-record.ts';
 import { readKeptOptions, readPartialRotation } from '../../store/source-bundle.ts';
 import type { ClusterView } from '../cluster-view.ts';
+import { withApprovals } from '../config/approval.ts';
 import { type ConfigPorts, inspectDrift, REPAIR } from '../config/inspect.ts';
 import { draftOperation, operationUnderWay } from '../operations.ts';
-import { assess, type Compared, type Stored } from './assess.ts';
+import { assess } from './assess.ts';
 import { driftOf } from './drift.ts';
+import type { Compared, Stored } from './facts.ts';
 import { approvedSinceRotation, leftOutOf } from './left-out.ts';
 import { isUntrusted, readOutdated } from './outdated.ts';
 
@@ -62,6 +66,7 @@ export async function assessCluster(ports: ConfigPorts, view: ClusterView): Prom
     outdated: (await readOutdated(store, view.session, answering, drifted)).targets,
     exposed: exposure.exposed,
     drift: report?.drift ?? [...driftOf(seen), ...secrets.drift],
+    objection: report && objectionTo(report.observation),
     rebootRequired: report?.rebootRequired ?? [],
     unconfirmed: report ? unconfirmed : [],
     unread: observation.machines.map(({ name }) => name).filter((name) => !isRead(name) || secrets.unread.has(name)),
@@ -87,6 +92,12 @@ export async function assessCluster(ports: ConfigPorts, view: ClusterView): Prom
 export function observeNodes(view: ClusterView, now: number): Promise<Observation> {
   const draft = draftOperation(LOOK_AT_ALL, now);
   return view.observe({ ...draft, status: { ...draft.status, stage: 'Done' } });
+}
+
+/** What `config apply` would object to. It skips the workers that need approval. */
+function objectionTo(observation: Observation): string | undefined {
+  const { spec } = withApprovals(observation, [], undefined);
+  return objectionText(contextOf({ ...observation, operation: { ...observation.operation, spec } }));
 }
 
 function unreadiness({ name, node, apiServer }: Observation['machines'][number]): Compared['notReady'] {

@@ -35,15 +35,16 @@ function cutsOffTalosApi(operation: Operation): boolean {
   return targetsOfOperation(operation).some((target) => TALOS_API_TARGETS.includes(target));
 }
 
+export const RESET_WORKER = 'reset it at its console and apply a worker config generated from the current secrets.yaml';
+
 /** How to bring back a worker that has missed these operations. */
 function recoverySteps(missed: readonly Operation[], names: readonly string[]): string {
   const leaked = missed.filter(({ spec }) => spec.rotation?.compromised).flatMap((each) => targetsOfOperation(each));
   const repair = `ichor config apply${leaked.length > 0 ? ` --approve-node ${names.length === 1 ? names[0] : 'NAME'}` : ''}`;
-  const reset = 'reset it at its console and apply a worker config generated from the current secrets.yaml';
   // Anyone with the leaked key could pose as a node on that CA.
-  if (leaked.some((target) => isCaTarget(target) && TALOS_API_TARGETS.includes(target))) return reset;
+  if (leaked.some((target) => isCaTarget(target) && TALOS_API_TARGETS.includes(target))) return RESET_WORKER;
   if (!missed.some(cutsOffTalosApi)) return `start it and run ${repair}`;
-  return `if its Talos API still answers, run ${repair}. After a boot it has none, so ${reset}`;
+  return `if its Talos API still answers, run ${repair}. After a boot it has none, so ${RESET_WORKER}`;
 }
 
 /** What to do about the workers that an operation has left out; `undefined` if there are none. */

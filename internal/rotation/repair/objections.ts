@@ -14,6 +14,12 @@ export interface Objection {
   readonly advice: string;
 }
 
+/** The first objection to a repair, as one text. */
+export function objectionText(context: Context): string | undefined {
+  const objection = secretObjection(context);
+  return whyUnrepairable(context) ?? (objection && `${objection.problem}. ${objection.advice}`);
+}
+
 /** Why the cluster cannot safely be brought back to the bundle, if there is a reason. */
 export function whyUnrepairable(context: Context): string | undefined {
   const { current, revoked } = repairOf(context);
@@ -29,7 +35,7 @@ export function whyUnrepairable(context: Context): string | undefined {
       return standing[target].stage === 'Foreign' && !explained.includes(target);
     });
     if (unknown !== undefined) {
-      return `the ${unknown} CA of ${machine.name} is neither the bundle's nor a retired one. Check that the bundle is current`;
+      return `the ${unknown} CA of ${machine.name} is neither the bundle's nor a retired one. ${byHand(machine.name)}`;
     }
     if (holdsRevokedQuorum(context, machine)) {
       return `etcd on ${machine.name} has a working quorum on a revoked CA. Import the cluster into a new directory and rotate again`;
@@ -103,10 +109,8 @@ function keyObjection(seen: Seen): Objection | undefined {
     const stale = secrets.filter((each) => each.target === target);
     const unknown = stale.find(({ found }) => !found.every((key) => expendableKeys.has(key)));
     if (unknown !== undefined) {
-      return refused(
-        `${unknown.line}, and has one that is not a retired key of this cluster`,
-        'Check that the bundle is current. Save that key before you apply a regenerated config with talosctl.',
-      );
+      const problem = `${unknown.line}, and has one that is not a retired key of this cluster`;
+      return refused(problem, `${byHand(unknown.machine)}.`);
     }
     // API servers that work with a retired key alone show that etcd was restored from a backup.
     if (changesEncryption([target]) && withOldKeys.length > 0 && planes.every(isServing)) continue;
@@ -119,6 +123,9 @@ function keyObjection(seen: Seen): Objection | undefined {
   }
   return undefined;
 }
+
+const byHand = (node: string): string =>
+  `If the bundle is current, save the config of ${node}, and replace it with one generated from the bundle, with talosctl apply-config --mode reboot`;
 
 function refused(problem: string, advice: string): Objection {
   return { problem, advice };

@@ -21,7 +21,7 @@ import { jointReboot } from './joint-reboot.ts';
 import { AUTHENTICATION, oldPublishedCas } from './leftovers.ts';
 import { awaitLegacyCalls, legacyStatus } from './legacy.ts';
 import { repairOf, secretsOf } from './model.ts';
-import { secretObjection, whyUnrepairable } from './objections.ts';
+import { objectionText, whyUnrepairable } from './objections.ts';
 import { recordKept } from './record.ts';
 import { appliedInBoot, change, LOAD_MS, loadingOn, unrendered } from './restore.ts';
 
@@ -29,11 +29,8 @@ import { appliedInBoot, change, LOAD_MS, loadingOn, unrendered } from './restore
 export const repairTrack: Track = {
   record: () => ({ targets: [], exists: false, isSaved: true, verification: 'passed' }),
   restartsApiServer: () => true,
-  preflight(context) {
-    const objection = secretObjection(context);
-    const problem = whyUnrepairable(context) ?? (objection && `${objection.problem}. ${objection.advice}`);
-    return noOtherOperation(context) ?? unread(context) ?? nodesApproved(context) ?? refusal(problem);
-  },
+  preflight: (context) =>
+    noOtherOperation(context) ?? unread(context) ?? nodesApproved(context) ?? refusal(objectionText(context)),
   prepare: awaitLegacyCalls,
   enter: (context, stage) =>
     stage === 'Accepting'

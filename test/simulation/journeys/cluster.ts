@@ -16,7 +16,7 @@ import { anIntermediate } from '../../builders/certificates.ts';
 import { learningMint } from '../sample/learning-mint.ts';
 import type { ClusterSpec, Past } from './journey.ts';
 
-const stock = await createMint(3);
+const stock = await createMint(4);
 const YEAR_MS = 365 * 86_400_000;
 
 /** A bundle that the user made. It shares nothing with the cluster's, or with one of another number. */
@@ -49,7 +49,7 @@ async function firstBundle(past: Past | undefined): Promise<SecretsBundle> {
 function withPast(config: string, past: Past | undefined): string {
   switch (past) {
     case 'owners-ca': {
-      const crt = Buffer.from(stock.ca('talos', 1).certificate.pem).toString('base64');
+      const crt = Buffer.from(stock.ca('talos', 3).certificate.pem).toString('base64');
       return config.replace('    certSANs:', `    acceptedCAs:\n        - crt: ${crt}\n    certSANs:`);
     }
     case 'aescbc':

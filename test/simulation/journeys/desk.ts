@@ -52,10 +52,12 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
   async function followStatus(): Promise<{ readonly complaint: string | undefined } | undefined> {
     const { code, output } = await terminal.run('cluster status --check --expiry-days 0');
     if (code === 0) return { complaint: undefined };
-    if (await machines.followText(output)) return undefined;
+    // Nobody generates a config from a bundle that is out of date.
+    const isOutdated = /out of date/.test(output);
+    if (!isOutdated && (await machines.followText(output))) return undefined;
     const commands = await commandsIn(output);
     // The newer directory is gone, and an import gives the same.
-    if (/out of date/.test(output)) commands.push('cluster import');
+    if (isOutdated) commands.push('cluster import');
     const next = commands.find((each) => !tried.has(each));
     if (next === undefined) return { complaint: /^(Check failed|error): .*/m.exec(output)?.[0] ?? `exit code ${code}` };
     if (followed.filter((each) => each === next).length >= MOST_REPEATS) return { complaint: CIRCLES };
@@ -69,6 +71,8 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
   async function push(explanation: Explanation, operator: Operator, patienceMs: number): Promise<boolean> {
     const { output } = await terminal.run('operation explain');
     const isBlocked = explanation.state === 'blocked';
+    if (isBlocked && output.includes('import the cluster from its nodes'))
+      return (await attempt('cluster import')).code === 0;
     const hasRemedy = isBlocked && (await operator.help(explanation));
     if (hasRemedy) story.push(`the user follows the remedy: ${operator.deeds.at(-1)}`);
     const isHelped = hasRemedy || (isBlocked && (await machines.followText(output)));

@@ -120,6 +120,59 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     {},
     'controller',
   ),
+  'a Kubernetes CA rotation with a worker that is back on a revoked bootstrap token': journey(
+    [
+      { do: 'rotate', only: ['bootstrap-token'] },
+      { do: 'revert-node', node: 'w1' },
+      { do: 'rotate', only: ['kubernetes'] },
+    ],
+    { workers: 1 },
+  ),
+  'a Kubernetes CA rotation with kubectl and a revoked bootstrap token': journey(
+    [
+      { do: 'rotate', only: ['bootstrap-token'] },
+      { do: 'revert-node', node: 'cp1' },
+      { do: 'rotate', only: ['kubernetes'] },
+    ],
+    {},
+    'controller',
+  ),
+  'a bundle Secret is restored without its operations': journey(
+    [
+      { do: 'rotate', only: ['talos-token', 'etcd-encryption'] },
+      { do: 'restore-store', back: 1 },
+      { do: 'config-apply' },
+    ],
+    {},
+    'controller',
+  ),
+  'a directory is restored to before a rotation that is in Accepting': journey([
+    { do: 'rotate', only: ['kubernetes'], stop: { applies: 1, laterMs: 2_000 } },
+    { do: 'restore-store', back: 1 },
+  ]),
+  'a worker is back on a CA that the imported store never had': journey(
+    [{ do: 'rotate', only: ['kubernetes'] }, { do: 'revert-node', node: 'w1' }, { do: 'lose-store' }],
+    { workers: 1 },
+  ),
+  'a split response continues after an import, without a worker on an unknown CA': journey(
+    [{ do: 'cut-off', node: 'w1' }, { do: 'leak', only: ['talos'], excludes: true }, { do: 'lose-store' }],
+    { workers: 1 },
+  ),
+  'a control plane is back on a leaked Talos CA': journey(
+    [
+      { do: 'leak', only: ['talos'] },
+      { do: 'revert-node', node: 'cp1' },
+    ],
+    { controlPlanes: 3 },
+  ),
+  'a finished rotation to a bundle is repeated while a worker is left out': journey(
+    [
+      { do: 'power-off', node: 'w1' },
+      { do: 'rotate', only: ['cluster-identity'], to: 2, excludes: true },
+      { do: 'repeat' },
+    ],
+    { workers: 1 },
+  ),
 };
 
 /** Journeys that fail, with the check that they fail. Move one to `FOUND` when the product is fixed. */

@@ -72,10 +72,11 @@ export function createMachines(
   }
 
   async function applyByHand(output: string): Promise<boolean> {
+    const named = /save the config of (\S+), and replace it|(\S+) runs Talos .* needs a reboot to change/.exec(output);
     const machine = output.includes('to one control plane with talosctl')
       ? world.planes().find(({ isUp }) => isUp)
-      : world.find(/^error: (\S+) runs Talos .* needs a reboot/m.exec(output)?.[1] ?? '');
-    if (machine === undefined || !output.includes('Apply a config generated from the current bundle')) return false;
+      : world.find(named?.[1] ?? named?.[2] ?? '');
+    if (machine === undefined) return false;
     story.push(`the user applies a current config to ${machine.name}, with a reboot`);
     storeConfiguration(world, machine, await ichor.configFor(machine, undefined), { staged: true });
     beginReboot(world, machine);

@@ -1,13 +1,24 @@
 import { type SimMachine, writeConfiguration } from '../../../internal/simulator/index.ts';
-import type { ClusterStore } from '../../../internal/store/index.ts';
+import { type ClusterStore, ENCRYPTION_PATCH_DOCUMENT } from '../../../internal/store/index.ts';
 import type { Terminal } from './terminal.ts';
 
-/** The config that the owner generates for a machine from the store's bundle. */
+/** The config that the owner generates for a machine from the store's bundle and its encryption patch. */
 export async function currentConfig(
   terminal: Terminal,
   { name: hostname, role, born }: Pick<SimMachine, 'name' | 'role' | 'born'>,
 ): Promise<string> {
-  const { bundle } = await ((await terminal.store().open()) as ClusterStore).readState();
+  const store = (await terminal.store().open()) as ClusterStore;
+  const { bundle } = await store.readState();
   const shape = born.includes('EtcdCAConfig') ? 'typed-etcd' : born.includes('KubeClusterConfig') ? 'typed' : 'legacy';
-  return writeConfiguration({ role, hostname, shape, bundle });
+  const patch = role === 'worker' ? undefined : await store.readDocument(ENCRYPTION_PATCH_DOCUMENT);
+  if (patch !== undefined) {
+    const typed = writeConfiguration({ role, hostname, shape: shape === 'legacy' ? 'typed' : shape, bundle });
+    const patched = (each: string) => (each.includes('KubeEtcdEncryptionConfig') ? patch.split('---\n').at(-1) : each);
+    return typed.split('---\n').map(patched).join('---\n');
+  }
+  const { secretboxEncryptionSecret: secretbox, aescbcEncryptionSecret: aescbc } = bundle;
+  if (secretbox !== undefined || aescbc === undefined) return writeConfiguration({ role, hostname, shape, bundle });
+  // As the import says, an aescbc key needs --talos-version v1.2.
+  const old = { ...bundle, secretboxEncryptionSecret: aescbc };
+  return writeConfiguration({ role, hostname, shape: 'legacy', bundle: old }).replace('secretboxEnc', 'aescbcEnc');
 }

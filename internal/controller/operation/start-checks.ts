@@ -1,13 +1,14 @@
 import { type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
+import { deadBootstrapTokens } from '../../operations/plan/bootstrap-tokens.ts';
 import { outdatedForWrite } from '../../operations/status/outdated.ts';
 import { observeNodes } from '../../operations/status/read-assessment.ts';
 import type { KubernetesStore } from '../../store/kubernetes/index.ts';
 import type { ControllerContext } from '../context.ts';
 import type { Obstacle } from './order.ts';
 
-/** Refuses to start from a bundle that the control planes have moved on from, as the CLI does. */
-export async function outdatedBundle(
+/** The checks of the CLI's plan that read the nodes: an outdated bundle, and a bootstrap token that does not work. */
+export async function nodeObstacle(
   { connections, clock }: ControllerContext,
   store: KubernetesStore,
   operation: TalosOperation,
@@ -15,10 +16,11 @@ export async function outdatedBundle(
   using view = createClusterView({ store, connections, clock });
   const { machines } = await observeNodes(view, clock.now());
   const takesKeys = targetsOfOperation(operation).includes('etcd-encryption');
-  const found = await outdatedForWrite({ store, view }, machines, { takesKeys });
+  const outdated = await outdatedForWrite({ store, view }, machines, { takesKeys });
+  const found = outdated ?? (await deadBootstrapTokens(view, operation, machines));
   return (
     found && {
-      reason: 'BundleMismatch',
+      reason: outdated ? 'BundleMismatch' : 'ForeignConfiguration',
       message: found.message,
       remedies: [{ action: 'fix', description: found.advice }],
     }

@@ -1,0 +1,48 @@
+import { type KeptOptions, TARGETS, type TalosOperation, type Target } from '../../../api/v1alpha1/index.ts';
+import type { ExposedSecret } from '../../engine/leaks/exposure.ts';
+import type { Drift } from '../../rotation/repair/model.ts';
+import type { LostRotation } from '../../store/lost-rotation.ts';
+import type { PartialRotation } from '../../store/source-bundle.ts';
+import type { LeftOut } from './left-out.ts';
+
+/** What the store says about its cluster. */
+export interface Stored {
+  /** Absent for a TalosCluster. */
+  readonly directory?: string | undefined;
+  readonly underWay?: TalosOperation | undefined;
+  /** The rotation records that no operation is using. */
+  readonly stranded: readonly { readonly name: string; readonly targets: readonly Target[] }[];
+  readonly lost?: LostRotation | undefined;
+  readonly partial?: PartialRotation | undefined;
+  /** The options of the last rotation, if it left something to rotate. */
+  readonly kept?: KeptOptions | undefined;
+}
+
+/** How the nodes differ from the store. */
+export interface Compared {
+  /** The secrets for which the control planes have a value that the store has never had. */
+  readonly outdated: readonly Target[];
+  readonly exposed: readonly ExposedSecret[];
+  readonly drift: readonly Drift[];
+  /** Why a repair would refuse that drift, and what to do instead. */
+  readonly objection?: string | undefined;
+  readonly rebootRequired: readonly string[];
+  readonly unconfirmed: readonly string[];
+  readonly unread: readonly string[];
+  /** The unread nodes that answer, but with a Talos CA that this store cannot use. */
+  readonly untrusted: readonly string[];
+  /** The nodes that Kubernetes reports as not Ready, and those whose API server says that it is not ready. */
+  readonly notReady: readonly { readonly name: string; readonly isApiServer: boolean }[];
+  readonly controlPlanes: readonly string[];
+  readonly workers: readonly string[];
+  /** Why the list of nodes may be incomplete. */
+  readonly incomplete?: string | undefined;
+  readonly leftOut?: LeftOut | undefined;
+  /** Whether every control plane can accept an old and a new key at once. */
+  readonly hasKeyOverlap: boolean;
+}
+
+/** The targets of these secrets, each once and in the usual order. */
+export function targetsOf(exposed: readonly ExposedSecret[]): Target[] {
+  return TARGETS.filter((target) => exposed.some((each) => each.target === target));
+}
