@@ -68,9 +68,11 @@ export function aCliEnvironment(options: CliOptions = {}) {
   const nowhere = (): never => {
     throw new Error('the test opened a connection that it did not expect');
   };
+  // Like a pipe, it can be read only once.
+  const piped = [Buffer.from(options.stdin ?? '')];
   const clock = createManualClock(options.now);
   const environment: CliEnvironment = {
-    stdin: () => Readable.from([Buffer.from(options.stdin ?? '')]),
+    stdin: () => Readable.from(piped.splice(0)),
     stdout: sink('stdout'),
     stderr: sink('stderr'),
     ask:

@@ -4,12 +4,11 @@ import type { Ports } from '../../engine/index.ts';
 import { isKnown } from '../../rotation/context.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { describeRevoked, needingReboot } from '../../rotation/repair/drift.ts';
-import { describeLeftovers } from '../../rotation/repair/leftovers.ts';
 import { type Drift, repairOf } from '../../rotation/repair/model.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { type ClusterIdentity, type ClusterView, createClusterView } from '../cluster-view.ts';
 import { draftOperation } from '../operations.ts';
-import { driftOf } from '../status/drift.ts';
+import { describeLeftovers, driftOf } from '../status/drift.ts';
 
 /** What inspecting and repairing drift needs. */
 export interface ConfigPorts extends Ports {

@@ -1,6 +1,7 @@
-import { CA_TARGETS } from '../../../api/v1alpha1/index.ts';
+import { CA_TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
 import type { Observation } from '../../rotation/observation.ts';
-import type { Drift } from '../../rotation/repair/model.ts';
+import { AUTHENTICATION, oldPublishedCas } from '../../rotation/repair/leftovers.ts';
+import { type Drift, repairOf, type Seen } from '../../rotation/repair/model.ts';
 
 /** The CAs on each node that differ from the bundle, and the nodes whose certificate no known CA has signed. */
 export function driftOf({ machines }: Pick<Observation, 'machines'>): Drift[] {
@@ -13,6 +14,23 @@ export function driftOf({ machines }: Pick<Observation, 'machines'>): Drift[] {
         : [];
     });
   });
+}
+
+/** One line for each old secret that is still in effect in Kubernetes or etcd, as after the restore of a snapshot. */
+export function describeLeftovers(seen: Seen): Drift[] {
+  const { oldTokenIds, revoked, withOldKeys = [] } = repairOf(seen);
+  const tokens = oldTokenIds?.known ? oldTokenIds.value : [];
+  const of = (name: string, target: Target, why: string): Drift => ({ target, line: `${name}, ${target}: ${why}` });
+  const trusts = (ca: string): string =>
+    `still trusts the ${revoked.get(ca) === 'abandoned' ? 'abandoned' : 'old'} CA ${ca.slice(0, 16)}`;
+  const policy = of('kube-root-ca.crt', 'kubernetes', "an earlier rotation's admission policy keeps two CAs");
+  const oldKey = 'has a retired key, which objects in etcd may need';
+  return [
+    ...tokens.map((id) => of(`kube-system/bootstrap-token-${id}`, 'bootstrap-token', 'an old token is still valid')),
+    ...oldPublishedCas(seen).map(({ target, fingerprint }) => of(AUTHENTICATION, target, trusts(fingerprint))),
+    ...(seen.observation.kubernetes.rootCaBundle?.known ? [policy] : []),
+    ...withOldKeys.map((machine) => ({ machine, ...of(machine, 'etcd-encryption', oldKey) })),
+  ];
 }
 
 /** The drift section of the status. It never says "no drift" while a node is unread. */

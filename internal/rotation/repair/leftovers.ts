@@ -1,7 +1,7 @@
-import { CA_TARGETS, type CaTarget, type Target } from '../../../api/v1alpha1/index.ts';
+import { CA_TARGETS, type CaTarget } from '../../../api/v1alpha1/index.ts';
 import { TARGETS } from '../ca/targets/index.ts';
 import { isKnown } from '../context.ts';
-import { type Drift, repairOf, type Seen } from './model.ts';
+import { repairOf, type Seen } from './model.ts';
 
 /** The ConfigMap from which extension API servers learn whom to trust. */
 export const AUTHENTICATION = 'kube-system/extension-apiserver-authentication';
@@ -24,23 +24,6 @@ export function oldPublishedCas(seen: Seen): { readonly target: CaTarget; readon
     const old = (field === undefined ? [] : published[field]).filter((ca) => revoked.has(ca) || !isAccepted(ca));
     return old.map((fingerprint) => ({ target, fingerprint }));
   });
-}
-
-/** One line for each old secret that is still in effect in Kubernetes or etcd, as after the restore of a snapshot. */
-export function describeLeftovers(seen: Seen): Drift[] {
-  const { oldTokenIds, revoked, withOldKeys = [] } = repairOf(seen);
-  const tokens = oldTokenIds?.known ? oldTokenIds.value : [];
-  const of = (name: string, target: Target, why: string): Drift => ({ target, line: `${name}, ${target}: ${why}` });
-  const trusts = (ca: string): string =>
-    `still trusts the ${revoked.get(ca) === 'abandoned' ? 'abandoned' : 'old'} CA ${ca.slice(0, 16)}`;
-  const policy = of('kube-root-ca.crt', 'kubernetes', "an earlier rotation's admission policy keeps two CAs");
-  const oldKey = 'has a retired key, which objects in etcd may need';
-  return [
-    ...tokens.map((id) => of(`kube-system/bootstrap-token-${id}`, 'bootstrap-token', 'an old token is still valid')),
-    ...oldPublishedCas(seen).map(({ target, fingerprint }) => of(AUTHENTICATION, target, trusts(fingerprint))),
-    ...(seen.observation.kubernetes.rootCaBundle?.known ? [policy] : []),
-    ...withOldKeys.map((machine) => ({ machine, ...of(machine, 'etcd-encryption', oldKey) })),
-  ];
 }
 
 /** Fingerprints of encryption keys and KMS providers. In a config's list, the one that writes is first. */

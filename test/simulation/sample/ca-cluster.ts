@@ -19,10 +19,10 @@ vi.mock('../../../internal/operations/handoff/verify.ts', async (importOriginal)
 }));
 
 /** A simulated cluster on which the CLI can rotate each CA three times. */
-export async function aCaCluster(controlPlanes: number, more = {}) {
+export async function aCaCluster(controlPlanes: number, more = {}, terminal = {}) {
   const generations = new Map();
   stock.take = (target) => mint.ca(target, generations.set(target, (generations.get(target) ?? 0) + 1).get(target));
-  const cluster = await aCluster(controlPlanes, more);
+  const cluster = await aCluster(controlPlanes, more, terminal);
   return {
     ...cluster,
     /** Runs a command until `stopsAt` is true. A blocked command waits for ever, so it also stops after an hour. */

@@ -31,3 +31,15 @@ it.each([
   expect(exited(await cluster.run(`${imported.advised} ${UNATTENDED}`))).toContain('Nothing to rotate');
   expect(exited(await cluster.run(`config apply --dry-run --dir ${imported.path}`))).not.toContain('Blocked');
 });
+
+it('reads a piped bundle once, although it takes two rotations to reach it', async () => {
+  const cluster = await aCaCluster(1, {}, { stdin: bundleText(NEXT) });
+  const line = 'cluster rotate --only bootstrap-token --to -';
+  await stopAfterApplies(cluster, line, 1);
+  const { path } = await importAfterLoss(cluster);
+
+  const run = await cluster.run(`${line} --dir ${path} ${UNATTENDED}`);
+
+  expect(exited(run) + run.stderr).toContain('Starting the rotation to your bundle');
+  expect(cluster.configs()).toEqual([expect.stringContaining(NEXT.bootstrapToken.expose())]);
+});
