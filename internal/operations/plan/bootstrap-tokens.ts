@@ -24,7 +24,9 @@ export async function deadBootstrapTokens(
   if (!targets.includes('kubernetes') || targets.includes('bootstrap-token') || planes.length === 0) return undefined;
   const listed = await session.anyKube(planes, listBootstrapTokens).catch(() => undefined);
   if (listed === undefined) return undefined;
-  const valid = listed.map(({ token }) => joinFingerprints({ bootstrapToken: token })['bootstrap-token']);
+  const valid: readonly (string | undefined)[] = listed.map(
+    ({ token }) => joinFingerprints({ bootstrapToken: token })['bootstrap-token'],
+  );
   const held = await Promise.all(nodes.map((node) => secretsOnNode(session, node).catch(() => [])));
   const names = nodes
     .filter((_, index) =>
