@@ -42,6 +42,7 @@ function anActor(answers: Readonly<Record<string, Answer>>, wallClock = 0, took:
           status: { drainStartedAt: '2026-11-05T11:59:00.000Z', drainCutoff: '2026-11-05T11:59:00.000Z' },
         }),
       },
+      owners: ['uid'],
       aheadMs: 0,
       startedAt: 0,
     },

@@ -1,6 +1,5 @@
 import { cordonNode, drainRound, uncordonNode } from '../../../pkg/kube/index.ts';
 import type { ListedMachine } from '../machines.ts';
-import { ownersOf } from '../material.ts';
 import { drainSince, viaAny } from '../observe/kubernetes.ts';
 import type { Actor } from './actor.ts';
 import { timeLeft } from './apply.ts';
@@ -53,7 +52,7 @@ export async function reboot(actor: Actor, machine: ListedMachine): Promise<void
 export async function uncordon(actor: Actor, machine: ListedMachine): Promise<void> {
   const node = nodeOf(machine);
   await viaOthers(actor, machine, async (client) => {
-    for (const owner of ownersOf(actor.observed.state, actor.observed.observation.operation)) {
+    for (const owner of actor.observed.owners) {
       await uncordonNode(client, { node, owner });
     }
   });

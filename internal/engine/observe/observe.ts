@@ -8,6 +8,7 @@ import { isDispensable, type StrayNode, withValidExclusions } from '../../rotati
 import { blockingStrays, describeStrays } from '../../rotation/membership/strays.ts';
 import type { MachineObservation, Needs, Observation } from '../../rotation/observation.ts';
 import { isSetAside } from '../../rotation/queue.ts';
+import { readRecordOwner } from '../../store/key-record.ts';
 import { withExpiry } from '../expired-cas.ts';
 import { authoritiesOf, type Identities } from '../identities.ts';
 import { type ListedMachine, listMachines } from '../machines.ts';
@@ -70,6 +71,8 @@ export interface Observed {
   readonly observation: Observation;
   readonly state: ClusterState;
   readonly machines: readonly ListedMachine[];
+  /** Whose cordons count as the operation's own. */
+  readonly owners: readonly string[];
   /** How much the wall clock was ahead of the operation's time when the look began, milliseconds; below 0 where it was behind. */
   readonly aheadMs: number;
   /** The operation's time when the look began: nothing in the picture is older. */
@@ -103,7 +106,7 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
   const replaced = replacedBy(operations);
   const store = observeStore(state, { now, operation, otherOperations: others });
   const needs = scope?.needs ?? needsOf({ operation, store });
-  const owners = ownersOf(state, operation);
+  const owners = await cordonOwners(ports.store, ownersOf(state, operation), list.machines);
   const unlistedBeside = needs.unlisted
     ? lookForUnlisted({ session, clock: ports.clock, members: memory.members, machines: list.machines })
     : undefined;
@@ -164,7 +167,7 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
     ...(refusals === undefined ? {} : { refusals }),
   };
   return {
-    ...{ observation, state, machines: list.machines, aheadMs, startedAt },
+    ...{ observation, state, machines: list.machines, owners, aheadMs, startedAt },
     lookAgain: async (name) => {
       const machine = list.machines.find((each) => each.name === name);
       return machine === undefined ? undefined : lookAt(machine);
@@ -186,4 +189,15 @@ function isOther(each: TalosOperation, operation: TalosOperation): boolean {
   return (
     each.metadata.uid !== operation.metadata.uid && each.status.phase !== 'Completed' && each.status.phase !== 'Pending'
   );
+}
+
+/** Adds the operation that wrote a join or key record which this one has taken over, since it may have left a cordon. */
+async function cordonOwners(
+  store: ObserveInput['ports']['store'],
+  owners: readonly string[],
+  machines: readonly ListedMachine[],
+): Promise<readonly string[]> {
+  const isForeign = machines.some(({ node }) => node?.cordonedBy !== undefined && !owners.includes(node.cordonedBy));
+  const earlier = isForeign ? await readRecordOwner(store) : undefined;
+  return earlier === undefined ? owners : [...owners, earlier];
 }

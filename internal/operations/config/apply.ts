@@ -1,6 +1,9 @@
-import { adviceText, isRepair, type OperationSpec, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { adviceText, isRepair, type OperationSpec, TARGETS, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
+import { knownLeaks } from '../../engine/leaks/exposure.ts';
+import { secretsInBundle } from '../../engine/leaks/held.ts';
 import type { Decision } from '../../rotation/decision.ts';
+import { leakedAmong } from '../../rotation/leaks.ts';
 import { isApproved } from '../../rotation/membership/approvals.ts';
 import { remediesFor } from '../../rotation/remedies/index.ts';
 import { repairOf, type SecretDrift } from '../../rotation/repair/model.ts';
@@ -74,8 +77,28 @@ export async function planConfigApply(ports: ConfigPorts, request: ApplyRequest)
   const plan = { ...report, spec, unapproved, underWay, movesData, looksRestored };
   const outdated = await outdatedRefusal({ ...ports, view }, found.observation.machines, { takesKeys: false });
   if (outdated !== undefined) return { ...plan, repairs: false, next: undefined, blocked: outdated };
+  const revoked = await revokedToRestore(ports, view, report);
+  if (revoked !== undefined) return { ...plan, repairs: false, next: undefined, blocked: revoked };
   if (isMoving) return { ...plan, repairs: false, next: `resuming ${underWay.metadata.name}`, blocked: undefined };
   return { ...plan, ...startOf(plan, request) };
+}
+
+/** The engine would start such a repair, and then block at the step that restores the secret. */
+async function revokedToRestore(
+  { store }: ConfigPorts,
+  { session }: ClusterView,
+  { drift, observation: { operation, machines } }: DriftReport,
+): Promise<OperationError | undefined> {
+  const due = drift.filter(({ machine }) => machine === undefined || !operation.spec.excludeNodes?.includes(machine));
+  if (due.length === 0) return undefined;
+  const revoked = (await knownLeaks(store, session, machines)).filter((entry) => entry.revoked);
+  const held = leakedAmong(revoked, secretsInBundle((await store.readState()).bundle));
+  const targets = TARGETS.filter((target) => [held, due].every((list) => list.some((each) => each.target === target)));
+  if (targets.length === 0) return undefined;
+  return refused(
+    `the bundle's ${targets.join(', ')} was revoked after a leak, and a repair would restore it`,
+    'For the next step, run ichor cluster status.',
+  );
 }
 
 function startOf(

@@ -37,7 +37,8 @@ export function beyondBundle(config: string, bundle: SecretsBundle, node: string
 const NO_IDENTITY =
   'the cluster has no cluster.id and cluster.secret. The bundle has them because talosctl gen config requires them, and Ichor does not add them to the nodes. A regenerated config adds them, which has no effect while discovery is off. The key of etcd backups derives from them, so keep a copy of the bundle';
 
-function encryptionBeyond(config: string, bundle: SecretsBundle, where: string): BeyondBundle {
+/** The part of {@link beyondBundle} that concerns encryption. */
+export function encryptionBeyond(config: string, bundle: SecretsBundle, where: string): BeyondBundle {
   let layout: EncryptionLayout;
   try {
     layout = readLayout(config, where);

@@ -20,7 +20,7 @@ import { checkClusterName } from '../cluster-name.ts';
 import { firstAnswer } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { splitAttachments } from '../export/attachments.ts';
-import { type BeyondBundle, beyondBundle } from './beyond-bundle.ts';
+import { type BeyondBundle, beyondBundle, encryptionBeyond } from './beyond-bundle.ts';
 import { closestPlane, currentPlane, foreignTargets, surveyWarnings } from './compare-planes.ts';
 import { type FirstPlane, readLostRotationFrom, surveyCluster } from './read-lost.ts';
 import { explainRefusal } from './refusal.ts';
@@ -46,7 +46,12 @@ export async function bundleFromCluster(target: ImportTarget, clock: Clock): Pro
   });
   const { cluster } = first;
   const found = await readLostRotationFrom(target, first, clock);
-  if ('lost' in found) return { ...found, cluster };
+  if ('lost' in found) {
+    // If the encryption key was being rotated, the document already has the merged layout of all control planes.
+    if (found.lost.targets.includes('etcd-encryption')) return { ...found, cluster };
+    const own = encryptionBeyond(first.config, found.document.bundle, `the config of ${first.address}`);
+    return { ...found, ...own, cluster, warnings: [...own.warnings, ...found.warnings] };
+  }
   const survey = await surveyCluster(target, first, clock);
   const plane = currentPlane(survey);
   const secrets = secretsIn(plane.config, `the config of ${plane.name}`, true);

@@ -18,6 +18,8 @@ import { type Compared, type Stored, targetsOf } from './facts.ts';
 import { importStep } from './outdated.ts';
 import { standingOf } from './progress.ts';
 
+const STALE_SERVICES =
+  'If no API server answers since a control plane got another config, reboot it so that etcd loads its certificates.';
 const RESET_PLANE =
   'remove its etcd member, reset it at its console and apply a config generated from the current secrets.yaml';
 
@@ -46,8 +48,14 @@ function nodeStep({ directory, partial, kept }: Stored, nodes: Compared): NextSt
   // A control plane cannot be excluded, so nothing else can start.
   const foreignPlanes = nodes.untrusted.filter((name) => nodes.controlPlanes.includes(name));
   if (foreignPlanes.length > 0) return resetStep(foreignPlanes, 'control plane', [], directory);
+  const revoked = targetsOf(exposed.filter((each) => each.isCurrent && each.revoked));
+  // A repair would give these the bundle's revoked secret, so the response goes first and leaves them out.
+  const isAhead = ({ target }: Drift): boolean => target !== undefined && revoked.includes(target);
+  const ahead = drift.filter(isAhead).flatMap(({ machine }) => machine ?? []);
+  const workersAhead = nodes.workers.filter((name) => ahead.includes(name));
+  const without = [...away, ...workersAhead].join();
   const repair = (description: string, ...flags: string[]): NextStep =>
-    run(description, ['config', 'apply', ...flags, ...(away.length > 0 ? ['--exclude-node', away.join()] : [])]);
+    run(description, ['config', 'apply', ...flags, ...(without === '' ? [] : ['--exclude-node', without])]);
   const doubt = 'Whoever has the leaked secrets could be running such a node. Remove it unless you trust it.';
   const approval = (names: readonly string[]): NextStep =>
     repair(`${doubt} If you do, approve it.`, '--approve-node', names.join());
@@ -56,10 +64,6 @@ function nodeStep({ directory, partial, kept }: Stored, nodes: Compared): NextSt
   const isRepairable = (node: string): boolean => !unconfirmed.includes(node) && !away.includes(node);
   const hasStale = exposed.some(({ isCurrent, nodes: names }) => !isCurrent && names.some(isRepairable));
   const leaked = targetsOf(exposed.filter(({ isCurrent }) => isCurrent));
-  const revoked = targetsOf(exposed.filter((each) => each.isCurrent && each.revoked));
-  // A repair would give these the bundle's revoked secret, so the response goes first and leaves them out.
-  const isAhead = ({ target }: Drift): boolean => target !== undefined && revoked.includes(target);
-  const ahead = drift.filter(isAhead).flatMap(({ machine }) => machine ?? []);
   const needsRepair = (each: Drift): boolean =>
     each.machine === undefined ? !isAhead(each) : isRepairable(each.machine) && !ahead.includes(each.machine);
   if (drift.some(needsRepair)) {
@@ -68,7 +72,6 @@ function nodeStep({ directory, partial, kept }: Stored, nodes: Compared): NextSt
       : fix(`Ichor cannot repair this, because ${nodes.objection.replace(/\.?$/, '.')}`);
   }
 
-  const workersAhead = nodes.workers.filter((name) => ahead.includes(name));
   const excludeNodes = [
     ...new Set([...(kept?.excludeNodes ?? []), ...skipped, ...foreign, ...unconfirmed, ...workersAhead]),
   ];
@@ -82,12 +85,8 @@ function nodeStep({ directory, partial, kept }: Stored, nodes: Compared): NextSt
   if (foreign.length > 0) return resetStep(foreign, 'worker', skipped, directory);
   if (leftOut !== undefined) return fix(`${leftOut.message}.`);
   if (nodes.notReady.length > 0) return readinessStep(nodes.notReady);
-  const names = someNames(unread);
-  return fix(
-    incomplete === undefined
-      ? `Make ${names} reachable. If a node is gone for good, delete its Node.`
-      : `Fix the list of nodes: ${incomplete}.`,
-  );
+  if (incomplete !== undefined) return fix(`Fix the list of nodes: ${incomplete}. ${STALE_SERVICES}`);
+  return fix(`Make ${someNames(unread)} reachable. If a node is gone for good, delete its Node.`);
 }
 
 /** The controller cannot read every archived bundle, so the CLI may reach a node that it cannot. */

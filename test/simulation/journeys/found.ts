@@ -173,6 +173,30 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     { workers: 1 },
   ),
+  'a repair from a bundle with a revoked token': journey([
+    { do: 'leak', only: ['talos-token', 'bootstrap-token', 'cluster-identity'] },
+    { do: 'revert-node', node: 'cp1' },
+    { do: 'lose-store' },
+    { do: 'config-apply' },
+  ]),
+  'a cordon of the operation whose join record came with an export': journey(
+    [
+      { do: 'leak', only: ['talos-token', 'bootstrap-token', 'cluster-identity'], stop: EARLY },
+      { do: 'export' },
+      { do: 'lose-store', importsExport: true },
+      { do: 'repeat' },
+    ],
+    { workers: 1, version: '1.13.9', shape: 'legacy' },
+    'controller',
+  ),
+  'a control plane with aesgcm is replaced after an import in mid-rotation': journey(
+    [
+      { do: 'rotate', only: ['kubernetes-aggregator'], stop: EARLY },
+      { do: 'lose-store' },
+      { do: 'lose-node', node: 'cp2' },
+    ],
+    { controlPlanes: 3, past: 'aesgcm' },
+  ),
 };
 
 /** Journeys that fail, with the check that they fail. Move one to `FOUND` when the product is fixed. */

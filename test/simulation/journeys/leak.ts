@@ -2,15 +2,17 @@ import { JOIN_TARGETS } from '../../../api/v1alpha1/index.ts';
 import { MAX_LEAKED_SECRETS } from '../../../api/v1alpha1/leaked-secrets.ts';
 import type { HeldSecret } from '../../../internal/rotation/leaks.ts';
 import { answer } from '../../../internal/simulator/index.ts';
-import { heldBy, membersOf } from './checks/facts.ts';
+import { has, heldBy, membersOf } from './checks/facts.ts';
 import type { Step } from './journey.ts';
 import type { Witness } from './witness.ts';
 
-/** A worker's config leaks if the response names only join secrets. Otherwise the whole store does. */
+/** A worker's config leaks if the response names only join secrets. Otherwise the cluster's current store does. */
 export function leak({ world, leaked }: Witness, step: Step & { do: 'leak' }, stored: readonly HeldSecret[]): void {
   const isJoin = (target: string): boolean => JOIN_TARGETS.some((each) => each === target);
   const inUse = membersOf(world).flatMap((each) => (each.plane ? heldBy(each) : []));
-  const secrets = step.only?.every(isJoin) ? inUse.filter(({ target }) => isJoin(target)) : stored;
+  const born = membersOf(world).flatMap(({ name, born: config }) => heldBy({ name, config }));
+  const newer = inUse.filter((each) => !has(born, each));
+  const secrets = step.only?.every(isJoin) ? inUse.filter(({ target }) => isJoin(target)) : [...stored, ...newer];
   for (const { fingerprint } of secrets) leaked.add(fingerprint);
 
   const plane = world.planes().find(({ isUp }) => isUp);

@@ -27,6 +27,7 @@ export function createMachines(
   let tokens = 0;
   /** The Talos token that each machine had before the owner last changed it. */
   const earlier = new Map<SimMachine, string>();
+  const reverted = new Set<SimMachine>();
 
   const isOff = (machine: SimMachine): boolean => (!machine.isUp || machine.isCutOff) && !world.lost.has(machine);
 
@@ -86,13 +87,23 @@ export function createMachines(
 
   async function upgrade(output: string): Promise<boolean> {
     const old = world.planes().filter(({ version }) => /^1\.1[23]\./.test(version));
-    if (old.length === 0 || !/upgrade the control planes to Talos 1\.14/i.test(output)) return false;
+    if (old.length === 0 || !/upgrade (the control planes )?to Talos 1\.14/i.test(output)) return false;
     story.push('the user upgrades the control planes');
     for (const machine of old) {
       machine.hardware.stagedVersion = '1.14.1';
       beginReboot(world, machine);
       await sleep(120_000);
     }
+    return true;
+  }
+
+  async function rebootStale(output: string): Promise<boolean> {
+    if (!output.includes('reboot it so that etcd loads its certificates')) return false;
+    const stale = world.planes().filter((each) => each.isUp && reverted.delete(each));
+    if (stale.length === 0) return false;
+    story.push('the user reboots the control planes that got another config');
+    for (const machine of stale) beginReboot(world, machine);
+    await sleep(120_000);
     return true;
   }
 
@@ -104,6 +115,7 @@ export function createMachines(
     async happen(what: NodeEvent, name: string) {
       const machine = world.find(name);
       if (machine === undefined || !machine.isUp || machine.isCutOff) return;
+      if (what === 'revert-node') reverted.add(machine);
       if (what === 'power-off') powerOff(world, machine, undefined);
       else if (what === 'cut-off') setCutOff(world, machine, true);
       else if (what === 'edit-config') editConfiguration(world, machine);
@@ -144,6 +156,10 @@ export function createMachines(
 
     /** Does what an output asks for in words. Returns false if it asks for nothing that is possible. */
     followText: async (output: string): Promise<boolean> =>
-      undoToken(output) || (await reset(output)) || (await applyByHand(output)) || upgrade(output),
+      undoToken(output) ||
+      (await reset(output)) ||
+      (await applyByHand(output)) ||
+      (await rebootStale(output)) ||
+      upgrade(output),
   };
 }

@@ -130,7 +130,8 @@ export async function takeSteps(journey: Journey, witness: Witness, home: string
   let complaint = await desk.follow();
   if (complaint !== undefined && (await machines.replaceLost())) complaint = await desk.follow();
   for (let tries = 0; unanswered !== undefined && tries < 2 && !(await isUnderWay()); tries += 1) {
-    await rotate(unanswered, {});
+    const result = await rotate(unanswered, {});
+    if (isRefusal(result)) await machines.followText(result.output);
     complaint = await desk.follow();
   }
   const { bundle } = await terminal.stored();
