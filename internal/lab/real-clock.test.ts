@@ -1,19 +1,22 @@
 import assert from 'node:assert/strict';
-import { describe, it } from 'vitest';
+import { describe, it, onTestFinished, vi } from 'vitest';
 import { createSystemClock } from '../../pkg/clock/index.ts';
 import { createRealClock } from './real-clock.ts';
 
 describe('createRealClock', () => {
-  it('lets events happen in their order, and tells of each', async () => {
+  it('lets events happen in their order, and tells of each', () => {
+    // With real timers, a pause between the two calls would change which is due first.
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
     const clock = createRealClock(createSystemClock());
     const happened: string[] = [];
     clock.onEvent = () => happened.push('told');
 
     clock.schedule(20, () => happened.push('second'));
     clock.schedule(1, () => happened.push('first'));
-    await clock.sleep(40);
+    vi.advanceTimersByTime(20);
 
-    assert.deepEqual(happened.slice(0, 4), ['first', 'told', 'second', 'told']);
+    assert.deepEqual(happened, ['first', 'told', 'second', 'told']);
   });
 
   it('calls an event off', async () => {
