@@ -1,6 +1,5 @@
 import { hash } from 'node:crypto';
 import { hostname } from 'node:os';
-import type { TalosCluster } from '../../api/v1alpha1/resources/index.ts';
 import {
   createLease,
   deleteLease,
@@ -11,7 +10,9 @@ import {
   updateLease,
 } from '../../pkg/kube/index.ts';
 import type { EngineStore } from '../engine/index.ts';
+import type { ClusterStore } from '../store/index.ts';
 import { readRecordOwner } from '../store/key-record.ts';
+import type { KubernetesStore } from '../store/kubernetes/index.ts';
 import { annotationsOf, type ClaimNote, noteIn } from './claim-note.ts';
 
 /** A Lease in the rotated cluster itself: the only place that every directory and controller sees. */
@@ -23,8 +24,10 @@ export const CLAIM_MS = 75_000;
 /** The owner of every claim from a directory. `Claimant.copy` tells them apart. */
 export const DIRECTORY_OWNER = 'directory';
 
-/** The owner that stands for a registered cluster. */
-export function controllerOwner({ metadata }: TalosCluster): string {
+/** The owner that stands for a store. */
+export async function ownerOf(store: ClusterStore | KubernetesStore): Promise<string> {
+  if (!('readCluster' in store)) return DIRECTORY_OWNER;
+  const { metadata } = await store.readCluster();
   return `TalosCluster/${metadata.namespace}/${metadata.name}@${metadata.uid}`;
 }
 

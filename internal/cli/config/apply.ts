@@ -1,7 +1,6 @@
 import { tmpdir } from 'node:os';
 import { REQUESTED_BY_ANNOTATION } from '../../../api/v1alpha1/index.ts';
 import type { EvacuationHook } from '../../engine/index.ts';
-import { controllerOwner, DIRECTORY_OWNER } from '../../operations/claim.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
 import { type ApplyPlan, type ApplyRequest, planConfigApply } from '../../operations/config/apply.ts';
 import { approvalAdvice, unapprovedText } from '../../operations/config/approval.ts';
@@ -36,11 +35,9 @@ export async function runConfigApply(invocation: Invocation): Promise<ExitName> 
       : undefined;
   const evacuation = hookFor(invocation, cluster, spec.evacuationHook);
   const ports = { store: (leased ?? cluster).store, connections: await environment.connections(), clock, evacuation };
-  const owner = cluster.kind === 'controller' ? controllerOwner(await cluster.store.readCluster()) : DIRECTORY_OWNER;
   const request = {
     trustRetiredCa: flag(options, 'trustRetiredCa'),
     spec,
-    owner,
     approved: list(options, 'approveNode'),
   };
   const plan = await planConfigApply(ports, request);

@@ -5,7 +5,6 @@ import {
   targetsOfOperation,
 } from '../../../api/v1alpha1/index.ts';
 import { expiredCas, expiryText, replacingWords } from '../../engine/expired-cas.ts';
-import { controllerOwner, DIRECTORY_OWNER } from '../../operations/claim.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
 import { type ApplyPlan, type ApplyRequest, planConfigApply } from '../../operations/config/apply.ts';
 import type { ConfigPorts } from '../../operations/config/inspect.ts';
@@ -63,7 +62,6 @@ export async function replaceExpired(invocation: Invocation, replacing: Replacin
   const repair: ApplyRequest = {
     trustRetiredCa: false,
     spec: { ...(excludeNodes && { excludeNodes }), repair: { skipReboots: false } },
-    owner: cluster.kind === 'controller' ? controllerOwner(await cluster.store.readCluster()) : DIRECTORY_OWNER,
     approved: request.approveNodes,
   };
   const plan = await planReplacement(ports, repair);

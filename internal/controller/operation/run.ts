@@ -1,7 +1,7 @@
 import { tmpdir } from 'node:os';
 import type { OperationResource } from '../../../api/v1alpha1/resources/index.ts';
 import { type EngineStore, type EvacuationHook, type Reconciled, saysTheSame } from '../../engine/index.ts';
-import { controllerOwner } from '../../operations/claim.ts';
+import { ownerOf } from '../../operations/claim.ts';
 import { createEvacuationHook } from '../../operations/hook/evacuation-hook.ts';
 import { driveOperation } from '../../operations/run.ts';
 import { withdrawnFromSpec } from '../../rotation/membership/approvals.ts';
@@ -58,7 +58,7 @@ export async function runEngine(
       ports: { clock, connections, store: engineStore, evacuation: allowedHooksOnly(context), afterMark },
       settings,
       signal,
-      owner: controllerOwner(await store.readCluster()),
+      owner: await ownerOf(store),
       // The engine logs every reconcile. The reporter logs only changes.
       log: { ...log, info: () => undefined },
       async onLook(reconciled) {

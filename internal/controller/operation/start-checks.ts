@@ -1,4 +1,4 @@
-import { type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { deadBootstrapTokens } from '../../operations/plan/bootstrap-tokens.ts';
 import { outdatedForWrite } from '../../operations/status/outdated.ts';
@@ -15,8 +15,7 @@ export async function nodeObstacle(
 ): Promise<Obstacle | undefined> {
   using view = createClusterView({ store, connections, clock });
   const { machines } = await observeNodes(view, clock.now());
-  const takesKeys = targetsOfOperation(operation).includes('etcd-encryption');
-  const outdated = await outdatedForWrite({ store, view }, machines, { takesKeys });
+  const outdated = await outdatedForWrite({ store, view }, machines, operation);
   const found = outdated ?? (await deadBootstrapTokens(view, operation, machines));
   return (
     found && {

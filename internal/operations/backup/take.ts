@@ -44,7 +44,7 @@ export async function takeBackup(
 ): Promise<TakenBackup> {
   // An outdated bundle would seal the snapshot with a cluster secret that may have leaked, and lacks the live key.
   const { machines } = await observeNodes(view, clock.now());
-  const refusal = await outdatedRefusal({ store, view }, machines, { takesKeys: true });
+  const refusal = await outdatedRefusal({ store, view }, machines, 'backup');
   if (refusal !== undefined) throw refusal;
   // A backup matters most when Kubernetes is down, and it only needs the Talos API.
   const planes = await view.controlPlanes().catch(async (error: unknown) => {

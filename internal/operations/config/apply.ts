@@ -12,7 +12,7 @@ import { firstStep, isUnfinished } from '../../rotation/repair/plan.ts';
 import { contextOf } from '../../rotation/tracks.ts';
 import { commandLine } from '../../store/command-line.ts';
 import { replacingStep } from '../../store/lost-rotation.ts';
-import { claimantOf, claimRefusal, readClaim } from '../claim.ts';
+import { claimantOf, claimRefusal, ownerOf, readClaim } from '../claim.ts';
 import { type ClusterView, createClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { hasUnfinishedRotation, operationUnderWay } from '../operations.ts';
@@ -28,8 +28,6 @@ export interface ApplyRequest {
   readonly spec: Pick<OperationSpec, 'repair' | 'evacuationHook' | 'excludeNodes'>;
   /** The nodes that `--approve-node` names. */
   readonly approved?: readonly string[] | undefined;
-  /** Who claims the cluster. */
-  readonly owner: string;
 }
 
 /** What a repair would do. */
@@ -63,7 +61,7 @@ export async function planConfigApply(ports: ConfigPorts, request: ApplyRequest)
     throw new OperationError('refused', 'a rotation is in progress', 'Finish it or abort it first.');
   }
   using view = createClusterView(ports);
-  const elsewhere = await rotationElsewhere(ports, view, request.owner);
+  const elsewhere = await rotationElsewhere(ports, view);
   if (elsewhere !== undefined) throw refused(elsewhere);
   const found = await inspectDrift(ports, view, { ...REPAIR, ...request.spec });
   const { spec, unapproved } = withApprovals(found.observation, request.approved ?? [], underWay?.spec);
@@ -75,7 +73,7 @@ export async function planConfigApply(ports: ConfigPorts, request: ApplyRequest)
   const looksRestored =
     isMoving || (describeLeftovers(report).length > 0 && repairOf(report).secrets.every(isEncryption));
   const plan = { ...report, spec, unapproved, underWay, movesData, looksRestored };
-  const outdated = await outdatedRefusal({ ...ports, view }, found.observation.machines, { takesKeys: false });
+  const outdated = await outdatedRefusal({ ...ports, view }, found.observation.machines, 'repair');
   if (outdated !== undefined) return { ...plan, repairs: false, next: undefined, blocked: outdated };
   const revoked = await revokedToRestore(ports, view, report);
   if (revoked !== undefined) return { ...plan, repairs: false, next: undefined, blocked: revoked };
@@ -148,7 +146,8 @@ function keyAdvice(report: DriftReport): OperationError | undefined {
   return found && refused(found.problem, found.advice);
 }
 
-async function rotationElsewhere(ports: ConfigPorts, view: ClusterView, owner: string): Promise<string | undefined> {
+async function rotationElsewhere(ports: ConfigPorts, view: ClusterView): Promise<string | undefined> {
+  const owner = await ownerOf(ports.store);
   try {
     const claimant = await claimantOf(ports.store, owner, (await operationUnderWay(ports.store))?.metadata.name);
     return claimRefusal(await view.session.anyKube(await view.controlPlanes(), readClaim), claimant, ports.clock.now());

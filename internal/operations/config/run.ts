@@ -6,6 +6,7 @@ import type { Observation } from '../../rotation/observation.ts';
 import { needingReboot } from '../../rotation/repair/drift.ts';
 import { repairOf } from '../../rotation/repair/model.ts';
 import { createSilentLogger } from '../../telemetry/index.ts';
+import { ownerOf } from '../claim.ts';
 import { OperationError } from '../error.ts';
 import { changeSpec } from '../operations.ts';
 import { driveOperation } from '../run.ts';
@@ -46,7 +47,7 @@ export async function applyConfigs(
       run.nameOf('rekey'),
       run.annotations,
     );
-  return (await drive(ports, request, resumed ?? (await start()), run)) && skipped;
+  return (await drive(ports, resumed ?? (await start()), run)) && skipped;
 }
 
 async function repair(
@@ -65,17 +66,17 @@ async function repair(
         ...(excludeNodes && { excludeNodes }),
       })
     : startOperation(store, { spec, blocked: undefined }, run.nameOf('repair'), run.annotations));
-  return drive({ ...ports, retired }, request, operation, run);
+  return drive({ ...ports, retired }, operation, run);
 }
 
 /** Runs an operation to its end, and returns the last observation. `undefined` if it was aborted. */
 async function drive(
   ports: ConfigPorts,
-  { owner }: ApplyRequest,
   { metadata, spec }: TalosOperation,
   { signal, show }: RepairRun,
 ): Promise<Observation | undefined> {
   const { store, clock } = ports;
+  const owner = await ownerOf(store);
   const isStuck = watchProgress(clock);
   function onLook(reconciled: Reconciled): boolean {
     show(reconciled);

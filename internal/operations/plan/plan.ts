@@ -103,10 +103,9 @@ async function planIfCurrent(
   observation: Observation,
   isAlone: boolean,
 ): Promise<RotationPlan> {
-  const takesKeys = targetsOfOperation(observation.operation).includes('etcd-encryption');
-  const outdated = await outdatedRefusal(cluster, observation.machines, { takesKeys });
-  const plan = await planFrom(cluster, request, observation, isAlone && outdated === undefined);
   const { operation, machines } = observation;
+  const outdated = await outdatedRefusal(cluster, machines, operation);
+  const plan = await planFrom(cluster, request, observation, isAlone && outdated === undefined);
   const found = outdated ?? (plan.blocked ? undefined : await deadBootstrapTokens(cluster.view, operation, machines));
   if (found === undefined) return plan;
   const { message, advice = '' } = found;

@@ -1,6 +1,14 @@
 import { join } from 'node:path';
-import { CA_TARGETS, type NextStep, TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
+import {
+  CA_TARGETS,
+  type NextStep,
+  TARGETS,
+  type TalosOperation,
+  type Target,
+  targetsOfOperation,
+} from '../../../api/v1alpha1/index.ts';
 import { caOf, type SecretsBundle, secretFingerprints } from '../../../pkg/bundle/index.ts';
+import type { Lease } from '../../../pkg/kube/index.ts';
 import { cipherFingerprint } from '../../../pkg/machineconfig/index.ts';
 import { knownLeaks } from '../../engine/leaks/exposure.ts';
 import { encryptionKey, secretsInBundle, secretsOnNode } from '../../engine/leaks/held.ts';
@@ -20,7 +28,7 @@ import { type ClusterStore, readRepairRecord } from '../../store/index.ts';
 import { readKeyRecord } from '../../store/key-record.ts';
 import { straysOf } from '../../store/lost-rotation.ts';
 import { readCurrentKeys, readCurrentLayout } from '../../store/retired-keys.ts';
-import { claimantOf, readClaim } from '../claim.ts';
+import { claimantOf, claimRefusal, ownerOf, readClaim } from '../claim.ts';
 import { noteIn } from '../claim-note.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
@@ -30,6 +38,8 @@ export interface Outdated {
   readonly targets: readonly Target[];
   /** The only difference is an encryption key in front of the store's, which a key rotation can start from. */
   readonly isKeyAdded: boolean;
+  /** The claim of a rotation elsewhere, if its new secrets are the only difference. */
+  readonly claim?: Lease | undefined;
 }
 
 /**
@@ -52,10 +62,12 @@ export async function readOutdated(
   const drift = all.filter(({ machine }) => planes.some(({ name }) => name === machine));
   const stored = (await readCurrentKeys(store, bundle)).map(({ secret }) => encryptionKey(secret).fingerprint);
   const isRekeying = await readKeyRecord(store, bundle).then(Boolean, () => true);
+  const answering = planes.filter(isKnown);
+  const secrets = await Promise.all(answering.map((plane) => secretsOnNode(session, plane).catch(() => [])));
   /** The values that a node works with and the store lacks. A CA has two fingerprints: its certificate's and its key's. */
-  async function differences(plane: KnownMachine): Promise<{ target: Target; ids: readonly string[] }[]> {
+  function differences(plane: KnownMachine, index: number): { target: Target; ids: readonly string[] }[] {
     const { standing, pki } = plane.talos.value;
-    const held = await secretsOnNode(session, plane).catch(() => []);
+    const held = secrets[index] ?? [];
     const inUse = (target: Target): string =>
       held.find((each) => each.target === target && !each.isReadOnly)?.fingerprint ?? '';
     const cas = CA_TARGETS.flatMap((target) => {
@@ -73,12 +85,18 @@ export async function readOutdated(
       writer !== '' && stored.length > 0 && !stored.includes(writer) && !isRekeying && !others.some(isEncryption);
     return [...cas, ...others, ...(isAdded ? [{ target: 'etcd-encryption' as const, ids: [writer] }] : [])];
   }
-  const found = (await Promise.all(planes.filter(isKnown).map(differences))).flat();
+  const found = answering.flatMap(differences);
   const agreed = [...Map.groupBy(found, ({ target, ids }) => `${target} ${ids[0]}`).values()]
     .filter(({ length }) => isMost(length))
     .flatMap((group) => group.slice(0, 1));
-  const started = await startedElsewhere(store, session, planes.filter(isKnown));
-  if (agreed.length === 0) return { targets: started, isKeyAdded: false };
+  // Until Issuing, the new secret of a rotation is only accepted, which is no drift.
+  const own = [...secretsInBundle(bundle).map(({ fingerprint }) => fingerprint), ...stored];
+  const extra = secrets.flat().filter(({ fingerprint }) => !own.includes(fingerprint));
+  const claim = extra.length === 0 ? undefined : await session.anyKube(answering, readClaim).catch(() => undefined);
+  const started = (await claimedElsewhere(store, claim)).filter((target) =>
+    extra.some((each) => each.target === target),
+  );
+  if (agreed.length === 0) return { targets: started, isKeyAdded: false, claim };
 
   const revoked = (await knownLeaks(store, session, machines)).filter((entry) => entry.revoked);
   const earlier = new Set([
@@ -113,28 +131,14 @@ async function replacedSince(store: ClusterStore, bundle: SecretsBundle): Promis
   });
 }
 
-/**
- * The targets of a claimed rotation that this store knows nothing of, if a control plane has a secret of theirs that the
- * store lacks. Until Issuing, such a secret is only accepted, which is no drift.
- */
-async function startedElsewhere(
-  store: ClusterStore,
-  session: Pick<Session, 'talos' | 'anyKube'>,
-  planes: readonly KnownMachine[],
-): Promise<Target[]> {
-  const claim = planes.length === 0 ? undefined : await session.anyKube(planes, readClaim).catch(() => undefined);
+/** The targets of a claimed rotation that this store knows nothing of. */
+async function claimedElsewhere(store: ClusterStore, claim: Lease | undefined): Promise<readonly Target[]> {
   const note = claim && noteIn(claim);
   if (note === undefined) return [];
-  const { bundle, lost } = await store.readState();
+  const { lost } = await store.readState();
   const uids = (await store.listOperations()).map(({ metadata }) => metadata.uid);
   const ours = [...uids, ...(lost?.owners ?? []), (await claimantOf(store, '', undefined)).rotation];
-  if (note.owners.some((owner) => ours.includes(owner))) return [];
-  const keys = (await readCurrentKeys(store, bundle)).map(({ secret }) => encryptionKey(secret));
-  const stored = [...secretsInBundle(bundle), ...keys].map(({ fingerprint }) => fingerprint);
-  const held = (await Promise.all(planes.map((plane) => secretsOnNode(session, plane).catch(() => [])))).flat();
-  return note.targets.filter((target) =>
-    held.some((each) => each.target === target && !stored.includes(each.fingerprint)),
-  );
+  return note.owners.some((owner) => ours.includes(owner)) ? [] : note.targets;
 }
 
 /** Whether a node and this store refuse each other's certificates, for another cause than a clock. */
@@ -163,16 +167,31 @@ export function importStep(targets: readonly Target[], directory: string | undef
   return { ...run(how, []), args: [...args, '--talosconfig', talosconfig] };
 }
 
-/** Why a command must not write, if the store is outdated. `takesKeys` is for a command that saves the nodes' encryption keys. */
+/** Why a command must not write, if the store is outdated. */
 export async function outdatedForWrite(
   { store, view }: Pick<ClusterContext, 'store' | 'view'>,
   machines: readonly MachineObservation[],
-  { takesKeys }: { readonly takesKeys: boolean },
+  write: 'backup' | 'repair' | TalosOperation,
 ): Promise<{ readonly message: string; readonly advice: string } | undefined> {
-  const { targets, isKeyAdded } = await readOutdated(store, view.session, machines);
+  const { targets, isKeyAdded, claim } = await readOutdated(store, view.session, machines);
+  const rotation = typeof write === 'string' ? undefined : write;
+  // A backup and a rotation of the encryption key save the nodes' keys.
+  const takesKeys = rotation ? targetsOfOperation(rotation).includes('etcd-encryption') : write === 'backup';
   if (targets.length === 0 || (isKeyAdded && takesKeys)) return undefined;
+  if (rotation !== undefined && (await isStoppedByClaim(store, rotation, claim))) return undefined;
   const { description, args } = importStep(targets, store.directory);
   return { message: outdatedText(targets), advice: `${description} Run: ${commandLine(args)}` };
+}
+
+/** Whether the claim will stop a rotation at its start, with the name of the holder, even once the holder has stopped. */
+async function isStoppedByClaim(
+  store: ClusterStore,
+  { spec }: TalosOperation,
+  claim: Lease | undefined,
+): Promise<boolean> {
+  const claimant = await claimantOf(store, await ownerOf(store), undefined);
+  const isAfterLeak = spec.rotation?.compromised === true;
+  return claimRefusal(claim, { ...claimant, isAfterLeak }, Number.POSITIVE_INFINITY) !== undefined;
 }
 
 /** {@link outdatedForWrite} as a command's error. */
