@@ -73,8 +73,9 @@ describe('a cluster imported from Terraform', () => {
     await expect.poll(() => onNode(env.TALOSCONFIG, (node) => node.version()), { timeout: 60_000 }).toBeDefined();
     const status = await sh('ichor cluster status --check --dir "$DIR"', 11);
     expect(status).toContain('cp1, talos: uses the retired CA');
-    expect(await sh(suggested(status, 'config apply'), 4)).toContain('--trust-retired-ca');
-    await sh(`${suggested(status, 'config apply')} --trust-retired-ca --yes`);
+    expect(status).toMatch(/if\s+that\s+key\s+leaked/);
+    expect(await sh('ichor config apply --dir "$DIR"', 4)).toContain('--trust-retired-ca');
+    await sh(`${suggested(status, 'config apply')} --yes`);
     await sh('ichor cluster status --check --dir "$DIR"');
     expect(await sh('ichor cluster status --check --expiry-days 400 --dir "$DIR"', 11)).toContain(
       'talosconfig is valid only until',

@@ -1,4 +1,4 @@
-import { adviceText, isRepair, type OperationSpec, TARGETS, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { adviceText, isRepair, type OperationSpec, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
 import { knownLeaks } from '../../engine/leaks/exposure.ts';
 import { secretsInBundle } from '../../engine/leaks/held.ts';
@@ -16,7 +16,7 @@ import { claimantOf, claimRefusal, ownerOf, readClaim } from '../claim.ts';
 import { type ClusterView, createClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { hasUnfinishedRotation, operationUnderWay } from '../operations.ts';
-import { describeLeftovers } from '../status/drift.ts';
+import { describeLeftovers, restoredByRepair } from '../status/drift.ts';
 import { outdatedRefusal } from '../status/outdated.ts';
 import { type Approval, approvalAdvice, unapprovedText, withApprovals } from './approval.ts';
 import { type ConfigPorts, type DriftReport, inspectDrift, REPAIR } from './inspect.ts';
@@ -87,11 +87,10 @@ async function revokedToRestore(
   { session }: ClusterView,
   { drift, observation: { operation, machines } }: DriftReport,
 ): Promise<OperationError | undefined> {
-  const due = drift.filter(({ machine }) => machine === undefined || !operation.spec.excludeNodes?.includes(machine));
-  if (due.length === 0) return undefined;
+  if (drift.length === 0) return undefined;
   const revoked = (await knownLeaks(store, session, machines)).filter((entry) => entry.revoked);
-  const held = leakedAmong(revoked, secretsInBundle((await store.readState()).bundle));
-  const targets = TARGETS.filter((target) => [held, due].every((list) => list.some((each) => each.target === target)));
+  const held = leakedAmong(revoked, secretsInBundle((await store.readState()).bundle)).map(({ target }) => target);
+  const targets = restoredByRepair(held, drift, operation.spec.excludeNodes ?? []);
   if (targets.length === 0) return undefined;
   return refused(
     `the bundle's ${targets.join(', ')} was revoked after a leak, and a repair would restore it`,

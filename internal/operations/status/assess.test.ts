@@ -6,6 +6,7 @@ import type { Compared, Stored } from './facts.ts';
 const HEALTHY: Compared = {
   ...{ outdated: [], exposed: [], drift: [], rebootRequired: [], unconfirmed: [], unread: [], notReady: [] },
   untrusted: [],
+  onRetiredCa: [],
   workers: ['w1', 'w2'],
   controlPlanes: ['cp1'],
   hasKeyOverlap: true,
@@ -71,6 +72,27 @@ describe('assess', () => {
         exposed: [{ ...leaked('bootstrap-token'), revoked: true }],
       },
       'cluster rotate --only bootstrap-token --compromised --exclude-node w1',
+    ],
+    [
+      'leaves out a drifted worker if its repair would restore a revoked secret',
+      {},
+      {
+        drift: [differs('w1', 'talos-token'), { target: 'bootstrap-token', line: 'an old token is valid' }],
+        exposed: [{ ...leaked('bootstrap-token'), revoked: true }],
+      },
+      'cluster rotate --only bootstrap-token --compromised --exclude-node w1',
+    ],
+    [
+      'trusts a retired Talos CA for a node that needs it',
+      {},
+      { drift: [differs('w1', 'talos')], onRetiredCa: ['w1'] },
+      'config apply --trust-retired-ca',
+    ],
+    [
+      'trusts no retired Talos CA for a node that the repair skips',
+      {},
+      { drift: [differs('w1', 'talos'), differs('w2', 'talos-token')], onRetiredCa: ['w1'], unconfirmed: ['w1'] },
+      'config apply',
     ],
     [
       'answers a leak without an unconfirmed node',

@@ -1,4 +1,4 @@
-import { CA_TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
+import { CA_TARGETS, TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
 import type { Observation } from '../../rotation/observation.ts';
 import { AUTHENTICATION, oldPublishedCas } from '../../rotation/repair/leftovers.ts';
 import { type Drift, repairOf, type Seen } from '../../rotation/repair/model.ts';
@@ -42,4 +42,14 @@ export function driftLines(
   const unread = machines.filter(({ isKnown }) => !isKnown).map(({ name }) => name);
   if (unread.length > 0) return [`drift: unknown for ${unread.join(', ')}`];
   return machines.length > 0 ? ['no drift'] : ['drift: unknown'];
+}
+
+/** Those of `targets` that a repair without the `excluded` nodes would restore from the bundle. */
+export function restoredByRepair(
+  targets: readonly Target[],
+  drift: readonly Drift[],
+  excluded: readonly string[],
+): Target[] {
+  const due = drift.filter(({ machine }) => machine === undefined || !excluded.includes(machine));
+  return TARGETS.filter((target) => targets.includes(target) && due.some((each) => each.target === target));
 }

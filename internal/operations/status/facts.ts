@@ -31,6 +31,8 @@ export interface Compared {
   readonly unread: readonly string[];
   /** The unread nodes that answer, but with a Talos CA that this store cannot use. */
   readonly untrusted: readonly string[];
+  /** The nodes that only an archived Talos CA authenticates. */
+  readonly onRetiredCa: readonly string[];
   /** The nodes that Kubernetes reports as not Ready, and those whose API server says that it is not ready. */
   readonly notReady: readonly { readonly name: string; readonly isApiServer: boolean }[];
   readonly controlPlanes: readonly string[];

@@ -12,8 +12,8 @@ import {
 import { RESET_WORKER } from '../../rotation/membership/exclusions.ts';
 import { someNames } from '../../rotation/names.ts';
 import { fix, run } from '../../rotation/remedies/remedy.ts';
-import type { Drift } from '../../rotation/repair/model.ts';
 import { replacingStep } from '../../store/lost-rotation.ts';
+import { restoredByRepair } from './drift.ts';
 import { type Compared, type Stored, targetsOf } from './facts.ts';
 import { importStep } from './outdated.ts';
 import { standingOf } from './progress.ts';
@@ -50,30 +50,32 @@ function nodeStep({ directory, partial, kept }: Stored, nodes: Compared): NextSt
   if (foreignPlanes.length > 0) return resetStep(foreignPlanes, 'control plane', [], directory);
   const revoked = targetsOf(exposed.filter((each) => each.isCurrent && each.revoked));
   // A repair would give these the bundle's revoked secret, so the response goes first and leaves them out.
-  const isAhead = ({ target }: Drift): boolean => target !== undefined && revoked.includes(target);
-  const ahead = drift.filter(isAhead).flatMap(({ machine }) => machine ?? []);
-  const workersAhead = nodes.workers.filter((name) => ahead.includes(name));
-  const without = [...away, ...workersAhead].join();
-  const repair = (description: string, ...flags: string[]): NextStep =>
-    run(description, ['config', 'apply', ...flags, ...(without === '' ? [] : ['--exclude-node', without])]);
+  const workersAhead = nodes.workers.filter((name) =>
+    drift.some(({ machine, target }) => machine === name && revoked.some((each) => each === target)),
+  );
+  const without = [...away, ...workersAhead];
+  const repair = (description: string, approved: readonly string[] = []): NextStep =>
+    repairStep(description, nodes, approved, without);
   const doubt = 'Whoever has the leaked secrets could be running such a node. Remove it unless you trust it.';
-  const approval = (names: readonly string[]): NextStep =>
-    repair(`${doubt} If you do, approve it.`, '--approve-node', names.join());
+  const approval = (names: readonly string[]): NextStep => repair(`${doubt} If you do, approve it.`, names);
   const strangers = unconfirmed.filter((name) => nodes.controlPlanes.includes(name));
   if (strangers.length > 0) return approval(strangers);
   const isRepairable = (node: string): boolean => !unconfirmed.includes(node) && !away.includes(node);
   const hasStale = exposed.some(({ isCurrent, nodes: names }) => !isCurrent && names.some(isRepairable));
   const leaked = targetsOf(exposed.filter(({ isCurrent }) => isCurrent));
-  const needsRepair = (each: Drift): boolean =>
-    each.machine === undefined ? !isAhead(each) : isRepairable(each.machine) && !ahead.includes(each.machine);
-  if (drift.some(needsRepair)) {
+  const due = drift.filter(
+    ({ machine }) => machine === undefined || (isRepairable(machine) && !without.includes(machine)),
+  );
+  if (due.length > 0 && restoredByRepair(revoked, drift, without).length === 0) {
     return nodes.objection === undefined
       ? repair('Bring the nodes back to the bundle.')
       : fix(`Ichor cannot repair this, because ${nodes.objection.replace(/\.?$/, '.')}`);
   }
 
+  // Drift that cannot be repaired yet would block the rotation.
+  const drifted = nodes.workers.filter((name) => due.some(({ machine }) => machine === name));
   const excludeNodes = [
-    ...new Set([...(kept?.excludeNodes ?? []), ...skipped, ...foreign, ...unconfirmed, ...workersAhead]),
+    ...new Set([...(kept?.excludeNodes ?? []), ...skipped, ...foreign, ...unconfirmed, ...workersAhead, ...drifted]),
   ];
   if (leaked.length > 0)
     return rotation('Replace the leaked secrets.', leaked, { ...kept, excludeNodes, compromised: true }, nodes);
@@ -87,6 +89,22 @@ function nodeStep({ directory, partial, kept }: Stored, nodes: Compared): NextSt
   if (nodes.notReady.length > 0) return readinessStep(nodes.notReady);
   if (incomplete !== undefined) return fix(`Fix the list of nodes: ${incomplete}. ${STALE_SERVICES}`);
   return fix(`Make ${someNames(unread)} reachable. If a node is gone for good, delete its Node.`);
+}
+
+function repairStep(
+  description: string,
+  { onRetiredCa, unconfirmed }: Compared,
+  approved: readonly string[],
+  excluded: readonly string[],
+): NextStep {
+  const retired = onRetiredCa.filter((name) => approved.includes(name) || !unconfirmed.includes(name));
+  const warning = `Only a retired Talos CA authenticates ${someNames(retired)}. Anyone with its key could pose as such a node, so if that key leaked, reset the node instead.`;
+  return run(retired.length === 0 ? description : `${description} ${warning}`, [
+    ...['config', 'apply'],
+    ...(approved.length === 0 ? [] : ['--approve-node', approved.join()]),
+    ...(excluded.length === 0 ? [] : ['--exclude-node', excluded.join()]),
+    ...(retired.length === 0 ? [] : ['--trust-retired-ca']),
+  ]);
 }
 
 /** The controller cannot read every archived bundle, so the CLI may reach a node that it cannot. */

@@ -71,6 +71,7 @@ export async function assessCluster(ports: ConfigPorts, view: ClusterView): Prom
     unconfirmed: report ? unconfirmed : [],
     unread: observation.machines.map(({ name }) => name).filter((name) => !isRead(name) || secrets.unread.has(name)),
     untrusted: machines.filter(isUntrusted).map(({ name }) => name),
+    onRetiredCa: report?.onRetiredCa ?? [],
     // An operation restarts API servers and reboots nodes, and reports those that do not come back.
     notReady: stored.underWay ? [] : observation.machines.filter(isKnown).flatMap(unreadiness),
     controlPlanes: machines.filter(({ role }) => role === 'controlplane').map(({ name }) => name),

@@ -58,3 +58,11 @@ it.each([
   expect(spec).toEqual({ clusterRef: { name: 'prod' }, ...expected });
   expect(OperationResourceSpec.safeParse(spec).error).toBeUndefined();
 });
+
+it('offers no manifest for a repair that trusts a retired CA', () => {
+  const step = { args: ['config', 'apply', '--trust-retired-ca'] };
+
+  expect(nextStepCommands({ namespace: 'ichor', name: 'prod' }, step)).toEqual([
+    'ichor config apply --trust-retired-ca -n ichor --cluster prod',
+  ]);
+});

@@ -53,7 +53,7 @@ export function nextStepCommands(cluster: ObjectName, step: NextStep): string[] 
   return [ichor, `echo ${shellQuote(manifest)} | kubectl -n ${shellQuote(cluster.namespace)} create -f -`];
 }
 
-/** The spec of the operation that a step starts. A bundle in a file cannot be named in a manifest. */
+/** The spec of the operation that a step starts. A manifest can neither name a file nor trust a retired CA. */
 function specOf({
   args = [],
   rotation,
@@ -65,7 +65,7 @@ function specOf({
     const source = to && { secretRef: to.secretRef, fingerprint: to.fingerprint };
     return { type: 'rotation', rotation: { ...rotation, to: source }, excludeNodes };
   }
-  if (args[0] !== 'config') return undefined;
+  if (args[0] !== 'config' || args.includes('--trust-retired-ca')) return undefined;
   const named = (flag: string): string[] | undefined =>
     args.includes(flag) ? args[args.indexOf(flag) + 1]?.split(',') : undefined;
   const nodes = named('--approve-node')?.map((name) => ({ name }));
