@@ -40,6 +40,9 @@ const ON_REAL_COMPONENTS = {
   hookTimeout: 1_500_000,
 };
 
+/** A lab runs in real time and mostly waits, so the simulations share its turn, with more workers than processors. */
+const BESIDE_LABS = { testTimeout: 600_000, maxWorkers: 4, sequence: { groupOrder: 2 } };
+
 /** Projects run in this order. docs/development/testing.md describes the tiers. */
 const PROJECTS: NonNullable<TestProjectInlineConfiguration['test']>[] = [
   // npm test
@@ -49,9 +52,8 @@ const PROJECTS: NonNullable<TestProjectInlineConfiguration['test']>[] = [
     exclude: THOROUGH,
   },
   { name: 'thorough', include: THOROUGH },
-  { name: 'simulation', include: SEARCH_SAMPLE, testTimeout: 300_000 },
-  // A lab runs in real time and mostly waits, so more files than processors run at once.
-  { name: 'lab', include: ['test/lab/**/*.test.ts'], testTimeout: 600_000, maxWorkers: 4 },
+  { name: 'lab', include: ['test/lab/**/*.test.ts'], ...BESIDE_LABS },
+  { name: 'simulation', include: SEARCH_SAMPLE, ...BESIDE_LABS },
 
   // npm run test:real
   { name: 'real', include: REAL, exclude: [SHARED_CLUSTER], ...ON_REAL_COMPONENTS, maxWorkers: 3 },
