@@ -273,6 +273,30 @@ function releaseSuite(commit: (typeof RELEASES)[number]) {
     900_000,
   );
 
+  it.concurrent.each(commit === '6e3ba07f' ? [commit] : [])(
+    'replaces a lost rotation that %s imported',
+    async () => {
+      await using lab = await aLab();
+      const { directory } = lab;
+      const rotate = 'cluster rotate --only kubernetes-aggregator --yes --follow --settle 1s';
+      const old = startIchor([...rotate.split(' '), '--dir', directory], { home: directory, program: released });
+      await untilAudit(directory, old, 0, (each) => each.effect === 'apply-config' && each.phase === 'after');
+      old.kill9();
+      expect(await old.ended, old.output()).toBe(137);
+      const imported = await lab.ask(released, 'cluster import --dir ../new --talosconfig talosconfig');
+      expect(imported.code, imported.stderr).toBe(0);
+      expect(readdirSync(join(directory, '../new/documents'))).toContain('lost-rotation.yaml');
+      const { findings } = (await lab.ask(CURRENT, 'cluster status --dir ../new')).json;
+      expect(findings).toContainEqual(expect.objectContaining({ kind: 'Unfinished', targets: ['kubernetes-aggregator'] }));
+
+      const { code, stderr } = await lab.ask(CURRENT, `${rotate} --dir ../new`);
+
+      expect(code, stderr).toBe(0);
+      expect((await lab.ask(CURRENT, 'cluster status --check --dir ../new')).code).toBe(0);
+    },
+    900_000,
+  );
+
   it.concurrent.each(commit === 'fa625ab' ? [] : [commit])(
     'answers the commands and routes of %s with the same exit codes and JSON fields',
     async () => {
