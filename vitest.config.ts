@@ -50,6 +50,8 @@ const PROJECTS: NonNullable<TestProjectInlineConfiguration['test']>[] = [
     name: 'unit',
     include: ['{api,pkg,internal,cmd,ui}/**/*.test.ts', 'test/{architecture,support,bench,manual}/**/*.test.ts'],
     exclude: THOROUGH,
+    // Loading the modules again for each file takes longer than the tests. So these tests must not mock a module.
+    isolate: false,
   },
   { name: 'thorough', include: THOROUGH },
   { name: 'lab', include: ['test/lab/**/*.test.ts'], ...BESIDE_LABS },
