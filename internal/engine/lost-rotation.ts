@@ -6,7 +6,7 @@ import { demoteCas, demoteSigner, dropSigners } from '../../pkg/machineconfig/st
 import { joinFingerprints } from '../../pkg/pki/index.ts';
 import type { SignerStage } from '../rotation/keys/signer.ts';
 import { readRepairRecord, writeRepairRecord } from '../store/index.ts';
-import { markReplaced, straysOf } from '../store/lost-rotation.ts';
+import { markReplaced } from '../store/lost-rotation.ts';
 import type { Actor } from './act/actor.ts';
 import { testSecretsOf } from './keys/fixture.ts';
 import type { CaChange } from './material.ts';
@@ -23,13 +23,14 @@ export function withStrayCas(
   stage: 'Accepting' | 'Issuing' | 'Dropping',
   render: Renderer,
 ): Renderer {
-  const strays = straysOf(lost);
-  if (strays.length === 0) return render;
-  const side = (which: 'old' | 'new') => changes.map((change) => ({ target: change.target, ca: change[which] }));
-  return (config, options) => {
-    const text = render(demoteCas(config, side('old'), strays, options.where), options);
-    return stage === 'Dropping' ? restoreCas(text, side('new'), strays, options) : text;
-  };
+  return changes.reduce((inner: Renderer, { target, old, new: next }): Renderer => {
+    const strays = lost?.strays[target] ?? [];
+    if (strays.length === 0) return inner;
+    return (config, options) => {
+      const text = inner(demoteCas(config, [{ target, ca: old }], strays, options.where), options);
+      return stage === 'Dropping' ? restoreCas(text, [{ target, ca: next }], strays, options) : text;
+    };
+  }, render);
 }
 
 /** The same for stray service-account keys. */

@@ -13,6 +13,7 @@ import { type Certificate, joinFingerprints, parseCertificates } from '../../pkg
 import type { DocumentStore } from './documents.ts';
 import { readJoinRecord } from './join-record.ts';
 import { readKeyRecord } from './key-record.ts';
+import { readKeptOptions, readPartialRotation } from './source-bundle.ts';
 import { readTyped } from './typed-document.ts';
 
 /** Written by an import from nodes that are in the middle of a rotation. */
@@ -44,9 +45,11 @@ const Stored = KeptOptions.extend({
 
 function mapCas<A, B>(
   byCa: Readonly<Partial<Record<CaTarget, readonly A[]>>>,
-  map: (each: A) => B | readonly B[],
+  map: (each: A, target: string) => B | readonly B[],
 ): Partial<Record<CaTarget, B[]>> {
-  return Object.fromEntries(Object.entries(byCa).map(([target, list]) => [target, list.flatMap(map)]));
+  return Object.fromEntries(
+    Object.entries(byCa).map(([target, list]) => [target, list.flatMap((each) => map(each, target))]),
+  );
 }
 
 /** Errors: `malformed`. */
@@ -58,7 +61,7 @@ export async function readLostRotation(store: Pick<DocumentStore, 'readDocument'
 
 /**
  * The same without the strays that the bundle or a rotation record holds. A rotation to the lost one's source brings
- * the same secrets again, and must not remove them.
+ * the same secrets again, and must not remove them. The source of a split rotation since then replaces the lost one's.
  */
 export async function readStraysFor(
   store: DocumentStore,
@@ -69,15 +72,18 @@ export async function readStraysFor(
   // A damaged record blocks its operation.
   const keys = await readKeyRecord(store, bundle).catch(() => undefined);
   const join = await readJoinRecord(store, bundle).catch(() => undefined);
-  const own = [
-    ...Object.values(secretFingerprints(bundle)),
-    ...CA_TARGETS.map((target) => record?.targets[target]?.certificate.fingerprint),
-    ...Object.values(joinFingerprints(join?.new ?? {})),
-    keys?.keys['service-account']?.fingerprint,
+  // Two targets may share a CA, so a stray of one can be the bundle's for the other.
+  const own: Readonly<Record<string, string | undefined>>[] = [
+    secretFingerprints(bundle),
+    Object.fromEntries(CA_TARGETS.map((target) => [target, record?.targets[target]?.certificate.fingerprint])),
+    joinFingerprints(join?.new ?? {}),
+    { 'service-account': keys?.keys['service-account']?.fingerprint },
   ];
-  const strays = Object.entries(lost.strays).map(([target, ids]) => [target, ids.filter((id) => !own.includes(id))]);
-  const certificates = mapCas(lost.certificates, (ca) => (own.includes(ca.fingerprint) ? [] : ca));
-  return { ...lost, strays: Object.fromEntries(strays), certificates };
+  const isStray = (target: string, id: string): boolean => own.every((held) => held[target] !== id);
+  const strays = Object.entries(lost.strays).map(([target, ids]) => [target, ids.filter((id) => isStray(target, id))]);
+  const certificates = mapCas(lost.certificates, (ca, target) => (isStray(target, ca.fingerprint) ? ca : []));
+  const { to } = (await readPartialRotation(store, bundle)) ? await readKeptOptions(store, bundle) : lost;
+  return { ...lost, ...(to && { to }), strays: Object.fromEntries(strays), certificates };
 }
 
 /** The text of the document. */
