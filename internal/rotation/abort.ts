@@ -1,6 +1,5 @@
 import { conditionOf, setCondition } from './ca/stages/condition.ts';
-import type { Context } from './context.ts';
-import { isCordonedByUs } from './context.ts';
+import { type Context, cordonedByUs } from './context.ts';
 import type { Decision } from './decision.ts';
 import { act } from './decision.ts';
 import { abandonableNow, isSuperseded } from './position.ts';
@@ -39,9 +38,8 @@ function release(context: Context, why: string): Decision {
     const message = `aborted in Pending: the record and the node configs belong to operation ${owner} and were kept`;
     return act({ kind: 'abandon', uncordon: [], keepsRecord: true }, 'Abandoning', message);
   }
-  const cordoned = context.observation.machines.filter(isCordonedByUs);
   const { etcdRebooting, etcdDraining } = context.status;
-  const names = new Set([...cordoned.map(({ name }) => name), etcdRebooting, etcdDraining]);
+  const names = new Set([...cordonedByUs(context).map(({ name }) => name), etcdRebooting, etcdDraining]);
   const leftovers = context.tracks.flatMap((track) => track.leftovers?.(context) ?? []);
   const uncordon = [...names].filter((name) => name !== undefined).sort();
   return act(

@@ -111,6 +111,11 @@ export function isCordonedByUs({ node }: MachineObservation): boolean {
   return node.known && node.value?.cordonedByUs === true;
 }
 
+/** The nodes that this operation has cordoned, including a worker that was excluded afterwards. */
+export function cordonedByUs({ observation, setAside = [] }: Context): MachineObservation[] {
+  return [...observation.machines, ...setAside].filter(isCordonedByUs);
+}
+
 /** The answer for the first item that has one. Later items are not asked. */
 export function firstAnswer<T, R>(items: readonly T[], ask: (item: T) => R | undefined): R | undefined {
   for (const item of items) {

@@ -2,7 +2,7 @@ import { isAtLeast, OPERATION_STAGES, type OperationStage } from '../../api/v1al
 import { trustIsKnown } from './access/gate.ts';
 import { acknowledged, repaired } from './ca/stages/awaiting-credentials.ts';
 import { awaitClients } from './clients/wait.ts';
-import { type Context, firstOf, isCordonedByUs, type Step } from './context.ts';
+import { type Context, cordonedByUs, firstOf, type Step } from './context.ts';
 import { act, blockedBy, type Decision } from './decision.ts';
 import { BEFORE_CHANGE } from './gates/index.ts';
 import { hold } from './hold.ts';
@@ -123,8 +123,8 @@ function concluded(context: Context): Decision | undefined {
   return askTracks(context, (track) => track.conclude(context));
 }
 
-function uncordoned({ observation }: Context): Decision | undefined {
-  const left = observation.machines.find(isCordonedByUs);
+function uncordoned(context: Context): Decision | undefined {
+  const [left] = cordonedByUs(context);
   if (left === undefined) return undefined;
   const message = `${left.name} is still cordoned by this rotation; uncordoning it`;
   return act({ kind: 'uncordon', machine: left.name }, 'RollingControlPlanes', message);

@@ -14,21 +14,28 @@ const RETRY_MS = 30_000;
 
 /**
  * A node that is off costs a connection timeout on every route, and every observation would wait for that. So it is
- * tried only twice a minute, and at once when its Node is Ready again.
+ * tried only twice a minute, and at once when its Node is Ready again or its cordon changes.
  */
 export function createSparingReader(clock: Pick<Clock, 'monotonic'>): SparingReader {
   const failures = new Map<
     string,
-    { readonly at: number; readonly seen: MachineObservation; readonly wasReady: boolean }
+    {
+      readonly at: number;
+      readonly seen: MachineObservation;
+      readonly wasReady: boolean;
+      readonly cordonedBy: string | undefined;
+    }
   >();
   return async ({ name, node }, read) => {
     const last = failures.get(name);
     const startedAt = clock.monotonic();
     const isReady = node?.ready === 'True';
-    if (last !== undefined && startedAt - last.at < RETRY_MS && (last.wasReady || !isReady)) return last.seen;
+    const cordonedBy = node?.cordonedBy;
+    const isSame = last !== undefined && (last.wasReady || !isReady) && last.cordonedBy === cordonedBy;
+    if (isSame && startedAt - last.at < RETRY_MS) return last.seen;
     const seen = await read();
     const at = clock.monotonic();
-    if (!seen.talos.known && at - startedAt >= SLOW_MS) failures.set(name, { at, seen, wasReady: isReady });
+    if (!seen.talos.known && at - startedAt >= SLOW_MS) failures.set(name, { at, seen, wasReady: isReady, cordonedBy });
     else failures.delete(name);
     return seen;
   };

@@ -126,7 +126,7 @@ describe('while a control plane reboots', () => {
       kind: 'act',
       effect: { kind: 'update-status' },
       reason: 'RebootingEtcd',
-      message: 'cp2 was rebooting and is no longer part of the cluster',
+      message: 'cp2 was rebooting, and has been excluded or has left the cluster',
       mark: BACK,
     });
   });

@@ -36,7 +36,7 @@ export function rebooting(context: Context): Decision | undefined {
   if (name === undefined) return undefined;
   const machine = context.observation.machines.find((each) => each.name === name);
   if (machine === undefined && context.observation.machinesIncomplete === undefined) {
-    const message = `${name} was rebooting and is no longer part of the cluster`;
+    const message = `${name} was rebooting, and has been excluded or has left the cluster`;
     return updateStatus('RebootingEtcd', message, { ...MARKER_GONE, evacuation: undefined });
   }
   if (machine === undefined || !isKnown(machine)) return away(context, name, machine && whyAway(machine));
