@@ -5,7 +5,7 @@ import { decide } from '../rotation/decide.ts';
 import { blockedBy, type Decision, retriesBlock } from '../rotation/decision.ts';
 import { remediesOf } from '../rotation/remedies/index.ts';
 import type { ClusterView } from './cluster-view.ts';
-import { isUnderWay } from './operations.ts';
+import { standingOf } from './status/progress.ts';
 
 /** Why an operation is in its current state. */
 export interface Diagnosis {
@@ -28,9 +28,12 @@ function stillBlocked({ status }: TalosOperation, decision: Decision): Decision 
   return waitsAgain || retriesBlock(status, decision) ? blockedBy(decision) : decision;
 }
 
-/** Explains what the engine would do now. Falls back to the stored status without a view, or if the cluster cannot be read. */
+/**
+ * Explains what the engine would do now. Uses the stored status without a view, if the cluster cannot be read, or if
+ * the controller has refused or queued the operation, since the engine does not run then.
+ */
 export async function diagnoseOperation(operation: TalosOperation, view?: ClusterView): Promise<Diagnosis> {
-  if (view === undefined || !isUnderWay(operation))
+  if (view === undefined || ['Completed', 'Refused', 'Queued'].includes(standingOf(operation).state))
     return { explanation: explain(operation), source: { looked: 'stored' } };
   try {
     const observation = await view.observe(operation);

@@ -11,6 +11,7 @@ import {
 } from '../../../api/v1alpha1/index.ts';
 import { type ConfigChange, type Decision, type Effect, machinesOf } from '../decision.ts';
 import { STEP_WORDS, wordsForKeyEffect } from '../keys/effects.ts';
+import { isRefused } from '../queue.ts';
 import { USERS_TURN } from '../remedies/index.ts';
 import { openStages, stageSummary } from '../summaries.ts';
 
@@ -71,10 +72,11 @@ function said({ spec, status }: TalosOperation): Pick<Explanation, 'reason' | 'm
 
 const STATES = { act: 'acting', wait: 'waiting', blocked: 'blocked', done: 'done' } as const;
 
-/** A paused operation is blocked unless somebody paused it. */
-function stateOfStatus({ phase, reason }: OperationStatus): Explanation['state'] {
+/** An operation is blocked if it was refused, or if Ichor paused it. */
+function stateOfStatus(status: OperationStatus): Explanation['state'] {
+  const { phase, reason } = status;
   if (phase === 'Completed') return 'done';
-  return phase === 'Paused' && reason !== 'PausedByUser' ? 'blocked' : 'waiting';
+  return isRefused({ status }) || (phase === 'Paused' && reason !== 'PausedByUser') ? 'blocked' : 'waiting';
 }
 
 /** The first of the last changes that all gave this reason in this stage. */
