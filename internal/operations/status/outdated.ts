@@ -33,6 +33,9 @@ import { noteIn } from '../claim-note.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 
+const WENT_BACK =
+  'If an old config was applied to the control planes, the bundle is right: apply one generated from it, with the old talosconfig and talosctl apply-config --mode reboot.';
+
 /** How a store lags behind its control planes. */
 export interface Outdated {
   readonly targets: readonly Target[];
@@ -161,10 +164,12 @@ export function importStep(targets: readonly Target[], directory: string | undef
   const talosconfig = isLockedOut ? 'CURRENT_TALOSCONFIG' : join(directory, 'talosconfig');
   const how =
     directory === undefined
-      ? 'If the cluster was rotated elsewhere, take the bundle from there. Otherwise import it from the nodes. Then put its secrets.yaml into the bundle Secret.'
+      ? 'If the cluster was rotated elsewhere, take the bundle from there. Otherwise import it from the nodes. Back up the bundle Secret, which may hold the only copy of a key, and then put the new secrets.yaml into it.'
       : 'If the cluster was rotated from another directory, use that one. Otherwise import it into a new one, and keep this one for its backups.';
   const args = ['cluster', 'import', '--dir', directory ? `${directory}-new` : 'NEW_DIRECTORY'];
-  return { ...run(how, []), args: [...args, '--talosconfig', talosconfig] };
+  // A node that cannot be authenticated does not show whether its CA is newer or older.
+  const back = targets.includes('talos') ? `${WENT_BACK} ` : '';
+  return { ...run(back + how, []), args: [...args, '--talosconfig', talosconfig] };
 }
 
 /** Why a command must not write, if the store is outdated. */

@@ -38,7 +38,13 @@ export function whyUnrepairable(context: Context): string | undefined {
       return `the ${unknown} CA of ${machine.name} is neither the bundle's nor a retired one. ${byHand(machine.name)}`;
     }
     if (holdsRevokedQuorum(context, machine)) {
-      return `etcd on ${machine.name} has a working quorum on a revoked CA. Import the cluster into a new directory and rotate again`;
+      const lacksKey = secretsOf(context).some(
+        (each) => each.machine === machine.name && changesEncryption([each.target]),
+      );
+      const advice = lacksKey
+        ? `An import would lack the bundle's encryption key. ${byHand(machine.name)}. etcd stops until most members have such a config`
+        : 'Import the cluster into a new directory and rotate again';
+      return `etcd on ${machine.name} has a working quorum on a revoked CA. ${advice}`;
     }
   }
   return undefined;
