@@ -29,6 +29,11 @@ export function createBackups({ world }: Witness, terminal: Terminal, home: stri
       throw new Violation('backups-open', `the patch for ${name} does not write with the cluster's key`);
   }
 
+  async function openKept(names: readonly string[]): Promise<void> {
+    if (existsSync(kept)) cpSync(kept, folder, { recursive: true });
+    for (const name of names) await open(name);
+  }
+
   return {
     async take(run: (line: string) => Promise<{ code: number }>): Promise<void> {
       const keys = storedObjects(world).map(({ key }) => key.secret);
@@ -42,15 +47,13 @@ export function createBackups({ world }: Witness, terminal: Terminal, home: stri
     async openAll(): Promise<void> {
       const names = await listed();
       if (names.length === 0) return;
-      if (existsSync(kept)) cpSync(kept, folder, { recursive: true });
-      for (const name of names) await open(name);
+      await openKept(names);
       if (terminal.store().views !== undefined) return;
       const exported = join(home, 'last-export.yaml');
       await terminal.run(`cluster bundle-export --to ${exported}`);
       const { code } = await terminal.importAgain(` --secrets ${exported}`);
       if (code !== 0) throw new Violation('backups-open', 'an export of the final store cannot be imported');
-      cpSync(kept, folder, { recursive: true });
-      for (const name of names) await open(name);
+      await openKept(names);
     },
   };
 }

@@ -54,7 +54,7 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
     if (code === 0) return { complaint: undefined };
     // Nobody generates a config from a bundle that is out of date.
     const isOutdated = /out of date/.test(output);
-    if (!isOutdated && (await machines.followText(output))) return undefined;
+    if (await (isOutdated ? machines.undoRevert(output) : machines.followText(output))) return undefined;
     const commands = await commandsIn(output);
     // The newer directory is gone, and an import gives the same.
     if (isOutdated) commands.push('cluster import');
@@ -71,7 +71,7 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
   async function push(explanation: Explanation, operator: Operator, patienceMs: number): Promise<boolean> {
     const { output } = await terminal.run('operation explain');
     const isBlocked = explanation.state === 'blocked';
-    if (isBlocked && output.includes('import the cluster from its nodes'))
+    if (isBlocked && /import (the cluster from its|it from the) nodes/.test(output))
       return (await attempt('cluster import')).code === 0;
     const hasRemedy = isBlocked && (await operator.help(explanation));
     if (hasRemedy) story.push(`the user follows the remedy: ${operator.deeds.at(-1)}`);

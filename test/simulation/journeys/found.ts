@@ -197,6 +197,50 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     { controlPlanes: 3, past: 'aesgcm' },
   ),
+  'a lost rotation of a CA that etcd shares': journey(
+    [
+      { do: 'rotate', only: ['kubernetes'], stop: { applies: 2, laterMs: 2_000 } },
+      { do: 'lose-store' },
+      { do: 'repeat' },
+    ],
+    { version: '1.12.4', shape: 'legacy', past: 'shared-ca' },
+  ),
+  'a split rotation to a bundle comes before a lost rotation is finished': journey([
+    { do: 'rotate', only: ['kubernetes'], stop: { applies: 2, laterMs: 0 } },
+    { do: 'lose-store' },
+    { do: 'leak', only: ['talos-token', 'bootstrap-token', 'cluster-identity'], to: 2 },
+  ]),
+  'a worker is excluded during its reboot, and stays off': journey(
+    [
+      { do: 'leak', only: ['talos-token'], stop: { applies: 2, laterMs: 2_000 } },
+      { do: 'power-off', node: 'w1' },
+      { do: 'exclude' },
+      { do: 'follow' },
+    ],
+    { workers: 2, version: '1.12.4', shape: 'legacy' },
+  ),
+  'the only control plane is back on all its old secrets': journey([
+    { do: 'rotate' },
+    { do: 'revert-node', node: 'cp1' },
+  ]),
+  'the only control plane is back on all its leaked secrets': journey(
+    [{ do: 'leak' }, { do: 'revert-node', node: 'cp1' }],
+    {},
+    'controller',
+  ),
+  'the controller refuses a scheduled rotation from a restored Secret': journey(
+    [
+      { do: 'schedule' },
+      { do: 'rotate', only: ['etcd-encryption'] },
+      { do: 'change-token' },
+      { do: 'restore-store', back: 1 },
+      { do: 'export' },
+      { do: 'restore-store', back: 1 },
+      { do: 'backup' },
+    ],
+    {},
+    'controller',
+  ),
 };
 
 /** Journeys that fail, with the check that they fail. Move one to `FOUND` when the product is fixed. */

@@ -76,13 +76,17 @@ export function createMachines(
     const named = /save the config of (\S+), and replace it|(\S+) runs Talos .* needs a reboot to change/.exec(output);
     const machine = output.includes('to one control plane with talosctl')
       ? world.planes().find(({ isUp }) => isUp)
-      : world.find(named?.[1] ?? named?.[2] ?? '');
+      : world.machines().find(({ name, address }) => [name, address].includes(named?.[1] ?? named?.[2] ?? ''));
     if (machine === undefined) return false;
+    await applyCurrent(machine);
+    return true;
+  }
+
+  async function applyCurrent(machine: SimMachine): Promise<void> {
     story.push(`the user applies a current config to ${machine.name}, with a reboot`);
     storeConfiguration(world, machine, await ichor.configFor(machine, undefined), { staged: true });
     beginReboot(world, machine);
     await sleep(120_000);
-    return true;
   }
 
   async function upgrade(output: string): Promise<boolean> {
@@ -152,6 +156,14 @@ export function createMachines(
         .filter((each) => world.lost.has(each) || (!each.plane && each.apid.state !== 'serving'));
       for (const machine of lost) await replace(machine);
       return lost.length > 0;
+    },
+
+    /** Only the user knows whether the control planes were given an old config. Returns false if they were not. */
+    async undoRevert(output: string): Promise<boolean> {
+      if (!output.includes('If an old config was applied to the control planes')) return false;
+      const back = world.planes().filter((each) => each.isUp && each.config === each.born && reverted.delete(each));
+      for (const machine of back) await applyCurrent(machine);
+      return back.length > 0;
     },
 
     /** Does what an output asks for in words. Returns false if it asks for nothing that is possible. */

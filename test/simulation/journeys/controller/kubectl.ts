@@ -5,6 +5,7 @@ import {
   ROTATION_POLICY,
   TALOS_OPERATION,
 } from '../../../../api/v1alpha1/resources/index.ts';
+import { isRunning } from '../../../../internal/controller/operation/order.ts';
 import { objectsOf } from '../../../../internal/store/kubernetes/index.ts';
 import type { Command } from '../checks/facts.ts';
 import type { Printed, Watching } from '../stores.ts';
@@ -101,6 +102,8 @@ export function createKubectl({ time, world }: Witness, { api, client, restart }
 
   return {
     isBusy: (): boolean => open().length > 0 || api.all('rotationpolicies').length > 0,
+    /** A completed operation keeps its finalizer until the controller has removed its records. */
+    isCleaningUp: (): boolean => api.all<OperationResource>('talosoperations').some(isRunning),
     rotate,
     resume: async (watching: Watching) => (active() ? watch(active()?.metadata.name ?? '', watching) : none),
     abort: async (watching: Watching) => (active() ? abort(active()?.metadata.name ?? '', watching) : none),

@@ -26,7 +26,7 @@ export async function controllerStore(witness: Witness, home: string): Promise<S
     },
     open: async () => management.store,
     contents: () =>
-      kubectl.isBusy()
+      kubectl.isBusy() || kubectl.isCleaningUp()
         ? undefined
         : new Map(
             api
