@@ -287,7 +287,9 @@ function releaseSuite(commit: (typeof RELEASES)[number]) {
       expect(imported.code, imported.stderr).toBe(0);
       expect(readdirSync(join(directory, '../new/documents'))).toContain('lost-rotation.yaml');
       const { findings } = (await lab.ask(CURRENT, 'cluster status --dir ../new')).json;
-      expect(findings).toContainEqual(expect.objectContaining({ kind: 'Unfinished', targets: ['kubernetes-aggregator'] }));
+      expect(findings).toContainEqual(
+        expect.objectContaining({ kind: 'Unfinished', targets: ['kubernetes-aggregator'] }),
+      );
 
       const { code, stderr } = await lab.ask(CURRENT, `${rotate} --dir ../new`);
 
