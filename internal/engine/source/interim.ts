@@ -10,5 +10,13 @@ export function needsInterim(state: ClusterState, source: SecretsBundle, targets
   const { bundle, previous = bundle, lost } = state;
   if (lost === undefined) return false;
   const differing = differingTargets(previous, source);
-  return targets.some((target) => lost.targets.includes(target) && !differing.includes(target));
+  const isInUse = (target: Target): boolean =>
+    !differing.includes(target) || (target === 'etcd-encryption' && hasKeyOf(previous, source));
+  return targets.some((target) => lost.targets.includes(target) && isInUse(target));
+}
+
+/** Whether a bundle has the encryption key of `source`. It may still differ by an aescbc key. */
+export function hasKeyOf(bundle: SecretsBundle, source: SecretsBundle): boolean {
+  const key = source.secretboxEncryptionSecret?.expose();
+  return key !== undefined && key === bundle.secretboxEncryptionSecret?.expose();
 }

@@ -21,7 +21,7 @@ import type { Memory, Observed, ObserveInput } from '../observe/observe.ts';
 import type { ClusterState, EngineStore } from '../ports.ts';
 import { readingOf } from '../unknown.ts';
 import { sourceOf } from './bundle.ts';
-import { needsInterim } from './interim.ts';
+import { hasKeyOf, needsInterim } from './interim.ts';
 import { takenByOthers } from './others.ts';
 import { readUsedSecrets } from './used.ts';
 
@@ -66,6 +66,10 @@ async function compare(comparison: Comparison, now: number): Promise<SourceReadi
   const current = state.previous ?? state.bundle;
   const differing = differingTargets(current, next);
   const setAside = await readSetAside(comparison.store, next);
+  const isInterim = needsInterim(state, next, targetsOfOperation(comparison.operation));
+  // An interim rotation replaces that key first. The second one checks it again.
+  const isDeferred = ({ target }: SourceProblem): boolean =>
+    isInterim && target === 'etcd-encryption' && hasKeyOf(current, next);
   const keyOf = (target: Target): string =>
     isCaTarget(target) ? caOf(next, target).key.expose() : next.serviceAccount.privateKey.expose();
   return {
@@ -77,9 +81,9 @@ async function compare(comparison: Comparison, now: number): Promise<SourceReadi
       ...unchanged(comparison, differing),
       ...secondSource(comparison),
       ...usedBefore(comparison, differing).filter(({ target }) => !setAside.includes(target)),
-      ...successorProblems(current, next, now),
+      ...successorProblems(current, next, now).filter((each) => !isDeferred(each)),
     ],
-    isInterim: needsInterim(state, next, targetsOfOperation(comparison.operation)),
+    isInterim,
     cas: differing.filter(isCaTarget).map((target) => ({
       target,
       field: fieldOf(target),
