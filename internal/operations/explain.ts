@@ -22,7 +22,8 @@ export interface Diagnosis {
 function stillBlocked({ status }: TalosOperation, decision: Decision): Decision {
   const wasBlocked = status.phase === 'Paused' && status.reason !== 'PausedByUser';
   // Only the effect itself shows that it fails, and an explanation runs none.
-  const keepsFailing = wasBlocked && decision.kind === 'act' && ['CallFailed', 'SecretLeaked'].includes(status.reason);
+  const keepsFailing =
+    wasBlocked && decision.kind === 'act' && ['CallFailed', 'SecretLeaked', 'ObjectUnreadable'].includes(status.reason);
   if (keepsFailing) return blockedBy({ reason: status.reason, message: status.message });
   const waitsAgain = wasBlocked && decision.kind === 'wait' && decision.reason === status.reason;
   return waitsAgain || retriesBlock(status, decision) ? blockedBy(decision) : decision;
