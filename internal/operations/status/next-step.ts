@@ -36,7 +36,14 @@ export function nextStep(stored: Stored, nodes: Compared): NextStep {
     const compromised = exposed.some(({ target, isCurrent }) => isCurrent && targets.includes(target));
     return rotationStep(description, { targets, compromised });
   }
-  return lost === undefined ? nodeStep(stored, nodes) : replacingStep(lost);
+  if (lost === undefined) return nodeStep(stored, nodes);
+  // No repair runs before the lost rotation is replaced, and that needs every API server.
+  const [server] = nodes.notReady.filter(({ isApiServer }) => isApiServer);
+  return server === undefined
+    ? replacingStep(lost)
+    : fix(
+        `Make the API server of ${server.name} ready. If it has an old config, save the config of ${server.name}, and replace it with one generated from the bundle and passed through ichor operation join-config.`,
+      );
 }
 
 /** The step for a store that is current and has no unfinished work. */

@@ -32,6 +32,7 @@ import { claimantOf, claimRefusal, ownerOf, readClaim } from '../claim.ts';
 import { noteIn } from '../claim-note.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
+import { operationUnderWay } from '../operations.ts';
 
 const WENT_BACK =
   'If an old config was applied to the control planes, the bundle is right: apply one generated from it, with the old talosconfig and talosctl apply-config --mode reboot.';
@@ -64,7 +65,7 @@ export async function readOutdated(
   const all = known ?? (await secretDrift(store, session, planes)).drift;
   const drift = all.filter(({ machine }) => planes.some(({ name }) => name === machine));
   const stored = (await readCurrentKeys(store, bundle)).map(({ secret }) => encryptionKey(secret).fingerprint);
-  const isRekeying = await readKeyRecord(store, bundle).then(Boolean, () => true);
+  const isPlanned = await plannedKeys(store, bundle);
   const answering = planes.filter(isKnown);
   const secrets = await Promise.all(answering.map((plane) => secretsOnNode(session, plane).catch(() => [])));
   /** The values that a node works with and the store lacks. A CA has two fingerprints: its certificate's and its key's. */
@@ -85,7 +86,11 @@ export async function readOutdated(
     // A rotation that retains the previous key leaves the store's on the nodes, so that is no drift.
     const writer = inUse('etcd-encryption');
     const isAdded =
-      writer !== '' && stored.length > 0 && !stored.includes(writer) && !isRekeying && !others.some(isEncryption);
+      writer !== '' &&
+      stored.length > 0 &&
+      !stored.includes(writer) &&
+      !isPlanned(writer) &&
+      !others.some(isEncryption);
     return [...cas, ...others, ...(isAdded ? [{ target: 'etcd-encryption' as const, ids: [writer] }] : [])];
   }
   const found = answering.flatMap(differences);
@@ -118,6 +123,18 @@ export async function readOutdated(
     .map(({ target }) => target);
   const isKeyAdded = targets.join() === 'etcd-encryption' && !drift.some(isEncryption) && started.length === 0;
   return { targets: TARGETS.filter((target) => targets.includes(target) || started.includes(target)), isKeyAdded };
+}
+
+/**
+ * Whether the key rotation in the store accounts for an encryption key. A running one judges the nodes' keys itself. A
+ * record without its operation may come from a backup, and accounts only for its own keys.
+ */
+async function plannedKeys(store: ClusterStore, bundle: SecretsBundle): Promise<(fingerprint: string) => boolean> {
+  const record = await readKeyRecord(store, bundle).catch(() => 'damaged' as const);
+  if (record === undefined) return () => false;
+  if (record === 'damaged' || (await operationUnderWay(store)) !== undefined) return () => true;
+  const keys = (record.encryption?.route ?? []).flatMap(ciphersOf).map(cipherFingerprint);
+  return (fingerprint) => keys.includes(fingerprint);
 }
 
 /** The secrets of the bundle that an operation has replaced. A bundle Secret can be restored without its operations. */

@@ -46,6 +46,13 @@ export const LOOK_AT_ALL: OperationSpec = {
 
 /** Reads the store and all the nodes, and assesses them. Changes nothing. `view` must be one of the same store. */
 export async function assessCluster(ports: ConfigPorts, view: ClusterView): Promise<Assessed> {
+  const first = await assessOnce(ports, view);
+  if (first.stored.underWay !== undefined || first.assessment.findings.length === 0) return first;
+  // The changes of an operation that started during the reading would show as drift.
+  return (await operationUnderWay(ports.store)) === undefined ? first : assessOnce(ports, view);
+}
+
+async function assessOnce(ports: ConfigPorts, view: ClusterView): Promise<Assessed> {
   const { store, clock } = ports;
   const stored = await readStored(store);
   const isIdle = !stored.underWay && !stored.lost && stored.stranded.length === 0;
