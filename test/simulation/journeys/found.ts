@@ -241,6 +241,67 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     {},
     'controller',
   ),
+  'a repair starts before the only API server has loaded an old key': {
+    seed: 4061,
+    cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' },
+    steps: [
+      { do: 'rotate', only: ['etcd-encryption'], excludes: true },
+      { do: 'revert-node', node: 'cp1' },
+      { do: 'lose-store', importsExport: true },
+      { do: 'config-apply' },
+    ],
+    isFrugal: true,
+  },
+  'a control plane went back before an import in mid-rotation': {
+    seed: 4064,
+    cluster: { controlPlanes: 3, workers: 1, version: '1.14.1', shape: 'typed' },
+    steps: [
+      { do: 'leak', only: ['etcd-encryption'], to: 2, stop: { applies: 4, laterMs: 0 } },
+      { do: 'revert-node', node: 'cp2' },
+      { do: 'lose-store' },
+      { do: 'revert-node', node: 'w1' },
+      { do: 'config-apply' },
+      { do: 'power-on' },
+      { do: 'follow' },
+      { do: 'rotate', only: ['etcd-encryption'], prunes: true },
+    ],
+    isFrugal: true,
+  },
+  'a restored Secret has the key record of an earlier rotation': {
+    seed: 8011,
+    store: 'controller',
+    cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' },
+    steps: [
+      { do: 'rotate', only: ['etcd-encryption'], stop: { applies: 2, laterMs: 0 }, excludes: true },
+      { do: 'leak', only: ['etcd-encryption'], excludes: true, fillsList: true },
+      { do: 'restore-store', back: 1 },
+      { do: 'repeat' },
+    ],
+    isFrugal: true,
+  },
+  'a lost rotation to a bundle had reached its key on an aescbc cluster': {
+    seed: 8034,
+    store: 'controller',
+    cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'legacy', past: 'aescbc' },
+    steps: [
+      { do: 'rotate', to: 2, stop: { applies: 2, laterMs: 10000 }, excludes: true },
+      { do: 'lose-store' },
+      { do: 'repeat' },
+    ],
+  },
+  'a scheduled rotation starts while the status is read': {
+    seed: 8101,
+    store: 'controller',
+    cluster: { controlPlanes: 1, workers: 0, version: '1.15.0', shape: 'legacy' },
+    steps: [
+      { do: 'schedule' },
+      { do: 'rotate', only: ['etcd-encryption'], excludes: true },
+      { do: 'edit-config', node: 'cp1' },
+      { do: 'power-on' },
+      { do: 'follow' },
+      { do: 'rotate', only: ['etcd-encryption'], prunes: true },
+    ],
+  },
 };
 
 /** Journeys that fail, with the check that they fail. Move one to `FOUND` when the product is fixed. */
@@ -255,6 +316,53 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
         { do: 'lose-store' },
       ]),
       isReckless: true,
+    },
+  },
+  // Ichor is not told of the second leak, so it takes the worker for one that has the new secrets.
+  'the store leaks again during a response, and the user only resumes it': {
+    check: 'excluded-get-nothing',
+    journey: {
+      seed: 4048,
+      cluster: { controlPlanes: 1, workers: 1, version: '1.12.4', shape: 'legacy' },
+      steps: [
+        { do: 'backup' },
+        {
+          do: 'leak',
+          only: ['talos-token', 'bootstrap-token', 'cluster-identity'],
+          to: 1,
+          stop: { applies: 2, laterMs: 2000 },
+          excludes: true,
+        },
+        {
+          do: 'leak',
+          only: ['talos-token', 'bootstrap-token', 'cluster-identity'],
+          to: 1,
+          stop: { applies: 2, laterMs: 10000 },
+          excludes: true,
+        },
+        { do: 'power-off', node: 'w1' },
+        { do: 'exclude' },
+        { do: 'power-on' },
+      ],
+    },
+  },
+  // The abort removes a copy of a source bundle that came back with the Secret, and that no operation needs.
+  'a refused operation is deleted after the bundle Secret was restored': {
+    check: 'refusal-changes-nothing',
+    journey: {
+      seed: 8064,
+      store: 'controller',
+      cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' },
+      steps: [
+        { do: 'edit-config', node: 'cp1' },
+        { do: 'rotate', only: ['etcd-encryption'], to: 1, stop: { applies: 3, laterMs: 2000 }, excludes: true },
+        { do: 'leak', only: ['etcd-encryption'], to: 1 },
+        { do: 'restore-store', back: 1 },
+        { do: 'revert-node', node: 'cp1' },
+        { do: 'lose-store', importsExport: true },
+        { do: 'repeat' },
+      ],
+      isFrugal: true,
     },
   },
 };

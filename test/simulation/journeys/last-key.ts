@@ -9,10 +9,11 @@ import type { Step } from './journey.ts';
 export function destroysLastKey(world: World, step: Step, stored: readonly HeldSecret[]): boolean {
   const losesStore = step.do === 'lose-store' || step.do === 'restore-store';
   const reverted = step.do === 'revert-node' ? step.node : undefined;
-  if (!losesStore && reverted === undefined) return false;
-  const onNodes = membersOf(world).flatMap(({ name, config, born }) =>
-    heldBy({ name, config: name === reverted ? born : config }),
-  );
+  const lost = step.do === 'replace-node' || step.do === 'lose-node' ? step.node : undefined;
+  if (!losesStore && (reverted ?? lost) === undefined) return false;
+  const onNodes = membersOf(world)
+    .filter(({ name }) => name !== lost)
+    .flatMap(({ name, config, born }) => heldBy({ name, config: name === reverted ? born : config }));
   const left = losesStore ? onNodes : [...onNodes, ...stored];
   return storedObjects(world).some(
     ({ key }) => key.provider !== 'identity' && !has(left, encryptionKey(Secret.of('encryption-key', key.secret))),

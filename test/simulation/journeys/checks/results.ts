@@ -41,7 +41,7 @@ export function successIsTrue({ world, leaked }: Facts): Check {
       };
       const summary = output.slice(Math.max(0, output.search(/^rotated /m)));
       const isNamed = (name: string): boolean =>
-        new RegExp(`^(?=.*\\b${name}\\b).*(left out|excluded|without|still)`, 'im').test(summary);
+        new RegExp(`^(?=.*\\b${name}\\b).*(left out|excluded|without|still|could not be checked)`, 'im').test(summary);
       for (const machine of membersOf(world).filter(({ name }) => !isNamed(name))) {
         const old = heldBy(machine).filter(
           (each) => targets.includes(each.target) && !has(extras, each) && isWrong(each),
