@@ -12,7 +12,7 @@ import {
 import { RESET_WORKER } from '../../rotation/membership/exclusions.ts';
 import { someNames } from '../../rotation/names.ts';
 import { fix, run } from '../../rotation/remedies/remedy.ts';
-import { replacingStep } from '../../store/lost-rotation.ts';
+import { type LostRotation, replacingStep } from '../../store/lost-rotation.ts';
 import { restoredByRepair } from './drift.ts';
 import { type Compared, type Stored, targetsOf } from './facts.ts';
 import { importStep } from './outdated.ts';
@@ -27,7 +27,8 @@ const RESET_PLANE =
 export function nextStep(stored: Stored, nodes: Compared): NextStep {
   const { directory, underWay, stranded, lost } = stored;
   const { outdated, exposed } = nodes;
-  if (outdated.length > 0) return importStep(outdated, directory);
+  const server = nodes.notReady.find(({ isApiServer }) => isApiServer)?.name;
+  if (outdated.length > 0) return importStep(outdated, directory, server !== undefined);
   if (underWay !== undefined) return { ...operationStep(underWay, directory), operation: underWay.metadata.name };
   if (stranded.length > 0) {
     const targets = TARGETS.filter((target) => stranded.some((record) => record.targets.includes(target)));
@@ -36,14 +37,18 @@ export function nextStep(stored: Stored, nodes: Compared): NextStep {
     const compromised = exposed.some(({ target, isCurrent }) => isCurrent && targets.includes(target));
     return rotationStep(description, { targets, compromised });
   }
-  if (lost === undefined) return nodeStep(stored, nodes);
-  // No repair runs before the lost rotation is replaced, and that needs every API server.
-  const [server] = nodes.notReady.filter(({ isApiServer }) => isApiServer);
-  return server === undefined
-    ? replacingStep(lost)
-    : fix(
-        `Make the API server of ${server.name} ready. If it has an old config, save the config of ${server.name}, and replace it with one generated from the bundle and passed through ichor operation join-config.`,
-      );
+  return lost === undefined ? nodeStep(stored, nodes) : lostStep(lost, nodes, server);
+}
+
+/** No repair runs before a lost rotation is replaced. That needs every API server, and leaves out drifted workers. */
+function lostStep(lost: LostRotation, { workers, drift }: Compared, server: string | undefined): NextStep {
+  if (server !== undefined) {
+    return fix(
+      `Make the API server of ${server} ready. If it has an old config, save the config of ${server}, and replace it with one generated from the bundle and passed through ichor operation join-config.`,
+    );
+  }
+  const drifted = workers.filter((name) => drift.some(({ machine }) => machine === name));
+  return replacingStep({ ...lost, excludeNodes: [...new Set([...(lost.excludeNodes ?? []), ...drifted])] });
 }
 
 /** The step for a store that is current and has no unfinished work. */

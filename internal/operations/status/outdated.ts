@@ -35,7 +35,7 @@ import { OperationError } from '../error.ts';
 import { operationUnderWay } from '../operations.ts';
 
 const WENT_BACK =
-  'If an old config was applied to the control planes, the bundle is right: apply one generated from it, with the old talosconfig and talosctl apply-config --mode reboot.';
+  'If an old config was applied to the control planes, the bundle is right: apply one generated from it with talosctl apply-config --mode reboot. That may need the old talosconfig.';
 
 /** How a store lags behind its control planes. */
 export interface Outdated {
@@ -176,7 +176,11 @@ export function outdatedText(targets: readonly Target[]): string {
 }
 
 /** The step for an outdated store. It keeps its files, because its backups and retired keys exist nowhere else. */
-export function importStep(targets: readonly Target[], directory: string | undefined): NextStep & { args: string[] } {
+export function importStep(
+  targets: readonly Target[],
+  directory: string | undefined,
+  isApiServerDown = false,
+): NextStep & { args: string[] } {
   const isLockedOut = directory === undefined || targets.includes('talos');
   const talosconfig = isLockedOut ? 'CURRENT_TALOSCONFIG' : join(directory, 'talosconfig');
   const how =
@@ -184,8 +188,8 @@ export function importStep(targets: readonly Target[], directory: string | undef
       ? 'If the cluster was rotated elsewhere, take the bundle from there. Otherwise import it from the nodes. Back up the bundle Secret, which may hold the only copy of a key, and then put the new secrets.yaml into it.'
       : 'If the cluster was rotated from another directory, use that one. Otherwise import it into a new one, and keep this one for its backups.';
   const args = ['cluster', 'import', '--dir', directory ? `${directory}-new` : 'NEW_DIRECTORY'];
-  // A node that cannot be authenticated does not show whether its CA is newer or older.
-  const back = targets.includes('talos') ? `${WENT_BACK} ` : '';
+  // A node that cannot be authenticated does not show whether its CA is newer or older, and an older key stops an API server.
+  const back = targets.includes('talos') || isApiServerDown ? `${WENT_BACK} ` : '';
   return { ...run(back + how, []), args: [...args, '--talosconfig', talosconfig] };
 }
 

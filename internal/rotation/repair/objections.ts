@@ -24,7 +24,8 @@ export function objectionText(context: Context): string | undefined {
 export function whyUnrepairable(context: Context): string | undefined {
   const { current, revoked } = repairOf(context);
   const outdated = CA_TARGETS.find((target) => revoked.get(current[target]) === 'retired');
-  if (outdated !== undefined) return `the bundle's own ${outdated} CA is retired. Restore the current bundle`;
+  if (outdated !== undefined)
+    return `the bundle's own ${outdated} CA is retired. Restore the current bundle. If it is lost, run ichor cluster import with a new directory, and rotate again`;
   for (const machine of context.observation.machines.filter(isKnown)) {
     const { standing, pki } = machine.talos.value;
     if (isRecentlyApplied(context, machine)) continue;
