@@ -302,6 +302,68 @@ export const FOUND: Readonly<Record<string, Journey>> = {
       { do: 'rotate', only: ['etcd-encryption'], prunes: true },
     ],
   },
+  'a directory from a hand-off is restored after two more rotations': {
+    seed: 4468,
+    cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' },
+    steps: [
+      { do: 'rotate', only: ['kubernetes'], stop: 'hand-off', excludes: true },
+      { do: 'backup' },
+      { do: 'rotate', only: ['kubernetes'], stop: { applies: 3, laterMs: 0 }, excludes: true },
+      { do: 'lose-store' },
+      { do: 'repeat' },
+      { do: 'restore-store', back: 2 },
+      { do: 'backup' },
+      { do: 'config-apply' },
+    ],
+  },
+  'the only control plane goes back after an import in mid-rotation': {
+    seed: 8382,
+    store: 'controller',
+    cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' },
+    steps: [
+      { do: 'rotate', only: ['etcd-encryption'], stop: { applies: 3, laterMs: 2000 }, excludes: true },
+      { do: 'lose-store' },
+      { do: 'revert-node', node: 'cp1' },
+      { do: 'restore-store', back: 1 },
+      { do: 'backup' },
+      { do: 'config-apply' },
+    ],
+    isFrugal: true,
+  },
+  'the bundle Secret and the only control plane both go back': {
+    seed: 8454,
+    store: 'controller',
+    cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed', past: 'aesgcm' },
+    steps: [
+      { do: 'backup' },
+      { do: 'rotate', only: ['talos-token', 'talos'], to: 1, excludes: true },
+      { do: 'restore-store', back: 1 },
+      { do: 'backup' },
+      { do: 'config-apply' },
+      { do: 'revert-node', node: 'cp1' },
+      { do: 'config-apply' },
+    ],
+    isFrugal: true,
+  },
+  'a worker is back on a stray CA of a lost rotation': {
+    seed: 8458,
+    store: 'controller',
+    cluster: { controlPlanes: 1, workers: 1, version: '1.15.0', shape: 'typed-etcd' },
+    steps: [
+      { do: 'backup' },
+      {
+        do: 'rotate',
+        only: ['service-account', 'kubernetes'],
+        to: 1,
+        stop: { applies: 4, laterMs: 2000 },
+        excludes: true,
+      },
+      { do: 'revert-node', node: 'w1' },
+      { do: 'lose-store' },
+      { do: 'config-apply' },
+    ],
+    isFrugal: true,
+  },
 };
 
 /** Journeys that fail, with the check that they fail. Move one to `FOUND` when the product is fixed. */
@@ -363,6 +425,40 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
         { do: 'repeat' },
       ],
       isFrugal: true,
+    },
+  },
+  // The imported bundle has the revoked token, so the kubelet of the replacement cannot register.
+  'a control plane is lost with the store, just after the old bootstrap token was revoked': {
+    check: 'ends-clean',
+    journey: {
+      seed: 4439,
+      cluster: { controlPlanes: 3, workers: 0, version: '1.14.1', shape: 'typed', past: 'intermediate-ca' },
+      steps: [
+        { do: 'rotate', only: ['bootstrap-token'], stop: { applies: 1, laterMs: 2000 }, excludes: true },
+        { do: 'lose-node', node: 'cp1' },
+        { do: 'lose-node', node: 'cp1' },
+        { do: 'lose-store' },
+        { do: 'repeat' },
+        { do: 'power-on' },
+        { do: 'follow' },
+        { do: 'rotate', only: ['bootstrap-token'] },
+      ],
+      isFrugal: true,
+    },
+  },
+  // The CLI restarts every workload after a leak. The user stops the blocked command, and the stores part.
+  'a disruption budget blocks a leak response in a directory, but not with the controller': {
+    check: 'stores-end-alike',
+    journey: {
+      seed: 8326,
+      store: 'controller',
+      cluster: { controlPlanes: 1, workers: 1, version: '1.14.1', shape: 'typed' },
+      steps: [
+        { do: 'power-off', node: 'w1' },
+        { do: 'leak', only: ['kubernetes'], to: 1, excludes: true },
+        { do: 'lose-store' },
+        { do: 'repeat' },
+      ],
     },
   },
 };

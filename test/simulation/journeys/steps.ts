@@ -18,9 +18,12 @@ export async function takeSteps(journey: Journey, witness: Witness, home: string
   await using terminal = await createTerminal(witness, home, journey.store);
   const isUnderWay = async (): Promise<boolean> =>
     ((await terminal.json<{ state: string }>('operation explain --stored'))?.state ?? 'done') !== 'done';
+  /** The import of a lost rotation tells the user to pass every config through join-config. */
+  const isLost = async (): Promise<boolean> =>
+    (await terminal.json<{ unfinished?: unknown }>('cluster status'))?.unfinished !== undefined;
   const machines = createMachines(witness, {
     run: async (args) => void (await terminal.run(args.join(' '))),
-    joinArgs: async () => ((await isUnderWay()) ? ['operation', 'join-config'] : undefined),
+    joinArgs: async () => ((await isUnderWay()) || (await isLost()) ? ['operation', 'join-config'] : undefined),
     async configFor(machine, args) {
       const usual = await currentConfig(terminal, machine);
       if (args === undefined) return usual;
@@ -61,7 +64,9 @@ export async function takeSteps(journey: Journey, witness: Witness, home: string
     const isAnswered = hasStarted(result) && (result.code === 0 || witness.applies() > applies);
     if (line === unanswered && isAnswered) unanswered = undefined;
     // A bundle that cannot be used is no reason to leave a leak unanswered.
-    if (line === unanswered && isRefusal(result) && /own-\d(\.yaml)?:/.test(result.output))
+    const isOpen =
+      line === unanswered || (line.includes('--compromised') && /same as in the leaked/.test(result.output));
+    if (isOpen && isRefusal(result) && /own-\d(\.yaml)?:/.test(result.output))
       unanswered = line.replace(/ --to \S+/, '');
     return result;
   }

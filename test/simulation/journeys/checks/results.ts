@@ -34,10 +34,12 @@ export function successIsTrue({ world, leaked }: Facts): Check {
     finished(result) {
       const { code, output, targets, given, isCompromised, stored } = result;
       if (!isRotation(result) || code !== 0) return undefined;
+      // A rotation that takes over a record finishes with the secrets that some nodes have already.
+      const isFresh = hasStarted(result) && !output.includes('resuming from the record of operation');
       const isWrong = (secret: HeldSecret): boolean => {
         if (isCompromised && leaked.has(secret.fingerprint) && !LEAKED_AGAIN.test(output)) return true;
         if (given !== undefined) return !has(given, secret);
-        return !has(stored, secret) || (hasStarted(result) && has(before, secret));
+        return !has(stored, secret) || (isFresh && has(before, secret));
       };
       const summary = output.slice(Math.max(0, output.search(/^rotated /m)));
       const isNamed = (name: string): boolean =>
