@@ -35,7 +35,7 @@ import { afterAbort } from './after-abort.ts';
 import { checkRunOptions } from './check-options.ts';
 import { dryRunText } from './dry-run-text.ts';
 import { replaceExpired } from './expired.ts';
-import { wasInterim } from './interim.ts';
+import { afterInterim, wasInterim } from './interim.ts';
 import { notDue } from './not-due.ts';
 import { type Offer, offerBackup, offerRestarts } from './offers.ts';
 import { leaveKeyToPair } from './pair-leak.ts';
@@ -58,7 +58,7 @@ export async function rotate(invocation: Invocation, command: RotateCommand): Pr
   if (first !== 'interim') return first;
   invocation.output.say('The secrets of the lost rotation are gone. Starting the rotation to your bundle.');
   const options = { ...invocation.options, ifOlderThan: undefined };
-  const second = await rotateOnce({ ...invocation, options }, command, read);
+  const second = await rotateOnce({ ...invocation, options }, command, read).catch(afterInterim);
   if (second !== 'interim') return second;
   throw new CliError('check-failed', 'the cluster does not have your bundle yet', 'Run the same command again.');
 }

@@ -43,14 +43,17 @@ function hasStarted(operation: TalosOperation | undefined): boolean {
   return operation !== undefined && !isRepair(operation.spec) && !['Pending', 'Done'].includes(operation.status.stage);
 }
 
+function refuseUnlessStarted(operation: TalosOperation): void {
+  if (hasStarted(operation)) return;
+  throw new OperationError(
+    'refused',
+    `${operation.metadata.name} is not a rotation in progress`,
+    'A config generated from the current secrets.yaml needs no change.',
+  );
+}
+
 async function forOperation(ports: JoinPorts, operation: TalosOperation, usual: UsualConfig): Promise<JoinConfig> {
-  if (!hasStarted(operation)) {
-    throw new OperationError(
-      'refused',
-      `${operation.metadata.name} is not a rotation in progress`,
-      'A config generated from the current secrets.yaml needs no change.',
-    );
-  }
+  refuseUnlessStarted(operation);
   const { clock } = ports;
   const session = createSession(ports);
   try {
@@ -59,6 +62,11 @@ async function forOperation(ports: JoinPorts, operation: TalosOperation, usual: 
     const message = `a ${config.role} config with the current secrets was written for a new node`;
     await auditRequest(ports, operation, { effect: 'write-join-config', outcome: 'ok', message });
     return config;
+  } catch (error) {
+    // The rotation may have ended and removed its records meanwhile.
+    if (error instanceof EffectRefusedError)
+      refuseUnlessStarted(await findOperation(ports.store, operation.metadata.name));
+    throw error;
   } finally {
     session.close();
   }

@@ -36,6 +36,7 @@ export async function deadBootstrapTokens(
   if (names.length === 0) return undefined;
   return {
     message: `Kubernetes does not accept the bootstrap token of ${someNames(names)}, and a kubelet needs it to get a certificate from the new CA`,
-    advice: 'Repair what ichor cluster status reports. If it reports nothing, rotate bootstrap-token first.',
+    advice:
+      'Repair any drift that the status reports. If there is none, first run: ichor cluster rotate --only bootstrap-token',
   };
 }
