@@ -364,6 +364,49 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     isFrugal: true,
   },
+  'a lost rotation of the Kubernetes CA on a node with a revoked bootstrap token': {
+    seed: 4666,
+    cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' },
+    steps: [
+      { do: 'schedule' },
+      { do: 'rotate', only: ['kubernetes'], stop: { applies: 2, laterMs: 10000 }, excludes: true },
+      { do: 'revert-node', node: 'cp1' },
+      { do: 'lose-store', importsExport: true },
+      { do: 'repeat', stop: 'hand-off' },
+    ],
+    isFrugal: true,
+  },
+  'the second rotation after a lost one is refused': {
+    seed: 4798,
+    cluster: { controlPlanes: 1, workers: 0, version: '1.12.4', shape: 'legacy' },
+    steps: [
+      { do: 'rotate', only: ['service-account', 'bootstrap-token'], to: 2, stop: { applies: 1, laterMs: 10000 } },
+      { do: 'lose-store', importsExport: true },
+      { do: 'repeat' },
+      { do: 'revert-node', node: 'cp1' },
+      { do: 'lose-store', importsExport: true },
+    ],
+  },
+  'a rotation ends while a config for a new node is written': {
+    seed: 8644,
+    store: 'controller',
+    cluster: { controlPlanes: 1, workers: 1, version: '1.15.0', shape: 'typed-etcd' },
+    steps: [
+      { do: 'backup' },
+      {
+        do: 'leak',
+        only: ['talos-token', 'bootstrap-token', 'cluster-identity'],
+        stop: { applies: 2, laterMs: 0 },
+        excludes: true,
+      },
+      { do: 'replace-node', node: 'w1' },
+      { do: 'replace-node', node: 'cp1' },
+      { do: 'cut-off', node: 'w1' },
+      { do: 'exclude' },
+      { do: 'follow' },
+    ],
+    isFrugal: true,
+  },
 };
 
 /** Journeys that fail, with the check that they fail. Move one to `FOUND` when the product is fixed. */
@@ -446,7 +489,7 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
       isFrugal: true,
     },
   },
-  // The CLI restarts every workload after a leak. The user stops the blocked command, and the stores part.
+  // The user stops the blocked command, so the two stores are lost at different steps and end on different secrets.
   'a disruption budget blocks a leak response in a directory, but not with the controller': {
     check: 'stores-end-alike',
     journey: {
@@ -458,6 +501,26 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
         { do: 'leak', only: ['kubernetes'], to: 1, excludes: true },
         { do: 'lose-store' },
         { do: 'repeat' },
+      ],
+    },
+  },
+  // join-config refuses a config from the bundle, because the nodes have another token.
+  'a control plane is added after the owner changed the Talos token in mid-rotation': {
+    check: 'new-node-gets-config',
+    journey: {
+      seed: 4629,
+      cluster: { controlPlanes: 3, workers: 0, version: '1.12.4', shape: 'legacy' },
+      steps: [
+        { do: 'backup' },
+        { do: 'rotate', only: ['bootstrap-token'], to: 2, stop: { applies: 2, laterMs: 10000 }, excludes: true },
+        { do: 'lose-node', node: 'cp2' },
+        { do: 'abort' },
+        { do: 'repeat' },
+        { do: 'change-token' },
+        { do: 'backup' },
+        { do: 'power-on' },
+        { do: 'follow' },
+        { do: 'rotate', only: ['bootstrap-token'] },
       ],
     },
   },
