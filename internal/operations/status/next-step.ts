@@ -27,8 +27,8 @@ const RESET_PLANE =
 export function nextStep(stored: Stored, nodes: Compared): NextStep {
   const { directory, underWay, stranded, lost } = stored;
   const { outdated, exposed } = nodes;
-  const server = nodes.notReady.find(({ isApiServer }) => isApiServer)?.name;
-  if (outdated.length > 0) return importStep(outdated, directory, server !== undefined);
+  const isApiServerDown = nodes.notReady.some(({ isApiServer }) => isApiServer);
+  if (outdated.length > 0) return importStep(outdated, directory, isApiServerDown);
   if (underWay !== undefined) return { ...operationStep(underWay, directory), operation: underWay.metadata.name };
   if (stranded.length > 0) {
     const targets = TARGETS.filter((target) => stranded.some((record) => record.targets.includes(target)));
@@ -37,14 +37,15 @@ export function nextStep(stored: Stored, nodes: Compared): NextStep {
     const compromised = exposed.some(({ target, isCurrent }) => isCurrent && targets.includes(target));
     return rotationStep(description, { targets, compromised });
   }
-  return lost === undefined ? nodeStep(stored, nodes) : lostStep(lost, nodes, server);
+  return lost === undefined ? nodeStep(stored, nodes) : lostStep(lost, nodes);
 }
 
-/** No repair runs before a lost rotation is replaced. That needs every API server, and leaves out drifted workers. */
-function lostStep(lost: LostRotation, { workers, drift }: Compared, server: string | undefined): NextStep {
-  if (server !== undefined) {
+/** No repair runs before a lost rotation is replaced. That needs every control plane, and leaves out drifted workers. */
+function lostStep(lost: LostRotation, { controlPlanes, workers, drift, notReady }: Compared): NextStep {
+  const plane = notReady.find(({ name }) => controlPlanes.includes(name))?.name;
+  if (plane !== undefined) {
     return fix(
-      `Make the API server of ${server} ready. If it has an old config, save the config of ${server}, and replace it with one generated from the bundle and passed through ichor operation join-config.`,
+      `Make ${plane} and its API server ready. If it has an old config, save the config of ${plane}, and replace it with one generated from the bundle and passed through ichor operation join-config.`,
     );
   }
   const drifted = workers.filter((name) => drift.some(({ machine }) => machine === name));
