@@ -9,7 +9,6 @@ import type { Witness } from './witness.ts';
 const MOST_STEPS = 25;
 const MOST_REPEATS = 3;
 const CIRCLES = 'the advice goes in circles';
-
 /** How long the user watches an operation that makes no progress: at first, the second time, and after that. */
 const PATIENCE_MS = [180_000, 420_000, 900_000];
 
@@ -48,6 +47,15 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
     return result;
   }
 
+  /** A kubelet may still be reconnecting when a command ends, so the user waits once before complaining of a Node. */
+  async function giveUp(code: number, output: string): Promise<{ readonly complaint: string } | undefined> {
+    if (tried.has('wait') || !/^Next: Make \S+ Ready/m.test(output))
+      return { complaint: /^(Check failed|error): .*/m.exec(output)?.[0] ?? `exit code ${code}` };
+    tried.add('wait');
+    await sleep(120_000);
+    return undefined;
+  }
+
   /** Does the next thing that the status asks for. Returns the complaint if nothing is left to try. */
   async function followStatus(): Promise<{ readonly complaint: string | undefined } | undefined> {
     const { code, output } = await terminal.run('cluster status --check --expiry-days 0');
@@ -59,7 +67,7 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
     // The newer directory is gone, and an import gives the same.
     if (isOutdated) commands.push('cluster import');
     const next = commands.find((each) => !tried.has(each));
-    if (next === undefined) return { complaint: /^(Check failed|error): .*/m.exec(output)?.[0] ?? `exit code ${code}` };
+    if (next === undefined) return giveUp(code, output);
     if (followed.filter((each) => each === next).length >= MOST_REPEATS) return { complaint: CIRCLES };
     const { code: outcome } = await attempt(next);
     if (outcome === 0) followed.push(next);

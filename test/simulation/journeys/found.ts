@@ -407,6 +407,16 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     isFrugal: true,
   },
+  'a control plane went back to a stray Kubernetes CA before an import': {
+    seed: 4988,
+    cluster: { controlPlanes: 3, workers: 0, version: '1.14.1', shape: 'typed' },
+    steps: [
+      { do: 'rotate', only: ['kubernetes'], stop: { applies: 9, laterMs: 2000 }, excludes: true },
+      { do: 'revert-node', node: 'cp3' },
+      { do: 'lose-store', importsExport: true },
+    ],
+    isFrugal: true,
+  },
 };
 
 /** Journeys that fail, with the check that they fail. Move one to `FOUND` when the product is fixed. */
@@ -521,6 +531,51 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
         { do: 'power-on' },
         { do: 'follow' },
         { do: 'rotate', only: ['bootstrap-token'] },
+      ],
+    },
+  },
+  // The first part records the key as used, so the advised second part is refused.
+  'a rotation to a bundle is lost before an API server has loaded its key, and is repeated in two parts': {
+    check: 'ends-clean',
+    journey: {
+      seed: 5034,
+      cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'legacy', past: 'aescbc' },
+      steps: [
+        { do: 'backup' },
+        { do: 'rotate', to: 2, stop: { applies: 2, laterMs: 0 }, excludes: true },
+        { do: 'lose-store', importsExport: true },
+        { do: 'repeat' },
+      ],
+      isFrugal: true,
+    },
+  },
+  // The operation blames a change outside Ichor, and does not say that the store is outdated.
+  'a directory in mid-rotation is restored after another rotation of the encryption key': {
+    check: 'ends-clean',
+    journey: {
+      seed: 5064,
+      cluster: { controlPlanes: 1, workers: 1, version: '1.14.1', shape: 'typed', past: 'aesgcm' },
+      steps: [
+        { do: 'rotate', only: ['etcd-encryption'], stop: { applies: 2, laterMs: 0 }, excludes: true },
+        { do: 'leak', only: ['etcd-encryption'], excludes: true },
+        { do: 'restore-store', back: 1 },
+        { do: 'backup' },
+      ],
+      isFrugal: true,
+    },
+  },
+  // Only the CLI offers to rotate the other targets, so the stores end on different secrets.
+  'a rotation is refused for one of its targets': {
+    check: 'stores-end-alike',
+    journey: {
+      seed: 9034,
+      store: 'controller',
+      cluster: { controlPlanes: 1, workers: 0, version: '1.12.4', shape: 'legacy' },
+      steps: [
+        { do: 'backup' },
+        { do: 'rotate', only: ['etcd-encryption', 'cluster-identity'], excludes: true },
+        { do: 'revert-node', node: 'cp1' },
+        { do: 'repeat' },
       ],
     },
   },

@@ -68,7 +68,10 @@ export function createMachines(
     if (!/reset it at its console/i.test(output)) return false;
     const machine =
       membersOf(world).find(({ isUp, apid, name }) => isUp && apid.state !== 'serving' && output.includes(name)) ??
-      world.find(/^Next: .*does not have the Talos CA of ([\w-]+)/m.exec(output)?.[1] ?? '');
+      world.find(/^Next: .*does not have the Talos CA of ([\w-]+)/m.exec(output)?.[1] ?? '') ??
+      [...reverted].find(
+        (each) => output.includes(`If ${each.name} has returned with old secrets`) && reverted.delete(each),
+      );
     return machine !== undefined && replace(machine);
   }
 
@@ -102,8 +105,10 @@ export function createMachines(
   }
 
   async function rebootStale(output: string): Promise<boolean> {
-    if (!output.includes('reboot it so that etcd loads its certificates')) return false;
-    const stale = world.planes().filter((each) => each.isUp && reverted.delete(each));
+    const isAdvised = ({ name }: SimMachine): boolean =>
+      output.includes('reboot it so that etcd loads its certificates') ||
+      output.includes(`Reboot ${name} with talosctl`);
+    const stale = world.planes().filter((each) => each.isUp && isAdvised(each) && reverted.delete(each));
     if (stale.length === 0) return false;
     story.push('the user reboots the control planes that got another config');
     for (const machine of stale) beginReboot(world, machine);
