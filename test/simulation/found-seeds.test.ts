@@ -11,6 +11,36 @@ import { failuresOf } from './verdict.ts';
 /** Runs of the swarm that failed once, shrunk, and how each must end; written out, because what a seed draws changes. */
 const FOUND: readonly (readonly [string, string, Scenario])[] = [
   [
+    'the only control plane is reverted after the last verification, and then cannot be read',
+    'done',
+    {
+      seed: 9300081,
+      controlPlanes: 1,
+      workers: 0,
+      targets: [],
+      settings: { tokenWaitLimitMs: 60000 },
+      ambush: {
+        after: 'last-verification',
+        skip: 0,
+        kills: true,
+        happenings: [{ at: 0, what: 'revert', machine: 'cp1', steps: 1 }],
+      },
+      outcomes: ['dropped', 'late', 'crash-before', 'taken-over'],
+      faultRate: 0,
+      spec: {
+        type: 'KeyRotation',
+        keyRotation: { targets: ['etcd-encryption', 'service-account'], provider: 'aesgcm', resources: ['configmaps'] },
+        restartWorkloads: 'Never',
+      },
+      happenings: [
+        { what: 'talos-view', is: 'malformed', call: 'bootId', at: 44896, forMs: 149122, share: 0.1, of: 'cp1' },
+        { what: 'talos-view', is: 'refused', call: 'active', at: 33423, forMs: 28589, share: 0.1, of: 'cp1' },
+        { what: 'talos-view', is: 'interrupted', call: 'etcd', at: 89598, forMs: 217577, share: 0.1 },
+        { at: 21037, what: 'revert', machine: 'cp1', steps: 1, writes: false },
+      ],
+    },
+  ],
+  [
     'a control plane is replaced by an old one while workers drop the Kubernetes CA',
     'done',
     brisk('3+2', ['kubernetes'], {

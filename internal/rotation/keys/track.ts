@@ -1,7 +1,7 @@
 import { isAtLeast } from '../../../api/v1alpha1/index.ts';
 import { cipherFingerprint } from '../../../pkg/machineconfig/index.ts';
 import { type Context, firstOf, type Step, timestamp } from '../context.ts';
-import { type Blocker, blockedBy, type Decision } from '../decision.ts';
+import { type Blocker, blockedBy, type Decision, updateStatus } from '../decision.ts';
 import { hold } from '../hold.ts';
 import { pass } from '../pass.ts';
 import { adoption, quiescence } from '../quiescence.ts';
@@ -14,7 +14,7 @@ import { kmsPluginRuns } from './kms.ts';
 import { isAt } from './position.ts';
 import { preflight, routeExists } from './preflight.ts';
 import { writerFor } from './resources.ts';
-import { rolloutTo, UNVERIFIED } from './rollout.ts';
+import { ROLLOUT_REASONS, rolloutTo, UNVERIFIED } from './rollout.ts';
 import { finalLayout, routeRequest } from './route.ts';
 import { enterStage, followNodes, STEP_STAGES, settleStep, stepOfNodes } from './steps.ts';
 import { storageChecked, withUnreadableNamed } from './storage-checked.ts';
@@ -28,7 +28,7 @@ export const keyTrack: Track = {
   prepare: asStep(prepare),
   reached: (context) => STEP_STAGES[stepOfNodes(keysOf(context)) ?? 'Add'],
   enter: (context, stage) => enterStage(keysOf(context), stage),
-  inspect: asStep((keys) => inStep(keys) ?? retargeted(keys)),
+  inspect: asStep((keys) => voided(keys) ?? inStep(keys) ?? retargeted(keys)),
   explain: (context, decision) => withUnreadableNamed(keysOf(context), decision),
   stageGates: [],
   settle: asStep(settleStep),
@@ -99,6 +99,12 @@ function revert(context: KeyContext): Decision | undefined {
   if (stepOfNodes(context) !== 'Add') return followNodes(context);
   const unhealthy = clusterHealthy(context);
   return pass(alone(shared, revertingTrack)) ?? (unhealthy && hold(shared, unhealthy));
+}
+
+/** Stores that a node has changed since the verification, because a later observation may be unable to read it. */
+function voided(context: KeyContext): Decision | undefined {
+  if (context.status.verifiedAt === undefined || recordState(context).verification === 'passed') return undefined;
+  return updateStatus(ROLLOUT_REASONS[context.step], 'a control plane has changed since its verification', UNVERIFIED);
 }
 
 function inStep(context: KeyContext): Decision | undefined {
