@@ -508,7 +508,7 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
       cluster: { controlPlanes: 1, workers: 1, version: '1.14.1', shape: 'typed' },
       steps: [
         { do: 'power-off', node: 'w1' },
-        { do: 'leak', only: ['kubernetes'], to: 1, excludes: true },
+        { do: 'leak', only: ['kubernetes'], to: 1, triesFirst: true, excludes: true },
         { do: 'lose-store' },
         { do: 'repeat' },
       ],
