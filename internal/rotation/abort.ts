@@ -33,13 +33,14 @@ function held(context: Context, message: string): Decision | undefined {
 
 function release(context: Context, why: string): Decision {
   const owner = context.stage === 'Pending' && askTracks(context, (track) => track.record(context).adoptedFrom);
+  const cordoned = cordonedByUs(context).map(({ name }) => name);
   if (typeof owner === 'string') {
     // This operation has changed nothing yet, and the record may hold the only copy of secrets that nodes use.
     const message = `aborted in Pending: the record and the node configs belong to operation ${owner} and were kept`;
-    return act({ kind: 'abandon', uncordon: [], keepsRecord: true }, 'Abandoning', message);
+    return act({ kind: 'abandon', uncordon: cordoned, keepsRecord: true }, 'Abandoning', message);
   }
   const { etcdRebooting, etcdDraining } = context.status;
-  const names = new Set([...cordonedByUs(context).map(({ name }) => name), etcdRebooting, etcdDraining]);
+  const names = new Set([...cordoned, etcdRebooting, etcdDraining]);
   const leftovers = context.tracks.flatMap((track) => track.leftovers?.(context) ?? []);
   const uncordon = [...names].filter((name) => name !== undefined).sort();
   return act(
