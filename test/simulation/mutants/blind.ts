@@ -40,8 +40,8 @@ export const BLIND_MUTANTS: readonly Mutant[] = [
     edits: [
       edit(
         'internal/rotation/abort.ts',
-        "were kept`;\n    return act({ kind: 'abandon', uncordon: [], keepsRecord: true }",
-        "were kept`;\n    return act({ kind: 'abandon', uncordon: [] }",
+        "were kept`;\n    return act({ kind: 'abandon', uncordon: cordoned, keepsRecord: true }",
+        "were kept`;\n    return act({ kind: 'abandon', uncordon: cordoned }",
       ),
     ],
   },
