@@ -122,5 +122,8 @@ function differences(
       )
       .map(({ target }) => target);
   const keys = role === 'controlplane' ? held.filter(({ target }) => target === 'etcd-encryption') : [];
-  return [...new Set([...missingFrom(held, given), ...missingFrom(given, keys)])];
+  // A generated config always has an identity, also for a cluster without one.
+  const hasIdentity = held.some(({ target }) => target === 'cluster-identity');
+  const compared = given.filter(({ target }) => hasIdentity || target !== 'cluster-identity');
+  return [...new Set([...missingFrom(held, compared), ...missingFrom(given, keys)])];
 }
