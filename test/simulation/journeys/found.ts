@@ -417,6 +417,14 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     isFrugal: true,
   },
+  'a control plane is replaced in mid-rotation on a cluster without an identity': {
+    seed: 5353,
+    cluster: { controlPlanes: 3, workers: 0, version: '1.13.9', shape: 'legacy', past: 'no-identity' },
+    steps: [
+      { do: 'rotate', only: ['kubernetes'], stop: { applies: 5, laterMs: 2000 } },
+      { do: 'lose-node', node: 'cp2' },
+    ],
+  },
 };
 
 /** Journeys that fail, with the check that they fail. Move one to `FOUND` when the product is fixed. */
@@ -577,6 +585,41 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
         { do: 'revert-node', node: 'cp1' },
         { do: 'repeat' },
       ],
+    },
+  },
+  // The user takes the advice for control planes that all went back, and cp1 stays cut off.
+  'one control plane goes back in mid-rotation, and the directory is restored': {
+    check: 'ends-clean',
+    journey: {
+      seed: 5302,
+      cluster: { controlPlanes: 3, workers: 0, version: '1.12.4', shape: 'legacy', past: 'owners-ca' },
+      steps: [
+        { do: 'rotate', only: ['talos'], stop: { applies: 7, laterMs: 0 }, excludes: true },
+        { do: 'revert-node', node: 'cp1' },
+        { do: 'lose-store', importsExport: true },
+        { do: 'edit-config', node: 'cp3' },
+        { do: 'config-apply', stop: 'hand-off' },
+        { do: 'restore-store', back: 1 },
+        { do: 'repeat' },
+      ],
+      isFrugal: true,
+    },
+  },
+  // The restored Secret lacks the record, so Ichor does not know that it has stored the CA of that source.
+  'the bundle Secret is restored in mid-rotation, and a leak is answered with the same source': {
+    check: 'success-is-true',
+    journey: {
+      seed: 9271,
+      store: 'controller',
+      cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' },
+      steps: [
+        { do: 'backup' },
+        { do: 'rotate', only: ['kubernetes'], to: 1, stop: { applies: 1, laterMs: 10000 }, excludes: true },
+        { do: 'restore-store', back: 1 },
+        { do: 'config-apply' },
+        { do: 'leak', only: ['kubernetes'], to: 1, stop: { applies: 3, laterMs: 2000 }, excludes: true },
+      ],
+      isFrugal: true,
     },
   },
 };
