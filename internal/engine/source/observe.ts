@@ -76,9 +76,9 @@ async function compare(comparison: Comparison, now: number): Promise<SourceReadi
     differing,
     problems: [
       ...leaked(comparison, differing),
-      ...(comparison.keepsRecords ? await inOtherRecords(comparison) : []),
+      ...(comparison.keepsRecords && !isInterim ? await inOtherRecords(comparison) : []),
       ...(await takenByOthers(comparison.store, next)).map(({ target, problem }) => problemAt(target, problem)),
-      ...unchanged(comparison, differing),
+      ...(isInterim ? [] : unchanged(comparison, differing)),
       ...secondSource(comparison),
       ...usedBefore(comparison, differing).filter(({ target }) => !setAside.includes(target)),
       ...successorProblems(current, next, now).filter((each) => !isDeferred(each)),
@@ -116,8 +116,7 @@ function leaked({ listed, declared, operation, next }: Comparison, differing: re
 }
 
 /** An operation continues with the records that an earlier one left, so those must hold the same secrets. */
-async function inOtherRecords({ store, state, next, operation }: Comparison): Promise<SourceProblem[]> {
-  if (needsInterim(state, next, targetsOfOperation(operation))) return [];
+async function inOtherRecords({ store, state, next }: Comparison): Promise<SourceProblem[]> {
   const keys = await readKeyRecord(store, state.bundle);
   const join = await readJoinRecord(store, state.bundle);
   return otherThan(next, { ...state.record?.targets, ...keys?.keys, join: join?.new ?? {} }).map((target) =>
@@ -125,8 +124,7 @@ async function inOtherRecords({ store, state, next, operation }: Comparison): Pr
   );
 }
 
-function unchanged({ operation, state, next }: Comparison, differing: readonly Target[]): SourceProblem[] {
-  if (needsInterim(state, next, targetsOfOperation(operation))) return [];
+function unchanged({ operation }: Comparison, differing: readonly Target[]): SourceProblem[] {
   return targetsOfOperation(operation)
     .filter((target) => !differing.includes(target))
     .map((target) => problemAt(target, 'is the secret that the cluster uses now'));
