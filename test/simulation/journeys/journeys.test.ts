@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { FOUND, LIMITS } from './found.ts';
+import { FOUND } from './found.ts';
 import type { Journey } from './journey.ts';
+import { LIMITS } from './limits.ts';
 import { reportOf, travel } from './travel.ts';
 
 async function expectOutcome(journey: Journey, check?: string): Promise<void> {
