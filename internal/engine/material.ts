@@ -77,7 +77,7 @@ export function observeStore(
   return {
     material: state.record === undefined ? undefined : material,
     ...(adoptedFrom !== undefined && { adoptedFrom }),
-    ...(state.lost && { strays: straysOf(state.lost) }),
+    ...(state.lost && { strays: straysOf(state.lost), lostTargets: state.lost.targets }),
     bundleReplaced: isBundleReplaced(state),
     problems: isBundleReplaced(state) ? [] : problemsOf(state, changes, options.now),
     otherOperations: options.otherOperations,

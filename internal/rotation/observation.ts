@@ -269,6 +269,8 @@ export interface StoreObservation {
   readonly adoptedFrom?: string;
   /** Fingerprints of the secrets that a lost rotation left on the nodes. A node that uses one counts as unchanged. */
   readonly strays?: readonly string[];
+  /** The targets of a lost rotation that have not been rotated since. */
+  readonly lostTargets?: readonly Target[];
   /** Whether the bundle holds the new material of every target already. */
   readonly bundleReplaced: boolean;
   /** Refusals of the checks on old and new material, one sentence each. */

@@ -1,4 +1,4 @@
-import { type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import { TARGETS, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import type { LeakedSecret } from '../../../api/v1alpha1/leaked-secrets.ts';
 import { continuedLeak, type HeldSecret, isListed, leakedTargets } from '../../rotation/leaks.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
@@ -8,6 +8,7 @@ import { readKeyRecord } from '../../store/key-record.ts';
 import { addLeaks, readLeaks } from '../../store/leaked-secrets.ts';
 import { readCurrentLayout } from '../../store/retired-keys.ts';
 import type { EngineStore, Ports } from '../ports.ts';
+import { replacementsOf } from '../report/evidence.ts';
 import type { Session } from '../session.ts';
 import { sourceOf } from '../source/bundle.ts';
 import { readingOf } from '../unknown.ts';
@@ -83,7 +84,15 @@ async function newSecretsOf(store: EngineStore, operation: TalosOperation): Prom
   return [
     ...(operation.status.stage === 'Pending' ? [] : await secretsInRecords(store)),
     ...(source?.known ? secretsInBundle(source.value) : []),
+    ...(source?.known === false ? secretsInStatus(operation) : []),
   ];
+}
+
+/** A bundle Secret that was restored has lost the copy of the source. The status names a CA by its certificate. */
+function secretsInStatus(operation: TalosOperation): HeldSecret[] {
+  return TARGETS.flatMap((target) =>
+    replacementsOf(operation).flatMap((each) => (each.target === target ? { target, fingerprint: each.new } : [])),
+  );
 }
 
 /** The bundle holds only the newest encryption key. The patch, a key record and the control planes may have more. */

@@ -1,4 +1,10 @@
-import { isCaTarget, type TalosOperation, type Target, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import {
+  CA_TARGETS,
+  isCaTarget,
+  type TalosOperation,
+  type Target,
+  targetsOfOperation,
+} from '../../../api/v1alpha1/index.ts';
 import type { LeakedSecret } from '../../../api/v1alpha1/leaked-secrets.ts';
 import {
   caOf,
@@ -6,7 +12,6 @@ import {
   fieldOf,
   otherThan,
   type SecretsBundle,
-  secretFingerprints,
   successorProblems,
 } from '../../../pkg/bundle/index.ts';
 import { type HeldSecret, leakedAmong } from '../../rotation/leaks.ts';
@@ -103,7 +108,7 @@ function leaked({ listed, declared, operation, next }: Comparison, differing: re
   // Ichor cannot tell a finished response that is repeated from a second leak.
   const isAnswer = (target: Target): boolean =>
     !differing.includes(target) && listed.some((each) => each.target === target);
-  return secretsInBundle(next).flatMap((secret) => {
+  return namesOf(next).flatMap((secret) => {
     const [entry] = leakedAmong(listed, [secret]);
     if (entry === undefined && !declared.some(({ fingerprint }) => fingerprint === secret.fingerprint)) return [];
     const problem = entry
@@ -136,16 +141,25 @@ function secondSource({ operation }: Comparison): SourceProblem[] {
 }
 
 function usedBefore({ state, next, used }: Comparison, differing: readonly Target[]): SourceProblem[] {
-  const [fingerprints, held] = [secretFingerprints(next), secretsInBundle(next)];
   const current = secretsInBundle(state.previous ?? state.bundle).map(({ fingerprint }) => fingerprint);
   const isUsed = (target: Target): boolean =>
-    used.has(fingerprints[target] ?? '') ||
-    held.some((each) => each.target === target && used.has(each.fingerprint) && !current.includes(each.fingerprint));
+    namesOf(next).some(
+      (each) => each.target === target && used.has(each.fingerprint) && !current.includes(each.fingerprint),
+    );
   return differing
     .filter(isUsed)
     .map((target) =>
       problemAt(target, 'this cluster has used this secret before, and old credentials would work again'),
     );
+}
+
+/** The secrets of a bundle under each of their fingerprints. A CA has one of its key and one of its certificate. */
+function namesOf(bundle: SecretsBundle): HeldSecret[] {
+  const certificates = CA_TARGETS.map((target) => ({
+    target,
+    fingerprint: caOf(bundle, target).certificate.fingerprint,
+  }));
+  return [...secretsInBundle(bundle), ...certificates];
 }
 
 function problemAt(target: Target, problem: string): SourceProblem {

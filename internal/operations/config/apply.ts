@@ -10,8 +10,6 @@ import { repairOf, type SecretDrift } from '../../rotation/repair/model.ts';
 import { secretObjection } from '../../rotation/repair/objections.ts';
 import { firstStep, isUnfinished } from '../../rotation/repair/plan.ts';
 import { contextOf } from '../../rotation/tracks.ts';
-import { commandLine } from '../../store/command-line.ts';
-import { replacingStep } from '../../store/lost-rotation.ts';
 import { claimantOf, claimRefusal, ownerOf, readClaim } from '../claim.ts';
 import { type ClusterView, createClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
@@ -46,17 +44,15 @@ export interface ApplyPlan extends DriftReport, Approval {
   readonly blocked: OperationError | undefined;
 }
 
+const SEE_STATUS = 'For the next step, run ichor cluster status.';
+
 /** Finds the drift and checks that it can be repaired. Changes nothing. Errors: `refused` during a rotation. */
 export async function planConfigApply(ports: ConfigPorts, request: ApplyRequest): Promise<ApplyPlan> {
   const underWay = await operationUnderWay(ports.store);
   const isMoving = underWay !== undefined && keepsKey(underWay.spec);
-  const { directory } = ports.store;
   const { lost } = await ports.store.readState();
   if (lost !== undefined && underWay === undefined)
-    throw refused(
-      'this cluster was imported in the middle of a rotation',
-      `Run: ${commandLine(replacingStep(lost).args, directory ? ['--dir', directory] : [])}\n`,
-    );
+    throw refused('this cluster was imported in the middle of a rotation', SEE_STATUS);
   if (underWay === undefined ? await hasUnfinishedRotation(ports.store) : !isRepair(underWay.spec) && !isMoving) {
     throw new OperationError('refused', 'a rotation is in progress', 'Finish it or abort it first.');
   }
@@ -94,7 +90,7 @@ async function revokedToRestore(
   if (targets.length === 0) return undefined;
   return refused(
     `the bundle's ${targets.join(', ')} was revoked after a leak, and a repair would restore it`,
-    'For the next step, run ichor cluster status.',
+    SEE_STATUS,
   );
 }
 

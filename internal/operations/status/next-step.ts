@@ -22,6 +22,7 @@ const STALE_SERVICES =
   'If no API server answers since a control plane got another config, reboot it so that etcd loads its certificates.';
 const RESET_PLANE =
   'remove its etcd member, reset it at its console and apply a config generated from the current secrets.yaml';
+const JOIN_CONFIG = 'and passed through ichor operation join-config';
 
 /** Each step is one that the steps after it would be refused without. */
 export function nextStep(stored: Stored, nodes: Compared): NextStep {
@@ -37,19 +38,33 @@ export function nextStep(stored: Stored, nodes: Compared): NextStep {
     const compromised = exposed.some(({ target, isCurrent }) => isCurrent && targets.includes(target));
     return rotationStep(description, { targets, compromised });
   }
+  // A control plane cannot be excluded, so nothing else can start.
+  const foreignPlanes = nodes.untrusted.filter((name) => nodes.controlPlanes.includes(name));
+  if (foreignPlanes.length > 0)
+    return resetStep(foreignPlanes, lost ? `${RESET_PLANE} ${JOIN_CONFIG}` : RESET_PLANE, [], directory);
   return lost === undefined ? nodeStep(stored, nodes) : lostStep(lost, nodes);
 }
 
-/** No repair runs before a lost rotation is replaced. That needs every control plane, and leaves out drifted workers. */
-function lostStep(lost: LostRotation, { controlPlanes, workers, drift, notReady }: Compared): NextStep {
-  const plane = notReady.find(({ name }) => controlPlanes.includes(name))?.name;
-  if (plane !== undefined) {
-    return fix(
-      `Make ${plane} and its API server ready. If it has an old config, save the config of ${plane}, and replace it with one generated from the bundle and passed through ichor operation join-config.`,
-    );
-  }
-  const drifted = workers.filter((name) => drift.some(({ machine }) => machine === name));
-  return replacingStep({ ...lost, excludeNodes: [...new Set([...(lost.excludeNodes ?? []), ...drifted])] });
+/** A lost rotation needs every control plane. One without a valid bootstrap token becomes Ready only through it. */
+function lostStep(lost: LostRotation, nodes: Compared): NextStep {
+  const lacksToken = lost.targets.includes('bootstrap-token');
+  const plane = nodes.notReady.find(
+    ({ name, isApiServer }) => nodes.controlPlanes.includes(name) && (isApiServer || !lacksToken),
+  )?.name;
+  if (plane === undefined) return restartStep(lost, nodes);
+  return fix(
+    `Make ${plane} and its API server ready. If it has an old config, save the config of ${plane}, and replace it with one generated from the bundle ${JOIN_CONFIG}.`,
+  );
+}
+
+/** The rotation that replaces a lost one. No repair can run before it, so it leaves out the workers that need one. */
+export function restartStep(lost: LostRotation, nodes: Compared): ReturnType<typeof replacingStep> {
+  const excludeNodes = [...new Set([...(lost.excludeNodes ?? []), ...workersIn(nodes.drift, nodes)])];
+  return replacingStep({ ...lost, excludeNodes });
+}
+
+function workersIn(drift: Compared['drift'], { workers }: Compared): string[] {
+  return workers.filter((name) => drift.some(({ machine }) => machine === name));
 }
 
 /** The step for a store that is current and has no unfinished work. */
@@ -58,13 +73,11 @@ function nodeStep({ directory, partial, kept }: Stored, nodes: Compared): NextSt
   const away = unread.filter((name) => !nodes.controlPlanes.includes(name));
   const skipped = away.filter((name) => leftOut?.nodes.includes(name));
   const foreign = away.filter((name) => nodes.untrusted.includes(name));
-  // A control plane cannot be excluded, so nothing else can start.
-  const foreignPlanes = nodes.untrusted.filter((name) => nodes.controlPlanes.includes(name));
-  if (foreignPlanes.length > 0) return resetStep(foreignPlanes, 'control plane', [], directory);
   const revoked = targetsOf(exposed.filter((each) => each.isCurrent && each.revoked));
   // A repair would give these the bundle's revoked secret, so the response goes first and leaves them out.
-  const workersAhead = nodes.workers.filter((name) =>
-    drift.some(({ machine, target }) => machine === name && revoked.some((each) => each === target)),
+  const workersAhead = workersIn(
+    drift.filter(({ target }) => revoked.some((each) => each === target)),
+    nodes,
   );
   const without = [...away, ...workersAhead];
   const repair = (description: string, approved: readonly string[] = []): NextStep =>
@@ -86,7 +99,7 @@ function nodeStep({ directory, partial, kept }: Stored, nodes: Compared): NextSt
   }
 
   // Drift that cannot be repaired yet would block the rotation.
-  const drifted = nodes.workers.filter((name) => due.some(({ machine }) => machine === name));
+  const drifted = workersIn(due, nodes);
   const excludeNodes = [
     ...new Set([...(kept?.excludeNodes ?? []), ...skipped, ...foreign, ...unconfirmed, ...workersAhead, ...drifted]),
   ];
@@ -97,7 +110,7 @@ function nodeStep({ directory, partial, kept }: Stored, nodes: Compared): NextSt
   if (hasStale) return repair('Remove the leaked secrets from the nodes.');
   if (rebootRequired.length > 0) return repair('Reboot the control planes, so that etcd reloads its CAs.');
   if (unconfirmed.length > 0) return approval(unconfirmed);
-  if (foreign.length > 0) return resetStep(foreign, 'worker', skipped, directory);
+  if (foreign.length > 0) return resetStep(foreign, RESET_WORKER, skipped, directory);
   if (leftOut !== undefined) return fix(`${leftOut.message}.`);
   if (nodes.notReady.length > 0) return readinessStep(nodes.notReady);
   if (incomplete !== undefined) return fix(`Fix the list of nodes: ${incomplete}. ${STALE_SERVICES}`);
@@ -123,12 +136,11 @@ function repairStep(
 /** The controller cannot read every archived bundle, so the CLI may reach a node that it cannot. */
 function resetStep(
   names: readonly string[],
-  role: 'worker' | 'control plane',
+  reset: string,
   skipped: readonly string[],
   directory: string | undefined,
 ): NextStep {
   const why = skipped.length === 0 ? '' : `${someNames(skipped)} ${skipped.length === 1 ? 'was' : 'were'} left out. `;
-  const reset = role === 'worker' ? RESET_WORKER : RESET_PLANE;
   const unless = directory === undefined ? ', unless ichor config apply can read it' : '';
   return fix(
     `${why}Ichor does not have the Talos CA of ${someNames(names)}. To bring such a node back: ${reset}${unless}.`,

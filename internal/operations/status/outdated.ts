@@ -32,7 +32,6 @@ import { claimantOf, claimRefusal, ownerOf, readClaim } from '../claim.ts';
 import { noteIn } from '../claim-note.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
-import { operationUnderWay } from '../operations.ts';
 
 const WENT_BACK =
   'If an old config was applied to the control planes, the bundle is right: apply one generated from it with talosctl apply-config --mode reboot. That may need the old talosconfig.';
@@ -125,14 +124,11 @@ export async function readOutdated(
   return { targets: TARGETS.filter((target) => targets.includes(target) || started.includes(target)), isKeyAdded };
 }
 
-/**
- * Whether the key rotation in the store accounts for an encryption key. A running one judges the nodes' keys itself. A
- * record without its operation may come from a backup, and accounts only for its own keys.
- */
+/** Whether the key rotation in the store accounts for an encryption key. Its record may come from a backup. */
 async function plannedKeys(store: ClusterStore, bundle: SecretsBundle): Promise<(fingerprint: string) => boolean> {
   const record = await readKeyRecord(store, bundle).catch(() => 'damaged' as const);
   if (record === undefined) return () => false;
-  if (record === 'damaged' || (await operationUnderWay(store)) !== undefined) return () => true;
+  if (record === 'damaged') return () => true;
   const keys = (record.encryption?.route ?? []).flatMap(ciphersOf).map(cipherFingerprint);
   return (fingerprint) => keys.includes(fingerprint);
 }

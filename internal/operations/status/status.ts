@@ -3,7 +3,6 @@ import { caOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import type { ExposedSecret } from '../../engine/leaks/exposure.ts';
 import { pairPolicy } from '../../rotation/keys/pair.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
-import { replacingStep } from '../../store/lost-rotation.ts';
 import type { PartialRotation } from '../../store/source-bundle.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import { trustedBy } from '../completion.ts';
@@ -11,6 +10,7 @@ import type { ConfigPorts } from '../config/inspect.ts';
 import { currentStaleWorkloads, type StaleWorkloads } from '../stale-workloads.ts';
 import type { LeftOut } from './left-out.ts';
 import { type Material, materialsOf } from './materials.ts';
+import { restartStep } from './next-step.ts';
 import { assessCluster } from './read-assessment.ts';
 
 /** The live state of a cluster. */
@@ -70,7 +70,7 @@ export async function clusterStatus({ view, ...ports }: ConfigPorts & { view: Cl
     ...{ leftOut, drift, rebootRequired, partial },
     ...(unconfirmed.length > 0 && { unapproved: unconfirmed }),
     ...(exposed.length > 0 && { exposed }),
-    ...(lost && !underWay && { unfinished: { targets: lost.targets, args: replacingStep(lost).args } }),
+    ...(lost && !underWay && { unfinished: { targets: lost.targets, args: restartStep(lost, compared).args } }),
     ...(stranded.length > 0 && { strandedRecords: stranded.map(({ name }) => name) }),
     operation: underWay === undefined ? null : operationStatus(underWay),
   };

@@ -1,6 +1,6 @@
 import { type Context, controlPlanes, isKnown } from '../context.ts';
 import type { Blocker } from '../decision.ts';
-import { anyOf, heldBy } from '../join/state.ts';
+import { anyOf, heldBy, joinTargets } from '../join/state.ts';
 import { configStageOf, type MachineObservation } from '../observation.ts';
 
 /** Every machine has a Node that is Ready with a fresh heartbeat, in the boot that the machine itself reports. */
@@ -25,12 +25,20 @@ export function nodesReady(context: Context): Blocker | undefined {
   return undefined;
 }
 
-/** A replaced or reset node whose config has the revoked bootstrap token cannot register until it gets the new one. */
+/**
+ * A replaced or reset node whose config has the revoked bootstrap token cannot register until it gets the new one. A
+ * lost rotation may have revoked it before this one starts.
+ */
 function cannotRegister(context: Context, machine: MachineObservation): boolean {
-  if (context.observation.operation.status.joinRotation?.bootstrapTokenRevokedAt === undefined) return false;
+  const { observation } = context;
+  const isLost = anyOf(
+    joinTargets(observation).filter((target) => observation.store.lostTargets?.includes(target)),
+    ({ hasSecret }) => hasSecret,
+  );
+  if (!isLost && observation.operation.status.joinRotation?.bootstrapTokenRevokedAt === undefined) return false;
   const { talos, node } = machine;
   if (!talos.known || !node.known || node.value?.bootId === talos.value.bootId) return false;
-  return anyOf(heldBy(context, machine, 'old'), ({ hasSecret }) => hasSecret);
+  return !anyOf(heldBy(context, machine, 'new'), ({ hasSecret }) => hasSecret);
 }
 
 /** An API server that has dropped the old CA refuses a kubelet that has not. Only its next config lets that kubelet in. */

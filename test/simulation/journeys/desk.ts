@@ -14,10 +14,16 @@ const PATIENCE_MS = [180_000, 420_000, 900_000];
 
 type Explanation = Pick<OperationStatus, 'stage' | 'reason' | 'remedies' | 'message'> & { readonly state: string };
 
+interface Owner {
+  readonly isFrugal: boolean;
+  /** Responds to a leak that Ichor cannot know of. Returns false if there is none. */
+  answerSecondLeak(): Promise<boolean>;
+}
+
 export type Desk = ReturnType<typeof createDesk>;
 
 /** Someone at a terminal who knows only what Ichor prints. */
-export function createDesk(witness: Witness, terminal: Terminal, machines: Machines, isFrugal: boolean) {
+export function createDesk(witness: Witness, terminal: Terminal, machines: Machines, owner: Owner) {
   const { story, sleep } = witness;
   const hands: Hands = machines.hands;
   let tried = new Set<string>();
@@ -96,7 +102,7 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
 
   /** Follows Ichor's output until it asks for nothing more. Returns what it still reports then. */
   async function follow(): Promise<string | undefined> {
-    const operator = createOperator(hands, isFrugal);
+    const operator = createOperator(hands, owner.isFrugal);
     let stalls = 0;
     tried = new Set();
     followed = [];
@@ -105,6 +111,7 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
     for (let steps = 0; steps < MOST_STEPS; steps += 1) {
       const explanation = await terminal.json<Explanation>('operation explain');
       if (explanation === undefined || explanation.state === 'done') {
+        if (await owner.answerSecondLeak()) continue;
         const end = await followStatus();
         if (end !== undefined) return end.complaint;
         continue;

@@ -2,7 +2,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { HeldSecret } from '../../../internal/rotation/leaks.ts';
 import { createBackups } from './backups.ts';
-import { hasStarted, isRefusal, type Result } from './checks/facts.ts';
+import { hasStarted, isRefusal, LEAKED_AGAIN, type Result } from './checks/facts.ts';
 import { createDesk } from './desk.ts';
 import type { Journey, Rotation, Step } from './journey.ts';
 import { destroysLastKey } from './last-key.ts';
@@ -36,13 +36,22 @@ export async function takeSteps(journey: Journey, witness: Witness, home: string
       return readFileSync(to, 'utf8');
     },
   });
-  const desk = createDesk(witness, terminal, machines, journey.isFrugal === true);
+  const desk = createDesk(witness, terminal, machines, { isFrugal: journey.isFrugal === true, answerSecondLeak });
   const backups = createBackups(witness, terminal, home);
   const copies: (() => void)[] = [];
   let last: string | undefined;
   /** The response to a leak that has not changed a node yet. The user runs it until it does. */
   let unanswered: string | undefined;
+  /** Ichor took the last response for a retry, and has said what to do after a second leak. */
+  let isWarned = false;
   let exported: string | undefined;
+
+  async function answerSecondLeak(): Promise<boolean> {
+    if (!isWarned || unanswered === undefined) return false;
+    isWarned = false;
+    await rotate(unanswered, {});
+    return true;
+  }
 
   function lineOf({ only, to, excludes, prunes }: Rotation, isCompromised: boolean): string {
     const off = excludes ? machines.offWorkers() : [];
@@ -61,6 +70,7 @@ export async function takeSteps(journey: Journey, witness: Witness, home: string
     const applies = witness.applies();
     const result = await desk.own(line, { stop, repeats });
     last = line;
+    isWarned ||= LEAKED_AGAIN.test(result.output);
     const isAnswered = hasStarted(result) && (result.code === 0 || witness.applies() > applies);
     if (line === unanswered && isAnswered) unanswered = undefined;
     // A bundle that cannot be used is no reason to leave a leak unanswered.

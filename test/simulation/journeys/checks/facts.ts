@@ -99,3 +99,6 @@ export function isRotation({ name, isDryRun }: Command): boolean {
 export function hasStarted({ output }: Pick<Result, 'output'>): boolean {
   return /^operation \S+ \(uid /m.test(output);
 }
+
+/** The words with which Ichor warns that the secrets of the running response may have leaked as well. */
+export const LEAKED_AGAIN = /leaked again/i;

@@ -14,13 +14,11 @@ import {
   heldBy,
   isRefusal,
   isRotation,
+  LEAKED_AGAIN,
   membersOf,
   named,
   ownersExtras,
 } from './facts.ts';
-
-/** The words with which Ichor warns that the secrets of the running response may have leaked as well. */
-const LEAKED_AGAIN = /leaked again/i;
 
 /** After exit code 0, no node has an old secret of the targets, unless the result names that node. */
 export function successIsTrue({ world, leaked }: Facts): Check {
