@@ -7,6 +7,7 @@ import {
   TARGETS,
   type Target,
 } from '../../../api/v1alpha1/index.ts';
+import type { LeakedSecret } from '../../../api/v1alpha1/leaked-secrets.ts';
 import { bundlePartsOf, caOf, joinSecretsOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import {
   type EncryptionLayout,
@@ -17,7 +18,9 @@ import {
   readMachineConfig,
 } from '../../../pkg/machineconfig/index.ts';
 import { type Certificate, joinFingerprints } from '../../../pkg/pki/index.ts';
+import { secretsInBundle } from '../../engine/leaks/held.ts';
 import { adoptLayouts } from '../../rotation/keys/adopt.ts';
+import { leakedAmong } from '../../rotation/leaks.ts';
 import type { LostRotation } from '../../store/lost-rotation.ts';
 import type { ClaimNote } from '../claim-note.ts';
 
@@ -47,12 +50,17 @@ interface Node extends NodeConfig {
  * @param configs control planes first, in the order in which a rollout changes them; at least one
  * @throws {KeyConflictError} if the encryption configs cannot be merged
  */
-export function lostPosition(configs: readonly NodeConfig[], note: ClaimNote | undefined): LostPosition {
+export function lostPosition(
+  configs: readonly NodeConfig[],
+  note: ClaimNote | undefined,
+  leaked: readonly LeakedSecret[] = [],
+): LostPosition {
   const nodes = configs.map((each) => ({ ...each, view: readMachineConfig(each.config, whereOf(each)) }));
   const planes = nodes.filter(({ view }) => view.role === 'controlplane');
   const bundle = newestOf(
     planes.map((each) => bundlePartsOf(each.config, whereOf(each), { midRotation: true })),
     note,
+    leaked.filter(({ revoked }) => revoked),
   );
   const strays: Partial<Record<Target, string[]>> = {};
   for (const target of TARGETS) {
@@ -93,14 +101,31 @@ function whereOf({ name }: NodeConfig): string {
   return `the config of ${name}`;
 }
 
-function newestOf(bundles: readonly SecretsBundle[], note: ClaimNote | undefined): SecretsBundle {
+/** A control plane may have gone back. So a revoked secret is the last choice, and the more common one wins a tie. */
+function newestOf(
+  bundles: readonly SecretsBundle[],
+  note: ClaimNote | undefined,
+  revoked: readonly LeakedSecret[],
+): SecretsBundle {
   const [first] = bundles;
   if (first === undefined) throw new TypeError('no control plane was read');
   const newest = (target: Target): SecretsBundle => {
     const age = (bundle: SecretsBundle): number =>
       note?.fingerprints[target]?.indexOf(fingerprintOf(bundle, target) ?? '') ??
       (isCa(target) ? caOf(bundle, target).certificate.notBefore : 0);
-    return bundles.reduce((best, each) => (age(each) > age(best) ? each : best));
+    const isRevoked = (bundle: SecretsBundle): number =>
+      Number(
+        leakedAmong(
+          revoked,
+          secretsInBundle(bundle).filter((each) => each.target === target),
+        ).length > 0,
+      );
+    const holders = (bundle: SecretsBundle): number =>
+      bundles.filter((each) => fingerprintOf(each, target) === fingerprintOf(bundle, target)).length;
+    const ranked = bundles.toSorted(
+      (a, b) => isRevoked(a) - isRevoked(b) || age(b) - age(a) || holders(b) - holders(a),
+    );
+    return ranked[0] ?? first;
   };
   const { clusterId, clusterSecret } = newest('cluster-identity');
   return {

@@ -62,7 +62,8 @@ export async function readLostRotationFrom(
     if (!planes.some((plane) => configs.some(({ name }) => name === plane.name)))
       throw unreachable(warnings.join('; '));
 
-    const position = positionOf(configs, held);
+    const leaked = await session.anyKube(planes, readClusterCopy).catch(() => []);
+    const position = positionOf(configs, held, leaked);
     if (position.lost.targets.length === 0) return { warnings: [] };
     if (isRenewed(held, clock.now())) warnings.push('a process was running that rotation a moment ago');
     return { document: await documentOf(position), lost: position.lost, warnings };
@@ -133,9 +134,13 @@ async function sessionFor(target: ImportTarget, { secrets, view }: FirstPlane, c
   return session;
 }
 
-function positionOf(configs: readonly NodeConfig[], held: Awaited<ReturnType<typeof readClaim>>): LostPosition {
+function positionOf(
+  configs: readonly NodeConfig[],
+  held: Awaited<ReturnType<typeof readClaim>>,
+  leaked: Survey['leaked'],
+): LostPosition {
   try {
-    const position = lostPosition(configs, held && noteIn(held));
+    const position = lostPosition(configs, held && noteIn(held), leaked);
     const owners = [...new Set([...position.lost.owners, holderOf(held)?.rotation])].filter(
       (each) => each !== undefined,
     );

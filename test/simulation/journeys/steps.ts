@@ -71,7 +71,9 @@ export async function takeSteps(journey: Journey, witness: Witness, home: string
     const result = await desk.own(line, { stop, repeats });
     last = line;
     isWarned ||= LEAKED_AGAIN.test(result.output);
-    const isAnswered = hasStarted(result) && (result.code === 0 || witness.applies() > applies);
+    // The applies may be those of an operation that is ahead of it.
+    const hasApplied = witness.applies() > applies && !result.output.includes('in Pending, SourceRefused');
+    const isAnswered = hasStarted(result) && (result.code === 0 || hasApplied);
     if (line === unanswered && isAnswered) unanswered = undefined;
     // A bundle that cannot be used is no reason to leave a leak unanswered.
     const isOpen =
@@ -79,6 +81,17 @@ export async function takeSteps(journey: Journey, witness: Witness, home: string
     if (isOpen && isRefusal(result) && /own-\d(\.yaml)?:/.test(result.output))
       unanswered = line.replace(/ --to \S+/, '');
     return result;
+  }
+
+  /** Repeats a response that was refused. Returns what the status reports afterwards. */
+  async function answerLeak(earlier: string | undefined): Promise<string | undefined> {
+    let complaint = earlier;
+    for (let tries = 0; unanswered !== undefined && tries < 2 && !(await isUnderWay()); tries += 1) {
+      const result = await rotate(unanswered, {});
+      if (isRefusal(result)) await machines.followText(result.output);
+      complaint = await desk.follow();
+    }
+    return complaint;
   }
 
   async function take(step: Step): Promise<unknown> {
@@ -101,7 +114,7 @@ export async function takeSteps(journey: Journey, witness: Witness, home: string
       case 'exclude':
         return machines.offWorkers().length > 0 && desk.own(`operation resume --exclude-node ${machines.offWorkers()}`);
       case 'follow':
-        return desk.follow();
+        return answerLeak(await desk.follow());
       case 'backup':
         return backups.take(desk.own);
       case 'export': {
@@ -144,11 +157,7 @@ export async function takeSteps(journey: Journey, witness: Witness, home: string
   await machines.powerOn();
   let complaint = await desk.follow();
   if (complaint !== undefined && (await machines.replaceLost())) complaint = await desk.follow();
-  for (let tries = 0; unanswered !== undefined && tries < 2 && !(await isUnderWay()); tries += 1) {
-    const result = await rotate(unanswered, {});
-    if (isRefusal(result)) await machines.followText(result.output);
-    complaint = await desk.follow();
-  }
+  complaint = await answerLeak(complaint);
   const { bundle } = await terminal.stored();
   witness.ask((check) => check.ended?.({ complaint, bundle }));
   witness.throwIfFailed();
