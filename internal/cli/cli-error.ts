@@ -85,7 +85,7 @@ function adviceAbout(error: Error & { readonly kind?: unknown; readonly path?: u
   if (name === 'BundleError' && kind === 'passphrase')
     return 'Run in a terminal to be prompted, or set ICHOR_PASSPHRASE.';
   if (name === 'KubeError' && kind === 'untrusted-server')
-    return "These credentials do not trust the API server's CA. If the cluster is imported, ichor cluster status gives the next step.";
+    return "These credentials do not trust the API server's CA. For a management cluster, check the kubeconfig. For an imported one, ichor cluster status gives the next step.";
   if (name !== 'TalosError') return undefined;
   if (isClockError(error))
     return 'Check the time on this host first, then on the node. Fix the wrong clock and try again.';
