@@ -22,7 +22,16 @@ import { merged } from './merged.ts';
 import { apiServerUnclear, appliedTo, hasRebooted, startedTooEarly, unproved } from './proof.ts';
 import { awaitRestarts } from './restart.ts';
 import { holdsVirtualIp } from './stop-first.ts';
-import { askTracks, type Change, changesFor, type Impact, isCutOff, isPending, withoutCutOff } from './track.ts';
+import {
+  askTracks,
+  bootChangeFor,
+  type Change,
+  changesFor,
+  type Impact,
+  isCutOff,
+  isPending,
+  withoutCutOff,
+} from './track.ts';
 
 /**
  * The one rollout. It brings every node to the current config of every track: control planes one at a time, each
@@ -86,7 +95,9 @@ function nextPlane({ observation }: Context, behind: readonly KnownMachine[]): K
 function passWorkers(context: Context, part: Context): Decision | undefined {
   const all = workers(context).filter(isKnown);
   const behind = all.filter((machine) => isPending(part, machine));
-  const blocker = firstAnswer(all, (machine) => (behind.includes(machine) ? undefined : unproved(part, machine)));
+  // A worker with the old Talos token gets no new certificate from trustd, so its reboot must not wait for that.
+  const due = all.filter((each) => (behind.length > 0 ? !behind.includes(each) : !bootChangeFor(context, each)));
+  const blocker = firstAnswer(due, (machine) => unproved(part, machine));
   if (blocker !== undefined) return hold(context, blocker);
   const [first] = behind;
   if (first === undefined) return undefined;

@@ -139,7 +139,10 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
       .filter((change) => change.target === 'talos')
       .flatMap((change) => [change.old.certificate, change.new.certificate]),
   });
-  const probed = machines.filter((each) => !isDispensable(operation, each) || hasDroppedOldCas(each));
+  const { leftOutNodes = [] } = operation.status.caRotation;
+  const probed = machines.filter(
+    (each) => !isDispensable(operation, each) || (hasDroppedOldCas(each) && !leftOutNodes.includes(each.name)),
+  );
   const refusals =
     needs.refusals && isSettled(operation, needs)
       ? await observeRefusals({

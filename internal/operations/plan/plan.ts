@@ -223,6 +223,9 @@ function withRecordedTargets(observation: Observation, request: RotationRequest)
   return { ...observation, operation: { ...operation, spec: specOf({ ...request, targets }) } };
 }
 
+/** A worker that is off or not approved, or a bad source, stops only some targets. None is a limit of the cluster. */
+const NO_LIMITS: readonly Blocker['reason'][] = ['MachineUnknown', 'NodeNotApproved', 'SourceRefused'];
+
 function refusal(
   blocker: Blocker,
   observation: Observation,
@@ -230,8 +233,7 @@ function refusal(
   refused: readonly RefusedTarget[],
 ): RotationPlan['blocked'] {
   const possible = targets.filter((target) => !refused.some((each) => each.target === target));
-  // A worker that is off or a bad source stops only some targets, but neither is a limit of the cluster.
-  if (refused.length === 0 || possible.length === 0 || ['MachineUnknown', 'SourceRefused'].includes(blocker.reason)) {
+  if (refused.length === 0 || possible.length === 0 || NO_LIMITS.includes(blocker.reason)) {
     const remedies = remediesFor(blocker, observation);
     return { message: blocker.message, advice: adviceText({ ...blocker, remedies }), remedies };
   }

@@ -566,4 +566,28 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     isFrugal: true,
   },
+  'an excluded worker is the only node that needs a reboot for the Talos token': {
+    seed: 21035,
+    cluster: { controlPlanes: 1, workers: 1, version: '1.13.9', shape: 'legacy' },
+    steps: [
+      { do: 'cut-off', node: 'w1' },
+      { do: 'rotate', only: ['cluster-identity'], to: 2, excludes: true },
+      { do: 'revert-node', node: 'w1' },
+      { do: 'config-apply' },
+    ],
+    isFrugal: true,
+  },
+  'a second leak is answered while a worker is not confirmed': {
+    seed: 21050,
+    cluster: { controlPlanes: 3, workers: 2, version: '1.14.1', shape: 'typed', past: 'shared-ca' },
+    steps: [
+      { do: 'power-off', node: 'w1' },
+      { do: 'leak', only: ['bootstrap-token'], stop: { applies: 4, laterMs: 2000 }, excludes: true },
+      { do: 'export' },
+      { do: 'lose-store', importsExport: true },
+      { do: 'repeat', stop: { applies: 1, laterMs: 0 } },
+      { do: 'leak', only: ['bootstrap-token'], excludes: true },
+      { do: 'replace-node', node: 'w2' },
+    ],
+  },
 };
