@@ -1,11 +1,13 @@
-import type { TalosOperation } from '../../api/v1alpha1/index.ts';
+import type { Remedies, TalosOperation } from '../../api/v1alpha1/index.ts';
 import { type Explanation, explain } from '../rotation/ca/explain.ts';
 import { DEFAULT_SETTINGS } from '../rotation/context.ts';
 import { decide } from '../rotation/decide.ts';
 import { blockedBy, type Decision, retriesBlock } from '../rotation/decision.ts';
 import { remediesOf } from '../rotation/remedies/index.ts';
 import type { ClusterView } from './cluster-view.ts';
+import type { ConfigPorts } from './config/inspect.ts';
 import { standingOf } from './status/progress.ts';
+import { assessCluster } from './status/read-assessment.ts';
 
 /** Why an operation is in its current state. */
 export interface Diagnosis {
@@ -16,6 +18,20 @@ export interface Diagnosis {
     /** Why the live cluster could not be read. */
     readonly problem?: string;
   };
+}
+
+type Live = ConfigPorts & { readonly view: ClusterView };
+
+/** A store that was restored in mid-operation blames the nodes. The assessment tells which side is behind. */
+async function withStoreFirst(remedies: Remedies, live: Live): Promise<Remedies> {
+  const assessed = await assessCluster(live, live.view).catch(() => undefined);
+  const { findings = [], next } = assessed?.assessment ?? {};
+  const outdated = findings.find(({ kind }) => kind === 'StoreOutdated');
+  if (outdated === undefined || next === undefined) return remedies;
+  return [
+    { ...next, description: `Check the store first, because ${outdated.message}. ${next.description}` },
+    ...remedies,
+  ];
 }
 
 /** A new process waits out the grace period again, and retries the step. The status knows that neither has helped. */
@@ -30,16 +46,18 @@ function stillBlocked({ status }: TalosOperation, decision: Decision): Decision 
 }
 
 /**
- * Explains what the engine would do now. Uses the stored status without a view, if the cluster cannot be read, or if
+ * Explains what the engine would do now. Uses the stored status without `live`, if the cluster cannot be read, or if
  * the controller has refused or queued the operation, since the engine does not run then.
  */
-export async function diagnoseOperation(operation: TalosOperation, view?: ClusterView): Promise<Diagnosis> {
-  if (view === undefined || ['Completed', 'Refused', 'Queued'].includes(standingOf(operation).state))
+export async function diagnoseOperation(operation: TalosOperation, live?: Live): Promise<Diagnosis> {
+  if (live === undefined || ['Completed', 'Refused', 'Queued'].includes(standingOf(operation).state))
     return { explanation: explain(operation), source: { looked: 'stored' } };
   try {
-    const observation = await view.observe(operation);
+    const observation = await live.view.observe(operation);
     const decision = stillBlocked(operation, decide(observation, DEFAULT_SETTINGS));
-    return { explanation: explain(operation, decision, remediesOf(decision, observation)), source: { looked: 'now' } };
+    const own = remediesOf(decision, observation);
+    const remedies = own && decision.kind === 'blocked' ? await withStoreFirst(own, live) : own;
+    return { explanation: explain(operation, decision, remedies), source: { looked: 'now' } };
   } catch (error) {
     const problem = error instanceof Error ? error.message : String(error);
     return { explanation: explain(operation), source: { looked: 'stored', problem } };

@@ -20,11 +20,10 @@ export async function explainOperation(invocation: Invocation): Promise<ExitName
   const operation = await findOperation(cluster.store, invocation.argument);
   const holder = (await runnerOf(cluster)) ?? null;
   const { clock, connections } = invocation.environment;
-  using view =
-    isStored || !(await mayReadKeys(cluster))
-      ? undefined
-      : createClusterView({ store: cluster.store, connections: await connections(), clock });
-  const { explanation, source } = await diagnoseOperation(operation, view);
+  const isLive = !isStored && (await mayReadKeys(cluster));
+  const ports = isLive ? { store: cluster.store, connections: await connections(), clock } : undefined;
+  using view = ports && createClusterView(ports);
+  const { explanation, source } = await diagnoseOperation(operation, ports && view && { ...ports, view });
   const { uid } = operation.metadata;
   const { phase, conditions, clients } = operation.status;
   const value = { ...explanation, uid, phase, conditions, clients, runner: holder, ...source };

@@ -81,12 +81,18 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
     return undefined;
   }
 
+  /** Returns false unless the output blames the store, and following it has changed something. */
+  async function replaceStore(output: string): Promise<boolean> {
+    if (/import (the cluster from its|it from the) nodes/.test(output))
+      return (await attempt('cluster import')).code === 0;
+    return /out of date/.test(output) && (await followStatus()) === undefined;
+  }
+
   /** Follows a remedy if the operation is blocked, and resumes it. Returns false if nothing new has happened. */
   async function push(explanation: Explanation, operator: Operator, patienceMs: number): Promise<boolean> {
     const { output } = await terminal.run('operation explain');
     const isBlocked = explanation.state === 'blocked';
-    if (isBlocked && /import (the cluster from its|it from the) nodes/.test(output))
-      return (await attempt('cluster import')).code === 0;
+    if (isBlocked && (await replaceStore(output))) return true;
     const hasRemedy = isBlocked && (await operator.help(explanation));
     if (hasRemedy) story.push(`the user follows the remedy: ${operator.deeds.at(-1)}`);
     const isHelped = hasRemedy || (isBlocked && (await machines.followText(output)));

@@ -590,4 +590,18 @@ export const FOUND: Readonly<Record<string, Journey>> = {
       { do: 'replace-node', node: 'w2' },
     ],
   },
+  'a directory in mid-rotation is restored after another rotation of the Talos CA': {
+    seed: 21180,
+    cluster: { controlPlanes: 1, workers: 0, version: '1.13.9', shape: 'legacy' },
+    steps: [
+      { do: 'rotate', only: ['talos'], stop: { applies: 2, laterMs: 0 }, excludes: true },
+      { do: 'leak', only: ['talos'], triesFirst: true },
+      { do: 'restore-store', back: 1 },
+      { do: 'repeat' },
+      { do: 'restore-store', back: 1 },
+      { do: 'backup' },
+      { do: 'rotate', only: ['talos'], stop: { applies: 1, laterMs: 0 }, excludes: true },
+    ],
+    isFrugal: true,
+  },
 };
