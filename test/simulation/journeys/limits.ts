@@ -84,4 +84,18 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
       ],
     },
   },
+  // Nothing in the cluster records the rotation, so the worker looks like the node that went back.
+  'the only control plane is back on an old token when the cluster is imported': {
+    check: 'old-secrets-stay-gone',
+    journey: {
+      seed: 31153,
+      store: 'controller',
+      cluster: { controlPlanes: 1, workers: 1, version: '1.14.1', shape: 'typed' },
+      steps: [
+        { do: 'rotate', only: ['bootstrap-token'], excludes: true },
+        { do: 'revert-node', node: 'cp1' },
+        { do: 'lose-store' },
+      ],
+    },
+  },
 };
