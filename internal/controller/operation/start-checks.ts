@@ -1,13 +1,13 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
-import { deadBootstrapTokens } from '../../operations/plan/bootstrap-tokens.ts';
+import { deadTokens } from '../../operations/plan/dead-tokens.ts';
 import { outdatedForWrite } from '../../operations/status/outdated.ts';
 import { observeNodes } from '../../operations/status/read-assessment.ts';
 import type { KubernetesStore } from '../../store/kubernetes/index.ts';
 import type { ControllerContext } from '../context.ts';
 import type { Obstacle } from './order.ts';
 
-/** The checks of the CLI's plan that read the nodes: an outdated bundle, and a bootstrap token that does not work. */
+/** The checks of the CLI's plan that read the nodes: an outdated bundle, and a join token that does not work. */
 export async function nodeObstacle(
   { connections, clock }: ControllerContext,
   store: KubernetesStore,
@@ -16,7 +16,7 @@ export async function nodeObstacle(
   using view = createClusterView({ store, connections, clock });
   const { machines } = await observeNodes(view, clock.now());
   const outdated = await outdatedForWrite({ store, view }, machines, operation);
-  const found = outdated ?? (await deadBootstrapTokens(view, operation, machines));
+  const found = outdated ?? (await deadTokens(view, operation, machines));
   return (
     found && {
       reason: outdated ? 'BundleMismatch' : 'ForeignConfiguration',

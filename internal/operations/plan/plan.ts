@@ -32,7 +32,7 @@ import { type RotationRequest, settingsOf, specOf } from '../request.ts';
 import { outdatedRefusal } from '../status/outdated.ts';
 import { workloadNotes } from '../workloads/plan.ts';
 import { backupNote } from './backup-note.ts';
-import { deadBootstrapTokens } from './bootstrap-tokens.ts';
+import { deadTokens } from './dead-tokens.ts';
 import { drainWarnings } from './drain-warnings.ts';
 import { expiryWarnings } from './expiry-warnings.ts';
 import { SLOW_BOOT_WARNING } from './hardware-warnings.ts';
@@ -106,7 +106,7 @@ async function planIfCurrent(
   const { operation, machines } = observation;
   const outdated = await outdatedRefusal(cluster, machines, operation);
   const plan = await planFrom(cluster, request, observation, isAlone && outdated === undefined);
-  const found = outdated ?? (plan.blocked ? undefined : await deadBootstrapTokens(cluster.view, operation, machines));
+  const found = outdated ?? (plan.blocked ? undefined : await deadTokens(cluster.view, operation, machines));
   if (found === undefined) return plan;
   const { message, advice = '' } = found;
   return { ...plan, blocked: { message, advice, remedies: [{ action: 'fix', description: advice }] } };
@@ -223,8 +223,13 @@ function withRecordedTargets(observation: Observation, request: RotationRequest)
   return { ...observation, operation: { ...operation, spec: specOf({ ...request, targets }) } };
 }
 
-/** A worker that is off or not approved, or a bad source, stops only some targets. None is a limit of the cluster. */
-const NO_LIMITS: readonly Blocker['reason'][] = ['MachineUnknown', 'NodeNotApproved', 'SourceRefused'];
+/** These stop only some targets, but are no limits of the cluster. The user mends the cause and keeps the targets. */
+const NO_LIMITS: readonly Blocker['reason'][] = [
+  'BundleMismatch',
+  'MachineUnknown',
+  'NodeNotApproved',
+  'SourceRefused',
+];
 
 function refusal(
   blocker: Blocker,

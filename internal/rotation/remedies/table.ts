@@ -35,6 +35,12 @@ function forApproval(context: Context): Remedy[] {
   return [rotateWith(context, 'Let the API servers use the new keys.', approval)];
 }
 
+/** Before the start, the node may be the side that is behind. */
+function forMismatch(context: Context): Remedy[] {
+  const drift = fix('If a node has drifted, repair it first. For the next step, run ichor cluster status.');
+  return [...(context.stage === 'Pending' ? [drift] : []), fix(adviceFor('BundleMismatch'))];
+}
+
 /** How to find the remedies for a reason. For any other, the user fixes the cause as the reason's advice says. */
 export const ADVISERS: Readonly<Partial<Record<Reason, Adviser>>> = {
   // Unhealthy nodes.
@@ -54,6 +60,7 @@ export const ADVISERS: Readonly<Partial<Record<Reason, Adviser>>> = {
   RebootOverdue: forHealth,
   ControlPlaneCordoned: forCordon,
   NodeNotApproved: forUnapproved,
+  BundleMismatch: forMismatch,
   ClusterTransitioning: forVacancy,
   AwaitingReplacement: forVacancy,
   RetireRefused: forRefusedRetirement,

@@ -604,4 +604,18 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     isFrugal: true,
   },
+  'a second leak is answered while a worker is back on a revoked token': {
+    seed: 40582,
+    cluster: { controlPlanes: 3, workers: 1, version: '1.14.1', shape: 'typed' },
+    steps: [
+      { do: 'backup' },
+      { do: 'leak', only: ['talos-token'], stop: { applies: 1, laterMs: 2000 }, excludes: true, triesFirst: true },
+      { do: 'leak', only: ['talos-token'], excludes: true },
+      { do: 'replace-node', node: 'cp1' },
+      { do: 'revert-node', node: 'w1' },
+      { do: 'lose-store', importsExport: true },
+      { do: 'config-apply' },
+    ],
+    isFrugal: true,
+  },
 };
