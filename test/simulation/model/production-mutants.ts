@@ -29,8 +29,8 @@ const FOUND: readonly Followed[] = [
       edits: [
         edit(
           'internal/rotation/pass.ts',
-          'if (blocker !== undefined) return context.tracks',
-          'if (blocker !== undefined && pending.length === 0) return context.tracks',
+          'if (waiting !== undefined) return waiting;',
+          'if (waiting !== undefined && pending.length === 0) return waiting;',
         ),
       ],
     },
@@ -56,7 +56,7 @@ export const FOLLOWED: readonly Followed[] = [
   {
     mutant: {
       name: 'a node reboots without its marker',
-      edits: [edit('internal/rotation/reboot/roll.ts', '      etcdRebooting: machine.name,\n', '')],
+      edits: [edit('internal/rotation/reboot/roll.ts', '    etcdRebooting: machine.name,\n', '')],
     },
     scenarios: [brisk('3+0', ['etcd'])],
   },
