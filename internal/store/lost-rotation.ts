@@ -102,6 +102,13 @@ export async function markReplaced(store: DocumentStore, lost: LostRotation, don
   return store.writeDocument(LOST_ROTATION_DOCUMENT, lostRotationText(rest));
 }
 
+/** After a leak, the source of an earlier lost rotation is no longer advised. A lost response keeps its own. Idempotent. */
+export async function forgetLostSource(store: DocumentStore): Promise<void> {
+  const lost = await readLostRotation(store);
+  if (lost?.to === undefined || lost.compromised) return;
+  await store.writeDocument(LOST_ROTATION_DOCUMENT, lostRotationText({ ...lost, to: undefined }));
+}
+
 /** The fingerprints of every stray. */
 export function straysOf(lost: LostRotation | undefined): string[] {
   return Object.values(lost?.strays ?? {}).flat();

@@ -4,6 +4,7 @@ import { describeLeaks, type HeldSecret, leakedAmong, mergeLeaks } from '../../r
 import { isLeakResponse } from '../../rotation/queue.ts';
 import { readJoinRecord } from '../../store/join-record.ts';
 import { addLeaks, readLeaks } from '../../store/leaked-secrets.ts';
+import { forgetLostSource } from '../../store/lost-rotation.ts';
 import type { Actor } from '../act/actor.ts';
 import type { EffectResult } from '../track.ts';
 import { messageOf } from '../unknown.ts';
@@ -45,6 +46,7 @@ export async function rememberLeaks(actor: Actor, entering: OperationStage): Pro
     replaced.includes(entry.target) && isOld(entry) ? { ...entry, revoked: true } : entry,
   );
   await addLeaks(ports.store, listed);
+  if (declares) await forgetLostSource(ports.store);
   return publish(actor, listed);
 }
 

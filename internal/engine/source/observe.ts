@@ -18,6 +18,7 @@ import { type HeldSecret, leakedAmong } from '../../rotation/leaks.ts';
 import type { SourceProblem, SourceReading } from '../../rotation/source/model.ts';
 import { readJoinRecord } from '../../store/join-record.ts';
 import { readKeyRecord } from '../../store/key-record.ts';
+import { straysOf } from '../../store/lost-rotation.ts';
 import { readSetAside } from '../../store/source-bundle.ts';
 import { leakedSecrets } from '../leaks/declare.ts';
 import { knownLeaks } from '../leaks/exposure.ts';
@@ -81,6 +82,7 @@ async function compare(comparison: Comparison, now: number): Promise<SourceReadi
     differing,
     problems: [
       ...leaked(comparison, differing),
+      ...lostWithStore(comparison),
       ...(comparison.keepsRecords && !isInterim ? await inOtherRecords(comparison) : []),
       ...(await takenByOthers(comparison.store, next)).map(({ target, problem }) => problemAt(target, problem)),
       ...(isInterim ? [] : unchanged(comparison, differing)),
@@ -118,6 +120,16 @@ function leaked({ listed, declared, operation, next }: Comparison, differing: re
         : 'is the same as in the leaked bundle, or was stored with it. Generate a new one';
     return { ...problemAt(secret.target, problem), refusesBundle };
   });
+}
+
+/** The store that was lost held a copy of its rotation's source, and may be the one that leaked. */
+function lostWithStore({ state: { lost }, operation, next }: Comparison): SourceProblem[] {
+  if (lost === undefined || lost.compromised || operation.spec.rotation?.compromised !== true) return [];
+  const strays = straysOf(lost);
+  const problem = 'was stored with the lost rotation, so it may have leaked too. Generate a new one';
+  return namesOf(next)
+    .filter(({ fingerprint }) => strays.includes(fingerprint))
+    .map(({ target }) => ({ ...problemAt(target, problem), refusesBundle: true }));
 }
 
 /** An operation continues with the records that an earlier one left, so those must hold the same secrets. */

@@ -618,4 +618,34 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     isFrugal: true,
   },
+  'a leak is answered with the source of a lost rotation': {
+    seed: 40796,
+    cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'legacy' },
+    steps: [
+      { do: 'rotate', only: ['talos'], to: 2, stop: 'hand-off', excludes: true },
+      { do: 'lose-node', node: 'cp1' },
+      { do: 'leak', only: ['talos'], to: 2, stop: 'hand-off', excludes: true, triesFirst: true },
+      { do: 'lose-store', importsExport: true },
+      { do: 'repeat' },
+    ],
+  },
+  'a response replaces a part of a lost rotation to a bundle': {
+    seed: 50087,
+    store: 'controller',
+    cluster: { controlPlanes: 3, workers: 1, version: '1.14.1', shape: 'typed' },
+    steps: [
+      {
+        do: 'rotate',
+        only: ['kubernetes-aggregator', 'talos'],
+        to: 2,
+        stop: { applies: 9, laterMs: 2000 },
+        excludes: true,
+      },
+      { do: 'revert-node', node: 'w1' },
+      { do: 'lose-store', importsExport: true },
+      { do: 'leak', only: ['talos', 'service-account'], excludes: true },
+      { do: 'restore-store', back: 2 },
+      { do: 'export' },
+    ],
+  },
 };
