@@ -15,6 +15,7 @@ import { keyedResources } from '../../rotation/keys/resources.ts';
 import { causesOf } from '../../rotation/keys/rewritten.ts';
 import { compactionMinutes, forecastRoom, membersOf } from '../../rotation/keys/room.ts';
 import { finalLayout, keysLost, layoutAt, POSITIONS, type Route } from '../../rotation/keys/route.ts';
+import { isServing } from '../../rotation/restart.ts';
 import type { EffectResult } from '../track.ts';
 import { messageOf } from '../unknown.ts';
 import { type KeyActor, nowOf, routeOf, viaAnyServer } from './actor.ts';
@@ -60,13 +61,18 @@ export async function inspectStorage(inspector: Inspector, route: Route, probe?:
   if (unreadable !== undefined) return { problem: { reason: 'ObjectUnreadable', message: unreadable }, warnings: [] };
 
   const patterns = keyedResources(finalLayout(route));
-  const { resources, rehearsal } = await session.anyKube(context.nodes, async (client) => ({
-    resources: await resolveResources(client, patterns),
-    rehearsal: await rewriteSlice(client, {
-      ...{ resources: patterns, clock: ports.clock, dryRun: true, budgetMs: DRY_RUN_MS },
-      maxPerSecond: context.spec.rewrite?.perSecond,
+  // An API server that went back to an earlier config cannot read the objects.
+  const serving = context.nodes.filter(isServing);
+  const { resources, rehearsal } = await session.anyKube(
+    serving.length > 0 ? serving : context.nodes,
+    async (client) => ({
+      resources: await resolveResources(client, patterns),
+      rehearsal: await rewriteSlice(client, {
+        ...{ resources: patterns, clock: ports.clock, dryRun: true, budgetMs: DRY_RUN_MS },
+        maxPerSecond: context.spec.rewrite?.perSecond,
+      }),
     }),
-  }));
+  );
   const unlisted = failedOf(rehearsal).filter(({ kind }) => kind === 'Unreadable');
   if (unlisted.length > 0 && census.unreadable.length === 0)
     return { problem: { reason: 'ObjectUnreadable', message: causesOf(unlisted).join('; ') }, warnings: [] };

@@ -1,4 +1,5 @@
 import { layoutDigest } from '../../../pkg/machineconfig/index.ts';
+import { isServing } from '../restart.ts';
 import type { KeyContext, KeyNode } from './context.ts';
 import type { ConfigKeys, KeyRecord } from './observation.ts';
 import { layoutAt, POSITIONS, type Position } from './route.ts';
@@ -51,4 +52,12 @@ export function indexesOf(context: KeyContext, node: KeyNode): number[] {
   );
   const isSuperseded = context.record?.encryption?.superseded.includes(node.keys.value.layoutDigest);
   return found.length === 0 && isSuperseded ? [0] : found;
+}
+
+/** The control planes that are several steps back, and whose API server is down. Only the rotation gives them its keys. */
+export function leftBehind(context: KeyContext): KeyNode[] {
+  const first = (node: KeyNode): number => indexesOf(context, node)[0] ?? 0;
+  return context.nodes.filter(
+    (node) => !isServing(node) && context.nodes.some((other) => first(other) > first(node) + 1),
+  );
 }

@@ -12,7 +12,7 @@ import { clusterHealthy, everyNodeRead, noForeignKeys, whyNotLoaded } from './ga
 import { kmsPluginRuns } from './kms.ts';
 import type { EncryptionPlan } from './observation.ts';
 import { keyIsNotShared } from './pair.ts';
-import { signsWithStray } from './position.ts';
+import { leftBehind, signsWithStray } from './position.ts';
 import { writerFor } from './resources.ts';
 import { finalLayout, layoutAt, type NewKey, planRoute, routeRequest } from './route.ts';
 import { swapsSigner, talosSupportsKeys } from './signer.ts';
@@ -31,7 +31,7 @@ export function preflight(context: KeyContext): Blocker | undefined {
       everyNodeRead,
       talosSupportsKeys,
       ({ shared }) => firstOf([configurationsFit, nothingStaged, stateHealthy], shared),
-      clusterHealthy,
+      (each) => clusterHealthy(each, leftBehind(each)),
       kubernetesSupported,
       ...(context.record === undefined ? [signerInBundle, routeExists] : [noForeignKeys]),
       keysLoaded,
@@ -108,8 +108,9 @@ function signerInBundle(context: KeyContext): Blocker | undefined {
 }
 
 function keysLoaded(context: KeyContext): Blocker | undefined {
+  const excused = leftBehind(context);
   return firstAnswer(context.nodes, (node) => {
-    const why = whyNotLoaded(context, node);
+    const why = excused.includes(node) ? undefined : whyNotLoaded(context, node);
     return why === undefined ? undefined : { reason: 'ApiServerNotReady', message: `${node.name}: ${why}` };
   });
 }

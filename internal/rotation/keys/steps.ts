@@ -13,7 +13,7 @@ import { hold } from '../hold.ts';
 import { type KeyContext, type KeyRule, perform } from './context.ts';
 import { STEP_WORDS } from './effects.ts';
 import { kmsKeyShared } from './kms.ts';
-import { hasRemovedLeakedKeys, indexesOf, positionsOf } from './position.ts';
+import { hasRemovedLeakedKeys, indexesOf, leftBehind, positionsOf } from './position.ts';
 import { purged } from './purged.ts';
 import { rewritten } from './rewritten.ts';
 import { ROLLOUT_REASONS, UNVERIFIED } from './rollout.ts';
@@ -126,7 +126,11 @@ export function stepOfNodes(context: KeyContext): KeyStep | undefined {
   if (furthest <= recorded) return stepAt(isRemoval(context.step) && slowest < recorded - 1 ? recorded - 1 : recorded);
   const isUnfinished = isRemoval(stepAt(furthest)) && slowest < furthest;
   const found = isUnfinished ? furthest - 1 : furthest;
-  return found === recorded || furthest - slowest <= 1 ? stepAt(found) : undefined;
+  const down = leftBehind(context);
+  const isClose = context.nodes.every(
+    (node) => down.includes(node) || Math.max(...indexesOf(context, node)) >= furthest - 1,
+  );
+  return found === recorded || isClose ? stepAt(found) : undefined;
 }
 
 function converged({ status, step, record, shared }: KeyContext): Decision | undefined {

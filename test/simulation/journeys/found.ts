@@ -648,4 +648,21 @@ export const FOUND: Readonly<Record<string, Journey>> = {
       { do: 'export' },
     ],
   },
+  'a key rotation is resumed from an export while a control plane is back on the old key': {
+    seed: 50221,
+    store: 'controller',
+    cluster: { controlPlanes: 3, workers: 0, version: '1.14.1', shape: 'typed', past: 'intermediate-ca' },
+    steps: [
+      { do: 'backup' },
+      { do: 'rotate', only: ['etcd-encryption'], stop: { applies: 9, laterMs: 0 }, excludes: true },
+      { do: 'export' },
+      { do: 'lose-store', importsExport: true },
+      { do: 'revert-node', node: 'cp1' },
+      { do: 'lose-store', importsExport: true },
+      { do: 'power-on' },
+      { do: 'follow' },
+      { do: 'rotate', only: ['etcd-encryption'], prunes: true },
+    ],
+    isFrugal: true,
+  },
 };
