@@ -86,6 +86,8 @@ export type Effect =
   | { readonly kind: 'retire-node'; readonly machine: string; readonly memberId: string | undefined }
   | { readonly kind: 'write-join-record'; readonly targets: readonly JoinTarget[] }
   | { readonly kind: 'delete-bootstrap-secret' }
+  /** Create the Secret of the new bootstrap token, where Talos does not. */
+  | { readonly kind: 'create-bootstrap-secret' }
   | { readonly kind: 'write-repair-record'; readonly record: RepairRecord }
   | { readonly kind: 'revoke-stale-tokens' }
   | { readonly kind: 'restart-apid'; readonly machines: readonly string[] }

@@ -4,7 +4,7 @@ import { type ConfigChange, type Effect, machinesOf } from '../../rotation/decis
 import { isApproved } from '../../rotation/membership/approvals.ts';
 import { writeRepairRecord } from '../../store/index.ts';
 import { rememberConfirmed } from '../access/confirmed-nodes.ts';
-import { joinTrack, revokeBootstrapToken, writeJoinRecord } from '../join/track.ts';
+import { grantBootstrapToken, joinTrack, revokeBootstrapToken, writeJoinRecord } from '../join/track.ts';
 import { actOnKeys } from '../keys/act.ts';
 import { keyActorOf } from '../keys/actor.ts';
 import { declareBeforeAbort, rememberLeaks, revokeReplacedJoinSecrets } from '../leaks/remember.ts';
@@ -75,6 +75,8 @@ export async function act(
       return replaceBundle(actor, effect.only);
     case 'write-join-record':
       return writeJoinRecord(actor, effect.targets);
+    case 'create-bootstrap-secret':
+      return grantBootstrapToken(actor);
     case 'delete-bootstrap-secret':
       return revokeBootstrapToken(actor);
     case 'write-repair-record':

@@ -60,7 +60,11 @@ export async function observeJoin(input: ObserveInput, base: Observed): Promise<
         ? viaAny({ session, ask }, async (client) => (await readBootstrapSecret(client, bootstrapToken)) === 'present')
         : undefined,
     ]);
-    join = { ...join, probes, hasOldSecret };
+    const { bootstrapToken: next } = record.new;
+    const isRefused = probes?.some(({ target, outcome }) => target === 'bootstrap-token' && outcome === 'unknown');
+    const secret =
+      next && isRefused ? await viaAny({ session, ask }, (client) => readBootstrapSecret(client, next)) : undefined;
+    join = { ...join, probes, hasOldSecret, lacksNewSecret: secret?.known && secret.value === 'absent' };
   }
   return {
     ...base,

@@ -12,9 +12,9 @@ import { joinTargets, recordOf } from '../../rotation/join/state.ts';
 import { retireBackupKey } from '../../store/backup-keys.ts';
 import { JOIN_RECORD_DOCUMENT } from '../../store/index.ts';
 import { readJoinRecord } from '../../store/join-record.ts';
-import { readSetAside } from '../../store/source-bundle.ts';
 import type { Actor } from '../act/actor.ts';
 import { EffectRefusedError } from '../act/effect-error.ts';
+import { refuseRevokedToken } from '../leaks/guard.ts';
 import { revokeStrayTokens } from '../lost-rotation.ts';
 import { givenBundle } from '../source/bundle.ts';
 import { type EngineTrack, partOf, patched } from '../track.ts';
@@ -72,18 +72,20 @@ export async function writeJoinRecord(
 
 /** Deletes the Secret that makes the old bootstrap token valid. Safe to repeat. */
 export async function revokeBootstrapToken(actor: Actor): Promise<void> {
-  const { old, new: next } = await storedRecord(actor);
-  const { bootstrapToken } = old;
+  const { bootstrapToken } = (await storedRecord(actor)).old;
   if (bootstrapToken === undefined) return;
   const planes = actor.observed.machines.filter(({ role }) => role === 'controlplane');
-  // Talos creates a token's Secret only once, and an interim rotation has deleted that of the source's token.
-  const source = await givenBundle(actor);
-  const aside = source === undefined ? [] : await readSetAside(actor.ports.store, source);
-  const returning = aside.includes('bootstrap-token') ? next.bootstrapToken : undefined;
-  if (returning !== undefined)
-    await actor.session.anyKube(planes, (client) => createBootstrapSecret(client, returning));
   await actor.session.anyKube(planes, (client) => deleteBootstrapSecret(client, bootstrapToken));
   await revokeStrayTokens(actor);
+}
+
+/** Creates the Secret that makes the new bootstrap token valid. Safe to repeat. */
+export async function grantBootstrapToken(actor: Actor): Promise<void> {
+  const { bootstrapToken } = (await storedRecord(actor)).new;
+  if (bootstrapToken === undefined) return;
+  await refuseRevokedToken(actor, bootstrapToken);
+  const planes = actor.observed.machines.filter(({ role }) => role === 'controlplane');
+  await actor.session.anyKube(planes, (client) => createBootstrapSecret(client, bootstrapToken));
 }
 
 async function storedRecord({ ports, observed }: Actor): Promise<JoinRotationRecord> {

@@ -128,6 +128,8 @@ export function wordsFor(effect: Effect): string {
       return 'update config-apply.yaml; no node is changed';
     case 'revoke-stale-tokens':
       return 'delete the Secrets of the stale bootstrap tokens';
+    case 'create-bootstrap-secret':
+      return 'create the Secret of the new bootstrap token';
     case 'delete-bootstrap-secret':
       return 'delete the Secret of the old bootstrap token';
     case 'restart-apid':

@@ -13,13 +13,13 @@ const probed = (outcome) => ({
 });
 
 /** A rotation of both tokens on 3+1, in which the nodes in `changed` have the new ones. */
-function decided({ changed = [], revokedAgo = 600, join = {}, status = {}, foreign = '', ...options }) {
+function decided({ changed = [], revokedAgo = 600, join = {}, status = {}, foreign = '', rollout = {}, ...options }) {
   const spec = { type: 'Rotation', rotation: { targets: [...(options.targets ?? []), ...TOKENS] } };
   const base = anObservation({
     targets: [],
     workers: 1,
     spec,
-    status: { applied: [], stageStartedAt: ago(5) },
+    status: { applied: [], stageStartedAt: ago(5), ...rollout },
     ...options,
   });
   const secrets = TOKENS.map((name) => ({ name, old: OLD[name], new: NEW[name] }));
@@ -50,6 +50,19 @@ describe('a rotation of the join tokens', () => {
     ['continues once they are refused', { changed: ALL, join: probed('refused') }, 'enter-stage'],
   ])('%s', (_name, options, expected) => {
     expect(decided(options)).toBe(expected);
+  });
+});
+
+describe('a new bootstrap token without a Secret', () => {
+  const join = { ...probed('unknown'), lacksNewSecret: true };
+
+  it.each([
+    ['is left to Talos at first', 5, 'wait ProvingRefusal'],
+    ['gets one after a minute', 61, 'create-bootstrap-secret'],
+  ])('%s', (_name, seconds, expected) => {
+    const observed = { changed: ALL, join, rollout: { stageStartedAt: ago(seconds) } };
+
+    expect(decided(observed)).toBe(expected);
   });
 });
 

@@ -39,6 +39,8 @@ export interface JoinObservation {
   readonly isInside?: boolean | undefined;
   /** Whether the old bootstrap token still has its Secret. Read from its first deletion on. */
   readonly hasOldSecret?: Reading<boolean> | undefined;
+  /** Whether the new bootstrap token has no Secret. Read if a probe finds that it does not work. */
+  readonly lacksNewSecret?: boolean | undefined;
   /** The old and the new tokens, tried on every control plane. Read once every node has the new ones. */
   readonly probes?: readonly RefusalProof[] | undefined;
 }

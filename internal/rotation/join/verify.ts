@@ -2,7 +2,7 @@ import { isAtLeast } from '../../../api/v1alpha1/index.ts';
 import { type Context, elapsedSince, firstOf, timestamp } from '../context.ts';
 import { act, type Decision, waitFor } from '../decision.ts';
 import { BEFORE_CHANGE } from '../gates/index.ts';
-import { hold, unreadable } from '../hold.ts';
+import { hold, sinceLastChange, unreadable } from '../hold.ts';
 import type { Observation } from '../observation.ts';
 import { allRefused } from '../refusals.ts';
 import { isServing } from '../restart.ts';
@@ -53,12 +53,17 @@ function revoke(context: Context): Decision {
   return act({ kind: 'delete-bootstrap-secret' }, 'RevokingToken', message, { mark });
 }
 
+/** How long Talos gets to create a token's Secret. From 1.13 it never does for an ID that the cluster has had before. */
+const CREATION_MS = 60_000;
+
 /** Every control plane refuses the old tokens and accepts the new ones, and the old Secret has not come back. */
 export function oldTokensRefused(context: Context): Decision | undefined {
-  const { probes, hasOldSecret } = joinOf(context);
+  const { probes, hasOldSecret, lacksNewSecret } = joinOf(context);
   if (probes === undefined) return waitFor({ reason: 'ProvingRefusal', message: 'trying the old and the new tokens' });
   if (hasOldSecret?.known === false) return unreadable(context, 'the old bootstrap token', hasOldSecret);
   if (hasOldSecret?.value === true) return revoke(context);
+  if (lacksNewSecret && sinceLastChange(context) > CREATION_MS)
+    return act({ kind: 'create-bootstrap-secret' }, 'ProvingRefusal', 'creating the Secret of the new bootstrap token');
   // An API server remembers a valid token for ten seconds.
   const accepted = probes.find(({ outcome }) => outcome === 'accepted');
   const cached = accepted && hold(context, { reason: 'ProvingRefusal', message: `${accepted.what}: still accepted` });

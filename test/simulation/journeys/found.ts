@@ -665,4 +665,28 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     isFrugal: true,
   },
+  'a rotation goes to a bootstrap token whose Secret was deleted earlier': {
+    seed: 50345,
+    store: 'controller',
+    cluster: { controlPlanes: 1, workers: 0, version: '1.14.1', shape: 'typed' },
+    steps: [
+      { do: 'backup' },
+      {
+        do: 'rotate',
+        only: ['talos-token', 'bootstrap-token', 'cluster-identity'],
+        to: 2,
+        stop: { applies: 1, laterMs: 0 },
+        excludes: true,
+      },
+      { do: 'export' },
+      { do: 'lose-store', importsExport: true },
+      { do: 'repeat' },
+      { do: 'revert-node', node: 'cp1' },
+      { do: 'lose-store' },
+      { do: 'config-apply' },
+      { do: 'restore-store', back: 2 },
+      { do: 'repeat' },
+    ],
+    isFrugal: true,
+  },
 };
