@@ -175,7 +175,7 @@ export function outdatedText(targets: readonly Target[]): string {
 export function importStep(
   targets: readonly Target[],
   directory: string | undefined,
-  isApiServerDown = false,
+  mayHaveGoneBack = false,
 ): NextStep & { args: string[] } {
   const isLockedOut = directory === undefined || targets.includes('talos');
   const talosconfig = isLockedOut ? 'CURRENT_TALOSCONFIG' : join(directory, 'talosconfig');
@@ -184,8 +184,8 @@ export function importStep(
       ? 'If the cluster was rotated elsewhere, take the bundle from there. Otherwise import it from the nodes. Back up the bundle Secret, which may hold the only copy of a key, and then put the new secrets.yaml into it.'
       : 'If the cluster was rotated from another directory, use that one. Otherwise import it into a new one, and keep this one for its backups.';
   const args = ['cluster', 'import', '--dir', directory ? `${directory}-new` : 'NEW_DIRECTORY'];
-  // A node that cannot be authenticated does not show whether its CA is newer or older, and an older key stops an API server.
-  const back = targets.includes('talos') || isApiServerDown ? `${WENT_BACK} ` : '';
+  // A node that cannot be authenticated does not show whether its CA is newer or older.
+  const back = targets.includes('talos') || mayHaveGoneBack ? `${WENT_BACK} ` : '';
   return { ...run(back + how, []), args: [...args, '--talosconfig', talosconfig] };
 }
 

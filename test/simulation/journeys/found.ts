@@ -689,4 +689,16 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     ],
     isFrugal: true,
   },
+  'the only control plane is back on secrets from before an import': {
+    seed: 50462,
+    store: 'controller',
+    cluster: { controlPlanes: 1, workers: 1, version: '1.14.1', shape: 'typed' },
+    steps: [
+      { do: 'rotate', stop: 'hand-off', excludes: true },
+      { do: 'lose-store' },
+      { do: 'repeat' },
+      { do: 'revert-node', node: 'cp1' },
+      { do: 'lose-store', importsExport: true },
+    ],
+  },
 };
