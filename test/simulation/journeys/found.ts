@@ -701,4 +701,20 @@ export const FOUND: Readonly<Record<string, Journey>> = {
       { do: 'lose-store', importsExport: true },
     ],
   },
+  'a node boots with its staged token while a response is refused': {
+    seed: 22061,
+    cluster: { controlPlanes: 1, workers: 0, version: '1.12.4', shape: 'legacy' },
+    steps: [
+      {
+        do: 'rotate',
+        only: ['talos-token', 'bootstrap-token'],
+        to: 1,
+        stop: { applies: 1, laterMs: 10000 },
+        excludes: true,
+      },
+      { do: 'leak', only: ['talos-token', 'bootstrap-token'], to: 1, excludes: true, triesFirst: true },
+      { do: 'restore-store', back: 1 },
+      { do: 'repeat', stop: { applies: 1, laterMs: 10000 } },
+    ],
+  },
 };

@@ -43,7 +43,8 @@ export async function createTerminal(witness: Witness, home: string, kind: Journ
 
   function snapshot(): Map<string, string> | undefined {
     const contents = store().contents();
-    return contents && new Map([...contents, ...world.machines().map(({ name, config }) => [name, config] as const)]);
+    // A node's config also changes when it boots with one that an earlier command staged.
+    return contents && new Map([...contents, ['a node', String(witness.applies())]]);
   }
 
   async function execute(command: Command, args: readonly string[], options: RunOptions): Promise<Printed> {
