@@ -717,4 +717,23 @@ export const FOUND: Readonly<Record<string, Journey>> = {
       { do: 'repeat', stop: { applies: 1, laterMs: 10000 } },
     ],
   },
+  'the only control plane is back on a key from before an import, in mid-rotation': {
+    seed: 22136,
+    cluster: { controlPlanes: 1, workers: 1, version: '1.14.1', shape: 'typed', past: 'aesgcm' },
+    steps: [
+      { do: 'backup' },
+      {
+        do: 'rotate',
+        only: ['etcd-encryption'],
+        to: 2,
+        stop: { applies: 3, laterMs: 0 },
+        excludes: true,
+        triesFirst: true,
+      },
+      { do: 'lose-store', importsExport: true },
+      { do: 'repeat', stop: { applies: 2, laterMs: 0 } },
+      { do: 'revert-node', node: 'cp1' },
+      { do: 'lose-store' },
+    ],
+  },
 };
