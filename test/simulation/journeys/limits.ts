@@ -52,22 +52,14 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
   // join-config refuses a config from the bundle, because the nodes have another token.
   'a control plane is added after the owner changed the Talos token in mid-rotation': {
     check: 'new-node-gets-config',
-    journey: {
-      seed: 4629,
-      cluster: { controlPlanes: 3, workers: 0, version: '1.12.4', shape: 'legacy' },
-      steps: [
-        { do: 'backup' },
-        { do: 'rotate', only: ['bootstrap-token'], to: 2, stop: { applies: 2, laterMs: 10000 }, excludes: true },
-        { do: 'lose-node', node: 'cp2' },
-        { do: 'abort' },
-        { do: 'repeat' },
+    journey: journey(
+      [
+        { do: 'rotate', only: ['bootstrap-token'], stop: { applies: 1, laterMs: 0 } },
         { do: 'change-token' },
-        { do: 'backup' },
-        { do: 'power-on' },
-        { do: 'follow' },
-        { do: 'rotate', only: ['bootstrap-token'] },
+        { do: 'replace-node', node: 'cp2' },
       ],
-    },
+      { controlPlanes: 3 },
+    ),
   },
   // Only the CLI offers to rotate the other targets, so the stores end on different secrets.
   'a rotation is refused for one of its targets': {
