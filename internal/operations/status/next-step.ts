@@ -28,7 +28,7 @@ const JOIN_CONFIG = 'and passed through ichor operation join-config';
 export function nextStep(stored: Stored, nodes: Compared): NextStep {
   const { directory, underWay, stranded, lost } = stored;
   const { outdated, exposed } = nodes;
-  if (outdated.length > 0) return importStep(outdated, directory, mayHaveGoneBack(stored, nodes));
+  if (outdated.length > 0) return importStep(outdated, directory);
   if (underWay !== undefined) return { ...operationStep(underWay, directory), operation: underWay.metadata.name };
   if (stranded.length > 0) {
     const targets = TARGETS.filter((target) => stranded.some((record) => record.targets.includes(target)));
@@ -42,15 +42,6 @@ export function nextStep(stored: Stored, nodes: Compared): NextStep {
   if (foreignPlanes.length > 0)
     return resetStep(foreignPlanes, lost ? `${RESET_PLANE} ${JOIN_CONFIG}` : RESET_PLANE, [], directory);
   return lost === undefined ? nodeStep(stored, nodes) : lostStep(lost, nodes);
-}
-
-/** An old config stops the API server if it has an older encryption key or etcd CA. An operation hides that finding. */
-function mayHaveGoneBack(
-  { underWay }: Stored,
-  { notReady, incomplete, onRetiredCa, controlPlanes }: Compared,
-): boolean {
-  const isDown = incomplete !== undefined || notReady.some(({ isApiServer }) => isApiServer);
-  return isDown || underWay !== undefined || onRetiredCa.some((name) => controlPlanes.includes(name));
 }
 
 /** A lost rotation needs every control plane. One without a valid bootstrap token becomes Ready only through it. */

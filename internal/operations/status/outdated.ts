@@ -171,12 +171,11 @@ export function outdatedText(targets: readonly Target[]): string {
   return `the bundle is out of date: the control planes use another ${targets.join(', ')}`;
 }
 
-/** The step for an outdated store. It keeps its files, because its backups and retired keys exist nowhere else. */
-export function importStep(
-  targets: readonly Target[],
-  directory: string | undefined,
-  mayHaveGoneBack = false,
-): NextStep & { args: string[] } {
+/**
+ * The step for an outdated store. It keeps its files, because its backups and retired keys exist nowhere else.
+ * A secret that the store has never had can also be older than the store, so the step always warns of that first.
+ */
+export function importStep(targets: readonly Target[], directory: string | undefined): NextStep & { args: string[] } {
   const isLockedOut = directory === undefined || targets.includes('talos');
   const talosconfig = isLockedOut ? 'CURRENT_TALOSCONFIG' : join(directory, 'talosconfig');
   const how =
@@ -184,9 +183,7 @@ export function importStep(
       ? 'If the cluster was rotated elsewhere, take the bundle from there. Otherwise import it from the nodes. Back up the bundle Secret, which may hold the only copy of a key, and then put the new secrets.yaml into it.'
       : 'If the cluster was rotated from another directory, use that one. Otherwise import it into a new one, and keep this one for its backups.';
   const args = ['cluster', 'import', '--dir', directory ? `${directory}-new` : 'NEW_DIRECTORY'];
-  // A node that cannot be authenticated does not show whether its CA is newer or older.
-  const back = targets.includes('talos') || mayHaveGoneBack ? `${WENT_BACK} ` : '';
-  return { ...run(back + how, []), args: [...args, '--talosconfig', talosconfig] };
+  return { ...run(`${WENT_BACK} ${how}`, []), args: [...args, '--talosconfig', talosconfig] };
 }
 
 /** Why a command must not write, if the store is outdated. */
