@@ -138,13 +138,19 @@ export function ensureTalosSource(module: string, say: Say = sayOnStderr): Promi
   );
 }
 
+/**
+ * The linker strips debug information, so the compiler need not write it. With that and fewer garbage collections,
+ * the same code is built about a quarter faster.
+ */
+const QUICK_BUILD = { flags: ['-gcflags=all=-dwarf=false'], env: { GOGC: 'off', GOMEMLIMIT: '2GiB' } };
+
 /** Without cgo and without paths, so that the program runs anywhere and does not depend on where it was built. */
 async function goBuild(part: Part, folder: string, out: string): Promise<void> {
   await mkdir(out);
   const flags = ['-trimpath', '-ldflags', ldflagsOf(ROOT, part), '-tags', part.tags ?? ''];
-  const result = await run('go', ['build', ...flags, '-o', join(out, part.name), part.package], {
+  const result = await run('go', ['build', ...QUICK_BUILD.flags, ...flags, '-o', join(out, part.name), part.package], {
     cwd: folder,
-    env: GO_ENV,
+    env: { ...GO_ENV, ...QUICK_BUILD.env },
     timeoutMs: 3_600_000,
   });
   if (result.code !== 0) throw new Error(`go build ${part.package} in ${part.module}: ${tail(result.stderr)}`);
