@@ -58,7 +58,8 @@ const PROJECTS: NonNullable<TestProjectInlineConfiguration['test']>[] = [
   { name: 'simulation', include: SEARCH_SAMPLE, ...BESIDE_LABS },
 
   // npm run test:real
-  { name: 'real', include: REAL, exclude: [SHARED_CLUSTER], ...ON_REAL_COMPONENTS, maxWorkers: 3 },
+  // A rotating lab takes half a processor. More of them at once only poll for longer, until one times out.
+  { name: 'real', include: REAL, exclude: [SHARED_CLUSTER], ...ON_REAL_COMPONENTS, maxWorkers: 3, maxConcurrency: 3 },
   { name: 'talos', include: [SHARED_CLUSTER], ...ON_REAL_COMPONENTS },
 
   // npm run test:nightly

@@ -20,6 +20,9 @@ export const LONG_FILES: readonly string[] = [
   'test/e2e/rotate-etcd-kills.test.ts',
   'test/talos/lifecycle.test.ts',
   'test/integration/talos-client-limits.test.ts',
+  // The two longest files of `npm run test:real`.
+  'test/real/compatibility.test.ts',
+  'test/real/controller/cli.test.ts',
   // These wait for minutes while the simulations use the processors.
   'test/lab/rotate.test.ts',
   'test/lab/wait-for-clients.test.ts',

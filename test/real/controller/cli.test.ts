@@ -145,7 +145,7 @@ describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () =
     expect((await ichor('cluster register prod --dir nodes --offline -n $NS --yes', 6)).text).toContain(
       'different keys',
     );
-  }, 600_000);
+  }, 900_000);
 
   it.concurrent('finishes a rotation from a directory, with an export taken before the controller was lost', async () => {
     await using user = await aUser();
@@ -179,7 +179,7 @@ describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () =
       expect(status?.phase, status?.message).toBe('Completed');
       expect((await store.readState()).bundle.talos.certificate.fingerprint).toBe(json.certificates[0].new);
     });
-  }, 600_000);
+  }, 900_000);
 
   it.concurrent('rotates the encryption key after an approval, and exports the pending and the retired key', async () => {
     await using user = await aUser();
@@ -198,7 +198,7 @@ describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () =
       expect(existsSync(join(home, name, file)), file).toBe(true);
     }
     expect(existsSync(join(home, '.ichor'))).toBe(false);
-  }, 600_000);
+  }, 900_000);
 
   it.concurrent('finishes a key rotation from an export, and the returning controller stores the same keys', async () => {
     await using user = await aUser();
@@ -225,7 +225,7 @@ describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () =
     expect((await readRetiredKeys(store)).map(({ secret }) => secret.expose())).toEqual([
       before.secretboxEncryptionSecret?.expose(),
     ]);
-  }, 600_000);
+  }, 900_000);
 
   it.concurrent('finishes the revert of an aborted etcd rotation with config apply', async () => {
     await using user = await aUser();
@@ -240,7 +240,7 @@ describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () =
 
     await ichor('cluster status -n $NS --check');
     expect(await store.leaseHolder()).toBeUndefined();
-  }, 600_000);
+  }, 900_000);
 
   it.concurrent('verifies a cluster in either store', async () => {
     await using user = await aUser();
@@ -258,5 +258,5 @@ describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () =
     );
 
     expect(json.outcome).toBe('passed');
-  }, 600_000);
+  }, 900_000);
 });

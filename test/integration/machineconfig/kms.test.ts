@@ -13,7 +13,7 @@ import { type EncryptionLayout, layoutValues } from '../../../pkg/machineconfig/
 import { createEncryptionKey } from '../../../pkg/pki/index.ts';
 import { createSecrets, DATA_TOOLS, encryptionFlag, snapshotOf, toTheEnd } from '../../real/data/encrypted-plane.ts';
 import { describeReal } from '../../support/real.ts';
-import { type ApiServer, type ControlPlane, startControlPlane } from './control-plane.ts';
+import { type ApiServer, type ControlPlane, startControlPlane } from '../kube/control-plane.ts';
 
 const PATIENCE = { timeout: 180_000, interval: 3_000 };
 

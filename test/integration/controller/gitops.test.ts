@@ -9,10 +9,10 @@ import { collectionPath, SECRET } from '../../../internal/store/kubernetes/index
 import { bundleFields, openBundle } from '../../../pkg/bundle/index.ts';
 import { createSystemClock } from '../../../pkg/clock/index.ts';
 import { aCliEnvironment } from '../../builders/cli.ts';
+import { eventually, type ManagedLab, startManagedLab } from '../../real/controller/managed-lab.ts';
+import { MANAGEMENT_TOOLS, startManagementCluster } from '../../real/controller/management.ts';
+import { startReplica } from '../../real/controller/replica.ts';
 import { describeReal } from '../../support/real.ts';
-import { eventually, type ManagedLab, startManagedLab } from './managed-lab.ts';
-import { MANAGEMENT_TOOLS, startManagementCluster } from './management.ts';
-import { startReplica } from './replica.ts';
 
 describeReal('the controller beside a GitOps tool', { tools: MANAGEMENT_TOOLS }, () => {
   it('rotates the CAs and both keys while the original bundle Secret is applied again and again', async () => {

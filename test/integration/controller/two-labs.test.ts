@@ -1,10 +1,10 @@
 import { expect, it, onTestFailed } from 'vitest';
 import { CA_TARGETS } from '../../../api/v1alpha1/index.ts';
 import { caOf } from '../../../pkg/bundle/index.ts';
+import { conditionOf, eventually, type ManagedLab, startManagedLab } from '../../real/controller/managed-lab.ts';
+import { MANAGEMENT_TOOLS, startManagementCluster } from '../../real/controller/management.ts';
+import { startReplica } from '../../real/controller/replica.ts';
 import { describeReal } from '../../support/real.ts';
-import { conditionOf, eventually, type ManagedLab, startManagedLab } from './managed-lab.ts';
-import { MANAGEMENT_TOOLS, startManagementCluster } from './management.ts';
-import { startReplica } from './replica.ts';
 
 async function finish({ acknowledge, until, untilCondition, store, operations, secrets }: ManagedLab): Promise<void> {
   await acknowledge('rotate');

@@ -1,0 +1,138 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { CA_TARGETS } from '../../api/v1alpha1/index.ts';
+import { caOf } from '../../pkg/bundle/index.ts';
+import { bundleIn, expectNothingLeft } from '../e2e/end-state.ts';
+import { startIchor, untilAudit } from '../e2e/ichor-process.ts';
+import type { RELEASES } from '../support/released-ichor.ts';
+import { aLab, CURRENT } from './released-lab.ts';
+
+type Release = (typeof RELEASES)[number];
+
+const ROTATE = 'cluster rotate-ca --all --yes --settle 1s --previous-bundle remove';
+const ROTATE_KEYS = 'cluster rotate-key --all --yes --settle 1s --restart-workloads';
+const ROTATE_ALL = 'cluster rotate --all --compromised --yes --follow --settle 1s';
+
+/** The stages at which a release is killed, each with the effect that it has just finished. */
+const STOPS = {
+  cas: [
+    ['Pending', 'write-record'],
+    ['Accepting', 'reboot'],
+    ['AwaitingCredentials', 'none: it stops at the hand-off'],
+    ['Issuing', 'apply-config'],
+    ['Dropping', 'cordon'],
+    ['Finalizing', 'replace-bundle'],
+  ],
+  keys: [
+    ['Pending', 'write-key-record'],
+    ['Accepting', 'apply-keys'],
+    ['Issuing', 'apply-keys'],
+    ['Rewriting', 'rewrite-objects'],
+    ['Dropping', 'apply-keys'],
+    ['Finalizing', 'apply-keys'],
+  ],
+  all: [['Accepting'], ['Dropping']],
+};
+
+/**
+ * The rotations that each release is killed in, and the stage of each that `npm run test:real` runs. The other stages
+ * run nightly. From ef8b4d6 on, one combined rotation covers the records of every family.
+ */
+const INTERRUPTED: Partial<Record<Release, Partial<Record<keyof typeof STOPS, string>>>> = {
+  fa625ab: { cas: 'Accepting' },
+  '049db94': { cas: 'Issuing', keys: 'Rewriting' },
+  ef8b4d6: { all: 'Accepting' },
+};
+
+/** Kills a released program in mid-rotation, and lets the current one finish. */
+export function interruptedRotations(commit: Release, released: () => string, tier: 'real' | 'nightly'): void {
+  const stopsOf = (rotation: keyof typeof STOPS) => {
+    const sampled = INTERRUPTED[commit]?.[rotation];
+    return sampled === undefined ? [] : STOPS[rotation].filter(([stage]) => (stage === sampled) === (tier === 'real'));
+  };
+
+  it.concurrent.each(stopsOf('cas'))(
+    'completes a rotation that the release left in %s, with the same keys',
+    async (stage, effect) => {
+      await using lab = await aLab();
+      const { directory } = lab;
+      const follow = stage === 'AwaitingCredentials' ? [] : ['--follow'];
+      const old = startIchor([...ROTATE.split(' '), '--dir', directory, ...follow], {
+        home: directory,
+        program: released(),
+      });
+      await untilAudit(
+        directory,
+        old,
+        0,
+        (each) => each.stage === stage && each.effect === effect && each.phase === 'after',
+      );
+      old.kill9();
+      expect(await old.ended, old.output()).toBe(follow.length === 0 ? 5 : 137);
+      const stopped = (await lab.ask(released(), 'operation get')).json;
+      const record = readFileSync(join(directory, 'rotation.yaml'), 'utf8');
+
+      const { code, json, stderr } = await lab.ask(CURRENT, `${ROTATE} --follow`);
+
+      expect(code, stderr).toBe(0);
+      expect(json.operation).toMatchObject({ metadata: { uid: stopped.metadata.uid }, status: { phase: 'Completed' } });
+      const bundle = await bundleIn(directory);
+      const recorded = CA_TARGETS.filter((target) => record.includes(btoa(caOf(bundle, target).certificate.pem)));
+      expect(recorded).toEqual(CA_TARGETS);
+      expectNothingLeft(directory);
+    },
+    900_000,
+  );
+
+  it.concurrent.each(stopsOf('keys'))(
+    'completes a key rotation that the release left in %s, with the same keys',
+    async (stage, effect) => {
+      await using lab = await aLab();
+      const { directory } = lab;
+      const old = startIchor([...ROTATE_KEYS.split(' '), '--dir', directory], { home: directory, program: released() });
+      await untilAudit(
+        directory,
+        old,
+        0,
+        (each) => each.stage === stage && each.effect === effect && each.phase === 'after',
+      );
+      old.kill9();
+      expect(await old.ended, old.output()).toBe(137);
+      const stopped = (await lab.ask(released(), 'operation get')).json;
+      const record = readFileSync(join(directory, 'keyrotation.yaml'), 'utf8');
+
+      const { code, json, stderr } = await lab.ask(CURRENT, ROTATE_KEYS);
+
+      expect(code, stderr).toBe(0);
+      expect(json.operation).toMatchObject({ metadata: { uid: stopped.metadata.uid }, status: { phase: 'Completed' } });
+      const { secretboxEncryptionSecret, serviceAccount } = await bundleIn(directory);
+      const recorded = [secretboxEncryptionSecret.expose(), btoa(serviceAccount.privateKey.expose())];
+      expect(recorded.map((value) => record.includes(value))).toEqual([true, true]);
+      expect((await lab.ask(CURRENT, 'cluster status --check')).code).toBe(0);
+    },
+    900_000,
+  );
+
+  it.concurrent.each(stopsOf('all'))(
+    'completes a rotation of all nine secrets that the release left in %s',
+    async (stage) => {
+      await using lab = await aLab();
+      const { directory } = lab;
+      const old = startIchor([...ROTATE_ALL.split(' '), '--dir', directory], { home: directory, program: released() });
+      await untilAudit(directory, old, 0, (each) => each.stage === stage && each.effect?.startsWith('apply-') === true);
+      old.kill9();
+      expect(await old.ended, old.output()).toBe(137);
+      const stopped = (await lab.ask(released(), 'operation get')).json;
+      const record = readFileSync(join(directory, 'rotation.yaml'), 'utf8');
+
+      const { code, json, stderr } = await lab.ask(CURRENT, ROTATE_ALL);
+
+      expect(code, stderr).toBe(0);
+      expect(json.operation).toMatchObject({ metadata: { uid: stopped.metadata.uid }, status: { phase: 'Completed' } });
+      expect(record).toContain(btoa((await bundleIn(directory)).talos.certificate.pem));
+      expect((await lab.ask(CURRENT, 'cluster status --check')).code).toBe(0);
+    },
+    900_000,
+  );
+}

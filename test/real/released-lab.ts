@@ -1,0 +1,28 @@
+import { join } from 'node:path';
+import { buildIchor } from '../e2e/ichor-process.ts';
+import { folderOf } from '../support/folder.ts';
+import { output, run } from '../support/run.ts';
+
+/** The program that is built from this tree. */
+export const CURRENT = await buildIchor();
+
+/** A lab that this program and a released one can both be run on. */
+export async function aLab() {
+  const home = await folderOf({});
+  const directory = join(home.path, 'lab');
+  const env = { HOME: home.path, KUBECONFIG: undefined, TALOSCONFIG: undefined };
+  const size = ['--control-planes', '1', '--workers', '1', '--boot-seconds', '0.5'];
+  await output(process.execPath, [CURRENT, 'lab', 'up', directory, ...size], { env });
+  return {
+    directory,
+    async ask(program: string, line: string) {
+      const args = [program, ...line.split(' '), '--output', 'json'];
+      const { code, stdout, stderr } = await run(process.execPath, args, { env, cwd: directory });
+      return { code, stderr, json: stdout === '' ? {} : JSON.parse(stdout) };
+    },
+    async [Symbol.asyncDispose]() {
+      await output(process.execPath, [CURRENT, 'lab', 'down', directory], { env });
+      await home[Symbol.asyncDispose]();
+    },
+  };
+}

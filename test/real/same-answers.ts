@@ -1,0 +1,70 @@
+import { expect, it } from 'vitest';
+import { apiAnswers } from '../support/api-answers.ts';
+import { RELEASES } from '../support/released-ichor.ts';
+import { aLab, CURRENT } from './released-lab.ts';
+
+/** The commands that each release added, in an order in which they can run. Each exits with 0 unless it names a code. */
+const COMMANDS_SINCE = {
+  fa625ab: [],
+  '049db94': [
+    'cluster rotate-key --all --dry-run',
+    ['cluster rotate-key', 3],
+    ['cluster rotate-key --key nothing', 2],
+    'config apply --dry-run',
+    'config apply --yes',
+    'etcd backup now',
+    'etcd backup list',
+    'cluster rotate-key --key service-account --yes --settle 1s --restart-workloads',
+    'cluster rotate-key --key service-account --if-older-than 1h',
+    'cluster credentials',
+    'cluster status --check',
+    'operation get',
+    'operation explain',
+  ],
+  ef8b4d6: [
+    'cluster rotate --all --compromised --dry-run',
+    'cluster rotate --all --exclude-node nobody --dry-run',
+    ['cluster rotate', 2],
+    ['cluster rotate --all', 3],
+    'cluster access',
+    'cluster clients',
+    'etcd reencrypt --dry-run',
+    'cluster rotate --only talos-token --compromised --yes',
+    'operation list',
+  ],
+  '6e3ba07f': [['cluster rotate --to missing.yaml --dry-run', 6], 'cluster status --metrics-file ../status.prom'],
+};
+
+/** Every field of a JSON value with its type, such as `.status.stage: string`. */
+export function fieldsOf(value: unknown, path = ''): string[] {
+  if (Array.isArray(value)) return value.flatMap((item) => fieldsOf(item, `${path}[]`));
+  if (typeof value !== 'object' || value === null) return [`${path}: ${typeof value}`];
+  return Object.entries(value).flatMap(([key, item]) => fieldsOf(item, `${path}.${key}`));
+}
+
+export const missingFrom = (now: string[], before: string[]) =>
+  [...new Set(before)].filter((item) => !now.includes(item));
+
+/** Runs the commands of a release and of all earlier ones with both programs, and compares the answers. */
+export function sameAnswers(commit: (typeof RELEASES)[number], released: () => string): void {
+  it.concurrent(`answers the commands and routes of ${commit} with the same exit codes and JSON fields`, async () => {
+    // A release cannot read what a later one has stored, so each has its own lab.
+    await using theirs = await aLab();
+    await using ours = await aLab();
+    const differences = [];
+    const commands = RELEASES.slice(0, RELEASES.indexOf(commit) + 1).flatMap((each) => COMMANDS_SINCE[each]);
+    for (const command of commands) {
+      const [line, code = 0] = [command].flat();
+      const [before, now] = await Promise.all([theirs.ask(released(), line), ours.ask(CURRENT, line)]);
+      if (before.code !== code || now.code !== code)
+        differences.push(`${line}: exit codes ${before.code} and ${now.code}: ${before.stderr}${now.stderr}`);
+      differences.push(...missingFrom(fieldsOf(now.json), fieldsOf(before.json)).map((each) => `${line}: ${each}`));
+    }
+
+    const [before, now] = await Promise.all([
+      apiAnswers(released(), { directory: theirs.directory, commit }),
+      apiAnswers(CURRENT, { directory: ours.directory, commit }),
+    ]);
+    expect([...differences, ...missingFrom(fieldsOf(now), fieldsOf(before))]).toEqual([]);
+  }, 900_000);
+}
