@@ -34,14 +34,21 @@ export interface ControllerRotation {
   readonly killedBeforeReboot: boolean;
 }
 
+interface ControllerRotationOptions {
+  readonly extraArgs?: readonly string[];
+  /** The operation's file in `docs/examples`. */
+  readonly example?: string;
+  /** Each client's pause between two requests. */
+  readonly everyMs?: number;
+}
+
 /**
  * Installs the chart, registers the cluster, applies the example operation and takes the hand-off with the CLI.
  * Afterwards the cluster's directory holds the new bundle and credentials.
  */
 export async function rotateWithController(
   cluster: TalosCluster,
-  extraArgs: readonly string[] = [],
-  example = 'ca-rotation.yaml',
+  { extraArgs = [], example = 'ca-rotation.yaml', everyMs }: ControllerRotationOptions = {},
 ): Promise<ControllerRotation> {
   const file = join(ROOT, 'docs/examples', example);
   const { metadata } = parse(readFileSync(file, 'utf8'));
@@ -68,6 +75,7 @@ export async function rotateWithController(
     servers: cluster.apiServers,
     credentials: credentialsIn(kubeconfig),
     timeoutMs: BUSY_ATTEMPT_MS,
+    ...(everyMs !== undefined && { everyMs }),
   });
   const started = performance.now();
   succeeded('apply the operation', await cluster.kubectl(['-n', NAMESPACE, 'apply', '-f', file]));

@@ -28,7 +28,12 @@ export function controllerRotationSuite(cluster: () => TalosCluster): void {
       before = await takeBefore(cluster());
       oldKeys = await keysOf(cluster().secretsFile);
       leaked = await leak(cluster());
-      rotation = await rotateWithController(cluster(), ['--settle=10s'], 'leak-response.yaml');
+      rotation = await rotateWithController(cluster(), {
+        extraArgs: ['--settle=10s'],
+        example: 'leak-response.yaml',
+        // The default rate starves the nodes on a slow host. Outages are still sampled every 100 ms.
+        everyMs: 250,
+      });
       console.info(JSON.stringify({ ...rotation, traffic: { ...rotation.traffic, examples: undefined } }));
     }, 2_400_000);
 
