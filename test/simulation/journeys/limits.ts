@@ -90,4 +90,22 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
       ],
     },
   },
+  // The controller updates partial-rotation.yaml although the operation then blocks in Pending.
+  'a leak response is repeated after an import, on a control plane that went back': {
+    check: 'refusal-changes-nothing',
+    journey: {
+      seed: 90060,
+      store: 'controller',
+      cluster: { controlPlanes: 3, workers: 1, version: '1.14.1', shape: 'typed' },
+      steps: [
+        { do: 'backup' },
+        { do: 'power-off', node: 'w1' },
+        { do: 'leak', only: ['talos-token', 'bootstrap-token', 'cluster-identity'], excludes: true, triesFirst: true },
+        { do: 'export' },
+        { do: 'lose-store', importsExport: true },
+        { do: 'revert-node', node: 'cp1' },
+        { do: 'repeat' },
+      ],
+    },
+  },
 };
