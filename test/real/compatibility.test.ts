@@ -1,16 +1,16 @@
 import { globSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { TARGETS } from '../../api/v1alpha1/index.ts';
 import { differingTargets } from '../../pkg/bundle/index.ts';
 import { aNewBundle, bundleText } from '../builders/own-bundle.ts';
 import { bundleIn } from '../e2e/end-state.ts';
 import { startIchor, untilAudit } from '../e2e/ichor-process.ts';
 import { describeReal } from '../support/real.ts';
-import { checkOutRelease, RELEASES } from '../support/released-ichor.ts';
+import { RELEASES } from '../support/released-ichor.ts';
 import { output } from '../support/run.ts';
 import { interruptedRotations } from './interrupted-rotations.ts';
-import { aLab, CURRENT } from './released-lab.ts';
+import { aLab, CURRENT, releaseForSuite } from './released-lab.ts';
 import { fieldsOf, missingFrom, sameAnswers } from './same-answers.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
@@ -48,18 +48,10 @@ for (const commit of RELEASES)
   describeReal(`compatibility with the release ${commit}`, { programs: ['git', 'tar'] }, () => releaseSuite(commit));
 
 function releaseSuite(commit: (typeof RELEASES)[number]) {
-  let release: Awaited<ReturnType<typeof checkOutRelease>>;
-  let released: string;
-
-  beforeAll(async () => {
-    release = await checkOutRelease(commit);
-    released = join(release.path, 'dist', 'ichor.js');
-  });
-
-  afterAll(() => release?.[Symbol.asyncDispose]());
+  const { tree, released } = releaseForSuite(commit);
 
   it('keeps every command, flag, exit code, reason, npm script and export', async () => {
-    const before = await interfaceOf(release.path);
+    const before = await interfaceOf(tree());
 
     expect(before).toEqual(
       expect.arrayContaining(['cluster rotate-ca -o json', 'exit handoff 5', 'pkg/pki/index.ts Secret']),
@@ -67,7 +59,7 @@ function releaseSuite(commit: (typeof RELEASES)[number]) {
     expect(missingFrom(await interfaceOf(ROOT), before)).toEqual([]);
   });
 
-  interruptedRotations(commit, () => released, 'real');
+  interruptedRotations(commit, released, 'real');
 
   it.concurrent.each(commit === '6e3ba07f' ? [commit] : [])(
     'continues a split response to a leak from the documents of %s',
@@ -78,13 +70,13 @@ function releaseSuite(commit: (typeof RELEASES)[number]) {
       writeFileSync(source, bundleText(next), { mode: 0o600 });
       const rotate = (only: string) =>
         `cluster rotate --only ${only} --compromised --to ${source} --yes --follow --settle 1s`;
-      const first = await lab.ask(released, rotate('talos'));
+      const first = await lab.ask(released(), rotate('talos'));
       expect(first.code, first.stderr).toBe(0);
       const { findings } = (await lab.ask(CURRENT, 'cluster status')).json;
       expect(findings.map(({ kind }) => kind)).toEqual(expect.arrayContaining(['Exposed', 'Unfinished']));
       const old = startIchor([...rotate('talos-token').split(' '), '--dir', directory], {
         home: directory,
-        program: released,
+        program: released(),
       });
       await untilAudit(
         directory,
@@ -113,11 +105,11 @@ function releaseSuite(commit: (typeof RELEASES)[number]) {
       await using lab = await aLab();
       const { directory } = lab;
       const rotate = 'cluster rotate --only kubernetes-aggregator --yes --follow --settle 1s';
-      const old = startIchor([...rotate.split(' '), '--dir', directory], { home: directory, program: released });
+      const old = startIchor([...rotate.split(' '), '--dir', directory], { home: directory, program: released() });
       await untilAudit(directory, old, 0, (each) => each.effect === 'apply-config' && each.phase === 'after');
       old.kill9();
       expect(await old.ended, old.output()).toBe(137);
-      const imported = await lab.ask(released, 'cluster import --dir ../new --talosconfig talosconfig');
+      const imported = await lab.ask(released(), 'cluster import --dir ../new --talosconfig talosconfig');
       expect(imported.code, imported.stderr).toBe(0);
       expect(readdirSync(join(directory, '../new/documents'))).toContain('lost-rotation.yaml');
       const { findings } = (await lab.ask(CURRENT, 'cluster status --dir ../new')).json;
@@ -134,13 +126,13 @@ function releaseSuite(commit: (typeof RELEASES)[number]) {
   );
 
   // The latest release has the commands of all. The comparisons with the earlier ones run nightly.
-  if (commit === RELEASES.at(-1)) sameAnswers(commit, () => released);
+  if (commit === RELEASES.at(-1)) sameAnswers(commit, released);
 
   it.concurrent('opens a finished directory, and answers with the same exit codes, JSON fields and metrics', async () => {
     await using lab = await aLab();
     const rotate = 'cluster rotate-ca --ca talos --yes --follow --settle 1s --metrics-file ../metrics.prom';
     const metrics = () => readFileSync(join(lab.directory, '../metrics.prom'), 'utf8').match(/^# TYPE .*/gm) ?? [];
-    const first = await lab.ask(released, rotate);
+    const first = await lab.ask(released(), rotate);
     const firstMetrics = metrics();
     expect(first.code, first.stderr).toBe(0);
 
@@ -156,7 +148,7 @@ function releaseSuite(commit: (typeof RELEASES)[number]) {
       'cluster status --dir missing': 6,
       'operation get missing': 9,
     })) {
-      const before = await lab.ask(released, line);
+      const before = await lab.ask(released(), line);
       const now = await lab.ask(CURRENT, line);
       expect([before.code, now.code], `${line}: ${now.stderr}`).toEqual([code, code]);
       expect(missingFrom(fieldsOf(now.json), fieldsOf(before.json)), line).toEqual([]);

@@ -1,10 +1,22 @@
 import { join } from 'node:path';
+import { afterAll, beforeAll } from 'vitest';
 import { buildIchor } from '../e2e/ichor-process.ts';
 import { folderOf } from '../support/folder.ts';
+import { checkOutRelease } from '../support/released-ichor.ts';
 import { output, run } from '../support/run.ts';
 
 /** The program that is built from this tree. */
 export const CURRENT = await buildIchor();
+
+/** Builds a release before the suite's tests and removes it after them. Gives the paths of its source and program. */
+export function releaseForSuite(commit: string) {
+  let release: Awaited<ReturnType<typeof checkOutRelease>>;
+  beforeAll(async () => {
+    release = await checkOutRelease(commit);
+  });
+  afterAll(() => release?.[Symbol.asyncDispose]());
+  return { tree: () => release.path, released: () => join(release.path, 'dist', 'ichor.js') };
+}
 
 /** A lab that this program and a released one can both be run on. */
 export async function aLab() {
