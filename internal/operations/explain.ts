@@ -5,7 +5,7 @@ import { decide } from '../rotation/decide.ts';
 import { blockedBy, type Decision, retriesBlock } from '../rotation/decision.ts';
 import { remediesOf } from '../rotation/remedies/index.ts';
 import type { ClusterView } from './cluster-view.ts';
-import type { ConfigPorts } from './config/inspect.ts';
+import type { ConfigPorts } from './recovery/inspect.ts';
 import { standingOf } from './status/progress.ts';
 import { assessCluster } from './status/read-assessment.ts';
 

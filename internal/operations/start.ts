@@ -3,9 +3,9 @@ import { isLeakResponse } from '../rotation/queue.ts';
 import type { ClusterStore } from '../store/index.ts';
 import { saveSourceBundle } from '../store/source-bundle.ts';
 import { OperationError } from './error.ts';
-import { openResponse } from './escalate.ts';
 import { operationUnderWay } from './operations.ts';
 import type { RotationPlan } from './plan/plan.ts';
+import { openResponse } from './recovery/escalate.ts';
 
 /** Stores the operation for a plan. Errors: `refused` if the plan is blocked or must not wait for the active operation. */
 export async function startOperation(

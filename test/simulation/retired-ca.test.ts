@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { REPAIR } from '../../internal/operations/config/inspect.ts';
+import { REPAIR } from '../../internal/operations/recovery/inspect.ts';
 import { startOperation } from '../../internal/operations/start.ts';
 import { storeConfiguration } from '../../internal/simulator/index.ts';
 import { aFolder } from '../builders/cli.ts';

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { shellQuote } from '../../../pkg/files/index.ts';
 import { isPlainFileThere, readPrivateFile, writeKeyFile } from '../../operations/handoff/private-file.ts';
-import { joinConfig } from '../../operations/nodes/join-config.ts';
+import { joinConfig } from '../../operations/recovery/nodes/join-config.ts';
 import { CliError } from '../cli-error.ts';
 import { type Invocation, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';

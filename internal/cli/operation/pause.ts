@@ -1,7 +1,7 @@
 import { createClusterView } from '../../operations/cluster-view.ts';
-import { secondLeakAdvice } from '../../operations/escalate.ts';
 import { nextOf } from '../../operations/operations.ts';
 import { setOperationPaused } from '../../operations/pause.ts';
+import { secondLeakAdvice } from '../../operations/recovery/escalate.ts';
 import { checkExcludable } from '../../operations/resume.ts';
 import { newExclusionWarning } from '../../rotation/membership/exclusions.ts';
 import { isLeakResponse } from '../../rotation/queue.ts';

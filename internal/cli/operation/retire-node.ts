@@ -1,7 +1,7 @@
 import { resumeArgs } from '../../../api/v1alpha1/index.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
-import { planRetirement, type Retirement, setRetired } from '../../operations/nodes/retire.ts';
 import { findOperation } from '../../operations/operations.ts';
+import { planRetirement, type Retirement, setRetired } from '../../operations/recovery/nodes/retire.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, text } from '../command.ts';
 import { clusterHeading, confirm } from '../confirm.ts';

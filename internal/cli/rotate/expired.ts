@@ -6,11 +6,11 @@ import {
 } from '../../../api/v1alpha1/index.ts';
 import { expiredCas, expiryText, replacingWords } from '../../engine/expired-cas.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
-import { type ApplyPlan, type ApplyRequest, planConfigApply } from '../../operations/config/apply.ts';
-import type { ConfigPorts } from '../../operations/config/inspect.ts';
-import { applyConfigs } from '../../operations/config/run.ts';
-import { planReplacement, replaceInBundle } from '../../operations/expired-cas.ts';
 import { draftOperation, operationName } from '../../operations/operations.ts';
+import { planReplacement, replaceInBundle } from '../../operations/recovery/expired-cas.ts';
+import type { ConfigPorts } from '../../operations/recovery/inspect.ts';
+import { type ApplyPlan, type ApplyRequest, planConfigApply } from '../../operations/recovery/plan-repair.ts';
+import { applyConfigs } from '../../operations/recovery/run-repair.ts';
 import { type RotationRequest, specOf } from '../../operations/request.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, text } from '../command.ts';

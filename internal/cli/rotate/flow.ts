@@ -5,7 +5,6 @@ import { whoAmI } from '../../../pkg/kube/index.ts';
 import { previewClients } from '../../operations/clients/preview.ts';
 import { checkLiveName } from '../../operations/cluster-name.ts';
 import { type ClusterView, createClusterView } from '../../operations/cluster-view.ts';
-import { openResponse, operationToResume, runInTurn, secondLeakAdvice } from '../../operations/escalate.ts';
 import { checkCredentialFiles } from '../../operations/handoff/check-files.ts';
 import { type FinishOptions, finishCredentials, settleLeftovers } from '../../operations/handoff/finish.ts';
 import { refreshTalosconfig } from '../../operations/handoff/refresh.ts';
@@ -14,6 +13,7 @@ import { changeSpec, operationName, operationUnderWay } from '../../operations/o
 import { dryRun } from '../../operations/plan/dry-run.ts';
 import { planRotation, type RotationPlan } from '../../operations/plan/plan.ts';
 import { policyForKey, withoutSharedKey } from '../../operations/policy/leak.ts';
+import { openResponse, operationToResume, runInTurn, secondLeakAdvice } from '../../operations/recovery/escalate.ts';
 import { type RotateCommand, type RotationRequest, settingsOf } from '../../operations/request.ts';
 import { checkResumable, resumedSpec, withImpliedTargets } from '../../operations/resume.ts';
 import type { RunOutcome } from '../../operations/run.ts';

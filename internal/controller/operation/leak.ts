@@ -3,8 +3,8 @@ import type { OperationResource } from '../../../api/v1alpha1/resources/index.ts
 import { asStarted } from '../../../api/v1alpha1/resources/operation-conversion.ts';
 import { messageOf } from '../../engine/unknown.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
-import { makeWay } from '../../operations/escalate.ts';
 import { declareSharedKey, policyForKey } from '../../operations/policy/leak.ts';
+import { makeWay } from '../../operations/recovery/escalate.ts';
 import { withoutRecords } from '../../rotation/behind.ts';
 import { revisionAfterLeak } from '../../rotation/keys/pair.ts';
 import { isLeakResponse } from '../../rotation/queue.ts';

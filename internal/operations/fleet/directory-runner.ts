@@ -5,10 +5,10 @@ import { messageOf } from '../../engine/unknown.ts';
 import { createProcesses, type EmbeddedStore } from '../../store/index.ts';
 import { createClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
-import { makeWay, openResponse, runInTurn } from '../escalate.ts';
 import type { CredentialFiles } from '../handoff/credential-files.ts';
 import { finishCredentials, settleLeftovers } from '../handoff/finish.ts';
 import { findOperation, operationUnderWay } from '../operations.ts';
+import { makeWay, openResponse, runInTurn } from '../recovery/escalate.ts';
 import { type DriveOptions, driveOperation } from '../run.ts';
 import type { FleetCluster } from './fleet.ts';
 

@@ -2,8 +2,8 @@ import { type Assessment, FINDING_KINDS, type Finding, type Target } from '../..
 import type { ExposedSecret } from '../../engine/leaks/exposure.ts';
 import { someNames } from '../../rotation/names.ts';
 import { matchesNeither } from '../../rotation/source/plan.ts';
+import { nextStep } from '../recovery/next-step.ts';
 import { type Compared, type Stored, targetsOf } from './facts.ts';
-import { nextStep } from './next-step.ts';
 import { outdatedText } from './outdated.ts';
 import { standingOf } from './progress.ts';
 

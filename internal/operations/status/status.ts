@@ -6,11 +6,11 @@ import type { MachineObservation } from '../../rotation/observation.ts';
 import type { PartialRotation } from '../../store/source-bundle.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import { trustedBy } from '../completion.ts';
-import type { ConfigPorts } from '../config/inspect.ts';
+import type { ConfigPorts } from '../recovery/inspect.ts';
+import { restartStep } from '../recovery/next-step.ts';
 import { currentStaleWorkloads, type StaleWorkloads } from '../stale-workloads.ts';
 import type { LeftOut } from './left-out.ts';
 import { type Material, materialsOf } from './materials.ts';
-import { restartStep } from './next-step.ts';
 import { assessCluster } from './read-assessment.ts';
 
 /** The live state of a cluster. */

@@ -3,7 +3,7 @@ import type { CaTarget, OperationSpec } from '../../../api/v1alpha1/index.ts';
 import { createIdentities } from '../../../internal/engine/identities.ts';
 import { createEngine, digestOf, type Ports, type Reconciled, runOperation } from '../../../internal/engine/index.ts';
 import { createSession, type Session } from '../../../internal/engine/session.ts';
-import { REPAIR } from '../../../internal/operations/config/inspect.ts';
+import { REPAIR } from '../../../internal/operations/recovery/inspect.ts';
 import type { Decision } from '../../../internal/rotation/decision.ts';
 import {
   beginReboot,

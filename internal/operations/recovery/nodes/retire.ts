@@ -1,12 +1,12 @@
-import { type RetireRequest, type TalosOperation, tracksOf } from '../../../api/v1alpha1/index.ts';
-import { type Context, controlPlanes } from '../../rotation/context.ts';
-import { remainsOf, whyNotRetirable } from '../../rotation/membership/retire.ts';
-import { isFulfilled, retireRequests } from '../../rotation/membership/retirements.ts';
-import { rebootsControlPlanes } from '../../rotation/track.ts';
-import { contextOf } from '../../rotation/tracks.ts';
-import type { ClusterContext } from '../cluster-view.ts';
-import { OperationError } from '../error.ts';
-import { changeSpec, findOperation } from '../operations.ts';
+import { type RetireRequest, type TalosOperation, tracksOf } from '../../../../api/v1alpha1/index.ts';
+import { type Context, controlPlanes } from '../../../rotation/context.ts';
+import { remainsOf, whyNotRetirable } from '../../../rotation/membership/retire.ts';
+import { isFulfilled, retireRequests } from '../../../rotation/membership/retirements.ts';
+import { rebootsControlPlanes } from '../../../rotation/track.ts';
+import { contextOf } from '../../../rotation/tracks.ts';
+import type { ClusterContext } from '../../cluster-view.ts';
+import { OperationError } from '../../error.ts';
+import { changeSpec, findOperation } from '../../operations.ts';
 import { auditRequest } from './audit.ts';
 
 /** What it means to retire a control plane now. */

@@ -1,15 +1,15 @@
-import type { CaTarget, OperationSpec } from '../../api/v1alpha1/index.ts';
-import { bundleFingerprint, caOf } from '../../pkg/bundle/index.ts';
-import { newCa } from '../engine/act/store.ts';
-import { expiryText } from '../engine/expired-cas.ts';
-import { controlPlanes } from '../rotation/context.ts';
-import { whyUnknown } from '../rotation/gates/every-machine-known.ts';
-import { nothingStaged } from '../rotation/gates/nothing-staged.ts';
-import { secretObjection, whyUnrepairable } from '../rotation/repair/objections.ts';
-import { contextOf } from '../rotation/tracks.ts';
-import { readRepairRecord, writeRepairRecord } from '../store/index.ts';
-import { type ApplyPlan, type ApplyRequest, planConfigApply, refused } from './config/apply.ts';
-import type { ConfigPorts } from './config/inspect.ts';
+import type { CaTarget, OperationSpec } from '../../../api/v1alpha1/index.ts';
+import { bundleFingerprint, caOf } from '../../../pkg/bundle/index.ts';
+import { newCa } from '../../engine/act/store.ts';
+import { expiryText } from '../../engine/expired-cas.ts';
+import { controlPlanes } from '../../rotation/context.ts';
+import { whyUnknown } from '../../rotation/gates/every-machine-known.ts';
+import { nothingStaged } from '../../rotation/gates/nothing-staged.ts';
+import { secretObjection, whyUnrepairable } from '../../rotation/repair/objections.ts';
+import { contextOf } from '../../rotation/tracks.ts';
+import { readRepairRecord, writeRepairRecord } from '../../store/index.ts';
+import type { ConfigPorts } from './inspect.ts';
+import { type ApplyPlan, type ApplyRequest, planConfigApply, refused } from './plan-repair.ts';
 
 /**
  * Reads the control planes of a cluster whose CA has expired. Changes nothing.

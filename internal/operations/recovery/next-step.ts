@@ -13,10 +13,10 @@ import { RESET_WORKER } from '../../rotation/membership/exclusions.ts';
 import { someNames } from '../../rotation/names.ts';
 import { fix, run } from '../../rotation/remedies/remedy.ts';
 import { type LostRotation, replacingStep } from '../../store/lost-rotation.ts';
-import { restoredByRepair } from './drift.ts';
-import { type Compared, type Stored, targetsOf } from './facts.ts';
-import { importStep } from './outdated.ts';
-import { standingOf } from './progress.ts';
+import { restoredByRepair } from '../status/drift.ts';
+import { type Compared, type Stored, targetsOf } from '../status/facts.ts';
+import { importStep } from '../status/outdated.ts';
+import { standingOf } from '../status/progress.ts';
 
 const STALE_SERVICES =
   'If no API server answers since a control plane got another config, reboot it so that etcd loads its certificates.';

@@ -1,5 +1,5 @@
-import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
-import type { ClusterContext } from '../cluster-view.ts';
+import type { TalosOperation } from '../../../../api/v1alpha1/index.ts';
+import type { ClusterContext } from '../../cluster-view.ts';
 
 /** A user's request about a node. */
 export interface NodeRequest {

@@ -1,10 +1,10 @@
-import { isRepair, type TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { EffectRefusedError } from '../../engine/act/effect-error.ts';
-import { createIdentities, createMemory, createSession, type Ports } from '../../engine/index.ts';
-import { type JoinConfig, renderImportedConfig, renderJoinConfig } from '../../engine/join-config.ts';
-import type { ClusterStore } from '../../store/index.ts';
-import { OperationError } from '../error.ts';
-import { findOperation, operationUnderWay } from '../operations.ts';
+import { isRepair, type TalosOperation } from '../../../../api/v1alpha1/index.ts';
+import { EffectRefusedError } from '../../../engine/act/effect-error.ts';
+import { createIdentities, createMemory, createSession, type Ports } from '../../../engine/index.ts';
+import { type JoinConfig, renderImportedConfig, renderJoinConfig } from '../../../engine/join-config.ts';
+import type { ClusterStore } from '../../../store/index.ts';
+import { OperationError } from '../../error.ts';
+import { findOperation, operationUnderWay } from '../../operations.ts';
 import { auditRequest } from './audit.ts';
 
 type JoinPorts = Ports & { readonly store: ClusterStore };

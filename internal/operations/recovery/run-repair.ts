@@ -11,9 +11,9 @@ import { OperationError } from '../error.ts';
 import { changeSpec } from '../operations.ts';
 import { driveOperation } from '../run.ts';
 import { startOperation } from '../start.ts';
-import { type ApplyPlan, type ApplyRequest, refused } from './apply.ts';
 import { rotationToCurrentKey } from './current-key.ts';
 import type { ConfigPorts } from './inspect.ts';
+import { type ApplyPlan, type ApplyRequest, refused } from './plan-repair.ts';
 
 /** How a repair is run. The name and annotations are for a new operation. */
 export interface RepairRun {

@@ -4,16 +4,16 @@ import {
   ROTATION_FINALIZER,
   type TalosOperation,
   tracksOf,
-} from '../../api/v1alpha1/index.ts';
-import { declareLeak } from '../engine/leaks/declare.ts';
-import { isLeakResponse } from '../rotation/queue.ts';
-import type { ClusterStore } from '../store/index.ts';
-import type { ClusterContext, ClusterView } from './cluster-view.ts';
-import { abortability } from './delete.ts';
-import { changeSpec, isUnderWay, openOperations, operationUnderWay, type SpecChange } from './operations.ts';
-import { revisionOf } from './policy/leak.ts';
-import type { RotationRequest } from './request.ts';
-import type { RunOutcome } from './run.ts';
+} from '../../../api/v1alpha1/index.ts';
+import { declareLeak } from '../../engine/leaks/declare.ts';
+import { isLeakResponse } from '../../rotation/queue.ts';
+import type { ClusterStore } from '../../store/index.ts';
+import type { ClusterContext, ClusterView } from '../cluster-view.ts';
+import { abortability } from '../delete.ts';
+import { changeSpec, isUnderWay, openOperations, operationUnderWay, type SpecChange } from '../operations.ts';
+import { revisionOf } from '../policy/leak.ts';
+import type { RotationRequest } from '../request.ts';
+import type { RunOutcome } from '../run.ts';
 
 // A response to a leak is checked and stored while another operation runs. Whoever runs the cluster's operations then
 // lists the leaked secrets and ends that one by the shortest safe way.
