@@ -1,4 +1,5 @@
 import { fileURLToPath } from 'node:url';
+import { COMMANDS } from '../../internal/cli/commands/index.ts';
 import { createOutput } from '../../internal/cli/output.ts';
 import { createProcessEnvironment } from '../../internal/cli/process-environment.ts';
 import { runVerification } from '../../internal/cli/verify/verify.ts';
@@ -23,6 +24,7 @@ async function main(): Promise<number> {
       options: { ...options, dir: options.directory, only: options.only?.join() },
       environment,
       output: createOutput(environment, 'text'),
+      commands: COMMANDS,
     });
     return LANE_EXIT[report.outcome];
   } catch (error) {

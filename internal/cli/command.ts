@@ -41,6 +41,8 @@ export interface Invocation {
   readonly usedAlias?: boolean;
   readonly environment: CliEnvironment;
   readonly output: Output;
+  /** Every command of the program. A command that imported this list would import itself. */
+  readonly commands: readonly Command[];
 }
 
 /**

@@ -6,7 +6,6 @@ import { commandLine } from '../store/command-line.ts';
 import { StoreError } from '../store/index.ts';
 import { CliError } from './cli-error.ts';
 import { type Command, type Invocation, type OptionValues, text } from './command.ts';
-import { COMMANDS } from './commands/index.ts';
 import type { RegisteredCluster } from './kubernetes/open-registered.ts';
 import { holderOf, type OpenCluster, type OpenOptions, openCluster } from './open-cluster.ts';
 
@@ -103,15 +102,18 @@ export function directoryOption(target: Target): string {
   return target.kind === 'directory' ? ` --dir ${shellQuote(target.directory)}` : '';
 }
 
+/** The part of an invocation that a suggested command is built from. */
+export type Suggesting = Pick<Invocation, 'options' | 'commands'>;
+
 /** A command to suggest for this cluster, safe to paste. It gets only the options that it accepts. */
-export function commandFor(invocation: Pick<Invocation, 'options'>, target: Target, words: string): string {
+export function commandFor(invocation: Suggesting, target: Target, words: string): string {
   return ['ichor', words, ...acceptedSelection(invocation, target, words).map(shellQuote)].join(' ');
 }
 
-function acceptedSelection(invocation: Pick<Invocation, 'options'>, target: Target, words: string): string[] {
+function acceptedSelection(invocation: Suggesting, target: Target, words: string): string[] {
   const isNamed = ({ path, alias }: Command): boolean =>
     [path, [...path.slice(0, -1), alias]].some((name) => `${words} `.startsWith(`${name.join(' ')} `));
-  const accepted = COMMANDS.find(isNamed)?.options.flatMap(({ flags }) => flags.split(/[ ,]+/));
+  const accepted = invocation.commands.find(isNamed)?.options.flatMap(({ flags }) => flags.split(/[ ,]+/));
   // The selection is a list of flags, each followed by its value.
   return selectionOf(invocation, target).filter(
     (_, index, all) => accepted?.includes(all[index - (index % 2)] ?? '') ?? true,
@@ -119,6 +121,6 @@ function acceptedSelection(invocation: Pick<Invocation, 'options'>, target: Targ
 }
 
 /** Writes the commands of remedies in the same way. */
-export function remedyCommands(invocation: Pick<Invocation, 'options'>, target: Target): CommandText {
+export function remedyCommands(invocation: Suggesting, target: Target): CommandText {
   return (args) => commandLine(args, acceptedSelection(invocation, target, args.join(' ')));
 }

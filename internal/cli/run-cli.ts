@@ -23,8 +23,12 @@ export async function runCli(
   let exit: ExitName = 'ok';
   // Registering every option of every command would slow each start.
   const named = commands.filter(({ path }) => path.every((word, index) => word === argv[index]));
-  const program = createProgram(named.length > 0 ? named : commands, environment, (ended) => {
-    exit = ended;
+  const program = createProgram(named.length > 0 ? named : commands, {
+    environment,
+    commands,
+    ended: (name) => {
+      exit = name;
+    },
   });
   try {
     await program.parseAsync(helpAsOption(program, argv), { from: 'user' });
@@ -70,11 +74,8 @@ function helpAsOption(program: CommanderCommand, argv: readonly string[]): strin
   return [...words, '--help'];
 }
 
-function createProgram(
-  commands: readonly Command[],
-  environment: CliEnvironment,
-  ended: (exit: ExitName) => void,
-): CommanderCommand {
+function createProgram(registered: readonly Command[], running: Running): CommanderCommand {
+  const { environment } = running;
   const program = new CommanderCommand('ichor')
     .description('Rotates the secrets of a running Talos Linux cluster.')
     .version(`ichor ${environment.version}`, '--version', 'show the version of ichor')
@@ -95,11 +96,11 @@ function createProgram(
     const above = groups.get(words.slice(0, -1).join(' ')) ?? program;
     groups.set(noun, inherit(above, above.command(words.at(-1) ?? '')).description(summary));
   }
-  for (const command of commands) {
+  for (const command of registered) {
     const parent = groups.get(command.path.slice(0, -1).join(' '));
     if (parent === undefined)
       throw new Error(`the command ${command.path.join(' ')} has a noun that NOUNS does not list`);
-    addCommand(parent, command, { environment, ended });
+    addCommand(parent, command, running);
   }
   return program;
 }
@@ -139,10 +140,11 @@ function inherit(parent: CommanderCommand, child: CommanderCommand): CommanderCo
 
 interface Running {
   readonly environment: CliEnvironment;
+  readonly commands: readonly Command[];
   readonly ended: (exit: ExitName) => void;
 }
 
-function addCommand(parent: CommanderCommand, command: Command, { environment, ended }: Running): void {
+function addCommand(parent: CommanderCommand, command: Command, { environment, commands, ended }: Running): void {
   const added = inherit(parent, parent.command(command.path.at(-1) ?? ''))
     .summary(command.summary)
     .description(command.summary);
@@ -168,7 +170,7 @@ function addCommand(parent: CommanderCommand, command: Command, { environment, e
     const output = createOutput(environment, format, flag(options, 'verbose'));
     const [argument, secondArgument] = added.args;
     const usedAlias = parent.args[0] === command.alias;
-    ended(await command.run({ argument, secondArgument, usedAlias, options, environment, output }));
+    ended(await command.run({ argument, secondArgument, usedAlias, options, environment, output, commands }));
   });
 }
 

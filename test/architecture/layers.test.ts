@@ -50,9 +50,9 @@ describe('layers', () => {
 });
 
 describe('import cycles', () => {
-  it('there is none in the engine, the use cases, the controller or the server', () => {
+  it('there is none in the CLI, the engine, the use cases, the controller or the server', () => {
     const sources = readSources(['internal']).filter(({ path }) =>
-      /^internal\/(engine|operations|controller|server)\//.test(path),
+      /^internal\/(cli|engine|operations|controller|server)\//.test(path),
     );
 
     expect(importCycles(sources)).toEqual([]);

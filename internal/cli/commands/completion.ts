@@ -9,12 +9,9 @@ zsh:  source <(ichor completion zsh)
 fish: ichor completion fish | source`,
   argument: { name: '<shell>', summary: 'the shell', choices: ['bash', 'zsh', 'fish'] },
   options: [OUTPUT_OPTION],
-  async run({ argument, output }) {
-    const [{ completionScript }, { COMMANDS }] = await Promise.all([
-      import('../completion-script.ts'),
-      import('./index.ts'),
-    ]);
-    const script = completionScript(argument as 'bash' | 'zsh' | 'fish', COMMANDS);
+  async run({ argument, output, commands }) {
+    const { completionScript } = await import('../completion-script.ts');
+    const script = completionScript(argument as 'bash' | 'zsh' | 'fish', commands);
     await output.result({ shell: argument, script }, script);
     return 'ok';
   },

@@ -62,12 +62,12 @@ async function operationFor(invocation: Invocation, cluster: Target): Promise<Ta
 }
 
 async function rollBack(invocation: Invocation, cluster: Target, name: string): Promise<ExitName> {
-  const { output, environment, options } = invocation;
+  const { output, environment } = invocation;
   const { store } = cluster;
   using view = createClusterView({ store, connections: await environment.connections(), clock: environment.clock });
   const log = createSilentLogger();
   const { end, operation: last } = await runRotation(
-    { environment, output, options, cluster, view, log, follow: true, yes: false, settings: DEFAULT_SETTINGS },
+    { ...invocation, cluster, view, log, follow: true, yes: false, settings: DEFAULT_SETTINGS },
     name,
   );
   if (end === 'detached') return 'detached';

@@ -122,6 +122,7 @@ async function rotateOnce(invocation: Invocation, command: RotateCommand, read: 
       environment,
       output,
       options,
+      commands: invocation.commands,
       cluster,
       view,
       log,
@@ -316,7 +317,7 @@ async function conclude(
   if (end === 'detached') {
     output.say(
       cluster.kind === 'controller'
-        ? `Detached. The controller continues the rotation. To check on it, run: ${storeCommandFor({ options }, cluster, 'operation get')}`
+        ? `Detached. The controller continues the rotation. To check on it, run: ${storeCommandFor(invocation, cluster, 'operation get')}`
         : 'Stopped safely. Run the same command to resume.',
     );
     await output.result({ end, operation, plan }, '');
@@ -344,7 +345,7 @@ async function conclude(
 }
 
 async function renewCredentials(invocation: Invocation, cluster: Target, view: ClusterView): Promise<void> {
-  const { output, options } = invocation;
+  const { output } = invocation;
   const { clock, interrupted } = invocation.environment;
   const { files, store } = cluster;
   // A user of the controller who never took credentials should not be left with admin keys on disk.
@@ -357,7 +358,7 @@ async function renewCredentials(invocation: Invocation, cluster: Target, view: C
       signal: interrupted,
       makeKubeconfig: false,
       say: (line) => output.say(line),
-      command: commandFor({ options }, cluster, 'cluster credentials'),
+      command: commandFor(invocation, cluster, 'cluster credentials'),
     });
   }
 }

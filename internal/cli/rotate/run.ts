@@ -16,11 +16,10 @@ import type { Settings } from '../../rotation/context.ts';
 import { metricsOf } from '../../rotation/metrics.ts';
 import type { Logger } from '../../telemetry/index.ts';
 import { clientLines } from '../clients/text.ts';
-import type { OptionValues } from '../command.ts';
 import { clusterHeading } from '../confirm.ts';
 import { switchedLines } from '../credentials/switched.ts';
 import type { CliEnvironment } from '../environment.ts';
-import { commandFor, remedyCommands, type Target } from '../open-target.ts';
+import { commandFor, remedyCommands, type Suggesting, type Target } from '../open-target.ts';
 import type { Output } from '../output.ts';
 import { createProgress } from '../progress/follow.ts';
 import type { MetricsFile } from '../progress/metrics-file.ts';
@@ -28,10 +27,9 @@ import { createStepPrinter, stepOf } from '../progress/steps.ts';
 import { workloadLines } from '../workloads-text.ts';
 
 /** Everything that a run of an operation needs. */
-export interface RunContext {
+export interface RunContext extends Suggesting {
   readonly environment: CliEnvironment;
   readonly output: Output;
-  readonly options: OptionValues;
   readonly cluster: Target;
   readonly view: ClusterView;
   readonly log: Logger;

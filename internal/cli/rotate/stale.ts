@@ -4,9 +4,8 @@ import { shellQuote, trackedByGit, visibleToGit } from '../../../pkg/files/index
 import { COPIES_ELSEWHERE, type Rotation, staleAnnotations, staleCopiesOf } from '../../operations/stale-copies.ts';
 import { documentPath } from '../../store/directory/document-files.ts';
 import { BUNDLE_NAMES, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
-import type { Invocation } from '../command.ts';
 import type { OpenCluster } from '../open-cluster.ts';
-import type { Target } from '../open-target.ts';
+import type { Suggesting, Target } from '../open-target.ts';
 import { storeCommandFor } from './suggest.ts';
 
 type Part = 'plan' | 'summary';
@@ -22,7 +21,7 @@ interface StaleCopies {
 /** The copies of the secrets that the rotation does not update. */
 export async function staleCopiesFor(
   part: Part,
-  invocation: Pick<Invocation, 'options'>,
+  invocation: Suggesting,
   target: Target,
   rotation?: Rotation,
 ): Promise<StaleCopies> {

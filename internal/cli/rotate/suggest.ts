@@ -1,7 +1,6 @@
-import type { Invocation } from '../command.ts';
-import { commandFor, type Target } from '../open-target.ts';
+import { commandFor, type Suggesting, type Target } from '../open-target.ts';
 
 /** As `commandFor`, for a command that connects to no node and so rejects `--k8s-endpoint` and `--node-address`. */
-export function storeCommandFor({ options }: Pick<Invocation, 'options'>, target: Target, words: string): string {
-  return commandFor({ options: { identity: options.identity } }, target, words);
+export function storeCommandFor({ options, commands }: Suggesting, target: Target, words: string): string {
+  return commandFor({ options: { identity: options.identity }, commands }, target, words);
 }
