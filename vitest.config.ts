@@ -35,7 +35,7 @@ const REAL = ['test/real/**/*.test.ts', 'test/integration/{bundle,kube,pki}/**/*
 
 /** These time limits only end a test that hangs. No test judges how fast the host is. */
 const ON_REAL_COMPONENTS = {
-  globalSetup: ['./test/support/real-parts.ts'],
+  globalSetup: ['./test/support/leftover-clusters.ts'],
   testTimeout: 600_000,
   hookTimeout: 1_500_000,
 };

@@ -3,6 +3,7 @@ import { takingDown } from '../support/leaving.ts';
 import { countOption, readOptions } from '../support/options.ts';
 import { unmetNeeds } from '../support/real.ts';
 import { type TalosCluster, talosCluster } from '../talos/cluster.ts';
+import { RIG_TOOLS } from '../talos/parts.ts';
 import { ensureTools } from '../tools/tools.ts';
 import { operatorDirectory } from './cluster-directory.ts';
 import { rotateWithController } from './controller-rotation.ts';
@@ -34,7 +35,7 @@ process.exitCode = await main();
 async function main(): Promise<number> {
   const size = readSize();
   if (typeof size === 'string') return refuse(size);
-  await ensureTools({ required: true });
+  await ensureTools(RIG_TOOLS);
   const unmet = unmetNeeds({ linux: true, root: true, programs: values.controller ? ['helm', 'nft'] : [] });
   if (unmet.length > 0) {
     process.stderr.write(`${unmet.join('\n')}\n`);

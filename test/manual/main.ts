@@ -11,7 +11,7 @@ const chosen = SCENARIOS.filter(({ page }) => words.length === 0 || words.some((
 if (chosen.length === 0) throw new Error(`choose from ${SCENARIOS.map(({ page }) => page).join(', ')}`);
 
 const tools = chosen.flatMap((scenario) => scenario.tools ?? []);
-if (tools.length > 0) await ensureTools({ required: true, only: tools });
+await ensureTools(tools);
 
 // A lab mostly waits, so the pages run together.
 await Promise.all(

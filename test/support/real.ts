@@ -1,12 +1,12 @@
 import { describe, it } from 'vitest';
-import { missingTools } from '../tools/tools.ts';
+import { ensureTools, unavailableTools } from '../tools/tools.ts';
 import { addInstalledPrograms, findProgram } from './programs.ts';
 
 addInstalledPrograms();
 
 /** What a suite on real components needs beyond Node. */
 export interface RealNeeds {
-  /** Names of programs in `test/tools/parts.ts`. */
+  /** Names of programs in `test/tools/parts.ts`. The suite builds or fetches them on first use. */
   readonly tools?: readonly string[];
   /** Packaged programs that must be on the PATH; `.ci/install` installs them. */
   readonly programs?: readonly string[];
@@ -19,7 +19,7 @@ export function unmetNeeds(needs: RealNeeds): string[] {
   const unmet: string[] = [];
   if (needs.linux && process.platform !== 'linux') unmet.push(`needs Linux, this is ${process.platform}`);
   if (needs.root && process.getuid?.() !== 0) unmet.push('needs root');
-  for (const { name, reason } of missingTools(needs.tools ?? [])) unmet.push(`needs ${name}: ${reason}`);
+  for (const { name, reason } of unavailableTools(needs.tools ?? [])) unmet.push(`needs ${name}: ${reason}`);
   for (const name of needs.programs ?? [])
     if (findProgram(name) === undefined) unmet.push(`needs ${name} on the PATH; .ci/install installs it`);
   return unmet;
@@ -32,7 +32,10 @@ export function unmetNeeds(needs: RealNeeds): string[] {
 export function describeReal(name: string, needs: RealNeeds, suite: () => void): void {
   const unmet = unmetNeeds(needs);
   if (unmet.length === 0) {
-    describe(name, suite);
+    describe(name, async () => {
+      await ensureTools(needs.tools ?? []);
+      suite();
+    });
   } else if (process.env.CI === 'true') {
     describe(name, () => {
       it('has what it needs', () => {

@@ -14,7 +14,7 @@ const COREDNS_PATCH = 'apiVersion: v1alpha1\nkind: KubeCoreDNSConfig\nenabled: t
 
 /** A cluster with kube-proxy, Talos's own CoreDNS deployment and metrics-server. Builds the two if they are missing. */
 export async function clusterWithAddOns(options: ClusterOptions): Promise<TalosCluster> {
-  await ensureTools({ required: true, only: [...RIG_TOOLS, ...ADD_ONS] });
+  await ensureTools([...RIG_TOOLS, ...ADD_ONS]);
   const patches = { controlPlane: [KUBE_PROXY_PATCH, COREDNS_PATCH] };
   const cluster = await talosCluster({ ...options, images: [await ensureAddOnImages(ADD_ONS)], patches });
   try {

@@ -26,7 +26,7 @@ export interface PreparedParts {
 
 /** Builds what is missing of the programs, the root file system and the images; seconds when nothing is. */
 export async function prepareParts(say: Say = sayOnStderr, talos: TalosVersion = '1.14'): Promise<PreparedParts> {
-  await ensureTools({ required: true, only: RIG_TOOLS, say });
+  await ensureTools(RIG_TOOLS, say);
   const debian = await ensureDebian();
   const release = await ensureRelease(talos, say);
   return {

@@ -14,6 +14,8 @@ export interface Part {
   readonly tags?: string;
   /** Built from the edited copy of the Talos source (`talos-source.ts`). */
   readonly fromTalosSource?: boolean;
+  /** Taken from conda-forge's Kubernetes, unless `ICHOR_KUBERNETES=source`. */
+  readonly packaged?: boolean;
   /** Runs on Linux only, as a part of the cluster in `test/talos`. */
   readonly linuxOnly?: boolean;
 }
@@ -34,6 +36,7 @@ function kubernetes(name: string, options: { linuxOnly?: boolean } = {}): Part {
     package: `k8s.io/kubernetes/cmd/${name}`,
     ldflags: `-X ${version}.gitVersion={version} -X ${version}.gitMajor=1 -X ${version}.gitMinor={minor} -X ${version}.gitTreeState=clean`,
     versionOf: 'k8s.io/kubernetes',
+    packaged: true,
     ...options,
   };
 }

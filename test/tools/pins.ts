@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import type { Part } from './parts.ts';
 import { editsFor, GO_ENV } from './talos-source.ts';
@@ -73,9 +73,4 @@ export function hashTree(folder: string): string {
     lines.push(`${relative(folder, path)} ${content}`);
   }
   return hash(...lines.sort());
-}
-
-/** Whether a part's folder is there at all. */
-export function hasPins(root: string, part: Part): boolean {
-  return existsSync(join(root, part.module, 'go.mod'));
 }

@@ -1,85 +1,67 @@
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
-import { basename, delimiter, dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { artefactPath, cacheDirectory, ensureArtefact } from '../support/artefact.ts';
+import { basename, delimiter, join } from 'node:path';
+import { type Artefact, artefactPath, cacheDirectory, ensureArtefact } from '../support/artefact.ts';
 import { duration, keepSaying, type Say, sayOnStderr } from '../support/clock-lines.ts';
+import { findProgram } from '../support/programs.ts';
 import { run, tail } from '../support/run.ts';
-import { PARTS, type Part, partNamed } from './parts.ts';
-import { goVersionIn, hasPins, ldflagsOf, partKey, talosSourceKey } from './pins.ts';
+import { PACKAGED_KUBERNETES, usesKubernetesSource } from './packaged-kubernetes.ts';
+import { type Part, partNamed } from './parts.ts';
+import { goVersionIn, ldflagsOf, partKey, talosSourceKey } from './pins.ts';
 import { copyTalosSource, GO_ENV } from './talos-source.ts';
 
-/** Absolute path of the repository. */
-const ROOT = join(dirname(fileURLToPath(import.meta.url)), '..', '..');
+const ROOT = join(import.meta.dirname, '..', '..');
 
-/** A program that is not there, and why. */
-export interface MissingTool {
+/** A program that this host neither has nor can get, and why. */
+export interface UnavailableTool {
   readonly name: string;
   readonly reason: string;
 }
 
-/**
- * Builds what is missing of the real parts, or of those named in `only`.
- * What cannot be built is left to `missingTools`, unless `required`: then it
- * throws one error that names every such program and its reason.
- */
-export async function ensureTools(options: { required: boolean; only?: readonly string[]; say?: Say }): Promise<void> {
-  const say = options.say ?? sayOnStderr;
-  const wanted = options.only === undefined ? PARTS : options.only.map(partNamed);
-  const toBuild = wanted.filter((part) => locate(part).path === undefined && buildable(part));
-  const begin = Date.now();
-  for (const [index, part] of toBuild.entries()) {
-    await buildPart(part, (line) => say(`tools ${index + 1}/${toBuild.length}: ${line}`));
-  }
-  if (toBuild.length > 0) say(`tools: done in ${duration(Date.now() - begin)}, kept in ${cacheDirectory()}`);
-  const missing = missingTools(wanted.map((part) => part.name));
-  if (options.required && missing.length > 0) {
-    throw new Error(`real parts are missing:\n${missing.map(({ name, reason }) => `  ${name}: ${reason}`).join('\n')}`);
+/** Where a program is or will be, and how to put it there. */
+interface Supply {
+  readonly path: string;
+  obtain?(say: Say): Promise<void>;
+}
+
+/** Builds or fetches those of the named programs that are not in the cache. */
+export async function ensureTools(names: readonly string[], say: Say = sayOnStderr): Promise<void> {
+  const unavailable = unavailableTools(names).map(({ name, reason }) => `${name}: ${reason}`);
+  if (unavailable.length > 0) throw new Error(unavailable.join('\n'));
+  for (const name of names) {
+    const supply = supplyOf(partNamed(name));
+    if ('reason' in supply || existsSync(supply.path)) continue;
+    const begin = Date.now();
+    say(`preparing ${name}`);
+    using _saying = keepSaying(say, `preparing ${name}`);
+    await supply.obtain?.(say);
+    say(`${name} is ready after ${duration(Date.now() - begin)}`);
   }
 }
 
-/** Absolute path of a program; throws with the reason and what to do when it is not there. */
+/** The absolute path of a program that `ensureTools` has prepared. */
 export function toolPath(name: string): string {
-  const found = locate(partNamed(name));
-  if (found.path !== undefined) return found.path;
-  throw new Error(`${name} is missing: ${found.reason}`);
+  const supply = supplyOf(partNamed(name));
+  if ('reason' in supply) throw new Error(`${name}: ${supply.reason}`);
+  if (!existsSync(supply.path)) throw new Error(`${name} is not built yet; run npm run tools -- ${name}`);
+  return supply.path;
 }
 
-/** Which of the named programs are not there, and why. */
-export function missingTools(names: readonly string[]): MissingTool[] {
+/** Those of the named programs that `ensureTools` cannot prepare on this host. */
+export function unavailableTools(names: readonly string[]): UnavailableTool[] {
   return names.flatMap((name) => {
-    const found = locate(partNamed(name));
-    return found.path === undefined ? [{ name, reason: found.reason }] : [];
+    const supply = supplyOf(partNamed(name));
+    return 'reason' in supply ? [{ name, reason: supply.reason }] : [];
   });
 }
 
-/** Where a part is: ready-made in a named directory, or built in the cache. */
-function locate(part: Part): { path: string; reason?: never } | { path?: undefined; reason: string } {
-  for (const directory of readyMade()) {
-    const path = join(directory, part.name);
-    if (existsSync(path)) return { path };
-  }
-  const key = keyOf(part);
-  if (typeof key !== 'string') return key;
-  const path = join(artefactPath(cacheDirectory(), { name: `tools/${part.name}`, key }), part.name);
-  if (existsSync(path)) return { path };
-  const failure = failureFile(part, key);
-  if (existsSync(failure)) return { reason: readFileSync(failure, 'utf8').trim() };
-  return { reason: 'not built yet; npm run tools builds it' };
-}
-
-function buildable(part: Part): boolean {
-  return typeof keyOf(part) === 'string';
-}
-
-function keyOf(part: Part): string | { reason: string } {
+function supplyOf(part: Part): Supply | { reason: string } {
+  const given = readyMade()
+    .map((directory) => join(directory, part.name))
+    .find((path) => existsSync(path));
+  if (given !== undefined) return { path: given };
   if (part.linuxOnly && process.platform !== 'linux') return { reason: 'it runs on Linux only' };
-  if (!hasPins(ROOT, part)) return { reason: `its pins are not there: ${part.module}/go.mod` };
-  const version = goVersionIn(join(ROOT, part.module));
-  if (version !== undefined) return partKey(ROOT, part, version);
-  return {
-    reason: `Go is not installed to build it (${part.module}/go.mod says which version); or name a directory that has it in ICHOR_TOOLS`,
-  };
+  return part.packaged && !usesKubernetesSource() ? fromPackage(part) : fromSource(part);
 }
 
 /** The directories of ready-made programs that the environment names. */
@@ -89,53 +71,40 @@ function readyMade(): string[] {
   );
 }
 
-async function buildPart(part: Part, say: Say): Promise<void> {
-  const key = keyOf(part);
-  if (typeof key !== 'string') return;
-  const cache = cacheDirectory();
-  const failure = failureFile(part, key);
-  rmSync(failure, { force: true });
-  const begin = Date.now();
-  try {
-    const folder = part.fromTalosSource ? await ensureTalosSource(part.module, say) : join(ROOT, part.module);
-    await ensureArtefact(
-      cache,
-      {
-        name: `tools/${part.name}`,
-        key,
-        make: async (out) => {
-          say(`building ${part.name}`);
-          using _saying = keepSaying(say, `building ${part.name}`);
-          await goBuild(part, folder, out);
-        },
-      },
-      (owner) => say(`waiting for process ${owner.pid}, which is ${owner.purpose}`),
-    );
-    say(`${part.name} done in ${duration(Date.now() - begin)}`);
-  } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
-    mkdirSync(dirname(failure), { recursive: true });
-    writeFileSync(failure, `building it failed: ${message}\n`);
-    say(`${part.name} failed: ${message}`);
+function fromPackage({ name }: Part): Supply | { reason: string } {
+  const path = join(artefactPath(cacheDirectory(), PACKAGED_KUBERNETES), 'bin', name);
+  if (!existsSync(path) && findProgram('micromamba') === undefined) {
+    return { reason: 'install micromamba to fetch it from conda-forge, or set ICHOR_KUBERNETES=source to build it' };
   }
+  return { path, obtain: async (say) => void (await ensure(PACKAGED_KUBERNETES, say)) };
 }
 
-/** Why the last build of exactly these pins failed; other processes read it. */
-function failureFile(part: Part, key: string): string {
-  return join(cacheDirectory(), 'failures', `${part.name}-${key}`);
+function fromSource(part: Part): Supply | { reason: string } {
+  const goVersion = goVersionIn(join(ROOT, part.module));
+  if (goVersion === undefined) {
+    return { reason: `install Go to build it (see ${part.module}/go.mod), or name its directory in ICHOR_TOOLS` };
+  }
+  const artefact = { name: `tools/${part.name}`, key: partKey(ROOT, part, goVersion) };
+  return {
+    path: join(artefactPath(cacheDirectory(), artefact), part.name),
+    async obtain(say) {
+      const folder = part.fromTalosSource ? await ensureTalosSource(part.module, say) : join(ROOT, part.module);
+      await ensure({ ...artefact, make: (out) => goBuild(part, folder, out) }, say);
+    },
+  };
+}
+
+function ensure(artefact: Artefact, say: Say): Promise<string> {
+  return ensureArtefact(cacheDirectory(), artefact, ({ pid, purpose }) =>
+    say(`waiting for process ${pid}, which is ${purpose}`),
+  );
 }
 
 /** The folder in which Talos is built: our pins, and below it in `talos` the edited copy of its source. */
 export function ensureTalosSource(module: string, say: Say = sayOnStderr): Promise<string> {
-  return ensureArtefact(
-    cacheDirectory(),
-    {
-      name: `source/${basename(module)}`,
-      key: talosSourceKey(ROOT, module),
-      make: (out) => copyTalosSource(join(ROOT, module), out),
-    },
-    (owner) => say(`waiting for process ${owner.pid}, which is ${owner.purpose}`),
-  );
+  const name = `source/${basename(module)}`;
+  const make = (out: string) => copyTalosSource(join(ROOT, module), out);
+  return ensure({ name, key: talosSourceKey(ROOT, module), make }, say);
 }
 
 /**

@@ -30,7 +30,7 @@ export async function ensureSystemImages(debian: string, release: Release): Prom
   const busybox = ['bin/busybox', 'usr/bin/busybox'].map((path) => join(debian, path)).find(existsSync);
   if (busybox === undefined) throw new Error(`no busybox in ${debian}`);
   // The packaged programs need the loader, and the kubelet the C library too.
-  const libraries = release.talos === '1.13' ? await librariesOf(debian, 'c dl pthread resolv') : {};
+  const libraries = await librariesOf(debian, 'c dl pthread resolv');
   const images = [...systemImages(busybox, release, libraries), await kubeProxyImage(debian, release)];
   return ensureImages('talos/images', images, busybox);
 }

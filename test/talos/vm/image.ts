@@ -40,7 +40,7 @@ const SOURCES = ['image.ts', 'init.sh', 'udevadm.sh'].map((name) => join(import.
 
 /** Builds a metal-mode Talos from `rootfs`, the root file system of the container-mode nodes. */
 export async function ensureVmParts(rootfs: string, say: Say): Promise<VmParts> {
-  await ensureTools({ required: true, only: ['talos-init'], say });
+  await ensureTools(['talos-init'], say);
   const packages = await ensureVmPackages();
   const talos = join(await ensureTalosSource('test/tools/talos'), 'talos');
   const initramfs = await ensureArtefact(cacheDirectory(), {
