@@ -7,7 +7,7 @@ import type { ClusterStore } from '../../store/index.ts';
 import type { ClusterContext } from '../cluster-view.ts';
 import { draftOperation } from '../operations.ts';
 import { type RotationRequest, specOf } from '../request.ts';
-import { LOOK_AT_ALL } from '../status/read-assessment.ts';
+import { LOOK_AT_ALL } from '../status/observe-nodes.ts';
 
 /** The revision that an operation rolls out, if the policy of a pair created it. */
 export function revisionOf({ metadata: { annotations } }: TalosOperation): number | undefined {

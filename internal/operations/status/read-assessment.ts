@@ -1,4 +1,4 @@
-import type { Assessment, OperationSpec, Target } from '../../../api/v1alpha1/index.ts';
+import type { Assessment, Target } from '../../../api/v1alpha1/index.ts';
 import { CA_TARGETS, JOIN_TARGETS } from '../../../api/v1alpha1/index.ts';
 import { talosHas } from '../../../pkg/machineconfig/index.ts';
 import { type Exposure, readExposure } from '../../engine/leaks/exposure.ts';
@@ -22,6 +22,7 @@ import { assess } from './assess.ts';
 import { driftOf } from './drift.ts';
 import type { Compared, Stored } from './facts.ts';
 import { approvedSinceRotation, leftOutOf } from './left-out.ts';
+import { observeNodes } from './observe-nodes.ts';
 import { isUntrusted, readOutdated } from './outdated.ts';
 
 /** An assessment, with the readings behind it. */
@@ -34,15 +35,6 @@ export interface Assessed {
   readonly secrets: SecretDriftReport;
   readonly exposure: Exposure;
 }
-
-/** A spec under which an observation covers every node and every CA. It is never stored. */
-export const LOOK_AT_ALL: OperationSpec = {
-  type: 'CARotation',
-  caRotation: { targets: [...CA_TARGETS] },
-  paused: false,
-  restartWorkloads: 'Never',
-  previousBundle: 'Archive',
-};
 
 /** Reads the store and all the nodes, and assesses them. Changes nothing. `view` must be one of the same store. */
 export async function assessCluster(ports: ConfigPorts, view: ClusterView): Promise<Assessed> {
@@ -94,12 +86,6 @@ async function assessOnce(ports: ConfigPorts, view: ClusterView): Promise<Assess
   );
   const assessment = assess({ ...stored, kept: { ...stored.kept, excludeNodes } }, compared);
   return { assessment, stored, compared, observation, secrets, exposure };
-}
-
-/** Reads every node. In the stage Done, an observation reads no pods or namespaces. */
-export function observeNodes(view: ClusterView, now: number): Promise<Observation> {
-  const draft = draftOperation(LOOK_AT_ALL, now);
-  return view.observe({ ...draft, status: { ...draft.status, stage: 'Done' } });
 }
 
 /** What `config apply` would object to. It skips the workers that need approval. */
