@@ -71,6 +71,7 @@ export {
   type CaTarget,
   DEFAULT_CA_TARGETS,
   isCaTarget,
+  isJoinTarget,
   JOIN_TARGETS,
   type JoinTarget,
   sortCaTargets,

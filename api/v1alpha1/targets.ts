@@ -22,3 +22,8 @@ export const JOIN_TARGETS = ['talos-token', 'bootstrap-token', 'cluster-identity
 
 /** One join secret. */
 export type JoinTarget = (typeof JOIN_TARGETS)[number];
+
+/** Whether a text names one of the join secrets. */
+export function isJoinTarget(text: string): text is JoinTarget {
+  return JOIN_TARGETS.some((target) => target === text);
+}

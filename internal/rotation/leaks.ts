@@ -1,4 +1,4 @@
-import { JOIN_TARGETS, TARGETS, type Target } from '../../api/v1alpha1/index.ts';
+import { isJoinTarget, JOIN_TARGETS, TARGETS, type Target } from '../../api/v1alpha1/index.ts';
 import type { LeakedSecret } from '../../api/v1alpha1/leaked-secrets.ts';
 
 /** A secret in a bundle or a machine config, by the fingerprint that the list of leaked secrets uses. */
@@ -11,10 +11,6 @@ export interface HeldSecret {
 
 /** After this long, a rotation of more than the join secrets no longer continues one of only those. */
 const SPLIT_MS = 7 * 86_400_000;
-
-function isJoinTarget(target: Target): boolean {
-  return JOIN_TARGETS.some((each) => each === target);
-}
 
 /** What leaked, given what the user replaces: a worker's config if that is only join secrets, or else the whole bundle. */
 export function leakedTargets(replaced: readonly Target[]): readonly Target[] {

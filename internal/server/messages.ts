@@ -14,7 +14,6 @@ import {
 import { type Cluster, ClusterSchema } from '../../proto/generated/ichor/v1/cluster_pb.ts';
 import { type Operation, OperationSchema } from '../../proto/generated/ichor/v1/operation_pb.ts';
 import { type Policy, PolicySchema } from '../../proto/generated/ichor/v1/policy_pb.ts';
-import { replacementsOf } from '../engine/report/evidence.ts';
 import type {
   ClusterOverview,
   FleetCluster,
@@ -25,6 +24,7 @@ import type {
 import { staleWorkloadsOf } from '../operations/stale-workloads.ts';
 import { briefHistory } from '../operations/status/briefly.ts';
 import { type Stop, stageProgressOf, standingOf } from '../operations/status/progress.ts';
+import { replacementsOf } from '../rotation/history/changes.ts';
 import { clientFields } from './clients.ts';
 import { nodeGrid } from './node-grid.ts';
 import { resultOf } from './result.ts';

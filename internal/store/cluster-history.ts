@@ -1,17 +1,41 @@
+import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
+import { TARGETS } from '../../api/v1alpha1/index.ts';
 import { KeyChange } from '../../api/v1alpha1/resources/cluster.ts';
-import type { DocumentStore } from './documents.ts';
+import { type Change, type History, mergeChanges, newestChanges, OUTCOMES } from '../rotation/history/changes.ts';
+import { type DocumentStore, HISTORY_DOCUMENT } from './documents.ts';
 import { type Evidence, readEvidence } from './evidence.ts';
 import { readTyped, updateTyped } from './typed-document.ts';
 
-const HISTORY_DOCUMENT = 'cluster-history.yaml';
+/** Keeps the document below a Secret's limit of 1 MiB. */
+const CHANGES_PER_SECRET = 150;
+
+const Text = z.string().max(253);
+const Time = z.iso.datetime().max(30);
+
+/** The changes of the secrets, as they are stored and exchanged. */
+export const Changes: z.ZodType<Change[]> = z.array(
+  z.object({
+    target: z.enum(TARGETS),
+    from: Text.optional(),
+    to: Text,
+    outcome: z.enum(OUTCOMES),
+    operation: Text.regex(/^[-.\w]*$/),
+    uid: Text.optional(),
+    startedAt: Time,
+    completedAt: Time.optional(),
+  }),
+);
 
 /** The part of an operation's evidence that shows that it ran. */
 const Completion = z.object({ operation: z.string(), completedAt: z.string(), targets: z.array(z.string()) });
 export type Completion = z.infer<typeof Completion>;
 
-/** What the controller must remember when custom resources are deleted or recreated. It holds no secrets. */
+/** What must be remembered of a cluster when its operations are deleted or recreated. It holds no secrets. */
 const ClusterHistory = z.object({
+  changes: Changes.default([]),
+  /** `changes` includes what the other files of the store show. Earlier releases recorded no changes. */
+  recalled: z.boolean().optional(),
   /** Newest first. */
   keyChanges: z.array(KeyChange).default([]),
   /** The boots in which etcd loaded the CA of a rotation that was then aborted. */
@@ -25,14 +49,26 @@ export async function readHistory(store: Pick<DocumentStore, 'readDocument'>): P
   return (await readTyped(store, HISTORY_DOCUMENT, ClusterHistory)) ?? ClusterHistory.parse({});
 }
 
-/** `change` may run more than once. */
+/** Writes only if something changes. `change` may run more than once. */
 export function updateHistory(
   store: DocumentStore,
   change: (present: ClusterHistory) => Partial<ClusterHistory>,
 ): Promise<void> {
-  return updateTyped(store, HISTORY_DOCUMENT, ClusterHistory, (present = ClusterHistory.parse({})) => ({
-    ...present,
-    ...change(present),
+  return updateTyped(store, HISTORY_DOCUMENT, ClusterHistory, (present = ClusterHistory.parse({})) => {
+    const next = { ...present, ...change(present) };
+    return isDeepStrictEqual(next, present) ? undefined : next;
+  });
+}
+
+/** Merges changes into the stored ones. Idempotent, and needs no lock. */
+export function addChanges(
+  store: DocumentStore,
+  changes: History,
+  also: Pick<ClusterHistory, 'recalled'> = {},
+): Promise<void> {
+  return updateHistory(store, (present) => ({
+    ...also,
+    changes: newestChanges(mergeChanges(present.changes, changes), CHANGES_PER_SECRET),
   }));
 }
 
@@ -40,9 +76,17 @@ export function updateHistory(
 export async function readCompletion(store: DocumentStore, operation: string): Promise<Completion | undefined> {
   const evidence = await readEvidence(store, operation);
   if (evidence !== undefined) return completionOf(evidence);
-  return (await readHistory(store)).completions.find((each) => each.operation === operation);
+  const { completions, changes } = await readHistory(store);
+  return completions.find((each) => each.operation === operation) ?? completionIn(changes, operation);
 }
 
 export function completionOf({ operation, completedAt, replaced }: Evidence): Completion {
   return { operation, completedAt, targets: replaced.map(({ target }) => target) };
+}
+
+/** The last completion of an operation of this name, according to these changes. */
+export function completionIn(history: History, operation: string): Completion | undefined {
+  const own = history.filter((each) => each.operation === operation && each.outcome === 'completed');
+  const completedAt = own.at(-1)?.completedAt;
+  return completedAt === undefined ? undefined : { operation, completedAt, targets: own.map(({ target }) => target) };
 }

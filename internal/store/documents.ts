@@ -12,6 +12,9 @@ export const RECORD_DOCUMENTS: readonly string[] = [JOIN_RECORD_DOCUMENT, KEY_RE
 /** The config patch that regenerated machine configs need when the bundle cannot describe the cluster's encryption. */
 export const ENCRYPTION_PATCH_DOCUMENT = 'encryption-patch.yaml';
 
+/** The changes of the cluster's secrets, by fingerprint. */
+export const HISTORY_DOCUMENT = 'cluster-history.yaml';
+
 /** What a write expects to find. A document that already holds the new text satisfies both. */
 export interface WriteCondition {
   /** No document. Errors: `exists`. */

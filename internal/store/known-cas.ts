@@ -1,6 +1,7 @@
+import { isCaTarget } from '../../api/v1alpha1/index.ts';
 import { CA_TARGETS, caOf } from '../../pkg/bundle/index.ts';
-import { readRepairRecord } from './repair-record.ts';
-import type { ClusterState, ClusterStore } from './store.ts';
+import { type HistoryStore, readChanges } from './changes.ts';
+import type { ClusterState } from './store.ts';
 
 /** Fingerprints of the CAs in the bundle and in a rotation in progress. */
 export function currentCas({ bundle, record }: Pick<ClusterState, 'bundle' | 'record'>): string[] {
@@ -15,10 +16,7 @@ export function currentCas({ bundle, record }: Pick<ClusterState, 'bundle' | 're
  * Fingerprints of every CA that this cluster is known to have had, the current ones first. They identify its entries in
  * a talosconfig or a kubeconfig: names and addresses are often reused between clusters.
  */
-export async function knownCas(
-  store: Pick<ClusterStore, 'readState' | 'listOperations' | 'readDocument'>,
-): Promise<string[]> {
-  const rotated = (await store.listOperations()).flatMap(({ status }) => status.caRotation.certificates);
-  const { abandoned } = await readRepairRecord(store);
-  return [...currentCas(await store.readState()), ...rotated.flatMap((each) => [each.new, each.old]), ...abandoned];
+export async function knownCas(store: HistoryStore): Promise<string[]> {
+  const changes = (await readChanges(store, 'without-archive')).filter(({ target }) => isCaTarget(target));
+  return [...currentCas(await store.readState()), ...changes.flatMap(({ from, to }) => [to, from ?? to])];
 }

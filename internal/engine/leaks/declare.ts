@@ -1,5 +1,6 @@
 import { TARGETS, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import type { LeakedSecret } from '../../../api/v1alpha1/leaked-secrets.ts';
+import { replacementsOf } from '../../rotation/history/changes.ts';
 import { continuedLeak, type HeldSecret, isListed, leakedTargets } from '../../rotation/leaks.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import { isLeakResponse } from '../../rotation/queue.ts';
@@ -8,7 +9,6 @@ import { readKeyRecord } from '../../store/key-record.ts';
 import { addLeaks, readLeaks } from '../../store/leaked-secrets.ts';
 import { readCurrentLayout } from '../../store/retired-keys.ts';
 import type { EngineStore, Ports } from '../ports.ts';
-import { replacementsOf } from '../report/evidence.ts';
 import type { Session } from '../session.ts';
 import { sourceOf } from '../source/bundle.ts';
 import { readingOf } from '../unknown.ts';

@@ -1,6 +1,7 @@
 import { REQUESTED_BY_ANNOTATION, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { apidFailures } from '../../rotation/ca/stages/apid-restarted.ts';
 import { oldCredentialUse } from '../../rotation/clients/report.ts';
+import { replacementsOf } from '../../rotation/history/changes.ts';
 import { changesSigner } from '../../rotation/keys/targets.ts';
 import { leftOutNote } from '../../rotation/membership/exclusions.ts';
 import type { Observation } from '../../rotation/observation.ts';
@@ -66,20 +67,6 @@ function identityProof({ status }: TalosOperation, machines: Observation['machin
   const which = leftOut.length === 0 ? 'node' : 'updated node';
   const what = `old cluster identity in the config and the discovery client of each ${which} (${nodes})`;
   return [{ target, what, outcome: 'indirect', message: `no ${which} uses it` }];
-}
-
-/** The old and new fingerprint of each target, once the new material exists. */
-export function replacementsOf({ metadata, status }: TalosOperation): Evidence['replaced'] {
-  const { caRotation, keyRotation } = status;
-  const migration = keyRotation?.history.find(({ operation }) => operation === metadata.name);
-  return [
-    ...caRotation.certificates.map((each) => ({ target: each.name, old: each.old, new: each.new })),
-    ...(migration
-      ? [{ target: 'etcd-encryption', old: migration.from?.fingerprint, new: migration.to.fingerprint }]
-      : []),
-    ...(keyRotation?.serviceAccount ? [{ target: 'service-account', ...keyRotation.serviceAccount }] : []),
-    ...(status.joinRotation?.secrets ?? []).map((each) => ({ target: each.name, old: each.old, new: each.new })),
-  ];
 }
 
 function gapsOf({ spec, status }: TalosOperation): string[] {

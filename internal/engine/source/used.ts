@@ -1,9 +1,9 @@
 import { secretFingerprints } from '../../../pkg/bundle/index.ts';
+import { replacementsOf } from '../../rotation/history/changes.ts';
 import { readEvidence } from '../../store/evidence.ts';
 import { readReplacedKeys } from '../../store/retired-keys.ts';
 import { encryptionKey, secretsInBundle } from '../leaks/held.ts';
 import type { EngineStore } from '../ports.ts';
-import { replacementsOf } from '../report/evidence.ts';
 
 /**
  * The fingerprints of the secrets that the store shows this cluster to have used. The new secrets of an aborted

@@ -2,7 +2,7 @@ import { isCaTarget, TARGETS, type TalosOperation, targetsOfOperation } from '..
 import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
 import { caOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { secretsInBundle } from '../../engine/leaks/held.ts';
-import { replacementsOf } from '../../engine/report/evidence.ts';
+import { replacementsOf } from '../../rotation/history/changes.ts';
 
 /** The public facts about one secret. Times are ISO 8601. */
 export interface Material {

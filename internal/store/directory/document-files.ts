@@ -6,6 +6,7 @@ import {
   checkDocumentName,
   type DocumentStore,
   ENCRYPTION_PATCH_DOCUMENT,
+  HISTORY_DOCUMENT,
   isDocumentName,
   RECORD_DOCUMENTS,
 } from '../documents.ts';
@@ -13,6 +14,9 @@ import { StoreError } from '../error.ts';
 import { REPAIR_DOCUMENT } from '../repair-record.ts';
 import { ensureDirectory, removeFile, replaceFile } from './atomic-file.ts';
 import { type BundleFiles, readBundleFile } from './bundle-files.ts';
+
+/** These hold no secret. An abort writes them, and must work for a user who cannot encrypt for every recipient. */
+const UNSEALED: readonly string[] = [REPAIR_DOCUMENT, HISTORY_DOCUMENT];
 
 /** Where a cluster directory keeps a document: a rotation record beside the bundle, the others in `documents/`. */
 export function documentPath(directory: string, name: string): string {
@@ -32,7 +36,7 @@ export function createDocumentFiles(at: BundleFiles): DocumentStore {
     const known = unsealed.get(name);
     if (known !== undefined && Buffer.compare(known.bytes, bytes) === 0) return known.text;
     const bundle = await readBundleFile(at);
-    const text = Buffer.from(name === REPAIR_DOCUMENT ? bytes : await bundle.unseal(bytes, path)).toString('utf8');
+    const text = Buffer.from(UNSEALED.includes(name) ? bytes : await bundle.unseal(bytes, path)).toString('utf8');
     unsealed.set(name, { bytes, text });
     return text;
   }
@@ -47,7 +51,7 @@ export function createDocumentFiles(at: BundleFiles): DocumentStore {
       const plain = Buffer.from(text);
       // Users give the patch to their own tools.
       const form = name === ENCRYPTION_PATCH_DOCUMENT ? 'yaml' : 'bytes';
-      await replaceFile(at, path, name === REPAIR_DOCUMENT ? plain : await bundle.seal(plain, path, form));
+      await replaceFile(at, path, UNSEALED.includes(name) ? plain : await bundle.seal(plain, path, form));
       const stored = await readDocument(name);
       if (stored !== text && (form === 'bytes' || !isDeepStrictEqual(valuesOf(stored ?? ''), valuesOf(text)))) {
         throw new StoreError('io', path, 'reads back differently from what was written', { outcome: 'unknown' });

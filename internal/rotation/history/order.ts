@@ -1,0 +1,62 @@
+import type { Target } from '../../../api/v1alpha1/index.ts';
+import type { Change, History } from './changes.ts';
+
+/** How a node's value of a secret relates to the store's. */
+export type Relation = 'same' | 'node-is-behind' | 'store-is-behind' | 'unknown';
+
+/**
+ * Says which of two values in use is the newer one. Only a chain of recorded changes from one to the other proves an
+ * order. A change that has only begun counts, because whoever uses its new value is past the old one.
+ */
+export function relation(history: History, target: Target, stored: string, onNode: string): Relation {
+  if (stored === onNode) return 'same';
+  const steps = stepsOf(history, target);
+  const [isNodeAhead, isStoreAhead] = [leadsTo(steps, stored, onNode), leadsTo(steps, onNode, stored)];
+  if (isNodeAhead === isStoreAhead) return 'unknown';
+  return isNodeAhead ? 'store-is-behind' : 'node-is-behind';
+}
+
+/** The change that took a value out of use for good, if there is one. */
+export function replacementOf(history: History, target: Target, value: string): Change | undefined {
+  return stepsOf(history, target).find(({ from, outcome }) => from === value && outcome !== 'begun');
+}
+
+/** The values that the cluster has worked with. Those of an abandoned change are not among them, and may be tried again. */
+export function usedValues(history: History): Set<string> {
+  const final = history.filter(({ outcome }) => outcome === 'replaced' || outcome === 'completed');
+  return new Set(final.flatMap(({ from, to }) => (from === undefined ? [to] : [from, to])));
+}
+
+/** The values that reached nodes in a change that was given up, and that no other change has brought into use. */
+export function abandonedValues(history: History): Set<string> {
+  const used = usedValues(history);
+  return new Set(history.flatMap(({ outcome, to }) => (outcome === 'abandoned' && !used.has(to) ? to : [])));
+}
+
+/** When the last rotation to this value completed. */
+export function rotatedAt(history: History, target: Target, value: string): string | undefined {
+  return history.findLast((each) => each.target === target && each.to === value && each.completedAt)?.completedAt;
+}
+
+/**
+ * The changes that order the values of one secret. A value can return, as after an interim rotation or with a supplied
+ * key, which voids the change that had replaced it. Dates decide only there, because hosts' clocks differ.
+ */
+function stepsOf(history: History, target: Target): Change[] {
+  const steps = history.filter(
+    (each) => each.target === target && each.outcome !== 'abandoned' && each.from !== each.to,
+  );
+  const hasReturned = ({ from, to, startedAt }: Change): boolean =>
+    from !== undefined &&
+    steps.some((later) => later.to === from && Date.parse(later.startedAt) > Date.parse(startedAt)) &&
+    leadsTo(steps, to, from);
+  return steps.filter((step) => !hasReturned(step));
+}
+
+function leadsTo(steps: readonly Change[], start: string, goal: string): boolean {
+  const next = Map.groupBy(steps, ({ from }) => from);
+  // A Set also iterates over the values that are added meanwhile.
+  const reached = new Set([start]);
+  for (const value of reached) for (const { to } of next.get(value) ?? []) reached.add(to);
+  return reached.has(goal);
+}
