@@ -37,6 +37,8 @@ export const NextStep = Remedy.extend({
   excludeNodes: KeptOptions.shape.excludeNodes,
   /** The operation that the step acts on. */
   operation: z.string().optional(),
+  /** Steps that exclude each other, when only a person can tell which is right. None of them is the default. */
+  choices: z.array(Remedy.extend({ label: z.string() })).optional(),
 });
 export type NextStep = z.infer<typeof NextStep>;
 
