@@ -24,10 +24,20 @@ export interface JoinConfig {
   readonly isFromStore: boolean;
 }
 
+/** The config has the store's secrets, and the control planes were given others outside this rotation. */
+export class NodesChangedError extends EffectRefusedError {
+  readonly targets: readonly Target[];
+
+  constructor(message: string, targets: readonly Target[]) {
+    super(message);
+    this.targets = targets;
+  }
+}
+
 /**
  * Changes the secrets of a user's machine config to those that the control planes have now, and nothing else. If none
  * answers, it uses those of the stored stage. Only reads.
- * Errors: `EffectRefusedError` if the config is of another bundle; those of rendering.
+ * Errors: `EffectRefusedError` if the config is of another bundle; {@link NodesChangedError}; those of rendering.
  */
 export async function renderJoinConfig(input: ObserveInput, config: string, where: string): Promise<JoinConfig> {
   const { operation, session, memory, ports } = input;
@@ -55,9 +65,10 @@ export async function renderJoinConfig(input: ObserveInput, config: string, wher
   }
   const own = await session.talos(peer, async (client) => (await client.configuration('active')).config.expose());
   const foreign = differences(text, own, { role, where }).filter((target) => !rendered.includes(target));
-  if (foreign.length > 0)
-    throw new EffectRefusedError(`${where} differs from the config of ${peer.name} in ${foreign.join(', ')}`);
-  return { text, role, isFromStore: false };
+  if (foreign.length === 0) return { text, role, isFromStore: false };
+  const message = `${where} differs from the config of ${peer.name} in ${foreign.join(', ')}`;
+  const isOfStore = (await unlikeStore(ports.store, text, where)).every((target) => !foreign.includes(target));
+  throw isOfStore ? new NodesChangedError(message, foreign) : new EffectRefusedError(message);
 }
 
 /** The same for a store that was imported in mid-rotation, before the rotation that replaces the lost one has started. */
@@ -82,12 +93,17 @@ function assumedVersion({ status }: TalosOperation, config: string, where: strin
   return status.keyRotation?.members?.[0]?.talos ?? minimumTalos ?? (encryption === undefined ? 'v1.13' : 'v1.14');
 }
 
-/** For every kind of secret that the config has, it must have the store's. It may trust others as well. */
 async function refuseOtherBundle(
   store: EngineStore,
   config: string,
   { where, except }: { readonly where: string; readonly except: readonly Target[] },
 ): Promise<void> {
+  const targets = (await unlikeStore(store, config, where)).filter((target) => !except.includes(target));
+  if (targets.length > 0) throw new EffectRefusedError(`${where} differs from the store in ${targets.join(', ')}`);
+}
+
+/** The targets for which the config has a secret, but not the store's. It may trust others as well. */
+async function unlikeStore(store: EngineStore, config: string, where: string): Promise<Target[]> {
   const { bundle } = await store.readState();
   const stored = [
     ...secretsInBundle(bundle).filter(({ target }) => target !== 'etcd-encryption'),
@@ -96,12 +112,9 @@ async function refuseOtherBundle(
   const given = secretsInConfig(config, where);
   const missing = stored.filter(({ target, fingerprint }) => {
     const ofTarget = given.filter((each) => each.target === target);
-    return (
-      ofTarget.length > 0 && !except.includes(target) && !ofTarget.some((each) => each.fingerprint === fingerprint)
-    );
+    return ofTarget.length > 0 && !ofTarget.some((each) => each.fingerprint === fingerprint);
   });
-  const targets = [...new Set(missing.map(({ target }) => target))];
-  if (targets.length > 0) throw new EffectRefusedError(`${where} differs from the store in ${targets.join(', ')}`);
+  return [...new Set(missing.map(({ target }) => target))];
 }
 
 function isKeyTarget(target: Target): boolean {

@@ -15,6 +15,14 @@ export const FOUND: Readonly<Record<string, Journey>> = {
     { do: 'backup' },
     { do: 'config-apply' },
   ]),
+  'a control plane is added after the owner changed the Talos token in mid-rotation': journey(
+    [
+      { do: 'rotate', only: ['bootstrap-token'], stop: EARLY },
+      { do: 'change-token' },
+      { do: 'replace-node', node: 'cp2' },
+    ],
+    { controlPlanes: 3 },
+  ),
   'a lost rotation to a bundle': journey([
     { do: 'rotate', only: ['kubernetes'], to: 2, stop: 'hand-off' },
     { do: 'lose-store' },

@@ -49,18 +49,6 @@ export const LIMITS: Readonly<Record<string, { readonly check: string; readonly 
       ],
     },
   },
-  // join-config refuses a config from the bundle, because the nodes have another token.
-  'a control plane is added after the owner changed the Talos token in mid-rotation': {
-    check: 'new-node-gets-config',
-    journey: journey(
-      [
-        { do: 'rotate', only: ['bootstrap-token'], stop: { applies: 1, laterMs: 0 } },
-        { do: 'change-token' },
-        { do: 'replace-node', node: 'cp2' },
-      ],
-      { controlPlanes: 3 },
-    ),
-  },
   // Only the CLI offers to rotate the other targets, so the stores end on different secrets.
   'a rotation is refused for one of its targets': {
     check: 'stores-end-alike',

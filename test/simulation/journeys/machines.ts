@@ -57,7 +57,7 @@ export function createMachines(
   }
 
   function undoToken(output: string): boolean {
-    if (!/Talos join token[\s\S]*Undo the change/.test(output) || earlier.size === 0) return false;
+    if (!/(Talos join token|talos-token)[\s\S]*[Uu]ndo the change/.test(output) || earlier.size === 0) return false;
     story.push('the user undoes the change of the Talos token');
     for (const [machine, token] of earlier) setToken(machine, token);
     earlier.clear();

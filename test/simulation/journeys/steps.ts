@@ -30,7 +30,10 @@ export async function takeSteps(journey: Journey, witness: Witness, home: string
       const [from, to] = [join(home, 'usual.yaml'), join(home, 'join.yaml')];
       writeFileSync(from, usual);
       rmSync(to, { force: true });
-      const { code, output } = await terminal.run(`operation join-config --from ${from} --to ${to}`);
+      const line = `operation join-config --from ${from} --to ${to}`;
+      const first = await terminal.run(line);
+      const { code, output } =
+        first.code !== 0 && (await machines.followText(first.output)) ? await terminal.run(line) : first;
       if (code !== 0 && output.includes('needs no change')) return usual;
       if (code !== 0) throw new Violation('new-node-gets-config', `Ichor has no config for a new ${machine.name}`);
       return readFileSync(to, 'utf8');

@@ -47,6 +47,7 @@ describe('a control plane that is lost after the point of no return', () => {
 
     exited(run, 'refused');
     expect(run.stderr).toContain('differs from the config of cp1 in talos-token');
+    expect(run.stderr).toContain('Start from a config that was generated');
   });
 });
 

@@ -1,7 +1,12 @@
-import { isRepair, type TalosOperation } from '../../../../api/v1alpha1/index.ts';
+import { isRepair, JOIN_TARGETS, type TalosOperation } from '../../../../api/v1alpha1/index.ts';
 import { EffectRefusedError } from '../../../engine/act/effect-error.ts';
 import { createIdentities, createMemory, createSession, type Ports } from '../../../engine/index.ts';
-import { type JoinConfig, renderImportedConfig, renderJoinConfig } from '../../../engine/join-config.ts';
+import {
+  type JoinConfig,
+  NodesChangedError,
+  renderImportedConfig,
+  renderJoinConfig,
+} from '../../../engine/join-config.ts';
 import type { ClusterStore } from '../../../store/index.ts';
 import { OperationError } from '../../error.ts';
 import { findOperation, operationUnderWay } from '../../operations.ts';
@@ -34,9 +39,17 @@ export async function joinConfig(
     return { ...(await forOperation(ports, operation, usual)), operation };
   } catch (error) {
     if (!(error instanceof EffectRefusedError)) throw error;
-    const advice = "Start from a config that was generated from this cluster's secrets.yaml, with your usual patches.";
-    throw new OperationError('refused', error.message, advice, error);
+    throw new OperationError('refused', error.message, adviceFor(error, usual), error);
   }
+}
+
+function adviceFor(error: EffectRefusedError, { path }: UsualConfig): string {
+  if (!(error instanceof NodesChangedError))
+    return "Start from a config that was generated from this cluster's secrets.yaml, with your usual patches.";
+  const advice = `The cluster's config was changed outside this rotation. If the change is to stay, make it in ${path} too.`;
+  // Taking back a CA or a key can lock nodes out or make data unreadable.
+  const canUndo = error.targets.every((target) => JOIN_TARGETS.some((each) => each === target));
+  return canUndo ? `${advice} Otherwise undo the change on the nodes, unless the old value has leaked.` : advice;
 }
 
 function hasStarted(operation: TalosOperation | undefined): boolean {
