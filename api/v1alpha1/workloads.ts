@@ -8,7 +8,7 @@ export const MAX_NAMED_WORKLOADS = 200;
 export const RootCaBundleStatus = z.strictObject({
   /** `Publishing` and `Removing` are written before the change, `Published` and `Removed` after it. */
   state: z.enum(['Publishing', 'Published', 'Removing', 'Removed']),
-  /** When the last change was sent. */
+  /** When the last change was sent. For `Published`, when it had taken effect. */
   changedAt: Timestamp,
   /** When the wait for kubelets began. Namespaces created later don't extend it. */
   projectingSince: Timestamp.optional(),

@@ -90,7 +90,7 @@ export async function act(
     case 'restart-kubelet':
       return restartKubelet(actor, machineOf(actor, effect.machine));
     case 'publish-root-ca-bundle':
-      return publishRootCaBundle(actor);
+      return publishRootCaBundle(actor, marked);
     case 'remove-root-ca-bundle':
       return removeRootCaBundle(actor);
     case 'restart-workload':

@@ -1,3 +1,4 @@
+import type { OperationStatus } from '../../../api/v1alpha1/index.ts';
 import { caOf } from '../../../pkg/bundle/index.ts';
 import {
   createRootCaPolicy,
@@ -9,6 +10,7 @@ import {
 import { writeCertificates } from '../../../pkg/pki/index.ts';
 import type { RootCaBundleReading } from '../../rotation/observation.ts';
 import { bundleOf } from '../observe/root-ca.ts';
+import type { EffectResult } from '../track.ts';
 import type { Actor } from './actor.ts';
 import { timeLeft } from './apply.ts';
 import { EffectRefusedError } from './effect-error.ts';
@@ -18,8 +20,8 @@ import { viaPlanes } from './kubernetes.ts';
 const PER_EFFECT = 500;
 const AT_ONCE = 8;
 
-/** Creates the admission policy and writes the bundle to the namespaces that lack it. */
-export async function publishRootCaBundle(actor: Actor): Promise<void> {
+/** Creates the admission policy, writes the bundle to the namespaces that lack it, and records when that was done. */
+export async function publishRootCaBundle(actor: Actor, marked: OperationStatus): Promise<EffectResult> {
   const { operation, store } = actor.observed.observation;
   const material = store.material?.kubernetes;
   if (material === undefined) throw new EffectRefusedError('the rotation record holds no Kubernetes CA');
@@ -35,6 +37,8 @@ export async function publishRootCaBundle(actor: Actor): Promise<void> {
       bundledAt: new Date(since.get(namespace) ?? actor.time.now(operation)).toISOString(),
     }));
   });
+  const changedAt = new Date(actor.time.now(operation)).toISOString();
+  return { patch: { rootCaBundle: { ...marked.caRotation.rootCaBundle, state: 'Published', changedAt } } };
 }
 
 /**

@@ -53,7 +53,13 @@ export const BLIND_MUTANTS: readonly Mutant[] = [
   {
     name: 'the new Kubernetes CA issues before the kubelets have given it to running pods',
     huntedBy: 'search',
-    edits: [edit('internal/rotation/ca/stages/root-ca-bundle.ts', 'Math.max(a, b), 0)', 'Math.min(a, b), 0)')],
+    edits: [
+      edit(
+        'internal/rotation/ca/stages/root-ca-bundle.ts',
+        'Math.max(a, b), Date.parse(status.changedAt))',
+        'Math.min(a, b), 0)',
+      ),
+    ],
   },
   {
     name: 'an export lacks the keys that open the backups of an earlier cluster identity',

@@ -58,6 +58,14 @@ describe('the root CA bundle', () => {
     expect(decide(waited(86_400))).toMatchObject({ mark: { rootCaBundle: { projectingSince: ago(0) } } });
   });
 
+  it('delays Issuing from the end of a write that landed late', () => {
+    const rootCaBundle = { state: 'Published', changedAt: ago(60), projectingSince: ago(10) } as const;
+
+    expect(decide(observed({}, { stage: 'AwaitingCredentials', status: { rootCaBundle } })).message).toContain(
+      '30 s left',
+    );
+  });
+
   it('is named with a cleanup command if the API stays down during an abandon', () => {
     const rootCaBundle = { known: false, why: 'unreachable', message: 'refused' } as const;
     const at = (now: number): Observation =>

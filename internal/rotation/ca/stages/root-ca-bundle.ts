@@ -61,10 +61,8 @@ export function rootCaBundled(context: Context): Decision | undefined {
   const where = missing.length === 0 ? 'every namespace' : someNames(missing);
   const message = `writing both Kubernetes CAs to kube-root-ca.crt in ${where}`;
   if (Math.abs(elapsedSince(context, status?.changedAt)) < REPUBLISH_MS) return hold(context, { reason, message });
-  const next = { ...status, changedAt: timestamp(context) };
   return act({ kind: 'publish-root-ca-bundle' }, reason, message, {
-    mark: { rootCaBundle: { ...next, state: 'Publishing' } },
-    after: { rootCaBundle: { ...next, state: 'Published' } },
+    mark: { rootCaBundle: { ...status, state: 'Publishing', changedAt: timestamp(context) } },
   });
 }
 
@@ -82,7 +80,8 @@ export function rootCaProjected(context: Context): Decision | undefined {
   const status = context.status.rootCaBundle;
   if (bundle === undefined || status === undefined) return undefined;
   const waitMs = projectionMs(context.settings);
-  const latest = [...bundle.since.values()].reduce((a, b) => Math.max(a, b), 0);
+  // A namespace's time is taken before its write, which may land much later. The status has a time after all writes.
+  const latest = [...bundle.since.values()].reduce((a, b) => Math.max(a, b), Date.parse(status.changedAt));
   const ageMs = context.observation.now - latest;
   if (ageMs >= waitMs) return undefined;
   const reason = 'ProjectingRootCABundle';
