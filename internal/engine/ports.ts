@@ -90,6 +90,8 @@ export interface EngineStore extends DocumentStore {
    */
   updateOperation(operation: TalosOperation, change: OperationChange): Promise<TalosOperation>;
   appendAudit(entry: AuditEntry): Promise<void>;
+  /** Rejects if this process has lost the store's lock. */
+  checkLock(): Promise<void>;
   /** The bundles that rotations have replaced. */
   readArchive?(): Promise<readonly SecretsBundle[]>;
 }

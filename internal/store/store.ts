@@ -101,6 +101,9 @@ export interface ClusterStore extends DocumentStore {
   /** Marks it for deletion; one without finalizers is gone at once. Idempotent; nothing for one that is not there. */
   deleteOperation(name: string): Promise<TalosOperation | undefined>;
 
+  /** Rejects (`lock-lost`) if this store took the lock and no longer has it. */
+  checkLock(): Promise<void>;
+
   appendAudit(entry: AuditEntry): Promise<void>;
   /** Oldest first. A line that a crash tore is left out and counted. */
   readAudit(): Promise<{ readonly entries: readonly AuditEntry[]; readonly torn: number }>;

@@ -67,7 +67,9 @@ export function storeContract(open: (bundle: Uint8Array) => Promise<StorePair>):
   it('changes keys only with the lock, and nothing after losing it', async () => {
     const record = await newRecord();
     await expect(other.writeRecord(record)).rejects.toMatchObject({ kind: 'not-locked' });
+    await holder.checkLock();
     await loseLock();
+    await expect(holder.checkLock()).rejects.toMatchObject({ kind: 'lock-lost' });
     await expect(holder.writeRecord(record)).rejects.toMatchObject({ kind: 'lock-lost' });
     await expect(holder.appendAudit(entry)).rejects.toMatchObject({ kind: 'lock-lost' });
     expect((await other.readState()).record).toBeUndefined();

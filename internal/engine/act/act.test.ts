@@ -46,7 +46,7 @@ function anActor(answers: Readonly<Record<string, Answer>>, wallClock = 0, took:
       aheadMs: 0,
       startedAt: 0,
     },
-    ports: { clock: { now: () => wallClock }, store: documentsIn(new Map()) },
+    ports: { clock: { now: () => wallClock }, store: { ...documentsIn(new Map()), checkLock: async () => undefined } },
     session: { talos: ({ name }: { name: string }, work: (client: unknown) => unknown) => work(clientOf(name)) },
     render: () => 'after',
     deadline: 30_000,

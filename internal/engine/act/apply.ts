@@ -68,11 +68,8 @@ export async function changeConfig(
     const options = { talosVersion: version, where };
     const config = rendered(() => render(before, options));
     refuseLeaked(before, config, where);
-    const send = (text: string, mode: ApplyHow): Promise<unknown> =>
-      client.apply(
-        { config: Secret.of('machine-config', text), ...mode },
-        { deadlineMs: timeLeft(actor, machine.name) },
-      );
+    const send = async (text: string, mode: ApplyHow): Promise<unknown> =>
+      client.apply({ config: Secret.of('machine-config', text), ...mode }, await callOptions(actor, machine.name));
     // A node that hides its STATE partition shows a trial only if a config was saved in this boot.
     if (how.mode === 'TRY' && keptDigest === undefined) await send(before, { mode: 'NO_REBOOT' });
     await send(config, how);
@@ -84,6 +81,12 @@ export async function changeConfig(
       );
     }
   });
+}
+
+/** The options of a call that changes a node. The lock may have been lost during the effect's earlier calls. */
+export async function callOptions(actor: Actor, machine: string): Promise<{ readonly deadlineMs: number }> {
+  await actor.ports.store.checkLock();
+  return { deadlineMs: timeLeft(actor, machine) };
 }
 
 /**

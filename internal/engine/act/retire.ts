@@ -1,6 +1,6 @@
 import { pathOf } from '../../../pkg/kube/index.ts';
 import type { Actor } from './actor.ts';
-import { timeLeft } from './apply.ts';
+import { callOptions } from './apply.ts';
 import { EffectRefusedError } from './effect-error.ts';
 
 /** Removes a lost control plane. etcd goes first: it refuses a removal that would cost its quorum. Safe to repeat. */
@@ -13,7 +13,7 @@ export async function retireNode(actor: Actor, name: string, memberId: string | 
   if (survivor === undefined) throw new EffectRefusedError('no etcd member is healthy; nothing was changed');
   await session.talos(survivor, async ({ etcd }) => {
     const member = (await etcd.members()).find(({ id }) => id === memberId);
-    if (member !== undefined) await etcd.removeMember(member.id, { deadlineMs: timeLeft(actor, name) });
+    if (member !== undefined) await etcd.removeMember(member.id, await callOptions(actor, name));
   });
   await session.anyKube(survivors, (client) =>
     client.request({

@@ -2,7 +2,7 @@ import { cordonNode, drainRound, uncordonNode } from '../../../pkg/kube/index.ts
 import type { ListedMachine } from '../machines.ts';
 import { drainSince, viaAny } from '../observe/kubernetes.ts';
 import type { Actor } from './actor.ts';
-import { timeLeft } from './apply.ts';
+import { callOptions, timeLeft } from './apply.ts';
 import { EffectRefusedError } from './effect-error.ts';
 
 /** Keeps new pods off the machine, in the boot that was observed: a program that took our lock may have rebooted it since. */
@@ -43,7 +43,7 @@ export async function reboot(actor: Actor, machine: ListedMachine): Promise<void
       throw new EffectRefusedError(`${machine.name} has rebooted since it was last read; no reboot was requested`);
     }
     const mode = actor.observed.observation.operation.spec.rebootMode === 'PowerCycle' ? 'POWERCYCLE' : 'DEFAULT';
-    await client.reboot(mode, { deadlineMs: timeLeft(actor, machine.name) });
+    await client.reboot(mode, await callOptions(actor, machine.name));
   });
   actor.session.forget(machine);
 }

@@ -68,6 +68,7 @@ export function scratchStore(real: EngineStore): EngineStore {
       status,
     }),
     appendAudit: async () => undefined,
+    checkLock: async () => undefined,
     removeRecord: notInPending,
     replaceBundle: notInPending,
     settlePrevious: notInPending,

@@ -257,6 +257,10 @@ class DirectoryStore implements EmbeddedStore {
     return this.#write(() => deleteOperation(this.#operations, name));
   }
 
+  checkLock() {
+    return this.#write(async () => undefined);
+  }
+
   appendAudit(entry: Parameters<ClusterStore['appendAudit']>[0]) {
     return this.#write(() => appendAuditEntry(this.#files, join(this.directory, 'audit.jsonl'), entry));
   }

@@ -60,6 +60,8 @@ export interface KubernetesStore extends ClusterStore, KeyCustody, ObjectName {
   releaseTerminating(): Promise<readonly HeldObject[]>;
 }
 
+const LEASE_LOST = 'this replica no longer holds the Lease';
+
 /** Makes no call before the first use. */
 export function openKubernetesStore(
   management: Pick<Management, 'client'> & Partial<Pick<Management, 'followRotation' | 'isOwnBundle'>>,
@@ -107,6 +109,9 @@ export function openKubernetesStore(
     ...documents,
     ...keyCustody(client, options, copies),
     readCluster,
+    async checkLock() {
+      if (lock?.isHeld() === false) throw new StoreError('lock-lost', where, LEASE_LOST);
+    },
     releaseTerminating: () => releaseTerminating(client, options),
     endpoints: async () => (await readCluster()).spec.endpoints,
     listMachines,
@@ -162,14 +167,13 @@ export function openKubernetesStore(
 
 /** Checks the lock before a write, and again after it: the engine acts on a node as soon as its marker is stored. */
 function fenced(client: KubeClient, lock: { isHeld(): boolean }, where: string): KubeClient {
-  const problem = 'this replica no longer holds the Lease';
   return {
     ...client,
     async request<T>(request: KubeRequest): Promise<T> {
       if (request.method === 'GET') return client.request<T>(request);
-      if (!lock.isHeld()) throw new StoreError('lock-lost', where, problem);
+      if (!lock.isHeld()) throw new StoreError('lock-lost', where, LEASE_LOST);
       const reply = await client.request<T>(request);
-      if (!lock.isHeld()) throw new StoreError('lock-lost', where, problem, { outcome: 'unknown' });
+      if (!lock.isHeld()) throw new StoreError('lock-lost', where, LEASE_LOST, { outcome: 'unknown' });
       return reply;
     },
   };

@@ -200,6 +200,10 @@ function openStore(
         return next;
       });
     },
+    checkLock: () =>
+      read(() => {
+        if (process.isSuperseded) throw new Error('the lock of the store was taken over by another program');
+      }),
     appendAudit: (entry) =>
       read(() => {
         // Written under the lock, before every effect: this is what fences a process that was overtaken.
