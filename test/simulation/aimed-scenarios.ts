@@ -98,10 +98,10 @@ export function aimedAtKeys(seed: number): Scenario {
     strike(random, 'verification', 5, revert),
     strike(random, 'last-verification', 1, revert),
   ];
-  // After the start of Dropping, no program could notice such an object in time.
+  // No program can notice an object that appears between its last scan and its next call, so the process dies first.
   const ambush = isRevert
     ? random.pick(reverts)
-    : strike(random, 'verification', 4, [{ at: 0, what: 'replicated-secret' }]);
+    : { ...strike(random, 'verification', 4, [{ at: 0, what: 'replicated-secret' }]), kills: true };
   return { ...base, seed, awayMs: random.pick(ABSENCES_MS), operator: 'ordinary', ambush };
 }
 

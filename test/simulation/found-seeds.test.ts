@@ -372,6 +372,27 @@ const FOUND: readonly (readonly [string, string, Scenario])[] = [
       },
     },
   ],
+  [
+    'a control plane is off for seven minutes while no process runs',
+    'done',
+    {
+      seed: 9500027,
+      controlPlanes: 3,
+      workers: 0,
+      targets: ['talos'],
+      spec: { restartWorkloads: 'Rolling' },
+      happenings: [],
+      awayMs: 600000,
+      ambush: {
+        after: 'verification',
+        skip: 2,
+        kills: true,
+        happenings: [{ at: 0, what: 'power-loss', machine: 'cp2', forMs: 433007 }],
+      },
+      talosVersion: '1.14.1',
+      faults: [],
+    },
+  ],
 ];
 
 describe('what the swarm found', () => {
@@ -382,6 +403,25 @@ describe('what the swarm found', () => {
 
     expect(failuresOf(scenario, result)).toEqual([]);
     expect(result.end).toBe(end);
+  });
+
+  it.each([
+    ['the last write of kube-root-ca.crt lands late', plain('1+0', ['kubernetes']), /^PATCH configmaps/, 4, 'late'],
+    [
+      'the lock is taken over between the staged apply and the reboot',
+      { ...rotation('1+0', ['talos-token']), talosVersion: '1.9.0', shape: 'legacy' },
+      /^ApplyConfiguration/,
+      1,
+      'taken-over',
+    ],
+  ] as const)('%s: done', async (_story, undisturbed, call, nth, outcome) => {
+    const { calls } = await run(undisturbed, { mint: mint(), checkers: [] });
+    const at = calls.flatMap((name, index) => (call.test(name) ? index : []))[nth - 1];
+    const scenario = { ...undisturbed, faults: [{ at, outcome, delayMs: 25_000 }] };
+    const result = await run(scenario, { mint: mint(), checkers: checkersFor(scenario) });
+
+    expect(failuresOf(scenario, result)).toEqual([]);
+    expect(result.end).toBe('done');
   });
 
   it('the only control plane is reverted while the new keys are saved: done', async () => {
