@@ -33,7 +33,7 @@ export const EncryptedResource = z
 export const KeyRotationSpec = z.strictObject({
   /** Absent or empty means etcd-encryption. */
   targets: z.array(z.enum(KEY_TARGETS)).max(KEY_TARGETS.length).optional(),
-  /** Defaults to the provider that encrypts Secrets now, or to secretbox if the key is aescbc `key1`. */
+  /** Defaults to the provider that encrypts Secrets now. */
   provider: z.enum([...LOCAL_PROVIDERS, 'kms']).optional(),
   /** The KMS v2 plugin. Required with the provider `kms`. */
   kms: z
@@ -48,7 +48,7 @@ export const KeyRotationSpec = z.strictObject({
     .optional(),
   /** Resources to encrypt in addition to those that are encrypted now. */
   resources: z.array(EncryptedResource).max(64).optional(),
-  /** The final name of the new key. Secretbox defaults to `key2`, the name that talosctl generates. */
+  /** The final name of the new key. Defaults to the name of the key that it replaces. */
   keyName: KeyName.optional(),
   /** How many previous keys stay on the nodes as read keys. Defaults to 0. */
   retainKeys: z.int().min(0).max(32).optional(),

@@ -1,5 +1,5 @@
 import type { TalosOperation } from '../../api/v1alpha1/index.ts';
-import { isPreSecretboxKey, PATCH_CONTRACT, SECRETBOX_CONTRACT } from '../rotation/keys/contract.ts';
+import { generatorSteps } from '../rotation/keys/generator-advice.ts';
 import { HISTORY_REMAINS } from '../rotation/keys/purged.ts';
 import { matchesNeither } from '../rotation/source/plan.ts';
 import type { SourceOutcome } from './source/outcome.ts';
@@ -24,18 +24,14 @@ export function nextSteps(
   operation: TalosOperation,
   { merges, source }: { readonly merges: boolean; readonly source?: SourceOutcome | undefined },
 ): NextStep[] {
-  const { needsPatch, purgedAt, history } = operation.status.keyRotation ?? {};
+  const { keyRotation } = operation.status;
+  const { needsPatch, purgedAt, history } = keyRotation ?? {};
   const oldKey =
     history?.[0]?.from?.provider === 'kms'
       ? 'the previous KMS key, which Ichor cannot save: keep it in the KMS'
       : 'the retired key, which the export includes';
   const encryption = [
-    needsPatch
-      ? `Add encryption-patch.yaml to every control plane config that you generate, in place of any earlier encryption patch. It needs ${PATCH_CONTRACT}. It is in documents/, or in the Secret CLUSTER.document.encryption-patch-yaml.`
-      : 'If you generate configs with a patch that sets encryption keys, remove it.',
-    ...(!needsPatch && isPreSecretboxKey(history?.[0]?.from)
-      ? [`Generate configs with ${SECRETBOX_CONTRACT}. For an older version, talosctl leaves the new key out.`]
-      : []),
+    ...(keyRotation === undefined ? [] : generatorSteps(keyRotation)),
     ...(purgedAt === undefined ? [HISTORY_REMAINS] : []),
     `Older snapshots need ${oldKey}.`,
   ];

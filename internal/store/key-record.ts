@@ -10,8 +10,9 @@ import {
 } from '../../pkg/bundle/index.ts';
 import { layoutFrom, layoutValues } from '../../pkg/machineconfig/index.ts';
 import { parseEncryptionKey, Secret } from '../../pkg/pki/index.ts';
+import { TALOS_KEY_NAME } from '../rotation/keys/key-name.ts';
 import type { EncryptionPlan, KeyRecord } from '../rotation/keys/observation.ts';
-import { type NewKey, TALOS_KEY_NAME } from '../rotation/keys/route.ts';
+import type { NewKey } from '../rotation/keys/route.ts';
 import { type DocumentStore, JOIN_RECORD_DOCUMENT, KEY_RECORD_DOCUMENT } from './documents.ts';
 import { StoreError } from './error.ts';
 import { readTyped } from './typed-document.ts';

@@ -3,7 +3,14 @@ import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import { EXIT_CODES } from '../../internal/cli/exit-codes.ts';
 import { runCli } from '../../internal/cli/run-cli.ts';
-import { addSecrets, BRISK, createWorld, type Mint } from '../../internal/simulator/index.ts';
+import {
+  addSecrets,
+  BRISK,
+  createWorld,
+  type Mint,
+  type StorageKey,
+  type World,
+} from '../../internal/simulator/index.ts';
 import { createFaultPlan, createProcess, createSimConnections } from '../simulation/ports/index.ts';
 import { aCliEnvironment, aFolder, type CliRun } from './cli.ts';
 import { aTalosconfig } from './talosconfig.ts';
@@ -36,6 +43,13 @@ export async function aSimulatedCluster(mint: Mint, controlPlanes: number, worke
     path: folder.path,
     read: (name: string) => readFileSync(join(folder.path, name), 'utf8'),
   };
+}
+
+/** Makes the stored objects look as if their key had always had this provider and name. */
+export function relabelObjects({ kubernetes }: World, label: Pick<StorageKey, 'provider' | 'name'>): void {
+  for (const [name, key] of kubernetes.secrets) kubernetes.secrets.set(name, { ...key, ...label });
+  const { atRest } = kubernetes.storage;
+  for (const [name, object] of atRest) atRest.set(name, { ...object, key: { ...object.key, ...label } });
 }
 
 /** The output of a command that ended as expected. */

@@ -94,7 +94,7 @@ describeReal('a 1+0 cluster with a past', { tools: RIG_TOOLS, root: true, linux:
     expect(readJoinSecrets(await config()).clusterIdentity).toBeUndefined();
 
     expect(await ichor(`cluster import --talosconfig ${cluster.talosconfigFile}`)).toContain('has no cluster.id');
-    const output = await ichor(`cluster rotate --all ${UNATTENDED}`);
+    const output = await ichor(`cluster rotate --all --provider secretbox ${UNATTENDED}`);
     await takeOver('secrets.yaml', 'talosconfig', 'kubeconfig');
 
     expect(keysIn(await config())).toEqual(['secretbox:key2']);
@@ -123,7 +123,7 @@ describeReal('a 1+0 cluster with a past', { tools: RIG_TOOLS, root: true, linux:
     await ichor(`cluster rotate --only etcd-encryption ${UNATTENDED}`);
     await takeOver('secrets.yaml');
 
-    expect(keysIn(await config())).toEqual([expect.stringMatching(/^aesgcm:key-/)]);
+    expect(keysIn(await config())).toEqual(['aesgcm:mine']);
     expect(await config()).not.toContain(AESGCM_KEY);
     const edit = (argument: string): string => (argument === AESGCM ? `@${patch}` : argument);
     const regenerated = await regenerateConfiguration(cluster.directory, [], 'controlplane', edit);

@@ -11,10 +11,10 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'spec.keyRotation':
     'Options of a key rotation. A change to the new key takes effect only until the end of Accepting.',
   'spec.keyRotation.targets': 'The keys to replace. Absent or empty means `etcd-encryption`.',
-  'spec.keyRotation.provider': 'Defaults to the current provider, or to secretbox if the key is aescbc `key1`.',
+  'spec.keyRotation.provider': 'Defaults to the current provider.',
   'spec.keyRotation.kms': 'The KMS v2 plugin. Required with the provider `kms`.',
   'spec.keyRotation.resources': 'Resources to encrypt in addition to those that are encrypted now.',
-  'spec.keyRotation.keyName': 'Final name of the new key. Secretbox defaults to `key2`, as talosctl does.',
+  'spec.keyRotation.keyName': 'Final name of the new key. Defaults to the name of the key that it replaces.',
   'spec.keyRotation.retainKeys': 'How many previous keys stay on the nodes as read keys. Defaults to 0.',
   'spec.keyRotation.keyFrom':
     'The stored document that supplies the new key. Defaults to a random key. `secrets.yaml` supplies the current key, as `ichor config apply` does after a restore.',

@@ -62,9 +62,7 @@ export type DeterministicSpec = z.infer<typeof Deterministic>;
 
 const EtcdEncryption = z.object({
   interval: Duration.default('168h').describe('Time between rotations. Not used with `keySecretRef`.'),
-  provider: KeyRotationSpec.shape.provider.describe(
-    'Defaults to the current provider, or to secretbox for a pair or the key aescbc `key1`.',
-  ),
+  provider: KeyRotationSpec.shape.provider.describe('Defaults to the current provider, or to secretbox for a pair.'),
   kms: KeyRotationSpec.shape.kms.describe('The KMS v2 plugin, for the provider `kms`.'),
   resources: z
     .array(EncryptedResource)

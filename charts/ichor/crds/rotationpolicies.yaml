@@ -124,7 +124,7 @@ spec:
                       maxLength: 32
                       pattern: ^([0-9]{1,5}d)?([0-9]{1,6}h)?([0-9]{1,6}m)?([0-9]{1,9}s)?$
                     provider:
-                      description: Defaults to the current provider, or to secretbox for a pair or the key aescbc `key1`.
+                      description: Defaults to the current provider, or to secretbox for a pair.
                       type: string
                       enum:
                         - secretbox

@@ -125,7 +125,7 @@ spec:
                           - etcd-encryption
                           - service-account
                     provider:
-                      description: Defaults to the current provider, or to secretbox if the key is aescbc `key1`.
+                      description: Defaults to the current provider.
                       type: string
                       enum:
                         - secretbox
@@ -161,7 +161,7 @@ spec:
                         maxLength: 317
                         pattern: ^(\*\.\*?|(\*\.)?[a-z0-9][-a-z0-9]*(\.[a-z0-9][-a-z0-9]*)*)$
                     keyName:
-                      description: Final name of the new key. Secretbox defaults to `key2`, as talosctl does.
+                      description: Final name of the new key. Defaults to the name of the key that it replaces.
                       type: string
                       maxLength: 63
                       pattern: ^[A-Za-z0-9][-A-Za-z0-9_.]*$

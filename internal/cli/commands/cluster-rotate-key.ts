@@ -40,14 +40,15 @@ Examples:
     { flags: '--all', summary: 'rotate both keys' },
     {
       flags: '--provider <name>',
-      summary: 'encryption provider (default: the current one; aescbc key1 becomes secretbox)',
+      summary: 'encryption provider (default: the current one)',
       choices: ['secretbox', 'aescbc', 'aesgcm', 'kms'],
     },
     { flags: '--kms <name=endpoint>', summary: 'encrypt with this KMS v2 plugin' },
     { flags: '--resources <names>', summary: 'more resources to encrypt, comma-separated', isList: true },
     {
       flags: '--key-name <name>',
-      summary: 'name of the new encryption key (default: key2 for a lone secretbox key, otherwise a unique name)',
+      summary:
+        'name of the new encryption key (default: the current name, unless the provider changes or old keys are retained)',
     },
     { flags: '--retain-keys <count>', summary: 'old encryption keys to leave on the nodes for reading (default: 0)' },
     {

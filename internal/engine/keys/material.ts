@@ -2,15 +2,17 @@ import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { type RenderOptions, setSigner } from '../../../pkg/machineconfig/index.ts';
 import type { ServiceAccountKey } from '../../../pkg/pki/index.ts';
 import type { KeyContext } from '../../rotation/keys/context.ts';
+import { hasOnlyAescbc } from '../../rotation/keys/contract.ts';
 import { planEncryption } from '../../rotation/keys/preflight.ts';
-import { layoutAt, type Position } from '../../rotation/keys/route.ts';
+import { finalLayout, layoutAt, needsPatch, type Position } from '../../rotation/keys/route.ts';
 import { signerStage, swapsSigner } from '../../rotation/keys/signer.ts';
 import type { KeyMaterial } from '../../store/key-record.ts';
 import { KEY_TOOLS, type KeyTools } from './tools.ts';
 
 /**
  * Creates the keys of a rotation in memory, or only the encryption key if `signer` is given. The bundle gets the new
- * key as its secretbox key whatever the provider: talosctl generates a working config from no other kind.
+ * key as its secretbox key whatever the provider, because talosctl generates a working config from no other kind. Only
+ * the aescbc key of Talos 1.2 and older is replaced in its own field.
  */
 export async function createKeyMaterial(
   context: KeyContext,
@@ -27,10 +29,12 @@ export async function createKeyMaterial(
     ...(supplied?.known && { secret: supplied.value.secret }),
   };
   const encryption = targets.includes('etcd-encryption') ? planEncryption(context, key.secret) : undefined;
+  const final = finalLayout(encryption?.route ?? []);
+  const staysAescbc = needsPatch(final) && !needsPatch(final, hasOnlyAescbc(bundle));
   return {
     encryption,
     keys: {
-      ...(encryption && { 'etcd-encryption': key }),
+      ...(encryption && { 'etcd-encryption': staysAescbc ? { ...key, provider: 'aescbc', name: 'key1' } : key }),
       ...(targets.includes('service-account') && {
         'service-account': signer ?? (await tools.newSigner(bundle.serviceAccount)),
       }),

@@ -1,6 +1,7 @@
 import { isAtLeast, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
 import { keyStatusOf } from '../../rotation/keys/context.ts';
+import { hasOnlyAescbc } from '../../rotation/keys/contract.ts';
 import type { KeyMachine, KeyObservation } from '../../rotation/keys/observation.ts';
 import { currentKeyMaterial } from '../../rotation/keys/restored.ts';
 import { routeRequest } from '../../rotation/keys/route.ts';
@@ -64,11 +65,13 @@ export async function observeKeys(input: ObserveInput, base: Observed): Promise<
   const kms = stage === 'Pending' || isRetargeted ? spec.kms : undefined;
   const withoutKmsPlugin = kms && (await nodesWithoutPlugin(session, machines, kms.endpoint));
   const earlier = operation.status.keyRotation === undefined ? latestHistory(await store.listOperations()) : [];
+  const recorded = record.known ? record.value?.keys['etcd-encryption'] : undefined;
   const observation: KeyObservation = {
     ...base.observation,
     ...{ machines: all, record, supplied, tokens, earlier, withoutKmsPlugin },
     policies: stage === 'Pending' ? await store.policies?.() : undefined,
     bundleSigner: bundle.serviceAccount.fingerprint,
+    hasAescbc: recorded === undefined ? hasOnlyAescbc(bundle) : recorded.provider === 'aescbc',
     now: memory.time.now(operation),
   };
   return {

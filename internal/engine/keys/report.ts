@@ -50,7 +50,7 @@ function isProgress({ operation, stage }: StatusUpdate, before: KeyRotationStatu
   return stage !== operation.status.stage || hasRewritten || milestones(before) !== milestones(after);
 }
 
-function keysOf({ record }: KeyContext): Partial<KeyRotationStatus> {
+function keysOf({ record, observation }: KeyContext): Partial<KeyRotationStatus> {
   if (record === undefined) return {};
   const { targets, serviceAccount, encryption } = record;
   const common = { targets: [...targets], ...(serviceAccount && { serviceAccount }) };
@@ -61,7 +61,7 @@ function keysOf({ record }: KeyContext): Partial<KeyRotationStatus> {
     activeKey: writerOf(layoutAt(encryption.route, 'Before')),
     targetKey: writerOf(final),
     resources: keyedResources(final),
-    needsPatch: needsPatch(final),
+    needsPatch: needsPatch(final, observation.hasAescbc),
   };
 }
 

@@ -131,7 +131,8 @@ export async function saveKeys(actor: KeyActor): Promise<BundleReplacements> {
   if (encryption !== undefined) {
     await saveOldKeys(actor);
     const layout = finalLayout(encryption.route);
-    if (needsPatch(layout)) await store.writeDocument(ENCRYPTION_PATCH_DOCUMENT, layoutPatch(layout));
+    const hasAescbc = keys['etcd-encryption']?.provider === 'aescbc';
+    if (needsPatch(layout, hasAescbc)) await store.writeDocument(ENCRYPTION_PATCH_DOCUMENT, layoutPatch(layout));
     else await store.removeDocument(ENCRYPTION_PATCH_DOCUMENT);
   }
   if (bundleReplaced) return {};

@@ -15,8 +15,8 @@ import {
   keyAlgorithm,
   type ServiceAccountKey,
 } from '../../../pkg/pki/index.ts';
+import { TALOS_KEY_NAME } from '../../rotation/keys/key-name.ts';
 import type { ConfigKeys } from '../../rotation/keys/observation.ts';
-import { TALOS_KEY_NAME } from '../../rotation/keys/route.ts';
 import { externalIssuerOf, serverFlagsOf } from '../../rotation/keys/server-flags.ts';
 
 /** The random and the costly parts of a key rotation. The simulator makes them repeatable and caches them. */

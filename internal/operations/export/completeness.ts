@@ -2,7 +2,8 @@ import { isAtLeast, isRepair, type TalosOperation } from '../../../api/v1alpha1/
 import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
 import { joinRecordStanding } from '../../../pkg/bundle/index.ts';
 import { isBundleReplaced } from '../../engine/material.ts';
-import { TALOS_KEY_NAME } from '../../rotation/keys/route.ts';
+import { isPreSecretboxKey } from '../../rotation/keys/contract.ts';
+import { TALOS_KEY_NAME } from '../../rotation/keys/key-name.ts';
 import { ENCRYPTION_PATCH_DOCUMENT } from '../../store/documents.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { readJoinRecord } from '../../store/join-record.ts';
@@ -106,7 +107,10 @@ export async function missingKeyNotes(store: ClusterStore, isDeleted: boolean): 
   const hasRetired = changes.some(
     ({ from, to }) => from?.provider.match(/^(secretbox|aes)/) && from.fingerprint !== to.fingerprint,
   );
-  const hasPatch = last !== undefined && `${last.to.provider}:${last.to.name}` !== `secretbox:${TALOS_KEY_NAME}`;
+  const hasPatch =
+    last !== undefined &&
+    !isPreSecretboxKey(last.to) &&
+    `${last.to.provider}:${last.to.name}` !== `secretbox:${TALOS_KEY_NAME}`;
   const missing = [
     (isDeleted || hasRetired) && !documents.includes(RETIRED_KEYS_DOCUMENT) && 'retired keys',
     (isDeleted || hasPatch) && !documents.includes(ENCRYPTION_PATCH_DOCUMENT) && 'encryption patch',

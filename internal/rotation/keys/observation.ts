@@ -99,6 +99,8 @@ export interface KeyObservation extends Observation {
   readonly supplied: Reading<NewKey> | undefined;
   /** Fingerprint of the service-account key in the bundle. */
   readonly bundleSigner: string;
+  /** The bundle holds its encryption key in the aescbc field, and the recorded new key goes there too. */
+  readonly hasAescbc?: boolean;
   /** The key history of the cluster's previous rotation. */
   readonly earlier: KeyRotationStatus['history'];
   readonly tokens: Reading<OldTokens> | undefined;

@@ -1,11 +1,10 @@
-import { layoutDigest } from '../../../pkg/machineconfig/index.ts';
 import { controlPlanePodsReady } from '../gates/control-plane-pods-ready.ts';
 import { someNames } from '../names.ts';
 import { type Note, notes } from '../notes.ts';
 import { ciphersOf } from './adopt.ts';
 import { unreadyWorkloads } from './broken-workloads.ts';
 import type { KeyContext } from './context.ts';
-import { isPreSecretboxKey, PATCH_CONTRACT, SECRETBOX_CONTRACT } from './contract.ts';
+import { generatorNotes } from './generator-advice.ts';
 import { ignoredOptions } from './ignored-options.ts';
 import { pruningWarning, rollbackWarning } from './key-files.ts';
 import type { EncryptionPlan } from './observation.ts';
@@ -25,21 +24,10 @@ export function keyNotes(context: KeyContext, encryption: EncryptionPlan | undef
     ...notes(
       'risk',
       unready && !observation.isBehind && `The rotation cannot finish until this is fixed: ${unready.message}.`,
-      needsPatch(final) && [
-        'A config generated from the bundle alone will not be able to read the stored objects. Ichor writes encryption-patch.yaml; add it to every control plane config that you generate.',
-        `The patch needs talosctl gen config ${PATCH_CONTRACT}.`,
-      ],
-      !needsPatch(final) &&
-        ciphersOf(before).some(isPreSecretboxKey) && [
-          'The new key is a secretbox key. A config generated for Talos 1.2 or older would have no encryption key, so raise the Talos version that you generate configs for to 1.3 or later.',
-          `Use talosctl gen config ${SECRETBOX_CONTRACT}.`,
-        ],
-      needsPatch(before) &&
-        layoutDigest(before) !== layoutDigest(final) &&
-        'If a config patch sets the current keys, stop using it after the rotation. A config generated with it will not be able to read the stored objects.',
       ciphersOf(before).some(({ provider }) => provider === 'kms') &&
         'Keep the current KMS plugin and its key until the rotation is complete. Older etcd snapshots need that key, and Ichor cannot save it.',
     ),
+    ...generatorNotes({ before, final, needsPatch: needsPatch(final, observation.hasAescbc) }),
     ...notes(
       'check',
       record && 'An earlier operation left keyrotation.yaml. This one continues with its keys and targets.',

@@ -72,7 +72,7 @@ export function planKeys(context: KeyContext): KeyPlan {
       summary: stageSummary(observation.operation.spec, name),
       steps: steps.filter((step) => STEP_STAGES[step] === name),
     })),
-    ...(encryption && { encryption: encryptionOf(encryption, steps) }),
+    ...(encryption && { encryption: encryptionOf(context, encryption, steps) }),
     ...(swapsSigner(context) && { swapsSigner: true }),
     apiServerRestarts: restarts,
     aboutMs: restarts * RESTART_MS,
@@ -92,7 +92,11 @@ function changesConfig(context: KeyContext, encryption: EncryptionPlan | undefin
   return layoutDigest(previous) !== layoutDigest(layoutAt(encryption.route, step));
 }
 
-function encryptionOf({ route }: EncryptionPlan, steps: readonly KeyStep[]): NonNullable<KeyPlan['encryption']> {
+function encryptionOf(
+  { observation }: KeyContext,
+  { route }: EncryptionPlan,
+  steps: readonly KeyStep[],
+): NonNullable<KeyPlan['encryption']> {
   const [before, final] = [layoutAt(route, 'Before'), finalLayout(route)];
   return {
     from: writerLabel(before),
@@ -100,7 +104,7 @@ function encryptionOf({ route }: EncryptionPlan, steps: readonly KeyStep[]): Non
     resources: keyedResources(final),
     removes: keysLost(before, final).map(cipherLabel),
     rewrites: steps.includes('PromoteFinalName') ? 2 : 1,
-    needsPatch: needsPatch(final),
+    needsPatch: needsPatch(final, observation.hasAescbc),
   };
 }
 

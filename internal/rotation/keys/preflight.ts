@@ -1,3 +1,4 @@
+import type { KeyRotationSpec } from '../../../api/v1alpha1/index.ts';
 import { type EncryptionLayout, layoutDigest } from '../../../pkg/machineconfig/index.ts';
 import { Secret } from '../../../pkg/pki/index.ts';
 import { firstAnswer, firstOf } from '../context.ts';
@@ -8,6 +9,7 @@ import { nothingStaged } from '../gates/nothing-staged.ts';
 import { stateHealthy } from '../gates/state-healthy.ts';
 import { adoptLayouts, KeyConflictError } from './adopt.ts';
 import type { KeyContext } from './context.ts';
+import { isPreSecretboxKey } from './contract.ts';
 import { clusterHealthy, everyNodeRead, noForeignKeys, whyNotLoaded } from './gates.ts';
 import { kmsPluginRuns } from './kms.ts';
 import type { EncryptionPlan } from './observation.ts';
@@ -55,8 +57,12 @@ export function planEncryption(
   const earlier = record?.encryption;
   const before =
     earlier?.route[0] ?? adoptLayouts(nodes.map(({ name, keys }) => ({ name, layout: keys.value.layout })));
+  // The bundle that a rotation goes to has a secretbox key, and talosctl would not put that into the aescbc field.
+  const leavesAescbc = observation.operation.spec.rotation?.to && isPreSecretboxKey(writerFor(before, 'secrets'));
+  const asked: KeyRotationSpec =
+    leavesAescbc && spec.kms === undefined ? { ...spec, provider: spec.provider ?? 'secretbox' } : spec;
   return {
-    route: planRoute(before, spec, supplied?.value ?? { secret: random, readKeys: [] }),
+    route: planRoute(before, asked, supplied?.value ?? { secret: random, readKeys: [] }),
     request: routeRequest(spec),
     origins: earlier?.origins ?? [...new Set(nodes.map(({ keys }) => keys.value.layoutDigest))],
     superseded: earlier === undefined ? [] : [...earlier.superseded, layoutDigest(layoutAt(earlier.route, 'Add'))],

@@ -1,10 +1,11 @@
-import type { KeyRotationSpec } from '../../../api/v1alpha1/index.ts';
+import { KeyRotationSpec } from '../../../api/v1alpha1/index.ts';
 import { CURRENT_KEY_DOCUMENT } from '../../../api/v1alpha1/key-source.ts';
 import { type Cipher, cipherFingerprint, type EncryptionLayout, isLocalKey } from '../../../pkg/machineconfig/index.ts';
 import type { EncryptionKey } from '../../../pkg/pki/index.ts';
 import { ciphersOf, clashes, distinct, includesCipher } from './adopt.ts';
+import { temporaryName } from './key-name.ts';
 import { keyedResources, writerFor } from './resources.ts';
-import { type NewKey, temporaryName } from './route.ts';
+import { type NewKey, needsPatch } from './route.ts';
 
 /** The encryption that the store describes. */
 export interface CurrentEncryption {
@@ -28,7 +29,8 @@ export function currentEncryption(
  */
 export function writingWithCurrent(layout: EncryptionLayout, current: CurrentEncryption): EncryptionLayout {
   const { key } = current;
-  const writer = ciphersOf(layout).some((cipher) => clashes(cipher, key)) ? { ...key, name: temporaryName(key) } : key;
+  const held = ciphersOf(layout);
+  const writer = held.some((cipher) => clashes(cipher, key)) ? { ...key, name: temporaryName(key, held) } : key;
   const isCurrent = (cipher: Cipher): boolean =>
     [key, ...current.layout.flatMap(({ ciphers }) => ciphers.slice(0, 1))].some(
       (each) => cipherFingerprint(each) === cipherFingerprint(cipher),
@@ -48,7 +50,11 @@ export function rotationToCurrent({ layout }: CurrentEncryption): KeyRotationSpe
     resources: keyedResources(layout),
     purgeHistory: true,
   };
-  if (isLocalKey(writer)) return { ...common, provider: writer.provider, keyName: writer.name };
+  if (isLocalKey(writer)) {
+    // A config allows names that a spec does not. The route then takes the name from the layout.
+    const keyName = KeyRotationSpec.shape.keyName.safeParse(writer.name).data;
+    return { ...common, provider: writer.provider, ...(keyName && { keyName }) };
+  }
   if (writer.provider !== 'kms') return common;
   const seconds = /^(\d+)s$/.exec(writer.timeout ?? '')?.[1];
   const kms = { name: writer.name, endpoint: writer.endpoint, ...(seconds && { timeoutSeconds: Number(seconds) }) };
@@ -57,8 +63,10 @@ export function rotationToCurrent({ layout }: CurrentEncryption): KeyRotationSpe
 
 /** The key material of that rotation. Keys that were retained for reading stay. */
 export function currentKeyMaterial({ layout, key }: CurrentEncryption): NewKey {
+  const writers = layout.flatMap(({ ciphers }) => ciphers.slice(0, 1)).filter(isLocalKey);
+  const replaced = writers.filter(({ secret }) => secret.equals(key.secret));
   const readKeys = ciphersOf(layout)
     .filter(isLocalKey)
-    .filter((cipher) => !includesCipher([writerFor(layout, 'secrets')], cipher));
-  return { secret: key.secret, readKeys };
+    .filter((cipher) => !includesCipher(replaced, cipher));
+  return { secret: key.secret, readKeys, ...(needsPatch(layout, true) && { namedAs: layout }) };
 }

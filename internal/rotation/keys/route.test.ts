@@ -1,10 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type KeyRotationSpec, LOCAL_PROVIDERS } from '../../../api/v1alpha1/index.ts';
+import { KeyRotationSpec, LOCAL_PROVIDERS } from '../../../api/v1alpha1/index.ts';
 import { type Cipher, cipherLabel, type EncryptionLayout, IDENTITY } from '../../../pkg/machineconfig/index.ts';
 import { createEncryptionKey, type EncryptionKey } from '../../../pkg/pki/index.ts';
 import { adoptLayouts, ciphersOf, clashes, includesCipher } from './adopt.ts';
+import { temporaryName } from './key-name.ts';
 import { ciphersFor, writerFor } from './resources.ts';
+import { currentKeyMaterial, rotationToCurrent } from './restored.ts';
 import { finalLayout, isRemoval, needsPatch, POSITIONS, planRoute } from './route.ts';
 
 function key(name: string, fill: number, provider: EncryptionKey['provider'] = 'secretbox'): EncryptionKey {
@@ -17,6 +19,10 @@ const KMS = { provider: 'kms', name: 'vault', endpoint: 'unix:///a.sock' } as co
 
 function secrets(...ciphers: Cipher[]): EncryptionLayout {
   return [{ resources: ['secrets'], ciphers }];
+}
+
+function temporarily(each: EncryptionKey): EncryptionKey {
+  return { ...each, name: temporaryName(each, []) };
 }
 
 function textOf(layout: EncryptionLayout): string {
@@ -39,9 +45,20 @@ describe('planRoute', () => {
   it.each<[EncryptionLayout, KeyRotationSpec, string, boolean]>([
     [secrets(IDENTITY), {}, 'secrets=secretbox:key2 identity', false],
     [secrets(key('key1', 1, 'aescbc')), { provider: 'secretbox' }, 'secrets=secretbox:key2', false],
-    [secrets(key('key1', 1, 'aescbc'), IDENTITY), {}, 'secrets=secretbox:key2 identity', false],
-    [secrets(key('key1', 1, 'aescbc')), { provider: 'aescbc' }, 'secrets=aescbc:key-4bb06f8e4e3a', true],
-    [secrets(key('mine', 1, 'aescbc')), {}, 'secrets=aescbc:key-4bb06f8e4e3a', true],
+    [secrets(key('key1', 1, 'aescbc'), IDENTITY), {}, 'secrets=aescbc:key1 identity', true],
+    [secrets(key('mine', 1, 'aescbc')), { provider: 'aescbc' }, 'secrets=aescbc:mine', true],
+    [secrets(key('key1', 1)), {}, 'secrets=secretbox:key1', true],
+    [secrets(key('key1', 1)), { keyName: 'key2' }, 'secrets=secretbox:key2', false],
+    [secrets(key('key1', 1)), { provider: 'aesgcm' }, 'secrets=aesgcm:key-4bb06f8e4e3a', true],
+    [secrets(key('key1', 1)), { retainKeys: 1 }, 'secrets=secretbox:key-4bb06f8e4e3a secretbox:key1', true],
+    [secrets(key('r3-0123abcd', 1)), {}, 'secrets=secretbox:key2', false],
+    [secrets(temporarily(key('key1', 2)), key('key1', 1)), {}, 'secrets=secretbox:key1', true],
+    [
+      [...secrets(key('key1', 1)), { resources: ['configmaps'], ciphers: [key('maps', 2, 'aesgcm'), IDENTITY] }],
+      {},
+      'secrets=secretbox:key1; configmaps=aesgcm:maps identity',
+      true,
+    ],
     [secrets(KMS), { provider: 'secretbox' }, 'secrets=secretbox:key2', false],
     [secrets(KMS), {}, 'secrets=kms:vault', true],
     [
@@ -69,6 +86,28 @@ describe('planRoute', () => {
   ])('reaches the expected final layout (%#)', (before, spec, expected, isPatched) => {
     const final = finalLayout(planRoute(before, spec, NEW));
     expect([textOf(final), needsPatch(final)]).toEqual([expected, isPatched]);
+  });
+
+  it.each(['key1', 'my key', 'ichor-4bb06f8e4e3a', 'ichor-4bb06f8e4e3a-new'])(
+    'keeps the name %s, and gives no name to two keys on the way',
+    (name) => {
+      const route = planRoute(secrets(key(name, 1), key('ichor-4bb06f8e4e3a-new-new', 2)), {}, NEW);
+
+      expect(finalLayout(route)).toEqual(secrets(key(name, 7)));
+      for (const [index, layout] of route.entries()) {
+        const neighbours = [...ciphersOf(layout), ...(index === 2 ? [] : ciphersOf(route[index + 1] ?? []))];
+        expect(neighbours.some((a) => neighbours.some((b) => clashes(a, b)))).toBe(false);
+      }
+    },
+  );
+
+  it.each(['key1', 'my key'])('returns to the stored names after a restore, with the key %s', (name) => {
+    const layout = [...secrets(key(name, 7)), { resources: ['configmaps'], ciphers: [key('maps', 7, 'aesgcm')] }];
+    const current = { layout, key: key(name, 7) };
+    const restored = layout.map(({ resources }) => ({ resources, ciphers: [OLD] }));
+    const spec = KeyRotationSpec.parse(rotationToCurrent(current));
+
+    expect(finalLayout(planRoute(restored, spec, currentKeyMaterial(current)))).toEqual(layout);
   });
 
   it('can follow a KMS key ID if Secrets are not in the first rule', () => {

@@ -1,19 +1,11 @@
 import { KEY_STEPS, type KeyRotationSpec, type KeyStep } from '../../../api/v1alpha1/index.ts';
 import { CURRENT_KEY_DOCUMENT } from '../../../api/v1alpha1/key-source.ts';
-import {
-  type Cipher,
-  cipherFingerprint,
-  cipherLabel,
-  type EncryptionLayout,
-  isLocalKey,
-} from '../../../pkg/machineconfig/index.ts';
+import { type Cipher, cipherLabel, type EncryptionLayout, isLocalKey } from '../../../pkg/machineconfig/index.ts';
 import type { EncryptionKey } from '../../../pkg/pki/index.ts';
 import { ciphersOf, clashes, distinct, includesCipher, KeyConflictError, refuseSharedNames } from './adopt.ts';
 import { isPreSecretboxKey } from './contract.ts';
-import { ruleFor, selectRules, writerFor } from './resources.ts';
-
-/** The only key name that `talosctl gen config` produces. */
-export const TALOS_KEY_NAME = 'key2';
+import { freshName, predecessorIn, TALOS_KEY_NAME, temporaryName } from './key-name.ts';
+import { ciphersFor, ruleFor, selectRules, writerFor } from './resources.ts';
 
 /** The config before the rotation, or that of one of its steps. */
 export type Position = 'Before' | KeyStep;
@@ -29,6 +21,8 @@ export interface NewKey {
   readonly secret: EncryptionKey['secret'];
   /** Extra keys that every API server keeps for reading. */
   readonly readKeys: readonly EncryptionKey[];
+  /** The layout whose key names the rotation ends on. Defaults to that of the nodes. */
+  readonly namedAs?: EncryptionLayout;
 }
 
 /** The layout at a position, or the final one if the route ends earlier. */
@@ -51,13 +45,16 @@ export function keysLost(from: EncryptionLayout, to: EncryptionLayout): Cipher[]
   return ciphersOf(from).filter((cipher) => cipher.provider !== 'identity' && !includesCipher(ciphersOf(to), cipher));
 }
 
-/** Whether a config generated from the bundle alone would lack a key or a rule of this layout. */
-export function needsPatch(layout: EncryptionLayout): boolean {
-  const generated = ['identity', `secretbox:${TALOS_KEY_NAME}`];
-  return layout.some(
-    ({ resources, ciphers }) =>
-      resources.join() !== 'secrets' || ciphers.some((cipher) => !generated.includes(cipherLabel(cipher))),
-  );
+/**
+ * Whether a config that talosctl generates from the bundle alone would lack a key or a rule of this layout. `hasAescbc`
+ * says that the bundle holds its key in the aescbc field.
+ */
+export function needsPatch(layout: EncryptionLayout, hasAescbc: boolean = false): boolean {
+  const keys = ciphersOf(layout).filter(({ provider }) => provider !== 'identity');
+  const isGenerated =
+    keys.every((key) => cipherLabel(key) === `secretbox:${TALOS_KEY_NAME}`) ||
+    (hasAescbc && keys.every(isPreSecretboxKey));
+  return !isGenerated || layout.some(({ resources }) => resources.join() !== 'secrets');
 }
 
 /** The parts of a spec that determine the route, as comparable text. */
@@ -87,12 +84,11 @@ export function routeRequest({
  * @throws {KeyConflictError}
  */
 export function planRoute(before: EncryptionLayout, spec: KeyRotationSpec, key: NewKey): Route {
-  const target = targetOf(writerFor(before, 'secrets'), spec, key);
+  const target = targetOf(key.namedAs ?? before, spec, key);
   const readKeys = key.readKeys.map((cipher) => ({ holder: 'the supplied read keys', cipher }));
   refuseSharedNames([...readKeys, { holder: 'the request', cipher: target }]);
   refuseSharedNames([...readKeys, ...ciphersOf(before).map((cipher) => ({ holder: 'the cluster', cipher }))]);
-  const isTaken = ciphersOf(before).some((cipher) => clashes(cipher, target));
-  if (isTaken && target.provider === 'kms') {
+  if (target.provider === 'kms' && ciphersOf(before).some((cipher) => clashes(cipher, target))) {
     throw new KeyConflictError(
       `${cipherLabel(target)} is in use with another endpoint; give the new provider a new name`,
     );
@@ -100,12 +96,20 @@ export function planRoute(before: EncryptionLayout, spec: KeyRotationSpec, key: 
   const rules = selectRules(before, spec.resources ?? []);
   // The next rotation takes the current provider from this rule, so it must be the one with the plain KMS name.
   const home = rules.findIndex(({ resources }) => resources === ruleFor(rules, 'secrets')?.resources);
+  const finals = rules.map(({ resources: [resource = ''], ciphers }, index): Cipher => {
+    if (index === home) return target;
+    if (target.provider === 'kms') return ownKmsName(target, index);
+    if (key.namedAs !== undefined) return successorIn(ciphersFor(key.namedAs, resource), {}, key) ?? target;
+    return successorIn(ciphers, spec, key) ?? target;
+  });
+  const held = [...ciphersOf(before), ...key.readKeys];
+  const isTaken = finals.some((final) => isLocalKey(final) && held.some((cipher) => clashes(cipher, final)));
 
   const steps = rules.map(({ ciphers, encrypts }, index): readonly (readonly Cipher[])[] => {
     const plain = ciphers.filter(({ provider }) => provider === 'identity');
     if (!encrypts) return [ciphers, ciphers, plain, plain, plain];
-    const final = target.provider === 'kms' && index !== home ? ownKmsName(target, index) : target;
-    const first = isTaken && isLocalKey(final) ? { ...final, name: temporaryName(final) } : final;
+    const final = finals[index] ?? target;
+    const first = isTaken && isLocalKey(final) ? { ...final, name: temporaryName(final, held) } : final;
     const old = ciphers.filter((cipher) => isLocalKey(cipher) && cipherLabel(cipher) !== cipherLabel(final));
     const kept = [...old.slice(0, spec.retainKeys ?? 0), ...key.readKeys, ...plain];
     return [
@@ -123,18 +127,23 @@ export function planRoute(before: EncryptionLayout, spec: KeyRotationSpec, key: 
   return [before, ...layouts];
 }
 
-function targetOf(current: Cipher, spec: KeyRotationSpec, { secret, readKeys }: NewKey): Cipher {
-  const provider = spec.provider ?? (spec.kms === undefined ? defaultProvider(current) : 'kms');
+/** The key that will write Secrets. */
+function targetOf(layout: EncryptionLayout, spec: KeyRotationSpec, key: NewKey): Cipher {
+  const current = writerFor(layout, 'secrets');
+  const provider = spec.provider ?? (spec.kms === undefined ? current.provider : 'kms');
   if (provider === 'kms') return kmsOf(current, spec);
   if (spec.kms !== undefined) throw new KeyConflictError(`kms is set, but the provider is ${provider}`);
-  const key = { provider: provider === 'identity' ? 'secretbox' : provider, name: TALOS_KEY_NAME, secret } as const;
-  const isGenerated = key.provider === 'secretbox' && !spec.retainKeys && readKeys.length === 0;
-  return { ...key, name: spec.keyName ?? (isGenerated ? TALOS_KEY_NAME : `key-${shortId(key)}`) };
+  const fresh = { provider: provider === 'identity' ? 'secretbox' : provider, name: '', secret: key.secret } as const;
+  const name = spec.keyName ?? freshName(fresh, !spec.retainKeys && key.readKeys.length === 0);
+  return successorIn(ciphersFor(layout, 'secrets'), spec, key) ?? { ...fresh, name };
 }
 
-/** Clusters from before Talos 1.3 have aescbc `key1`, which nobody chose and talosctl no longer generates. */
-function defaultProvider(current: Cipher): Cipher['provider'] {
-  return isPreSecretboxKey(current) ? 'secretbox' : current.provider;
+/** The new key under the name and provider of a rule's write key, unless the request needs others. */
+function successorIn(ciphers: readonly Cipher[], spec: KeyRotationSpec, key: NewKey): Cipher | undefined {
+  // Old keys that stay on the nodes keep their names. In `namedAs`, they already have names of their own.
+  const keepsOthers = Boolean(spec.retainKeys) || (key.readKeys.length > 0 && key.namedAs === undefined);
+  const old = keepsOthers || spec.keyName !== undefined ? undefined : predecessorIn(ciphers, spec);
+  return old && { ...old, secret: key.secret };
 }
 
 function kmsOf(current: Cipher, { kms, keyName, keyFrom }: KeyRotationSpec): Cipher {
@@ -158,13 +167,4 @@ function refuseRepeatedKms(layout: EncryptionLayout): void {
   const repeated = labels.find((label, index) => labels.indexOf(label) !== index);
   if (repeated !== undefined)
     throw new KeyConflictError(`${repeated} is in use in another rule; give the new provider a new name`);
-}
-
-/** The name that a key has while an old key still has its final one. */
-export function temporaryName(key: Cipher): string {
-  return `ichor-${shortId(key)}`;
-}
-
-function shortId(cipher: Cipher): string {
-  return cipherFingerprint(cipher).slice(0, 12);
 }

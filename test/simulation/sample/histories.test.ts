@@ -1,19 +1,29 @@
-import { writeFileSync } from 'node:fs';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { createMint, storeConfiguration, unreadableObjects } from '../../../internal/simulator/index.ts';
+import { storageKeysOf } from '../../../internal/simulator/encryption.ts';
+import {
+  createMint,
+  storeConfiguration,
+  unreadableObjects,
+  writeConfiguration,
+} from '../../../internal/simulator/index.ts';
 import { readJoinSecrets, readMachineConfig } from '../../../pkg/machineconfig/index.ts';
 import { createServiceAccountKey } from '../../../pkg/pki/index.ts';
 import { bundleText } from '../../builders/own-bundle.ts';
-import { aSimulatedCluster, exited } from '../../builders/simulated-cli.ts';
+import { aSimulatedCluster, exited, relabelObjects } from '../../builders/simulated-cli.ts';
 
 const mint = await createMint(2);
 const { bundle } = mint.bundle();
 
 /** A control plane and a worker whose owner has edited their configs. */
-async function aClusterWith(edit: (config: string, node: string) => string) {
+async function aClusterWith(
+  edit: (config: string, node: string) => string,
+  label = { provider: 'secretbox', name: 'key2' },
+) {
   const cluster = await aSimulatedCluster(mint, 1, 1);
   const { world } = cluster;
+  relabelObjects(world, label);
   for (const node of world.machines()) storeConfiguration(world, node, edit(node.config, node.name), { staged: false });
   await cluster.sleep(120_000);
   return { ...cluster, configs: () => world.machines().map(({ config }) => config) };
@@ -36,6 +46,47 @@ describe('a cluster with a past', () => {
     expect(configs().join()).not.toContain(btoa('m'.repeat(32)));
     expect(configs().map((config) => readJoinSecrets(config).clusterIdentity)).toEqual([undefined, undefined]);
     expect(world.planes().flatMap((plane) => unreadableObjects(world, plane))).toEqual([]);
+    exited(await ichor('cluster status --dir new --check'));
+  });
+
+  it('keeps the name that its generator gave the key, and tells its owner to keep any patch', async () => {
+    const { ichor, world, read, configs } = await aClusterWith((config) => config.replace('name: key2', 'name: key1'), {
+      provider: 'secretbox',
+      name: 'key1',
+    });
+    exited(await ichor('cluster status --check --expiry-days 0'));
+
+    const output = exited(await ichor('cluster rotate --only etcd-encryption --yes --settle 1s'));
+
+    const [, secret] = /secretboxencryptionsecret: (\S+)/.exec(read('secrets.yaml')) ?? [];
+    expect(storageKeysOf(configs()[0])).toEqual([{ provider: 'secretbox', name: 'key1', secret }]);
+    expect(world.planes().flatMap((plane) => unreadableObjects(world, plane))).toEqual([]);
+    expect(output).toContain("keep the patch. In it, set the secret of secretbox:key1 to the new bundle's secretbox");
+    exited(await ichor('cluster status --check --expiry-days 0'));
+  });
+
+  it('keeps an aescbc key of Talos 1.2 in its fields, in the config and in the bundle', async () => {
+    const old = bundle.secretboxEncryptionSecret?.expose();
+    const { ichor, path, read, configs } = await aClusterWith(
+      (_, hostname) =>
+        writeConfiguration({
+          role: hostname === 'cp1' ? 'controlplane' : 'worker',
+          shape: 'legacy',
+          bundle,
+          hostname,
+        }).replace('secretboxEnc', 'aescbcEnc'),
+      { provider: 'aescbc', name: 'key1' },
+    );
+    exited(await ichor('cluster import --dir new --talosconfig talosconfig'));
+
+    const output = exited(await ichor('cluster rotate --dir new --only etcd-encryption --yes --settle 1s'));
+
+    const [, secret] = /aescbcencryptionsecret: (\S+)/.exec(read('new/secrets.yaml')) ?? [];
+    expect(secret).not.toBe(old);
+    expect(configs()[0]).toContain(`aescbcEncryptionSecret: ${secret}`);
+    expect(configs()[0] + read('new/secrets.yaml')).not.toMatch(/secretbox/i);
+    expect(readdirSync(join(path, 'new', 'documents'))).not.toContain('encryption-patch.yaml');
+    expect(output).toContain('--provider secretbox');
     exited(await ichor('cluster status --dir new --check'));
   });
 

@@ -44,7 +44,7 @@ describe('ichor cluster rotate-key', () => {
     expect(read('documents/encryption-patch.yaml')).toContain('name: mine');
     expect(read('ichor.prom')).toMatch(/^ichor_operation_migration_state\{.*state="Completed"\} 1$/m);
 
-    const again = 'cluster rotate-key --yes --if-older-than 5m -o json';
+    const again = 'cluster rotate-key --yes --if-older-than 5m --key-name key2 -o json';
     expect(JSON.parse(exited(await ichor(again))).end).toBe('not-due');
     await sleep(300_000);
     const { history } = JSON.parse(exited(await ichor(again))).operation.status.keyRotation;
@@ -109,8 +109,8 @@ describe('ichor cluster rotate-key', () => {
     expect(exited(await ichor('cluster rotate-key --dry-run'))).not.toContain('while it restarts');
 
     const back = exited(await ichor('cluster rotate-key --yes --provider secretbox'));
-    expect(back).toContain('- If a config patch sets the current keys, stop using it');
-    expect(back).toContain('a patch that sets encryption keys, remove it');
+    expect(back).toContain('secrets will no longer use kms:vault');
+    expect(back).toContain('keep the patch. In it, replace kms:vault with secretbox:key2');
     expect(back).toContain('Older snapshots need the previous KMS key');
   });
 

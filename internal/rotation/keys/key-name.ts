@@ -1,0 +1,47 @@
+import type { KeyRotationSpec } from '../../../api/v1alpha1/index.ts';
+import { revisionOfKey } from '../../../api/v1alpha1/key-source.ts';
+import { type Cipher, cipherFingerprint, cipherLabel, isLocalKey } from '../../../pkg/machineconfig/index.ts';
+import type { EncryptionKey } from '../../../pkg/pki/index.ts';
+import { clashes } from './adopt.ts';
+
+/** The only name that `talosctl gen config` gives a secretbox key. */
+export const TALOS_KEY_NAME = 'key2';
+
+/** The name for a key that has no predecessor to take one from. A key that is not alone in its rule needs a unique one. */
+export function freshName(key: EncryptionKey, isAlone: boolean): string {
+  return key.provider === 'secretbox' && isAlone ? TALOS_KEY_NAME : `key-${shortId(key)}`;
+}
+
+/**
+ * The key of a rule whose name and provider its successor takes over, unless the spec asks for another provider. A
+ * pair's key passes nothing on, because its name identifies its bytes to the other cluster.
+ */
+export function predecessorIn(ciphers: readonly Cipher[], { provider }: KeyRotationSpec): EncryptionKey | undefined {
+  const [writer] = ciphers;
+  if (writer === undefined || !isLocalKey(writer) || (provider ?? writer.provider) !== writer.provider)
+    return undefined;
+  // After a restore or a lost rotation, the write key is waiting for the name of the key behind it.
+  const named = ciphers.filter(isLocalKey).find((key) => key.provider === writer.provider && !hasTemporaryName(key));
+  const key = named ?? writer;
+  return revisionOfKey(cipherLabel(key)) > 0 ? undefined : key;
+}
+
+/** The name that a key has while an old key still has its final one. It differs from those of `others` and its own. */
+export function temporaryName(key: EncryptionKey, others: readonly Cipher[]): string {
+  let name = temporaryPrefix(key);
+  while (name === key.name || others.some((other) => clashes(other, { ...key, name }))) name += '-new';
+  return name;
+}
+
+/** Whether a key is under the name that a rotation or a restore gives it on the way to its final one. */
+export function hasTemporaryName(key: EncryptionKey): boolean {
+  return key.name.startsWith(temporaryPrefix(key));
+}
+
+function temporaryPrefix(key: Cipher): string {
+  return `ichor-${shortId(key)}`;
+}
+
+function shortId(cipher: Cipher): string {
+  return cipherFingerprint(cipher).slice(0, 12);
+}
