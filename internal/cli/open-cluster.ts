@@ -10,6 +10,7 @@ import { accessOf, defaultKubeconfigsOf } from './access.ts';
 import { CliError } from './cli-error.ts';
 import { flag, type Invocation, list, text } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
+import { printLine } from './output.ts';
 
 /** A cluster directory that was opened for one command. */
 export interface OpenCluster extends AsyncDisposable {
@@ -63,7 +64,7 @@ export async function openCluster(invocation: Invocation, { purpose, bundle }: O
   };
   let credentials = await credentialsOf(invocation);
   const first = await environment.openStore({ ...location, credentials });
-  for (const repair of first.repairs) output.people.write(`note: ${repair}\n`);
+  for (const repair of first.repairs) output.say(`note: ${repair}`);
   let store = first;
   if (bundle) {
     const asked = await passphraseFor(() => first.readBundle(), environment);
@@ -90,7 +91,7 @@ async function giveBack(store: EmbeddedStore, { people }: Invocation['output']):
     await store.releaseLock();
   } catch (error) {
     if (!(error instanceof StoreError)) throw error;
-    people.write(`note: ${error.message}. The next run recovers the lock automatically\n`);
+    printLine(people, `note: ${error.message}. The next run recovers the lock automatically`);
   }
 }
 

@@ -19,14 +19,15 @@ export function createProcessEnvironment(): CliEnvironment {
   };
   // Asked of the descriptor: touching process.stdin would open it for every command.
   const onTerminal = isatty(0) && isatty(2);
+  const stderr = sinkOf(process.stderr, 'standard error');
   return {
     stdin: () => process.stdin,
     stdout: sinkOf(process.stdout, 'standard output'),
-    stderr: sinkOf(process.stderr, 'standard error'),
+    stderr,
     ask: onTerminal
       ? {
-          confirm: async (question) => (await import('./terminal-ask.ts')).confirm(question, listen()),
-          secret: async (question) => (await import('./terminal-ask.ts')).secret(question, listen()),
+          confirm: async (question) => (await import('./terminal-ask.ts')).confirm(question, stderr, listen()),
+          secret: async (question) => (await import('./terminal-ask.ts')).secret(question, stderr, listen()),
         }
       : undefined,
     env: process.env,

@@ -5,6 +5,7 @@ import { type Command, flag, type OptionSpec, text } from './command.ts';
 import { COMMANDS, NOUNS } from './commands/index.ts';
 import type { CliEnvironment } from './environment.ts';
 import { type ExitName, exitCode } from './exit-codes.ts';
+import { reflowFor, wrapFor } from './layout/wrap.ts';
 import { optionGroups } from './option-groups.ts';
 import { createOutput, mayColor, type OutputFormat } from './output.ts';
 import { shortHelp } from './short-help.ts';
@@ -43,17 +44,17 @@ export async function runCli(
 function reportError(error: unknown, { stderr, env }: CliEnvironment): ExitName {
   const { exit, message, advice } = explain(error);
   const label = mayColor(stderr, env) ? styleText('red', 'error:', { validateStream: false }) : 'error:';
-  stderr.write(`${label} ${message}\n`);
-  if (advice !== undefined) stderr.write(`${advice}\n`);
+  const text = wrapFor(stderr, `error: ${message}${advice === undefined ? '' : `\n${advice}`}`);
+  stderr.write(`${text.replace('error:', label)}\n`);
   return exit;
 }
 
 /** What somebody who has never seen the program runs, in this order. */
 const FIRST_STEPS = `First steps:
-  ichor lab up DIR                                start a simulated cluster to rehearse on
-  ichor cluster import --dir DIR                  create a cluster directory from your talosconfig
+  ichor lab up DIR                                start a simulated cluster
+  ichor cluster import --dir DIR                  import your cluster
   ichor cluster status --dir DIR                  show secrets, nodes and drift
-  ichor cluster rotate --dir DIR --all --dry-run  show the plan without changing anything
+  ichor cluster rotate --dir DIR --all --dry-run  show the plan; change nothing
 
 Run ichor COMMAND --help for more. ichor exit-codes lists the exit codes.`;
 
@@ -82,11 +83,11 @@ function createProgram(registered: readonly Command[], running: Running): Comman
     .exitOverride()
     .enablePositionalOptions()
     .helpCommand('help [command]', 'show help for a command')
-    .addHelpText('after', `\n${FIRST_STEPS}`)
+    .addHelpText('after', () => `\n${reflowFor(environment.stdout, FIRST_STEPS)}`)
     .showHelpAfterError(WHERE_HELP_IS)
     .configureOutput({
       writeOut: (line) => environment.stdout.write(line),
-      writeErr: (line) => environment.stderr.write(line),
+      writeErr: (line) => environment.stderr.write(wrapFor(environment.stderr, line)),
       getOutHelpWidth: () => environment.stdout.columns,
       getErrHelpWidth: () => environment.stderr.columns,
     });
@@ -149,7 +150,7 @@ function addCommand(parent: CommanderCommand, command: Command, { environment, c
     .summary(command.summary)
     .description(command.summary);
   if (command.alias !== undefined) added.alias(command.alias);
-  if (command.details !== undefined) added.addHelpText('after', `\n${command.details}`);
+  if (command.details !== undefined) added.addHelpText('after', `\n${reflowFor(environment.stdout, command.details)}`);
   for (const spec of [command.argument, command.secondArgument]) {
     if (spec === undefined) continue;
     const argument = new Argument(spec.name, spec.summary);
@@ -160,7 +161,7 @@ function addCommand(parent: CommanderCommand, command: Command, { environment, c
   }
   added.helpOption('--help', 'show this help').option('-h', 'show only the common options');
   added.on('option:h', () => {
-    environment.stdout.write(shortHelp(command));
+    environment.stdout.write(wrapFor(environment.stdout, shortHelp(command)));
     throw new CommanderError(0, 'commander.helpDisplayed', '');
   });
   added.action(async () => {

@@ -1,21 +1,25 @@
 import { createInterface } from 'node:readline/promises';
 import { Writable } from 'node:stream';
 import { CliError } from './cli-error.ts';
+import type { TextSink } from './environment.ts';
+import { wrapFor } from './layout/wrap.ts';
 
 /** Asks yes or no on the terminal; only `y` and `yes` are yes. Ctrl-C leaves. */
-export async function confirm(question: string, leaving: AbortController): Promise<boolean> {
-  const answer = await line(`${question} [y/N] `, leaving, process.stderr);
+export async function confirm(question: string, stderr: TextSink, leaving: AbortController): Promise<boolean> {
+  // The longest answer must fit on the last line too.
+  const prompt = wrapFor(stderr, `${question} [y/N]_yes`).slice(0, -'_yes'.length);
+  const answer = await line(`${prompt} `, leaving, process.stderr);
   return /^y(es)?$/i.test(answer.trim());
 }
 
 /** Asks for a text that is not shown. Ctrl-C leaves. */
-export async function secret(question: string, leaving: AbortController): Promise<string> {
+export async function secret(question: string, stderr: TextSink, leaving: AbortController): Promise<string> {
   const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
   try {
     // Asked when the terminal no longer shows what is typed: who pastes at once is faster than it is told to.
-    return await line('', leaving, nowhere, () => process.stderr.write(`${question} `));
+    return await line('', leaving, nowhere, () => stderr.write(`${wrapFor(stderr, question)} `));
   } finally {
-    process.stderr.write('\n');
+    stderr.write('\n');
   }
 }
 
@@ -29,16 +33,15 @@ async function line(
   onReady?.();
   // In raw mode Ctrl-C is a key and no signal.
   terminal.on('SIGINT', () => leaving.abort());
-  // The terminal was closed: nobody answers any more.
-  terminal.on('close', () => leaving.abort());
+  const onEndOfInput = (): void => leaving.abort();
+  terminal.on('close', onEndOfInput);
   try {
-    const answer = await terminal.question(prompt, { signal: leaving.signal });
-    terminal.removeAllListeners('close');
-    return answer;
+    return await terminal.question(prompt, { signal: leaving.signal });
   } catch (cause) {
     throw new CliError('detached', 'interrupted at a prompt', undefined, cause);
   } finally {
-    terminal.removeAllListeners('close');
+    // Readline has its own listener, which stops the echo. Without it, the next prompt echoes each key twice.
+    terminal.off('close', onEndOfInput);
     terminal.close();
   }
 }

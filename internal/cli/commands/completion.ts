@@ -12,7 +12,7 @@ fish: ichor completion fish | source`,
   async run({ argument, output, commands }) {
     const { completionScript } = await import('../completion-script.ts');
     const script = completionScript(argument as 'bash' | 'zsh' | 'fish', commands);
-    await output.result({ shell: argument, script }, script);
+    await output.verbatim({ shell: argument, script }, script);
     return 'ok';
   },
 };

@@ -24,6 +24,7 @@ import type { ExitName } from '../exit-codes.ts';
 import type { DeletedCluster } from '../kubernetes/deleted-cluster.ts';
 import type { OpenCluster } from '../open-cluster.ts';
 import { openTarget, type Target } from '../open-target.ts';
+import { printLine } from '../output.ts';
 import { refuseOwnFile } from '../own-files.ts';
 
 const FORMATS: Readonly<Record<string, ExportFormat>> = {
@@ -53,7 +54,7 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
     ? { exported: backup, steps: [] }
     : await exportForTool(invocation, cluster, { ...how, bundle });
   const { bytes, encrypted, fingerprint, certificates } = exported;
-  for (const warning of warnings) environment.stderr.write(`warning: ${warning}\n`);
+  for (const warning of warnings) printLine(environment.stderr, `warning: ${warning}`);
   if (path === undefined) {
     environment.stdout.write(Buffer.from(bytes).toString('utf8'));
     return 'ok';

@@ -55,7 +55,7 @@ export async function policyApprove(invocation: Invocation): Promise<ExitName> {
 /** `ichor seed export` */
 export async function seedExport(invocation: Invocation): Promise<ExitName> {
   const list = await onPolicy(invocation, exportSeeds);
-  await invocation.output.result(list, stringify(list, { lineWidth: 0, version: '1.1' }));
+  await invocation.output.verbatim(list, stringify(list, { lineWidth: 0, version: '1.1' }));
   return 'ok';
 }
 

@@ -10,6 +10,7 @@ import { CliError } from '../cli-error.ts';
 import { type Invocation, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { openCluster } from '../open-cluster.ts';
+import { printLine } from '../output.ts';
 import { requester } from '../rotate/flow.ts';
 import { settleOf } from '../rotate/request.ts';
 import { checkRecipients, checkSealing } from '../rotate/sealing.ts';
@@ -27,7 +28,8 @@ export async function serveUi(invocation: Invocation): Promise<ExitName> {
 
   const log: Logger = {
     ...createSilentLogger(),
-    warn: (event, fields) => environment.stderr.write(`Warning: ${event}${fields?.error ? `: ${fields.error}` : ''}\n`),
+    warn: (event, fields) =>
+      printLine(environment.stderr, `Warning: ${event}${fields?.error ? `: ${fields.error}` : ''}`),
   };
   const connections = await environment.connections();
   const ports = { store, connections, clock, evacuation: createEvacuationHook({ env, directory, signal }) };

@@ -1,0 +1,51 @@
+/** The programs whose commands appear in messages. */
+const PROGRAM = /^[("`]?(ichor|talosctl|kubectl|helm|sops|terraform|tofu|etcdctl|git|npm|sudo|echo)$/;
+
+/** Words that end a command inside a sentence, because no command has them. */
+const PROSE = new Set(
+  `a after again also an and are as at because before but by can cannot does finds first for from gives has if in instead
+  is it leaves lists makes may must names on once or prepares refuses removes requires rolls shows so that the then to
+  unless until when where which while will with without writes`.split(/\s+/),
+);
+
+/** Splits at spaces, except inside a word in shell quotes. An apostrophe inside a word opens no quote. */
+export function wordsOf(text: string): string[] {
+  return text.match(/'[^']*'(?:\\''[^']*')*[^ ]*|[^ ]+/g) ?? [];
+}
+
+/** How many of these words, counted from the first, form a command. 0 if they do not start with one. */
+export function commandLength(words: readonly string[]): number {
+  if (words[0] === 'for' && words.at(-1) === 'done' && words.includes('do')) return words.length;
+  if (!PROGRAM.test(words[0] ?? '')) return 0;
+  const end = words.findIndex((word, index) => {
+    const previous = words[index - 1];
+    if (previous === undefined) return false;
+    // Next to an option, such a word may be a value or the name of a cluster.
+    const isProse = PROSE.has(word) && !previous.startsWith('-') && !words[index + 1]?.startsWith('-');
+    return isProse || /.[.,;:)"`]$/.test(previous) || word.startsWith('(');
+  });
+  const length = end < 0 ? words.length : end;
+  return length > 1 ? length : 0;
+}
+
+/** Whether the text is one command and nothing else. A sentence that starts with a command is not. */
+export function isCommand(text: string): boolean {
+  const words = wordsOf(text);
+  return commandLength(words) > 0 && commandLength(words) === words.length && !/[a-z)"`]\.$/.test(text);
+}
+
+/**
+ * A command as one line, so that it can be copied. If it is wider than the terminal, extra spaces make the terminal
+ * wrap it between words. A shell ignores them.
+ */
+export function unbrokenLine(command: string, indent: number, columns: number): string {
+  if (command.length + 2 <= columns) return ' '.repeat(Math.min(indent, columns - command.length)) + command;
+  const [program = '', ...words] = wordsOf(command);
+  let line = `  ${program}`;
+  for (const word of words) {
+    const room = (columns - (line.length % columns)) % columns;
+    const startsRow = word.length >= room && word.length + 4 <= columns;
+    line += `${' '.repeat(startsRow ? room + 4 : 1)}${word}`;
+  }
+  return line;
+}
