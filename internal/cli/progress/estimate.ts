@@ -21,7 +21,7 @@ const CLEAN_UP_MS: Readonly<Partial<Record<Target, number>>> = { talos: 15_000, 
 /** Tells how long a rotation will still take, from how long its steps took so far. */
 export interface Estimator {
   /** Takes note of a picture and says what is left, in ms; people's own time is not in it. */
-  look(picture: Picture, now: number): number | undefined;
+  look(picture: Picture, now: number): number;
 }
 
 /** What is known before anything was measured in this run, in ms. */
@@ -65,13 +65,12 @@ export function createEstimator({
   let isWaitingForPeople = false;
   return {
     look(picture, now) {
-      // This wait can take hours, and its message has its own countdown.
-      if (picture.reason === 'AwaitingTokens') return undefined;
-      if (picture.leftMs !== undefined) return picture.leftMs;
+      if (picture.leftMs !== undefined) return picture.leftMs + tokenWaitMs(picture);
       const counts = remaining(picture);
       measure(counts, now);
       isWaitingForPeople =
         picture.isBlocked ||
+        picture.reason === 'AwaitingTokens' ||
         picture.reason === 'AwaitingCredentials' ||
         picture.reason === 'AwaitingClients' ||
         picture.reason === 'PausedByUser';
@@ -79,9 +78,17 @@ export function createEstimator({
       // The settle period runs during the first round of reboots.
       const planes = picture.rows.filter(({ role }) => role === 'controlplane').length;
       const overlapMs = picture.targets.includes('etcd') ? planes * costOf('roll') : 0;
-      return steps.reduce((sum, each) => sum + each, 0) + settles(picture, Math.max(0, settleMs - overlapMs));
+      return (
+        steps.reduce((sum, each) => sum + each, tokenWaitMs(picture)) +
+        settles(picture, Math.max(0, settleMs - overlapMs))
+      );
     },
   };
+}
+
+/** The wait for old tokens can take hours. Only its message says how much of it is left. */
+function tokenWaitMs({ reason, message }: Picture): number {
+  return reason === 'AwaitingTokens' ? Number(/^waiting (\d+) s /.exec(message)?.[1] ?? 0) * 1_000 : 0;
 }
 
 /** How many steps of each kind are still to be done. */

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { stripVTControlCharacters } from 'node:util';
 import { describe, it } from 'vitest';
-import { adviceFor } from '../../../api/v1alpha1/index.ts';
+import { adviceFor, TARGETS } from '../../../api/v1alpha1/index.ts';
 import { aCliEnvironment } from '../../../test/builders/cli.ts';
 import { createManualClock } from '../../../test/builders/manual-clock.ts';
 import { anObservation } from '../../../test/builders/rotation.ts';
 import type { Decision } from '../../rotation/decision.ts';
+import { wrap } from '../layout/wrap.ts';
 import { createOutput } from '../output.ts';
 import { createEstimator } from './estimate.ts';
 import { createProgress } from './follow.ts';
@@ -76,6 +77,20 @@ describe('the live picture', () => {
       JSON.stringify(printed.stdout),
     );
   });
+
+  it('ends with the advice while blocked, and does not draw that again, so that it can be selected', () => {
+    const { environment, printed } = aCliEnvironment({ isTerminal: true });
+    const progress = createProgress(createOutput(environment, 'text'), createManualClock());
+    const advice = wrap(adviceFor('ProvingMachine'), 100);
+
+    progress.look(aLook('cp2 is down, 3 min so far', {}, 'blocked'));
+    assert.ok(printed.stdout.endsWith(`${advice}\n`));
+    printed.stdout = '';
+    progress.look(aLook('cp2 is down, 4 min so far', {}, 'blocked'));
+
+    assert.ok(printed.stdout.includes('4 min so far'));
+    assert.ok(!printed.stdout.includes(advice) && !printed.stdout.includes('\u001b[0J'));
+  });
 });
 
 describe('renderPicture', () => {
@@ -90,7 +105,7 @@ describe('renderPicture', () => {
   it('shows stages, machines and the present step', () => {
     assert.deepEqual(renderPicture(picture, options), [
       'rotate-1: talos, kubernetes  3 min 10 s so far, about 4 min left',
-      '✓ Accepting  ✓ Hand-off  ● Issuing  · Dropping  · Finalizing',
+      '✓ Accepting  ✓ AwaitingCredentials  ● Issuing  · Dropping  · Finalizing',
       '',
       '         Accepting    Issuing      Dropping',
       'cp1      ✓            ✓            ·',
@@ -102,11 +117,11 @@ describe('renderPicture', () => {
     ]);
   });
 
-  it('cuts what would wrap', () => {
+  it('cuts a word or a row that is wider than the terminal', () => {
     const lines = renderPicture({ ...picture, message: 'a'.repeat(300) }, { ...options, columns: 40 });
 
-    assert.equal(lines.at(-1), `${'a'.repeat(39)}…`);
-    assert.equal(lines[1], '✓ Accepting  ✓ Hand-off  ● Issuing  · D…');
+    assert.equal(lines.at(-1), `  ${'a'.repeat(37)}…`);
+    assert.equal(lines[1], '✓ Accepting ✓ AwaitingCredentials ● Iss…');
   });
 
   it.each([1, 12, 20, 30, 45, 59, 60, 61])('has no line that is wider than %i columns, coloured or not', (columns) => {
@@ -135,6 +150,20 @@ describe('renderPicture', () => {
     ]);
     assert.equal(drawn(10).length, 9);
     assert.equal(drawn(11).slice(4, -2).length, 4);
+  });
+
+  it.each([40, 80, 100, 120, 200])('shows both times of a rotation of all secrets at %i columns', (columns) => {
+    const all = { ...picture, operation: 'rotate-20261229-132155', targets: TARGETS };
+
+    assert.match(renderPicture(all, { ...options, columns })[0] ?? '', /3 min 10 s so far, about 4 min left$/);
+  });
+
+  it('wraps a long message between words, within the height of the terminal', () => {
+    const long = { ...picture, message: 'word '.repeat(40).trim() };
+    const drawn = (rows: number) => renderPicture(long, { ...options, columns: 80, rows });
+
+    assert.equal(drawn(24).slice(9).join(' ').replaceAll(/ +/g, ' '), long.message);
+    assert.deepEqual([drawn(10).length, drawn(10).at(-1)], [9, '  …']);
   });
 
   it('says that it is blocked', () => {
@@ -184,11 +213,14 @@ describe('the estimate', () => {
     assert.equal(createEstimator().look(picture, 0), 6 * 15_000 + 50_000);
   });
 
-  it('gives no estimate while a key rotation waits for old tokens', () => {
+  it('includes the rest of the wait for old tokens', () => {
     const picture = { ...onePlane(0), leftMs: 135_000 };
 
     assert.equal(createEstimator().look(picture, 0), 135_000);
-    assert.equal(createEstimator().look({ ...picture, reason: 'AwaitingTokens' }, 0), undefined);
+    assert.equal(
+      createEstimator().look({ ...picture, reason: 'AwaitingTokens', message: 'waiting 600 s for the kubelets' }, 0),
+      735_000,
+    );
   });
 
   it('does not count the time that a person takes', () => {

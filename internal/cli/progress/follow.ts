@@ -1,10 +1,12 @@
 import { adviceText, type CommandText } from '../../../api/v1alpha1/index.ts';
 import type { Clock } from '../../../pkg/clock/index.ts';
 import { briefly } from '../../operations/status/briefly.ts';
+import { wrap } from '../layout/wrap.ts';
 import type { Output } from '../output.ts';
 import { createEstimator, type Estimator, type KnownDurations } from './estimate.ts';
+import { createLiveArea, heightOf } from './live-area.ts';
 import type { Look, Picture } from './picture.ts';
-import { renderPicture } from './render.ts';
+import { renderPicture, SMALLEST_PICTURE } from './render.ts';
 import { rotationPictureOf } from './rotation-picture.ts';
 import { createStepPrinter } from './steps.ts';
 
@@ -29,49 +31,57 @@ export function createProgress(
   return (output.color && !output.verbose ? livePicture : plainLines)(output, clock, estimator, commandText);
 }
 
+/** What the live display shows. */
+interface Frame {
+  readonly picture: Picture;
+  readonly createdAt: number;
+  readonly leftMs: number;
+  /** The ways out of a block, or empty. */
+  readonly advice: string;
+}
+
 function livePicture(output: Output, clock: Clock, estimator: Estimator, commandText?: CommandText): Progress {
-  const { people } = output;
-  const started = clock.monotonic();
-  let drawn = 0;
-  let advised = '';
+  const { people, color } = output;
+  const area = createLiveArea(people);
+  let frame: Frame | undefined;
+  let advisedAbove = '';
 
-  const erase = (): string => (drawn === 0 ? '' : `\r\u001b[${drawn}A\u001b[0J`);
-  let last: Picture | undefined;
-  let leftMs: number | undefined;
-
-  function draw(before: string): void {
-    if (last === undefined) {
-      people.write(before);
-      return;
-    }
+  function draw({ picture, createdAt, leftMs, advice }: Frame, said: string): void {
+    const { columns, rows = Number.POSITIVE_INFINITY } = people;
+    const wrapped = advice === '' ? '' : `${wrap(advice, columns)}\n`;
+    // Advice that is too tall to stay under the picture is printed once above it.
+    const below = heightOf(wrapped, columns) + SMALLEST_PICTURE <= rows ? wrapped : '';
+    const above = below === '' && advice !== advisedAbove ? wrapped : '';
+    advisedAbove = advice;
     const lines = renderPicture(
-      { ...last, message: briefly({ ...last, nodes: nodesIn(last) }) },
+      { ...picture, message: briefly({ ...picture, nodes: nodesIn(picture) }) },
       {
-        columns: people.columns,
-        rows: people.rows,
-        color: output.color,
-        elapsedMs: clock.monotonic() - started,
+        columns,
+        rows: rows - heightOf(below, columns),
+        color,
+        elapsedMs: Math.max(0, clock.now() - createdAt),
         leftMs,
       },
     );
-    people.write(`${erase()}${before}${lines.join('\n')}\n`);
-    drawn = lines.length;
+    area.draw({ above: said + above, lines, below });
   }
 
   return {
     look(look) {
-      last = rotationPictureOf(look);
-      leftMs = estimator.look(last, clock.monotonic());
-      const { status } = look.operation;
-      // Above the picture, where a command stays whole and can be copied.
-      const advice = status.phase === 'Paused' && status.remedies ? `${adviceText(status, commandText)}\n` : '';
-      draw(advice === advised ? '' : advice);
-      advised = advice;
+      const picture = rotationPictureOf(look);
+      const { metadata, status } = look.operation;
+      frame = {
+        picture,
+        createdAt: Date.parse(metadata.creationTimestamp),
+        leftMs: estimator.look(picture, clock.monotonic()),
+        advice: picture.isBlocked ? adviceText({ reason: picture.reason, remedies: status.remedies }, commandText) : '',
+      };
+      draw(frame, '');
     },
-    say: (line) => draw(`${line}\n`),
+    say: (line) => (frame === undefined ? output.say(line) : draw(frame, `${wrap(line, people.columns)}\n`)),
     end() {
-      drawn = 0;
-      last = undefined;
+      area.release();
+      frame = undefined;
     },
   };
 }

@@ -1,4 +1,5 @@
 import { styleText } from 'node:util';
+import { wrap } from '../layout/wrap.ts';
 import { type Cell, COLUMNS, type Picture, type StageMark } from './picture.ts';
 
 /** How a picture is written. */
@@ -8,8 +9,7 @@ export interface RenderOptions {
   readonly rows?: number | undefined;
   readonly color: boolean;
   readonly elapsedMs: number;
-  /** `undefined` while nothing can be said. */
-  readonly leftMs: number | undefined;
+  readonly leftMs: number;
 }
 
 type Style = Parameters<typeof styleText>[0];
@@ -24,15 +24,6 @@ const CELLS: Readonly<Record<Cell, { readonly text: string; readonly style: Styl
   unknown: { text: '? offline', style: 'red' },
 };
 
-const STAGE_TEXT: Readonly<Record<StageMark['stage'], string>> = {
-  Accepting: 'Accepting',
-  AwaitingCredentials: 'Hand-off',
-  Issuing: 'Issuing',
-  Rewriting: 'Rewriting',
-  Dropping: 'Dropping',
-  Finalizing: 'Finalizing',
-};
-
 const MARKS: Readonly<Record<StageMark['state'], { readonly text: string; readonly style: Style }>> = {
   done: { text: '✓', style: 'green' },
   current: { text: '●', style: 'cyan' },
@@ -41,21 +32,29 @@ const MARKS: Readonly<Record<StageMark['state'], { readonly text: string; readon
 
 const CELL_WIDTH = 13;
 
-/** Lines of a picture that are no machines: the operation, the stages, the heading, the message, and two that are empty. */
-const FRAME = 6;
+/** The lines besides the nodes and the message: the title, the stages, the heading, and two empty ones. */
+const FRAME = 5;
 
-/** The picture as lines that fit the terminal: what wraps or scrolls away would be left behind when it is drawn again. */
+/** The fewest lines for the nodes: one node, and the count of the others. */
+const FEWEST_NODE_LINES = 2;
+
+/** The height below which a picture no longer fits. */
+export const SMALLEST_PICTURE: number = FRAME + FEWEST_NODE_LINES + 2;
+
+/** The picture as lines that fit the terminal. A line that wraps or scrolls away would survive the next redraw. */
 export function renderPicture(picture: Picture, options: RenderOptions): string[] {
   const { columns } = options;
   const paint = painter(options.color);
   const width = Math.max(...picture.rows.map((row) => row.machine.length), 7);
-  const shown = shownRows(picture.rows, options.rows === undefined ? undefined : options.rows - 1 - FRAME);
+  // The cursor needs a line too.
+  const room = (options.rows ?? Number.POSITIVE_INFINITY) - FRAME - 1;
+  const message = messageLines(picture, columns, room - Math.min(picture.rows.length, FEWEST_NODE_LINES));
+  const shown = shownRows(picture.rows, room - message.length);
+  const stages = picture.stages.map(({ stage, state }): Part => [`${MARKS[state].text} ${stage}`, MARKS[state].style]);
+  const gap = stages.map(([text]) => text).join('  ').length <= columns ? '  ' : ' ';
   return [
-    clip(`${picture.operation}: ${picture.targets.join(', ')}  ${times(options)}`, columns),
-    line(
-      picture.stages.map(({ stage, state }) => [`${MARKS[state].text} ${STAGE_TEXT[stage]}`, MARKS[state].style]),
-      { columns, paint, gap: '  ' },
-    ),
+    title(picture, options),
+    line(stages, { columns, paint, gap }),
     '',
     clip(`${''.padEnd(width)}  ${COLUMNS.map((column) => column.padEnd(CELL_WIDTH)).join('')}`.trimEnd(), columns),
     ...shown.rows.map((row) => {
@@ -67,16 +66,27 @@ export function renderPicture(picture: Picture, options: RenderOptions): string[
     }),
     ...(shown.more === '' ? [] : [clip(shown.more, columns)]),
     '',
-    paint(
-      clip(`${picture.isBlocked ? 'blocked: ' : ''}${picture.message}`, columns),
-      picture.isBlocked ? 'red' : 'reset',
-    ),
+    ...message.map((text) => paint(text, picture.isBlocked ? 'red' : 'reset')),
   ];
 }
 
+/** The name and the targets give way to the times. */
+function title({ operation, targets }: Picture, { columns, elapsedMs, leftMs }: RenderOptions): string {
+  const times = `${duration(elapsedMs)} so far, about ${duration(leftMs)} left`;
+  const count = `${targets.length} ${targets.length === 1 ? 'secret' : 'secrets'}`;
+  const titles = [`${operation}: ${targets.join(', ')}`, `${operation}: ${count}`, operation];
+  return titles.map((each) => `${each}  ${times}`).find(({ length }) => length <= columns) ?? clip(times, columns);
+}
+
+function messageLines({ isBlocked, message }: Picture, columns: number, room: number): string[] {
+  const lines = wrap(`${isBlocked ? 'blocked: ' : ''}${message}`, columns).split('\n');
+  const shown = lines.length <= room ? lines : [...lines.slice(0, Math.max(room - 1, 0)), '  …'];
+  return shown.map((text) => clip(text, columns));
+}
+
 /** As many machines as there is room for, in their order: those that something happens on before those that wait or are done. */
-function shownRows(rows: Picture['rows'], room: number | undefined): { rows: Picture['rows']; more: string } {
-  if (room === undefined || rows.length <= room) return { rows, more: '' };
+function shownRows(rows: Picture['rows'], room: number): { rows: Picture['rows']; more: string } {
+  if (rows.length <= room) return { rows, more: '' };
   const byInterest = [...rows].sort((a, b) => interestOf(a) - interestOf(b));
   const chosen = new Set(byInterest.slice(0, Math.max(room - 1, 1)));
   const hidden = rows.length - chosen.size;
@@ -119,11 +129,6 @@ function line(
 
 function painter(color: boolean): (text: string, style: Style) => string {
   return (text, style) => (color ? styleText(style, text, { validateStream: false }) : text);
-}
-
-function times({ elapsedMs, leftMs }: RenderOptions): string {
-  const elapsed = `${duration(elapsedMs)} so far`;
-  return leftMs === undefined ? elapsed : `${elapsed}, about ${duration(leftMs)} left`;
 }
 
 /** `42 s`, `3 min 10 s`, `1 h 5 min`. */
