@@ -95,7 +95,9 @@ const CaRotationStatus = z.strictObject({
   /** The control plane that was asked to give up etcd's leadership in this step; asked once, best effort. */
   etcdForfeited: z.string().optional(),
   /** The control plane whose kubelet was restarted so that it gives up the virtual IP, until its next apply or reboot. */
-  virtualIpMove: z.strictObject({ machine: z.string(), requestedAt: Timestamp }).optional(),
+  virtualIpMove: z
+    .strictObject({ machine: z.string(), requestedAt: Timestamp, addresses: z.array(z.string()).optional() })
+    .optional(),
   /** What Ichor has waited for since its last progress, and when each cause blocks the operation. */
   waits: z.array(z.strictObject({ cause: z.string(), until: Timestamp })).optional(),
   evacuation: Evacuation.optional(),

@@ -29,6 +29,7 @@ const PASSES: ReadonlySet<Reason> = new Set<Reason>([
   'PublishingRootCA',
   'PublishingRootCABundle',
   'KubeletCertificatePending',
+  'VirtualIpLost',
   'ResettingAuthentication',
   'ProvingRefusal',
   'MeshDown',
@@ -37,7 +38,7 @@ const PASSES: ReadonlySet<Reason> = new Set<Reason>([
 /** Waits for a fault that may pass by itself, and blocks if it lasts. Before the start, every fault blocks. */
 export function hold(context: Context, blocker: Blocker): Decision {
   if (!passesByItself(blocker) || context.stage === 'Pending') return blockedBy(withLikelyCause(context, blocker));
-  const recheckAfterMs = blocker.reason === 'ProvingMachine' ? PROVING_RECHECK_MS : RECHECK_MS;
+  const recheckAfterMs = ['ProvingMachine', 'VirtualIpLost'].includes(blocker.reason) ? PROVING_RECHECK_MS : RECHECK_MS;
   return waitAtMost(context, blocker, { limitMs: context.settings.graceMs, recheckAfterMs });
 }
 

@@ -123,7 +123,20 @@ export interface TalosReading extends SavedConfigReading {
   /** The `shutdown-delay-duration` of kube-apiserver, if the config sets one. */
   readonly shutdownDelayMs?: number;
   /** Absent unless it is a control plane whose config has a Talos virtual IP. */
-  readonly virtualIp?: 'held' | 'standby';
+  readonly virtualIp?: VirtualIpReading;
+  /** The cluster endpoint is this control plane's own address or name. */
+  readonly isClusterEndpoint?: true;
+  /** Its config makes the kubelet request its serving certificate from the cluster. */
+  readonly usesServerTlsBootstrap?: true;
+}
+
+/** The Talos virtual IPs of one control plane. */
+export interface VirtualIpReading {
+  readonly configured: readonly string[];
+  readonly held: readonly string[];
+  /** Talos gives up an address when it discards the static pod status. Without one, a kubelet restart moves nothing. */
+  readonly isPinned: boolean;
+  readonly usesCloudApi: boolean;
 }
 
 /** The Node object of a machine. */
@@ -150,6 +163,8 @@ export interface ApiServerReading {
   readonly message: string;
   /** This host has no route to it, so this is what the node and the cluster report. */
   readonly indirect?: boolean;
+  /** How long this process has seen it ready. Set only if a control plane is the cluster endpoint. */
+  readonly readyForMs?: number;
 }
 
 /** One machine of the cluster. */

@@ -21,7 +21,6 @@ import { nodesApproved } from './membership/approvals.ts';
 import { merged } from './merged.ts';
 import { apiServerUnclear, appliedTo, hasRebooted, startedTooEarly, unproved } from './proof.ts';
 import { awaitRestarts } from './restart.ts';
-import { holdsVirtualIp } from './stop-first.ts';
 import {
   askTracks,
   bootChangeFor,
@@ -32,6 +31,7 @@ import {
   isPending,
   withoutCutOff,
 } from './track.ts';
+import { holdsVirtualIp } from './virtual-ip.ts';
 
 /**
  * The one rollout. It brings every node to the current config of every track: control planes one at a time, each

@@ -10,6 +10,7 @@ import { type Plan as CaPlan, countRestarts, planOf } from './ca/plan.ts';
 import { type Durations, durationsOf, outagesOf, type PlanOutage } from './ca/plan-durations.ts';
 import { caNotes } from './ca/plan-warnings.ts';
 import { type Context, controlPlanes } from './context.ts';
+import { endpointNotes } from './endpoint-notes.ts';
 import { joinPlan } from './join/plan.ts';
 import { joinTargets } from './join/state.ts';
 import { joinTrack } from './join/track.ts';
@@ -81,6 +82,7 @@ export function planFor(observation: Observation, settings: Context['settings'],
     aboutMs: (ca?.aboutMs ?? 0) + (restarts - countRestarts(context)) * RESTART_MS + (join?.aboutMs ?? 0) || RESTART_MS,
     notes: [
       ...commonNotes(context, atMost + joinReboots > 0),
+      ...endpointNotes(context, restarts + atMost + joinReboots),
       ...(ca ? caNotes(context) : []),
       ...(keys?.notes ?? []),
       ...(join?.notes ?? []),

@@ -1,10 +1,16 @@
 import { describe, expect, it } from 'vitest';
-import { anObservation } from '../../test/builders/rotation.ts';
+import { anObservation, NOW } from '../../test/builders/rotation.ts';
 import { decide } from './decide.ts';
 
 /** The next decision, with these fields in the reading of every control plane. */
-function decideWith(fields, targets = ['kubernetes-aggregator']) {
-  const observation = anObservation({ stage: 'Issuing', stands: 'Accepting', status: { applied: [] }, targets });
+function decideWith(fields, more = {}) {
+  const status = { applied: [], ...more };
+  const observation = anObservation({
+    stage: 'Issuing',
+    stands: 'Accepting',
+    status,
+    targets: ['kubernetes-aggregator'],
+  });
   const machines = observation.machines.map((each) =>
     each.role === 'worker' ? each : { ...each, talos: { known: true, value: { ...each.talos.value, ...fields } } },
   );
@@ -36,5 +42,33 @@ describe('the stop before an apply', () => {
     const decision = decideWith({ ...POD, shutdownDelayMs: 20_000 });
 
     expect([decision.effect.kind, decision.stop]).toEqual(['apply-config', undefined]);
+  });
+});
+
+describe('after a control plane has given up the virtual IP', () => {
+  const ADDRESS = '192.0.2.10';
+  const virtualIpMove = { machine: 'cp3', requestedAt: new Date(NOW).toISOString(), addresses: [ADDRESS] };
+  const withAddresses = (configured, held) => ({
+    ...POD,
+    virtualIp: { configured, held, isPinned: true, usesCloudApi: true },
+  });
+
+  it('no API server stops while the address has no holder, and the operation blocks if that lasts', () => {
+    const waits = [{ cause: 'VirtualIpLost', until: new Date(NOW).toISOString() }];
+    const lost = withAddresses([ADDRESS], []);
+
+    expect(decideWith(lost, { virtualIpMove, waits: [] })).toMatchObject({ kind: 'wait', reason: 'VirtualIpLost' });
+    expect(decideWith(lost, { virtualIpMove, waits })).toMatchObject({
+      kind: 'blocked',
+      message: expect.stringMatching(/192.0.2.10 since cp3 gave it up.*token/),
+    });
+  });
+
+  it.each([
+    ['has a holder', withAddresses([ADDRESS], [ADDRESS])],
+    ['has a holder, and another one never had any', withAddresses([ADDRESS, '192.0.2.11'], [ADDRESS])],
+    ['was removed from the configs', POD],
+  ])('the rollout continues if the address %s', (_what, fields) => {
+    expect(decideWith(fields, { virtualIpMove })).toMatchObject({ effect: { kind: 'apply-config' } });
   });
 });

@@ -1,7 +1,8 @@
-import { type Context, controlPlanes, isKnown, type KnownMachine, timestamp, waitedSince } from './context.ts';
-import { type Act, act, type Decision, isConfigEffect, machinesOf, PROVING_RECHECK_MS, waitFor } from './decision.ts';
-import { hold } from './hold.ts';
+import { type Context, controlPlanes, isKnown, type KnownMachine } from './context.ts';
+import { type Act, type Decision, isConfigEffect, machinesOf, RECHECK_MS, waitFor } from './decision.ts';
+import { sinceLastChange } from './hold.ts';
 import { isServing } from './restart.ts';
+import { awaitVirtualIp, movableAddresses, moveVirtualIp } from './virtual-ip.ts';
 
 /** Talos kills a container this long after it has sent SIGTERM. */
 const STOP_TIMEOUT_MS = 10_000;
@@ -16,43 +17,38 @@ export function withStopFirst(context: Context, decision: Decision): Decision {
   const machine = planes.filter(isKnown).find(({ name }) => machinesOf(decision.effect).includes(name));
   if (machine === undefined || !isServing(machine) || !endsApiServer(decision, machine)) return decision;
   if (!planes.some((other) => other !== machine && isServing(other))) return decision;
+  const early = awaitVirtualIp(context) ?? awaitKubePrism(context, machine);
+  if (early !== undefined) return early;
   const { apiServers: [container, ...others] = [], shutdownDelayMs = 0 } = machine.talos.value;
   if (container === undefined || others.length > 0) return decision;
   const delayMs = Math.min(shutdownDelayMs, STOP_TIMEOUT_MS);
   const stop = { kind: 'stop-api-server', machine: machine.name, container, delayMs } as const;
   if (machine.talos.value.virtualIp === undefined) return { ...decision, stop };
   // A restart of the kubelet moves the virtual IP, but a stop just before it would come too soon.
-  if (decision.effect.kind === 'restart-kubelet') return holdsVirtualIp(machine) ? decision : { ...decision, stop };
+  if (decision.effect.kind === 'restart-kubelet')
+    return movableAddresses(machine.talos.value).length > 0 ? decision : { ...decision, stop };
   return (
     moveVirtualIp(context, machine) ?? { ...decision, stop, after: { ...decision.after, virtualIpMove: undefined } }
   );
 }
 
-/** Talos moves the address within about two seconds. */
-const MOVE_MS = 15_000;
+/** KubePrism checks its servers every 20 s, and may need two checks before it uses one again. */
+export const KUBEPRISM_RETURN_MS = 40_000;
 
-/** Talos moves a virtual IP when its holder's kubelet stops, and not when a container does. Ichor asks once. */
-function moveVirtualIp(context: Context, machine: KnownMachine): Decision | undefined {
-  const { name } = machine;
-  const move = context.status.virtualIpMove;
-  const about = { reason: 'RestartingKubelet', machines: [name] } as const;
-  if (move?.machine === name) {
-    if (holdsVirtualIp(machine) && waitedSince(context, move.requestedAt) < MOVE_MS)
-      return waitFor({ ...about, message: `${name}: waiting for the virtual IP to move` }, PROVING_RECHECK_MS);
-    // The apply records the kubelet that it is to replace.
-    if (machine.talos.value.kubelet.running) return undefined;
-    return hold(context, { ...about, reason: 'ProvingMachine', message: `${name}: its kubelet is not running` });
-  }
-  const standsBy = (other: KnownMachine): boolean => other !== machine && other.talos.value.virtualIp !== undefined;
-  if (!holdsVirtualIp(machine) || !controlPlanes(context).filter(isKnown).some(standsBy)) return undefined;
-  const message = `${name}: restarting the kubelet to move the virtual IP to another control plane`;
-  const mark = { virtualIpMove: { machine: name, requestedAt: timestamp(context) } };
-  return act({ kind: 'restart-kubelet', machine: name }, about.reason, message, { mark });
-}
-
-/** Such a control plane changes last where possible, so that the address moves once in a rollout. */
-export function holdsVirtualIp({ talos }: KnownMachine): boolean {
-  return talos.value.virtualIp === 'held';
+/**
+ * If the cluster endpoint is a control plane, KubePrism has no upstream besides the API servers. A fast rollout would
+ * stop the last one before KubePrism has taken the first one back.
+ */
+function awaitKubePrism(context: Context, machine: KnownMachine): Decision | undefined {
+  const times = controlPlanes(context).flatMap(({ name, apiServer }) =>
+    name !== machine.name && apiServer?.known ? (apiServer.value.readyForMs ?? []) : [],
+  );
+  const leftMs = KUBEPRISM_RETURN_MS - Math.max(...times);
+  if (times.length === 0 || leftMs <= 0) return undefined;
+  // A new process has no times, and they don't matter unless Ichor has just restarted something.
+  if (context.status.applied.length === 0 || sinceLastChange(context) >= context.settings.graceMs) return undefined;
+  const message = `${machine.name}: waiting for KubePrism to use another API server again, before this one stops`;
+  return waitFor({ reason: 'ProvingMachine', message, machines: [machine.name] }, Math.min(leftMs, RECHECK_MS));
 }
 
 /** Whether the user's `shutdown-delay-duration` is longer than a stop allows. Only a running kubelet waits that long. */

@@ -1,6 +1,7 @@
 import type { SecretsBundle } from '../../pkg/bundle/index.ts';
 import { talosHas } from '../../pkg/machineconfig/index.ts';
 import type { CertificateAndKey } from '../../pkg/pki/index.ts';
+import { SERVER_TLS_BOOTSTRAP } from './kubelet-serving.ts';
 import { VIRTUAL_IP } from './virtual-ip.ts';
 
 /** `typed` has the Kubernetes material in the documents of Talos 1.14, and `typed-etcd` also has those of 1.15 for etcd. */
@@ -26,6 +27,7 @@ export interface ConfigurationOptions {
   readonly apiServerPort?: number | undefined;
   readonly kubeSpan?: boolean | undefined;
   readonly virtualIp?: boolean | undefined;
+  readonly serverTlsBootstrap?: boolean | undefined;
 }
 
 /**
@@ -35,9 +37,8 @@ export interface ConfigurationOptions {
 export function writeConfiguration(options: ConfigurationOptions): string {
   const { bundle, role, shape, hostname, endpoint, clusterName, apiServerPort } = options;
   const known = written.get(bundle) ?? new Map<string, string>();
-  const key = [role, shape, hostname, endpoint, clusterName, apiServerPort, options.kubeSpan, options.virtualIp].join(
-    '\n',
-  );
+  const features = [options.kubeSpan, options.virtualIp, options.serverTlsBootstrap];
+  const key = [role, shape, hostname, endpoint, clusterName, apiServerPort, ...features].join('\n');
   const text = known.get(key) ?? write(options);
   written.set(bundle, known.set(key, text));
   return text;
@@ -60,6 +61,7 @@ function write(options: ConfigurationOptions): string {
     '    certSANs: []',
     '    # kept by hand: do not lose this line',
     `    network: {${isLegacy ? legacyNetwork(options) : ''}}`,
+    ...(options.serverTlsBootstrap ? [`    kubelet: {extraConfig: {${SERVER_TLS_BOOTSTRAP}}}`] : []),
     'cluster:',
     ...(isLegacy ? [`    id: ${bundle.clusterId}`, `    secret: ${bundle.clusterSecret.expose()}`] : []),
     ...(isLegacy ? ['    controlPlane:', `        endpoint: ${endpoint}`] : []),

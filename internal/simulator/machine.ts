@@ -4,6 +4,7 @@ import { type StorageKey, type StorageRule, storageKeysOf, storageRulesOf } from
 import { lastToExpire } from './expiry.ts';
 import type { Hardware } from './hardware.ts';
 import { type Apid, joinOf, type LoadedJoin } from './join.ts';
+import { SERVER_TLS_BOOTSTRAP } from './kubelet-serving.ts';
 import { type Material, materialOf, type OtherInputs } from './material.ts';
 
 /** A process of a machine; another instance each time it starts. */
@@ -23,6 +24,10 @@ export interface Kubelet extends Running {
   clientIssuer: Fingerprint | undefined;
   /** Its self-signed serving certificate in PEM; only a lab makes one. */
   servingCertificate?: string;
+  /** CA of its serving certificate, if that is signed and not self-signed. */
+  servingIssuer: Fingerprint | undefined;
+  /** Whether Talos has the status of its static pods. */
+  hasPodStatus: boolean;
   /** The API server that KubePrism gave it; kept until that process ends, even if it refuses every request. */
   upstream: { readonly name: string; readonly instance: number } | undefined;
 }
@@ -232,6 +237,8 @@ export function createMachine(seed: MachineSeed): SimMachine {
       ...running(),
       trust: taken.kubelet.map((each) => each.fingerprint),
       clientIssuer: isNew ? undefined : kubernetes.fingerprint,
+      servingIssuer: !isNew && config.includes(SERVER_TLS_BOOTSTRAP) ? kubernetes.fingerprint : undefined,
+      hasPodStatus: true,
       upstream: undefined,
     },
     plane:

@@ -12,12 +12,14 @@ import type {
   KubernetesDynamicCertificates,
   KubernetesRoot,
   OsRoot,
+  StaticPodStatus,
   TrustdCertificates,
   WrittenStatus,
 } from '../../pkg/talos/index.ts';
 import { startedEtcdCas, writtenEtcdCas } from './etcd-restart.ts';
 import type { CertificateUse } from './issuer.ts';
 import type { SimMachine } from './machine.ts';
+import { containerId } from './talos-answers.ts';
 import type { World } from './world.ts';
 
 /** A resource of a machine: the name under which its version is counted, and its spec as the client decodes it. */
@@ -148,6 +150,19 @@ const READERS: Readonly<Record<string, Reader>> = {
       admin: holding('admin-client'),
     };
     return { name: 'KubernetesSecrets', spec };
+  },
+  // Of kube-apiserver alone.
+  StaticPodStatuses: (_world, { plane, kubelet, podsReady }) => {
+    if (plane === undefined || !kubelet.hasPodStatus) return undefined;
+    const { instance, isRunning, startedAt } = plane.apiServer;
+    const spec: StaticPodStatus = {
+      phase: 'Running',
+      ready: podsReady['kube-apiserver'] === true,
+      startedAt: isRunning ? startedAt : undefined,
+      containerId: isRunning ? `containerd://${containerId(instance)}` : '',
+      restartCount: instance - 1,
+    };
+    return { name: 'StaticPodStatus', spec };
   },
   SecretStatuses: (_world, machine) => written(machine, 'SecretStatus', 'KubernetesSecrets'),
   PKIStatuses: (_world, machine) => written(machine, 'PKIStatus', 'EtcdSecrets'),

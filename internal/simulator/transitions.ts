@@ -5,6 +5,7 @@ import { hasSyncedSecrets, storageKeysOf, storageRulesOf, writeSecret } from './
 import { restartEtcdIfStale, writtenEtcdCas } from './etcd-restart.ts';
 import { hasTime } from './hardware.ts';
 import { isRefusedByTrustd, isRouted, loadJoin, shares } from './join.ts';
+import { connectToKubelet } from './kubelet-serving.ts';
 import { later } from './later.ts';
 import { bootIdOf, bump, minorOf, type Running, type SimMachine, viewOf } from './machine.ts';
 import { materialOf, type OtherInputs, prints } from './material.ts';
@@ -192,7 +193,8 @@ function askTrustd(world: World, machine: SimMachine): void {
 /** Stops the kubelet and starts it with what it should trust now; a client certificate of another CA is deleted. */
 export function restartKubelet(world: World, machine: SimMachine): void {
   const { kubelet } = machine;
-  if (kubelet.isRunning) releaseVirtualIp(world, machine);
+  if (kubelet.isRunning && kubelet.hasPodStatus) releaseVirtualIp(world, machine);
+  kubelet.hasPodStatus = false;
   kubelet.isRunning = false;
   kubelet.readyAt = Number.POSITIVE_INFINITY;
   later(world, machine, world.timing.kubeletStart, () => {
@@ -209,6 +211,7 @@ export function restartKubelet(world: World, machine: SimMachine): void {
       kubelet.clientIssuer = undefined;
       askForCertificate(world, machine);
     }
+    connectToKubelet(world, machine);
     world.trace(`${machine.name} kubelet started`);
     const beat = (): void => world.kubernetes.heartbeat(world, machine);
     later(world, machine, [500, 1_000], beat);

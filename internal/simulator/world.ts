@@ -34,6 +34,10 @@ export interface WorldOptions {
   readonly kubeSpan?: boolean;
   /** The control planes share a Talos virtual IP. */
   readonly virtualIp?: boolean;
+  /** The kubelets serve certificates that the Kubernetes CA has signed. */
+  readonly serverTlsBootstrap?: boolean;
+  /** The URL of the Kubernetes API in every config. */
+  readonly endpoint?: string;
   readonly mint: Mint;
 }
 
@@ -131,6 +135,8 @@ export function createWorld(options: WorldOptions): World<Mint> {
         apiServerPort,
         kubeSpan: options.kubeSpan,
         virtualIp: options.virtualIp,
+        serverTlsBootstrap: options.serverTlsBootstrap,
+        ...(options.endpoint !== undefined && { endpoint: options.endpoint }),
       });
       const isStandalone = options.standalone?.includes(name) === true;
       placements.push({ name, role, config, address: addressOf(role, placements.length + 1), isStandalone });

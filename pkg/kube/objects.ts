@@ -95,6 +95,7 @@ export interface PodObject extends KubeObject {
     readonly conditions?: readonly Condition[];
     readonly containerStatuses?: readonly {
       readonly name: string;
+      readonly containerID?: string;
       readonly restartCount?: number;
       readonly state?: { readonly running?: { readonly startedAt: string } };
     }[];

@@ -12,5 +12,15 @@ it.each([
   [withInterfaces('[{interface: eth0, vip: null, vlans: null}]'), []],
   [`${withInterfaces('null')}    # vip:\n    #   ip: 192.0.2.13\n`, []],
 ])('reads %j', (config, expected) => {
-  expect(readVirtualIps(config)).toEqual(expected);
+  expect(readVirtualIps(config).map(({ address }) => address)).toEqual(expected);
+});
+
+it.each([
+  [withDocument('HCloudVIPConfig', '192.0.2.12'), true],
+  [withInterfaces('[{vip: {ip: 192.0.2.10, hcloud: {apiToken: a}}}]'), true],
+  [withInterfaces('[{vip: {ip: 192.0.2.10, equinixMetal: {apiToken: a}}}]'), true],
+  [withInterfaces('[{vip: {ip: 192.0.2.10, hcloud: null}}]'), false],
+  [withDocument('Layer2VIPConfig', '192.0.2.12'), false],
+])('tells whether %j uses a cloud API', (config, usesCloudApi) => {
+  expect(readVirtualIps(config)).toMatchObject([{ usesCloudApi }]);
 });

@@ -4,23 +4,38 @@ import { parseAllDocuments } from 'yaml';
 const DOCUMENTS: readonly unknown[] = ['Layer2VIPConfig', 'HCloudVIPConfig'];
 
 interface Link {
-  readonly vip?: { readonly ip?: unknown };
+  readonly vip?: { readonly ip?: unknown; readonly hcloud?: unknown; readonly equinixMetal?: unknown };
   readonly vlans?: readonly Link[];
 }
 
-/** The Talos virtual IPs in a config that is known to parse, written as Talos prints addresses. */
-export function readVirtualIps(config: string): string[] {
+/** A Talos virtual IP. */
+export interface VirtualIp {
+  /** As Talos prints it. */
+  readonly address: string;
+  /** Talos assigns it through the API of Hetzner Cloud or Equinix Metal, with a token in the config. */
+  readonly usesCloudApi: boolean;
+}
+
+/** The virtual IPs in a config that is known to parse. */
+export function readVirtualIps(config: string): VirtualIp[] {
   if (!/\bvip\b|VIPConfig/.test(config)) return [];
   const options = { schema: 'failsafe', merge: true, logLevel: 'silent' } as const;
   const documents = parseAllDocuments(config, options).map((each) => each.toJS());
   const interfaces: Link[] = documents.flatMap((each) => each?.machine?.network?.interfaces ?? []);
-  const links = interfaces.flatMap((link) => [link, link?.vlans ?? []].flat());
-  const found: unknown[] = [
-    ...documents.filter((each) => DOCUMENTS.includes(each?.kind)).map(({ name }) => name),
-    ...links.map((link) => link?.vip?.ip),
+  const vips = interfaces.flatMap((link) => [link, link?.vlans ?? []].flat()).map((link) => link?.vip);
+  return [
+    ...documents
+      .filter((each) => DOCUMENTS.includes(each?.kind))
+      .flatMap(({ kind, name }) => toVirtualIp(name, kind === 'HCloudVIPConfig')),
+    // The failsafe schema reads null as a string.
+    ...vips.flatMap((vip) =>
+      toVirtualIp(vip?.ip, vip?.hcloud instanceof Object || vip?.equinixMetal instanceof Object),
+    ),
   ];
-  return found.flatMap((address) => {
-    if (typeof address !== 'string' || isIP(address) === 0) return [];
-    return new SocketAddress({ address, family: isIP(address) === 6 ? 'ipv6' : 'ipv4' }).address;
-  });
+}
+
+function toVirtualIp(text: unknown, usesCloudApi: boolean): VirtualIp[] {
+  if (typeof text !== 'string' || isIP(text) === 0) return [];
+  const { address } = new SocketAddress({ address: text, family: isIP(text) === 6 ? 'ipv6' : 'ipv4' });
+  return [{ address, usesCloudApi }];
 }

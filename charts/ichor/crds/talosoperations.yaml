@@ -740,6 +740,10 @@ spec:
                         requestedAt:
                           type: string
                           format: date-time
+                        addresses:
+                          type: array
+                          items:
+                            type: string
                     waits:
                       description: What Ichor has waited for since its last progress, and when each cause blocks.
                       type: array

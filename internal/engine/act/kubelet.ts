@@ -1,14 +1,29 @@
+import { movableAddresses } from '../../rotation/virtual-ip.ts';
 import type { ListedMachine } from '../machines.ts';
+import { readHeld } from '../observe/virtual-ip.ts';
 import type { Actor } from './actor.ts';
 import { timeLeft } from './apply.ts';
 import { withdrawFromService } from './service-endpoints.ts';
 
-/** Restarts a node's kubelet service. Running workloads are not affected. */
+/** Restarts a node's kubelet service. Its pods keep running. */
 export async function restartKubelet(actor: Actor, machine: ListedMachine): Promise<void> {
-  const talos = actor.observed.observation.machines.find(({ name }) => name === machine.name)?.talos;
-  // The virtual IP is about to move. A kube-proxy that watches through it then misses changes for up to 30 s.
-  if (talos?.known && talos.value.virtualIp === 'held') await withdrawFromService(actor, machine);
-  await actor.session.talos(machine, (client) =>
-    client.restartService('kubelet', { deadlineMs: timeLeft(actor, machine.name) }),
-  );
+  const { session, observed } = actor;
+  const talos = observed.observation.machines.find(({ name }) => name === machine.name)?.talos;
+  const moving = talos?.known ? movableAddresses(talos.value) : [];
+  // A kube-proxy that watches through the virtual IP misses changes for up to 30 s after the move.
+  const withdrawal = moving.length > 0 ? await withdrawFromService(actor, machine) : undefined;
+  let hasFailed = false;
+  const isOver = async (): Promise<boolean> =>
+    hasFailed || (await session.talos(machine, (client) => readHeld(client, moving))).length === 0;
+  const kept = withdrawal?.keepUntil(isOver);
+  try {
+    await session.talos(machine, (client) =>
+      client.restartService('kubelet', { deadlineMs: timeLeft(actor, machine.name) }),
+    );
+  } catch (error) {
+    hasFailed = true;
+    throw error;
+  } finally {
+    await kept;
+  }
 }

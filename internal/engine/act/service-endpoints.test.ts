@@ -3,18 +3,24 @@ import { Secret } from '../../../pkg/pki/index.ts';
 import { restartKubelet } from './kubelet.ts';
 
 const ALL = ['cp1', 'cp2', 'cp3'];
+const REST = ['cp2', 'cp3'];
 
-/** Restarts the kubelet of cp1, and returns what the Service listed at that moment. */
-async function listedAtRestart({ virtualIp = 'held', listed = ALL, flag = '', restores = 0, isDenied = false }) {
-  let seen = [];
+/** Restarts the kubelet of cp1. Returns what the Service listed at that moment and when the virtual IP moved. */
+async function restart({ held = ['vip'], isPinned = false, listed = ALL, flag = '', ...more }) {
+  const { restoredAt = [], movesAfterMs = 1_950, isDenied = false } = more;
+  const seen = {};
+  let now = 0;
+  let movesAt = Number.POSITIVE_INFINITY;
   const machines = ALL.map((name) => ({ name, address: name, role: 'controlplane' }));
   const talos = {
     configuration: async () => ({
       config: Secret.of('machine-config', `cluster: {apiServer: {extraArgs: {${flag}}}}`),
     }),
     restartService: async () => {
-      seen = listed;
+      seen.atRestart = listed;
+      movesAt = now + movesAfterMs;
     },
+    list: async () => (now < movesAt ? [{ metadata: { id: 'eth0/vip/32' } }] : []),
   };
   const request = async ({ method, body }) => {
     if (method === 'GET')
@@ -22,31 +28,44 @@ async function listedAtRestart({ virtualIp = 'held', listed = ALL, flag = '', re
     if (isDenied || body.metadata.resourceVersion !== '7') throw new Error('denied');
     listed = body.endpoints.flatMap(({ addresses }) => addresses);
   };
-  const sleep = async () => {
-    if (restores-- > 0) listed = ALL;
+  const sleep = async (ms) => {
+    await Promise.resolve();
+    if (restoredAt.some((at) => at > now && at <= now + ms)) listed = ALL;
+    now += ms;
+    if (now >= movesAt) seen.atMove ??= listed;
   };
+  const virtualIp = { held, isPinned };
   const observation = { machines: [{ name: 'cp1', talos: { known: true, value: { virtualIp } } }] };
   const actor = {
     observed: { machines, observation, aheadMs: 0 },
-    ports: { clock: { monotonic: () => 0, now: () => 0, sleep } },
+    ports: { clock: { monotonic: () => now, now: () => now, sleep } },
     session: { talos: (_, work) => work(talos), anyKube: (_, work) => work({ request }) },
     deadline: 30_000,
-    time: { now: () => 0 },
+    time: { now: () => now },
   };
   await restartKubelet(actor, machines[0]);
-  return seen;
+  return { ...seen, tookMs: now };
 }
 
 describe('a restart of the kubelet', () => {
   it.each([
-    ['first takes the holder of the virtual IP out of the Service', {}, ['cp2', 'cp3']],
-    ['does so again if an API server has just restored the address', { restores: 2 }, ['cp2', 'cp3']],
-    ['goes ahead if the address keeps coming back', { restores: 100 }, ALL],
+    ['first takes the holder of the virtual IP out of the Service', {}, REST],
+    ['does so again if an API server has just restored the address', { restoredAt: [100, 300] }, REST],
+    ['goes ahead if the address keeps coming back', { restoredAt: [100, 300, 500] }, ALL],
     ['goes ahead if the change is denied', { isDenied: true }, ALL],
-    ['leaves another control plane in the Service', { virtualIp: 'standby' }, ALL],
+    ['leaves another control plane in the Service', { held: [] }, ALL],
+    ['leaves a holder that will keep the virtual IP', { isPinned: true }, ALL],
     ['leaves the last endpoint', { listed: ['cp1'] }, ['cp1']],
     ['leaves a Service that nothing would restore', { flag: 'endpoint-reconciler-type: none' }, ALL],
   ])('%s', async (_name, cluster, listed) => {
-    expect(await listedAtRestart(cluster)).toEqual(listed);
+    expect((await restart(cluster)).atRestart).toEqual(listed);
+  });
+
+  it('keeps the holder out until the virtual IP has moved, and no longer', async () => {
+    expect(await restart({ restoredAt: [700, 1_500] })).toEqual({ atRestart: REST, atMove: REST, tookMs: 2_200 });
+  });
+
+  it('ends after five seconds if the virtual IP stays', async () => {
+    expect((await restart({ movesAfterMs: 60_000 })).tookMs).toBe(5_200);
   });
 });

@@ -11,28 +11,46 @@ const DELIVERY_MS = 200;
 
 const MOST_TRIES = 3;
 
+/** A virtual IP moves 1.2 to 2.1 s after the kubelet's restart. */
+const KEEP_MS = 5_000;
+const KEEP_POLL_MS = 100;
+
 interface EndpointSlice extends KubeObject {
   readonly endpoints?: readonly { readonly addresses: readonly string[] }[] | null;
 }
 
+/** An API server that is out of the `kubernetes` Service. Each API server lists it again within 10 s. */
+export interface Withdrawal {
+  /** Removes it again whenever it returns, until the condition holds or a few seconds have passed. Never throws. */
+  keepUntil(isOver: () => Promise<boolean>): Promise<void>;
+}
+
 /**
- * Takes a running API server out of the `kubernetes` Service for a few seconds, until the API servers list it again.
- * It never throws. See docs/adr/0005-a-new-api-server-is-required.md.
+ * Takes a running API server out of the `kubernetes` Service. `undefined` if that is not safe or not possible, since
+ * the next step is safe without it. See docs/adr/0005-a-new-api-server-is-required.md.
  */
-export async function withdrawFromService(actor: Actor, machine: ListedMachine): Promise<void> {
-  const { session, observed, ports } = actor;
+export async function withdrawFromService(actor: Actor, machine: ListedMachine): Promise<Withdrawal | undefined> {
+  const { session, observed } = actor;
+  const { clock } = actor.ports;
   const others = observed.machines.filter(({ name, role }) => role === 'controlplane' && name !== machine.name);
+  if (others.length === 0 || !(await hasReconciler(actor, machine).catch(() => false))) return undefined;
   const addresses = [machine.address, ...(machine.otherAddresses ?? [])];
-  try {
-    if (others.length === 0 || !(await hasReconciler(actor, machine))) return;
-    const until = ports.clock.monotonic() + DEADLINE_MS;
-    for (let tries = 0; tries < MOST_TRIES && ports.clock.monotonic() < until; tries += 1) {
-      if (!(await session.anyKube(others, (client) => removeEndpoint(client, addresses)))) return;
-      await ports.clock.sleep(DELIVERY_MS);
-    }
-  } catch {
-    // The next step is safe without it.
-  }
+  // A conflict with an API server's own update needs another try, like a change.
+  const remove = (): Promise<boolean> =>
+    session.anyKube(others, (client) => removeEndpoint(client, addresses)).catch(() => true);
+  const until = clock.monotonic() + DEADLINE_MS;
+  for (let tries = 0; tries < MOST_TRIES && clock.monotonic() < until && (await remove()); tries += 1)
+    await clock.sleep(DELIVERY_MS);
+  return {
+    async keepUntil(isOver) {
+      const end = clock.monotonic() + KEEP_MS;
+      do {
+        await clock.sleep(KEEP_POLL_MS);
+        if (await isOver().catch(() => true)) return;
+        await remove();
+      } while (clock.monotonic() < end);
+    },
+  };
 }
 
 /** With another reconciler than the default one, nothing may restore the address. */

@@ -12,19 +12,30 @@ const HEALTHY = {
   serving: [CP1.address, CP2.address],
 };
 
-function read(overrides: Partial<typeof HEALTHY>) {
-  const { mayBeFirewalled, running, serving, ...pod } = { ...HEALTHY, ...overrides };
-  const session = {
-    kube: () => Promise.reject(new Error('no route')),
-    mayBeFirewalled: () => mayBeFirewalled,
-    talos: async () => ({ spec: { ...pod, containerId: 'containerd://abcdef' } }),
-    anyKube: async () => serving,
-    network: { controlPlanes: () => [CP1, CP2] },
-  } as unknown as Session;
-  return readApiServer({ session, machine: CP1, running, now: 60_000 });
-}
+describe.each([
+  ['is current', 'containerd://abcdef'],
+  ['is absent', undefined],
+  ['is no longer updated', 'containerd://000000'],
+])("an API server without a direct route, whose pod's status in Talos %s", (_state, containerId) => {
+  function read(overrides: Partial<typeof HEALTHY>) {
+    const { mayBeFirewalled, running, serving, ready, startedAt } = { ...HEALTHY, ...overrides };
+    const state = { running: { startedAt: new Date(startedAt).toISOString() } };
+    const status = {
+      conditions: [{ type: 'Ready', status: ready ? 'True' : 'False' }],
+      containerStatuses: [{ name: 'kube-apiserver', containerID: 'containerd://abcdef', state }],
+    };
+    const request = async ({ path }) =>
+      path.endsWith('/pods/kube-apiserver-cp1') ? { status } : { endpoints: [{ addresses: serving }] };
+    const session = {
+      kube: () => Promise.reject(new Error('no route')),
+      mayBeFirewalled: () => mayBeFirewalled,
+      talos: (_, work) => work({ get: async () => containerId && { spec: { ready, startedAt, containerId } } }),
+      anyKube: (_, work) => work({ request }),
+      network: { controlPlanes: () => [CP1, CP2] },
+    } as unknown as Session;
+    return readApiServer({ session, machine: CP1, running, now: 60_000 });
+  }
 
-describe('an API server without a direct route', () => {
   it('is ready if its pod is ready and it serves the kubernetes Service', async () => {
     expect(await read({})).toEqual({ ready: true, message: 'ok', indirect: true });
   });

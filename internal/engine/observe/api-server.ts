@@ -1,5 +1,5 @@
-import { type KubeClient, readApiServerHealth } from '../../../pkg/kube/index.ts';
-import { STATIC_POD_STATUS } from '../../../pkg/talos/index.ts';
+import { type KubeClient, type PodObject, parseTime, pathOf, readApiServerHealth } from '../../../pkg/kube/index.ts';
+import { STATIC_POD_STATUS, type StaticPodStatus, type TalosMachine } from '../../../pkg/talos/index.ts';
 import type { ApiServerReading } from '../../rotation/observation.ts';
 import type { MachineRef, Session } from '../session.ts';
 
@@ -36,15 +36,44 @@ async function readHealth(client: KubeClient): Promise<ApiServerReading> {
   };
 }
 
+/** What the kubelet reports about the kube-apiserver pod. */
+type PodReport = Pick<StaticPodStatus, 'ready' | 'containerId' | 'startedAt'>;
+
+/**
+ * The status that Talos has read from the kubelet. Talos trusts only the issuing CA there, so it has none for a kubelet
+ * with a signed serving certificate from Issuing until that certificate is replaced in Dropping.
+ */
+export async function readStaticPodStatus(client: TalosMachine, node: string): Promise<PodReport | undefined> {
+  return (await client.get(STATIC_POD_STATUS, { id: `kube-system/kube-apiserver-${node}` }))?.spec;
+}
+
+/** The same status, as the kubelet has written it to Kubernetes. */
+async function readMirrorPod(client: KubeClient, node: string): Promise<PodReport> {
+  const { status } = await client.request<PodObject>({
+    method: 'GET',
+    path: pathOf('api', 'v1', 'namespaces', 'kube-system', 'pods', `kube-apiserver-${node}`),
+    doing: `read the kube-apiserver pod of ${node}`,
+  });
+  const container = status?.containerStatuses?.find(({ name }) => name === 'kube-apiserver');
+  return {
+    ready: status?.conditions?.some((each) => each.type === 'Ready' && each.status === 'True') === true,
+    containerId: container?.containerID ?? '',
+    startedAt: parseTime(container?.state?.running?.startedAt),
+  };
+}
+
 async function isReportedReady({ session, machine, running, now }: ApiServerInput): Promise<boolean> {
-  const id = `kube-system/kube-apiserver-${machine.name}`;
-  const pod = (await session.talos(machine, (client) => client.get(STATIC_POD_STATUS, { id })))?.spec;
   const [container, ...others] = running;
-  // The status lags, and may still describe the previous container.
-  if (pod?.ready !== true || container === undefined || others.length > 0) return false;
-  if (!pod.containerId.includes(container) || now - (pod.startedAt ?? now) < ENDPOINT_LEASE_MS) return false;
-  // A pod without a readiness probe is Ready at once. An API server joins the Service only when it is ready.
+  if (container === undefined || others.length > 0) return false;
   const planes = session.network.controlPlanes();
+  // Either status lags, and may still describe the previous container.
+  const isCurrent = (pod: PodReport | undefined): pod is PodReport => pod?.containerId.includes(container) === true;
+  const ofTalos = await session.talos(machine, (client) => readStaticPodStatus(client, machine.name));
+  const pod = isCurrent(ofTalos)
+    ? ofTalos
+    : await session.anyKube(planes, (client) => readMirrorPod(client, machine.name));
+  if (!isCurrent(pod) || !pod.ready || now - (pod.startedAt ?? now) < ENDPOINT_LEASE_MS) return false;
+  // A pod without a readiness probe is Ready at once. An API server joins the Service only when it is ready.
   const serving = await session.anyKube(planes, readServiceAddresses);
   const listed = planes.filter(({ address, otherAddresses = [] }) =>
     [address, ...otherAddresses].some((each) => serving.includes(each)),

@@ -33,7 +33,7 @@ import { readEtcdRestart } from './etcd-restart.ts';
 import { clockAheadMs, type Heartbeats } from './heartbeats.ts';
 import type { RebootRiskReader } from './reboot-risks.ts';
 import { readConfigFile, readSavedConfig } from './saved-config.ts';
-import { lacksServingCertificate } from './serving-certificate.ts';
+import { lacksServingCertificate, usesServerTlsBootstrap } from './serving-certificate.ts';
 import type { ConfigReader, ReplacedCas } from './standing.ts';
 import { readVirtualIp } from './virtual-ip.ts';
 
@@ -128,7 +128,10 @@ async function readTalos(
     ...(unfit === undefined ? {} : { unfit }),
     ...(apiServerPort === undefined ? {} : { apiServerPort }),
     ...(shutdownDelayMs > 0 && { shutdownDelayMs }),
-    ...(isPlane && read.virtualIps.length > 0 && (await readVirtualIp(client, read.virtualIps))),
+    ...(isPlane &&
+      read.virtualIps.length > 0 && { virtualIp: await readVirtualIp(client, machine.name, read.virtualIps) }),
+    ...(isPlane && isHostOf(machine, read.endpointHost) && { isClusterEndpoint: true }),
+    ...(usesServerTlsBootstrap(text) && { usesServerTlsBootstrap: true }),
     ...(lacksCertificate && { lacksServingCertificate: true }),
     pki,
     ...(apidStartedAt !== undefined && { apidStartedAt }),
@@ -136,6 +139,12 @@ async function readTalos(
     ...(plane === undefined ? {} : { etcdService: etcdServiceOf(services), ...plane }),
     ...(isPlane && talosHas(version.tag, 'etcdRestartsItself') && (await readAfterEtcdRestart(client, read.etcdCas))),
   };
+}
+
+/** Names are not resolved, because this host's DNS may differ from the cluster's. */
+function isHostOf({ name, address, otherAddresses = [] }: ListedMachine, host: string | undefined): boolean {
+  if (host === undefined) return false;
+  return [name, address, ...otherAddresses].includes(host) || (isIP(host) === 0 && host.startsWith(`${name}.`));
 }
 
 /** etcd's health counts only if it was read after the evidence that no restart is still to come. */

@@ -21,6 +21,7 @@ import { observeEtcdServed } from './etcd-served.ts';
 import { createHeartbeats, type Heartbeats } from './heartbeats.ts';
 import { observeKubernetes } from './kubernetes.ts';
 import { observeMachine } from './machine.ts';
+import { createReadyTimes, type ReadyTimes } from './ready-times.ts';
 import { createRebootRiskReader, type RebootRiskReader } from './reboot-risks.ts';
 import { locate, observeRefusals } from './refusals.ts';
 import { type ConfigReader, createConfigReader, replacedBy } from './standing.ts';
@@ -33,6 +34,7 @@ export interface Memory {
   strays: readonly StrayNode[];
   readonly configs: ConfigReader;
   readonly heartbeats: Heartbeats;
+  readonly readyTimes: ReadyTimes;
   readonly rebootRisks: RebootRiskReader;
   readonly sparingly: SparingReader;
   readonly time: OperationTime;
@@ -47,6 +49,7 @@ export function createMemory(clock: Clock, configs: ConfigReader = createConfigR
     strays: [],
     configs,
     heartbeats: createHeartbeats(clock),
+    readyTimes: createReadyTimes(clock),
     rebootRisks: createRebootRiskReader(clock),
     sparingly: createSparingReader(clock),
     time: createOperationTime(clock),
@@ -122,7 +125,7 @@ export async function observe(input: ObserveInput, scope?: Scope): Promise<Obser
   const inScope = list.machines.filter(({ role }) => role === (scope?.role ?? role));
   const read = (each: ListedMachine): Promise<MachineObservation> =>
     isDispensable(operation, each) ? memory.sparingly(each, () => lookAt(each)) : lookAt(each);
-  const machines = await Promise.all(inScope.map(read));
+  const machines = memory.readyTimes(await Promise.all(inScope.map(read)));
   const ready = machines.filter((machine) => machine.apiServer?.known === true && machine.apiServer.value.ready);
   const kubernetes = await observeKubernetes({
     session,

@@ -6,6 +6,13 @@ import type { ServingRequest } from '../../rotation/observation.ts';
 /** Spares other nodes two reads. A false match is harmless: such a kubelet has a self-signed certificate. */
 const MAY_BOOTSTRAP = /serverTLSBootstrap|rotate-server-certificates/;
 
+const BOOTSTRAPS = /^[^#\n]*(serverTLSBootstrap|rotate-server-certificates)["']?\s*:\s*["']?true/m;
+
+/** Whether a config turns on signed serving certificates, in the usual spelling. Good enough for a note in a plan. */
+export function usesServerTlsBootstrap(config: string): boolean {
+  return MAY_BOOTSTRAP.test(config) && BOOTSTRAPS.test(config);
+}
+
 const CERTIFICATE_BLOCK = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----\r?\n/;
 
 /**

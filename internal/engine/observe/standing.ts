@@ -9,7 +9,8 @@ import {
   openMachineConfig,
   readShutdownDelayMs,
 } from '../../../pkg/machineconfig/index.ts';
-import { readVirtualIps } from '../../../pkg/machineconfig/virtual-ip.ts';
+import { readVirtualIps, type VirtualIp } from '../../../pkg/machineconfig/virtual-ip.ts';
+import { splitAddress } from '../../../pkg/net/index.ts';
 import type { Certificate, Fingerprint } from '../../../pkg/pki/index.ts';
 import type { ConfigStanding } from '../../rotation/observation.ts';
 import { straysOf } from '../../store/lost-rotation.ts';
@@ -27,7 +28,9 @@ export interface ReadConfig {
   /** Where kube-apiserver listens; control planes only. */
   readonly apiServerPort?: number;
   readonly shutdownDelayMs: number;
-  readonly virtualIps: readonly string[];
+  readonly virtualIps: readonly VirtualIp[];
+  /** The host of the cluster endpoint. */
+  readonly endpointHost?: string;
   /** Every CA that it makes etcd trust. */
   readonly etcdCas: readonly Fingerprint[];
 }
@@ -93,7 +96,9 @@ function readOf(
   const { problems, apiServerPort, endpoint, etcd } = config.view();
   const missed = whySecretIsMissed(config.text, expected.state.bundle);
   const [problem] = problems;
+  const host = URL.parse(endpoint ?? '')?.host;
   return {
+    ...(host && { endpointHost: splitAddress(host, 0).host }),
     standing: standingOf(config, expected),
     etcdCas: etcd?.bundle.map(({ fingerprint }) => fingerprint) ?? [],
     ...(apiServerPort === undefined ? {} : { apiServerPort }),

@@ -54,7 +54,10 @@ export const KUBERNETES_KINDS: readonly Kind[] = [
     namespace: 'k8s',
     display: 'StaticPodStatus',
     columns: [['Ready', "{.conditions[?(@.type=='Ready')].status}"]],
-    list: (facts) => Object.keys(facts.machine.podsReady).map((app) => podStatus(facts, app)),
+    list: (facts) =>
+      facts.machine.kubelet.hasPodStatus
+        ? Object.keys(facts.machine.podsReady).map((app) => podStatus(facts, app))
+        : [],
   },
   {
     type: 'StaticPods.kubernetes.talos.dev',

@@ -35,9 +35,7 @@ export async function dependentsOf(
 ): Promise<Dependents> {
   const rotates = (target: Target): boolean => targets.includes(target);
   if (!rotates('talos') && !rotates('kubernetes') && !rotates('kubernetes-aggregator')) return { notes: [] };
-  const kubelets = rotates('kubernetes')
-    ? await view.kubeletsOfCa(observation.machines.filter(({ talos }) => talos.known))
-    : [];
+  const kubelets = rotates('kubernetes') ? await signedKubelets(view, observation) : [];
   async function list(client: KubeClient): Promise<Dependents> {
     const services = rotates('kubernetes-aggregator') || kubelets.length > 0 ? await listApiServices(client) : [];
     const servers = [...new Set(services.flatMap(({ extension }) => extension ?? []))];
@@ -81,6 +79,14 @@ export async function dependentsOf(
     kubelets.length > 0 &&
     `These kubelets serve certificates signed by the Kubernetes CA (rotate-server-certificates): ${someNames(kubelets)}. In Dropping each kubelet requests a new one, so the CSR approver must be running.`;
   return { ...found, notes: [...notes('check', approver), ...found.notes] };
+}
+
+/** The config tells where the kubelet's port is firewalled. */
+async function signedKubelets(view: ClusterView, { machines }: Observation): Promise<string[]> {
+  const probed = await view.kubeletsOfCa(machines.filter(({ talos }) => talos.known));
+  return machines
+    .filter(({ name, talos }) => probed.includes(name) || (talos.known && talos.value.usesServerTlsBootstrap))
+    .map(({ name }) => name);
 }
 
 function accessText({ pods, certificate, problem }: TalosAccessSecret, ca: Certificate): string {

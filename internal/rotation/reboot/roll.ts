@@ -27,8 +27,8 @@ import { hold, unreadable } from '../hold.ts';
 import type { MachineObservation } from '../observation.ts';
 import { remember } from '../pass.ts';
 import { appliedTo, awaitsReboot, startedTooEarly } from '../proof.ts';
-import { holdsVirtualIp } from '../stop-first.ts';
 import { bootChangeFor, withoutCutOff } from '../track.ts';
+import { holdsVirtualIp } from '../virtual-ip.ts';
 import { drainsNodes } from './drain-policy.ts';
 import { evacuate, readmit } from './evacuation.ts';
 

@@ -1,5 +1,6 @@
 import { type KubeObject, type PodObject, toTime } from '../../../pkg/kube/index.ts';
 import type { Running, SimMachine } from '../machine.ts';
+import { containerId } from '../talos-answers.ts';
 import type { SimPod } from '../workloads.ts';
 import type { World } from '../world.ts';
 import { AGE_COLUMN, column, NAME_COLUMN, wide } from './columns.ts';
@@ -38,6 +39,7 @@ function mirrorObject(world: World, machine: SimMachine, app: string): PodObject
     ready: machine.podsReady[app] === true,
     createdAt: machine.node?.createdAt ?? 0,
     restarts: Math.max(0, (process?.instance ?? 1) - 1),
+    startedAt: process?.startedAt ?? 0,
     deletions: mirrors.size === 0 ? 0 : (mirrors.get(`${app}-${machine.name}`) ?? 0),
   });
 }
@@ -50,11 +52,12 @@ interface MirrorFacts {
   readonly createdAt: number;
   /** How often it was started again since the machine is there. */
   readonly restarts: number;
+  readonly startedAt: number;
   readonly deletions: number;
 }
 
 const mirrorOf = sharedByAll(
-  ({ app, machine, address, ready, createdAt, restarts, deletions }: MirrorFacts): PodObject => ({
+  ({ app, machine, address, ready, createdAt, restarts, startedAt, deletions }: MirrorFacts): PodObject => ({
     metadata: {
       name: `${app}-${machine}`,
       namespace: 'kube-system',
@@ -74,7 +77,8 @@ const mirrorOf = sharedByAll(
         {
           name: app,
           ...{ ready, started: ready, restartCount: restarts, image: imageOf(app) },
-          state: ready ? { running: { startedAt: toTime(createdAt) } } : waiting('ContainerCreating'),
+          containerID: `containerd://${containerId(restarts + 1)}`,
+          state: ready ? { running: { startedAt: toTime(startedAt) } } : waiting('ContainerCreating'),
         },
       ],
     },

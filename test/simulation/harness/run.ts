@@ -27,6 +27,8 @@ export interface Scenario extends Circumstances {
   readonly shape?: WorldOptions['shape'];
   /** The control planes share a virtual IP. */
   readonly virtualIp?: boolean;
+  readonly serverTlsBootstrap?: boolean;
+  readonly endpoint?: string;
   readonly spec?: Partial<OperationSpec>;
   readonly faults?: readonly Fault[];
   /** Probability of a fault at every call that `faults` does not name. */

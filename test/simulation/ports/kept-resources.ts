@@ -2,7 +2,7 @@ import { HARDWARE_RESOURCES } from '../../../internal/simulator/hardware.ts';
 import type { SimMachine } from '../../../internal/simulator/machine.ts';
 import { specOf } from '../../../internal/simulator/resources.ts';
 import type { World } from '../../../internal/simulator/world.ts';
-import type { Resource } from '../../../pkg/talos/index.ts';
+import { type Resource, STATIC_POD_STATUS } from '../../../pkg/talos/index.ts';
 
 /** Which resource is asked for. */
 export interface ResourceAsked {
@@ -24,7 +24,8 @@ interface Kept {
  * of is another than last time: between two changes it is read a hundred times.
  */
 export function resourceOf(world: World, machine: SimMachine, asked: ResourceAsked): Resource<unknown> | undefined {
-  if (asked.type in HARDWARE_RESOURCES) return makeResource(world, machine, asked);
+  if (asked.type in HARDWARE_RESOURCES || asked.type === STATIC_POD_STATUS.type)
+    return makeResource(world, machine, asked);
   const { resources } = keptOf(machine);
   const known = resources.get(asked.type);
   if (known?.metadata.id === asked.id) return known;

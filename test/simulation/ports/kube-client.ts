@@ -25,6 +25,9 @@ export interface SimKubeOptions {
   readonly options: KubeClientOptions;
 }
 
+/** Leads to any API server that listens, also if their port is closed to this host. */
+export const LOAD_BALANCER = '10.5.0.251';
+
 /** The deadline of a request that names none, as in `pkg/kube`. */
 export const KUBE_DEADLINE_MS = 30_000;
 
@@ -43,9 +46,14 @@ export function createSimKube({ world, process, faults, options }: SimKubeOption
     return withoutStack(() => new KubeError({ kind, server, doing: request.doing, found, outcome: 'not-done' }));
   }
 
+  function route(): SimMachine | undefined {
+    if (address === LOAD_BALANCER) return world.planes().find((plane) => isListening(world, plane));
+    return world.closedPorts.includes(port) ? undefined : world.at(address);
+  }
+
   /** The machine whose API server answers at this address. */
   function connect(request: KubeRequest): SimMachine {
-    const machine = world.at(address);
+    const machine = route();
     if (machine?.plane?.apiServer.port !== port || !isListening(world, machine)) {
       throw fail(request, 'unreachable', `connect ECONNREFUSED ${address}:${port}`);
     }
@@ -101,7 +109,7 @@ export function createSimKube({ world, process, faults, options }: SimKubeOption
       isDryRun: request.query?.dryRun === 'All',
       deadlineMs: request.deadlineMs ?? KUBE_DEADLINE_MS,
       perform: () => perform(request) as T,
-      canLand: () => world.at(address)?.isUp === true,
+      canLand: () => route()?.isUp === true,
       refusal: () => fail(request, 'server-error', 'etcdserver: leader changed'),
       silence,
     });

@@ -22,6 +22,7 @@ import {
   writeRotationRecord,
 } from '../../../pkg/bundle/index.ts';
 import { type FaultPlan, never, type SimProcess } from './faults.ts';
+import { LOAD_BALANCER } from './kube-client.ts';
 import { type Documents, stockOf } from './stock.ts';
 import type { SimStorage } from './storage.ts';
 
@@ -139,6 +140,9 @@ function openStore(
 
   return {
     endpoints: () => read(() => world.planes().map((machine) => machine.address)),
+    ...(world.closedPorts.includes(6443) && {
+      access: () => read(() => ({ kubernetesEndpoint: `https://${LOAD_BALANCER}:6443` })),
+    }),
     readState: () => read(readState),
     writeRecord: (record) =>
       write('record', () => {

@@ -293,6 +293,10 @@ export function createSimTalos(options: TalosClientOptions): TalosMachine {
         if (path === KUBELET_CLIENT_FILE && clientIssuer !== undefined) {
           return Buffer.from(writeCertificates(world.mint.pair(clientIssuer).certificates));
         }
+        const { servingIssuer } = machine.kubelet;
+        if (path === '/var/lib/kubelet/pki/kubelet-server-current.pem' && servingIssuer !== undefined) {
+          return Buffer.from(writeCertificates(world.mint.pair(servingIssuer).certificates));
+        }
         throw fail('Read', 'not-found', `open ${path}: no such file or directory`);
       }),
     events: unsupported('Events'),

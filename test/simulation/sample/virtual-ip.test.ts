@@ -76,3 +76,29 @@ describe('the virtual IP leaves a control plane before its API server stops', ()
     expect((await rotate(['kubernetes-aggregator'], { faults }, [])).end).toBe('done');
   });
 });
+
+describe('with signed kubelet certificates', () => {
+  it('no kubelet is restarted for a move while Talos has no static pod status', async () => {
+    const { end, effects } = await rotate(['kubernetes'], { serverTlsBootstrap: true }, []);
+
+    const moves = effects.filter(({ message }) => message.includes('virtual IP')).map(({ stage }) => stage);
+    expect([end, moves]).toEqual(['done', ['Accepting', 'Issuing']]);
+  });
+});
+
+describe('if the cluster endpoint is a control plane', () => {
+  it.each([2, 3])('one of %i API servers has always been ready for 40 s', async (controlPlanes) => {
+    const settled = () => ({
+      property: 'KubePrism has an upstream',
+      check({ world }) {
+        const hasReturned = (node) =>
+          isListening(world, node) &&
+          (node.plane.apiServer.instance === 1 || world.clock.monotonic() - node.plane.apiServer.readyAt >= 40_000);
+        return world.planes().some(hasReturned) ? undefined : 'none has';
+      },
+    });
+    const cluster = { controlPlanes, virtualIp: false, endpoint: 'https://10.5.0.1:6443' };
+
+    expect((await rotate(['kubernetes-aggregator'], cluster, [settled])).end).toBe('done');
+  });
+});

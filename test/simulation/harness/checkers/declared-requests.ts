@@ -16,6 +16,7 @@ const DECLARED: readonly RegExp[] = [
   /^POST \/api\/v1\/namespaces\/kube-system\/configmaps$/,
   /^GET \/apis\/apps\/v1\/(replicasets|deployments|daemonsets|statefulsets)$/,
   /^(GET|PATCH) \/apis\/apps\/v1\/namespaces\/[^/]+\/(deployments|daemonsets|statefulsets)\/[^/]+$/,
+  /^GET \/apis\/certificates\.k8s\.io\/v1\/certificatesigningrequests$/,
   /^GET \/apis\/talos\.dev\/v1alpha1\/serviceaccounts$/,
   /^GET \/apis\/policy\/v1\/namespaces\/[^/]+\/poddisruptionbudgets$/,
   /^GET \/apis\/apps\/v1\/namespaces\/[^/]+\/replicasets$/,

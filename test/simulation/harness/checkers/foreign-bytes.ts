@@ -37,6 +37,8 @@ export function foreignBytes(): Checker {
           hostname,
           apiServerPort,
           virtualIp: scenario.virtualIp,
+          serverTlsBootstrap: scenario.serverTlsBootstrap,
+          ...(scenario.endpoint !== undefined && { endpoint: scenario.endpoint }),
         });
         if (withoutKeyRotation(world, withoutAddedName(config)).replace(COMMENT, '') !== wanted) {
           return `the configuration of ${name} is not what the new bundle renders`;
