@@ -23,8 +23,12 @@ export interface Part {
 const TALOS = 'github.com/siderolabs/talos';
 const CONTAINERD = 'github.com/containerd/containerd/v2';
 
-function talos(name: string, path: string, options: { ldflags?: string; tags: string; linuxOnly?: boolean }): Part {
-  return { name, module: 'test/tools/talos', package: `${TALOS}/${path}`, fromTalosSource: true, ...options };
+/** One set for the whole module: a package is compiled again for each set that changes it or one of its imports. */
+const TALOS_TAGS = 'tcell_minimal,grpcnotrace,no_btrfs,no_devmapper,no_zfs';
+
+/** A program of the Talos module, which also pins etcd, containerd and CNI at the versions that Talos requires. */
+function withTalos(name: string, path: string, options: Partial<Part> = {}): Part {
+  return { name, module: 'test/tools/talos', package: path, tags: TALOS_TAGS, fromTalosSource: true, ...options };
 }
 
 function kubernetes(name: string, options: { linuxOnly?: boolean } = {}): Part {
@@ -42,7 +46,7 @@ function kubernetes(name: string, options: { linuxOnly?: boolean } = {}): Part {
 }
 
 function etcd(name: string, path: string): Part {
-  return { name, module: 'test/tools/etcd', package: `go.etcd.io/etcd/${path}/v3` };
+  return withTalos(name, `go.etcd.io/etcd/${path}/v3`);
 }
 
 function helper(name: string): Part {
@@ -54,55 +58,35 @@ function workload(name: string): Part {
 }
 
 function cni(name: string, path: string): Part {
-  return {
-    name,
-    module: 'test/tools/cni',
-    package: `github.com/containernetworking/plugins/plugins/${path}`,
-    linuxOnly: true,
-  };
+  return withTalos(name, `github.com/containernetworking/plugins/plugins/${path}`, { linuxOnly: true });
 }
 
-const MACHINED = talos('machined', 'internal/app/machined', {
+const MACHINED = withTalos('machined', `${TALOS}/internal/app/machined`, {
   // Talos sets the socket directory at link time too: its root is read-only.
   ldflags: '-X golang.zx2c4.com/wireguard/ipc.socketDirectory=/system/wireguard-sock',
-  tags: 'tcell_minimal,grpcnotrace',
   linuxOnly: true,
 });
 
-/** Every program, in the order in which they are built: what most suites need comes first. */
+/** The programs that `npm run tools` prepares. */
 export const PARTS: readonly Part[] = [
-  talos('talosctl', 'cmd/talosctl', { tags: 'grpcnotrace' }),
+  withTalos('talosctl', `${TALOS}/cmd/talosctl`),
   etcd('etcd', 'server'),
   etcd('etcdctl', 'etcdctl'),
   etcd('etcdutl', 'etcdutl'),
-  { name: 'configjudge', module: 'test/tools/configjudge', package: '.' },
+  withTalos('configjudge', './configjudge'),
   kubernetes('kube-apiserver'),
   kubernetes('kube-controller-manager'),
   kubernetes('kubectl'),
   kubernetes('kube-scheduler'),
   kubernetes('kubelet', { linuxOnly: true }),
   MACHINED,
-  {
-    name: 'discovery-service',
-    module: 'test/tools/discovery',
-    package: 'github.com/siderolabs/discovery-service/cmd/discovery-service',
-    linuxOnly: true,
-  },
-  {
-    name: 'containerd',
-    module: 'test/tools/containerd',
-    package: `${CONTAINERD}/cmd/containerd`,
+  withTalos('discovery-service', 'github.com/siderolabs/discovery-service/cmd/discovery-service', { linuxOnly: true }),
+  withTalos('containerd', `${CONTAINERD}/cmd/containerd`, {
     ldflags: `-X ${CONTAINERD}/version.Version={number}`,
     versionOf: CONTAINERD,
-    tags: 'no_btrfs,no_devmapper,no_zfs',
     linuxOnly: true,
-  },
-  {
-    name: 'containerd-shim-runc-v2',
-    module: 'test/tools/containerd',
-    package: `${CONTAINERD}/cmd/containerd-shim-runc-v2`,
-    linuxOnly: true,
-  },
+  }),
+  withTalos('containerd-shim-runc-v2', `${CONTAINERD}/cmd/containerd-shim-runc-v2`, { linuxOnly: true }),
   cni('bridge', 'main/bridge'),
   cni('loopback', 'main/loopback'),
   cni('host-local', 'ipam/host-local'),
@@ -117,7 +101,7 @@ export const PARTS: readonly Part[] = [
   { ...kubernetes('kube-proxy', { linuxOnly: true }), module: 'test/tools/kube-proxy' },
 ];
 
-/** Programs that only some nightly suites need. Each suite builds its own. */
+/** Programs that only some nightly suites need. */
 const NIGHTLY_PARTS: readonly Part[] = [
   { name: 'coredns', module: 'test/tools/coredns', package: '.', linuxOnly: true },
   {
@@ -126,9 +110,9 @@ const NIGHTLY_PARTS: readonly Part[] = [
     package: 'sigs.k8s.io/metrics-server/cmd/metrics-server',
     linuxOnly: true,
   },
-  talos('talos-init', 'internal/app/init', { tags: 'tcell_minimal,grpcnotrace', linuxOnly: true }),
+  withTalos('talos-init', `${TALOS}/internal/app/init`, { linuxOnly: true }),
   { ...MACHINED, name: 'machined-1.13', module: 'test/tools/talos-1.13' },
-  { ...etcd('etcd-3.6', 'server'), module: 'test/tools/etcd-3.6' },
+  { name: 'etcd-3.6', module: 'test/tools/etcd-3.6', package: 'go.etcd.io/etcd/server/v3' },
 ];
 
 /** The part of that name; a name that nobody knows is a mistake in the test. */

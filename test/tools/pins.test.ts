@@ -16,7 +16,7 @@ describe('the pins', () => {
     ['test/tools/talos-1.13-source', 'github.com/siderolabs/talos', 'v1.13.9'],
     ['test/tools/kubernetes', 'k8s.io/kubernetes', 'v1.37.2'],
     ['test/tools/kube-proxy', 'k8s.io/kubernetes', 'v1.37.2'],
-    ['test/tools/etcd', 'go.etcd.io/etcd/server/v3', 'v3.7.3'],
+    ['test/tools/talos', 'go.etcd.io/etcd/server/v3', 'v3.7.1'],
   ])('%s holds %s at %s', (folder, module, version) => {
     expect(pinnedVersion(ROOT, folder, module)).toBe(version);
   });

@@ -40,7 +40,7 @@ interface Rendering {
   readonly text: string;
 }
 
-/** What `test/tools/configjudge` prints of one file, as far as it is compared. */
+/** What `test/tools/talos/configjudge` prints of one file, as far as it is compared. */
 interface Judgement {
   readonly error?: string;
   readonly role: string;
