@@ -66,7 +66,7 @@ export function crdOf(definition: ResourceDefinition): object {
     kind: { type: 'string' },
     metadata: { type: 'object', ...(maxNameLength !== undefined && { properties: { name } }) },
     spec: { ...schemaOf(definition, 'spec'), ...(rules.length > 0 && { 'x-kubernetes-validations': rules }) },
-    status: schemaOf(definition, 'status'),
+    status: { ...schemaOf(definition, 'status'), default: definition.initialStatus },
   };
   return {
     apiVersion: 'apiextensions.k8s.io/v1',

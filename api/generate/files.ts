@@ -1,22 +1,10 @@
 import { stringify } from 'yaml';
-import {
-  type ResourceDefinition,
-  ROTATION_POLICY,
-  TALOS_CLUSTER,
-  TALOS_MACHINE,
-  TALOS_OPERATION,
-} from '../v1alpha1/resources/index.ts';
+import { DEFINITIONS } from '../v1alpha1/resources/index.ts';
 import { crdOf } from './crd.ts';
 import { reasonsPage } from './reasons.ts';
 import { referenceOf } from './reference.ts';
 
-/** Every custom resource. */
-export const DEFINITIONS: readonly ResourceDefinition[] = [
-  TALOS_CLUSTER,
-  TALOS_MACHINE,
-  TALOS_OPERATION,
-  ROTATION_POLICY,
-];
+export { DEFINITIONS };
 
 const NOTICE = 'Generated from api/v1alpha1 by "npm run generate". Do not edit.';
 

@@ -48,6 +48,7 @@ export interface ControllerContext extends ControllerOptions {
 export interface Reconciler {
   readonly name: string;
   readonly concurrency: number;
+  readonly runsWithOutdatedCrds?: boolean;
   /** Subscribes to the changes that call for a reconcile. */
   watch(enqueue: (object: ObjectName) => void): void;
   /** Returns the milliseconds until the next run, or nothing to wait for a change. */

@@ -4,7 +4,9 @@ import { TALOS_CLUSTER, TALOS_MACHINE, TALOS_OPERATION } from '../../api/v1alpha
 import { isKubeError } from '../../pkg/kube/index.ts';
 import { StaleOperationError } from '../store/index.ts';
 import { clusterReconciler } from './cluster/reconciler.ts';
+import { staleStatusReconciler } from './cluster/stale-status.ts';
 import type { ControllerContext, ControllerOptions, Reconciler } from './context.ts';
+import { APPLY_CRDS, CRD_RECHECK_MS, startCrdCheck } from './crds/check.ts';
 import { createEventRecorder } from './events.ts';
 import { startInformer } from './informer.ts';
 import { createLeases } from './leases.ts';
@@ -21,8 +23,11 @@ const RECONCILERS: readonly ((context: ControllerContext) => Reconciler)[] = [
   operationReconciler,
   pendingReconciler,
   policyReconciler,
+  staleStatusReconciler,
   trustReconciler,
 ];
+
+const STARTING = `waiting for the API server. If the CRDs are not installed, run: ${APPLY_CRDS}`;
 
 /** How soon to reconcile again after another writer came first. */
 const AFTER_CONFLICT_MS = 500;
@@ -33,8 +38,8 @@ const SHUTDOWN_MS = 10_000;
 /** One running replica. Disposing of it lets the current steps finish and releases the Leases. */
 export interface Controller extends AsyncDisposable {
   readonly context: ControllerContext;
-  /** Whether the caches have been filled. It stays true while the API server restarts. */
-  isReady(): boolean;
+  /** Nothing if the caches are filled and the CRDs are current. A restart of the API server does not change that. */
+  whyNotReady(): string | undefined;
 }
 
 export function startController(options: ControllerOptions): Controller {
@@ -54,19 +59,26 @@ export function startController(options: ControllerOptions): Controller {
     registry: new Registry(),
   };
   const queues = new Map<string, WorkQueue>();
-  const reconciles = registerMetrics(context, queues);
-  registerOutcomeMetrics(context);
+  const crds = startCrdCheck(context);
   let isSynced = false;
-  const synced = Promise.all([context.clusters.synced, context.machines.synced, context.operations.synced]).then(() => {
+  const { clusters, machines, operations } = context;
+  const synced = Promise.all([clusters.synced, machines.synced, operations.synced, crds.tried]).then(() => {
     isSynced = true;
-    log.info('controller ready', { identity: options.identity, clusters: context.clusters.list().length });
+    if (crds.problem() === undefined)
+      log.info('controller ready', { identity: options.identity, clusters: clusters.list().length });
   });
+  const whyNotReady = (): string | undefined =>
+    signal.aborted ? 'stopping' : (crds.problem() ?? (isSynced ? undefined : STARTING));
+  const reconciles = registerMetrics(context, queues, () => whyNotReady() === undefined);
+  registerOutcomeMetrics(context);
 
   for (const reconciler of RECONCILERS.map((create) => create(context))) {
     const { name: controller, concurrency } = reconciler;
     const queue = createQueue({
       ...{ clock, signal, concurrency },
       async reconcile(object) {
+        // The replicas of the previous release keep their clusters, since this one could not record its progress.
+        if (crds.problem() !== undefined && !reconciler.runsWithOutdatedCrds) return CRD_RECHECK_MS;
         try {
           const next = await reconciler.reconcile(object);
           reconciles.inc({ controller, result: 'success' });
@@ -85,7 +97,7 @@ export function startController(options: ControllerOptions): Controller {
 
   return {
     context,
-    isReady: () => isSynced && !signal.aborted,
+    whyNotReady,
     async [Symbol.asyncDispose]() {
       if (signal.aborted) return;
       stopping.abort();

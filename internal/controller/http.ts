@@ -22,8 +22,10 @@ export async function serveProbes(
     switch (request.url?.split('?')[0]) {
       case '/healthz':
         return send(200, 'ok\n');
-      case '/readyz':
-        return controller.isReady() ? send(200, 'ok\n') : send(503, 'starting or stopping\n');
+      case '/readyz': {
+        const why = controller.whyNotReady();
+        return why === undefined ? send(200, 'ok\n') : send(503, `${why}\n`);
+      }
       case '/metrics':
         return void registry.metrics().then(
           (text) => send(200, text, registry.contentType),

@@ -2,7 +2,7 @@ import { Counter } from 'prom-client';
 import { FINDING_KINDS } from '../../api/v1alpha1/index.ts';
 import { adminExpiries } from '../../api/v1alpha1/resources/admin-credentials.ts';
 import type { OperationResource, OperationResourceStatus, Resource } from '../../api/v1alpha1/resources/index.ts';
-import { TYPE_ALIASES } from '../../api/v1alpha1/resources/index.ts';
+import { believedStatus, TYPE_ALIASES } from '../../api/v1alpha1/resources/index.ts';
 import { keyMetricsOf } from '../rotation/keys/metrics.ts';
 import type { ControllerContext } from './context.ts';
 import { registerGauge, type Sample, seconds } from './gauge.ts';
@@ -17,6 +17,7 @@ const OPERATION = [...CLUSTER, 'operation'];
 export function registerMetrics(
   { registry, clusters, operations, leases, clock }: ControllerContext,
   queues: ReadonlyMap<string, WorkQueue>,
+  isReady: () => boolean,
 ): Counter {
   function gauge(name: string, help: string, labelNames: readonly string[], samples: () => readonly Sample[]): void {
     registerGauge(registry, { name, help, labelNames }, samples);
@@ -61,22 +62,26 @@ export function registerMetrics(
     'Whether a condition is true. Absent while it is unknown.',
     [...CLUSTER, 'condition'],
     () =>
-      clusters
-        .list()
-        .flatMap((cluster) =>
-          (cluster.status?.conditions ?? [])
-            .filter(({ status }) => status !== 'Unknown')
-            .map(({ type, status }): Sample => [{ ...labelsOf(cluster), condition: type }, Number(status === 'True')]),
-        ),
+      clusters.list().flatMap((cluster) =>
+        believedStatus(cluster, clock.now())
+          .conditions.filter(({ status }) => status !== 'Unknown')
+          .map(({ type, status }): Sample => [{ ...labelsOf(cluster), condition: type }, Number(status === 'True')]),
+      ),
   );
   gauge('ichor_cluster_findings', 'How many findings of each kind the cluster has.', [...CLUSTER, 'kind'], () =>
     clusters.list().flatMap((cluster) => {
-      const { findings } = cluster.status ?? {};
+      const { findings } = believedStatus(cluster, clock.now());
       if (findings === undefined) return [];
       return FINDING_KINDS.map(
         (kind): Sample => [{ ...labelsOf(cluster), kind }, findings.filter((each) => each.kind === kind).length],
       );
     }),
+  );
+  gauge('ichor_cluster_last_check_timestamp_seconds', 'When the cluster was last read.', CLUSTER, () =>
+    clusters.list().map((cluster) => [labelsOf(cluster), seconds(cluster.status?.observedAt)]),
+  );
+  gauge('ichor_cluster_status_stale', 'Whether that reading is too old to be believed.', CLUSTER, () =>
+    clusters.list().map((cluster) => [labelsOf(cluster), believedStatus(cluster, clock.now()).stale ? 1 : 0]),
   );
   gauge(
     'ichor_operation_info',
@@ -104,6 +109,7 @@ export function registerMetrics(
       operations.list().flatMap((operation) => keySamples(operation, name, clock.now())),
     );
   }
+  gauge('ichor_controller_ready', 'Whether this replica is ready.', [], () => [[{}, Number(isReady())]]);
   gauge('ichor_controller_leases_held', 'Clusters that this replica is working on.', [], () => [[{}, leases.held()]]);
   gauge('ichor_controller_queue_depth', 'Objects that wait for a reconcile.', ['controller'], () =>
     [...queues].map(([controller, queue]) => [{ controller }, queue.depth()]),
@@ -125,7 +131,7 @@ function keySamples(resource: OperationResource, metric: string, now: number): S
 }
 
 function needsSomebody({ phase, reason }: OperationResourceStatus): boolean {
-  if (phase === 'Pending') return reason !== 'ForeignOperation';
+  if (phase === 'Pending') return reason !== 'ForeignOperation' && reason !== 'Starting';
   return phase === 'Paused' || reason === 'AwaitingCredentials' || reason === 'WaitingApproval';
 }
 

@@ -72,6 +72,7 @@ export const MOST_FINDINGS_OF_A_KIND = 100;
 export const TalosClusterStatus = z.object({
   observedGeneration: z.int().describe('The generation that this status describes.'),
   observedAt: Time.describe('When the controller last read the bundle and the nodes.'),
+  staleAt: Time.optional().describe('After this time the status is no longer recent, and no condition counts as good.'),
   /** A digest of the resources that this status was computed from, so that other replicas do not repeat the work. */
   observedInputs: z.string().optional(),
   certificates: z
@@ -122,7 +123,7 @@ export const TalosClusterStatus = z.object({
     .optional()
     .describe('The next step, while there is a finding.'),
   conditions: Conditions.describe(
-    '`Ready`, `Drifted`, `CertificatesExpiring`, `BundleBackupStale`, `BundleSecretStale`, `EtcdDataEncryptionUpToDate` and `SecretsExposed`.',
+    '`Ready`, `Healthy`, `Drifted`, `CertificatesExpiring`, `BundleBackupStale`, `BundleSecretStale`, `EtcdDataEncryptionUpToDate` and `SecretsExposed`.',
   ),
 });
 export type TalosClusterStatus = z.infer<typeof TalosClusterStatus>;

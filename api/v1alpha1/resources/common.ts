@@ -87,6 +87,8 @@ export interface ResourceDefinition {
   readonly description: string;
   readonly spec: z.ZodType;
   readonly status: z.ZodType;
+  /** What the API server shows until the controller writes a status. kstatus takes an object without one for done. */
+  readonly initialStatus?: object;
   readonly columns: readonly PrinterColumn[];
   readonly maxNameLength?: number;
   /** Paths in the spec that cannot be set, changed or removed after creation. */

@@ -8,9 +8,10 @@ import {
 } from '../operation.ts';
 import { withRotationDefaults } from '../operation-type.ts';
 import { rotationTargetsOf } from '../rotation.ts';
-import { type OperationResource, type OperationResourceStatus, TYPE_ALIASES } from './operation.ts';
+import { HEALTH_CONDITIONS, type OperationResource, type OperationResourceStatus, TYPE_ALIASES } from './operation.ts';
 
 const COMPLETE = 'Complete';
+const DERIVED_CONDITIONS: readonly string[] = [COMPLETE, ...HEALTH_CONDITIONS];
 
 /** The operation as the engine sees it, without other controllers' finalizers. Throws a ZodError if it is invalid. */
 export function operationFromResource(resource: OperationResource): TalosOperation {
@@ -62,7 +63,11 @@ export function specForResource(spec: OperationSpec): OperationSpec {
 
 function withoutDerived({ advice: _advice, ...status }: OperationResourceStatus): unknown {
   const { apiServerInstances: _instances, appliedAt: _appliedAt, ...caRotation } = status.caRotation;
-  return { ...status, caRotation, conditions: status.conditions.filter(({ type }) => type !== COMPLETE) };
+  return {
+    ...status,
+    caRotation,
+    conditions: status.conditions.filter(({ type }) => !DERIVED_CONDITIONS.includes(type)),
+  };
 }
 
 /** Adds the `Complete` condition and the summary of this stage's applies to the engine's status. */

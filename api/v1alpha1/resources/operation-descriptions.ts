@@ -57,7 +57,7 @@ export const OPERATION_DESCRIPTIONS: Readonly<Record<string, string>> = {
   'status.advice':
     'While the operation needs you: the reason, the message and the remedies as text, with commands that can be pasted.',
   'status.conditions':
-    '`Complete` is true once the rotation is verified. `DeletionHeld` is true if a delete came too late to abort it. The others track single steps.',
+    '`Complete` is true once the rotation is verified. Until then either `Stalled` is true, while the operation is refused or blocked, or `Reconciling` is. `DeletionHeld` is true if a delete came too late to abort it. The others track single steps.',
   'status.caRotation': 'Progress of a CA rotation.',
   'status.caRotation.targets': 'The CAs being replaced, fixed when the rotation starts.',
   'status.caRotation.certificates': 'Old and new SHA-256 fingerprint of each CA.',

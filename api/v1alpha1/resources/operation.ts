@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { TalosOperation } from '../operation.ts';
+import { pendingStatus, TalosOperation } from '../operation.ts';
 import { CA_TARGETS } from '../targets.ts';
 import { ClusterReference, Conditions, type Resource, type ResourceDefinition, Time } from './common.ts';
 import { OPERATION_DESCRIPTIONS } from './operation-descriptions.ts';
@@ -9,6 +9,9 @@ import { OPERATION_DESCRIPTIONS } from './operation-descriptions.ts';
  * as completed only if the cluster's stored evidence agrees.
  */
 export const COMPLETED_ANNOTATION = 'ichor.maesh.dev/completed-at';
+
+/** The conditions that kstatus reads. Each is present only while it is true. */
+export const HEALTH_CONDITIONS = ['Reconciling', 'Stalled'] as const;
 
 /** Other spellings of `spec.type`. */
 export const TYPE_ALIASES: Readonly<Record<string, string>> = {
@@ -63,6 +66,7 @@ export const TALOS_OPERATION: ResourceDefinition = {
   description: 'One rotation or repair of one cluster. It runs once, like a Job.',
   spec: OperationResourceSpec,
   status: OperationResourceStatus,
+  initialStatus: pendingStatus(),
   maxNameLength: 63,
   immutable: [
     'clusterRef',

@@ -1,7 +1,8 @@
 /** The reasons in the conditions of a TalosCluster or TalosMachine, each with what it means and what to do. */
 export const RESOURCE_REASONS = {
   Healthy: 'The Talos API answers and Kubernetes reports Ready.',
-  NeedsAttention: 'The nodes are ready, but the cluster has a finding. See `status.findings` and `status.next`.',
+  NeedsAttention: 'The cluster has a finding. See `status.findings` and `status.next`.',
+  StatusStale: 'No controller replica has read the cluster recently. Check that one is ready, and read its log.',
   BundleUnavailable: 'The bundle Secret is missing or invalid, and has no recovery copy. Fix what the message names.',
   BundleShared: 'An older TalosCluster uses the same bundle Secret. Delete this one, or give it a Secret of its own.',
   RotationInterrupted:

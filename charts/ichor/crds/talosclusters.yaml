@@ -145,6 +145,10 @@ spec:
                   description: When the controller last read the bundle and the nodes.
                   type: string
                   format: date-time
+                staleAt:
+                  description: After this time the status is no longer recent, and no condition counts as good.
+                  type: string
+                  format: date-time
                 observedInputs:
                   type: string
                 certificates:
@@ -330,7 +334,7 @@ spec:
                       items:
                         type: string
                 conditions:
-                  description: "`Ready`, `Drifted`, `CertificatesExpiring`, `BundleBackupStale`, `BundleSecretStale`, `EtcdDataEncryptionUpToDate` and `SecretsExposed`."
+                  description: "`Ready`, `Healthy`, `Drifted`, `CertificatesExpiring`, `BundleBackupStale`, `BundleSecretStale`, `EtcdDataEncryptionUpToDate` and `SecretsExposed`."
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:

@@ -542,7 +542,7 @@ spec:
                       patch:
                         type: string
                 conditions:
-                  description: "`Complete` is true once the rotation is verified. `DeletionHeld` is true if a delete came too late to abort it. The others track single steps."
+                  description: "`Complete` is true once the rotation is verified. Until then either `Stalled` is true, while the operation is refused or blocked, or `Reconciling` is. `DeletionHeld` is true if a delete came too late to abort it. The others track single steps."
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -1583,3 +1583,17 @@ spec:
                 advice:
                   description: "While the operation needs you: the reason, the message and the remedies as text, with commands that can be pasted."
                   type: string
+              default:
+                observedGeneration: 0
+                phase: Pending
+                stage: Pending
+                reason: Starting
+                message: not started
+                conditions: []
+                caRotation:
+                  targets: []
+                  certificates: []
+                  applied: []
+                  inFlight: []
+                  etcdRestarted: []
+                history: []

@@ -1,5 +1,7 @@
 import {
   type ConditionState,
+  freshForMs,
+  isFault,
   type OperationResource,
   TALOS_CLUSTER,
   TALOS_OPERATION,
@@ -23,9 +25,6 @@ import { trackKeyChanges } from './key-history.ts';
 import { type ClusterKeys, loadKeys, secretVerdict } from './keys.ts';
 import { followNodes, readNodes } from './nodes.ts';
 import { type ClusterFacts, statusOf } from './summary.ts';
-
-/** The conditions for which `False` is the bad value. */
-const POSITIVE = ['Ready', 'EtcdDataEncryptionUpToDate'];
 
 /** Reads a cluster's Secrets, operations and nodes, and writes its status. */
 export async function refresh(
@@ -55,7 +54,8 @@ export async function refresh(
   const history = keys && (await trackKeyChanges(store, keys.history.keyChanges, operations, now));
   const secret = await secretVerdict(context, cluster, keys);
   const facts = { keys, problem, nodes, notReady, changing, stranded, history, secret, now };
-  const status = { ...statusOf(cluster, facts), observedInputs, activeOperation: running?.metadata.name };
+  const staleAt = new Date(now + freshForMs(context.resyncMs)).toISOString();
+  const status = { ...statusOf(cluster, facts), staleAt, observedInputs, activeOperation: running?.metadata.name };
   await objectsOf(context.client, TALOS_CLUSTER, metadata.namespace).replaceStatus(cluster, status);
   announce(context, cluster, status.conditions);
 
@@ -96,10 +96,9 @@ async function operationsOf(
 /** Records one Warning for each new reason. A rotation that is running is no fault. */
 function announce({ events }: ControllerContext, cluster: TalosCluster, conditions: readonly ConditionState[]): void {
   const known = new Set(['ReEncrypting']);
-  for (const { type, status, reason, message } of conditions) {
-    const isBad = status === (POSITIVE.includes(type) ? 'False' : 'True');
+  for (const { type, reason, message } of conditions.filter(isFault)) {
     const isNew = !cluster.status?.conditions.some((each) => each.type === type && each.reason === reason);
-    if (!isBad || !isNew || known.has(reason)) continue;
+    if (!isNew || known.has(reason)) continue;
     known.add(reason);
     events.record(cluster, { type: 'Warning', reason, note: message });
   }

@@ -80,6 +80,17 @@ export function readyVerdict(nodes: Nodes, notReady: readonly string[]): Verdict
   return verdict('True', 'Healthy', 'all nodes are ready');
 }
 
+/** True only for a ready cluster with no finding. A running operation restarts nodes, and blocks if one stays down. */
+export function healthyVerdict(nodes: Nodes, ready: Verdict): Verdict {
+  if (ready.status === 'False') return ready;
+  const findings = messagesOf(
+    nodes,
+    ...FINDING_KINDS.filter((kind) => ready.status === 'True' || kind !== 'Unreadable'),
+  );
+  if (findings.length > 0) return verdict('False', 'NeedsAttention', firstFew(findings));
+  return ready.status === 'True' ? verdict('True', 'Healthy', 'every node was read, and there is no finding') : ready;
+}
+
 export function driftVerdict(nodes: Nodes): Verdict {
   const drift = messagesOf(nodes, 'Drift');
   if (drift.length > 0) return verdict('True', 'ConfigurationDrift', firstFew(drift));

@@ -19,6 +19,7 @@ import {
   driftVerdict,
   expiryVerdict,
   exposureVerdict,
+  healthyVerdict,
   type Nodes,
   readyVerdict,
 } from './status.ts';
@@ -61,6 +62,7 @@ export function statusOf({ metadata, status: before }: TalosCluster, facts: Clus
   const { findings, next } = assessmentOf(nodes);
   const conditions = [
     { type: 'Ready', ...ready },
+    { type: 'Healthy', ...healthyVerdict(nodes, ready) },
     { type: 'Drifted', ...drifted },
     { type: 'CertificatesExpiring', ...expiryVerdict(certificates, now) },
     { type: 'BundleBackupStale', ...backup },

@@ -1,11 +1,12 @@
 import { adviceFor, pendingStatus, type Remedy } from '../../../api/v1alpha1/index.ts';
 import {
   type OperationResource,
+  type OperationResourceStatus,
   stampConditions,
   TALOS_OPERATION,
   TYPE_ALIASES,
 } from '../../../api/v1alpha1/resources/index.ts';
-import { objectsOf, statusAdvice } from '../../store/kubernetes/index.ts';
+import { lacksHealthCondition, objectsOf, statusAdvice, withHealthCondition } from '../../store/kubernetes/index.ts';
 import type { ControllerContext } from '../context.ts';
 import { clusterOf } from '../informer.ts';
 import type { Obstacle } from './order.ts';
@@ -17,13 +18,13 @@ export async function reportObstacle(
   { reason, message, remedies: given }: Obstacle,
 ): Promise<void> {
   const { metadata, spec, status = pendingStatus() } = operation;
-  if (status.reason === reason && status.message === message && status.observedGeneration === metadata.generation)
-    return;
+  const isSame = status.reason === reason && status.message === message;
+  if (isSame && status.observedGeneration === metadata.generation && !lacksHealthCondition(status)) return;
   const types = [TYPE_ALIASES[spec.type] ?? spec.type, 'Complete'];
   const blocked = types.map((type) => ({ type, status: 'False' as const, reason, message }));
   const others = status.conditions.filter(({ type }) => !types.includes(type));
   const remedies: Remedy[] = given ? [...given] : [{ action: 'fix', description: adviceFor(reason) }];
-  await objectsOf(client, TALOS_OPERATION, metadata.namespace).replaceStatus(operation, {
+  const next: OperationResourceStatus = {
     ...status,
     observedGeneration: metadata.generation,
     phase: status.phase === 'Pending' ? 'Pending' : 'Paused',
@@ -32,6 +33,8 @@ export async function reportObstacle(
     remedies,
     advice: statusAdvice(clusterOf(operation), metadata.name, { ...status, reason, message, remedies }),
     conditions: stampConditions(status.conditions, [...others, ...blocked], clock.now()),
-  });
+  };
+  const objects = objectsOf(client, TALOS_OPERATION, metadata.namespace);
+  await objects.replaceStatus(operation, withHealthCondition(next, clock.now()));
   events.record(operation, { type: 'Warning', reason, note: message });
 }

@@ -6,7 +6,7 @@ import { createEvacuationHook } from '../../operations/hook/evacuation-hook.ts';
 import { driveOperation } from '../../operations/run.ts';
 import { withdrawnFromSpec } from '../../rotation/membership/approvals.ts';
 import { StoreError } from '../../store/index.ts';
-import type { KubernetesStore } from '../../store/kubernetes/index.ts';
+import { type KubernetesStore, lacksHealthCondition } from '../../store/kubernetes/index.ts';
 import type { ControllerContext } from '../context.ts';
 import { noteRebootRequired } from '../machine/reboot-required.ts';
 import { keyOf } from '../queue.ts';
@@ -51,6 +51,10 @@ export async function runEngine(
     if (entries.filter((each) => each.operation === name && each.effect === 'reboot').length === 1)
       context.beforeFirstReboot();
   }
+
+  // The engine writes only changes, and an operation of an earlier release may be waiting.
+  const inherited = resource.status && lacksHealthCondition(resource.status) && (await store.readOperation(name));
+  if (inherited) await store.updateOperation(inherited, { status: inherited.status });
 
   let successor: Successor | undefined;
   await driveOperation(

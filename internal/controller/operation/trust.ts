@@ -13,6 +13,7 @@ export function trustReconciler({ operations, management }: ControllerContext): 
   return {
     name: 'management-trust',
     concurrency: 2,
+    runsWithOutdatedCrds: true,
     watch(enqueue) {
       operations.onChange((operation) => {
         const { metadata, status } = operation;

@@ -10,6 +10,7 @@ export {
 } from './clusters.ts';
 export { connectManagement, type Management, type ManagementOptions } from './connection.ts';
 export type { SecretObject } from './file-secrets.ts';
+export { lacksHealthCondition, withHealthCondition } from './health-conditions.ts';
 export { hasStoredKeys, readInitialBundle } from './initial-bundle.ts';
 export { bundleIn, keysIn } from './key-copies.ts';
 export { findBundleSecret, fingerprintOfKeys, type StoredKeys } from './key-custody.ts';

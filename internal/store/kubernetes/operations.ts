@@ -24,6 +24,7 @@ import { StaleOperationError, StoreError } from '../error.ts';
 import type { ClusterStore, OperationChange } from '../store.ts';
 import { statusAdvice } from './advice.ts';
 import { withConfirmingUser } from './confirming-user.ts';
+import { withHealthCondition } from './health-conditions.ts';
 import { listForCluster, type ObjectName, type Objects, objectsOf } from './objects.ts';
 
 type OperationStore = Pick<
@@ -113,7 +114,10 @@ async function update(
   }
   if (change.status) {
     const advice = statusAdvice(cluster, current.metadata.name, change.status);
-    const status = statusForResource(change.status, current.metadata.creationTimestamp);
+    const { creationTimestamp } = current.metadata;
+    const stalledAt = change.status.phase === 'Paused' ? change.status.history.at(-1)?.time : undefined;
+    const derived = statusForResource(change.status, creationTimestamp);
+    const status = withHealthCondition(derived, Date.parse(stalledAt ?? creationTimestamp));
     current = parseOperation(await objects.replaceStatus(current, { ...status, advice }));
   }
   if (change.finalizers) {

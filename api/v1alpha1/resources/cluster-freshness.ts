@@ -1,0 +1,44 @@
+import type { TalosCluster, TalosClusterStatus } from './cluster.ts';
+import { type ConditionState, stampConditions } from './common.ts';
+
+const STALE = 'StatusStale';
+const DEFAULT_RESYNC_MS = 300_000;
+
+/** How long a status counts as recent: two resyncs, and the time to read nodes that do not answer. */
+export function freshForMs(resyncMs: number = DEFAULT_RESYNC_MS): number {
+  return 2 * resyncMs + 120_000;
+}
+
+/** When a status stops being recent. A cluster that has none counts from its creation. */
+export function staleAt({ metadata, status }: TalosCluster): number {
+  if (status?.staleAt !== undefined) return Date.parse(status.staleAt);
+  return Date.parse(status?.observedAt ?? metadata.creationTimestamp) + freshForMs();
+}
+
+/** Whether a condition of a TalosCluster reports a fault. */
+export function isFault({ type, status }: ConditionState): boolean {
+  return status === (['Ready', 'Healthy', 'EtcdDataEncryptionUpToDate'].includes(type) ? 'False' : 'True');
+}
+
+/** What a reader may believe of a TalosCluster's status. */
+export interface BelievedStatus extends Pick<TalosClusterStatus, 'conditions' | 'findings' | 'next'> {
+  /** The first of the findings, if the status is not recent. */
+  readonly stale?: NonNullable<TalosClusterStatus['findings']>[number];
+}
+
+/** A status that is not recent keeps its faults. Its other conditions are unknown, and its age is a finding. */
+export function believedStatus(cluster: TalosCluster, now: number): BelievedStatus {
+  const { conditions = [], findings, next, observedAt } = cluster.status ?? {};
+  if (now <= staleAt(cluster)) return { conditions, findings, next };
+  const message = `the controller has not checked this cluster since ${observedAt ?? 'it was registered'}`;
+  const states = conditions.map((each): ConditionState => {
+    return isFault(each) ? each : { type: each.type, status: 'Unknown', reason: STALE, message };
+  });
+  const stale = { kind: 'Unreadable', message } as const;
+  return {
+    stale,
+    conditions: stampConditions(conditions, states, now),
+    findings: [stale, ...(findings ?? [])],
+    next: { description: 'Check that a controller replica is ready, and read its log.', commands: [] },
+  };
+}
