@@ -31,6 +31,10 @@ const ENUMERATION = 'test/simulation/complete-enumeration.test.ts';
 /** The one Talos cluster of `npm run test:real`. It gets both processors to itself. */
 const SHARED_CLUSTER = 'test/real/talos.test.ts';
 
+/** Each has its own nightly job: the matrix takes hours, and the VM needs a Debian host. */
+const MATRIX = 'test/e2e/rotate-matrix.test.ts';
+const VM = 'test/e2e/vm.test.ts';
+
 const REAL = ['test/real/**/*.test.ts', 'test/integration/{bundle,kube,pki}/**/*.test.ts'];
 
 /** These time limits only end a test that hangs. No test judges how fast the host is. */
@@ -39,6 +43,8 @@ const ON_REAL_COMPONENTS = {
   testTimeout: 600_000,
   hookTimeout: 1_500_000,
 };
+
+const ONE_AT_A_TIME = { ...ON_REAL_COMPONENTS, maxWorkers: 1, maxConcurrency: 3 };
 
 /** A lab runs in real time and mostly waits, so the simulations share its turn, with more workers than processors. */
 const BESIDE_LABS = { testTimeout: 600_000, maxWorkers: 4, sequence: { groupOrder: 2 } };
@@ -62,7 +68,7 @@ const PROJECTS: NonNullable<TestProjectInlineConfiguration['test']>[] = [
   { name: 'real', include: REAL, exclude: [SHARED_CLUSTER], ...ON_REAL_COMPONENTS, maxWorkers: 3, maxConcurrency: 3 },
   { name: 'talos', include: [SHARED_CLUSTER], ...ON_REAL_COMPONENTS },
 
-  // npm run test:nightly
+  // npm run test:nightly, or one job of it with .ci/nightly
   {
     name: 'search',
     include: ['test/simulation/**/*.test.ts'],
@@ -70,13 +76,10 @@ const PROJECTS: NonNullable<TestProjectInlineConfiguration['test']>[] = [
     testTimeout: 600_000,
   },
   { name: 'enumeration', include: [ENUMERATION], globalSetup: ['./test/simulation/enumeration-beside.ts'] },
-  {
-    name: 'nightly',
-    include: ['test/{tools,integration,conformance,talos,e2e}/**/*.test.ts'],
-    exclude: REAL,
-    ...ON_REAL_COMPONENTS,
-    maxWorkers: 1,
-  },
+  { name: 'integration', include: ['test/{tools,integration}/**/*.test.ts'], exclude: REAL, ...ONE_AT_A_TIME },
+  { name: 'nightly', include: ['test/{conformance,talos,e2e}/**/*.test.ts'], exclude: [MATRIX, VM], ...ONE_AT_A_TIME },
+  { name: 'matrix', include: [MATRIX], ...ONE_AT_A_TIME },
+  { name: 'vm', include: [VM], ...ONE_AT_A_TIME },
 ];
 
 export default defineConfig({

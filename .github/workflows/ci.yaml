@@ -4,8 +4,6 @@ on:
   push:
     branches: [main]
   pull_request:
-  schedule:
-    - cron: "17 2 * * *"
 
 permissions:
   contents: read
@@ -24,28 +22,17 @@ jobs:
 
   real-components:
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ github.event_name == 'schedule' && 360 || 75 }}
+    timeout-minutes: 75
     env:
       ICHOR_CACHE: /var/tmp/ichor
-      TIER: ${{ github.event_name == 'schedule' && 'test:nightly' || 'test:real' }}
     steps:
       - uses: actions/checkout@v4
         with:
+          # The compatibility tests build earlier releases.
           fetch-depth: 0
-      - uses: actions/setup-node@v4
+      - uses: ./.github/actions/real-components
         with:
-          node-version: 20
-          cache: npm
-      - uses: actions/setup-go@v5
-        with:
-          go-version-file: test/tools/talos/go.mod
-          cache: false
-      - uses: mamba-org/setup-micromamba@v2
-      - uses: actions/cache@v4
-        with:
-          path: /var/tmp/ichor/tools
-          key: tools-${{ hashFiles('test/tools/**', 'test/talos/**/*.go') }}
-          restore-keys: tools-
-      - run: npm ci
+          cache: ci
       - run: sudo --preserve-env env "PATH=$PATH" bash .ci/install
-      - run: sudo --preserve-env env "PATH=$PATH" npm run "$TIER"
+      - run: sudo --preserve-env env "PATH=$PATH" npm run tools
+      - run: sudo --preserve-env env "PATH=$PATH" npm run test:real

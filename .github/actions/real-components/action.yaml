@@ -1,0 +1,28 @@
+name: Set up for real components
+description: Installs Node.js, Go, micromamba and the npm packages, and restores the programs that earlier runs built.
+
+inputs:
+  cache:
+    description: Names the cache. Jobs that build different programs need their own.
+    required: true
+
+runs:
+  using: composite
+  steps:
+    - uses: actions/setup-node@v4
+      with:
+        node-version: 20
+        cache: npm
+    - uses: actions/setup-go@v5
+      with:
+        go-version: "1.26"
+        check-latest: true
+        cache: false
+    - uses: mamba-org/setup-micromamba@v2
+    - uses: actions/cache@v4
+      with:
+        path: ${{ env.ICHOR_CACHE }}/tools
+        key: tools-${{ inputs.cache }}-${{ hashFiles('test/tools/**', 'test/talos/**/*.go') }}
+        restore-keys: tools-${{ inputs.cache }}-
+    - run: npm ci
+      shell: bash
