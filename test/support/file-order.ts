@@ -21,7 +21,7 @@ export const LONG_FILES: readonly string[] = [
   'test/talos/lifecycle.test.ts',
   'test/integration/talos-client-limits.test.ts',
   // The two longest files of `npm run test:real`.
-  'test/real/compatibility.test.ts',
+  'test/real/compatibility/compatibility.test.ts',
   'test/real/controller/cli.test.ts',
   // These wait for minutes while the simulations use the processors.
   'test/lab/rotate.test.ts',

@@ -12,7 +12,7 @@ import { type ManagedLab, startManagedLab } from '../../real/controller/managed-
 import { MANAGEMENT_TOOLS, type ManagementCluster, startManagementCluster } from '../../real/controller/management.ts';
 import { startReplica } from '../../real/controller/replica.ts';
 import { describeReal } from '../../support/real.ts';
-import { checkOutRelease } from '../../support/released-ichor.ts';
+import { checkOutRelease, RELEASES } from '../../support/released-ichor.ts';
 
 const SPECS = {
   cas: { caRotation: { targets: ['talos'] } },
@@ -67,34 +67,38 @@ async function pendingKey({ store }: ManagedLab, { name }: Case): Promise<string
   return (await readKeyRecord(store, bundle))?.keys['etcd-encryption']?.secret.expose();
 }
 
-describeReal('an upgrade of the controller from 049db94', { tools: MANAGEMENT_TOOLS }, () => {
-  it('finishes rotations that were stopped in every stage, with the same keys', async () => {
-    await using release = await checkOutRelease('049db94');
-    await using server = await startManagementCluster();
-    await using labs = new AsyncDisposableStack();
-    await installCrds(server, release.path);
-    const stopped = await Promise.all(
-      CASES.map(async (each) => {
-        const lab = labs.use(await startManagedLab(server, { controlPlanes: 1, workers: 0 }));
-        await runUntil(server, join(release.path, 'dist/ichor.js'), lab, each);
-        expect((await lab.store.readOperation(each.name))?.status.stage).toBe(each.stage);
-        return { each, lab, key: await pendingKey(lab, each) };
-      }),
-    );
+describeReal('an upgrade of the controller', { tools: MANAGEMENT_TOOLS }, () => {
+  it.each(['049db94', ...RELEASES.slice(-1)])(
+    'finishes rotations that %s left in every stage, with the same keys',
+    async (commit) => {
+      await using release = await checkOutRelease(commit);
+      await using server = await startManagementCluster();
+      await using labs = new AsyncDisposableStack();
+      await installCrds(server, release.path);
+      const stopped = await Promise.all(
+        CASES.map(async (each) => {
+          const lab = labs.use(await startManagedLab(server, { controlPlanes: 1, workers: 0 }));
+          await runUntil(server, join(release.path, 'dist/ichor.js'), lab, each);
+          expect((await lab.store.readOperation(each.name))?.status.stage).toBe(each.stage);
+          return { each, lab, key: await pendingKey(lab, each) };
+        }),
+      );
 
-    await installCrds(server, process.cwd());
-    await using replica = await startReplica(server.kubeconfig, ['--settle', '1s']);
-    onTestFailed(() => console.log(replica.log()));
-    await Promise.all(
-      stopped.map(async ({ each, lab, key }) => {
-        if (each.name === 'cas' && ['Accepting', 'AwaitingCredentials'].includes(each.stage))
-          await lab.acknowledge('cas');
-        await lab.until(each.name, { phase: 'Completed' });
-        await lab.untilCondition('Ready', 'Healthy');
-        await lab.untilCondition('BundleBackupStale', 'BundleChanged');
-        const found = keyIn((await lab.store.readState()).bundle, each);
-        expect(key !== undefined && found === key, `${each.name} from ${each.stage}`).toBe(true);
-      }),
-    );
-  }, 1_200_000);
+      await installCrds(server, process.cwd());
+      await using replica = await startReplica(server.kubeconfig, ['--settle', '1s']);
+      onTestFailed(() => console.log(replica.log()));
+      await Promise.all(
+        stopped.map(async ({ each, lab, key }) => {
+          if (each.name === 'cas' && ['Accepting', 'AwaitingCredentials'].includes(each.stage))
+            await lab.acknowledge('cas');
+          await lab.until(each.name, { phase: 'Completed' });
+          await lab.untilCondition('Ready', 'Healthy');
+          await lab.untilCondition('BundleBackupStale', 'BundleChanged');
+          const found = keyIn((await lab.store.readState()).bundle, each);
+          expect(key !== undefined && found === key, `${each.name} from ${each.stage}`).toBe(true);
+        }),
+      );
+    },
+    1_200_000,
+  );
 });

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll } from 'vitest';
-import { buildIchor } from '../e2e/ichor-process.ts';
-import { folderOf } from '../support/folder.ts';
-import { checkOutRelease } from '../support/released-ichor.ts';
-import { output, run } from '../support/run.ts';
+import { buildIchor } from '../../e2e/ichor-process.ts';
+import { folderOf } from '../../support/folder.ts';
+import { checkOutRelease } from '../../support/released-ichor.ts';
+import { output, run } from '../../support/run.ts';
 
 /** The program that is built from this tree. */
 export const CURRENT = await buildIchor();

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { CA_TARGETS } from '../../api/v1alpha1/index.ts';
-import { caOf } from '../../pkg/bundle/index.ts';
-import { bundleIn, expectNothingLeft } from '../e2e/end-state.ts';
-import { startIchor, untilAudit } from '../e2e/ichor-process.ts';
-import type { RELEASES } from '../support/released-ichor.ts';
+import { CA_TARGETS } from '../../../api/v1alpha1/index.ts';
+import { caOf } from '../../../pkg/bundle/index.ts';
+import { bundleIn, expectNothingLeft } from '../../e2e/end-state.ts';
+import { startIchor, untilAudit } from '../../e2e/ichor-process.ts';
+import type { RELEASES } from '../../support/released-ichor.ts';
 import { aLab, CURRENT } from './released-lab.ts';
 
 type Release = (typeof RELEASES)[number];
@@ -35,24 +35,41 @@ const STOPS = {
   all: [['Accepting'], ['Dropping']],
 };
 
-/**
- * The rotations that each release is killed in, and the stage of each that `npm run test:real` runs. The other stages
- * run nightly. From ef8b4d6 on, one combined rotation covers the records of every family.
- */
-const INTERRUPTED: Partial<Record<Release, Partial<Record<keyof typeof STOPS, string>>>> = {
-  fa625ab: { cas: 'Accepting' },
-  '049db94': { cas: 'Issuing', keys: 'Rewriting' },
-  ef8b4d6: { all: 'Accepting' },
+type Rotation = keyof typeof STOPS;
+
+/** The rotations that each release is killed in. From ef8b4d6 on, one combined rotation writes every record. */
+const INTERRUPTED: Record<Release, Rotation[]> = {
+  fa625ab: ['cas'],
+  '049db94': ['cas', 'keys'],
+  ef8b4d6: ['all'],
+  '6e3ba07f': ['all'],
+  '746c4618': ['all'],
 };
 
-/** Kills a released program in mid-rotation, and lets the current one finish. */
-export function interruptedRotations(commit: Release, released: () => string, tier: 'real' | 'nightly'): void {
-  const stopsOf = (rotation: keyof typeof STOPS) => {
-    const sampled = INTERRUPTED[commit]?.[rotation];
-    return sampled === undefined ? [] : STOPS[rotation].filter(([stage]) => (stage === sampled) === (tier === 'real'));
-  };
+/** `npm run test:real` has one stop for each stored format: the oldest CA and key records, and the newest of all. */
+const SAMPLE = ['fa625ab cas Accepting', '049db94 keys Rewriting', '746c4618 all Dropping'];
 
-  it.concurrent.each(stopsOf('cas'))(
+export type Tier = 'real' | 'nightly';
+
+interface Stop {
+  readonly rotation: Rotation;
+  readonly stage: string;
+  readonly effect: string | undefined;
+}
+
+/** The stops of a release that belong to a tier. */
+export function stopsOf(commit: Release, tier: Tier): Stop[] {
+  return INTERRUPTED[commit]
+    .flatMap((rotation) => STOPS[rotation].map(([stage = '', effect]) => ({ rotation, stage, effect })))
+    .filter(({ rotation, stage }) => SAMPLE.includes(`${commit} ${rotation} ${stage}`) === (tier === 'real'));
+}
+
+/** Kills a released program in mid-rotation, and lets the current one finish. */
+export function interruptedRotations(stops: readonly Stop[], released: () => string): void {
+  const casesOf = (rotation: Rotation) =>
+    stops.filter((stop) => stop.rotation === rotation).map(({ stage, effect }) => [stage, effect]);
+
+  it.concurrent.each(casesOf('cas'))(
     'completes a rotation that the release left in %s, with the same keys',
     async (stage, effect) => {
       await using lab = await aLab();
@@ -85,7 +102,7 @@ export function interruptedRotations(commit: Release, released: () => string, ti
     900_000,
   );
 
-  it.concurrent.each(stopsOf('keys'))(
+  it.concurrent.each(casesOf('keys'))(
     'completes a key rotation that the release left in %s, with the same keys',
     async (stage, effect) => {
       await using lab = await aLab();
@@ -114,7 +131,7 @@ export function interruptedRotations(commit: Release, released: () => string, ti
     900_000,
   );
 
-  it.concurrent.each(stopsOf('all'))(
+  it.concurrent.each(casesOf('all'))(
     'completes a rotation of all nine secrets that the release left in %s',
     async (stage) => {
       await using lab = await aLab();

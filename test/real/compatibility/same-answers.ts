@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { apiAnswers } from '../support/api-answers.ts';
-import { RELEASES } from '../support/released-ichor.ts';
+import { apiAnswers } from '../../support/api-answers.ts';
+import { RELEASES } from '../../support/released-ichor.ts';
 import { aLab, CURRENT } from './released-lab.ts';
 
 /** The commands that each release added, in an order in which they can run. Each exits with 0 unless it names a code. */
@@ -33,6 +33,7 @@ const COMMANDS_SINCE = {
     'operation list',
   ],
   '6e3ba07f': [['cluster rotate --to missing.yaml --dry-run', 6], 'cluster status --metrics-file ../status.prom'],
+  '746c4618': ['cluster status --check'],
 };
 
 /** Every field of a JSON value with its type, such as `.status.stage: string`. */

@@ -1,0 +1,3 @@
+import { compatibilitySuites } from '../real/compatibility/releases.ts';
+
+compatibilitySuites('nightly');

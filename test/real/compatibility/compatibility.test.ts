@@ -1,0 +1,3 @@
+import { compatibilitySuites } from './releases.ts';
+
+compatibilitySuites('real');

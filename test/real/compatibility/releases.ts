@@ -1,0 +1,27 @@
+import { describeReal } from '../../support/real.ts';
+import { RELEASES } from '../../support/released-ichor.ts';
+import { finishedDirectory } from './finished-directory.ts';
+import { interruptedRotations, stopsOf, type Tier } from './interrupted-rotations.ts';
+import { releaseForSuite } from './released-lab.ts';
+import { sameAnswers } from './same-answers.ts';
+import { sameInterface } from './same-interface.ts';
+import { storedDocuments } from './stored-documents.ts';
+
+/** Defines a tier's share of the tests. The latest release has all that the earlier ones have, so `real` compares with it. */
+export function compatibilitySuites(tier: Tier): void {
+  for (const [index, commit] of RELEASES.entries()) {
+    const isCompared = (commit === RELEASES.at(-1)) === (tier === 'real');
+    const stops = stopsOf(commit, tier);
+    if (!isCompared && stops.length === 0) continue;
+
+    describeReal(`compatibility with the release ${commit}`, { programs: ['git', 'tar'] }, () => {
+      const { tree, released } = releaseForSuite(commit);
+      interruptedRotations(stops, released);
+      if (!isCompared) return;
+      if (index >= RELEASES.indexOf('049db94')) sameAnswers(commit, released);
+      if (index >= RELEASES.indexOf('6e3ba07f')) storedDocuments(released);
+      finishedDirectory(released);
+      sameInterface(tree);
+    });
+  }
+}
