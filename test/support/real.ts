@@ -1,4 +1,5 @@
 import { describe, it } from 'vitest';
+import { usesKubernetesSource } from '../tools/packaged-kubernetes.ts';
 import { ensureTools, unavailableTools } from '../tools/tools.ts';
 import { addInstalledPrograms, findProgram } from './programs.ts';
 
@@ -10,6 +11,8 @@ export interface RealNeeds {
   readonly tools?: readonly string[];
   /** Packaged programs that must be on the PATH; `.ci/install` installs them. */
   readonly programs?: readonly string[];
+  /** Needs the Kubernetes that is built from source, because the packaged one is too old. */
+  readonly newestKubernetes?: boolean;
   readonly root?: boolean;
   readonly linux?: boolean;
 }
@@ -19,6 +22,7 @@ export function unmetNeeds(needs: RealNeeds): string[] {
   const unmet: string[] = [];
   if (needs.linux && process.platform !== 'linux') unmet.push(`needs Linux, this is ${process.platform}`);
   if (needs.root && process.getuid?.() !== 0) unmet.push('needs root');
+  if (needs.newestKubernetes && !usesKubernetesSource()) unmet.push('needs ICHOR_KUBERNETES=source');
   for (const { name, reason } of unavailableTools(needs.tools ?? [])) unmet.push(`needs ${name}: ${reason}`);
   for (const name of needs.programs ?? [])
     if (findProgram(name) === undefined) unmet.push(`needs ${name} on the PATH; .ci/install installs it`);

@@ -201,7 +201,7 @@ const REQUESTS: Readonly<Record<string, Asked>> = {
 
 describeReal(
   'the lab answers as kube-apiserver does',
-  { tools: ['etcd', 'kube-apiserver', 'kube-controller-manager'] },
+  { tools: ['etcd', 'kube-apiserver', 'kube-controller-manager'], newestKubernetes: true },
   () => {
     let real: ControlPlane;
     let lab: KubeLab;

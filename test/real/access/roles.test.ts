@@ -9,6 +9,7 @@ import { apiClient, callEveryRoute } from '../../support/api-client.ts';
 import { builtIchor } from '../../support/built-ichor.ts';
 import { describeReal } from '../../support/real.ts';
 import { run } from '../../support/run.ts';
+import { usesKubernetesSource } from '../../tools/packaged-kubernetes.ts';
 import { toolPath } from '../../tools/tools.ts';
 import { eventually, startManagedLab } from '../controller/managed-lab.ts';
 import { MANAGEMENT_TOOLS, type ManagementCluster, startManagementCluster } from '../controller/management.ts';
@@ -32,6 +33,9 @@ function isAllowed(request: Promise<unknown>): Promise<boolean> {
     (error: unknown) => (isKubeError(error, 'forbidden') ? false : Promise.reject(error)),
   );
 }
+
+/** The packaged Kubernetes is too old for the MutatingAdmissionPolicy. */
+const FILLS_IN_NAMES = usesKubernetesSource();
 
 describeReal("the chart's roles", { tools: [...MANAGEMENT_TOOLS, 'kubectl'], programs: ['helm'] }, () => {
   const stack = new AsyncDisposableStack();
@@ -93,31 +97,33 @@ describeReal("the chart's roles", { tools: [...MANAGEMENT_TOOLS, 'kubectl'], pro
       expect(admitted.join(' ')).toBe(allowed);
     });
 
-    it('names the user of a plain kubectl hand-off or approval', async () => {
-      const dry = ['--dry-run=server', '-o', 'jsonpath={.metadata.annotations}'];
-      const { operator } = users;
+    if (FILLS_IN_NAMES) {
+      it('names the user of a plain kubectl hand-off or approval', async () => {
+        const dry = ['--dry-run=server', '-o', 'jsonpath={.metadata.annotations}'];
+        const { operator } = users;
 
-      const results = await Promise.all([
-        kubectl(operator, 'annotate', 'top/handoff', 'ichor.maesh.dev/credentials-handoff=a', ...dry),
-        kubectl(operator, 'annotate', 'rpol/pair', 'ichor.maesh.dev/approve=abc', ...dry),
-        kubectl(
-          operator,
-          'patch',
-          'top/waiting',
-          '--type=merge',
-          '-p',
-          '{"spec":{"keyRotation":{"awaitApproval":false}}}',
-          ...dry,
-        ),
-      ]);
+        const results = await Promise.all([
+          kubectl(operator, 'annotate', 'top/handoff', 'ichor.maesh.dev/credentials-handoff=a', ...dry),
+          kubectl(operator, 'annotate', 'rpol/pair', 'ichor.maesh.dev/approve=abc', ...dry),
+          kubectl(
+            operator,
+            'patch',
+            'top/waiting',
+            '--type=merge',
+            '-p',
+            '{"spec":{"keyRotation":{"awaitApproval":false}}}',
+            ...dry,
+          ),
+        ]);
 
-      expect(results.map(({ stderr }) => stderr)).toEqual(['', '', '']);
-      expect(results.map(({ stdout }) => JSON.parse(stdout))).toMatchObject(
-        ['acknowledged-by', 'approved-by', 'approved-by'].map(
-          (name) => annotated({ [name]: operator.name }).metadata.annotations,
-        ),
-      );
-    });
+        expect(results.map(({ stderr }) => stderr)).toEqual(['', '', '']);
+        expect(results.map(({ stdout }) => JSON.parse(stdout))).toMatchObject(
+          ['acknowledged-by', 'approved-by', 'approved-by'].map(
+            (name) => annotated({ [name]: operator.name }).metadata.annotations,
+          ),
+        );
+      });
+    }
 
     it.each([
       [
@@ -149,7 +155,7 @@ describeReal("the chart's roles", { tools: [...MANAGEMENT_TOOLS, 'kubectl'], pro
         kind: 'MutatingAdmissionPolicyBinding',
         plural: 'mutatingadmissionpolicybindings',
       };
-      await objectsOf(server.client, type).delete(`confirmation-names.ichor.${namespace}`);
+      if (FILLS_IN_NAMES) await objectsOf(server.client, type).delete(`confirmation-names.ichor.${namespace}`);
       const annotate = (...more: string[]) =>
         kubectl(
           users.operator,
@@ -202,6 +208,7 @@ describeReal("the chart's roles", { tools: [...MANAGEMENT_TOOLS, 'kubectl'], pro
     const except = (pattern: RegExp) => routes.filter((route) => !pattern.test(route));
     for (const [token, expected] of [
       [undefined, []],
+      ['wrong', []],
       [outsider.token, ['getSession']],
       [viewer.token, except(/^(plan|create|pause|continue|delete|approve)|Credentials/)],
       [editor.token, except(/^approve|Credentials/)],
@@ -214,7 +221,7 @@ describeReal("the chart's roles", { tools: [...MANAGEMENT_TOOLS, 'kubectl'], pro
         const codes = await callEveryRoute(apiAs(token), request);
         expect(routes.filter((route) => /^(OK|NotFound|InvalidArgument)$/.test(codes[route] ?? ''))).toEqual(expected);
       });
-      if (token === undefined || token === outsider.token) continue;
+      if (expected.length === 0 || token === outsider.token) continue;
       const { methods } = await apiAs(token).getPermissions(request);
       const writes = expected.filter((route) => !/^(list|watch|get(?!Cred))/.test(route));
       expect(methods.map((name) => name.toLowerCase()).sort()).toEqual(writes.map((name) => name.toLowerCase()).sort());
