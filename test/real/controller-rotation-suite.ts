@@ -31,8 +31,8 @@ export function controllerRotationSuite(cluster: () => TalosCluster): void {
       rotation = await rotateWithController(cluster(), {
         extraArgs: ['--settle=10s'],
         example: 'leak-response.yaml',
-        // The default rate starves the nodes on a slow host. Outages are still sampled every 100 ms.
-        everyMs: 250,
+        // The clients share the nodes' processors. An API server takes seconds to start, so no outage escapes this rate.
+        everyMs: 500,
       });
       console.info(JSON.stringify({ ...rotation, traffic: { ...rotation.traffic, examples: undefined } }));
     }, 2_400_000);

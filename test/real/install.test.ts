@@ -1,32 +1,3 @@
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { expect, it } from 'vitest';
-import { folderOf } from '../support/folder.ts';
-import { installIchor } from '../support/installed-ichor.ts';
-import { describeReal } from '../support/real.ts';
-import { output } from '../support/run.ts';
+import { installSuite } from './install-suite.ts';
 
-describeReal('installing Ichor', { programs: ['git', 'npm'] }, () => {
-  it.each(['tarball', 'git'] as const)(
-    'from %s gives a command that rotates a lab, with Node.js as its only dependency',
-    async (from) => {
-      await using installed = await installIchor(from);
-      await using home = await folderOf({});
-      const ichor = (line: string) =>
-        output('ichor', line.split(' '), { cwd: home.path, env: { PATH: installed.path, HOME: home.path } });
-      const bundle = () => readFileSync(join(home.path, 'lab', 'secrets.yaml'), 'utf8');
-      await ichor('lab up lab --control-planes 1 --workers 0 --boot-seconds 0.5');
-      await using _lab = { [Symbol.asyncDispose]: async () => void (await ichor('lab down lab')) };
-      const before = bundle();
-
-      const result = JSON.parse(await ichor('cluster rotate-ca --dir lab --yes --follow --settle 1s --output json'));
-
-      expect(result.operation.status.phase).toBe('Completed');
-      expect(bundle()).not.toBe(before);
-      expect(readdirSync(join(installed.directory, 'node_modules')).filter((name) => !name.startsWith('.'))).toEqual([
-        expect.stringMatching(/^node-/),
-      ]);
-    },
-    900_000,
-  );
-});
+installSuite('tarball');

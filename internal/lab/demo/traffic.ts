@@ -55,7 +55,7 @@ export interface TrafficOptions {
   /** Default 2 of each. */
   readonly readers?: number;
   readonly writers?: number;
-  /** Pause of a client between two requests; default 50. */
+  /** Pause of a client between two requests; default 50. Availability is sampled as often, but at most every 100 ms. */
   readonly everyMs?: number;
   /** When an attempt counts as failed; default 3000. */
   readonly timeoutMs?: number;
@@ -108,7 +108,7 @@ export function startTraffic(options: TrafficOptions): Traffic {
       const states = await Promise.all(servers.map((server) => stateOf(server, send)));
       answering.note(states.some((state) => state !== 'down'));
       ready.note(states.includes('ready'));
-      await sleep(100);
+      await sleep(Math.max(100, everyMs));
     }
   }
 

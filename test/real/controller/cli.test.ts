@@ -1,81 +1,13 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { runCli } from '../../../internal/cli/run-cli.ts';
-import { createConnections } from '../../../internal/engine/index.ts';
-import { startLab } from '../../../internal/lab/index.ts';
-import { CLAIM, CLAIM_MS } from '../../../internal/operations/claim.ts';
-import { createClusterView } from '../../../internal/operations/cluster-view.ts';
-import { openEmbeddedStore } from '../../../internal/store/index.ts';
-import { backupFingerprint } from '../../../internal/store/kubernetes/clusters.ts';
-import { openKubernetesStore } from '../../../internal/store/kubernetes/index.ts';
-import { readRetiredKeys } from '../../../internal/store/retired-keys.ts';
-import { createSystemClock } from '../../../pkg/clock/index.ts';
-import { readLease, updateLease } from '../../../pkg/kube/index.ts';
-import { aCliEnvironment, type CliOptions } from '../../builders/cli.ts';
-import { builtIchor } from '../../support/built-ichor.ts';
 import { describeReal } from '../../support/real.ts';
 import { conditionOf, eventually } from './managed-lab.ts';
 import { MANAGEMENT_TOOLS, type ManagementCluster, startManagementCluster } from './management.ts';
-import { startReplica } from './replica.ts';
+
+import { aUser, expireClaim } from './user.ts';
 
 let server: ManagementCluster;
-
-/** A user with a lab in `~/nodes`, KUBECONFIG set, and a namespace of their own. */
-async function aUser() {
-  const home = await mkdtemp(join(server.plane.directory, 'home-'));
-  const lab = await startLab({
-    directory: join(home, 'nodes'),
-    controlPlanes: 1,
-    workers: 1,
-    talosVersion: '1.14.1',
-    bootSeconds: 0.5,
-  });
-  const namespace = await server.newNamespace();
-  const program = [process.execPath, await builtIchor()];
-
-  async function ichor(line: string, exitCode = 0, options: CliOptions = {}) {
-    const env = { KUBECONFIG: server.kubeconfig };
-    const { environment, printed, questions } = aCliEnvironment({
-      directory: home,
-      home,
-      env,
-      connections: createConnections(),
-      ...options,
-    });
-    const argv = [...line.replace('$NS', namespace).split(' '), '-o', 'json'];
-    const code = await runCli(argv, { ...environment, program, clock: createSystemClock() });
-    // On a busy host a preflight check can miss its deadline. That changes nothing, so the command is repeated.
-    if (code === 4 && exitCode !== 4 && /^error: .*timeout: /m.test(printed.stderr))
-      return ichor(line, exitCode, options);
-    expect(code, `${line}\n${printed.stderr}`).toBe(exitCode);
-    expect(printed.stdout + printed.stderr).not.toMatch(/PRIVATE KEY|LS0tLS1CRUdJTi/);
-    return { json: JSON.parse(printed.stdout || '{}'), text: printed.stderr, questions };
-  }
-
-  return {
-    home,
-    ichor,
-    store: openKubernetesStore(server, { namespace, name: 'prod' }),
-    startController: () => startReplica(server.kubeconfig, ['--settle', '1s', '-n', namespace]),
-    [Symbol.asyncDispose]: () => lab.close(),
-  };
-}
-
-/** Skips the wait for the claim of a dead controller to expire. */
-async function expireClaim(home: string): Promise<void> {
-  const store = await openEmbeddedStore({ directory: join(home, 'recovered') });
-  using view = createClusterView({ store, connections: createConnections(), clock: createSystemClock() });
-  await eventually(async () =>
-    view.session.anyKube(await view.controlPlanes(), async (client) => {
-      const lease = await readLease(client, CLAIM);
-      if (lease === undefined) throw new Error('the controller left no claim');
-      const expired = Date.now() - CLAIM_MS;
-      await updateLease(client, lease, { ...lease, durationMs: CLAIM_MS, acquiredAt: expired, renewedAt: expired });
-    }),
-  );
-}
 
 describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () => {
   beforeAll(async () => {
@@ -85,7 +17,7 @@ describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () =
   afterAll(() => server?.[Symbol.asyncDispose]());
 
   it.concurrent('selects a cluster as kubectl would, and never guesses one to change', async () => {
-    await using user = await aUser();
+    await using user = await aUser(server);
     const { ichor, home } = user;
 
     const declined = await ichor('cluster register prod --dir nodes', 3, { answers: [false] });
@@ -111,7 +43,7 @@ describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () =
   });
 
   it.concurrent('pauses, aborts and completes a rotation, and clears BundleBackupStale', async () => {
-    await using user = await aUser();
+    await using user = await aUser(server);
     const { ichor, store } = user;
     await using _controller = await user.startController();
     await ichor('cluster register prod --dir nodes -n $NS --yes');
@@ -148,7 +80,7 @@ describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () =
   }, 900_000);
 
   it.concurrent('finishes a rotation from a directory, with an export taken before the controller was lost', async () => {
-    await using user = await aUser();
+    await using user = await aUser(server);
     const { ichor, store, home } = user;
     await using controller = await user.startController();
     await ichor('cluster register prod --talosconfig nodes/talosconfig -n $NS --yes');
@@ -182,7 +114,7 @@ describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () =
   }, 900_000);
 
   it.concurrent('rotates the encryption key after an approval, and exports the pending and the retired key', async () => {
-    await using user = await aUser();
+    await using user = await aUser(server);
     const { ichor, home } = user;
     await using _controller = await user.startController();
     await ichor('cluster register prod --dir nodes -n $NS --yes');
@@ -198,65 +130,5 @@ describeReal('the CLI against the controller', { tools: MANAGEMENT_TOOLS }, () =
       expect(existsSync(join(home, name, file)), file).toBe(true);
     }
     expect(existsSync(join(home, '.ichor'))).toBe(false);
-  }, 900_000);
-
-  it.concurrent('finishes a key rotation from an export, and the returning controller stores the same keys', async () => {
-    await using user = await aUser();
-    const { ichor, store, home } = user;
-    await using controller = await user.startController();
-    await ichor('cluster register prod --dir nodes -n $NS --yes');
-    const before = (await store.readState()).bundle;
-    const { name } = (await ichor('cluster rotate-key -n $NS --all --yes --await-approval', 5)).json.operation.metadata;
-    await ichor('cluster bundle-export -n $NS --to export.yaml');
-    await controller[Symbol.asyncDispose]();
-
-    await ichor('cluster import --secrets export.yaml --talosconfig nodes/talosconfig --dir recovered');
-    await expireClaim(home);
-    expect((await ichor('cluster rotate-key --dir recovered --all --yes --settle 1s')).json.end).toBe('done');
-    const { bundle } = await (await openEmbeddedStore({ directory: join(home, 'recovered') })).readState();
-
-    await using _restarted = await user.startController();
-    await eventually(async () => {
-      const status = (await store.readOperation(name))?.status;
-      expect(status?.phase, status?.message).toBe('Completed');
-    });
-    expect(backupFingerprint(bundle)).not.toBe(backupFingerprint(before));
-    expect(backupFingerprint((await store.readState()).bundle)).toBe(backupFingerprint(bundle));
-    expect((await readRetiredKeys(store)).map(({ secret }) => secret.expose())).toEqual([
-      before.secretboxEncryptionSecret?.expose(),
-    ]);
-  }, 900_000);
-
-  it.concurrent('finishes the revert of an aborted etcd rotation with config apply', async () => {
-    await using user = await aUser();
-    const { ichor, store } = user;
-    await using _controller = await user.startController();
-    await ichor('cluster register prod --dir nodes -n $NS --yes');
-    await ichor('cluster rotate-ca -n $NS --ca talos,etcd --yes', 5);
-    expect((await ichor('operation abort -n $NS --yes')).text).toContain('ichor config apply');
-    expect((await ichor('cluster status -n $NS --check', 11)).json.rebootRequired).toEqual(['cp1']);
-
-    expect((await eventually(() => ichor('config apply -n $NS --yes'))).text).toContain('rebooting cp1');
-
-    await ichor('cluster status -n $NS --check');
-    expect(await store.leaseHolder()).toBeUndefined();
-  }, 900_000);
-
-  it.concurrent('verifies a cluster in either store', async () => {
-    await using user = await aUser();
-    const { ichor } = user;
-    await using _controller = await user.startController();
-
-    expect((await ichor('cluster verify --dir nodes --only before,etcd,after', 12)).json.steps).toMatchObject([
-      { outcome: 'passed' },
-      { outcome: 'not-done' },
-      { outcome: 'passed' },
-    ]);
-    await ichor('cluster register prod --dir nodes -n $NS --yes');
-    const { json } = await ichor(
-      `cluster verify --kubeconfig ${server.kubeconfig} -n $NS --only before,hand-off,after --yes`,
-    );
-
-    expect(json.outcome).toBe('passed');
   }, 900_000);
 });

@@ -73,6 +73,12 @@ export async function openTab(browser: Browser, url: string): Promise<Tab> {
   };
 }
 
+/** Fills in a field and submits its form. */
+export async function enter({ page }: Tab, field: string, value: string): Promise<void> {
+  await page.getByLabel(field, { exact: true }).fill(value);
+  await page.keyboard.press('Enter');
+}
+
 const FIND_PROBLEMS = `axe.run({ resultTypes: ['violations'], preload: false }).then(({ violations }) => [
   ...violations.map(({ id, nodes }) => id + ' at ' + nodes[0].html),
   ...(document.documentElement.scrollWidth > innerWidth ? ['scrolls sideways'] : []),

@@ -6,10 +6,10 @@ import { createInterface } from 'node:readline';
 import { expect, it } from 'vitest';
 import { startLab } from '../../../internal/lab/lab.ts';
 import { aFolder } from '../../builders/cli.ts';
+import { launchBrowser, openTab } from '../../real/ui/browser.ts';
+import { finish, LAB, planAndStart } from '../../real/ui/journey.ts';
 import { builtIchor } from '../../support/built-ichor.ts';
 import { describeReal } from '../../support/real.ts';
-import { launchBrowser, openTab } from './browser.ts';
-import { finish, LAB, planAndStart } from './journey.ts';
 
 async function startUi(directory: string): Promise<AsyncDisposable & { url: string }> {
   const child = spawn(

@@ -1,0 +1,3 @@
+import { installSuite } from '../real/install-suite.ts';
+
+installSuite('git');
