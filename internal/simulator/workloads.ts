@@ -14,6 +14,8 @@ export interface SimPod {
   startedAt: number;
   /** `restartedAt` of the template that it was made from: a rollout goes by that, not by any clock. */
   readonly template?: number | undefined;
+  /** `restartedAt` as somebody has written it to the pod itself. */
+  markedAt?: number | undefined;
   leaving: boolean;
   /** When its end began; milliseconds since the epoch. */
   leavingAt?: number;
@@ -40,6 +42,8 @@ export interface SimDeployment {
   budget: BudgetState;
   /** Whether its pods exit once no API server accepts the token that they started with. */
   exitsOn401?: boolean;
+  /** Its pods need a host port, so a node takes one of them. The others stay Pending. */
+  hostPort?: boolean;
   readonly on: 'controlplane' | 'worker' | 'any';
   generation: number;
   restartedAt: number | undefined;
@@ -92,9 +96,38 @@ export function createWorkloads(): Workloads {
   let made = 0;
   let daemons = 0;
 
+  function freeNodes(world: World, deployment: SimDeployment): SimMachine[] {
+    const isTaken = ({ name }: SimMachine): boolean =>
+      deployment.hostPort === true && workloads.pods.some(({ app, node }) => app === deployment.name && node === name);
+    return world.machines().filter((machine) => fitsOn(machine, deployment) && !isTaken(machine));
+  }
+
+  function controlDeployment(world: World, deployment: SimDeployment, pods: readonly SimPod[]): void {
+    for (const pod of pods.filter((each) => each.node === undefined)) remove(pod);
+    failWithoutToken(world, deployment, pods);
+    const placed = pods.filter((pod) => pod.node !== undefined);
+    if (placed.length < deployment.replicas) place(world, deployment);
+    else if (deployment.restartedAt !== undefined) {
+      const old = placed.find((pod) => pod.template !== deployment.restartedAt);
+      if (old !== undefined && placed.every((pod) => workloads.isHealthy(world, pod))) leave(world, old);
+    }
+  }
+
+  /** Without a free node, a rollout waits for its first new pod for ever. */
+  function controlWithHostPort(world: World, deployment: SimDeployment, pods: readonly SimPod[]): void {
+    const [free] = freeNodes(world, deployment);
+    const pending = pods.find(({ node }) => node === undefined);
+    const old = pods.find(({ template }) => template !== deployment.restartedAt);
+    if (pending !== undefined && free !== undefined)
+      Object.assign(pending, { node: free.name, startedAt: world.clock.now() });
+    else if (pods.length < deployment.replicas) place(world, deployment);
+    else if (free !== undefined && old !== undefined && pods.every((pod) => workloads.isHealthy(world, pod)))
+      leave(world, old);
+  }
+
   function place(world: World, deployment: SimDeployment): void {
     made += 1;
-    const fits = world.machines().filter((machine) => fitsOn(machine, deployment));
+    const fits = freeNodes(world, deployment);
     const count = (machine: SimMachine): number =>
       workloads.pods.filter((pod) => pod.node === machine.name && pod.app === deployment.name).length;
     const [target] = [...fits].sort((a, b) => count(a) - count(b));
@@ -213,14 +246,7 @@ export function createWorkloads(): Workloads {
       restartDaemon(world);
       for (const deployment of workloads.deployments) {
         const pods = workloads.pods.filter((pod) => pod.app === deployment.name && !pod.leaving);
-        for (const pod of pods.filter((each) => each.node === undefined)) remove(pod);
-        failWithoutToken(world, deployment, pods);
-        const placed = pods.filter((pod) => pod.node !== undefined);
-        if (placed.length < deployment.replicas) place(world, deployment);
-        else if (deployment.restartedAt !== undefined) {
-          const old = placed.find((pod) => pod.template !== deployment.restartedAt);
-          if (old !== undefined && placed.every((pod) => workloads.isHealthy(world, pod))) leave(world, old);
-        }
+        (deployment.hostPort ? controlWithHostPort : controlDeployment)(world, deployment, pods);
       }
     },
     held(world, pod) {

@@ -2,7 +2,7 @@ import { type KubeClient, pathOf } from './client.ts';
 import { planDrain } from './drain-plan.ts';
 import { listAll } from './lists.ts';
 import type { DisruptionBudgetObject, PodObject } from './objects.ts';
-import { isFinished, podsOnNode } from './pods.ts';
+import { controllerOf, isFinished, podsOnNode } from './pods.ts';
 import { selects } from './selectors.ts';
 
 /** What draining some nodes would destroy or wait for indefinitely. Each entry is `namespace/name`. */
@@ -12,6 +12,10 @@ export interface DrainRisks {
   readonly emptyDirPods: readonly string[];
   /** PodDisruptionBudgets that would block the drain even if all their pods were healthy. */
   readonly impossibleBudgets: readonly string[];
+  /** Budgets that allow no eviction now, but whose operator may lift them once the node is cordoned. */
+  readonly operatedBudgets: readonly string[];
+  /** Pods that mount a PersistentVolumeClaim, or serve volumes from the node's disks. */
+  readonly storagePods: readonly string[];
 }
 
 /** Reads the risks of draining `nodes` one at a time. With `isOnlyNode`, an evicted pod cannot start elsewhere. */
@@ -29,23 +33,58 @@ export async function readDrainRisks(
     path: pathOf('apis', 'policy', 'v1', 'poddisruptionbudgets'),
     doing: 'list the PodDisruptionBudgets',
   });
-  const impossible = evicted.flatMap((pod) => {
+  const blocking = evicted.flatMap((pod) => {
     const covering = budgets.filter((budget) => covers(budget, pod));
     // The eviction API refuses a pod that has more than one budget.
-    return covering.length > 1 ? covering : covering.filter((budget) => isImpossible(budget, isOnlyNode));
+    const isAmbiguous = covering.length > 1;
+    return covering
+      .filter((budget) => isAmbiguous || allowsNone(budget, isOnlyNode))
+      .map((budget) => ({ name: nameOf(budget.metadata), mayLift: isOperated(budget, pod) }));
   });
+  const budgetsThat = (mayLift: boolean): string[] => [
+    ...new Set(blocking.filter((each) => each.mayLift === mayLift).map(({ name }) => name)),
+  ];
   return {
     barePods: evict.filter(({ unmanaged }) => unmanaged).map(nameOf),
     emptyDirPods: evict.filter(({ losesData }) => losesData).map(nameOf),
-    impossibleBudgets: [...new Set(impossible)].map(({ metadata }) => nameOf(metadata)),
+    impossibleBudgets: budgetsThat(false),
+    operatedBudgets: budgetsThat(true),
+    storagePods: pods.filter(holdsStorage).map(({ metadata }) => nameOf(metadata)),
   };
+}
+
+const BUILT_IN = /^(v1$|apps\/|batch\/)/;
+
+/** An operator owns the budget, as CloudNativePG does, or the pod, as Longhorn does. Zalando's Postgres operator owns neither. */
+function isOperated(budget: DisruptionBudgetObject, pod: PodObject): boolean {
+  const owners = [...(budget.metadata.ownerReferences ?? []), controllerOf(pod)];
+  return (
+    owners.some((owner) => owner !== undefined && !BUILT_IN.test(owner.apiVersion)) ||
+    pod.metadata.labels?.['spilo-role'] !== undefined ||
+    servesVolumes(pod)
+  );
+}
+
+/** The labels of the pods that keep data for Longhorn, Rook, Piraeus and Mayastor. */
+const STORAGE_LABELS: Readonly<Record<string, RegExp>> = {
+  'longhorn.io/component': /^instance-manager$/,
+  'app.kubernetes.io/component': /^linstor-satellite$/,
+  app: /^(rook-ceph-(osd|mon)|io-engine)$/,
+};
+
+function servesVolumes({ metadata: { labels } }: PodObject): boolean {
+  return Object.entries(STORAGE_LABELS).some(([label, value]) => value.test(labels?.[label] ?? ''));
+}
+
+function holdsStorage(pod: PodObject): boolean {
+  return servesVolumes(pod) || pod.spec.volumes?.some((volume) => volume.persistentVolumeClaim !== undefined) === true;
 }
 
 function covers({ metadata, spec }: DisruptionBudgetObject, pod: PodObject): boolean {
   return metadata.namespace === pod.metadata.namespace && selects(spec.selector, pod.metadata.labels ?? {});
 }
 
-function isImpossible({ status }: DisruptionBudgetObject, isOnlyNode: boolean): boolean {
+function allowsNone({ status }: DisruptionBudgetObject, isOnlyNode: boolean): boolean {
   if (status === undefined || status.desiredHealthy === 0) return false;
   return isOnlyNode || status.desiredHealthy >= (status.expectedPods ?? Number.POSITIVE_INFINITY);
 }

@@ -90,6 +90,8 @@ export {
   type StalePods,
   type StaleQuery,
 } from './owners.ts';
+export { createPlacement, type Placement, stopsAllPods } from './placement.ts';
+export type { PodTrouble } from './pod-trouble.ts';
 export { controllerOf, latestPodCreation, listPods, podsOnNode, unreadySince } from './pods.ts';
 export { type RewriteOptions, rewriteSlice } from './rewrite.ts';
 export type { RewriteFailure, RewriteProgress } from './rewrite-progress.ts';
@@ -118,6 +120,7 @@ export {
   type ExhaustedBudget,
   exhaustedBudget,
   listWorkloadPods,
+  markRestarted,
   type RolloutState,
   readWorkload,
   restartAskedAt,
@@ -125,6 +128,7 @@ export {
   rolloutState,
   scanWorkloads,
   type WorkloadName,
+  type WorkloadPod,
   wantedPods,
   whyNotRestartable,
 } from './workloads.ts';

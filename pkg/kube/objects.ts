@@ -67,6 +67,7 @@ export interface Volume {
   readonly hostPath?: { readonly path: string };
   readonly configMap?: { readonly name?: string };
   readonly secret?: { readonly secretName?: string };
+  readonly persistentVolumeClaim?: { readonly claimName: string };
   readonly projected?: {
     readonly sources?: readonly {
       readonly configMap?: { readonly name?: string };
@@ -80,25 +81,65 @@ export interface Volume {
 export interface Toleration {
   readonly key?: string;
   readonly operator?: string;
+  readonly value?: string;
   readonly effect?: string;
 }
 
-export interface PodObject extends KubeObject {
-  readonly spec: {
-    readonly nodeName?: string;
-    readonly volumes?: readonly Volume[];
-    readonly tolerations?: readonly Toleration[];
+type Requirements = NonNullable<LabelSelector['matchExpressions']>;
+
+export interface PodSpec {
+  readonly nodeName?: string;
+  readonly nodeSelector?: Readonly<Record<string, string>>;
+  readonly hostNetwork?: boolean;
+  readonly containers?: readonly { readonly ports?: readonly { readonly hostPort?: number }[] }[];
+  readonly volumes?: readonly Volume[];
+  readonly tolerations?: readonly Toleration[];
+  readonly affinity?: {
+    readonly nodeAffinity?: {
+      readonly requiredDuringSchedulingIgnoredDuringExecution?: {
+        readonly nodeSelectorTerms: readonly {
+          readonly matchExpressions?: Requirements;
+          readonly matchFields?: Requirements;
+        }[];
+      };
+    };
+    readonly podAntiAffinity?: {
+      readonly requiredDuringSchedulingIgnoredDuringExecution?: readonly {
+        readonly labelSelector?: LabelSelector;
+        readonly topologyKey: string;
+        readonly matchLabelKeys?: readonly string[];
+      }[];
+    };
   };
+}
+
+export interface PodObject extends KubeObject {
+  readonly spec: PodSpec;
   readonly status?: {
     readonly phase?: 'Pending' | 'Running' | 'Succeeded' | 'Failed' | 'Unknown';
     readonly startTime?: string;
     readonly conditions?: readonly Condition[];
-    readonly containerStatuses?: readonly {
-      readonly name: string;
-      readonly containerID?: string;
-      readonly restartCount?: number;
-      readonly state?: { readonly running?: { readonly startedAt: string } };
-    }[];
+    readonly containerStatuses?: readonly ContainerStatus[];
+    readonly initContainerStatuses?: readonly ContainerStatus[];
+  };
+}
+
+interface ContainerStatus {
+  readonly name: string;
+  readonly containerID?: string;
+  readonly restartCount?: number;
+  readonly state?: {
+    readonly running?: { readonly startedAt: string };
+    readonly waiting?: { readonly reason?: string };
+  };
+}
+
+interface Strategy {
+  readonly type?: string;
+  readonly rollingUpdate?: {
+    readonly partition?: number;
+    readonly maxSurge?: number | string;
+    readonly maxUnavailable?: number | string;
   };
 }
 
@@ -132,13 +173,14 @@ export interface WorkloadObject extends KubeObject {
     readonly replicas?: number;
     readonly paused?: boolean;
     readonly selector?: LabelSelector;
-    readonly strategy?: { readonly type?: string };
-    readonly updateStrategy?: { readonly type?: string };
+    readonly strategy?: Strategy;
+    readonly updateStrategy?: Strategy;
     readonly template: {
       readonly metadata?: {
         readonly labels?: Readonly<Record<string, string>>;
         readonly annotations?: Readonly<Record<string, string>>;
       };
+      readonly spec?: PodSpec;
     };
   };
   readonly status?: {
@@ -151,5 +193,6 @@ export interface WorkloadObject extends KubeObject {
     readonly desiredNumberScheduled?: number;
     readonly updatedNumberScheduled?: number;
     readonly numberAvailable?: number;
+    readonly conditions?: readonly Condition[];
   };
 }

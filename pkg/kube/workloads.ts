@@ -2,6 +2,7 @@ import { type CallOptions, type KubeClient, pathOf } from './client.ts';
 import { takenBack } from './errors.ts';
 import { listAll, listSome } from './lists.ts';
 import type { DisruptionBudgetObject, PodObject, WorkloadObject } from './objects.ts';
+import { type PodTrouble, troubleOf } from './pod-trouble.ts';
 import { controllerOf, isFinished, scanPods } from './pods.ts';
 import { selects } from './selectors.ts';
 import { type SystemRole, systemRoleOf } from './system-role.ts';
@@ -63,6 +64,22 @@ export async function restartWorkload(
   throw takenBack({ server: client.server, doing, found: `its template does not have our ${RESTARTED_AT}` });
 }
 
+/** Gives a pod the annotation that it would have if a restart at `at` had created it. */
+export async function markRestarted(
+  client: KubeClient,
+  namespace: string,
+  pod: Pick<WorkloadPod, 'name' | 'uid'>,
+  at: number,
+): Promise<void> {
+  await client.request({
+    method: 'PATCH',
+    path: pathOf('api', 'v1', 'namespaces', namespace, 'pods', pod.name),
+    body: { metadata: { uid: pod.uid, annotations: { [RESTARTED_AT]: toTime(at) } } },
+    contentType: 'application/merge-patch+json',
+    doing: `annotate the pod ${namespace}/${pod.name}`,
+  });
+}
+
 /**
  * When a rollout was last asked for, by us or by kubectl, in ms since the epoch, whole seconds; `undefined` where it never was,
  * or where somebody has written there what is no time.
@@ -81,15 +98,10 @@ export function restartTimeIn(annotations: Readonly<Record<string, string>> | un
   }
 }
 
-interface UpdateStrategy {
-  readonly type?: string;
-  readonly rollingUpdate?: { readonly partition?: number };
-}
-
 /** Why a restart would not replace pods by itself, in one clause; `undefined` when it would. */
 export function whyNotRestartable(workload: WorkloadObject): string | undefined {
   if (workload.spec.paused === true) return 'its rollouts are paused';
-  const { type, rollingUpdate: { partition = 0 } = {} }: UpdateStrategy = workload.spec.updateStrategy ?? {};
+  const { type, rollingUpdate: { partition = 0 } = {} } = workload.spec.updateStrategy ?? {};
   if (type === 'OnDelete') return 'its update strategy is OnDelete';
   return partition > 0 ? `its rollouts stop at partition ${partition}` : undefined;
 }
@@ -203,6 +215,9 @@ export interface WorkloadPod {
   /** A terminating pod is not ready. */
   readonly isReady: boolean;
   readonly system: SystemRole | undefined;
+  readonly createdAt: number;
+  /** Set unless it is ready. */
+  readonly trouble: PodTrouble | undefined;
 }
 
 /** The pods of a workload that have not finished, terminating ones included. */
@@ -226,6 +241,8 @@ export async function listWorkloadPods(
         node: pod.spec.nodeName,
         isReady: isReady && deletionTimestamp === undefined,
         system: systemRoleOf(pod),
+        createdAt: parseTime(pod.metadata.creationTimestamp) ?? 0,
+        trouble: troubleOf(pod),
       };
     },
   );

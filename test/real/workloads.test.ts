@@ -90,6 +90,8 @@ describeReal('the root CA bundle and drains on a real control plane', { tools: C
         barePods: ['default/cache'],
         emptyDirPods: ['default/cache'],
         impossibleBudgets: ['default/strict'],
+        operatedBudgets: [],
+        storagePods: [],
       });
   });
 });

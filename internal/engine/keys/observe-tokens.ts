@@ -42,7 +42,7 @@ export async function readOldTokens(
   const changedAt = (): number => parseTime(convergedAt) ?? Number.POSITIVE_INFINITY;
   const holders = await readRollouts(
     client,
-    { policy, now, changedAt, requests, excluded: spec.excludeNodes },
+    { policy, now, changedAt, requests, excluded: spec.excludeNodes, leavesUnready: true },
     entries,
   );
   return {

@@ -52,7 +52,8 @@ export async function readStaleWorkloads(
   memory.scan = scan;
   const changedAt = (namespace: string): number => trustedSince(query, namespace);
   const { restartWorkloads: policy, excludeNodes: excluded } = query.operation.spec;
-  return readRollouts(client, { policy, now: query.now, changedAt, requests, excluded }, scan.entries);
+  const skewMs = query.aheadMs + CLOCKS_APART_MS;
+  return readRollouts(client, { policy, now: query.now, changedAt, requests, excluded, skewMs }, scan.entries);
 }
 
 async function currentScan(client: KubeClient, query: WorkloadQuery, last: Scan | undefined): Promise<Scan> {

@@ -2,16 +2,20 @@ import type { StaleWorkload } from '../../rotation/workloads/model.ts';
 
 /** A restart that this process requested. */
 export interface RestartRequest {
-  /** The time in the restart annotation, in ms since the epoch. */
+  /** The time in the restart annotation, or of the first eviction, in ms since the epoch. */
   readonly at: number;
   /** The workload's generation with that annotation. */
   readonly generation: number;
   /** UIDs of its pods at that time. Any other pod is newer than the request, whatever the clocks say. */
   readonly pods: ReadonlySet<string>;
   readonly system: StaleWorkload['system'];
+  /** Set if it evicts pods in place of a rollout: how many were ready before, and must be after each eviction. */
+  readonly ready?: number;
   evictedAt?: number;
+  /** Whether the pods that replaced the evicted ones have been marked. */
+  isMarked?: boolean;
   /** When its pods were first seen replaced and ready. */
-  replacedAt?: number;
+  replacedAt?: number | undefined;
   /** Set once its budgets have caught up as well. */
   isFinished?: boolean;
 }

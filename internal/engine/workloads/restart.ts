@@ -4,6 +4,7 @@ import {
   evictPod,
   type KubeClient,
   listWorkloadPods,
+  markRestarted,
   readWorkload,
   restartWorkload,
   whyNotRestartable,
@@ -16,23 +17,36 @@ import { parseOwner } from './owner.ts';
 import type { RestartRequest } from './requests.ts';
 import { heldByBudget } from './rollouts.ts';
 
-/** Starts one rollout or evicts one pod, if the workload's PodDisruptionBudgets allow a disruption now, or deletes failed pods. */
-export async function restartOwner(actor: Actor, { owner, evict, failed }: RestartEffect): Promise<void> {
+/** Performs one step of a restart. A rollout or an eviction needs the workload's PodDisruptionBudgets to allow it. */
+export async function restartOwner(actor: Actor, { owner, evict, replacements, failed }: RestartEffect): Promise<void> {
+  const { namespace } = parseOwner(owner);
   if (failed !== undefined) {
-    const { namespace } = parseOwner(owner);
     for (const pod of failed) await viaPlanes(actor, (client) => deletePod(client, { ...pod, namespace }));
     return;
   }
   const { restarts } = actor.session;
   // One time for all API servers that may be asked: the same annotation twice starts one rollout.
   const at = actor.time.now(actor.observed.observation.operation);
-  if (evict === undefined) {
+  const note = (change: Partial<RestartRequest>): void => void Object.assign(restarts.get(owner) ?? {}, change);
+  if (replacements !== undefined) {
+    note({ isMarked: true });
+    // An unmarked pod is at worst restarted once more.
+    for (const pod of replacements)
+      await viaPlanes(actor, (client) => markRestarted(client, namespace, pod, at)).catch(() => undefined);
+  } else if (evict === undefined) {
     restarts.set(owner, await viaPlanes(actor, (client) => requestRestart(client, owner, at)));
-    return;
+  } else {
+    if (evict.isFirst) restarts.set(owner, await viaPlanes(actor, (client) => beginEvictions(client, owner, at)));
+    await viaPlanes(actor, (client) => evictOne(client, owner, evict));
+    note({ evictedAt: at, replacedAt: undefined });
   }
-  await viaPlanes(actor, (client) => evictOne(client, owner, evict));
-  const request = restarts.get(owner);
-  if (request !== undefined) request.evictedAt = at;
+}
+
+async function beginEvictions(client: KubeClient, owner: string, at: number): Promise<RestartRequest> {
+  const name = parseOwner(owner);
+  const pods = await listWorkloadPods(client, name, await readWorkload(client, name));
+  const ready = pods.filter(({ isReady }) => isReady).length;
+  return { at, generation: 0, pods: new Set(pods.map(({ uid }) => uid)), system: pods[0]?.system, ready };
 }
 
 /** Requests a rollout. Errors: `EffectRefusedError` if the workload cannot be restarted now. */
@@ -47,6 +61,6 @@ async function requestRestart(client: KubeClient, owner: string, at: number): Pr
 }
 
 async function evictOne(client: KubeClient, owner: string, pod: PodToEvict): Promise<void> {
-  const result = await evictPod(client, { ...pod, namespace: parseOwner(owner).namespace });
+  const result = await evictPod(client, { name: pod.name, uid: pod.uid, namespace: parseOwner(owner).namespace });
   if (result.kind === 'held') throw new EffectRefusedError(`${owner}: cannot evict ${pod.name}: ${result.why}`);
 }

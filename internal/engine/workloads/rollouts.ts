@@ -2,10 +2,12 @@ import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
 import {
   type CoveringBudget,
   coveringBudgets,
+  createPlacement,
   isKubeError,
   isRestartAfter,
   type KubeClient,
   listWorkloadPods,
+  type Placement,
   readWorkload,
   restartAskedAt,
   rolloutState,
@@ -16,9 +18,11 @@ import {
   wantedPods,
   whyNotRestartable,
 } from '../../../pkg/kube/index.ts';
-import { isRestartedBy, type StaleWorkload } from '../../rotation/workloads/model.ts';
+import { isRestartedBy, type StaleWorkload, sharesBudget } from '../../rotation/workloads/model.ts';
+import { firstStep, nextStep, type Progress, type Subject } from './evictions.ts';
 import { ownerText, parseOwner } from './owner.ts';
 import type { RestartRequest, RestartRequests } from './requests.ts';
+import { mayHaveStalled, whyStalled } from './stalls.ts';
 
 /** A stale workload, and what was last read about its rollout. */
 export interface Entry {
@@ -28,7 +32,7 @@ export interface Entry {
   readAt?: number;
 }
 
-type Rollout = Pick<StaleWorkload, 'restart' | 'heldBy' | 'budgets' | 'evict'> | 'replaced';
+type Rollout = Progress | 'replaced';
 
 /** Which rollouts are read. Times are the operation's, in ms since the epoch. */
 export interface RolloutQuery {
@@ -39,6 +43,9 @@ export interface RolloutQuery {
   readonly requests: RestartRequests;
   /** Nodes whose pods may never be replaced. */
   readonly excluded?: readonly string[] | undefined;
+  readonly leavesUnready?: Subject['leavesUnready'];
+  /** For how long after the change a new pod still counts as stale. */
+  readonly skewMs?: number;
 }
 
 interface Restart extends Pick<RolloutQuery, 'excluded'> {
@@ -63,22 +70,23 @@ export async function readRollouts(
 ): Promise<StaleWorkload[]> {
   const all = inRestartOrder([...entries, ...awaitingNewPods(query, entries)]);
   const selected = all.filter((each) => each.rollout !== 'replaced' && isRestartedBy(query.policy, each.workload));
+  const placement = createPlacement(client);
   const read = async (entry: Entry): Promise<void> => {
-    entry.rollout = await readRollout(client, query, entry);
+    entry.rollout = await readRollout(client, placement, query, entry);
     entry.readAt = query.now;
   };
   const [started, waiting] = partition(selected, (each) => requestOf(query, each) !== undefined);
   for (const entry of started) await read(entry);
   // A finished restart may have freed a budget.
   const recheckMs = started.some(({ rollout }) => rollout === 'replaced') ? 0 : HELD_RECHECK_MS;
-  let hasNext = false;
   for (const entry of waiting) {
     const { rollout, readAt = 0 } = entry;
-    if (hasNext && rollout === undefined) continue;
-    if (rollout !== 'replaced' && rollout?.heldBy !== undefined && query.now - readAt < recheckMs) continue;
-    await read(entry);
-    hasNext ||= canStart(entry.rollout);
+    if (rollout === undefined) continue;
+    if (rollout === 'replaced' || rollout.heldBy === undefined || query.now - readAt >= recheckMs) await read(entry);
   }
+  const nextToStart = (): Entry | undefined => selected.find(({ rollout }) => canStart(rollout, selected));
+  for (let next = nextToStart(); next !== undefined && next.rollout === undefined; next = nextToStart())
+    await read(next);
   return all.flatMap(({ workload, rollout }) => (rollout === 'replaced' ? [] : [{ ...workload, ...rollout }]));
 }
 
@@ -109,12 +117,19 @@ function inRestartOrder(entries: Entry[]): Entry[] {
   return entries.sort((a, b) => rank(a) - rank(b));
 }
 
-function canStart(rollout: Rollout | undefined): boolean {
-  return rollout !== 'replaced' && rollout?.restart === undefined && rollout?.heldBy === undefined;
+function canStart(rollout: Rollout | undefined, all: readonly Entry[]): boolean {
+  if (rollout === undefined) return true;
+  if (rollout === 'replaced' || rollout.restart !== undefined || rollout.heldBy !== undefined) return false;
+  return !all.some(({ rollout: other }) => other !== 'replaced' && other?.restart && sharesBudget(rollout, other));
 }
 
 /** `replaced` if the workload is gone, or has finished a restart that was requested after the change. */
-async function readRollout(client: KubeClient, query: RolloutQuery, entry: Entry): Promise<Rollout> {
+async function readRollout(
+  client: KubeClient,
+  placement: Placement,
+  query: RolloutQuery,
+  entry: Entry,
+): Promise<Rollout> {
   const request = requestOf(query, entry);
   if (request?.isFinished) return 'replaced';
   const name = parseOwner(entry.workload.owner);
@@ -127,25 +142,58 @@ async function readRollout(client: KubeClient, query: RolloutQuery, entry: Entry
   }
   const why = whyNotRestartable(object);
   if (why !== undefined) return { heldBy: why };
-  const annotated = restartAskedAt(object);
-  const since = isRestartAfter(annotated, query.changedAt(name.namespace)) ? annotated : undefined;
-  const restart = { request, isUndone: request !== undefined && since === undefined, excluded: query.excluded };
-  const progress = (await progressByPods(client, name, object, restart)) ?? progressOf(name, object, since);
+  const { now, leavesUnready } = query;
+  const subject = { client, placement, name, object, now, leavesUnready, changedAt: query.changedAt(name.namespace) };
+  const progress = await progressOf(subject, query, entry, request);
   if (progress === 'replaced' && request === undefined) return progress;
-  const covering = await coveringBudgets(client, name.namespace, object);
-  const budgets = covering.length === 0 ? {} : { budgets: covering.map((each) => `${name.namespace}/${each.name}`) };
-  const heldBy = heldByBudget(covering);
-  if (progress !== 'replaced') return { ...progress, ...budgets, ...(heldBy && !progress.restart && { heldBy }) };
-  if (request === undefined) return progress;
-  request.replacedAt ??= query.now;
-  request.isFinished = heldBy === undefined || query.now - request.replacedAt >= BUDGET_LAG_MS;
-  return request.isFinished ? progress : { ...budgets, restart: { message: heldBy ?? '', since: request.replacedAt } };
+  return withBudgets(progress, await coveringBudgets(client, name.namespace, object), subject, request);
 }
 
-function progressOf({ kind }: WorkloadName, object: WorkloadObject, since: number | undefined): Rollout {
-  const rollout = rolloutState(kind, object);
-  if (!rollout.done) return { restart: { message: rollout.message, ...(since !== undefined && { since }) } };
-  return since === undefined ? {} : 'replaced';
+/** A budget holds the next step, unless it may only have yet to count the new pods. */
+function withBudgets(
+  progress: Rollout,
+  covering: readonly CoveringBudget[],
+  { name, now }: Subject,
+  request: RestartRequest | undefined,
+): Rollout {
+  const budgets = covering.length === 0 ? {} : { budgets: covering.map((each) => `${name.namespace}/${each.name}`) };
+  const heldBy = heldByBudget(covering);
+  if (progress !== 'replaced' && (progress.restart || progress.heldBy)) return { ...progress, ...budgets };
+  if (request !== undefined && heldBy !== undefined && (progress === 'replaced' || request.evictedAt !== undefined)) {
+    request.replacedAt ??= now;
+    if (now - request.replacedAt < BUDGET_LAG_MS)
+      return { ...budgets, restart: { message: heldBy, since: request.replacedAt } };
+  }
+  if (progress !== 'replaced') return { ...progress, ...budgets, ...(heldBy && { heldBy }) };
+  if (request !== undefined) request.isFinished = true;
+  return progress;
+}
+
+async function progressOf(
+  subject: Subject,
+  { excluded, skewMs }: RolloutQuery,
+  { workload }: Entry,
+  request: RestartRequest | undefined,
+): Promise<Rollout> {
+  const { client, name, object, now, changedAt } = subject;
+  if (request?.ready !== undefined) return nextStep(subject, request, { hasStalePods: workload.pods > 0, skewMs });
+  const annotated = restartAskedAt(object);
+  const since = isRestartAfter(annotated, changedAt) ? annotated : undefined;
+  const isUndone = request !== undefined && since === undefined;
+  const byPods = await progressByPods(client, name, object, { request, isUndone, excluded });
+  if (byPods === undefined && since === undefined) return firstStep(subject);
+  const rollout = rolloutState(name.kind, object);
+  const progress =
+    byPods ?? (rollout.done ? 'replaced' : { restart: { message: rollout.message, ...(since && { since }) } });
+  const began = progress === 'replaced' ? undefined : progress.restart?.since;
+  if (began === undefined || !mayHaveStalled(began, now)) return progress;
+  const pods = await listWorkloadPods(client, name, object);
+  const heldBy = whyStalled(
+    object,
+    pods.filter(({ node = '' }) => !excluded?.includes(node)),
+    now,
+  );
+  return heldBy === undefined ? progress : { heldBy, stalled: 'by-restart' };
 }
 
 /**

@@ -160,7 +160,9 @@ async function planFrom(
     ...plan.notes,
     ...notes('risk', ...newerTalosWarnings(observation), ...(storage?.warnings ?? [])),
     ...notes('risk', ...(reboots ? await drainWarnings(view, observation) : [])),
-    ...(listed.length > 0 ? await workloadNotes(view, spec, plan.targets.includes('kubernetes'), workloads) : []),
+    ...(listed.length > 0
+      ? await workloadNotes(view, spec, plan.targets.includes('kubernetes'), workloads, clock.now())
+      : []),
     ...dependents.notes,
     ...routes,
     ...notes('check', isMetal && reboots && measured.rebootMs === undefined && SLOW_BOOT_WARNING),

@@ -1,15 +1,18 @@
 import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
 import {
+  type CoveringBudget,
   controllerOf,
+  createPlacement,
   isKubeError,
   type KubeClient,
   restartWorkload,
-  rolloutState,
   scanWorkloads,
+  stopsAllPods,
   whyNotRestartable,
   withDryRun,
 } from '../../../pkg/kube/index.ts';
 import { messageOf } from '../../engine/unknown.ts';
+import { firstStep, type Subject } from '../../engine/workloads/evictions.ts';
 import { ownerText, parseOwner } from '../../engine/workloads/owner.ts';
 import { heldByBudget } from '../../engine/workloads/rollouts.ts';
 import { type Note, notes } from '../../rotation/notes.ts';
@@ -25,10 +28,11 @@ export async function workloadNotes(
   spec: OperationSpec,
   changesRootCa: boolean,
   workloads: readonly PlannedWorkload[],
+  now: number,
 ): Promise<Note[]> {
   try {
     const inspected = await view.session.anyKube(await view.controlPlanes(), (client) =>
-      inspect(client, spec.restartWorkloads, workloads),
+      inspect(client, spec.restartWorkloads, workloads, { now, leavesUnready: !changesRootCa }),
     );
     return restartNotes(spec, changesRootCa, inspected);
   } catch (error) {
@@ -53,7 +57,7 @@ export async function dryRunRestarts(
 ): Promise<RestartDryRunResult[]> {
   const results: RestartDryRunResult[] = [];
   const selected = workloads.filter((each) => isRestartedBy(policy, each));
-  for (const { owner, heldBy } of await inspect(client, policy, selected)) {
+  for (const { owner, heldBy } of await inspect(client, policy, selected, { now })) {
     const found = [heldBy, await refusalOf(client, owner, now)].filter((each) => each !== undefined);
     results.push({ change: 'restart-workload', object: owner, found });
   }
@@ -70,28 +74,43 @@ async function refusalOf(client: KubeClient, owner: string, now: number): Promis
   }
 }
 
-/** Adds what would prevent or undo a restart to the workloads that the policy selects. */
+/** Adds how they would be restarted, and what would prevent or undo that, to the workloads that the policy selects. */
 async function inspect(
   client: KubeClient,
   policy: Policy,
   workloads: readonly PlannedWorkload[],
+  { now, leavesUnready }: Pick<Subject, 'now' | 'leavesUnready'>,
 ): Promise<readonly PlannedWorkload[]> {
   const selected = new Set(workloads.filter((each) => isRestartedBy(policy, each)).map(({ owner }) => owner));
   if (selected.size === 0) return workloads;
   const kinds = new Set([...selected].map((owner) => parseOwner(owner).kind));
-  const findings = await scanWorkloads(client, kinds, (name, object, budgets) => {
+  const found = await scanWorkloads(client, kinds, (name, object, budgets) => {
     const owner = ownerText({ ...name, owner: name.kind });
-    if (!selected.has(owner)) return undefined;
-    const rollout = rolloutState(name.kind, object);
-    const heldBy =
-      whyNotRestartable(object) ??
-      (rollout.done ? heldByBudget(budgets) : `its last rollout is unfinished: ${rollout.message}`);
-    const manager = controllerOf(object);
-    return [
-      owner,
-      { ...(heldBy && { heldBy }), ...(manager && { managedBy: `${manager.kind}/${manager.name}` }) },
-    ] as const;
+    return selected.has(owner) ? { owner, name, object, budgets } : undefined;
   });
-  const byOwner = new Map(findings);
+  const shared = {
+    client,
+    placement: createPlacement(client),
+    now,
+    leavesUnready,
+    changedAt: Number.POSITIVE_INFINITY,
+  };
+  const byOwner = new Map<string, Findings>();
+  for (const { owner, name, object, budgets } of found)
+    byOwner.set(owner, await findingsOf({ ...shared, name, object }, budgets));
   return workloads.map((each) => ({ ...each, ...byOwner.get(each.owner) }));
+}
+
+type Findings = Pick<PlannedWorkload, 'heldBy' | 'managedBy' | 'evictedBecause' | 'goesDown'>;
+
+async function findingsOf(subject: Subject, budgets: readonly CoveringBudget[]): Promise<Findings> {
+  const { name, object } = subject;
+  const refusal = whyNotRestartable(object);
+  const { heldBy: cause, restart, evict } = refusal === undefined ? await firstStep(subject) : { heldBy: refusal };
+  const heldBy = cause ?? (restart ? `its last rollout is unfinished: ${restart.message}` : heldByBudget(budgets));
+  const manager = controllerOf(object);
+  const managed = manager && { managedBy: `${manager.kind}/${manager.name}` };
+  if (heldBy !== undefined) return { heldBy, ...managed };
+  const goesDown = evict ? object.status?.availableReplicas === 1 : stopsAllPods(name.kind, object);
+  return { ...managed, goesDown, ...(evict?.why && { evictedBecause: evict.why }) };
 }

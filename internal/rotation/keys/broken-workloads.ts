@@ -39,8 +39,10 @@ export function unreadyWorkloads({ observation }: KeyContext, holders: readonly 
  */
 export function replaceFailedPods(context: KeyContext, holders: readonly TokenHolder[]): Decision | undefined {
   const policy = context.observation.operation.spec.restartWorkloads;
-  // A workload that is paused or uses OnDelete has no `restart`: a new pod could run a revision that its owner holds back.
-  const holder = holders.find((each) => each.failed && each.restart && isRestartedBy(policy, each));
+  // A workload that is paused or uses OnDelete has none of these: a new pod could run a revision that its owner holds back.
+  const holder = holders.find(
+    (each) => each.failed && (each.restart ?? each.stalled ?? each.evict) && isRestartedBy(policy, each),
+  );
   if (holder?.failed === undefined || !swapsSigner(context)) return undefined;
   const failed = holder.failed.slice(0, MAX_DELETED_PODS);
   const message = `${holder.owner}: deleting pods that failed with the old service-account key: ${someNames(failed.map(({ name }) => name))}`;

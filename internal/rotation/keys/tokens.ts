@@ -100,14 +100,15 @@ function notRestarted(
   return holders
     .filter((each) => spec.oldTokens === 'Invalidate' || isRestartedBy(policy, { ...each, restartable: true }))
     .map((each) => held.find(({ owner }) => owner === each.owner) ?? each)
-    .filter(({ pods }) => pods > 0);
+    .filter(({ pods, stalled }) => pods > 0 || stalled === 'by-restart');
 }
 
-/** The rollout of a workload with broken pods never finishes, so Ichor does not wait for it. */
+/** A workload with broken pods never becomes ready by itself, so Ichor does not wait for that. */
 function restartHolders(context: KeyContext, holders: readonly TokenHolder[]): RestartProgress {
   const stale = holders.map((holder) => {
     const { restart, ...rest } = holder;
-    return restart !== undefined && hasBrokenPods(context, holder) ? { ...rest, heldBy: unreadyText(holder) } : holder;
+    const isForeign = restart !== undefined && restart.since === undefined;
+    return isForeign && hasBrokenPods(context, holder) ? { ...rest, heldBy: unreadyText(holder) } : holder;
   });
   return restartStale(context.shared, {
     stale,

@@ -16,14 +16,26 @@ export interface StaleWorkload {
   readonly heldBy?: string;
   /** The PodDisruptionBudgets that cover its pods, as `namespace/name`. */
   readonly budgets?: readonly string[];
-  /** The next pod to evict. Set if something undid the restart that Ichor requested. */
-  readonly evict?: PodToEvict;
+  /** Set with `heldBy` if its pods are the cause: whether they were stuck before Ichor's restart, or by it. */
+  readonly stalled?: 'before' | 'by-restart';
+  /** The next pod to evict. Set if a rollout could not finish, or something undid it. */
+  readonly evict?: Eviction;
+  /** Pods that have replaced evicted ones, but are too young for their age to prove it. */
+  readonly replacements?: readonly PodToEvict[];
 }
 
 /** A pod in the namespace of its workload. */
 export interface PodToEvict {
   readonly name: string;
   readonly uid: string;
+}
+
+/** One step of a restart without a rollout. */
+export interface Eviction extends PodToEvict {
+  /** Why there is no rollout, in one clause. Absent if one was requested. */
+  readonly why?: string;
+  /** It begins the restart. */
+  readonly isFirst?: boolean;
 }
 
 /** An unfinished rollout. */
@@ -34,11 +46,12 @@ export interface RolloutReading {
   readonly since?: number;
 }
 
-/** Starts a rollout of a workload, evicts one of its pods, or deletes those that have failed. */
+/** Starts a rollout of a workload, evicts one of its pods, marks their replacements, or deletes those that have failed. */
 export interface RestartEffect {
   readonly kind: 'restart-workload';
   readonly owner: string;
-  readonly evict?: PodToEvict;
+  readonly evict?: Eviction;
+  readonly replacements?: readonly PodToEvict[];
   /** Pods that are not ready. They serve nothing, so no budget is asked. */
   readonly failed?: readonly PodToEvict[];
 }
@@ -49,4 +62,9 @@ export function isRestartedBy(
   { restartable, system }: Pick<StaleWorkload, 'restartable' | 'system'>,
 ): boolean {
   return restartable && (policy === 'Rolling' || (policy === 'System' && system !== undefined));
+}
+
+/** A budget's status lags behind its pods, so it cannot protect them from two restarts that start together. */
+export function sharesBudget(one: Pick<StaleWorkload, 'budgets'>, other: Pick<StaleWorkload, 'budgets'>): boolean {
+  return one.budgets?.some((name) => other.budgets?.includes(name)) === true;
 }

@@ -15,6 +15,10 @@ export interface WorkloadEffects {
 export interface PlannedWorkload extends Pick<StaleWorkload, 'owner' | 'restartable' | 'system' | 'heldBy'> {
   /** The object that controls it, as `Kind/name`. */
   readonly managedBy?: string;
+  /** Why its pods are evicted in place of a rollout, in one clause. */
+  readonly evictedBecause?: string;
+  /** Whether its restart leaves it without a ready pod for a moment. */
+  readonly goesDown?: boolean;
 }
 
 type Spec = Pick<OperationSpec, 'restartWorkloads' | 'rootCaBundle' | 'drain'>;
@@ -45,12 +49,14 @@ export function restartNotes(
   const selected = workloads.filter((each) => isRestartedBy(policy, each));
   const held = selected.filter(({ heldBy }) => heldBy !== undefined);
   const managed = selected.flatMap(({ owner, managedBy }) => (managedBy ? `${owner} (${managedBy})` : []));
+  const evicted = selected.flatMap(({ owner, evictedBecause: why }) => (why ? `${owner} (${why})` : []));
+  const down = selected.filter(({ goesDown }) => goesDown).map(({ owner }) => owner);
   const foreign = workloads.filter(
     (each) => !each.restartable && isRestartedBy(policy, { ...each, restartable: true }),
   );
   const skipped = workloads.filter((each) => each.restartable && !selected.includes(each)).map(({ owner }) => owner);
   const outcome = changesRootCa
-    ? 'If that lasts, the rotation blocks until you replace their pods'
+    ? 'If that lasts, the rotation blocks until you fix the cause or replace their pods'
     : 'If that lasts, their pods keep the old tokens until those are renewed';
   return [
     ...notes(
@@ -70,6 +76,9 @@ export function restartNotes(
           `These workloads are not restarted, and lose API access in Issuing if they read ca.crt only at startup: ${someNames(skipped)}.`,
           'Use --restart-workloads (recommended).',
         ],
+      down.length > 0 && `These workloads are down for a moment at each restart: ${someNames(down, 20)}.`,
+      evicted.length > 0 &&
+        `A rollout of these workloads could not finish, so Ichor evicts their pods one at a time: ${someNames(evicted, 20)}.`,
       managed.length > 0 &&
         `An operator manages these workloads. If it undoes a restart, Ichor evicts their pods one at a time, which interrupts a single replica: ${someNames(managed, 20)}.`,
       foreign.length > 0 &&

@@ -22,6 +22,23 @@ describe('restarts', () => {
     expect(progress(stale).decision?.kind).toBe(kind);
   });
 
+  it.each([
+    ['two that are slow', [workload('a', { restart }), workload('b', { restart })], 2],
+    [
+      'one that waits for a shared budget',
+      [workload('a', { restart, budgets: ['x'] }), workload('b', { budgets: ['x'] })],
+      0,
+    ],
+    ['networking that was stuck before', [workload('a', { system: 'network', heldBy: 'x', stalled: 'before' })], 0],
+  ])('are not held up by %s', (_what, others, minutes) => {
+    expect(progress([...others, workload('next')], minutes).decision?.effect.owner).toBe('ceph/Deployment/next');
+  });
+
+  it('stop, and name the networking, if its new pods fail', () => {
+    const cni = workload('cni', { pods: 0, system: 'network', heldBy: 'x', stalled: 'by-restart' });
+    expect(progress([cni, workload('next')])).toEqual({ held: [cni] });
+  });
+
   it('say why a workload is not ready for its restart', () => {
     const stale = [workload('a', { restart }), workload('b', { restart: { message: '1 of 2 pods are ready' } })];
     expect(progress(stale).decision?.message).toBe(
@@ -40,6 +57,8 @@ describe('the plan', () => {
   it.each([
     ['Rolling', [], /matches no workload/],
     ['System', [workload('web')], /matches no CNI/],
+    ['Rolling', [workload('a', { goesDown: true }), workload('b')], /down for a moment.*\/a\.$/],
+    ['Rolling', [workload('a', { evictedBecause: 'why' })], /evicts their pods.*\/a \(why\)/],
     [
       'Rolling',
       [workload('a', { managedBy: 'ClusterServiceVersion/x' })],

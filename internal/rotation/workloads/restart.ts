@@ -2,7 +2,7 @@ import type { Reason } from '../../../api/v1alpha1/index.ts';
 import { type Context, elapsedSince } from '../context.ts';
 import { type Decision, waitFor } from '../decision.ts';
 import { someNames } from '../names.ts';
-import { isRestartedBy, type StaleWorkload } from './model.ts';
+import { isRestartedBy, type StaleWorkload, sharesBudget } from './model.ts';
 
 /** A change that running pods don't pick up by themselves. */
 export interface RestartRound {
@@ -23,24 +23,36 @@ export interface RestartProgress {
 
 /** Restarts the stale workloads that the policy selects, a few at a time. */
 export function restartStale(context: Context, round: RestartRound): RestartProgress {
-  const { reason, symptom } = round;
+  const { reason } = round;
   const left = round.stale
     .filter((each) => isRestartedBy(context.observation.operation.spec.restartWorkloads, each))
     .map((each) => heldWhenOverdue(context, round, each))
-    .filter(({ pods, restart }) => pods > 0 || restart !== undefined);
+    .filter(({ pods, restart, stalled }) => pods > 0 || restart !== undefined || stalled === 'by-restart');
   const held = left.filter(({ heldBy }) => heldBy !== undefined);
   const rolling = left.filter(({ restart }) => restart !== undefined);
-  const next = left.find(({ restart, heldBy }) => restart === undefined && heldBy === undefined);
-  if (next !== undefined && !waitsForSystem(left, next) && mayStartBeside(context, next, rolling)) {
-    const { owner, evict } = next;
-    const action = evict ? `its rollout was undone or has stalled, so Ichor evicts ${evict.name}` : 'restarting it';
-    const message = `${owner}: ${counted(next.pods, 'pod')} ${symptom}; ${action}`;
-    const effect = { kind: 'restart-workload', owner, ...(evict && { evict }) } as const;
-    return { held, decision: { kind: 'act', effect, reason, message } };
-  }
+  const next =
+    left.find(({ replacements }) => replacements !== undefined) ??
+    left.find(
+      (each) => !rolling.includes(each) && !held.includes(each) && !rolling.some((other) => sharesBudget(each, other)),
+    );
+  if (next?.replacements || (next !== undefined && !waitsForSystem(left, next) && hasRoom(context, rolling)))
+    return { held, decision: stepOf(round, next) };
   if (rolling.length === 0) return { held };
   const message = `restarting ${someNames(rolling.map(rollingText))}; ${counted(left.length, 'workload')} left`;
   return { held, decision: waitFor({ reason, message }) };
+}
+
+function stepOf({ reason, symptom }: RestartRound, { owner, pods, evict, replacements }: StaleWorkload): Decision {
+  const effect = {
+    kind: 'restart-workload',
+    owner,
+    ...(evict && { evict }),
+    ...(replacements && { replacements }),
+  } as const;
+  if (replacements) return { kind: 'act', effect, reason, message: `${owner}: marking its new pods as restarted` };
+  const why = evict?.why ?? 'its rollout was undone or has stalled';
+  const action = evict ? `${why}, so Ichor evicts ${evict.name}` : 'restarting it';
+  return { kind: 'act', effect, reason, message: `${owner}: ${counted(pods, 'pod')} ${symptom}; ${action}` };
 }
 
 /** A rollout that Ichor did not request may be stuck, for example on a node that is off, so its state is shown. */
@@ -50,18 +62,25 @@ function rollingText({ owner, restart }: StaleWorkload): string {
     : `${owner} (once it is ready: ${restart.message})`;
 }
 
-/** Each system role finishes before the next begins: new pods need the network and DNS. */
+/** Each system role finishes before the next begins: new pods need the network and DNS. None starts on a broken network. */
 function waitsForSystem(inOrder: readonly StaleWorkload[], next: StaleWorkload): boolean {
   return inOrder
     .slice(0, inOrder.indexOf(next))
-    .some(({ restart, system }) => restart !== undefined && system !== undefined && system !== next.system);
+    .filter(({ system }) => system !== undefined && system !== next.system)
+    .some(
+      ({ restart, system, stalled }) => restart !== undefined || (system === 'network' && stalled === 'by-restart'),
+    );
 }
 
-function mayStartBeside({ settings }: Context, next: StaleWorkload, rolling: readonly StaleWorkload[]): boolean {
-  // A budget's status lags behind its pods, so it cannot protect them from two rollouts that start together.
-  if (rolling.some(({ budgets }) => budgets?.some((name) => next.budgets?.includes(name)))) return false;
-  // A rollout with another cause may never finish, and must not delay the others.
-  return rolling.filter(({ restart }) => restart?.since !== undefined).length < settings.restartsAtOnce;
+/** A slow restart stops counting after this time, so that it does not delay the others. */
+const TURN_MS = 120_000;
+
+/** Only the restarts that Ichor requested count. */
+function hasRoom({ settings, observation }: Context, rolling: readonly StaleWorkload[]): boolean {
+  const recent = rolling.filter(
+    ({ restart }) => restart?.since !== undefined && observation.now - restart.since < TURN_MS,
+  );
+  return recent.length < settings.restartsAtOnce;
 }
 
 /** A rollout that does not finish makes room for the others. Its time counts from the request or the change, whichever is later. */

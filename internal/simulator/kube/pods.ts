@@ -1,4 +1,4 @@
-import { type KubeObject, type PodObject, toTime } from '../../../pkg/kube/index.ts';
+import { type KubeObject, type PodObject, parseTime, toTime } from '../../../pkg/kube/index.ts';
 import type { Running, SimMachine } from '../machine.ts';
 import { containerId } from '../talos-answers.ts';
 import type { SimPod } from '../workloads.ts';
@@ -129,7 +129,7 @@ function podObject(world: World, pod: SimPod): PodObject {
     node,
     startedAt,
     leavingAt,
-    template: pod.template,
+    template: pod.markedAt ?? pod.template,
     failedAt: pod.failedAt,
     ready: world.kubernetes.workloads.isHealthy(world, pod),
     network: machine === undefined ? 0 : world.machines().indexOf(machine),
@@ -287,6 +287,12 @@ export const PODS: Resource = {
     wide('Readiness Gates', () => '<none>'),
   ],
   list: podObjects,
+  // Only the restart annotation is taken up.
+  update(world, { before, after }) {
+    const pod = simulated(world, before);
+    if (pod !== undefined) pod.markedAt = parseTime(after.metadata.annotations?.['kubectl.kubernetes.io/restartedAt']);
+    return undefined;
+  },
   remove(world, { object, force }) {
     const pod = simulated(world, object);
     const { workloads } = world.kubernetes;

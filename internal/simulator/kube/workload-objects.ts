@@ -1,4 +1,4 @@
-import { type KubeObject, parseTime, toTime, type WorkloadObject } from '../../../pkg/kube/index.ts';
+import { type Condition, type KubeObject, parseTime, toTime, type WorkloadObject } from '../../../pkg/kube/index.ts';
 import type { SimDeployment, SimPod } from '../workloads.ts';
 import type { World } from '../world.ts';
 import { AGE_COLUMN, column, NAME_COLUMN, wide } from './columns.ts';
@@ -15,11 +15,19 @@ function restartedAt(object: KubeObject): number | undefined {
   return parseTime(annotations?.[RESTARTED_AT]);
 }
 
-function templateOf(app: string, restarted: number | undefined): object {
+function templateOf(app: string, restarted: number | undefined, hostPort = false): object {
   const annotations = restarted === undefined ? {} : { annotations: { [RESTARTED_AT]: toTime(restarted) } };
   return {
     metadata: { labels: podLabels(app), ...annotations },
-    spec: { containers: [{ name: app, image: `example.com/${app}:1.0.0` }] },
+    spec: {
+      containers: [
+        {
+          name: app,
+          image: `example.com/${app}:1.0.0`,
+          ...(hostPort && { ports: [{ containerPort: 80, hostPort: 80 }] }),
+        },
+      ],
+    },
   };
 }
 
@@ -43,7 +51,7 @@ export function deploymentObject(world: World, deployment: SimDeployment): Workl
       replicas,
       selector: { matchLabels: { app: name } },
       strategy: { type: 'RollingUpdate' },
-      template: templateOf(name, deployment.restartedAt),
+      template: templateOf(name, deployment.restartedAt, deployment.hostPort),
     },
     status: {
       observedGeneration: generation,
@@ -55,7 +63,7 @@ export function deploymentObject(world: World, deployment: SimDeployment): Workl
   };
 }
 
-const availability = (isAvailable: boolean): object => ({
+const availability = (isAvailable: boolean): Condition => ({
   type: 'Available',
   status: isAvailable ? 'True' : 'False',
   reason: isAvailable ? 'MinimumReplicasAvailable' : 'MinimumReplicasUnavailable',

@@ -129,6 +129,36 @@ describe('pods in a Kubernetes CA rotation', () => {
     expect(result.operation?.status.caRotation.staleWorkloads?.total ?? 0).toBe(0);
   });
 
+  it.each([
+    ['fills every node', 2, 2],
+    ['also has a replica that is always Pending', 3, 3],
+  ])(
+    'evicts each pod once, without a rollout, if a Deployment with a host port %s',
+    async (_what, replicas, evictions) => {
+      let fewest = 2;
+      const crowd: Hooks['onAccepting'] = (world) => {
+        const { workloads } = world.kubernetes;
+        const web = workloads.deployments.find(({ name }) => name === 'web') ?? expect.unreachable();
+        Object.assign(web, { hostPort: true, replicas });
+        workloads.control(world);
+        for (const pod of workloads.pods.filter(({ node }) => node === undefined)) pod.startedAt -= 3_600_000;
+        const watch = (): void => {
+          fewest = Math.min(fewest, workloads.healthy(world, web));
+          world.clock.schedule(100, watch);
+        };
+        watch();
+      };
+      const result = await rotate({ spec: { restartWorkloads: 'Rolling' } }, { onAccepting: crowd });
+
+      const { pods, deployments } = result.world.kubernetes.workloads;
+      expect([result.end, fewest]).toEqual(['done', 1]);
+      expect(result.calls.filter((call) => call.includes('eviction'))).toHaveLength(evictions);
+      expect(deployments.find(({ name }) => name === 'web')?.restartedAt).toBeUndefined();
+      expect(pods.filter(({ app, markedAt }) => app === 'web' && markedAt !== undefined)).toHaveLength(replicas);
+      expect(result.operation?.status.caRotation.staleWorkloads?.total ?? 0).toBe(0);
+    },
+  );
+
   it('Wait stays before Issuing until the owners have restarted everything', async () => {
     let waiting: unknown;
     const result = await rotate(

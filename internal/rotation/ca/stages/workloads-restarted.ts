@@ -30,7 +30,16 @@ export function workloadsRestarted(context: Context): Decision | undefined {
     symptom: 'started with the old root CA',
   });
   if (decision !== undefined || held.length === 0) return decision;
-  const message = `pods that started with the old root CA cannot be restarted: ${heldText(held)}; replace these pods yourself`;
+  // Advice to replace old pods would take down a workload whose new pods fail.
+  const failing = held.filter(({ stalled }) => stalled !== undefined);
+  const refused = held.filter(({ stalled }) => stalled === undefined);
+  const message = [
+    refused.length > 0 &&
+      `pods that started with the old root CA cannot be restarted: ${heldText(refused)}; replace these pods yourself`,
+    failing.length > 0 && `these workloads cannot finish a restart until you fix the cause: ${heldText(failing)}`,
+  ]
+    .filter(Boolean)
+    .join('; ');
   return blockedBy({ reason, message });
 }
 

@@ -8,6 +8,7 @@ const DECLARED: readonly RegExp[] = [
   /^GET \/api\/v1\/namespaces\/default$/,
   /^(GET|PATCH) \/apis\/discovery\.k8s\.io\/v1\/namespaces\/default\/endpointslices\/kubernetes$/,
   /^GET \/api\/v1\/namespaces\/[^/]+\/pods(\/[^/]+)?$/,
+  /^PATCH \/api\/v1\/namespaces\/[^/]+\/pods\/[^/]+$/,
   /^POST \/api\/v1\/namespaces\/[^/]+\/pods\/[^/]+\/eviction$/,
   /^GET \/apis\/coordination\.k8s\.io\/v1\/namespaces\/kube-node-lease\/leases$/,
   /^GET \/apis\/coordination\.k8s\.io\/v1\/namespaces\/kube-system\/leases\/kube-controller-manager$/,

@@ -1,0 +1,174 @@
+import { describe, expect, it } from 'vitest';
+import { aMeta, aPod, aWorkload } from '../../../test/builders/kube-objects.ts';
+import { NOW } from '../../../test/builders/rotation.ts';
+import { readRollouts } from './rollouts.ts';
+
+const time = (seconds) => new Date(NOW + seconds * 1_000).toISOString();
+const unready = (at) => ({ type: 'Ready', status: 'False', lastTransitionTime: at });
+const STATES = {
+  ready: () => ({ conditions: [{ type: 'Ready', status: 'True' }] }),
+  starting: (at) => ({ conditions: [unready(at)] }),
+  pending: () => ({
+    phase: 'Pending',
+    conditions: [{ type: 'PodScheduled', status: 'False', message: '1 Insufficient cpu. preemption: not helpful' }],
+  }),
+  crashing: (at) => ({
+    conditions: [unready(at)],
+    containerStatuses: [{ state: { waiting: { reason: 'CrashLoopBackOff' } } }],
+  }),
+};
+
+const PORT = { containers: [{ ports: [{ hostPort: 80 }] }] };
+const claim = (claimName) => ({ volumes: [{ persistentVolumeClaim: { claimName } }] });
+const apart = (more = {}) => {
+  const term = { labelSelector: {}, topologyKey: 'kubernetes.io/hostname', ...more };
+  return { affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } } };
+};
+const TOLERANT = { tolerations: [{ key: 'control-plane', operator: 'Exists' }] };
+
+/**
+ * Reads one workload on a cluster with a tainted control plane and a worker. Each pod is its state and, optionally, its
+ * creation in seconds after the change. It is named after its state and position.
+ */
+async function read(states, { kind = 'Deployment', pod = {}, spec = {}, status = {}, seconds = 0, ...more } = {}) {
+  const { request, restartedAt, taints = [], budgets = [], ...query } = more;
+  const owner = { apiVersion: 'apps/v1', kind: kind === 'Deployment' ? 'ReplicaSet' : kind, name: 'app' };
+  const pods = states.map((text, at) => {
+    const [state, created = -3_600] = text.split(' ');
+    const metadata = { uid: `${state}-${at}`, creationTimestamp: time(Number(created)) };
+    const found = STATES[state](metadata.creationTimestamp);
+    return aPod(metadata.uid, { owner, metadata, spec: { nodeName: 'w1' }, status: found });
+  });
+  const [replicas, ready] = [states.length, states.filter((text) => text.startsWith('ready')).length];
+  const annotations = restartedAt && { 'kubectl.kubernetes.io/restartedAt': restartedAt };
+  const counts =
+    kind === 'DaemonSet'
+      ? { desiredNumberScheduled: replicas, updatedNumberScheduled: replicas, numberAvailable: ready }
+      : { replicas, updatedReplicas: replicas, availableReplicas: ready };
+  const object = {
+    ...aWorkload('app'),
+    spec: { replicas, selector: {}, template: { metadata: { annotations }, spec: pod }, ...spec },
+    status: { observedGeneration: 99, ...counts, ...status },
+  };
+  const nodes = [
+    { metadata: aMeta('cp1'), spec: { taints: [{ key: 'control-plane', effect: 'NoSchedule' }] } },
+    { metadata: { ...aMeta('w1'), labels: { disk: 'ssd' } }, spec: { taints } },
+  ];
+  const replies = {
+    app: object,
+    pods: { items: pods },
+    nodes: { items: nodes },
+    poddisruptionbudgets: { items: budgets },
+    once: { spec: { accessModes: ['ReadWriteOnce'] } },
+    many: { spec: { accessModes: ['ReadWriteMany'] } },
+  };
+  const client = { request: async ({ path }) => replies[path.split('/').at(-1)] };
+  const workload = { owner: `default/${kind}/app`, pods: 1, restartable: true };
+  const requests = new Map(request && [[workload.owner, request]]);
+  const when = { policy: 'Rolling', now: NOW + seconds * 1_000, changedAt: () => NOW, requests, ...query };
+  const [found] = await readRollouts(client, when, [{ namespace: 'default', workload }]);
+  if (found === undefined) return 'done';
+  if (found.replacements) return `mark ${found.replacements.map(({ name }) => name)}`;
+  if (found.heldBy) return `held: ${found.heldBy}`;
+  return found.restart ? 'wait' : found.evict ? `evict ${found.evict.name}` : 'rollout';
+}
+
+describe('a healthy workload', () => {
+  it.each([
+    ['a ReadWriteOnce volume', { pod: claim('once') }],
+    ['a host port and no other node', { pod: PORT }],
+    ['a port on the host network', { pod: { hostNetwork: true, containers: [{ ports: [{}] }] } }],
+    ['a host port and a selector for its node', { pod: { ...PORT, ...TOLERANT, nodeSelector: { disk: 'ssd' } } }],
+    ['anti-affinity and no other node', { pod: apart() }],
+    [
+      'a host port, as a DaemonSet that surges',
+      { kind: 'DaemonSet', pod: PORT, spec: { updateStrategy: { rollingUpdate: { maxSurge: '10%' } } } },
+    ],
+  ])('is evicted if it has %s', async (_what, options) => {
+    expect(await read(['ready'], options)).toBe('evict ready-0');
+  });
+
+  it.each([
+    ['a ReadWriteMany volume', { pod: claim('many') }],
+    ['a host port and a free node', { pod: { ...PORT, ...TOLERANT } }],
+    ['anti-affinity within one revision', { pod: apart({ matchLabelKeys: ['pod-template-hash'] }) }],
+    ['the Recreate strategy', { pod: PORT, spec: { strategy: { type: 'Recreate' } } }],
+    ['no surge', { pod: PORT, spec: { strategy: { rollingUpdate: { maxSurge: 0, maxUnavailable: '10%' } } } }],
+    ['a host port, as a DaemonSet', { kind: 'DaemonSet', pod: PORT }],
+    ['a volume, as a StatefulSet', { kind: 'StatefulSet', pod: claim('once') }],
+  ])('gets a rollout if it has %s', async (_what, options) => {
+    expect(await read(['ready'], options)).toBe('rollout');
+  });
+
+  it('keeps its only pod if the node is cordoned', async () => {
+    const taints = [{ key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' }];
+
+    expect(await read(['ready'], { pod: PORT, taints })).toMatch(/^held: its only ready pod is on w1/);
+  });
+});
+
+describe('a workload that was partly unready before', () => {
+  const budgets = [{ metadata: aMeta('strict'), spec: { selector: {} }, status: { disruptionsAllowed: 0 } }];
+  const PENDING = 'held: its pod pending-1 cannot be scheduled: 1 Insufficient cpu';
+  const CRASHING = 'held: its pod crashing-1 is in CrashLoopBackOff';
+
+  it.each([
+    ['loses its Pending pod first', ['ready', 'pending'], {}, 'evict pending-1'],
+    ['loses a ready pod first if it has another', ['crashing', 'ready', 'ready'], {}, 'evict ready-1'],
+    ['keeps its only ready pod if the others fail', ['ready', 'crashing'], {}, CRASHING],
+    ['is waited for if a pod may still be starting', ['ready', 'starting -60'], {}, 'wait'],
+    ['is held if a recent replacement is stuck', ['ready', 'pending 5', 'ready'], { seconds: 60 }, PENDING],
+    ['is held by its budget', ['ready', 'pending'], { budgets }, expect.stringMatching(/^held: PodDisruptionBudget/)],
+    ['is held if it is a StatefulSet', ['ready', 'pending', 'ready'], { kind: 'StatefulSet' }, PENDING],
+    ['is evicted if it is a DaemonSet', ['ready', 'crashing'], { kind: 'DaemonSet' }, 'evict ready-0'],
+    [
+      'is held if it is a DaemonSet whose new revision fails',
+      ['ready', 'crashing'],
+      { kind: 'DaemonSet', status: { updatedNumberScheduled: 1 } },
+      CRASHING,
+    ],
+    [
+      'is held if its controller has not created a pod for minutes',
+      ['ready'],
+      { kind: 'StatefulSet', spec: { replicas: 2 }, seconds: 120 },
+      'held: it has only 1 of 2 pods',
+    ],
+    ['is evicted if no pod is ready', ['starting'], {}, 'evict starting-0'],
+    ['or left alone, for a key', ['starting'], { leavesUnready: true }, 'held: its pod starting-0 is not ready'],
+  ])('%s', async (_what, states, options, expected) => {
+    expect(await read(states, options)).toEqual(expected);
+  });
+});
+
+describe('a restart by evictions', () => {
+  const midway = (states, seconds, more = {}) =>
+    read(states, { seconds, request: { at: NOW, pods: new Set(['ready-0']), ready: 2 }, ...more });
+
+  it.each([
+    ['waits for a slow replacement, whatever a surplus pod does', ['ready', 'starting 0', 'pending 0'], 600, 'wait'],
+    ['continues when as many pods are ready as before', ['ready', 'ready 0', 'pending 0'], 10, 'evict ready-0'],
+    ['stops if the replacement fails', ['ready', 'crashing 0'], 120, 'held: its pod crashing-1 is in CrashLoopBackOff'],
+    ['ends although a pod is still Pending', ['pending 0', 'ready 0', 'ready 0'], 10, 'done'],
+  ])('%s', async (_what, states, seconds, expected) => {
+    expect(await midway(states, seconds)).toBe(expected);
+  });
+
+  it('marks the new pods that would count as stale by their age', async () => {
+    expect(await midway(['pending 200', 'ready 5', 'ready 130'], 200, { skewMs: 120_000 })).toBe('mark ready-1');
+  });
+});
+
+describe('a rollout that Ichor requested', () => {
+  const surging = { restartedAt: time(0), spec: { replicas: 1 }, status: { updatedReplicas: 1 } };
+  const quota = { type: 'ReplicaFailure', status: 'True', message: 'exceeded quota' };
+
+  it.each([
+    [['ready', 'pending 0'], 20, {}, 'wait'],
+    [['ready', 'pending 0'], 30, {}, 'held: its pod pending-1 cannot be scheduled: 1 Insufficient cpu'],
+    [['ready', 'crashing 0'], 120, {}, 'held: its pod crashing-1 is in CrashLoopBackOff'],
+    [['ready', 'starting 0'], 590, {}, 'wait'],
+    [['ready'], 30, { updatedReplicas: 0, conditions: [quota] }, 'held: it cannot create a pod: exceeded quota'],
+  ])('with the pods %j after %i s and %j leads to %s', async (states, seconds, status, expected) => {
+    expect(await read(states, { ...surging, seconds, status: { ...surging.status, ...status } })).toBe(expected);
+  });
+});

@@ -1,0 +1,54 @@
+import { expect, it } from 'vitest';
+import { aMeta, aPod } from '../../../test/builders/kube-objects.ts';
+import { anObservation } from '../../../test/builders/rotation.ts';
+import { drainWarnings } from './drain-warnings.ts';
+
+const REPLICA_SET = { apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'db' };
+const CLUSTER = { apiVersion: 'postgresql.cnpg.io/v1', kind: 'Cluster', name: 'db' };
+const LONGHORN = {
+  owner: { apiVersion: 'longhorn.io/v1beta2', kind: 'InstanceManager', name: 'im' },
+  metadata: { labels: { 'longhorn.io/component': 'instance-manager' } },
+};
+const VOLUME = { spec: { volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }] } };
+
+/** The warnings for one pod on cp1, under a budget that allows no eviction. */
+async function warned(pod, { budget = {}, spec = {} } = {}) {
+  const status = { disruptionsAllowed: 0, currentHealthy: 1, desiredHealthy: 1, expectedPods: 1 };
+  const budgets = [
+    { metadata: { ...aMeta('strict'), namespace: 'default', ...budget }, spec: { selector: {} }, status },
+  ];
+  const request = async ({ path, query }) => {
+    if (!path.endsWith('/pods')) return { items: budgets };
+    return { items: query.fieldSelector.endsWith('cp1') ? [aPod('db', { owner: REPLICA_SET, ...pod })] : [] };
+  };
+  const { operation, ...rest } = anObservation({});
+  const observation = { ...rest, operation: { ...operation, spec: { ...operation.spec, ...spec } } };
+  const drafts = await drainWarnings({ session: { anyKube: (_, work) => work({ request }) } }, observation);
+  return drafts.flat().filter(Boolean).join(' ');
+}
+
+it('offers to skip a drain that a plain budget makes impossible', async () => {
+  expect(await warned({})).toMatch(/cannot finish.*default\/strict.*--drain never/);
+});
+
+it.each([
+  ['the pod', LONGHORN, {}],
+  ['the budget', VOLUME, { ownerReferences: [CLUSTER] }],
+])('expects the budget to be lifted if an operator owns %s, and points to the hook', async (_what, pod, budget) => {
+  const text = await warned(pod, { budget });
+
+  expect(text).toMatch(/waits for an operator.*default\/strict.*hold storage.*default\/db.*--evacuation-hook/);
+  expect(text).not.toMatch(/cannot finish|--drain/);
+});
+
+it('does not offer to skip the drain of a node with storage', async () => {
+  const text = await warned(VOLUME);
+
+  expect(text).toMatch(/cannot finish.*--evacuation-hook/);
+  expect(text).not.toContain('--drain');
+});
+
+it('points to the hook without a drain too, unless there is one', async () => {
+  expect(await warned(LONGHORN, { spec: { drain: 'Never' } })).toMatch(/^These pods hold storage/);
+  expect(await warned(LONGHORN, { spec: { drain: 'Never', evacuationHook: '/hook' } })).toBe('');
+});

@@ -1,0 +1,36 @@
+import type { PodObject } from './objects.ts';
+import { unreadySince } from './pods.ts';
+import { parseTime } from './times.ts';
+
+/** Why a pod is not ready. */
+export interface PodTrouble {
+  /** `failing`: a container cannot start or keeps exiting. `unready`: nothing names a cause, so it may only be slow. */
+  readonly kind: 'terminating' | 'unschedulable' | 'failing' | 'unready';
+  /** In ms since the epoch. For a terminating pod, the end of its grace period. */
+  readonly since: number;
+  /** Completes "the pod ...". */
+  readonly text: string;
+}
+
+const FAILURES = /BackOff$|Error$|^Err|^Invalid/;
+
+/** The scheduler adds why preemption does not help. */
+const PREEMPTION = /\.?\s*(no new claims to deallocate, )?preemption:.*/s;
+
+/** `undefined` for a pod that is ready. */
+export function troubleOf(pod: PodObject): PodTrouble | undefined {
+  const { metadata, status: { conditions = [], initContainerStatuses = [], containerStatuses = [] } = {} } = pod;
+  const deletedAt = parseTime(metadata.deletionTimestamp);
+  if (deletedAt !== undefined) return { kind: 'terminating', since: deletedAt, text: 'is still terminating' };
+  if (conditions.some(({ type, status }) => type === 'Ready' && status === 'True')) return undefined;
+  const since = unreadySince(pod) ?? parseTime(metadata.creationTimestamp) ?? 0;
+  const refusal = conditions.find(({ type, status }) => type === 'PodScheduled' && status === 'False');
+  if (refusal !== undefined) {
+    const why = refusal.message?.replace(PREEMPTION, '');
+    return { kind: 'unschedulable', since, text: why ? `cannot be scheduled: ${why}` : 'cannot be scheduled' };
+  }
+  const reasons = [...initContainerStatuses, ...containerStatuses].flatMap(({ state }) => state?.waiting?.reason ?? []);
+  const failure = reasons.find((reason) => FAILURES.test(reason));
+  if (failure !== undefined) return { kind: 'failing', since, text: `is in ${failure}` };
+  return { kind: 'unready', since, text: reasons.length > 0 ? `is in ${reasons[0]}` : 'is not ready' };
+}
