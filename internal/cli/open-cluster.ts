@@ -1,10 +1,11 @@
 import { resolve } from 'node:path';
-import { type BundleCredentials, BundleError } from '../../pkg/bundle/index.ts';
+import { type BundleCredentials, type BundleDocument, BundleError } from '../../pkg/bundle/index.ts';
 import { readLimited, readProblem } from '../../pkg/files/index.ts';
 import { Secret } from '../../pkg/pki/index.ts';
 import { defaultTalosconfigPath } from '../../pkg/talos/index.ts';
 import { decodeText, YAML_LIMITS } from '../../pkg/yaml/index.ts';
 import { type CredentialFiles, credentialFiles } from '../operations/handoff/credential-files.ts';
+import { ALL_RECIPIENTS } from '../store/command-line.ts';
 import { createProcesses, type EmbeddedStore, findBundle, type LockOwner, StoreError } from '../store/index.ts';
 import { accessOf, defaultKubeconfigsOf } from './access.ts';
 import { CliError } from './cli-error.ts';
@@ -19,6 +20,8 @@ export interface OpenCluster extends AsyncDisposable {
   readonly store: EmbeddedStore;
   /** The user's talosconfig and kubeconfig for this cluster. */
   readonly files: CredentialFiles;
+  /** The value of `--recipient` for a suggested command, if the bundle needs one. */
+  readonly recipients?: string | undefined;
 }
 
 /** How a cluster directory is opened. */
@@ -81,8 +84,17 @@ export async function openCluster(invocation: Invocation, { purpose, bundle }: O
     directory,
     store: opened,
     files: credentialFiles(directory),
+    recipients: bundle ? await recipientsFor(await store.readBundle(), credentials) : undefined,
     [Symbol.asyncDispose]: () => giveBack(opened, output),
   };
+}
+
+async function recipientsFor(document: BundleDocument, { recipients }: BundleCredentials): Promise<string | undefined> {
+  if (document.encryption !== 'age' || document.byPassphrase) return undefined;
+  return document.seal(new Uint8Array(), document.path).then(
+    () => recipients?.join(),
+    () => ALL_RECIPIENTS,
+  );
 }
 
 /** A lock that cannot be given back (the disk is full) is no reason to end in another way: it ends with this process. */

@@ -2,7 +2,7 @@ import type { CommandText } from '../../api/v1alpha1/index.ts';
 import { shellQuote } from '../../pkg/files/index.ts';
 import { isKubeError } from '../../pkg/kube/index.ts';
 import type { Runner } from '../operations/operations.ts';
-import { commandLine } from '../store/command-line.ts';
+import { ALL_RECIPIENTS, commandLine } from '../store/command-line.ts';
 import { StoreError } from '../store/index.ts';
 import { CliError } from './cli-error.ts';
 import { type Command, type Invocation, type OptionValues, text } from './command.ts';
@@ -115,9 +115,17 @@ function acceptedSelection(invocation: Suggesting, target: Target, words: string
     [path, [...path.slice(0, -1), alias]].some((name) => `${words} `.startsWith(`${name.join(' ')} `));
   const accepted = invocation.commands.find(isNamed)?.options.flatMap(({ flags }) => flags.split(/[ ,]+/));
   // The selection is a list of flags, each followed by its value.
-  return selectionOf(invocation, target).filter(
+  return [...selectionOf(invocation, target), ...recipientOption(target, words)].filter(
     (_, index, all) => accepted?.includes(all[index - (index % 2)] ?? '') ?? true,
   );
+}
+
+/** Another tool reads a plain export, and an abort must work for a user who does not know the other recipients. */
+function recipientOption(target: Target, words: string): string[] {
+  const recipients = target.kind === 'directory' ? target.recipients : undefined;
+  const isUnwanted =
+    words.includes('--format') || (recipients === ALL_RECIPIENTS && /^operation (abort|delete)/.test(words));
+  return recipients === undefined || isUnwanted ? [] : ['--recipient', recipients];
 }
 
 /** Writes the commands of remedies in the same way. */

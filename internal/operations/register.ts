@@ -1,26 +1,31 @@
-import type { TalosCluster } from '../../api/v1alpha1/resources/index.ts';
-import type { BundleDocument } from '../../pkg/bundle/index.ts';
+import { CLUSTER_LABEL, type TalosCluster } from '../../api/v1alpha1/resources/index.ts';
+import { type BundleDocument, type SecretsBundle, secretFingerprints } from '../../pkg/bundle/index.ts';
 import type { KubeClient } from '../../pkg/kube/index.ts';
-import { type ClusterStore, StoreError } from '../store/index.ts';
-import { isKeyDocument } from '../store/key-files.ts';
+import type { Attachments } from '../store/attachments.ts';
+import { BACKUPS_DOCUMENT } from '../store/backup-catalog.ts';
+import { type ClusterHistory, readHistory, updateHistory } from '../store/cluster-history.ts';
+import { type ClusterStore, ENCRYPTION_PATCH_DOCUMENT, StoreError } from '../store/index.ts';
+import { BUNDLE_FILE, isKeyDocument, isRecordFile } from '../store/key-files.ts';
 import {
+  bundleIn,
   ensureBundleSecret,
   hasStoredKeys,
   type KubernetesStore,
+  keysIn,
   openKubernetesStore,
   type Registration,
   readInitialBundle,
   registerCluster,
+  type SecretData,
+  type StoredKeys,
 } from '../store/kubernetes/index.ts';
+import { openPlainBundle } from '../store/kubernetes/plain-bundle.ts';
+import { recoverySecret } from '../store/kubernetes/recovery-secret.ts';
+import { EXPORTED_DOCUMENTS, mergeDocuments, readExportedDocuments } from '../store/merge-documents.ts';
+import { isConnected, recordOwner } from '../store/owner.ts';
+import { isUnfinished, readExport, withEncryptionPatch } from '../store/read-export.ts';
 import { OperationError } from './error.ts';
-import {
-  type Attachments,
-  hasPendingRotation,
-  readKeyDocuments,
-  splitAttachments,
-  withEncryptionPatch,
-} from './export/attachments.ts';
-import { mergeDocuments } from './export/merge-documents.ts';
+import { historyForExport } from './export/outdated.ts';
 import { hasUnfinishedRotation } from './operations.ts';
 
 /** A cluster to hand to the controller. */
@@ -32,19 +37,21 @@ export interface NewRegistration extends Omit<Registration, 'bundle'> {
   readonly from?: ClusterStore | undefined;
 }
 
-/** Creates the TalosCluster and its bundle Secret. Idempotent. Errors: `refused` for a bundle exported during a rotation. */
+/**
+ * Creates the TalosCluster and its bundle Secret. Idempotent. Errors: `refused` for a bundle exported during a rotation;
+ * `exists` if the name still has the Secrets of another cluster.
+ */
 export async function registerWithController(
   client: KubeClient,
   { document, encryptionPatch, from, ...registration }: NewRegistration,
 ): Promise<TalosCluster> {
-  const { bundle, attachments } = splitAttachments(document);
-  if (hasPendingRotation(attachments)) throw unfinishedRotation();
-  const cluster = await registerCluster(client, { ...registration, bundle });
+  const content = await readExport(document);
+  if (from === undefined && isUnfinished(content)) throw unfinishedRotation();
+  const documents = from ? await readExportedDocuments(from, await historyForExport(from)) : content.documents;
   const store = openKubernetesStore({ client }, registration);
-  await addDocuments(
-    store,
-    withEncryptionPatch(from === undefined ? attachments : await readKeyDocuments(from), encryptionPatch),
-  );
+  await checkName(client, store, document, documents);
+  const cluster = await registerCluster(client, { ...registration, bundle: content.plain });
+  await addDocuments(store, withEncryptionPatch(documents, encryptionPatch), document.bundle);
   return cluster;
 }
 
@@ -54,31 +61,90 @@ export async function takeInitialBundle(client: KubeClient, cluster: TalosCluste
   if (spec.initialBundleSecretRef === undefined || (await hasStoredKeys(client, cluster))) return;
   const document = await readInitialBundle(client, cluster);
   if (document === undefined) return;
-  const { bundle, attachments } = splitInitial(document);
+  const content = await readExport(document);
+  if (isUnfinished(content))
+    throw new StoreError('malformed', document.path, `cannot be the initial bundle: ${unfinishedRotation().message}`);
+  const store = openKubernetesStore({ client }, metadata);
+  await checkName(client, store, document, content.documents);
   // The bundle goes last, so that a crash before it repeats everything.
-  await addDocuments(openKubernetesStore({ client }, metadata), attachments);
-  await ensureBundleSecret(client, { ...metadata, bundle }, spec.bundleSecretRef.name);
+  await addDocuments(store, content.documents, document.bundle);
+  await ensureBundleSecret(client, { ...metadata, bundle: content.plain }, spec.bundleSecretRef.name);
 }
 
-function splitInitial(document: BundleDocument): ReturnType<typeof splitAttachments> {
-  try {
-    const parts = splitAttachments(document);
-    if (hasPendingRotation(parts.attachments)) throw unfinishedRotation();
-    return parts;
-  } catch (error) {
-    if (!(error instanceof OperationError)) throw error;
-    throw new StoreError('malformed', document.path, `cannot be the initial bundle: ${error.message}`);
+/**
+ * Stores the documents of an export that was put into the bundle Secret, so that they outlive its next update.
+ * Returns whether a key document changed. Errors: `exists` if a new TalosCluster has the name, and so the documents, of another cluster.
+ */
+export async function takeBundleSecret(
+  store: KubernetesStore,
+  { metadata }: TalosCluster,
+  { copies, files }: StoredKeys,
+  { owner, changes }: ClusterHistory,
+): Promise<boolean> {
+  if (Object.keys(files).some(isRecordFile)) return false;
+  const path = `Secret ${store.namespace}/${copies.name}`;
+  const open = (data: SecretData): Promise<BundleDocument> =>
+    openPlainBundle(Buffer.from(data[BUNDLE_FILE] ?? '', 'base64'), { path });
+  const document = await open(files);
+  if (owner === undefined && (changes.length > 0 || Object.keys(files).some(isKeyDocument)))
+    await recordOwner(store, (await bundleIn(keysIn(copies.recovery))) ?? document.bundle, metadata.uid);
+  if (
+    owner !== undefined &&
+    !(await isConnected(owner.secrets, changes, document.bundle, (await readExport(document)).documents))
+  ) {
+    // A bundle that was rotated elsewhere may share no secret with the last one either. The nodes decide about that.
+    if (owner.cluster === metadata.uid) return false;
+    throw nameInUse(store);
   }
+  if (owner !== undefined && owner.cluster !== metadata.uid)
+    await updateHistory(store, () => ({ owner: { ...owner, cluster: metadata.uid } }));
+
+  const isShadowed = copies.standing === 'current' && keysIn(copies.secret)[BUNDLE_FILE] !== files[BUNDLE_FILE];
+  const given = isShadowed ? await open(keysIn(copies.secret)) : document;
+  // The recovery Secret counts then, and a synced copy must not undo what Ichor has changed since that export.
+  const skipped = isShadowed
+    ? [BACKUPS_DOCUMENT, ...(ENCRYPTION_PATCH_DOCUMENT in files ? [ENCRYPTION_PATCH_DOCUMENT] : [])]
+    : [];
+  const documents = [...(await readExport(given)).documents].filter(([name]) => !skipped.includes(name));
+  return addDocuments(store, new Map(documents), document.bundle);
 }
 
-/** The user has these documents, so one that is new to the store counts as exported. */
-async function addDocuments(store: KubernetesStore, documents: Attachments): Promise<void> {
-  const added: string[] = [];
-  for (const name of [...documents.keys()].filter(isKeyDocument)) {
-    if ((await store.readDocument(name)) === undefined) added.push(name);
-  }
-  await mergeDocuments(store, documents);
-  await store.releaseDocuments(added);
+/** Documents are stored under the cluster's name, and they outlive it. They must not pass to another cluster. */
+async function checkName(
+  client: KubeClient,
+  store: KubernetesStore,
+  document: BundleDocument,
+  given: Attachments,
+): Promise<void> {
+  const { owner, changes } = await readHistory(store);
+  const last = await bundleIn(keysIn(await recoverySecret(client, store).read()));
+  const owners = [owner?.secrets, last && secretFingerprints(last)].filter((each) => each !== undefined);
+  const found = await Promise.all(owners.map((each) => isConnected(each, changes, document.bundle, given)));
+  if (found.length > 0 && !found.includes(true)) throw nameInUse(store);
+}
+
+function nameInUse({ namespace, name }: KubernetesStore): StoreError {
+  return new StoreError(
+    'exists',
+    `TalosCluster ${namespace}/${name}`,
+    `the Secrets with the label ${CLUSTER_LABEL}=${name} belong to a cluster with other keys, and may be their only copy. Use another name, or back those Secrets up and delete them. If it is the same cluster, use an export of it as the bundle`,
+  );
+}
+
+/** Returns whether a key document changed. The user has these documents, so one that is stored as given counts as exported. */
+async function addDocuments(store: KubernetesStore, documents: Attachments, bundle: SecretsBundle): Promise<boolean> {
+  if (documents.size === 0) return false;
+  const { stored } = store;
+  const names = EXPORTED_DOCUMENTS.filter(isKeyDocument);
+  const read = (): Promise<(string | undefined)[]> => Promise.all(names.map((name) => stored.readDocument(name)));
+  const before = await read();
+  await mergeDocuments(stored, documents, bundle);
+  if ((await readHistory(stored)).owner === undefined) await recordOwner(stored, bundle);
+  const after = await read();
+  const changed = names.filter((_, index) => after[index] !== before[index]);
+  const isAsGiven = (name: string): boolean => after[names.indexOf(name)] === documents.get(name);
+  if (changed.length > 0) await store.releaseDocuments(changed.filter(isAsGiven));
+  return changed.length > 0;
 }
 
 /** Errors: `refused` during a rotation, when the bundle alone does not hold every key that the nodes use. */

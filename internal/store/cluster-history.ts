@@ -36,6 +36,8 @@ const ClusterHistory = z.object({
   changes: Changes.default([]),
   /** `changes` includes what the other files of the store show. Earlier releases recorded no changes. */
   recalled: z.boolean().optional(),
+  /** The fingerprints of the bundle that the store's documents were written for, and the UID of its TalosCluster. */
+  owner: z.object({ secrets: z.record(z.string(), z.string().optional()), cluster: z.string().optional() }).optional(),
   /** Newest first. */
   keyChanges: z.array(KeyChange).default([]),
   /** The boots in which etcd loaded the CA of a rotation that was then aborted. */

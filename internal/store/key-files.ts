@@ -13,6 +13,11 @@ export function isBundleFile(name: string): boolean {
   return name === BUNDLE_FILE || name.startsWith('secrets.previous-') || isRecordFile(name);
 }
 
+/** Whether an export carries a file of this name for a rotation in progress. */
+export function isRotationFile(name: string): boolean {
+  return /^((key|join)?rotation|secrets\.previous-[0-9a-f]{12})\.yaml$/.test(name);
+}
+
 /** Whether a document holds keys that outlive a rotation. Every export must carry these. */
 export function isKeyDocument(name: string): boolean {
   return name === ENCRYPTION_PATCH_DOCUMENT || /^retired-([a-z]+-)*keys\.yaml$/.test(name);

@@ -26,6 +26,9 @@ export interface RetiredKey extends EncryptionKey {
   readonly operation: string;
 }
 
+/** Marks a key of an encryption patch that another patch displaced. Nothing is known of its age. */
+export const DISPLACED = { operation: ENCRYPTION_PATCH_DOCUMENT, retiredAt: new Date(0).toISOString() } as const;
+
 const RetiredKeys = z.object({
   keys: z.array(
     z.object({
@@ -52,11 +55,17 @@ export async function readCurrentLayout(store: Reader, bundle: SecretsBundle): P
 }
 
 async function readPatchRules(store: Reader): Promise<EncryptionLayout> {
-  const patch = parseAllDocuments((await store.readDocument(ENCRYPTION_PATCH_DOCUMENT)) ?? '', { schema: 'failsafe' });
+  return patchRules((await store.readDocument(ENCRYPTION_PATCH_DOCUMENT)) ?? '');
+}
+
+/** The rules in the text of an encryption patch. */
+export function patchRules(text: string): EncryptionLayout {
+  const patch = parseAllDocuments(text, { schema: 'failsafe' });
   return patch.flatMap((document) => layoutFrom(document.toJS()?.config?.resources, ENCRYPTION_PATCH_DOCUMENT));
 }
 
-function keysOf(bundle: SecretsBundle): EncryptionKey[] {
+/** The encryption keys in the fields of a bundle. */
+export function keysOf(bundle: SecretsBundle): EncryptionKey[] {
   return LEGACY_KEYS.flatMap(({ field, provider, name }) => {
     const secret = bundle[field];
     return secret === undefined ? [] : [{ provider, name, secret }];
@@ -70,7 +79,9 @@ export async function readRetiredKeys(store: Reader): Promise<RetiredKey[]> {
 
 /** The keys that a rotation replaced. A backup also saves unknown keys here, and those may be newer than the bundle's. */
 export async function readReplacedKeys(store: Reader): Promise<RetiredKey[]> {
-  return (await readRetiredKeys(store)).filter(({ operation }) => !/^etcd-\d{8}-\d{6}-[0-9a-f]{6}$/.test(operation));
+  return (await readRetiredKeys(store)).filter(
+    ({ operation }) => operation !== DISPLACED.operation && !/^etcd-\d{8}-\d{6}-[0-9a-f]{6}$/.test(operation),
+  );
 }
 
 function keysIn(document: z.infer<typeof RetiredKeys> | undefined): RetiredKey[] {
@@ -129,7 +140,9 @@ export async function pruneRetiredKeys(
 /** Adds keys that were retired elsewhere, and discards none. Idempotent. */
 export async function addRetiredKeys(store: DocumentStore, keys: readonly RetiredKey[]): Promise<void> {
   await updateRetiredKeys(store, (before) => {
-    const added = keys.filter((key) => !before.some((other) => isSame(other, key)));
+    const added = keys.filter(
+      (key, index) => ![...before, ...keys.slice(0, index)].some((other) => isSame(other, key)),
+    );
     if (added.length === 0) return undefined;
     return [...before, ...added].sort((a, b) => b.retiredAt.localeCompare(a.retiredAt));
   });

@@ -26,6 +26,8 @@ export interface BundleDocument {
    * `unsupported` where the format has no place for it.
    */
   replace(replacements: BundleReplacements): BundleDocument;
+  /** The same file with another text, such as the same without a comment. */
+  withText(plain: Uint8Array): BundleDocument;
   /** The bytes of the file. Without a replacement exactly the bytes that were opened, encrypted ones too. */
   write(): Promise<Uint8Array>;
   /** The decrypted bytes of the file. */
@@ -76,6 +78,7 @@ export function documentOf(content: Content): BundleDocument {
       assertOnlyReplaced(withReplacements(bundle, replacements), replaced.bundle);
       return replaced;
     },
+    withText: (text) => documentOf({ path, plain: text, protection, original: undefined }),
     async write() {
       if (original !== undefined) return original.slice();
       return protection === undefined ? plain.slice() : protection.reseal(plain, path);

@@ -29,7 +29,7 @@ export {
   writeKeyRotationRecord,
 } from './key-rotation-record.ts';
 export { type BundleFormat, TALOSCTL_LAYOUT } from './layout.ts';
-export { type BundleCredentials, encryptionOf, type OpenBundleOptions } from './open-file.ts';
+export { type BundleCredentials, decryptFile, encryptionOf, type OpenBundleOptions, readersOf } from './open-file.ts';
 export { type BundleParts, bundleFields, bundleFromParts } from './parts.ts';
 export type { Encryption } from './protection.ts';
 export {

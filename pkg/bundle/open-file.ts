@@ -1,10 +1,11 @@
 import { encodingOf } from '../yaml/index.ts';
+import { readAgeHeader } from './age-file.ts';
 import { type AgeCredentials, isAgeEncrypted, openEnvelope } from './envelope.ts';
 import { BundleError } from './error.ts';
 import type { Encryption, Opened } from './protection.ts';
-import { looksLikeSops } from './sops/metadata.ts';
+import { looksLikeSops, recipientsOf } from './sops/metadata.ts';
 import type { SopsOptions } from './sops/program.ts';
-import { openSops } from './sops/protection.ts';
+import { decrypt, openSops, requireSopsFile } from './sops/protection.ts';
 
 /** What decrypts a bundle. */
 export type BundleCredentials = AgeCredentials & SopsOptions;
@@ -19,6 +20,22 @@ export interface OpenBundleOptions extends BundleCredentials {
 export function encryptionOf(bytes: Uint8Array, path: string): Encryption | undefined {
   if (isAgeEncrypted(bytes, path)) return 'age';
   return looksLikeSops(new TextDecoder(encodingOf(bytes)).decode(bytes)) ? 'sops' : undefined;
+}
+
+/**
+ * Equal for two files that the same people can open, as far as the files show that: age tells only the number and the
+ * type of its recipients. Decrypts nothing.
+ */
+export function readersOf(bytes: Uint8Array, path: string): string {
+  if (encryptionOf(bytes, path) !== 'sops') return readAgeHeader(bytes, path)?.stanzas.toSorted().join() ?? '';
+  return JSON.stringify(recipientsOf(requireSopsFile(bytes, path), path));
+}
+
+/** The content of a file that `BundleDocument.seal` wrote, for any bundle. */
+export async function decryptFile(bytes: Uint8Array, options: OpenBundleOptions): Promise<Uint8Array> {
+  const encryption = encryptionOf(bytes, options.path);
+  if (encryption === 'sops') return decrypt(bytes, options.path, options);
+  return encryption === 'age' ? (await openEnvelope(bytes, options, options.path)).plain : bytes;
 }
 
 /** Decrypts a file that is encrypted with age or SOPS. Any other file is returned as it is. */

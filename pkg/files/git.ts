@@ -5,6 +5,8 @@ import { makeFolder } from './make-folder.ts';
 
 const GIT_TIMEOUT_MS = 30_000;
 const HEADER = '# Added by Ichor: these files may hold private keys.';
+const LOCAL_HEADER =
+  '# Created by Ichor, so that these rules move with the directory. To commit them, delete the next line.';
 
 interface WorkTree {
   readonly top: string;
@@ -15,31 +17,55 @@ interface WorkTree {
 
 /**
  * Makes git ignore `patterns` in `directory`, if it is inside a work tree. The rules go into `.git/info/exclude`, so no
- * file under version control changes. Does not need the git program.
+ * file under version control changes. Those name the directory's path. With `isMovable`, a directory without a
+ * `.gitignore` also gets one that ignores itself. Does not need the git program.
  */
-export async function excludeFromGit(directory: string, patterns: readonly string[]): Promise<void> {
-  const tree = await workTreeOf(directory);
-  if (tree === undefined) return;
-  const text = await readFile(tree.excludeFile, 'utf8').catch(() => '');
-  const present = new Set(text.split(/\r?\n/));
-  const rules = patterns.map((pattern) => join('/', gitPattern(tree.prefix), pattern));
-  const missing = [HEADER, ...rules].filter((line) => !present.has(line));
-  if (missing.length === 0) return;
-  await makeFolder(dirname(tree.excludeFile));
-  await appendFile(tree.excludeFile, `${text === '' || text.endsWith('\n') ? '' : '\n'}${missing.join('\n')}\n`);
+export async function excludeFromGit(
+  directory: string,
+  patterns: readonly string[],
+  isMovable: boolean = false,
+): Promise<void> {
+  for (const { path, prefix, text } of await ruleFiles(directory, isMovable)) {
+    const present = new Set(text.split(/\r?\n/));
+    const header = text === '' && prefix === undefined ? [LOCAL_HEADER, '/.gitignore', HEADER] : [HEADER];
+    const missing = [...header, ...patterns.map((each) => ruleFor(prefix, each))].filter((line) => !present.has(line));
+    if (missing.length === 0) continue;
+    await makeFolder(dirname(path));
+    await appendFile(path, `${text === '' || text.endsWith('\n') ? '' : '\n'}${missing.join('\n')}\n`);
+  }
 }
 
 /** Removes a rule that {@link excludeFromGit} added. */
 export async function stopExcludingFromGit(directory: string, pattern: string): Promise<void> {
+  for (const { path, prefix, text } of await ruleFiles(directory, false)) {
+    const lines = text.split('\n');
+    const kept = lines.filter((line) => line.trimEnd() !== ruleFor(prefix, pattern));
+    if (kept.length === lines.length) continue;
+    // The other rules keep plain keys out of git, so the file must never be left empty.
+    const temporary = `${path}.${process.pid}.tmp`;
+    await writeFile(temporary, kept.join('\n'), { flush: true });
+    await rename(temporary, path);
+  }
+}
+
+/** The files that Ichor keeps the rules for a directory in. A `.gitignore` of the user's is never one of them. */
+async function ruleFiles(
+  directory: string,
+  create: boolean,
+): Promise<{ path: string; text: string; prefix?: string }[]> {
   const tree = await workTreeOf(directory);
-  if (tree === undefined) return;
-  const lines = (await readFile(tree.excludeFile, 'utf8').catch(() => '')).split('\n');
-  const kept = lines.filter((line) => line.trimEnd() !== join('/', gitPattern(tree.prefix), pattern));
-  if (kept.length === lines.length) return;
-  // The other rules keep plain keys out of git, so the file must never be left empty.
-  const temporary = `${tree.excludeFile}.${process.pid}.tmp`;
-  await writeFile(temporary, kept.join('\n'), { flush: true });
-  await rename(temporary, tree.excludeFile);
+  if (tree === undefined) return [];
+  const { excludeFile, prefix } = tree;
+  const path = join(directory, '.gitignore');
+  const text = await readFile(path, 'utf8').catch(() => undefined);
+  const isOurs =
+    text === undefined ? create && prefix !== '' : text.startsWith(LOCAL_HEADER) && text.includes('\n/.gitignore');
+  const shared = { path: excludeFile, prefix, text: await readFile(excludeFile, 'utf8').catch(() => '') };
+  return isOurs ? [shared, { path, text: text ?? '' }] : [shared];
+}
+
+function ruleFor(prefix: string | undefined, pattern: string): string {
+  return join('/', gitPattern(prefix ?? ''), pattern);
 }
 
 /** The top of the work tree that holds `directory`, if there is one. */

@@ -10,10 +10,11 @@ import { applyConfigs } from '../../operations/recovery/run-repair.ts';
 import { flag, type Invocation, list } from '../command.ts';
 import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { expectedName, openTarget, remedyCommands, type Target } from '../open-target.ts';
+import { expectedName, openTarget, refuseOptions, remedyCommands, type Target } from '../open-target.ts';
 import { createStepPrinter, stepOf } from '../progress/steps.ts';
 import { requester } from '../rotate/flow.ts';
 import { evacuationHookOf } from '../rotate/request.ts';
+import { checkRecipients, checkSealing } from '../rotate/sealing.ts';
 import { assessmentLines, closingAssessment } from '../status/findings.ts';
 
 /** `ichor config apply` */
@@ -40,7 +41,10 @@ export async function runConfigApply(invocation: Invocation): Promise<ExitName> 
     spec,
     approved: list(options, 'approveNode'),
   };
+  if (cluster.kind === 'directory') await checkRecipients(options, cluster.store);
+  else refuseOptions(options, ['recipient'], 'works only with a cluster directory, not with the controller');
   const plan = await planConfigApply(ports, request);
+  if (plan.next !== undefined) await checkSealing(cluster.store);
   const { identity, blocked } = plan;
   if (identity !== undefined)
     checkClusterName(expectedName(cluster, invocation), [{ name: identity.name, by: 'its control planes' }]);

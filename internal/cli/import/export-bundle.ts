@@ -1,5 +1,8 @@
 import { basename, join, resolve } from 'node:path';
+import { openBundle } from '../../../pkg/bundle/index.ts';
+import { readLimited } from '../../../pkg/files/index.ts';
 import { parseTalosconfig } from '../../../pkg/talos/index.ts';
+import { YAML_LIMITS } from '../../../pkg/yaml/index.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
 import { OperationError } from '../../operations/error.ts';
 import { clusterApiName, clusterApiSteps } from '../../operations/export/cluster-api.ts';
@@ -13,16 +16,19 @@ import {
   exportClusterApi,
   writeExport,
 } from '../../operations/export/export-bundle.ts';
+import { checkOverwrite, outdatedWarning, whyOutdated } from '../../operations/export/outdated.ts';
 import type { RecoveryBundle } from '../../operations/export/recovery.ts';
-import { backUpRegistered, type RegisteredBackup } from '../../operations/export/registered.ts';
+import { backUpRegistered, whyRegisteredOutdated } from '../../operations/export/registered.ts';
 import { terraformSteps } from '../../operations/export/terraform-steps.ts';
+import type { StoreExport } from '../../operations/export/write-export.ts';
 import { isPlainFileThere } from '../../operations/handoff/private-file.ts';
 import { readOrigin } from '../../operations/import/origin.ts';
+import { readExport } from '../../store/read-export.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import type { DeletedCluster } from '../kubernetes/deleted-cluster.ts';
-import type { OpenCluster } from '../open-cluster.ts';
+import { credentialsOf, type OpenCluster } from '../open-cluster.ts';
 import { openTarget, type Target } from '../open-target.ts';
 import { printLine } from '../output.ts';
 import { refuseOwnFile } from '../own-files.ts';
@@ -43,10 +49,14 @@ export async function runExport(invocation: Invocation): Promise<ExitName> {
   const path = destinationOf(invocation);
   await using cluster = await openSource(invocation);
   if (argument !== undefined && cluster.kind === 'directory') await checkName(argument, cluster);
-  if (path !== undefined) await checkDestination(path, cluster.directory, flag(options, 'force'));
+  const outdated = await (cluster.kind === 'directory'
+    ? whyOutdated(cluster.store)
+    : whyRegisteredOutdated(cluster.store));
+  if (path !== undefined) await checkDestination(invocation, path, cluster, outdated !== undefined);
   const format = FORMATS[text(options, 'format') ?? ''] ?? 'original';
   const how = { path: path ?? 'standard output', format, recipients: list(options, 'recipient') };
-  const { warnings, bundle } = format === 'original' ? { warnings: [] } : await checkedForTool(invocation, cluster);
+  const { bundle, ...checked } = format === 'original' ? { warnings: [] } : await checkedForTool(invocation, cluster);
+  const warnings = [...(outdated ? [outdatedWarning(outdated)] : []), ...checked.warnings];
   // Saving an export may release the Secrets that this reads.
   const missing = format === 'original' ? await missingKeyNotes(cluster.store, cluster.kind === 'deleted') : [];
   const backup = format === 'original' ? await backUp(cluster, how) : undefined;
@@ -96,7 +106,7 @@ async function openSource(invocation: Invocation): Promise<Target | DeletedClust
   }
 }
 
-function backUp(target: Target | DeletedCluster, how: ExportOptions): Promise<RegisteredBackup> {
+function backUp(target: Target | DeletedCluster, how: ExportOptions): Promise<StoreExport> {
   return target.kind === 'directory' ? backUpDirectory(target, how) : backUpRegistered(target, how);
 }
 
@@ -122,10 +132,26 @@ function destinationOf({ options, environment, output }: Invocation): string | u
   return undefined;
 }
 
-async function checkDestination(path: string, directory: string | undefined, force: boolean): Promise<void> {
+async function checkDestination(
+  invocation: Invocation,
+  path: string,
+  { directory, store }: Target | DeletedCluster,
+  isOutdated: boolean,
+): Promise<void> {
   if (directory !== undefined) await refuseOwnFile(path, directory);
-  if (!(await isPlainFileThere(path)) || force) return;
-  throw new CliError('refused', `${path} already exists`, 'Choose another file, or use --force. Nothing was changed.');
+  if (!(await isPlainFileThere(path))) return;
+  if (!flag(invocation.options, 'force'))
+    throw new CliError(
+      'refused',
+      `${path} already exists`,
+      'Choose another file, or use --force. Nothing was changed.',
+    );
+  const credentials = await credentialsOf(invocation);
+  const existing = await readLimited(path, YAML_LIMITS.bytes)
+    .then((bytes) => openBundle(bytes, { path, ...credentials }))
+    .then((document) => readExport(document).then(() => document))
+    .catch(() => undefined);
+  await checkOverwrite(store, path, existing, isOutdated);
 }
 
 /** The warnings for an export to another tool, and the bundle to export if it is not the stored one. */

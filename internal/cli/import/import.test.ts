@@ -284,10 +284,7 @@ describe('ichor cluster import', () => {
     );
 
     assert.equal(run.code, 2);
-    assert.match(
-      run.stderr,
-      /sealed is already encrypted; --recipient applies only to a plain bundle\nOmit --recipient to keep its recipients\./,
-    );
+    assert.match(run.stderr, /sealed is already encrypted\nOmit --recipient to keep its recipients, or add --identity/);
     assert.throws(() => statSync(join(source.path, 'home')), { code: 'ENOENT' });
   });
 

@@ -2,11 +2,11 @@ import { resolve } from 'node:path';
 import { type Extracted, encryptionOf } from '../../../pkg/bundle/index.ts';
 import type { Certificate } from '../../../pkg/pki/index.ts';
 import { readTalosconfigFile, selectContext, writeTalosconfig } from '../../../pkg/talos/index.ts';
-import { hasPendingRotation, splitAttachments } from '../../operations/export/attachments.ts';
 import { beyondBundle } from '../../operations/import/beyond-bundle.ts';
 import type { NewDirectory } from '../../operations/import/create-directory.ts';
 import type { Origin } from '../../operations/import/origin.ts';
 import { bundleFromCluster, type VerifiedBundle, verifyBundle } from '../../operations/import/read-cluster.ts';
+import { isUnfinished, readExport } from '../../store/read-export.ts';
 import { openBundleInput, readBundleInput } from '../bundle-input.ts';
 import { CliError } from '../cli-error.ts';
 import { flag, type Invocation, list, text } from '../command.ts';
@@ -32,7 +32,7 @@ export async function readImportSource(invocation: Invocation): Promise<ImportSo
   const file = secrets === undefined ? undefined : await readSecrets(invocation, secrets, context.trust);
   const source = { talosconfig, talosconfigPath, context: context.name, origin: file?.origin };
   // During a rotation the nodes match neither the old keys nor the new ones. The resumed rotation checks every node.
-  const isPending = file !== undefined && hasPendingRotation(splitAttachments(file.document).attachments);
+  const isPending = file !== undefined && isUnfinished(await readExport(file.document));
   if (isPending)
     output.say(
       'note: this export holds an unfinished rotation. Stop the controller, then finish it with the same rotate command',
@@ -74,11 +74,13 @@ async function readSecrets(
   const { options } = invocation;
   const input = await readBundleInput(invocation, '--secrets', name);
   const { bytes, path, file } = input;
-  if (list(options, 'recipient') !== undefined && encryptionOf(bytes, path) !== undefined) {
+  const isEncryptedAgain = list(options, 'recipient') !== undefined && encryptionOf(bytes, path) !== undefined;
+  // The documents of an age export are encrypted again, which needs its recipients.
+  if (isEncryptedAgain && text(options, 'identity') === undefined) {
     throw new CliError(
       'usage',
-      `${path} is already encrypted; --recipient applies only to a plain bundle`,
-      'Omit --recipient to keep its recipients. Nothing was written.',
+      `${path} is already encrypted`,
+      'Omit --recipient to keep its recipients, or add --identity to encrypt it again. Nothing was written.',
     );
   }
   const extracted = await openBundleInput(invocation, input, { trust });

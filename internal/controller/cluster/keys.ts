@@ -2,7 +2,7 @@ import { EXPORT_RECEIPTS_ANNOTATION, type TalosCluster } from '../../../api/v1al
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { isKubeError, type KubeClient } from '../../../pkg/kube/index.ts';
 import { isOnRecoveryCopy } from '../../operations/export/registered.ts';
-import { takeInitialBundle } from '../../operations/register.ts';
+import { takeBundleSecret, takeInitialBundle } from '../../operations/register.ts';
 import { type ClusterHistory, readHistory } from '../../store/cluster-history.ts';
 import { StoreError } from '../../store/index.ts';
 import { BUNDLE_FILE, isKeyDocument } from '../../store/key-files.ts';
@@ -40,9 +40,10 @@ export async function loadKeys(
   if (shared !== undefined) return { problem: verdict('False', 'BundleShared', shared) };
   try {
     await takeInitialBundle(client, cluster);
-    const stored = await store.protectKeys(cluster);
+    const found = await store.protectKeys(cluster);
     const { bundle } = await store.readState();
     const history = await readHistory(store);
+    const stored = (await takeBundleSecret(store, cluster, found, history)) ? await store.protectKeys(cluster) : found;
     return { keys: { ...stored, bundle, history, notBackedUp: await notBackedUp(client, cluster, stored) } };
   } catch (error) {
     if (!isBundleProblem(error) && !(error instanceof StoreError) && !isKubeError(error, 'forbidden')) throw error;

@@ -7,7 +7,7 @@ import {
   TALOS_CLUSTER,
 } from '../../../api/v1alpha1/resources/index.ts';
 import type { KubeObject } from '../../../pkg/kube/index.ts';
-import { backUpRegistered } from '../../operations/export/registered.ts';
+import { backUpRegistered, whyRegisteredOutdated } from '../../operations/export/registered.ts';
 import type { ObservedCluster } from '../../policy/index.ts';
 import {
   fingerprintOfKeys,
@@ -57,6 +57,8 @@ export async function exportIfStale(
   const receipts = receiptsOf(keys.files).sort().join();
   const content = hash('sha256', [receipts, ...recipients].join());
   if (present?.metadata.annotations?.[CONTENT_ANNOTATION] !== content) {
+    const outdated = present && (await whyRegisteredOutdated(store));
+    if (outdated) throw new Error(`an outdated bundle does not replace Secret ${path}: ${outdated}`);
     const { bytes } = await backUpRegistered({ store }, { path, recipients }, keys);
     const labels = { ...labelsFor(name, 'export'), [POLICY_LABEL]: policy.metadata.name };
     const fields = {

@@ -1,16 +1,16 @@
 import { join } from 'node:path';
 import { isRepair } from '../../../api/v1alpha1/index.ts';
 import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
-import { type BundleDocument, bundleFromParts, openBundle } from '../../../pkg/bundle/index.ts';
-import { decodeText } from '../../../pkg/yaml/index.ts';
+import type { Attachments } from '../../store/attachments.ts';
 import { documentsIn } from '../../store/documents.ts';
 import type { ClusterStore } from '../../store/index.ts';
+import { readExportedDocuments } from '../../store/merge-documents.ts';
 import { readRetiredKeys } from '../../store/retired-keys.ts';
 import { readPrivateFile, writePrivateFile } from '../handoff/private-file.ts';
-import { type Attachments, attach, readKeyDocuments } from './attachments.ts';
 import { pendingNotes } from './completeness.ts';
-import { type ExportedBundle, type ExportOptions, exportDocument } from './export-bundle.ts';
-import type { RegisteredBackup } from './registered.ts';
+import type { ExportOptions } from './export-bundle.ts';
+import { whyOutdated } from './outdated.ts';
+import { exportStore, type StoreExport } from './write-export.ts';
 
 /** Holds the time of the last change that an export includes. */
 const MARKER = 'bundle-exported';
@@ -24,10 +24,11 @@ interface ClusterDirectory {
 export async function backUpDirectory(
   { store, directory }: ClusterDirectory,
   options: ExportOptions,
-): Promise<RegisteredBackup> {
-  const changedAt = await lastChange(store);
+): Promise<StoreExport> {
+  // An outdated export is no backup of the current keys.
+  const changedAt = (await whyOutdated(store)) ? undefined : await lastChange(store);
   const notes = await pendingNotes(store);
-  const exported = await exportWith(await store.readBundle(), await readKeyDocuments(store), options);
+  const exported = await exportStore(store, await store.readBundle(), options);
   return {
     ...exported,
     async recordSaved() {
@@ -41,23 +42,6 @@ export async function backUpDirectory(
   };
 }
 
-async function exportWith(
-  document: BundleDocument,
-  attachments: Attachments,
-  options: ExportOptions,
-): Promise<ExportedBundle> {
-  if (attachments.size === 0) return exportDocument(document, options);
-  const { path, recipients } = options;
-  const original = decodeText(document.expose());
-  // Attachments are a comment, which JSON does not have.
-  const text = original.trimStart().startsWith('{')
-    ? decodeText(bundleFromParts(document.bundle, options).expose())
-    : original;
-  const exported = await exportDocument(await openBundle(Buffer.from(attach(text, attachments)), { path }), options);
-  if (recipients !== undefined) return exported;
-  return { ...exported, bytes: await document.seal(exported.bytes, path), encrypted: document.encrypted };
-}
-
 /** Records that a new directory's retired keys are in the export that it is imported from. */
 export async function recordImported(directory: string, attachments: Attachments): Promise<void> {
   const times = (await readRetiredKeys(documentsIn(new Map(attachments)))).map(({ retiredAt }) => retiredAt);
@@ -66,6 +50,8 @@ export async function recordImported(directory: string, attachments: Attachments
 
 /** Whether a rotation has changed a CA or key since the last export. */
 export async function isBundleBackupStale({ store, directory }: ClusterDirectory): Promise<boolean> {
+  // Fails if the documents cannot be opened, as after a change of the bundle's recipients.
+  await readExportedDocuments(store, []);
   return ((await lastChange(store)) ?? '') > ((await readPrivateFile(join(directory, MARKER)))?.trim() ?? '');
 }
 

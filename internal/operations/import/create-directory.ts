@@ -1,11 +1,17 @@
 import { join } from 'node:path';
-import type { BundleDocument } from '../../../pkg/bundle/index.ts';
+import { type BundleDocument, BundleError, createEnvelope } from '../../../pkg/bundle/index.ts';
+import { documentPath, sealDocument } from '../../store/directory/document-files.ts';
+import { renewGitRules } from '../../store/directory/git-guard.ts';
+import { documentsIn, ENCRYPTION_PATCH_DOCUMENT, HISTORY_DOCUMENT, isDocumentName } from '../../store/documents.ts';
 import { findBundle } from '../../store/index.ts';
+import { mergeDocuments } from '../../store/merge-documents.ts';
+import { recordOwner } from '../../store/owner.ts';
+import { readExport, withEncryptionPatch } from '../../store/read-export.ts';
 import { OperationError } from '../error.ts';
+import { recordImported } from '../export/directory.ts';
 import { type ExportedBundle, exportDocument, writeExport } from '../export/export-bundle.ts';
-import { readPrivateFile, writeKeyFile } from '../handoff/private-file.ts';
+import { isPlainFileThere, readPrivateFile, writeKeyFile } from '../handoff/private-file.ts';
 import { type Origin, writeOrigin } from './origin.ts';
-import { restoreAttachments } from './restore-attachments.ts';
 
 /** The content of a new cluster directory. */
 export interface NewDirectory {
@@ -37,12 +43,44 @@ export async function createClusterDirectory(directory: string, content: NewDire
   if (present !== undefined && present !== talosconfig && talosconfigPath !== content.talosconfigPath) {
     throw alreadyExists(talosconfigPath);
   }
-  const exported = await exportDocument(document, { path, recipients });
-  const bytes = (await restoreAttachments(directory, content)) ?? exported.bytes;
+  const exported = await restore(directory, content, await exportDocument(document, { path, recipients }));
   if (present === undefined) await writeKeyFile(talosconfigPath, talosconfig);
   if (origin !== undefined) await writeOrigin(directory, origin);
-  await writeExport(path, { ...exported, bytes });
+  await writeExport(path, exported);
+  await renewGitRules(directory, { bundleName: 'secrets.yaml', isEncrypted: exported.encrypted });
   return exported;
+}
+
+/** Writes an export's attachments and the encryption patch, encrypted as the bundle will be. Returns the rest of `whole`. */
+async function restore(
+  directory: string,
+  { document, recipients, encryptionPatch }: NewDirectory,
+  whole: ExportedBundle,
+): Promise<ExportedBundle> {
+  const { plain, documents, rotation } = await readExport(document);
+  const files = new Map([...withEncryptionPatch(documents, encryptionPatch), ...rotation]);
+  const pathOf = (name: string): string =>
+    isDocumentName(name) ? documentPath(directory, name) : join(directory, name);
+  const envelope: Pick<BundleDocument, 'seal'> =
+    recipients === undefined ? document : createEnvelope({ recipients }, { armored: true });
+  let { bytes } = whole;
+  try {
+    if (documents.size + rotation.size > 0) bytes = await envelope.seal(plain, 'secrets.yaml', 'yaml');
+  } catch (error) {
+    // An age file does not name its other recipients. The store reads the documents from the export until it is told them.
+    if (!(error instanceof BundleError) || error.kind !== 'unsupported' || files.size > documents.size) throw error;
+    await recordImported(directory, documents);
+    return whole;
+  }
+  for (const name of [...files.keys()].filter((each) => each !== HISTORY_DOCUMENT))
+    if (await isPlainFileThere(pathOf(name))) throw alreadyExists(pathOf(name));
+  const history = await readPrivateFile(pathOf(HISTORY_DOCUMENT));
+  if (history !== undefined)
+    await mergeDocuments(documentsIn(files), new Map([[HISTORY_DOCUMENT, history]]), document.bundle);
+  if (files.has(ENCRYPTION_PATCH_DOCUMENT)) await recordOwner(documentsIn(files), document.bundle);
+  for (const [name, text] of files) await writeKeyFile(pathOf(name), await sealDocument(envelope, pathOf(name), text));
+  await recordImported(directory, documents);
+  return { ...whole, bytes };
 }
 
 function alreadyExists(path: string): OperationError {

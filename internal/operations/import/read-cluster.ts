@@ -15,11 +15,11 @@ import { addressOfEndpoint, proxyOfContext } from '../../../pkg/talos/index.ts';
 import { secretsInBundle } from '../../engine/leaks/held.ts';
 import { documentsIn } from '../../store/documents.ts';
 import type { LostRotation } from '../../store/lost-rotation.ts';
+import { readExport } from '../../store/read-export.ts';
 import { readCurrentKeys, readRetiredKeys } from '../../store/retired-keys.ts';
 import { checkClusterName } from '../cluster-name.ts';
 import { firstAnswer } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
-import { splitAttachments } from '../export/attachments.ts';
 import { type BeyondBundle, beyondBundle, encryptionBeyond } from './beyond-bundle.ts';
 import { closestPlane, currentPlane, foreignTargets, surveyWarnings } from './compare-planes.ts';
 import { type FirstPlane, readLostRotationFrom, surveyCluster } from './read-lost.ts';
@@ -98,7 +98,7 @@ export async function verifyBundle(
   }
   const beyond = beyondBundle(plane.config, bundle, plane.name);
   // After a restore, the control planes have a key that an export holds as retired.
-  const attached = documentsIn(new Map(splitAttachments(document).attachments));
+  const attached = documentsIn(new Map((await readExport(document)).documents));
   const keys = [...(await readCurrentKeys(attached, bundle)), ...(await readRetiredKeys(attached))];
   const held = [...secretsInBundle(bundle).map(({ fingerprint }) => fingerprint), ...keys.map(cipherFingerprint)];
   const compared = TARGETS.filter((each) => each !== 'etcd-encryption' || beyond.encryptionPatch === undefined);

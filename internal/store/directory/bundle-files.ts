@@ -3,23 +3,29 @@ import { join } from 'node:path';
 import {
   type BundleCredentials,
   type BundleDocument,
+  BundleError,
   type BundleReplacements,
   backupKey,
   bundleFingerprint,
   CA_TARGETS,
   caOf,
   createEnvelope,
+  decryptFile,
   exportFingerprint,
   joinSecretsOf,
   type openBundle,
   parseRotationRecord,
   type RotationRecord,
+  readersOf,
   type SecretsBundle,
   targetsOf,
   writeRotationRecord,
 } from '../../../pkg/bundle/index.ts';
 import { joinFingerprints, Secret } from '../../../pkg/pki/index.ts';
+import { ALL_RECIPIENTS, commandLine } from '../command-line.ts';
 import { missingBundle, StoreError } from '../error.ts';
+import { isRecordFile } from '../key-files.ts';
+import { readExport } from '../read-export.ts';
 import type { ClusterState } from '../store.ts';
 import { ensureDirectory, removeFile, replaceFile, replaceUserFile, type WriteMeans } from './atomic-file.ts';
 
@@ -72,6 +78,11 @@ export async function readClusterState(at: BundleFiles): Promise<ClusterState> {
 }
 
 async function readBesides(at: BundleFiles, document: BundleDocument): Promise<ClusterState> {
+  if ((await readExport(document)).hasNewSecrets && !(await at.files.list(at.directory)).some(isRecordFile)) {
+    const step = 'ichor cluster import --secrets EXPORT --dir NEW_DIRECTORY';
+    const problem = `is an export from the middle of a rotation, and holds its new keys. Use an export from after that rotation, or finish it in a new directory: ${step}`;
+    throw new StoreError('malformed', document.path, problem);
+  }
   const record = await readRecordFile(at, document);
   const previous = record === undefined ? undefined : await previousOf(at, record);
   return { bundle: document.bundle, previous, record };
@@ -132,6 +143,59 @@ export async function replaceBundleFile(
   await replaceUserFile(at, path, replaced);
 }
 
+/** Removes the attachments from a bundle that is an export. The caller has stored them. */
+export async function detachBundleFile(at: BundleFiles): Promise<void> {
+  const document = await readBundleFile(at);
+  await replaceUserFile(at, bundlePath(at), await document.withText((await readExport(document)).plain).write());
+}
+
+/** Opens a file beside the bundle. It may be encrypted as the bundle was before its owner changed that. */
+export async function openBeside(at: BundleFiles, bytes: Uint8Array, path: string): Promise<string> {
+  try {
+    return Buffer.from(await decryptFile(bytes, { path, ...at.credentials })).toString('utf8');
+  } catch (cause) {
+    if (!(cause instanceof BundleError) || cause.kind !== 'wrong-key') throw cause;
+    const { encryption, byPassphrase } = await readBundleFile(at);
+    const recipients = encryption === 'age' && !byPassphrase ? ['--recipient', ALL_RECIPIENTS] : [];
+    const step = commandLine([
+      'config',
+      'apply',
+      '--dir',
+      at.directory,
+      '--identity',
+      'BOTH_IDENTITIES',
+      ...recipients,
+    ]);
+    const problem = `${cause.message.slice(path.length + 2)}. If the bundle's recipients have changed, someone who can open both files must encrypt this one again: ${step}`;
+    throw new BundleError('wrong-key', { path }, problem);
+  }
+}
+
+/** Whether the same people can open this file and the bundle, as far as the files show that. */
+export async function isSealedAlike(at: BundleFiles, path: string): Promise<boolean> {
+  const [bytes, bundle] = [await at.files.read(path), await readBundleFile(at)];
+  if (bytes === undefined) return true;
+  if (readersOf(bytes, path) !== readersOf(await bundle.write(), bundle.path)) return false;
+  // An age file names no recipient, but the identity that opened the bundle must open it too.
+  const isByIdentity = bundle.encryption === 'age' && !bundle.byPassphrase;
+  return (
+    !isByIdentity ||
+    bundle.unseal(bytes, path).then(
+      () => true,
+      () => false,
+    )
+  );
+}
+
+/** Encrypts the record like the bundle, if it is not. */
+export async function resealRecordFile(at: BundleFiles): Promise<void> {
+  const path = recordPath(at);
+  const bytes = await at.files.read(path);
+  if (bytes === undefined || (await isSealedAlike(at, path))) return;
+  const plain = Buffer.from(await openBeside(at, bytes, path));
+  await replaceFile(at, path, await (await readBundleFile(at)).seal(plain, path));
+}
+
 /** Archives or removes every kept bundle. See `ClusterStore.settlePrevious`. */
 export async function settlePreviousFiles(at: BundleFiles, choice: 'Archive' | 'Remove'): Promise<void> {
   const { bundle } = await readBundleFile(at);
@@ -184,7 +248,7 @@ async function readRecordFile(at: BundleFiles, document: BundleDocument): Promis
   if (bytes === undefined) return undefined;
   const known = at.cache.record;
   if (known?.document === document && Buffer.from(known.bytes).equals(bytes)) return known.record;
-  const text = Buffer.from(await document.unseal(bytes, path)).toString('utf8');
+  const text = await openBeside(at, bytes, path);
   const record = parseRotationRecord(text, path, document.bundle);
   at.cache.record = { bytes, document, record };
   return record;

@@ -1,5 +1,6 @@
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import type { BundleDocument } from '../../../pkg/bundle/index.ts';
 import { parseDocuments, plainValue } from '../../../pkg/yaml/index.ts';
 import {
   checkCondition,
@@ -13,7 +14,8 @@ import {
 import { StoreError } from '../error.ts';
 import { REPAIR_DOCUMENT } from '../repair-record.ts';
 import { ensureDirectory, removeFile, replaceFile } from './atomic-file.ts';
-import { type BundleFiles, readBundleFile } from './bundle-files.ts';
+import { type BundleFiles, isSealedAlike, openBeside, readBundleFile } from './bundle-files.ts';
+import { isOwnDocument } from './layout.ts';
 
 /** These hold no secret. An abort writes them, and must work for a user who cannot encrypt for every recipient. */
 const UNSEALED: readonly string[] = [REPAIR_DOCUMENT, HISTORY_DOCUMENT];
@@ -35,8 +37,7 @@ export function createDocumentFiles(at: BundleFiles): DocumentStore {
     if (bytes === undefined) return undefined;
     const known = unsealed.get(name);
     if (known !== undefined && Buffer.compare(known.bytes, bytes) === 0) return known.text;
-    const bundle = await readBundleFile(at);
-    const text = Buffer.from(UNSEALED.includes(name) ? bytes : await bundle.unseal(bytes, path)).toString('utf8');
+    const text = await openBeside(at, bytes, path);
     unsealed.set(name, { bytes, text });
     return text;
   }
@@ -48,12 +49,11 @@ export function createDocumentFiles(at: BundleFiles): DocumentStore {
       if (options !== undefined) checkCondition(path, await readDocument(name), text, options);
       const bundle = await readBundleFile(at);
       await ensureDirectory(at.files, dirname(path));
-      const plain = Buffer.from(text);
-      // Users give the patch to their own tools.
-      const form = name === ENCRYPTION_PATCH_DOCUMENT ? 'yaml' : 'bytes';
-      await replaceFile(at, path, UNSEALED.includes(name) ? plain : await bundle.seal(plain, path, form));
+      await replaceFile(at, path, await sealDocument(bundle, path, text));
       const stored = await readDocument(name);
-      if (stored !== text && (form === 'bytes' || !isDeepStrictEqual(valuesOf(stored ?? ''), valuesOf(text)))) {
+      const isReformatted =
+        name === ENCRYPTION_PATCH_DOCUMENT && isDeepStrictEqual(valuesOf(stored ?? ''), valuesOf(text));
+      if (stored !== text && !isReformatted) {
         throw new StoreError('io', path, 'reads back differently from what was written', { outcome: 'unknown' });
       }
     },
@@ -67,6 +67,30 @@ export function createDocumentFiles(at: BundleFiles): DocumentStore {
       return [...beside, ...(await at.files.list(join(at.directory, 'documents'))).filter(isDocumentName)].sort();
     },
   };
+}
+
+/** The content of a file beside the bundle, encrypted like it. */
+export async function sealDocument(
+  bundle: Pick<BundleDocument, 'seal'>,
+  path: string,
+  text: string,
+): Promise<Uint8Array> {
+  const [name, plain] = [basename(path), Buffer.from(text)];
+  // Users give the patch to their own tools.
+  return UNSEALED.includes(name)
+    ? plain
+    : bundle.seal(plain, path, name === ENCRYPTION_PATCH_DOCUMENT ? 'yaml' : 'bytes');
+}
+
+/** The documents that are not encrypted like the bundle, because its owner has encrypted it or changed its recipients. */
+export async function sealedOtherwise(at: BundleFiles): Promise<string[]> {
+  const names = (await createDocumentFiles(at).listDocuments()).filter(
+    (name) => isOwnDocument(name) || RECORD_DOCUMENTS.includes(name),
+  );
+  const found: string[] = [];
+  for (const name of names.filter((each) => !UNSEALED.includes(each)))
+    if (!(await isSealedAlike(at, documentPath(at.directory, name)))) found.push(name);
+  return found;
 }
 
 function valuesOf(text: string): unknown[] {

@@ -1,10 +1,11 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { join } from 'node:path';
-import { type BundleCredentials, openBundle } from '../../../pkg/bundle/index.ts';
+import { type BundleCredentials, BundleError, openBundle } from '../../../pkg/bundle/index.ts';
 import { type Clock, createSystemClock } from '../../../pkg/clock/index.ts';
 import { addressOfEndpoint, parseTalosconfig } from '../../../pkg/talos/index.ts';
 import type { ClusterAccess } from '../access.ts';
 import { openArchive, revokeArchive, type WritableArchive } from '../archive.ts';
+import { type BundleDocuments, bundleDocuments } from '../bundle-documents.ts';
 import { type DocumentStore, ENCRYPTION_PATCH_DOCUMENT } from '../documents.ts';
 import { fromFileSystem, StoreError } from '../error.ts';
 import { knownCas } from '../known-cas.ts';
@@ -15,17 +16,19 @@ import { clearTemporaries, removeFile, replaceFile } from './atomic-file.ts';
 import { appendAuditEntry, parseAudit } from './audit.ts';
 import {
   type BundleFiles,
+  detachBundleFile,
   readBundleFile,
   readClusterState,
   removeRecordFile,
   replaceBundleFile,
   replacedTalosCa,
+  resealRecordFile,
   settlePreviousFiles,
   writeRecordFile,
 } from './bundle-files.ts';
-import { createDocumentFiles, documentPath } from './document-files.ts';
+import { createDocumentFiles, documentPath, sealedOtherwise } from './document-files.ts';
 import { createNodeFileSystem, type StoreFileSystem } from './file-system.ts';
-import { keepOutOfGit, letIntoGit, storeGitRules } from './git-guard.ts';
+import { keepOutOfGit, letIntoGit, renewGitRules, storeGitRules } from './git-guard.ts';
 import { credentialPath } from './layout.ts';
 import { type HeldLock, isHeldLock, type LockMeans, type LockOwner, lockOwner, tryLock } from './lock.ts';
 import { type Inspection, inspectDirectory } from './modes.ts';
@@ -82,13 +85,15 @@ export interface EmbeddedStore extends ClusterStore {
 }
 
 /**
- * Opens the folder of a cluster. Only reads, except that Ichor's own files are reset to mode 0600.
+ * Opens the folder of a cluster. Only reads, except that Ichor's own files are reset to mode 0600 and kept out of git.
  * Errors: `missing`, `foreign` (another user's files, symbolic links).
  */
 export async function openEmbeddedStore(options: EmbeddedStoreOptions): Promise<EmbeddedStore> {
   const files = options.files ?? createNodeFileSystem();
   const uid = options.uid ?? process.getuid?.();
   const found = await inspectDirectory(files, { directory: options.directory, uid });
+  const isInUse = (await files.facts(join(options.directory, 'operations'))) !== undefined;
+  if (isInUse && options.files === undefined) await renewGitRules(options.directory, found);
   return new DirectoryStore(options, files, found);
 }
 
@@ -100,7 +105,8 @@ class DirectoryStore implements EmbeddedStore {
   readonly #means: LockMeans;
   readonly #writeLock: WriteLock;
   readonly #bundles: BundleFiles;
-  readonly #documents: DocumentStore;
+  readonly #documentFiles: DocumentStore;
+  readonly #documents: BundleDocuments;
   readonly #operations: OperationFiles;
   readonly #talosconfig: TalosconfigSearch;
   /** Call before writing a secret. `paths` are files beyond those that every rotation writes. */
@@ -127,7 +133,23 @@ class DirectoryStore implements EmbeddedStore {
       if (options.files === undefined) await keepOutOfGit(directory, storeGitRules(directory, found, paths));
     };
     this.#bundles = { files, uniqueName, directory, bundleName, credentials, open, cache };
-    this.#documents = createDocumentFiles(this.#bundles);
+    const stored = createDocumentFiles(this.#bundles);
+    this.#documentFiles = {
+      ...stored,
+      writeDocument: async (...write) => {
+        const path = documentPath(directory, write[0]);
+        // Configs generated from the bundle need the patch, so an encrypted one belongs in git with it.
+        const isForGit = write[0] === ENCRYPTION_PATCH_DOCUMENT && (await this.readBundle()).encrypted;
+        await this.#keepOutOfGit(...(isForGit ? [] : [path]));
+        await this.#write(() => stored.writeDocument(...write));
+        if (isForGit) await letIntoGit(directory, path);
+      },
+      removeDocument: (name) => this.#write(() => stored.removeDocument(name)),
+    };
+    this.#documents = bundleDocuments(this.#documentFiles, {
+      read: () => this.readBundle(),
+      detach: () => this.#write(() => detachBundleFile(this.#bundles)),
+    });
     const operations = { directory: join(directory, 'operations'), newUid: randomUUID, known: new Map() };
     this.#operations = { files, uniqueName, now, ...operations };
   }
@@ -140,13 +162,28 @@ class DirectoryStore implements EmbeddedStore {
     const directory = join(this.directory, 'lock', 'owner');
     // Under the write lock: so the owner that is taken over is not in the middle of a write, and nobody else's temporary
     // files are cleared.
-    return this.#writeLock.run(async () => {
+    const lock = await this.#writeLock.run(async () => {
       const result = await tryLock(this.#means, directory, options);
       if (!isHeldLock(result)) throw lockedBy(this.directory, result, this.#means.processes);
       this.#lock = result;
       await this.#clearLeftovers();
       return result;
     }, options);
+    await this.#reseal();
+    return lock;
+  }
+
+  /** Encrypts the files beside the bundle like it. A user who cannot do that for one can still work with the others. */
+  async #reseal(): Promise<void> {
+    const skip = (error: unknown): [] => {
+      if (error instanceof BundleError || error instanceof StoreError) return [];
+      throw error;
+    };
+    for (const name of await sealedOtherwise(this.#bundles).catch(skip)) {
+      const text = await this.#documentFiles.readDocument(name).catch(skip);
+      if (typeof text === 'string') await this.#documentFiles.writeDocument(name, text, { replaces: text }).catch(skip);
+    }
+    await this.#write(() => resealRecordFile(this.#bundles)).catch(skip);
   }
 
   async releaseLock(): Promise<void> {
@@ -191,7 +228,8 @@ class DirectoryStore implements EmbeddedStore {
     return this.#asOwner('remove the record', () => removeRecordFile(this.#bundles));
   }
 
-  replaceBundle(...[expected, replacements]: Parameters<ClusterStore['replaceBundle']>) {
+  async replaceBundle(...[expected, replacements]: Parameters<ClusterStore['replaceBundle']>) {
+    if (this.#lock !== undefined) await this.#documents.takeAttachments();
     return this.#asOwner('replace the bundle', () => replaceBundleFile(this.#bundles, expected, replacements));
   }
 
@@ -220,17 +258,12 @@ class DirectoryStore implements EmbeddedStore {
     return this.#documents.readDocument(name);
   }
 
-  async writeDocument(...write: Parameters<DocumentStore['writeDocument']>): Promise<void> {
-    const path = documentPath(this.directory, write[0]);
-    // Configs generated from the bundle need the patch, so an encrypted one belongs in git with it.
-    const isForGit = write[0] === ENCRYPTION_PATCH_DOCUMENT && (await this.readBundle()).encrypted;
-    await this.#keepOutOfGit(...(isForGit ? [] : [path]));
-    await this.#write(() => this.#documents.writeDocument(...write));
-    if (isForGit) await letIntoGit(this.directory, path);
+  writeDocument(...write: Parameters<DocumentStore['writeDocument']>): Promise<void> {
+    return this.#documents.writeDocument(...write);
   }
 
   removeDocument(name: string): Promise<void> {
-    return this.#write(() => this.#documents.removeDocument(name));
+    return this.#documents.removeDocument(name);
   }
 
   listDocuments(): Promise<readonly string[]> {

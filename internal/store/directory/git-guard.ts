@@ -1,8 +1,9 @@
+import { readdir } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { excludeFromGit, gitPattern, stopExcludingFromGit, visibleToGit } from '../../../pkg/files/index.ts';
-import { RECORD_DOCUMENTS } from '../documents.ts';
+import { ENCRYPTION_PATCH_DOCUMENT, RECORD_DOCUMENTS } from '../documents.ts';
 import { fromFileSystem, StoreError } from '../error.ts';
-import { credentialPath } from './layout.ts';
+import { credentialPath, isOwnDocument } from './layout.ts';
 import type { Inspection } from './modes.ts';
 
 /** What to keep out of git in one directory. */
@@ -11,14 +12,18 @@ export interface GitRules {
   readonly ignore: readonly string[];
   /** Files that will hold plain keys. Git must confirm that it ignores them. */
   readonly plain: readonly string[];
+  /** The rules must still apply after the directory is moved. */
+  readonly isMovable?: boolean;
 }
 
 /** Matches the temporary file of an atomic write, which a killed process leaves behind. */
 export const TEMPORARY_PATTERN = `**/.*.${'?'.repeat(16)}.tmp`;
 
 /** Applies the rules if the directory is in a git work tree. Errors: `conflict` if git would still stage a plain key. */
-export async function keepOutOfGit(directory: string, { ignore, plain }: GitRules): Promise<void> {
-  const failure = await excludeFromGit(directory, [...ignore, TEMPORARY_PATTERN]).catch((cause: unknown) => cause);
+export async function keepOutOfGit(directory: string, { ignore, plain, isMovable }: GitRules): Promise<void> {
+  const failure = await excludeFromGit(directory, [...ignore, TEMPORARY_PATTERN], isMovable).catch(
+    (cause: unknown) => cause,
+  );
   // A read-only .git does no harm if the user's own rules cover the files.
   const [visible] = await visibleToGit(directory, plain);
   if (visible === undefined) return;
@@ -33,20 +38,41 @@ export async function keepOutOfGit(directory: string, { ignore, plain }: GitRule
   );
 }
 
-/** Removes the rule that an earlier version added for an encrypted file. The summary warns if git still ignores it. */
+/** Removes the rule for a file that is encrypted now. The summary warns if git still ignores the encryption patch. */
 export async function letIntoGit(directory: string, path: string): Promise<void> {
   await stopExcludingFromGit(directory, gitPattern(relative(directory, path))).catch(() => undefined);
 }
 
 /** The rules for everything that a rotation writes, and for the further secret files in `paths`. */
-export function storeGitRules(directory: string, bundle: Inspection, paths: readonly string[]): GitRules {
+export function storeGitRules(
+  directory: string,
+  bundle: Omit<Inspection, 'repairs'>,
+  paths: readonly string[],
+): GitRules {
   const further = paths.map((path) => relative(directory, path));
   const likeBundle = ['rotation.yaml', ...RECORD_DOCUMENTS, 'secrets.previous-*.yaml'];
-  const credentials = (['talosconfig', 'kubeconfig'] as const)
-    .map((name) => relative(directory, credentialPath(directory, name)))
-    .flatMap((path) => [`${path}.new`, `${path}.old`, `${path}.backup-*`]);
-  const ignore = [...likeBundle, ...further.map(gitPattern), ...credentials, 'archive/secrets-*', 'lock/'];
+  const inUse = (['talosconfig', 'kubeconfig'] as const).map((name) =>
+    relative(directory, credentialPath(directory, name)),
+  );
+  const credentials = inUse.flatMap((path) => [`${path}.new`, `${path}.old`, `${path}.backup-*`]);
+  // The user may track the bundle and the credentials in use, perhaps through git-crypt, so git need not confirm those.
+  const ignore = [...likeBundle, ...further.map(gitPattern), ...inUse, ...credentials, 'archive/secrets-*', 'lock/'];
   return bundle.isEncrypted
-    ? { ignore, plain: credentials }
-    : { ignore: [...ignore, bundle.bundleName], plain: [...likeBundle, ...further, ...credentials] };
+    ? { ignore, plain: credentials, isMovable: true }
+    : { ignore: [...ignore, bundle.bundleName], plain: [...likeBundle, ...further, ...credentials], isMovable: true };
+}
+
+/** Adds the rules for the files that a directory already has, which may have been moved here. Never fails. */
+export async function renewGitRules(directory: string, bundle: Omit<Inspection, 'repairs'>): Promise<void> {
+  const names = await readdir(join(directory, 'documents')).catch(() => []);
+  const own = names.filter(
+    (name) => isOwnDocument(name) && !(bundle.isEncrypted && name === ENCRYPTION_PATCH_DOCUMENT),
+  );
+  const rules = storeGitRules(
+    directory,
+    bundle,
+    own.map((name) => join(directory, 'documents', name)),
+  );
+  await keepOutOfGit(directory, { ...rules, plain: [] }).catch(() => undefined);
+  if (bundle.isEncrypted) await letIntoGit(directory, join(directory, bundle.bundleName));
 }

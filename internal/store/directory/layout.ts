@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { EXPORTED_DOCUMENTS } from '../merge-documents.ts';
 import type { CredentialName } from '../store.ts';
 
 /** The names that talosctl, talhelper and topf users give a bundle. The first one that exists is used. */
@@ -35,6 +36,14 @@ export function credentialPath(directory: string, name: CredentialName): string 
 export function isOwnFile(name: string): boolean {
   return /^(audit\.jsonl|(key|join)?rotation\.yaml|secrets\.previous-[0-9a-f]{12}\.yaml|(talos|kube)config\.(new|old))$/.test(
     name,
+  );
+}
+
+/** Whether Ichor writes a file of this name in `documents/`. A user's repository may have others there. */
+export function isOwnDocument(name: string): boolean {
+  return (
+    EXPORTED_DOCUMENTS.includes(name) ||
+    /^(evidence-[-a-z0-9]+|source-[0-9a-f]+|partial-rotation|access-baseline|config-apply)\.yaml$/.test(name)
   );
 }
 

@@ -1,8 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
 import type { TalosCluster } from '../../../api/v1alpha1/resources/index.ts';
+import type { BundleDocument } from '../../../pkg/bundle/index.ts';
 import { isKubeError, type KubeClient } from '../../../pkg/kube/index.ts';
-import type { BundleCache, BundleFiles } from '../directory/bundle-files.ts';
+import { type BundleCache, type BundleFiles, readBundleFile } from '../directory/bundle-files.ts';
 import { StoreError } from '../error.ts';
 import { BUNDLE_FILE, isBundleFile } from '../key-files.ts';
 import { getCluster } from './clusters.ts';
@@ -21,6 +22,8 @@ export type BundleTransaction = <T>(work: (at: BundleFiles) => Promise<T>) => Pr
 export interface BundleSecret {
   /** Presents the keys as the files of a cluster directory, so that both stores share the rules for records and bundles. */
   readonly transact: BundleTransaction;
+  /** The bundle as it was last read. Makes a call only if it has not been read since the last write. */
+  lastBundle(): Promise<BundleDocument>;
   /** Errors: `missing` if neither Secret exists. */
   read(): Promise<NamedCopies>;
   /** Stores receipts, and adds or removes the finalizers accordingly. */
@@ -87,6 +90,7 @@ export function bundleSecret(client: KubeClient, cluster: ObjectName, secretName
     const { name, secret } = copies;
     const changed = Object.entries(changes(before, after));
     if (changed.length === 0) return;
+    last = undefined;
     if (secret?.immutable)
       throw new StoreError('read-only', pathOf(name), 'is immutable. Recreate it without "immutable: true"');
     if (changed.some(([key]) => isBundleFile(key))) {
@@ -100,20 +104,25 @@ export function bundleSecret(client: KubeClient, cluster: ObjectName, secretName
     checkStored(pathOf(name), await secrets.get(name), data);
   }
 
+  function filesOf(name: string, data: SecretData): { at: BundleFiles; contents: Map<string, Uint8Array> } {
+    const directory = pathOf(name);
+    const contents = new Map<string, Uint8Array>(
+      Object.entries(data).map(([key, value]) => [join(directory, key), Buffer.from(value, 'base64')]),
+    );
+    const files = memoryFiles(contents);
+    return { at: { files, directory, uniqueName, cache, credentials: {}, open: openPlainBundle }, contents };
+  }
+
   const transact: BundleTransaction = (work) =>
     retryOnConflict(async () => {
       const copies = await read();
-      const directory = pathOf(copies.name);
       const others = Object.entries(copies.secret?.data ?? {}).filter(([key]) => !isBundleFile(key));
       const before = { ...Object.fromEntries(others), ...copies.keys };
-      const contents = new Map<string, Uint8Array>(
-        Object.entries(before).map(([key, value]) => [join(directory, key), Buffer.from(value, 'base64')]),
-      );
-      const files = memoryFiles(contents);
-      const result = await work({ files, directory, uniqueName, cache, credentials: {}, open: openPlainBundle });
+      const { at, contents } = filesOf(copies.name, before);
+      const result = await work(at);
       const after: Record<string, string> = {};
       for (const [path, bytes] of contents) {
-        if (dirname(path) === directory) after[basename(path)] = Buffer.from(bytes).toString('base64');
+        if (dirname(path) === at.directory) after[basename(path)] = Buffer.from(bytes).toString('base64');
         // An archive is stored before the update that removes its original.
         else await archive.write(basename(path), bytes);
       }
@@ -123,6 +132,10 @@ export function bundleSecret(client: KubeClient, cluster: ObjectName, secretName
 
   return {
     transact,
+    async lastBundle() {
+      const { keys } = last?.copies ?? (await read());
+      return readBundleFile(filesOf(await secretName(), bundleOnly(keys)).at);
+    },
     read,
     updateHold: (added) =>
       retryOnConflict(async () => {

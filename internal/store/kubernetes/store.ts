@@ -5,7 +5,9 @@ import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { type KubeClient, type KubeRequest, readLease } from '../../../pkg/kube/index.ts';
 import type { ClusterAccess } from '../access.ts';
 import { openArchive, revokeArchive } from '../archive.ts';
+import { type BundleDocuments, bundleDocuments } from '../bundle-documents.ts';
 import {
+  detachBundleFile,
   readBundleFile,
   readClusterState,
   removeRecordFile,
@@ -43,7 +45,7 @@ export interface KubernetesStoreOptions extends ObjectName {
 }
 
 /** A cluster's state in custom resources and its bundle Secret. Failed API calls throw KubeErrors. */
-export interface KubernetesStore extends ClusterStore, KeyCustody, ObjectName {
+export interface KubernetesStore extends ClusterStore, KeyCustody, ObjectName, Pick<BundleDocuments, 'stored'> {
   /** Errors: `missing`. */
   readCluster(): Promise<TalosCluster>;
   listMachines(): Promise<readonly TalosMachine[]>;
@@ -91,7 +93,10 @@ export function openKubernetesStore(
     lock
       ? secret(work)
       : Promise.reject(new StoreError('not-locked', where, 'only the holder of its Lease may change its keys'));
-  const documents = documentStore(client, options, secret);
+  const { takeAttachments, ...documents } = bundleDocuments(documentStore(client, options, secret), {
+    read: copies.lastBundle,
+    detach: () => secret(detachBundleFile),
+  });
   const archive = fileSecrets(client, options, 'archive');
   const listMachines = (): Promise<readonly TalosMachine[]> =>
     listForCluster(objectsOf<TalosMachine>(client, TALOS_MACHINE, namespace), name);
@@ -148,7 +153,11 @@ export function openKubernetesStore(
     },
     writeRecord: (record) => asHolder((at) => writeRecordFile(at, record)),
     removeRecord: () => asHolder(removeRecordFile),
-    replaceBundle: (expected, replacements) => asHolder((at) => replaceBundleFile(at, expected, replacements)),
+    async replaceBundle(expected, replacements) {
+      await asHolder(readBundleFile);
+      await takeAttachments();
+      await asHolder((at) => replaceBundleFile(at, expected, replacements));
+    },
     settlePrevious: (choice) =>
       asHolder(async (at) => {
         if (choice === 'Remove' && (await replacedTalosCa(at))) await revokeArchive(archive);

@@ -44,7 +44,8 @@ export async function openSops(bytes: Uint8Array, path: string, options: SopsOpt
   };
 }
 
-async function decrypt(input: Uint8Array, path: string, options: SopsOptions): Promise<Uint8Array> {
+/** Decrypts a file with any number of documents. */
+export async function decrypt(input: Uint8Array, path: string, options: SopsOptions): Promise<Uint8Array> {
   const { type, isBinary } = requireSopsFile(input, path);
   const types = { inputType: type, outputType: isBinary ? 'binary' : type };
   return runSops({ action: 'decrypt', configFile: devNull, ...types, input, path }, options);
@@ -89,7 +90,7 @@ async function verify(plain: Uint8Array, sealed: Uint8Array, to: Destination, op
   }
 }
 
-function requireSopsFile(bytes: Uint8Array, path: string): SopsFile {
+export function requireSopsFile(bytes: Uint8Array, path: string): SopsFile {
   // Each document of a file has the same metadata.
   const file = readSopsFile(decodeFile(bytes, path).split(/^---$/m).find(looksLikeSops) ?? '', path);
   if (file === undefined) throw new BundleError('malformed', { path }, 'has no sops metadata');

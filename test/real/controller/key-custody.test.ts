@@ -5,11 +5,12 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { BUNDLE_EXPORTED_ANNOTATION, TALOS_CLUSTER } from '../../../api/v1alpha1/resources/index.ts';
 import { runCli } from '../../../internal/cli/run-cli.ts';
 import { evidenceOf } from '../../../internal/engine/report/evidence.ts';
-import { splitAttachments } from '../../../internal/operations/export/attachments.ts';
 import { backUpRegistered } from '../../../internal/operations/export/registered.ts';
-import { registerWithController } from '../../../internal/operations/register.ts';
+import { registerWithController, takeBundleSecret } from '../../../internal/operations/register.ts';
+import { attach } from '../../../internal/store/attachments.ts';
 import { retireBackupKey } from '../../../internal/store/backup-keys.ts';
-import { readCompletion } from '../../../internal/store/cluster-history.ts';
+import { readCompletion, readHistory } from '../../../internal/store/cluster-history.ts';
+import { documentsIn } from '../../../internal/store/documents.ts';
 import { writeEvidence } from '../../../internal/store/evidence.ts';
 import { backupFingerprint } from '../../../internal/store/kubernetes/clusters.ts';
 import {
@@ -22,6 +23,7 @@ import {
   SECRET,
   type SecretObject,
 } from '../../../internal/store/kubernetes/index.ts';
+import { readExport } from '../../../internal/store/read-export.ts';
 import {
   backupKey,
   bundleFingerprint,
@@ -31,7 +33,7 @@ import {
 } from '../../../pkg/bundle/index.ts';
 import { createSystemClock } from '../../../pkg/clock/index.ts';
 import { Secret } from '../../../pkg/pki/index.ts';
-import { aBundleDocument, aNewCa } from '../../builders/bundle.ts';
+import { aBundleDocument, aNewCa, bundleFixture } from '../../builders/bundle.ts';
 import { aCliEnvironment } from '../../builders/cli.ts';
 import { anObservation } from '../../builders/rotation.ts';
 import { describeReal } from '../../support/real.ts';
@@ -70,7 +72,9 @@ async function aCluster() {
     const argv = ['cluster', 'bundle-export', 'prod', '-n', at.namespace, '--to', file, '--force'];
     expect(await runCli(argv, { ...environment, clock: createSystemClock() }), printed.stderr).toBe(0);
     const exported = await openBundle(await readFile(file), { path: file });
-    return { exported, attachments: [...splitAttachments(exported).attachments.keys()], text: printed.stdout };
+    const { documents, rotation } = await readExport(exported);
+    const attachments = [...documents.keys(), ...rotation.keys()].filter((name) => name !== 'cluster-history.yaml');
+    return { exported, attachments, text: printed.stdout };
   }
 
   return {
@@ -167,6 +171,46 @@ describeReal("a cluster's keys on a real API server", { tools: MANAGEMENT_TOOLS 
     expect(Object.keys((await store.protectKeys(await store.readCluster())).files)).toHaveLength(2);
     await deleteSecrets();
     expect(await names()).toEqual([]);
+  });
+
+  it.each([false, true])(
+    'come with an export in the bundle Secret, and stay (rotated here before: %s)',
+    async (wasRotated) => {
+      const { store, secrets, document, rotate, exportWithCli } = await aCluster();
+      if (wasRotated) await rotate();
+      const text = Buffer.from((await store.readBundle()).expose()).toString();
+      const documents = new Map();
+      await retireBackupKey(documentsIn(documents), document.bundle);
+      const put = (content) => secrets.patch('prod-bundle', { data: { 'secrets.yaml': btoa(content) } });
+
+      await put(attach(text, documents));
+      if (!wasRotated) expect((await exportWithCli()).attachments).toEqual(['retired-backup-keys.yaml']);
+      await takeBundleSecret(store, await store.readCluster(), await store.readKeys(), await readHistory(store));
+      await put(text);
+
+      expect((await exportWithCli()).attachments).toEqual(['retired-backup-keys.yaml']);
+    },
+  );
+
+  it('do not pass to another cluster of the same name, and are not deleted for it', async () => {
+    const { at, store, secrets, clusters, document, exportWithCli } = await aCluster();
+    const take = async () =>
+      takeBundleSecret(store, await store.readCluster(), await store.readKeys(), await readHistory(store));
+    await retireBackupKey(store, document.bundle);
+    await take();
+    const { exported } = await exportWithCli();
+    await Promise.all([clusters.delete('prod'), secrets.delete('prod-bundle')]);
+    const other = await openBundle(bundleFixture('secrets-v1.9.txt'), { path: 'other' });
+    const refusal = 'belong to a cluster with other keys';
+
+    await expect(registerWithController(server.client, { ...at, document: other })).rejects.toThrow(refusal);
+    await registerCluster(server.client, { ...at, bundle: await other.write() });
+    await expect(take()).rejects.toThrow(refusal);
+
+    await secrets.delete('prod-bundle');
+    await registerWithController(server.client, { ...at, document: exported });
+    await take();
+    expect((await exportWithCli()).attachments).toEqual(['retired-backup-keys.yaml']);
   });
 
   it.each([true, false])('are taken over from the previous release (exported: %s)', async (wasExported) => {

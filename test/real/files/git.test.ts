@@ -12,8 +12,9 @@ import { output } from '../../support/run.ts';
 const IDENTITY = ['-c', 'user.name=test', '-c', 'user.email=test@example.com'];
 
 /** Leaves every kind of secret file in a new cluster directory. */
-async function writeSecrets(directory: string): Promise<void> {
+async function writeSecrets(directory: string, gitignore?: string): Promise<void> {
   mkdirSync(directory);
+  if (gitignore) writeFileSync(join(directory, '.gitignore'), gitignore);
   writeFileSync(join(directory, 'secrets.yaml'), bundleFixture('secrets-v1.14.txt'));
   const store = await openEmbeddedStore({ directory });
   await store.acquireLock({ purpose: 'a test' });
@@ -47,15 +48,35 @@ describeReal('plain keys in a git repository', { programs: ['git'] }, () => {
     expect((await git(tree, 'ls-files')).trim()).toBe('#prod [eu] */documents/mine.yaml');
   });
 
+  it.each([
+    ['Ichor has not run since', undefined],
+    ['it has the user’s own .gitignore, and Ichor has opened it', 'clusterconfig/\n'],
+  ])('are not staged after git has moved the directory, if %s', async (_situation, rules) => {
+    await using folder = await folderOf({});
+    const git = (...args: string[]) => output('git', [...IDENTITY, ...args], { cwd: folder.path });
+    await git('init');
+    await writeSecrets(join(folder.path, 'prod'), rules);
+    mkdirSync(join(folder.path, 'prod', 'operations'));
+    writeFileSync(join(folder.path, 'prod', 'audit.jsonl'), '');
+    await git('add', '-A');
+    await git('mv', 'prod', 'production');
+
+    if (rules) await openEmbeddedStore({ directory: join(folder.path, 'production') });
+    await git('add', '-A');
+
+    const expected = [...(rules ? ['production/.gitignore'] : []), 'production/audit.jsonl'];
+    expect((await git('ls-files')).trim().split('\n')).toEqual(expected);
+  });
+
   it('are not written if a .gitignore rule includes them again', async () => {
-    await using folder = await folderOf({ '.gitignore': '!*.yaml\n' });
+    await using folder = await folderOf({});
     await output('git', ['init'], { cwd: folder.path });
 
-    await expect(writeSecrets(join(folder.path, 'prod'))).rejects.toThrow(
+    await expect(writeSecrets(join(folder.path, 'prod'), '!*.yaml\n')).rejects.toThrow(
       'rotation.yaml: would hold plain private keys',
     );
 
     expect(existsSync(join(folder.path, 'prod', 'rotation.yaml'))).toBe(false);
-    expect(readFileSync(join(folder.path, '.gitignore'), 'utf8')).toBe('!*.yaml\n');
+    expect(readFileSync(join(folder.path, 'prod', '.gitignore'), 'utf8')).toBe('!*.yaml\n');
   });
 });

@@ -2,12 +2,16 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
+import { exportStore } from '../../../internal/operations/export/write-export.ts';
+import { createClusterDirectory } from '../../../internal/operations/import/create-directory.ts';
+import { addChanges, readHistory } from '../../../internal/store/cluster-history.ts';
 import { openEmbeddedStore } from '../../../internal/store/index.ts';
-import { readCurrentLayout } from '../../../internal/store/retired-keys.ts';
+import { readCurrentLayout, readRetiredKeys, retireKeys } from '../../../internal/store/retired-keys.ts';
 import { extractBundle, openBundle } from '../../../pkg/bundle/index.ts';
 import { IDENTITY, layoutPatch } from '../../../pkg/machineconfig/index.ts';
 import { createEncryptionKey } from '../../../pkg/pki/index.ts';
 import { aNewCa, bundleFixture } from '../../builders/bundle.ts';
+import { historyOf } from '../../builders/history.ts';
 import { aTerraformState } from '../../builders/terraform.ts';
 import { folderOf } from '../../support/folder.ts';
 import { describeReal } from '../../support/real.ts';
@@ -113,6 +117,45 @@ describeReal('a SOPS bundle', { programs: ['sops', 'git'] }, () => {
     expect(values(await output('sops', ['-d', file], { env: second.env }))).toEqual(values(layoutPatch(layout)));
     const { bundle } = await store.readBundle();
     expect(layoutPatch(await readCurrentLayout(store, bundle))).toBe(layoutPatch(layout));
+  });
+
+  it('keeps the documents of a directory that was plain, and of one with a further recipient', async () => {
+    await using folder = await folderOf({ [path]: plain });
+    const open = (user: SopsUser) => openEmbeddedStore({ directory: folder.path, credentials: { env: user.env } });
+    await (await open(first)).writeDocument('retired-keys.yaml', 'keys: []');
+
+    for (const recipients of [first.recipient, age]) {
+      writeFileSync(join(folder.path, path), await encrypted({ age: recipients }));
+      const store = await open(first);
+      await store.acquireLock({ purpose: 'a test' });
+      await store.releaseLock();
+    }
+
+    expect(await decrypted(readFileSync(join(folder.path, 'documents', 'retired-keys.yaml')), second, 'binary')).toBe(
+      'keys: []',
+    );
+  });
+
+  it.each([
+    ['only a history', []],
+    ['retired keys', [createEncryptionKey('secretbox', 'old')]],
+  ])('is exported with %s and imported again, without being decrypted', async (_what, keys) => {
+    await using folder = await folderOf({});
+    writeFileSync(join(folder.path, path), await encrypted({ age, encrypted_regex: '^key$' }));
+    const credentials = { env: first.env };
+    const store = await openEmbeddedStore({ directory: folder.path, credentials });
+    await addChanges(store, historyOf('a>b'), { recalled: true });
+    await retireKeys(store, keys, { now: 1, operation: 'rotate' });
+
+    const { bytes } = await exportStore(store, await store.readBundle(), { path: 'export' });
+    const [directory, document] = [join(folder.path, 'imported'), await openBundle(bytes, { path, ...credentials })];
+    await createClusterDirectory(directory, { document, talosconfig: '', talosconfigPath: '', origin: undefined });
+
+    const imported = await openEmbeddedStore({ directory, credentials });
+    expect(Buffer.from(bytes).toString()).not.toContain('ICHOR');
+    expect(parse(await decrypted(readFileSync(join(directory, path)), second))).toEqual(parse(plain));
+    expect((await readHistory(imported)).changes).toEqual(historyOf('a>b'));
+    expect(await readRetiredKeys(imported)).toHaveLength(keys.length);
   });
 
   it.each(['state.json', 'terraform.tfstate'])('stays encrypted when it is extracted from %s', async (name) => {

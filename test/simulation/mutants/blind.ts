@@ -66,11 +66,10 @@ export const BLIND_MUTANTS: readonly Mutant[] = [
     huntedBy: 'journeys',
     loses: 'data',
     edits: [
-      edit('internal/operations/export/attachments.ts', '  BACKUP_KEYS_DOCUMENT,\n', ''),
       edit(
-        'internal/operations/export/attachments.ts',
-        "import { BACKUP_KEYS_DOCUMENT } from '../../store/backup-keys.ts';\n",
-        '',
+        'internal/store/merge-documents.ts',
+        '(each) => each !== HISTORY_DOCUMENT)',
+        '(each) => each !== HISTORY_DOCUMENT && each !== BACKUP_KEYS_DOCUMENT)',
       ),
     ],
   },

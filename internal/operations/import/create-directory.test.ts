@@ -5,8 +5,8 @@ import { createEnvelope, openBundle } from '../../../pkg/bundle/index.ts';
 import { Secret } from '../../../pkg/pki/index.ts';
 import { bundleFixture } from '../../../test/builders/bundle.ts';
 import { aFolder } from '../../../test/builders/cli.ts';
+import { attach } from '../../store/attachments.ts';
 import { openEmbeddedStore } from '../../store/index.ts';
-import { attach } from '../export/attachments.ts';
 import { createClusterDirectory } from './create-directory.ts';
 
 const BUNDLE = String(bundleFixture('secrets-v1.14.txt'));

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { exportFingerprint, openBundle } from '../../../pkg/bundle/index.ts';
-import { aBundleDocument, bundleFixture } from '../../../test/builders/bundle.ts';
-import { attach, hasPendingRotation, splitAttachments } from './attachments.ts';
+import { exportFingerprint, openBundle } from '../../pkg/bundle/index.ts';
+import { aBundleDocument, bundleFixture } from '../../test/builders/bundle.ts';
+import { attach, splitAttachments } from './attachments.ts';
 
 const BUNDLE = String(bundleFixture('secrets-v1.14.txt'));
 const RECORD = new Map([['rotation.yaml', `talos: ${'k'.repeat(300)}\n`]]);
@@ -10,23 +10,34 @@ const split = (text: string) => splitAttachments({ path: 'export.yaml', expose: 
 it('keeps an export a valid bundle, and restores both parts exactly', async () => {
   const document = await openBundle(Buffer.from(attach(BUNDLE, RECORD)), { path: 'export.yaml' });
 
-  const { bundle, attachments } = splitAttachments(document);
+  const { bundle, blocks } = splitAttachments(document);
 
   expect(exportFingerprint(document.bundle)).toBe(exportFingerprint((await aBundleDocument()).bundle));
-  expect([String(bundle), attachments, hasPendingRotation(attachments)]).toEqual([BUNDLE, RECORD, true]);
+  expect([String(bundle), blocks]).toEqual([BUNDLE, [RECORD]]);
+});
+
+it('keeps the history out of the block that earlier releases read', () => {
+  const history = new Map([['cluster-history.yaml', 'changes: []\n']]);
+
+  const text = attach(BUNDLE, new Map([...RECORD, ...history]));
+
+  expect(text.startsWith(attach(BUNDLE, RECORD))).toBe(true);
+  expect(split(text).blocks).toEqual([RECORD, history]);
 });
 
 it('leaves a bundle without attachments unchanged', () => {
   expect(attach(BUNDLE, new Map())).toBe(BUNDLE);
-  expect(split(BUNDLE).attachments.size).toBe(0);
+  expect(split(BUNDLE).blocks).toEqual([]);
 });
 
 it.each([
   ['CRLF line endings', attach(BUNDLE, RECORD).replaceAll('\n', '\r\n')],
+  ['CR line endings', attach(BUNDLE, RECORD).replaceAll('\n', '\r')],
+  ['trailing spaces', attach(BUNDLE, RECORD).replaceAll('\n', ' \n')],
   ['no final newline', attach(BUNDLE.trimEnd(), RECORD).trimEnd()],
   ['indented comments', attach(BUNDLE, RECORD).replaceAll('\n#', '\n    #')],
 ])('reads an export with %s', (_name, text) => {
-  expect(split(text).attachments).toEqual(RECORD);
+  expect(split(text).blocks).toEqual([RECORD]);
 });
 
 it.each([

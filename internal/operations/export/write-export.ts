@@ -1,0 +1,47 @@
+import { type BundleDocument, BundleError, bundleFromParts, openBundle } from '../../../pkg/bundle/index.ts';
+import { decodeText } from '../../../pkg/yaml/index.ts';
+import { type Attachments, attach } from '../../store/attachments.ts';
+import { HISTORY_DOCUMENT } from '../../store/documents.ts';
+import type { ClusterStore } from '../../store/index.ts';
+import { readExportedDocuments } from '../../store/merge-documents.ts';
+import { readExport } from '../../store/read-export.ts';
+import { type ExportedBundle, type ExportOptions, exportDocument } from './export-bundle.ts';
+import { historyForExport } from './outdated.ts';
+
+/** An export in the default format. */
+export interface StoreExport extends ExportedBundle {
+  /** Call this once the export is safely stored. Clears `BundleBackupStale` and returns notes for the user. */
+  recordSaved(): Promise<string[]>;
+}
+
+/**
+ * Exports the bundle of a store with its documents, and with these files of a rotation in progress. Every export in the
+ * default format is written here. It is encrypted for `recipients`, or else like the bundle.
+ */
+export async function exportStore(
+  store: ClusterStore,
+  document: BundleDocument,
+  options: ExportOptions,
+  rotation: Attachments = new Map(),
+): Promise<ExportedBundle> {
+  const { path, recipients } = options;
+  const content = await readExport(document);
+  const records = rotation.size === 0 && content.hasNewSecrets ? content.rotation : rotation;
+  const attachments = new Map([...(await readExportedDocuments(store, await historyForExport(store))), ...records]);
+  const hasKeys = [...attachments.keys()].some((name) => name !== HISTORY_DOCUMENT);
+  const original = decodeText(content.plain);
+  // Attachments are comments, which JSON does not have. The history alone is no reason to change the format.
+  const isJson = original.trimStart().startsWith('{');
+  if (attachments.size === 0 || (isJson && !hasKeys)) return exportDocument(document, options);
+  const text = isJson ? decodeText(bundleFromParts(document.bundle, options).expose()) : original;
+  const exported = await exportDocument(await openBundle(Buffer.from(attach(text, attachments)), { path }), options);
+  if (recipients !== undefined) return exported;
+  try {
+    const bytes = await document.seal(exported.bytes, path, hasKeys ? 'bytes' : 'yaml');
+    return { ...exported, bytes, encrypted: document.encrypted };
+  } catch (error) {
+    // A user who cannot encrypt for every recipient still gets the stored file, if that holds every key.
+    if (hasKeys || !(error instanceof BundleError)) throw error;
+    return exportDocument(document, options);
+  }
+}

@@ -1,0 +1,80 @@
+import { TARGETS } from '../../api/v1alpha1/index.ts';
+import { type BundleDocument, type SecretsBundle, secretFingerprints } from '../../pkg/bundle/index.ts';
+import { cipherFingerprint } from '../../pkg/machineconfig/index.ts';
+import { type History, mergeChanges, type Values } from '../rotation/history/changes.ts';
+import { relation } from '../rotation/history/order.ts';
+import type { Attachments } from './attachments.ts';
+import { readHistory, updateHistory } from './cluster-history.ts';
+import { type DocumentStore, documentsIn, ENCRYPTION_PATCH_DOCUMENT as PATCH } from './documents.ts';
+import { keysInPatch } from './patch-choice.ts';
+import { readExport } from './read-export.ts';
+import { addRetiredKeys, keysOf, readRetiredKeys } from './retired-keys.ts';
+
+/** Records that the documents of a store belong to this bundle. `cluster` is the UID of its TalosCluster. */
+export function recordOwner(store: DocumentStore, bundle: SecretsBundle, cluster?: string): Promise<void> {
+  const secrets = secretFingerprints(bundle);
+  return updateHistory(store, ({ owner }) => ({ owner: { ...owner, secrets, ...(cluster && { cluster }) } }));
+}
+
+/**
+ * Whether a bundle is of the cluster that had the secrets `owner`: they share one, or a history leads from one to the
+ * other. `documents` came with the bundle. Those of an earlier release have no history, but retire that cluster's key.
+ */
+export async function isConnected(
+  owner: Values,
+  changes: History,
+  bundle: SecretsBundle,
+  documents: Attachments,
+): Promise<boolean> {
+  const attached = documentsIn(new Map(documents));
+  const history = mergeChanges(changes, (await readHistory(attached)).changes);
+  const own = secretFingerprints(bundle);
+  const isRelated = TARGETS.some((target) => {
+    const [theirs, ours] = [owner[target], own[target]];
+    return theirs && ours && relation(history, target, theirs, ours) !== 'unknown';
+  });
+  return (
+    isRelated || (await readRetiredKeys(attached)).some((key) => cipherFingerprint(key) === owner['etcd-encryption'])
+  );
+}
+
+/**
+ * Hides an encryption patch that was written for another cluster, as after a cluster is created again in the same place.
+ * It counts again if its bundle returns. If a rotation overwrites it first, its keys join the retired ones.
+ */
+export function withOwnPatch(
+  store: DocumentStore,
+  readBundle: () => Promise<BundleDocument | undefined>,
+): DocumentStore {
+  async function isForeign(patch: string | undefined): Promise<boolean> {
+    const document = patch === undefined ? undefined : await readBundle();
+    if (document === undefined) return false;
+    const own = keysOf(document.bundle).map(cipherFingerprint);
+    if (keysInPatch(patch).some((key) => own.includes(cipherFingerprint(key)))) return false;
+    const { owner, changes } = await readHistory(store);
+    const { documents } = await readExport(document);
+    return owner !== undefined && !(await isConnected(owner.secrets, changes, document.bundle, documents));
+  }
+  async function changePatch(write: () => Promise<void>): Promise<void> {
+    const [patch, document] = [await store.readDocument(PATCH), await readBundle()];
+    if (await isForeign(patch)) await addRetiredKeys(store, keysInPatch(patch));
+    await write();
+    if (document !== undefined) await recordOwner(store, document.bundle);
+  }
+  return {
+    async readDocument(name) {
+      const text = await store.readDocument(name);
+      return name === PATCH && (await isForeign(text)) ? undefined : text;
+    },
+    writeDocument(...write) {
+      return write[0] === PATCH ? changePatch(() => store.writeDocument(...write)) : store.writeDocument(...write);
+    },
+    removeDocument: (name) =>
+      name === PATCH ? changePatch(() => store.removeDocument(name)) : store.removeDocument(name),
+    async listDocuments() {
+      const names = await store.listDocuments();
+      const isHidden = names.includes(PATCH) && (await isForeign(await store.readDocument(PATCH)));
+      return names.filter((name) => !isHidden || name !== PATCH);
+    },
+  };
+}
