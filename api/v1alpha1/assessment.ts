@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { Remedy } from './remedy.ts';
+import { type CommandText, Remedy, remedyText } from './remedy.ts';
 import { RotationSpec, TARGETS } from './rotation.ts';
 import { type RotationSource, sourceName } from './source.ts';
 
@@ -41,6 +41,14 @@ export const NextStep = Remedy.extend({
   choices: z.array(Remedy.extend({ label: z.string() })).optional(),
 });
 export type NextStep = z.infer<typeof NextStep>;
+
+/** A step as text, with a numbered line for each choice. */
+export function stepText(step: NextStep, commandText?: CommandText): string {
+  const choices = (step.choices ?? []).map(
+    (choice, index) => `${index + 1}. ${choice.label}. ${remedyText(choice, commandText)}`,
+  );
+  return [remedyText(step, commandText), ...choices].join('\n');
+}
 
 /** How a store compares with its nodes. A cluster is healthy only if there are no findings. */
 export const Assessment = z.strictObject({

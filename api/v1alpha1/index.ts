@@ -1,5 +1,14 @@
 export { type Abandonable, rotationAbandonable } from './abandonable.ts';
-export { Assessment, FINDING_KINDS, Finding, KeptOptions, NextStep, rotationStep, sourceHint } from './assessment.ts';
+export {
+  Assessment,
+  FINDING_KINDS,
+  Finding,
+  KeptOptions,
+  NextStep,
+  rotationStep,
+  sourceHint,
+  stepText,
+} from './assessment.ts';
 export { ACKNOWLEDGED_BY_ANNOTATION, APPROVAL_ANNOTATION, APPROVED_BY_ANNOTATION } from './confirmations.ts';
 export {
   DEFAULT_KEY_TARGETS,

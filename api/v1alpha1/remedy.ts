@@ -62,7 +62,8 @@ export function adviceText(
   return ['Do one of these:', ...texts.map((text, index) => `${index + 1}. ${text}`)].join('\n');
 }
 
-function remedyText(remedy: Remedy, commandText: CommandText | undefined): string {
+/** One remedy as text. */
+export function remedyText(remedy: Remedy, commandText?: CommandText): string {
   const { action, description, args = [] } = remedy;
   if (action === 'rerun') return `${description} Repeat the command with ${args.join(' ')}`;
   const command = remedyCommand(remedy, commandText);

@@ -4,8 +4,9 @@ import { deleteBootstrapSecret, listBootstrapTokens } from '../../pkg/kube/index
 import { readMachineConfig, restoreCas } from '../../pkg/machineconfig/index.ts';
 import { demoteCas, demoteSigner, dropSigners } from '../../pkg/machineconfig/strays.ts';
 import { joinFingerprints } from '../../pkg/pki/index.ts';
+import { undated } from '../rotation/history/changes.ts';
 import type { SignerStage } from '../rotation/keys/signer.ts';
-import { readRepairRecord, writeRepairRecord } from '../store/index.ts';
+import { keepChanges } from '../store/changes.ts';
 import { markReplaced } from '../store/lost-rotation.ts';
 import type { Actor } from './act/actor.ts';
 import { testSecretsOf } from './keys/fixture.ts';
@@ -71,10 +72,9 @@ export async function settleLostRotation(actor: Actor): Promise<void> {
     for (const owner of lost.owners) await session.anyKube(planes, (client) => testSecretsOf(owner).removeAll(client));
   }
   // A worker that was left out still has them, and a repair must know them.
-  const cas = CA_TARGETS.filter((target) => done.includes(target)).flatMap((target) => lost.strays[target] ?? []);
-  if (cas.length > 0) {
-    const record = await readRepairRecord(ports.store);
-    await writeRepairRecord(ports.store, { ...record, abandoned: [...new Set([...record.abandoned, ...cas])] });
-  }
+  const strays = CA_TARGETS.filter((target) => done.includes(target)).flatMap((target) =>
+    (lost.strays[target] ?? []).map((ca) => undated(target, undefined, ca, 'abandoned')),
+  );
+  await keepChanges(ports.store, strays);
   await markReplaced(ports.store, lost, done);
 }

@@ -16,8 +16,9 @@ import { act } from './act/act.ts';
 import type { Actor } from './act/actor.ts';
 import { type Stopping, stopApiServer } from './act/api-server.ts';
 import { type EffectOutcome, outcomeOf } from './act/effect-error.ts';
+import { OldSecretError } from './act/guard.ts';
 import { storedFailures } from './failures.ts';
-import { LeakedSecretError } from './leaks/guard.ts';
+import { recordChanges } from './history/record.ts';
 import type { Observed } from './observe/observe.ts';
 import { evidenceOf } from './report/evidence.ts';
 import { leftToUser } from './report/other-credentials.ts';
@@ -41,6 +42,7 @@ export async function perform(shell: Shell, observed: Observed, decision: Act): 
   const { time } = shell.memory;
   const deadline = time.now(observation.operation) + CALL_DEADLINE_MS;
   await shell.ports.beforeEffect?.(observation, effect.kind);
+  await recordChanges({ ...shell, observed }, shell.memory);
   const calls = callsOf(observation, effect, deadline);
   const before = rolloutOf(observation.operation.status);
   // Whatever must survive a crash is durable before the effect leaves.
@@ -138,8 +140,8 @@ async function failed(
   const recheckAfterMs = Math.min(AFTER_FAILURE_MS * 2 ** (count - 1), BLOCKED_RECHECK_MS);
   const kind = count >= FAILURES_TO_BLOCK ? 'blocked' : 'wait';
   const decision: Decision =
-    what.failure instanceof LeakedSecretError
-      ? { kind: 'blocked', reason: 'SecretLeaked', message, recheckAfterMs }
+    what.failure instanceof OldSecretError
+      ? { kind: 'blocked', reason: what.failure.reason, message, recheckAfterMs }
       : { kind, reason: 'CallFailed', message, recheckAfterMs };
   const stored = await write(shell, observation, operation, { decision, patch });
   return { decision, observation, operation: stored, recheckAfterMs };

@@ -10,6 +10,7 @@ import {
   updateLease,
 } from '../../pkg/kube/index.ts';
 import type { EngineStore } from '../engine/index.ts';
+import { readHistory } from '../store/cluster-history.ts';
 import type { ClusterStore } from '../store/index.ts';
 import { readRecordOwner } from '../store/key-record.ts';
 import type { KubernetesStore } from '../store/kubernetes/index.ts';
@@ -42,6 +43,8 @@ export interface Claimant {
   readonly copy?: string | undefined;
   /** The lost rotations that this directory was imported to replace. */
   readonly replaces?: readonly string[] | undefined;
+  /** The uids of the operations that this store's history shows to have ended. */
+  readonly ended?: readonly string[] | undefined;
   /** It responds to a leak, so whoever has the leaked credentials may have written the claim. */
   readonly isAfterLeak?: boolean;
 }
@@ -56,7 +59,11 @@ export async function claimantOf(store: EngineStore, owner: string, name: string
   const isAfterLeak = operation?.spec.rotation?.compromised === true;
   const place = owner === DIRECTORY_OWNER ? store.directory : undefined;
   const copy = place && hash('sha256', `${hostname()} ${place}`).slice(0, 12);
-  return { owner, rotation: rotation ?? '', copy, replaces: lost?.owners, ...(isAfterLeak && { isAfterLeak }) };
+  const { changes } = await readHistory(store);
+  const ended = changes.flatMap(({ uid, outcome, completedAt }) =>
+    uid !== undefined && (outcome === 'abandoned' || completedAt !== undefined) ? uid : [],
+  );
+  return { owner, rotation: rotation ?? '', copy, replaces: lost?.owners, ended, ...(isAfterLeak && { isAfterLeak }) };
 }
 
 /** The claimant that holds a Lease, if any. */
@@ -68,6 +75,11 @@ export function holderOf(held: Pick<Lease, 'holder'> | undefined): Claimant | un
 /** Whether the holder may still be running. */
 export function isRenewed(held: Pick<Lease, 'renewedAt'> | undefined, now: number): boolean {
   return now - (held?.renewedAt ?? 0) < CLAIM_MS;
+}
+
+/** Whether a claim is that of an operation that has ended, as when a restore of etcd brings one back. */
+export function isOver(held: Pick<Lease, 'annotations'>, { ended = [] }: Claimant): boolean {
+  return ended.includes(noteIn(held)?.owners.at(-1) ?? '');
 }
 
 function isOwn(holder: Claimant, claimant: Claimant): boolean {
@@ -84,7 +96,7 @@ function mayTakeOver(held: Held, holder: Claimant, claimant: Claimant): boolean 
   if (holder.rotation === claimant.rotation)
     return holder.owner !== DIRECTORY_OWNER || claimant.owner === DIRECTORY_OWNER;
   // After a leak the claim proves nothing. The gates still refuse nodes that hold another rotation's secrets.
-  if (claimant.isAfterLeak || claimant.replaces?.includes(holder.rotation)) return true;
+  if (claimant.isAfterLeak || claimant.replaces?.includes(holder.rotation) || isOver(held, claimant)) return true;
   // A repair has no keys of its own, and earlier releases let any directory take over from another.
   return holder.owner === claimant.owner && !noteIn(held)?.targets.length;
 }

@@ -28,8 +28,10 @@ async function withStoreFirst(remedies: Remedies, live: Live): Promise<Remedies>
   const { findings = [], next } = assessed?.assessment ?? {};
   const outdated = findings.find(({ kind }) => kind === 'StoreOutdated');
   if (outdated === undefined || next === undefined) return remedies;
+  const { choices = [], ...step } = next;
   return [
-    { ...next, description: `Check the store first, because ${outdated.message}. ${next.description}` },
+    { ...step, description: `Check the store first, because ${outdated.message}. ${step.description}` },
+    ...choices.map(({ label, ...choice }) => ({ ...choice, description: `${label}? ${choice.description}` })),
     ...remedies,
   ];
 }

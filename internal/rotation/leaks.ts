@@ -5,6 +5,8 @@ import type { LeakedSecret } from '../../api/v1alpha1/leaked-secrets.ts';
 export interface HeldSecret {
   readonly target: Target;
   readonly fingerprint: string;
+  /** Of a CA, the fingerprint of its certificate, by which the history names it. */
+  readonly certificate?: string;
   /** An encryption key that only decrypts. */
   readonly isReadOnly?: boolean;
 }

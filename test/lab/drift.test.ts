@@ -43,7 +43,7 @@ describe('drift in keys and join secrets', () => {
       'secrets.yaml',
       (text) => text.replace(trustdToken.expose(), 'abcdef.0123456789abcdef'),
       async () => {
-        expect((await applyPlan()).blocked).toContain('the control planes use another talos-token');
+        expect((await applyPlan()).blocked).toContain('hold different secrets (talos-token)');
       },
     );
     await withFile(
@@ -51,7 +51,7 @@ describe('drift in keys and join secrets', () => {
       (text) => text.replace(secretboxEncryptionSecret?.expose() ?? '', btoa('k'.repeat(32))),
       async () => {
         expect(await failed()).toEqual([
-          'the bundle is out of date: the control planes use another etcd-encryption',
+          'the control planes and the bundle hold different secrets (etcd-encryption), and Ichor cannot tell which are newer',
           'cp1, etcd-encryption: does not have the current key',
         ]);
         expect((await applyPlan()).blocked).toContain('etcd-encryption');

@@ -80,7 +80,7 @@ describe('config apply after a stale config was applied', () => {
     await cluster.rotate(['kubernetes']);
     cluster.store.document = mint.bundle();
 
-    expect(await cluster.repair()).toContain("the bundle's own kubernetes CA is retired");
+    expect(await cluster.repair()).toContain("a rotation has replaced the bundle's own kubernetes");
   });
 });
 

@@ -1,8 +1,8 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { deadTokens } from '../../operations/admission/dead-tokens.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
+import { outdatedForWrite } from '../../operations/recovery/outdated-store.ts';
 import { observeNodes } from '../../operations/status/observe-nodes.ts';
-import { outdatedForWrite } from '../../operations/status/outdated.ts';
 import type { KubernetesStore } from '../../store/kubernetes/index.ts';
 import type { ControllerContext } from '../context.ts';
 import type { Obstacle } from './order.ts';

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Secret } from '../../../pkg/pki/index.ts';
 import { TalosError } from '../../../pkg/talos/index.ts';
+import { aBundleDocument } from '../../../test/builders/bundle.ts';
 import { aPod } from '../../../test/builders/kube-objects.ts';
 import { anOperation } from '../../../test/builders/rotation.ts';
 import { documentsIn } from '../../store/documents.ts';
@@ -9,6 +10,8 @@ import { firstSuccess } from '../reach/kube-clients.ts';
 import { act } from './act.ts';
 import type { Actor } from './actor.ts';
 import { outcomeOf } from './effect-error.ts';
+
+const { bundle } = await aBundleDocument();
 
 /** What a machine says to an apply. */
 type Answer = 'ok' | 'refused' | 'lost';
@@ -103,9 +106,18 @@ describe('letting pods back when a rotation is abandoned', () => {
     const actor = anActor({ w1: 'ok' });
     const observation = { ...actor.observed.observation, machinesIncomplete };
     const removeRecord = async () => void removed.push('record');
-    const store = { ...documentsIn(new Map()), listOperations: async () => [], removeRecord };
+    const state = { bundle, record: undefined, previous: undefined };
+    const store = {
+      ...documentsIn(new Map()),
+      listOperations: async () => [],
+      readState: async () => state,
+      removeRecord,
+    };
     const ports = { ...actor.ports, store };
-    return { removed, actor: { ...actor, ports, observed: { ...actor.observed, observation } } as unknown as Actor };
+    return {
+      removed,
+      actor: { ...actor, ports, observed: { ...actor.observed, state, observation } } as unknown as Actor,
+    };
   }
 
   it('passes over a machine that has left the cluster', async () => {

@@ -4,6 +4,7 @@ import { type ConfigChange, type Effect, machinesOf } from '../../rotation/decis
 import { isApproved } from '../../rotation/membership/approvals.ts';
 import { writeRepairRecord } from '../../store/index.ts';
 import { rememberConfirmed } from '../access/confirmed-nodes.ts';
+import { recordAbort } from '../history/record.ts';
 import { grantBootstrapToken, joinTrack, revokeBootstrapToken, writeJoinRecord } from '../join/track.ts';
 import { actOnKeys } from '../keys/act.ts';
 import { keyActorOf } from '../keys/actor.ts';
@@ -162,5 +163,6 @@ async function abandon(
   await declareBeforeAbort(actor);
   await releaseSource(actor);
   if (keepsRecord === true) return;
+  await recordAbort(actor);
   for (const track of engineTracks(operation)) await track.removeRecord(actor, 'abandon');
 }

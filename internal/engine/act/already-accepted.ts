@@ -2,7 +2,8 @@ import type { CaTarget } from '../../../api/v1alpha1/index.ts';
 import type { RotationRecord } from '../../../pkg/bundle/index.ts';
 import { stageOf } from '../../../pkg/machineconfig/index.ts';
 import { isKnown } from '../../rotation/context.ts';
-import { readRepairRecord } from '../../store/index.ts';
+import { abandonedValues } from '../../rotation/history/order.ts';
+import { readChanges } from '../../store/changes.ts';
 import { straysOf } from '../../store/lost-rotation.ts';
 import type { CaChange } from '../material.ts';
 import type { Actor } from './actor.ts';
@@ -16,7 +17,7 @@ export async function alreadyAccepted(
   { ports, session, observed }: Actor,
   changes: readonly CaChange[],
 ): Promise<NonNullable<RotationRecord['acceptedBy']>> {
-  const leftOver = [...straysOf(observed.state.lost), ...(await readRepairRecord(ports.store)).abandoned];
+  const leftOver = [...straysOf(observed.state.lost), ...abandonedValues(await readChanges(ports.store))];
   const found: Partial<Record<CaTarget, string[]>> = {};
   for (const machine of observed.observation.machines.filter(isKnown)) {
     const loaded: readonly unknown[] = Object.values(machine.talos.value.pki).flat();

@@ -1,7 +1,6 @@
 import { Secret } from '../../../pkg/pki/index.ts';
 import type { ApplyRequest } from '../../../pkg/talos/index.ts';
 import { unsavedConfig } from '../../rotation/node-disk.ts';
-import { leakGuard } from '../leaks/guard.ts';
 import type { ListedMachine } from '../machines.ts';
 import { changesOf } from '../material.ts';
 import { readStoredConfig } from '../observe/saved-config.ts';
@@ -9,6 +8,7 @@ import { digestOf } from '../observe/standing.ts';
 import { messageOf } from '../unknown.ts';
 import type { Actor, Render } from './actor.ts';
 import { EffectRefusedError } from './effect-error.ts';
+import { refuseOldSecrets } from './guard.ts';
 
 /** The mode of an apply. */
 export type ApplyHow = Pick<ApplyRequest, 'mode' | 'tryTimeoutMs'>;
@@ -54,7 +54,6 @@ export async function changeConfig(
   const { version, configDigest, bootId, isSaving, keptDigest } = seen.talos.value;
   // A rollback must still reach a node whose disk is too full for our last apply.
   if (!isSaving) refuseOtherKept(actor, machine);
-  const refuseLeaked = await leakGuard(actor);
   await actor.session.talos(machine, async (client) => {
     const before = (await client.configuration('active')).config.expose();
     if (digestOf(before) !== configDigest) {
@@ -67,7 +66,7 @@ export async function changeConfig(
     const where = `the configuration of ${machine.name}`;
     const options = { talosVersion: version, where };
     const config = rendered(() => render(before, options));
-    refuseLeaked(before, config, where);
+    await refuseOldSecrets(actor, before, config, where);
     const send = async (text: string, mode: ApplyHow): Promise<unknown> =>
       client.apply({ config: Secret.of('machine-config', text), ...mode }, await callOptions(actor, machine.name));
     // A node that hides its STATE partition shows a trial only if a config was saved in this boot.

@@ -14,7 +14,7 @@ import { JOIN_RECORD_DOCUMENT } from '../../store/index.ts';
 import { readJoinRecord } from '../../store/join-record.ts';
 import type { Actor } from '../act/actor.ts';
 import { EffectRefusedError } from '../act/effect-error.ts';
-import { refuseRevokedToken } from '../leaks/guard.ts';
+import { refuseOldToken } from '../act/guard.ts';
 import { revokeStrayTokens } from '../lost-rotation.ts';
 import { givenBundle } from '../source/bundle.ts';
 import { type EngineTrack, partOf, patched } from '../track.ts';
@@ -83,7 +83,7 @@ export async function revokeBootstrapToken(actor: Actor): Promise<void> {
 export async function grantBootstrapToken(actor: Actor): Promise<void> {
   const { bootstrapToken } = (await storedRecord(actor)).new;
   if (bootstrapToken === undefined) return;
-  await refuseRevokedToken(actor, bootstrapToken);
+  await refuseOldToken(actor, bootstrapToken);
   const planes = actor.observed.machines.filter(({ role }) => role === 'controlplane');
   await actor.session.anyKube(planes, (client) => createBootstrapSecret(client, bootstrapToken));
 }

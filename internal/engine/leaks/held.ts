@@ -6,6 +6,7 @@ import {
   cipherFingerprint,
   type EncryptionLayout,
   isLocalKey,
+  MachineConfigError,
   readJoinSecrets,
   readLayout,
   readMachineConfig,
@@ -22,7 +23,7 @@ const REMEMBERED = 5_000;
 /** Every secret that a machine config uses or trusts. */
 export function secretsInConfig(config: string, where: string): readonly HeldSecret[] {
   const digest = hash('sha256', config);
-  const held = known.get(digest) ?? readSecrets(config, where);
+  const held = known.get(digest) ?? partsOf(config, where).flatMap((part) => part());
   if (known.size >= REMEMBERED) known.clear();
   known.set(digest, held);
   return held;
@@ -39,17 +40,36 @@ export async function secretsOnNode(
   return secretsInConfig(config.expose(), `the config of ${machine.name}`);
 }
 
-function readSecrets(config: string, where: string): HeldSecret[] {
+/** {@link secretsInConfig} without the parts that Ichor cannot read, and therefore cannot change, such as KMS v1. */
+export function readableSecretsIn(config: string, where: string): readonly HeldSecret[] {
+  return (
+    ifReadable(() => secretsInConfig(config, where)) ??
+    (ifReadable(() => partsOf(config, where)) ?? []).flatMap((part) => ifReadable(part) ?? [])
+  );
+}
+
+function ifReadable<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof MachineConfigError) return undefined;
+    throw error;
+  }
+}
+
+function partsOf(config: string, where: string): (() => HeldSecret[])[] {
   const { role, talos, kubernetes, aggregator, etcd, serviceAccount } = readMachineConfig(config, where);
   const signers = serviceAccount === undefined ? [] : [serviceAccount.issuer, ...serviceAccount.accepted];
   return [
-    ...cas('talos', trustedBy(talos)),
-    ...cas('kubernetes', trustedBy(kubernetes)),
-    ...cas('etcd', etcd?.bundle ?? []),
-    ...cas('kubernetes-aggregator', trustedBy(aggregator)),
-    ...secretsInLayout(role === 'worker' ? [] : readLayout(config, where)),
-    ...signers.map((fingerprint): HeldSecret => ({ target: 'service-account', fingerprint })),
-    ...joinSecrets(readJoinSecrets(config, where)),
+    () => [
+      ...cas('talos', trustedBy(talos)),
+      ...cas('kubernetes', trustedBy(kubernetes)),
+      ...cas('etcd', etcd?.bundle ?? []),
+      ...cas('kubernetes-aggregator', trustedBy(aggregator)),
+    ],
+    () => secretsInLayout(role === 'worker' ? [] : readLayout(config, where)),
+    () => signers.map((fingerprint) => ({ target: 'service-account', fingerprint })),
+    () => joinSecrets(readJoinSecrets(config, where)),
   ];
 }
 
@@ -93,7 +113,9 @@ function trustedBy(ca: CaView | undefined): (Certificate | undefined)[] {
 }
 
 function cas(target: CaTarget, certificates: readonly (Certificate | undefined)[]): HeldSecret[] {
-  return certificates.flatMap((each) => (each ? { target, fingerprint: each.publicKeyFingerprint } : []));
+  return certificates.flatMap((each) =>
+    each ? { target, fingerprint: each.publicKeyFingerprint, certificate: each.fingerprint } : [],
+  );
 }
 
 function joinSecrets(secrets: JoinSecrets): HeldSecret[] {

@@ -6,19 +6,19 @@ import { readJoinRecord } from '../../store/join-record.ts';
 import { addLeaks, readLeaks } from '../../store/leaked-secrets.ts';
 import { forgetLostSource } from '../../store/lost-rotation.ts';
 import type { Actor } from '../act/actor.ts';
+import { OldSecretError } from '../act/guard.ts';
 import type { EffectResult } from '../track.ts';
 import { messageOf } from '../unknown.ts';
 import { writeClusterCopy } from './cluster-copy.ts';
 import { declareLeak, entriesFor, leakedSecrets, secretsInRecords } from './declare.ts';
 import { knownLeaks, readyPlanes } from './exposure.ts';
-import { LeakedSecretError } from './guard.ts';
 import { secretsInBundle, secretsInReplacements } from './held.ts';
 
 /**
  * Updates the list of leaked secrets before an operation enters a stage. A `compromised` rotation lists the old
  * secrets, and any rotation revokes the listed secrets of its targets once it switches to the new ones. Safe to repeat.
  *
- * @throws {LeakedSecretError} if the operation would start with a new secret that is on the list
+ * @throws {OldSecretError} if the operation would start with a new secret that is on the list
  */
 export async function rememberLeaks(actor: Actor, entering: OperationStage): Promise<EffectResult> {
   const { ports, session, observed } = actor;
@@ -33,7 +33,7 @@ export async function rememberLeaks(actor: Actor, entering: OperationStage): Pro
   const current = leakedAmong(known, secretsInBundle(observed.state.bundle));
   const reused = isStart ? leakedAmong(known, fresh).filter((entry) => !current.includes(entry)) : [];
   if (reused.length > 0)
-    throw new LeakedSecretError(`a new secret of this rotation has leaked: ${describeLeaks(reused)}`);
+    throw new OldSecretError('SecretLeaked', `a new secret of this rotation has leaked: ${describeLeaks(reused)}`);
 
   const isOld = ({ fingerprint }: HeldSecret): boolean => !fresh.some((each) => each.fingerprint === fingerprint);
   const nodes = isStart ? { session, machines } : undefined;

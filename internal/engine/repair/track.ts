@@ -16,7 +16,7 @@ import { repairOf } from '../../rotation/repair/model.ts';
 import { writeRepairRecord } from '../../store/index.ts';
 import { readCurrentLayout } from '../../store/retired-keys.ts';
 import type { Actor } from '../act/actor.ts';
-import { refuseRevokedToken } from '../leaks/guard.ts';
+import { refuseOldToken } from '../act/guard.ts';
 import type { EngineTrack } from '../track.ts';
 import { observeDrift, observeNodes } from './observe.ts';
 
@@ -55,7 +55,7 @@ function restoreLayout(config: string, layout: EncryptionLayout, where: string):
 export async function revokeStaleTokens({ ports, session, observed }: Actor): Promise<void> {
   const { record } = repairOf(observed);
   const current = observed.state.bundle.bootstrapToken;
-  await refuseRevokedToken({ ports }, current);
+  await refuseOldToken({ ports, session, observed }, current);
   const planes = observed.machines.filter(({ role }) => role === 'controlplane');
   await session.anyKube(planes, async (client) => {
     await createBootstrapSecret(client, current);

@@ -14,22 +14,25 @@ import {
   type SecretsBundle,
   successorProblems,
 } from '../../../pkg/bundle/index.ts';
+import { usedValues } from '../../rotation/history/order.ts';
 import { type HeldSecret, leakedAmong } from '../../rotation/leaks.ts';
 import type { SourceProblem, SourceReading } from '../../rotation/source/model.ts';
+import { readChanges } from '../../store/changes.ts';
 import { readJoinRecord } from '../../store/join-record.ts';
 import { readKeyRecord } from '../../store/key-record.ts';
 import { straysOf } from '../../store/lost-rotation.ts';
+import { readReplacedKeys } from '../../store/retired-keys.ts';
 import { readSetAside } from '../../store/source-bundle.ts';
+import { publishedIn } from '../history/published.ts';
 import { leakedSecrets } from '../leaks/declare.ts';
 import { knownLeaks } from '../leaks/exposure.ts';
-import { secretsInBundle } from '../leaks/held.ts';
+import { encryptionKey, secretsInBundle } from '../leaks/held.ts';
 import type { Memory, Observed, ObserveInput } from '../observe/observe.ts';
 import type { ClusterState, EngineStore } from '../ports.ts';
 import { readingOf } from '../unknown.ts';
 import { sourceOf } from './bundle.ts';
 import { hasKeyOf, needsInterim } from './interim.ts';
 import { takenByOthers } from './others.ts';
-import { readUsedSecrets } from './used.ts';
 
 /** Opening the archive is slow, and the history does not change while an operation holds the lock. */
 const histories = new WeakMap<Memory, ReadonlySet<string>>();
@@ -40,10 +43,12 @@ export async function observeSource(input: ObserveInput, observed: Observed): Pr
   if (operation.status.stage !== 'Pending' || operation.spec.rotation?.to === undefined) return observed;
   const source = await readingOf(async () => {
     const next = input.source ?? (await sourceOf(ports.store, operation));
-    const used = histories.get(memory) ?? (await readUsedSecrets(ports.store));
-    histories.set(memory, used);
-    const listed = await knownLeaks(ports.store, input.session, observed.observation.machines);
+    const { machines } = observed.observation;
     const isResponse = operation.spec.rotation?.compromised === true;
+    const own = histories.get(memory) ?? (await readUsedSecrets(ports.store));
+    histories.set(memory, own);
+    const used = new Set([...own, ...usedValues(isResponse ? [] : await publishedIn(input.session, machines))]);
+    const listed = await knownLeaks(ports.store, input.session, machines);
     const declared = isResponse ? await leakedSecrets(ports, operation, listed) : [];
     // The operation that a response waits for removes its records as it ends.
     const keepsRecords = !isResponse || observed.observation.store.otherOperations.length === 0;
@@ -53,6 +58,15 @@ export async function observeSource(input: ObserveInput, observed: Observed): Pr
     );
   });
   return { ...observed, observation: { ...observed.observation, source } };
+}
+
+/** The history names a CA by its certificate, and only the key that wrote. The kept secrets add the other keys. */
+async function readUsedSecrets(store: EngineStore): Promise<ReadonlySet<string>> {
+  const kept = [
+    ...((await store.readArchive?.()) ?? []).flatMap(secretsInBundle),
+    ...(await readReplacedKeys(store)).map(({ secret }) => encryptionKey(secret)),
+  ];
+  return new Set([...usedValues(await readChanges(store)), ...kept.map(({ fingerprint }) => fingerprint)]);
 }
 
 interface Comparison {

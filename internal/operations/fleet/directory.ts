@@ -8,7 +8,7 @@ import { OperationError } from '../error.ts';
 import { isBundleBackupStale } from '../export/directory.ts';
 import { findOperation, operationUnderWay } from '../operations.ts';
 import { COPIES_ELSEWHERE, staleCopiesOf } from '../stale-copies.ts';
-import { materialsOf } from '../status/materials.ts';
+import { readMaterials } from '../status/materials.ts';
 import type { Stop } from '../status/progress.ts';
 import { clusterStatus } from '../status/status.ts';
 import { createDirectoryRunner, type DirectoryOptions } from './directory-runner.ts';
@@ -51,17 +51,13 @@ export function createDirectoryFleet(options: DirectoryOptions): Fleet & AsyncDi
   }
 
   async function overview(): Promise<ClusterOverview> {
-    const [{ bundle }, operations, stop] = await Promise.all([
-      store.readState(),
-      store.listOperations(),
-      runner.stop(),
-    ]);
+    const [operations, stop] = await Promise.all([store.listOperations(), runner.stop()]);
     const { nodes: _nodes, pastReturn: _pastReturn, ...found } = latestSurvey(OVERVIEW_MAX_AGE_MS);
     return {
       namespace: '',
       name,
       ...found,
-      materials: materialsOf(bundle, operations),
+      materials: await readMaterials(store),
       activeOperation: activeOperationOf(operations, stop),
       backupStale: await isBundleBackupStale({ store, directory: store.directory }),
       // Policies need the controller.

@@ -6,6 +6,7 @@ import type {
   TalosCluster,
   TalosMachine,
 } from '../../../api/v1alpha1/resources/index.ts';
+import { changesIn, mergeChanges } from '../../rotation/history/changes.ts';
 import { StoreError } from '../../store/index.ts';
 import {
   clusterSelection,
@@ -169,7 +170,7 @@ function overviewOf(
   return {
     namespace,
     name,
-    materials: cas.length === 0 ? [] : [...cas, ...undatedMaterials(operations)],
+    materials: cas.length === 0 ? [] : [...cas, ...undatedMaterials(mergeChanges(operations.flatMap(changesIn)))],
     // The status of an earlier release has no assessment, and must not pass for a healthy one.
     checkedAt: status?.findings && status.observedAt,
     findings: status?.findings ?? [],

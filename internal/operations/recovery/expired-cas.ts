@@ -5,11 +5,14 @@ import { expiryText } from '../../engine/expired-cas.ts';
 import { controlPlanes } from '../../rotation/context.ts';
 import { whyUnknown } from '../../rotation/gates/every-machine-known.ts';
 import { nothingStaged } from '../../rotation/gates/nothing-staged.ts';
+import type { Change } from '../../rotation/history/changes.ts';
 import { secretObjection, whyUnrepairable } from '../../rotation/repair/objections.ts';
 import { contextOf } from '../../rotation/tracks.ts';
-import { readRepairRecord, writeRepairRecord } from '../../store/index.ts';
+import { keepChanges } from '../../store/changes.ts';
 import type { ConfigPorts } from './inspect.ts';
 import { type ApplyPlan, type ApplyRequest, planConfigApply, refused } from './plan-repair.ts';
+
+const OPERATION = 'expired-ca';
 
 /**
  * Reads the control planes of a cluster whose CA has expired. Changes nothing.
@@ -41,15 +44,22 @@ export async function replaceInBundle(
   const fresh = await Promise.all(
     old.map(async ({ target, certificate }) => [target, await newCa(target, now, certificate)] as const),
   );
-  // Written first, because a repair replaces only the CAs that it knows. One that the bundle still has is ignored.
-  const record = await readRepairRecord(store);
-  const abandoned = [...new Set([...record.abandoned, ...old.map(({ certificate }) => certificate.fingerprint)])];
-  await writeRepairRecord(store, { ...record, abandoned });
+  const at = new Date(now).toISOString();
+  const changes = fresh.map(([target, { certificate }]): Change => {
+    const from = caOf(state.bundle, target).certificate.fingerprint;
+    return { target, from, to: certificate.fingerprint, outcome: 'begun', operation: OPERATION, startedAt: at };
+  });
+  // Recorded first, because a repair replaces only the CAs that are known to be older.
+  await keepChanges(store, changes);
   await store.replaceBundle(bundleFingerprint(state.bundle), Object.fromEntries(fresh));
+  await keepChanges(
+    store,
+    changes.map((each) => ({ ...each, outcome: 'replaced', completedAt: at })),
+  );
   await store.settlePrevious(previousBundle);
   await store.appendAudit({
-    time: new Date(now).toISOString(),
-    operation: 'expired-ca',
+    time: at,
+    operation: OPERATION,
     stage: 'Pending',
     effect: 'replace-bundle',
     phase: 'after',

@@ -15,8 +15,8 @@ import { fix, run } from '../../rotation/remedies/remedy.ts';
 import { type LostRotation, replacingStep } from '../../store/lost-rotation.ts';
 import { restoredByRepair } from '../status/drift.ts';
 import { type Compared, type Stored, targetsOf } from '../status/facts.ts';
-import { importStep } from '../status/outdated.ts';
 import { standingOf } from '../status/progress.ts';
+import { outdatedStep } from './outdated-store.ts';
 
 const STALE_SERVICES =
   'If no API server answers since a control plane got another config, reboot it so that etcd loads its certificates.';
@@ -28,7 +28,7 @@ const JOIN_CONFIG = 'and passed through ichor operation join-config';
 export function nextStep(stored: Stored, nodes: Compared): NextStep {
   const { directory, underWay, stranded, lost } = stored;
   const { outdated, exposed } = nodes;
-  if (outdated.length > 0) return importStep(outdated, directory);
+  if (outdated.length > 0) return outdatedStep(outdated, nodes.unordered, directory);
   if (underWay !== undefined) return { ...operationStep(underWay, directory), operation: underWay.metadata.name };
   if (stranded.length > 0) {
     const targets = TARGETS.filter((target) => stranded.some((record) => record.targets.includes(target)));
@@ -104,6 +104,7 @@ function nodeStep({ directory, partial, kept }: Stored, nodes: Compared): NextSt
   ];
   if (leaked.length > 0)
     return rotation('Replace the leaked secrets.', leaked, { ...kept, excludeNodes, compromised: true }, nodes);
+  if (nodes.revived?.length) return rotation('Replace those secrets again.', nodes.revived, { excludeNodes }, nodes);
   if (partial !== undefined)
     return rotation(`Rotate the rest to ${partial.source}.`, partial.remaining, { ...kept, excludeNodes }, nodes);
   if (hasStale) return repair('Remove the leaked secrets from the nodes.');

@@ -15,9 +15,9 @@ import { type ClusterView, createClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { hasUnfinishedRotation, operationUnderWay } from '../operations.ts';
 import { describeLeftovers, restoredByRepair } from '../status/drift.ts';
-import { outdatedRefusal } from '../status/outdated.ts';
 import { type Approval, approvalAdvice, unapprovedText, withApprovals } from './approval.ts';
 import { type ConfigPorts, type DriftReport, inspectDrift, REPAIR } from './inspect.ts';
+import { outdatedRefusal } from './outdated-store.ts';
 
 /** The user's choices for `ichor config apply`. */
 export interface ApplyRequest {

@@ -3,8 +3,8 @@ import type { ExposedSecret } from '../../engine/leaks/exposure.ts';
 import { someNames } from '../../rotation/names.ts';
 import { matchesNeither } from '../../rotation/source/plan.ts';
 import { nextStep } from '../recovery/next-step.ts';
+import { outdatedText } from '../recovery/outdated-store.ts';
 import { type Compared, type Stored, targetsOf } from './facts.ts';
-import { outdatedText } from './outdated.ts';
 import { standingOf } from './progress.ts';
 
 const LEFT_OUT = ', and was left out of the last rotation';
@@ -55,10 +55,14 @@ function nodeFindings(nodes: Compared): Finding[] {
     names.map((name) => ({ kind, message: `${name} ${state}`, nodes: [name] }));
   return [
     ...(outdated.length > 0
-      ? [{ kind: 'StoreOutdated' as const, message: outdatedText(outdated), targets: [...outdated] }]
+      ? [{ kind: 'StoreOutdated' as const, message: outdatedText(outdated, nodes.unordered), targets: [...outdated] }]
       : []),
     ...exposureFindings(exposed),
     ...drift.map(({ line }): Finding => ({ kind: 'Drift', message: line })),
+    ...(nodes.revived ?? []).map((target): Finding => {
+      const message = `the bundle and the control planes are back on a ${target} secret that a rotation replaced`;
+      return { kind: 'Drift', message, targets: [target] };
+    }),
     ...each('Unconfirmed', unconfirmed, 'is not confirmed after a leak'),
     ...each('RebootRequired', rebootRequired, 'needs a reboot'),
     ...notReady.flatMap(({ name, isApiServer }) =>

@@ -20,8 +20,12 @@ export interface Stored {
 
 /** How the nodes differ from the store. */
 export interface Compared {
-  /** The secrets for which the control planes have a value that the store has never had. */
+  /** The secrets for which the store is not known to be current. */
   readonly outdated: readonly Target[];
+  /** Those of them for which the control planes may be the ones that are behind. */
+  readonly unordered?: readonly Target[];
+  /** The secrets for which both sides are back on a value that a rotation has replaced. */
+  readonly revived?: readonly Target[];
   readonly exposed: readonly ExposedSecret[];
   readonly drift: readonly Drift[];
   /** Why a repair would refuse that drift, and what to do instead. */

@@ -61,8 +61,11 @@ async function assessOnce(ports: ConfigPorts, view: ClusterView): Promise<Assess
   const operations = await store.listOperations();
   // A store that no control plane accepts gets no list of Nodes either.
   const answering = machines.length > 0 ? machines : (await view.observe(draftOperation(REPAIR, clock.now()))).machines;
+  const order = await readOutdated(store, view.session, answering, { drift: drifted });
   const compared: Compared = {
-    outdated: (await readOutdated(store, view.session, answering, drifted)).targets,
+    outdated: order.targets,
+    unordered: order.unordered,
+    revived: order.revived.filter((target) => !exposure.exposed.some((each) => each.target === target)),
     exposed: exposure.exposed,
     drift: report?.drift ?? [...driftOf(seen), ...secrets.drift],
     objection: report && objectionTo(report.observation),

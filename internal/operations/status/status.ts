@@ -10,7 +10,7 @@ import type { ConfigPorts } from '../recovery/inspect.ts';
 import { restartStep } from '../recovery/next-step.ts';
 import { currentStaleWorkloads, type StaleWorkloads } from '../stale-workloads.ts';
 import type { LeftOut } from './left-out.ts';
-import { type Material, materialsOf } from './materials.ts';
+import { type Material, readMaterials } from './materials.ts';
 import { assessCluster } from './read-assessment.ts';
 
 /** The live state of a cluster. */
@@ -62,7 +62,7 @@ export async function clusterStatus({ view, ...ports }: ConfigPorts & { view: Cl
     cluster: observation.machines.some((each) => each.talos.known) ? await view.clusterName() : null,
     ...assessment,
     certificates: certificatesOf(bundle, clock.now()),
-    secrets: materialsOf(bundle, await store.listOperations()),
+    secrets: await readMaterials(store),
     ...(policy?.pair && { pair: { policy: policy.name, ...policy.pair } }),
     machines: observation.machines.map((machine) => machineStatus(machine, secrets.unread.get(machine.name))),
     incomplete: observation.machinesIncomplete ?? null,

@@ -92,11 +92,16 @@ export function undated(target: Target, from: string | undefined, to: string, ou
   return { target, ...(from !== undefined && { from }), to, outcome, operation: '', startedAt };
 }
 
-/** The union of several histories. The order of the arguments matters only for dates, where the first one counts. */
+/** Equal for the entries of one change, whatever their outcome. */
+export function changeId({ target, from, to, uid, operation }: Change): string {
+  return [target, from, to, uid ?? operation].join(' ');
+}
+
+/** The union of several histories. Of two entries with the same outcome, the first one counts. */
 export function mergeChanges(...histories: readonly History[]): Change[] {
   const merged = new Map<string, Change>();
   for (const change of histories.flat()) {
-    const id = [change.target, change.from, change.to, change.uid ?? change.operation].join(' ');
+    const id = changeId(change);
     const known = merged.get(id);
     if (known === undefined || OUTCOMES.indexOf(change.outcome) > OUTCOMES.indexOf(known.outcome))
       merged.set(id, change);

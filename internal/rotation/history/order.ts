@@ -21,6 +21,14 @@ export function replacementOf(history: History, target: Target, value: string): 
   return stepsOf(history, target).find(({ from, outcome }) => from === value && outcome !== 'begun');
 }
 
+/** The values that are older than `value`, or that have been replaced in any case. */
+export function valuesBehind(history: History, target: Target, value: string): string[] {
+  const steps = stepsOf(history, target);
+  return steps.flatMap(({ from, to, outcome }) =>
+    from !== undefined && from !== value && (outcome !== 'begun' || leadsTo(steps, to, value)) ? from : [],
+  );
+}
+
 /** The values that the cluster has worked with. Those of an abandoned change are not among them, and may be tried again. */
 export function usedValues(history: History): Set<string> {
   const final = history.filter(({ outcome }) => outcome === 'replaced' || outcome === 'completed');

@@ -6,7 +6,7 @@ export const LEGACY_OWNER = 'config-apply';
 
 /** What outlives operations. Nodes are identified by boot ID, which is known even while Kubernetes is down. */
 export interface RepairRecord {
-  /** Fingerprints of the CAs of aborted rotations. */
+  /** The CAs of rotations that earlier releases aborted, by fingerprint. The history now records those. */
   readonly abandoned: readonly string[];
   /** Boots whose etcd may have loaded a revoked CA. etcd reads its trusted CAs only when it starts. */
   readonly rebootRequired: readonly string[];
@@ -45,6 +45,8 @@ export interface RepairObservation {
   readonly record: RepairRecord;
   /** CAs that no node should trust, by fingerprint. */
   readonly revoked: ReadonlyMap<string, 'retired' | 'abandoned'>;
+  /** The secrets whose value in the bundle a rotation has replaced. */
+  readonly replaced?: readonly Target[];
   /** The fingerprint of each CA in the bundle. */
   readonly current: Readonly<Record<CaTarget, string>>;
   readonly secrets: readonly SecretDrift[];
@@ -54,7 +56,7 @@ export interface RepairObservation {
   readonly unloaded: ReadonlyMap<string, readonly JoinTarget[]>;
   /** Nodes that answer, but whose secrets could not be read, with the reason. */
   readonly unread: ReadonlyMap<string, string>;
-  /** Fingerprints of replaced and revoked secrets. Read before the start, if the bundle may be the stale copy. */
+  /** Fingerprints of the join secrets that have been replaced or revoked. */
   readonly earlier: ReadonlySet<string>;
   /** The IDs of old bootstrap tokens that still have a Secret, and that no control plane uses. */
   readonly oldTokenIds?: Reading<readonly string[]> | undefined;

@@ -1,4 +1,4 @@
-import { CA_TARGETS, JOIN_TARGETS, KEY_TARGETS } from '../../../api/v1alpha1/index.ts';
+import { CA_TARGETS, isCaTarget, JOIN_TARGETS, KEY_TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
 import { HELD_CAS, READ_AT_START } from '../ca/targets/repair.ts';
 import { type Context, isKnown, type KnownMachine } from '../context.ts';
 import { type Delivery, JOIN_DESCRIPTORS } from '../join/targets.ts';
@@ -22,10 +22,16 @@ export function objectionText(context: Context): string | undefined {
 
 /** Why the cluster cannot safely be brought back to the bundle, if there is a reason. */
 export function whyUnrepairable(context: Context): string | undefined {
-  const { current, revoked } = repairOf(context);
-  const outdated = CA_TARGETS.find((target) => revoked.get(current[target]) === 'retired');
+  const { current, revoked, replaced = [] } = repairOf(context);
+  const isDue = (target: Target): boolean =>
+    isCaTarget(target)
+      ? context.observation.machines
+          .filter(isKnown)
+          .some(({ talos }) => talos.value.standing[target].stage === 'Foreign')
+      : secretsOf(context).some((each) => each.target === target);
+  const outdated = replaced.find(isDue);
   if (outdated !== undefined)
-    return `the bundle's own ${outdated} CA is retired. Restore the current bundle. If it is lost, run ichor cluster import with a new directory, and rotate again`;
+    return `a rotation has replaced the bundle's own ${outdated}. Restore the current bundle. If it is lost, rotate ${outdated} again, and exclude the workers that differ`;
   for (const machine of context.observation.machines.filter(isKnown)) {
     const { standing, pki } = machine.talos.value;
     if (isRecentlyApplied(context, machine)) continue;

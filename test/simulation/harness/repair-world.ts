@@ -5,6 +5,7 @@ import { createEngine, digestOf, type Ports, type Reconciled, runOperation } fro
 import { createSession, type Session } from '../../../internal/engine/session.ts';
 import { REPAIR } from '../../../internal/operations/recovery/inspect.ts';
 import type { Decision } from '../../../internal/rotation/decision.ts';
+import { undated } from '../../../internal/rotation/history/changes.ts';
 import {
   beginReboot,
   createWorld,
@@ -16,6 +17,8 @@ import {
   storeConfiguration,
   type World,
 } from '../../../internal/simulator/index.ts';
+import { addChanges } from '../../../internal/store/cluster-history.ts';
+import { secretFingerprints } from '../../../pkg/bundle/index.ts';
 import type { KubeClient } from '../../../pkg/kube/index.ts';
 import { renderJoinSecrets } from '../../../pkg/machineconfig/index.ts';
 import { JOIN_TARGETS, newJoinSecrets } from '../../../pkg/pki/index.ts';
@@ -82,7 +85,11 @@ export class RepairWorld {
   /** Replaces the join secrets in the bundle and on every node. The old bootstrap token keeps its Secret. */
   async replaceJoinSecrets(): Promise<void> {
     const join = newJoinSecrets(JOIN_TARGETS, (length) => Buffer.alloc(length, 9));
+    const before = secretFingerprints(this.store.document.bundle);
     this.store.document = this.store.document.replace({ join });
+    const after = secretFingerprints(this.store.document.bundle);
+    const changes = JOIN_TARGETS.map((target) => undated(target, before[target], after[target] ?? '', 'replaced'));
+    await this.#world.clock.run(addChanges(this.#portsKilled(undefined).store, changes));
     for (const machine of this.#world.machines()) {
       storeConfiguration(this.#world, machine, renderJoinSecrets(machine.config, join), { staged: false });
       await this.#pass(60_000);

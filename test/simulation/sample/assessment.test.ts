@@ -14,7 +14,7 @@ it('sends an outdated directory to an import, and lets it write nothing until th
 
   const { findings, next } = JSON.parse(exited(await ichor(`${CHECK} --dir ${copy}`), 'check-failed'));
   expect(findings[0]).toMatchObject({ kind: 'StoreOutdated', targets: ['etcd-encryption'] });
-  expect(next.description).toMatch(/^If an old config was applied to the control planes, the bundle is right/);
+  expect(next.description).toMatch(/^Use the current bundle/);
   for (const command of ['etcd backup now', 'config apply --yes', 'cluster rotate --only talos-token --yes']) {
     const run = await ichor(`${command} --dir ${copy}`);
     exited(run, 'refused');

@@ -13,7 +13,7 @@ const DECLARED: readonly RegExp[] = [
   /^GET \/apis\/coordination\.k8s\.io\/v1\/namespaces\/kube-node-lease\/leases$/,
   /^GET \/apis\/coordination\.k8s\.io\/v1\/namespaces\/kube-system\/leases\/kube-controller-manager$/,
   /^(GET|DELETE) \/api\/v1\/namespaces\/kube-system\/configmaps\/extension-apiserver-authentication$/,
-  /^(GET|PUT) \/api\/v1\/namespaces\/kube-system\/configmaps\/ichor-leaked-secrets$/,
+  /^(GET|PUT) \/api\/v1\/namespaces\/kube-system\/configmaps\/ichor-(leaked-secrets|history)$/,
   /^POST \/api\/v1\/namespaces\/kube-system\/configmaps$/,
   /^GET \/apis\/apps\/v1\/(replicasets|deployments|daemonsets|statefulsets)$/,
   /^(GET|PATCH) \/apis\/apps\/v1\/namespaces\/[^/]+\/(deployments|daemonsets|statefulsets)\/[^/]+$/,

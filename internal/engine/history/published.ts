@@ -1,0 +1,54 @@
+import type { KubeClient } from '../../../pkg/kube/index.ts';
+import { type Change, changeId, type History, mergeChanges, newestChanges } from '../../rotation/history/changes.ts';
+import type { MachineObservation } from '../../rotation/observation.ts';
+import { Changes } from '../../store/cluster-history.ts';
+import { clusterCopy } from '../cluster-copy.ts';
+import { readyPlanes } from '../leaks/exposure.ts';
+import type { Session } from '../session.ts';
+
+const COPY = clusterCopy('ichor-history', 'changes.json');
+
+/** For each secret, a store publishes this many changes, and keeps as many of those that it finds. */
+const SHARE = 25;
+
+/** More than a full copy takes. A longer text is not parsed. */
+const MAX_LENGTH = 512 * 1024;
+
+/** The changes in the text of a copy. One that is missing, damaged or oversized is empty. */
+export function parsePublished(text: string | undefined): Change[] {
+  if (text === undefined || text.length > MAX_LENGTH) return [];
+  try {
+    return newestChanges(mergeChanges(Changes.parse(JSON.parse(text))), 2 * SHARE);
+  } catch {
+    return [];
+  }
+}
+
+/** The text of a copy with a store's changes added. Forged entries cannot push those out. */
+export function withPublished(text: string | undefined, own: History): string {
+  const ours = newestChanges(own, SHARE);
+  const ids = new Set(ours.map(changeId));
+  const { shared = [], others = [] } = Object.groupBy(parsePublished(text), (change) =>
+    ids.has(changeId(change)) ? 'shared' : 'others',
+  );
+  return JSON.stringify(mergeChanges(ours, shared, newestChanges(others, SHARE)));
+}
+
+/** The cluster's copy of the history. It may make Ichor stop or ask, but it never justifies a change to a node. */
+export async function readPublished(client: KubeClient): Promise<Change[]> {
+  return parsePublished(await COPY.read(client));
+}
+
+/** The same through any API server that is ready. Empty if there is none. */
+export async function publishedIn(
+  session: Pick<Session, 'anyKube'>,
+  machines: readonly MachineObservation[],
+): Promise<Change[]> {
+  const ready = readyPlanes(machines);
+  return ready.length === 0 ? [] : session.anyKube(ready, readPublished).catch(() => []);
+}
+
+/** Adds a store's changes to the cluster's copy. Idempotent. */
+export function publish(client: KubeClient, own: History): Promise<void> {
+  return COPY.update(client, (text) => withPublished(text, own));
+}

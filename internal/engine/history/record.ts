@@ -1,0 +1,60 @@
+import { isCaTarget } from '../../../api/v1alpha1/index.ts';
+import { type Change, changesIn, type History } from '../../rotation/history/changes.ts';
+import { keepChanges, readChanges, readValues } from '../../store/changes.ts';
+import type { Actor } from '../act/actor.ts';
+import { readyPlanes } from '../leaks/exposure.ts';
+import type { Memory } from '../observe/observe.ts';
+import { publish } from './published.ts';
+
+type Recorder = Pick<Actor, 'ports' | 'session' | 'observed'>;
+
+/** The changes that each engine has last stored and published. */
+const recorded = new WeakMap<Memory, string>();
+
+/**
+ * Records the changes of an operation before its next effect. They follow the stored status, so an abort that wins the
+ * race with the point of no return finds nothing recorded as replaced. A repair has no changes, and only publishes: etcd
+ * may have been restored.
+ */
+export async function recordChanges(actor: Recorder, memory: Memory): Promise<void> {
+  const { operation } = actor.observed.observation;
+  const changes = changesIn(operation);
+  const state = JSON.stringify([operation.metadata.uid, changes]);
+  if (operation.status.stage === 'Pending' || recorded.get(memory) === state) return;
+  if (await record(actor, changes)) recorded.set(memory, state);
+}
+
+/** Records how an aborted operation ended. It keeps the join secrets that reached a node. Idempotent. */
+export async function recordAbort(actor: Recorder): Promise<void> {
+  const { ports, observed } = actor;
+  // A CA that the owner had the nodes accept is not a leftover.
+  const own = changesIn(observed.observation.operation).filter(
+    ({ target }) => !isCaTarget(target) || observed.state.record?.acceptedBy?.[target] === undefined,
+  );
+  if (own.length === 0) return;
+  const current = await readValues(ports.store, observed.state.bundle);
+  const completedAt = new Date(ports.clock.now()).toISOString();
+  // The operation may have taken over the record of an earlier one.
+  const begun = (await readChanges(ports.store)).filter(
+    ({ target, to, completedAt: end }) => !end && own.some((each) => each.target === target && each.to === to),
+  );
+  const ended = (change: Change): Change =>
+    change.to === current[change.target] && change.to !== change.from
+      ? { ...change, outcome: 'replaced', completedAt }
+      : { ...change, outcome: 'abandoned' };
+  await record(actor, begun.map(ended));
+}
+
+/** Returns whether the cluster has its copy. A rotation goes on without it: its next step may bring Kubernetes back. */
+async function record({ ports, session, observed }: Recorder, changes: History): Promise<boolean> {
+  const history = await keepChanges(ports.store, changes);
+  if (history.length === 0) return true;
+  const ready = readyPlanes(observed.observation.machines);
+  if (ready.length === 0) return false;
+  return session
+    .anyKube(ready, (client) => publish(client, history))
+    .then(
+      () => true,
+      () => false,
+    );
+}

@@ -1,0 +1,87 @@
+import { join } from 'node:path';
+import {
+  type NextStep,
+  stepText,
+  type TalosOperation,
+  type Target,
+  targetsOfOperation,
+} from '../../../api/v1alpha1/index.ts';
+import type { Lease } from '../../../pkg/kube/index.ts';
+import type { MachineObservation } from '../../rotation/observation.ts';
+import { isLeakResponse } from '../../rotation/queue.ts';
+import { fix } from '../../rotation/remedies/remedy.ts';
+import { commandLine } from '../../store/command-line.ts';
+import type { ClusterStore } from '../../store/index.ts';
+import { claimantOf, claimRefusal, ownerOf } from '../claim.ts';
+import type { ClusterContext } from '../cluster-view.ts';
+import { OperationError } from '../error.ts';
+import { readOutdated } from '../status/outdated.ts';
+
+/** Says in which secrets a store is not known to be current. One that is provably behind makes all of it outdated. */
+export function outdatedText(targets: readonly Target[], unordered: readonly Target[] = []): string {
+  return isUnordered(targets, unordered)
+    ? `the control planes and the bundle hold different secrets (${targets.join(', ')}), and Ichor cannot tell which are newer`
+    : `the bundle is out of date: the cluster has newer secrets (${targets.join(', ')})`;
+}
+
+function isUnordered(targets: readonly Target[], unordered: readonly Target[]): boolean {
+  return targets.every((target) => unordered.includes(target));
+}
+
+/** The step for such a store. It keeps its files, because its backups and retired keys exist nowhere else. */
+export function outdatedStep(
+  targets: readonly Target[],
+  unordered: readonly Target[] = [],
+  directory?: string,
+): NextStep {
+  const isLockedOut = directory === undefined || targets.includes('talos');
+  const talosconfig = isLockedOut ? 'CURRENT_TALOSCONFIG' : join(directory, 'talosconfig');
+  const description =
+    directory === undefined
+      ? 'Take the current bundle from where the cluster was rotated, or import it from the nodes. Back up the bundle Secret, which may hold the only copy of a key, and then put the current secrets.yaml into it.'
+      : 'Use the current bundle, from git or from the directory that rotated the cluster. If it is lost, import the cluster into a new directory, and keep this one for its backups.';
+  const args = ['cluster', 'import', '--dir', directory ? `${directory}-new` : 'NEW_DIRECTORY'];
+  const follow = { action: 'run' as const, description, args: [...args, '--talosconfig', talosconfig] };
+  if (!isUnordered(targets, unordered)) return follow;
+  const restore = fix(
+    'Save the config of each control plane. Then apply one generated from this bundle with talosctl apply-config --mode reboot, which may need the old talosconfig.',
+  );
+  return {
+    ...fix('Find out which of these happened. The wrong choice brings old secrets back.'),
+    choices: [
+      { label: 'The cluster was rotated from elsewhere', ...follow },
+      { label: 'The control planes got an old config', ...restore },
+    ],
+  };
+}
+
+/** Why a command must not write, if the store is not known to be current. */
+export async function outdatedForWrite(
+  { store, view }: Pick<ClusterContext, 'store' | 'view'>,
+  machines: readonly MachineObservation[],
+  write: 'backup' | 'repair' | TalosOperation,
+): Promise<{ readonly message: string; readonly advice: string; readonly step: NextStep } | undefined> {
+  const rotation = typeof write === 'string' ? undefined : write;
+  const isAfterLeak = rotation !== undefined && isLeakResponse(rotation);
+  const { targets, unordered, isKeyAdded, claim } = await readOutdated(store, view.session, machines, { isAfterLeak });
+  // A backup and a rotation of the encryption key save the nodes' keys.
+  const takesKeys = rotation ? targetsOfOperation(rotation).includes('etcd-encryption') : write === 'backup';
+  if (targets.length === 0 || (isKeyAdded && takesKeys)) return undefined;
+  if (rotation !== undefined && (await isStoppedByClaim(store, isAfterLeak, claim))) return undefined;
+  const step = outdatedStep(targets, unordered, store.directory);
+  return { message: outdatedText(targets, unordered), advice: stepText(step, commandLine), step };
+}
+
+/** Whether the claim will stop a rotation at its start, with the name of the holder, even once the holder has stopped. */
+async function isStoppedByClaim(store: ClusterStore, isAfterLeak: boolean, claim: Lease | undefined): Promise<boolean> {
+  const claimant = await claimantOf(store, await ownerOf(store), undefined);
+  return claimRefusal(claim, { ...claimant, isAfterLeak }, Number.POSITIVE_INFINITY) !== undefined;
+}
+
+/** {@link outdatedForWrite} as a command's error. */
+export async function outdatedRefusal(
+  ...args: Parameters<typeof outdatedForWrite>
+): Promise<OperationError | undefined> {
+  const found = await outdatedForWrite(...args);
+  return found && new OperationError('refused', found.message, `Nothing was changed. ${found.advice}`);
+}

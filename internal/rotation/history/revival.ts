@@ -1,0 +1,36 @@
+import type { Target } from '../../../api/v1alpha1/index.ts';
+import type { HeldSecret } from '../leaks.ts';
+import type { History } from './changes.ts';
+import { relation, replacementOf } from './order.ts';
+
+/** A secret that a node starts to issue or write with. */
+export interface Switch {
+  readonly target: Target;
+  readonly from: string | undefined;
+  readonly to: string;
+}
+
+/** The value of a secret that a config issues or writes with, by the fingerprint that the history uses. */
+export function valueInUse(held: readonly HeldSecret[], target: Target): string | undefined {
+  const first = held.find((each) => each.target === target && !each.isReadOnly);
+  return first?.certificate ?? first?.fingerprint;
+}
+
+/** How a change of a node's config changes the secrets that it works with. */
+export function switchesOf(before: readonly HeldSecret[], after: readonly HeldSecret[]): Switch[] {
+  return [...new Set(after.map(({ target }) => target))].flatMap((target) => {
+    const [from, to] = [valueInUse(before, target), valueInUse(after, target)];
+    return to === undefined || to === from ? [] : { target, from, to };
+  });
+}
+
+/**
+ * Whether a switch brings back a replaced secret. `running` are the changes of the operation, which may be rolled back
+ * until they are final. `undefined` if the history does not say.
+ */
+export function isRevival(history: History, running: History, { target, from, to }: Switch): boolean | undefined {
+  if (replacementOf(history, target, to) !== undefined) return true;
+  if (from === undefined || relation(running, target, to, from) !== 'unknown') return false;
+  const order = relation(history, target, to, from);
+  return order === 'unknown' ? undefined : order === 'store-is-behind';
+}

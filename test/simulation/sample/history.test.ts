@@ -1,0 +1,144 @@
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { answer, storeConfiguration } from '../../../internal/simulator/index.ts';
+import { aCaCluster, anEmptyFolder } from './ca-cluster.ts';
+import { CHECK, exited } from './cli-cluster.ts';
+
+const ROTATE = 'cluster rotate --only talos-token --yes';
+const CONFIG_MAPS = '/api/v1/namespaces/kube-system/configmaps';
+
+/** A cluster whose Talos token has been rotated once. */
+async function rotated() {
+  const cluster = await aCaCluster(1);
+  const { world, path } = cluster;
+  const [plane] = world.planes();
+  const before = { copy: cluster.copy(), bundle: cluster.read('secrets.yaml'), config: plane.config };
+  exited(await cluster.ichor(ROTATE));
+  const call = (method, at, body?) => answer(world, plane, { method, path: at, query: {}, body });
+  return {
+    ...cluster,
+    plane,
+    before,
+    current: plane.config,
+    published: () => JSON.parse(call('GET', `${CONFIG_MAPS}/ichor-history`).body.data['changes.json']),
+    publish(changes?) {
+      call('DELETE', `${CONFIG_MAPS}/ichor-history`);
+      const data = { 'changes.json': JSON.stringify(changes) };
+      if (changes) call('POST', CONFIG_MAPS, { metadata: { name: 'ichor-history' }, data });
+    },
+    async revertPlane() {
+      storeConfiguration(world, plane, before.config, { staged: false });
+      await cluster.sleep(60_000);
+    },
+    assessed: async (directory = path) =>
+      JSON.parse(exited(await cluster.ichor(`${CHECK} --dir ${directory}`), 'check-failed')),
+  };
+}
+
+function reversed(change) {
+  return { ...change, from: change.to, to: change.from, uid: 'forged', startedAt: '2099-01-01T00:00:00.000Z' };
+}
+
+async function expectNoWrite({ ichor, plane }, directory) {
+  const { config } = plane;
+  for (const command of ['config apply --yes', ROTATE]) exited(await ichor(`${command} --dir ${directory}`), 'refused');
+  expect(plane.config).toBe(config);
+}
+
+describe('after a rotation', () => {
+  it('a bundle that git has set back is outdated, even without the operations and the copy in the cluster', async () => {
+    const cluster = await rotated();
+    writeFileSync(join(cluster.path, 'secrets.yaml'), cluster.before.bundle);
+    rmSync(join(cluster.path, 'operations'), { recursive: true });
+    cluster.publish();
+
+    const { findings, next } = await cluster.assessed();
+
+    expect(findings[0].message).toBe('the bundle is out of date: the cluster has newer secrets (talos-token)');
+    expect(next.choices).toBeUndefined();
+    await expectNoWrite(cluster, cluster.path);
+  });
+
+  it("an older copy learns from the cluster's history that it is outdated, and asks if that is deleted or forged", async () => {
+    const cluster = await rotated();
+    const { copy } = cluster.before;
+    expect((await cluster.assessed(copy)).next.args.slice(0, 2)).toEqual(['cluster', 'import']);
+
+    for (const changes of [undefined, cluster.published().map(reversed)]) {
+      cluster.publish(changes);
+      const { findings, next } = await cluster.assessed(copy);
+      expect(findings[0].message).toContain('Ichor cannot tell which are newer');
+      expect([next.args, next.choices.map(({ label }) => label)]).toEqual([
+        undefined,
+        ['The cluster was rotated from elsewhere', 'The control planes got an old config'],
+      ]);
+      await expectNoWrite(cluster, copy);
+    }
+  });
+
+  it('the current directory repairs a control plane with its old config, and publishes the history again', async () => {
+    const cluster = await rotated();
+    const published = cluster.published();
+    await cluster.revertPlane();
+    cluster.publish();
+
+    exited(await cluster.ichor('config apply --yes'));
+
+    expect([cluster.plane.config, cluster.published()]).toEqual([cluster.current, published]);
+  });
+
+  it('a directory of an earlier release gets the order and the age from its evidence', async () => {
+    const cluster = await rotated();
+    const ages = async () => JSON.parse(exited(await cluster.ichor('cluster status -o json'))).secrets;
+    const before = await ages();
+    for (const name of ['operations', 'archive', 'documents/cluster-history.yaml'])
+      rmSync(join(cluster.path, name), { recursive: true });
+    await cluster.revertPlane();
+
+    exited(await cluster.ichor('config apply --yes'));
+
+    expect(cluster.plane.config).toBe(cluster.current);
+    const ageOf = (secrets) => Date.parse(secrets.find(({ target }) => target === 'talos-token').createdAt);
+    expect(Math.abs(ageOf(await ages()) - ageOf(before))).toBeLessThan(5_000);
+  });
+
+  it('a cluster that is set back together with its bundle fails the check until the secret is replaced again', async () => {
+    const cluster = await rotated();
+    const { copy } = cluster.before;
+    await cluster.revertPlane();
+
+    const { findings, next } = await cluster.assessed(copy);
+
+    expect(findings).toMatchObject([{ kind: 'Drift', targets: ['talos-token'] }]);
+    exited(await cluster.ichor(`${next.args.join(' ')} --yes --dir ${copy}`));
+    exited(await cluster.ichor(`${CHECK} --dir ${copy}`));
+  });
+
+  it('a forged history does not stop the response to a leak', async () => {
+    const cluster = await rotated();
+    cluster.publish(cluster.published().map(reversed));
+
+    exited(
+      await cluster.ichor('cluster rotate --only talos-token,bootstrap-token,cluster-identity --compromised --yes'),
+    );
+
+    exited(await cluster.ichor(CHECK));
+  });
+});
+
+it('a directory that was imported at the hand-off does not bring the old CA back once the rotation has finished', async () => {
+  const cluster = await aCaCluster(1);
+  const [rotate, colleague] = ['cluster rotate --only kubernetes --yes --settle 1s', join(anEmptyFolder(), 'prod')];
+  exited(await cluster.run(rotate), 'handoff');
+  exited(await cluster.run(`cluster import --dir ${colleague} --talosconfig ${cluster.path}/talosconfig`));
+  expect(readFileSync(join(colleague, 'documents/lost-rotation.yaml'), 'utf8')).toContain('kubernetes');
+  exited(await cluster.run(`${rotate} --follow`));
+  const configs = cluster.configs();
+
+  const { findings } = JSON.parse(exited(await cluster.run(`${CHECK} --dir ${colleague}`), 'check-failed'));
+  exited(await cluster.run(`${rotate} --follow --dir ${colleague}`), 'refused');
+
+  expect(findings[0]).toMatchObject({ kind: 'StoreOutdated', targets: ['kubernetes'] });
+  expect(cluster.configs()).toEqual(configs);
+});
