@@ -8,6 +8,11 @@ import { readX509 } from './x509-fields.ts';
 /** A SHA-256 digest in lower-case hexadecimal. */
 export type Fingerprint = string & { readonly __brand: 'Fingerprint' };
 
+/** The first 16 digits, which is how messages and tables show a fingerprint. */
+export function shortFingerprint(fingerprint: string): string {
+  return fingerprint.slice(0, 16);
+}
+
 /** The key algorithms that Ichor creates and accepts. */
 export type KeyAlgorithm =
   | 'ed25519'

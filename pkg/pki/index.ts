@@ -12,6 +12,7 @@ export {
   parseCertificate,
   parseCertificates,
   scanCertificates,
+  shortFingerprint,
   writeCertificates,
 } from './certificate.ts';
 export { type BundleDifference, compareBundles, isSubset, sameBundle } from './compare.ts';

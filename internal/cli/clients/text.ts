@@ -4,7 +4,7 @@ import type { ClientList } from '../../operations/clients/list.ts';
 import { type AccessList, itemText } from '../../rotation/access/model.ts';
 import { isWaived } from '../../rotation/clients/model.ts';
 import { printable } from '../../rotation/clients/printable.ts';
-import { AFTER_LEAK_ADVICE } from '../../rotation/clients/report.ts';
+import { AFTER_LEAK_ADVICE, coversRotation } from '../../rotation/clients/report.ts';
 import type { Evidence } from '../../store/evidence.ts';
 import { textTable } from '../text-table.ts';
 
@@ -45,12 +45,14 @@ export function clientLines(operation: TalosOperation | undefined): string[] {
 }
 
 /** For the summary after a leak: who used old credentials, what changed, and what a stranger means. */
-export function afterLeakLines({ oldCredentialUse: use, accessChanges: changes, startedAt }: Evidence): string[] {
+export function afterLeakLines(evidence: Evidence, verbose: boolean): string[] {
+  const { oldCredentialUse: use, accessChanges: changes, startedAt } = evidence;
   if (changes === undefined) return [];
   const rows = (use?.clients ?? []).map((client) => ({
     ...client,
     state: `${client.state}${client.firstSeen >= startedAt ? ', first seen during the rotation' : ''}`,
   }));
+  const caveat = use && coversRotation(use) ? 'logs can miss some' : 'the logs miss part of the rotation';
   const changed = [
     ...changes.added.map((item) => `added ${itemText(item)}`),
     ...changes.removed.map((item) => `removed ${itemText(item)}`),
@@ -58,12 +60,12 @@ export function afterLeakLines({ oldCredentialUse: use, accessChanges: changes, 
   ];
   return [
     rows.length === 0
-      ? 'No use of an old credential was seen during the rotation, within these limits:'
+      ? `No old credential was seen in use, but ${caveat}.`
       : 'These clients used an old credential during the rotation, or may have:',
-    ...indented([...tableOf(rows, use?.total ?? 0), ...(use?.limits ?? ['No log was read.'])]),
+    ...indented([...tableOf(rows, use?.total ?? 0), ...(use ? (verbose ? use.limits : []) : ['No log was read.'])]),
     changed.length === 0 ? 'The access list did not change during the rotation.' : 'Changes to the access list:',
     ...indented(changed),
-    AFTER_LEAK_ADVICE,
+    ...(rows.length + changed.length > 0 ? [AFTER_LEAK_ADVICE] : []),
   ];
 }
 

@@ -8,11 +8,12 @@ import type { OpenCluster } from '../open-cluster.ts';
 import type { Suggesting, Target } from '../open-target.ts';
 import { storeCommandFor } from './suggest.ts';
 
-type Part = 'plan' | 'summary';
+/** `brief` is a summary that lists only the copies that Ichor has found. */
+type Part = 'plan' | 'summary' | 'brief';
 
 interface StaleCopies {
   readonly staleCopies: readonly object[];
-  /** For a plan, one warning for each copy that Ichor has found. For a summary, a section. */
+  /** For a plan, one warning for each copy that Ichor has found. For a summary, a section. For `brief`, one step each. */
   readonly lines: readonly string[];
   /** For the operation, so that its summary names the same files. */
   readonly annotations: Readonly<Record<string, string>>;
@@ -48,7 +49,10 @@ export async function staleCopiesFor(
     ]),
     ...warnings.map((warning) => `Warning: ${warning}`),
   ];
-  const lines = part === 'plan' ? [...warnings, ...planned] : summary;
+  const brief = staleCopies
+    .slice(0, local.length)
+    .map(({ what, refresh, command }) => `Now stale: ${what}. ${refresh}${command ? ` ${command}` : ''}`);
+  const lines = { plan: [...warnings, ...planned], summary, brief: [...warnings, ...brief] }[part];
   return { staleCopies, lines, annotations: staleAnnotations(local) };
 }
 

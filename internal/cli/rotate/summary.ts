@@ -1,4 +1,5 @@
 import type { Assessment, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { shortFingerprint } from '../../../pkg/pki/index.ts';
 import { type Completion, completionOf } from '../../operations/completion.ts';
 import { type NextStep, nextSteps } from '../../operations/next-steps.ts';
 import { keyLeftToPair } from '../../operations/plan/policy-notes.ts';
@@ -56,7 +57,10 @@ export async function summaryOf(
   const evidence = await readEvidence(cluster.store, name);
   const secrets = evidence ? secretRows(evidence) : [];
   const { leftToUser = [], oldCredentialUse, accessChanges } = evidence ?? {};
-  const { staleCopies, lines } = await staleCopiesFor('summary', invocation, cluster, operation);
+  const { verbose } = invocation.output;
+  // After a leak there is more to say than one screen holds, and the reader is in a hurry.
+  const isBrief = evidence !== undefined && operation.spec.rotation?.compromised === true && !verbose;
+  const { staleCopies, lines } = await staleCopiesFor(isBrief ? 'brief' : 'summary', invocation, cluster, operation);
   const source = await sourceOutcome(cluster.store, operation);
   const keys = operation.status.keyRotation;
   const leftToPair = keyLeftToPair(await cluster.store.policies?.(), operation);
@@ -66,6 +70,7 @@ export async function summaryOf(
     cluster,
     left.filter(({ isFinding }) => !isFinding),
   );
+  const reportCommand = `${commandFor(invocation, cluster, 'operation report --format html')} > report.html`;
   const assessment = await closingAssessment(invocation, cluster);
   return {
     value: {
@@ -74,27 +79,56 @@ export async function summaryOf(
       ...(command === 'rotate-key' && { notRotated: NOT_ROTATED }),
     },
     text: [
-      `rotated: operation ${name} (uid ${uid})${tookMs === undefined ? '' : `, ${duration(tookMs)}`}`,
-      ...secrets.map(({ target, result }) => `  ${target.padEnd(23)}${RESULTS[result]}`),
+      `rotated: operation ${name}${verbose ? ` (uid ${uid})` : ''}${tookMs === undefined ? '' : `, ${duration(tookMs)}`}`,
+      ...resultLines(secrets, isBrief),
       ...(evidence ? limitLines(operation, evidence, assessment) : [message]),
-      ...fingerprintLines(completion, invocation.output.verbose),
-      ...(keys ? keyFacts(keys).map(([label, value]) => `  ${label.padEnd(12)}${value}`) : []),
+      ...(isBrief ? [] : detailLines(operation, completion, evidence, verbose)),
       ...workloadLines(operation),
       ...(keys ? keyWarnings(keys) : []),
-      ...section('Next steps:', [...(leftToPair ? [leftToPair.join(' ')] : []), ...steps]),
+      ...(evidence && accessChanges ? afterLeakLines(evidence, verbose) : []),
       ...section('Only you can change:', leftToUser),
-      ...lines,
-      ...(evidence && accessChanges ? ['', ...afterLeakLines(evidence)] : []),
+      ...(isBrief ? [] : lines),
+      ...section('Next steps:', [
+        ...(leftToPair ? [leftToPair.join(' ')] : []),
+        ...steps,
+        ...(isBrief ? [...lines, `Read the full evidence: ${reportCommand}`] : []),
+      ]),
       ...(assessment.findings.length > 0 ? ['', ...assessmentLines(invocation, cluster, assessment)] : []),
     ].join('\n'),
   };
+}
+
+/** One row for each secret. A brief summary counts the secrets with the best result instead, if most have it. */
+function resultLines(secrets: readonly SecretRow[], isBrief: boolean): string[] {
+  const row = (name: string, result: SecretRow['result']): string => `  ${name.padEnd(23)}${RESULTS[result]}`;
+  const refused = secrets.filter(({ result }) => result === 'refused');
+  const counted = isBrief && refused.length > secrets.length / 2 ? refused : [];
+  return [
+    ...(counted.length > 0 ? [row(`${counted.length} of ${secrets.length} secrets`, 'refused')] : []),
+    ...secrets.filter((each) => !counted.includes(each)).map(({ target, result }) => row(target, result)),
+  ];
+}
+
+/** What a brief summary leaves to the report. */
+function detailLines(
+  { status: { keyRotation } }: TalosOperation,
+  completion: Completion,
+  evidence: Evidence | undefined,
+  verbose: boolean,
+): string[] {
+  const indirect = indirectChecks(evidence?.probes).replace(/^; /, '');
+  return [
+    ...(indirect === '' ? [] : [indirect]),
+    ...fingerprintLines(completion, verbose),
+    ...(keyRotation ? keyFacts(keyRotation).map(([label, value]) => `  ${label.padEnd(12)}${value}`) : []),
+  ];
 }
 
 /** What the table cannot show: where the verification fell short, and the nodes that were left out. */
 function limitLines(operation: TalosOperation, { probes }: Evidence, { next }: Assessment): string[] {
   const leftOut = leftOutNote(operation);
   return [
-    ...[unverifiedChecks(probes), indirectChecks(probes)].map((clause) => clause.replace(/^; /, '') || false),
+    unverifiedChecks(probes).replace(/^; /, '') || false,
     apidFailures(operation.status.caRotation.apidRestarts),
     leftOut !== undefined && !next?.description.includes(leftOut) && leftOut,
   ].filter((line) => typeof line === 'string');
@@ -109,13 +143,14 @@ export function stepLines(invocation: Invocation, cluster: Target, steps: readon
 }
 
 function fingerprintLines({ certificates, machines }: Completion, verbose: boolean): string[] {
-  const short = (fingerprint: string): string => fingerprint.slice(0, 16);
   const trusted = (verbose && certificates.length > 0 ? machines : []).map(({ machine, fingerprints }) => {
-    const texts = Object.entries(fingerprints).map(([target, found]) => `${target} ${found.map(short).join(' ')}`);
+    const texts = Object.entries(fingerprints).map(
+      ([target, found]) => `${target} ${found.map(shortFingerprint).join(' ')}`,
+    );
     return `${machine}: ${texts.join(', ') || 'not affected'}`;
   });
   return [
-    ...certificates.map((each) => `  ${each.name}: ${short(each.old)} -> ${short(each.new)}`),
+    ...certificates.map((each) => `  ${each.name}: ${shortFingerprint(each.old)} -> ${shortFingerprint(each.new)}`),
     ...section('CAs that each node now trusts:', trusted),
   ];
 }

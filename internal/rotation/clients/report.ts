@@ -8,6 +8,13 @@ export interface OldCredentialUse {
   readonly limits: readonly string[];
 }
 
+const PARTIAL_LOGS = 'The logs do not cover the whole rotation.';
+
+/** Whether the logs cover the rotation from its start. */
+export function coversRotation({ limits }: OldCredentialUse): boolean {
+  return !limits.some((limit) => limit.startsWith(PARTIAL_LOGS));
+}
+
 /** `undefined` if no log was read. Clients that were first seen during the rotation come first. */
 export function oldCredentialUse({
   clients,
@@ -25,7 +32,7 @@ export function oldCredentialUse({
   return {
     total: used.length,
     clients: used.slice(0, MAX_NAMED_CLIENTS),
-    limits: isWhole ? limits : [`The logs do not cover the whole rotation.${since}`, ...limits],
+    limits: isWhole ? limits : [`${PARTIAL_LOGS}${since}`, ...limits],
   };
 }
 
