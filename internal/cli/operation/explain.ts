@@ -1,4 +1,4 @@
-import { adviceText, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { adviceText } from '../../../api/v1alpha1/index.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
 import { type Diagnosis, diagnoseOperation } from '../../operations/explain.ts';
 import { findOperation, isUnderWay, type Runner, resumeCommand } from '../../operations/operations.ts';
@@ -6,7 +6,7 @@ import type { Explanation } from '../../rotation/ca/explain.ts';
 import { clientLines } from '../clients/text.ts';
 import { flag, type Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { mayReadKeys, openTarget, remedyCommands, runnerOf } from '../open-target.ts';
+import { commandFor, mayReadKeys, openTarget, remedyCommands, runnerOf } from '../open-target.ts';
 import { textTable } from '../text-table.ts';
 import { factsOf } from './get.ts';
 
@@ -27,41 +27,43 @@ export async function explainOperation(invocation: Invocation): Promise<ExitName
   const { uid } = operation.metadata;
   const { phase, conditions, clients } = operation.status;
   const value = { ...explanation, uid, phase, conditions, clients, runner: holder, ...source };
-  const [title = '', ...facts] = factsOf(operation);
   const advice = adviceText(explanation, remedyCommands(invocation, cluster));
+  // For a finished operation, the same command would start another rotation.
+  const needsResume = holder === null && isUnderWay(operation) && !operation.spec.paused;
+  const resume = commandFor(invocation, cluster, resumeCommand(operation).replace('ichor ', ''));
   const text = [
-    title,
-    ...whyText({ ...explanation, advice }, source),
-    ...facts,
-    runnerText(holder, operation),
+    ...factsOf(operation),
+    runnerText(holder),
     '',
     ...(clients === undefined ? [] : [...clientLines(operation), '']),
     ...historyText(explanation),
+    '',
+    ...whyText({ ...explanation, advice }, source),
+    ...(needsResume ? [`then        No process is running it. To resume it, run: ${resume}`] : []),
   ];
   await invocation.output.result(value, text.join('\n'));
   return 'ok';
 }
 
+/** This comes last, so that the advice is on the screen however long the history is. */
 function whyText(explanation: Explanation, source: Diagnosis['source']): string[] {
   const { state, needsSomebody, since, reason, message, advice, effect, next } = explanation;
   return [
+    `source      ${source.looked === 'now' ? 'live cluster' : 'stored status'}${source.problem === undefined ? '' : `; cannot read the cluster: ${source.problem}`}`,
+    ...(effect === undefined ? [] : [`next step   ${effect}`]),
+    ...next.map(({ stage, summary }) => `next stage  ${stage}: ${summary}`),
     `state       ${state}${needsSomebody ? ', action required' : ''}${since === undefined ? '' : `, since ${since}`}`,
     `reason      ${reason}`,
     `message     ${message}`,
     `what to do  ${advice.replaceAll('\n', `\n${' '.repeat(12)}`)}`,
-    ...(effect === undefined ? [] : [`next step   ${effect}`]),
-    ...next.map(({ stage, summary }) => `next stage  ${stage}: ${summary}`),
-    `source      ${source.looked === 'now' ? 'live cluster' : 'stored status'}${source.problem === undefined ? '' : `; cannot read the cluster: ${source.problem}`}`,
   ];
 }
 
-function runnerText(holder: Runner | null, operation: TalosOperation): string {
+function runnerText(holder: Runner | null): string {
   if (holder !== null && 'controller' in holder)
     return `runner      controller ${holder.controller ?? '(no replica holds the Lease)'}`;
-  // What is over does not go on: the same command would begin another rotation.
-  const next = isUnderWay(operation) && !operation.spec.paused ? `; resume with ${resumeCommand(operation)}` : '';
   return holder === null
-    ? `runner      none${next}`
+    ? 'runner      none'
     : `runner      process ${holder.pid} on ${holder.host} since ${holder.since} (${holder.purpose})`;
 }
 

@@ -1,4 +1,10 @@
-import { type EvacuationStatus, rolloutOf, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import {
+  type EvacuationStatus,
+  rolloutOf,
+  type TalosOperation,
+  targetsOfOperation,
+} from '../../../api/v1alpha1/index.ts';
+import { shortFingerprint } from '../../../pkg/pki/index.ts';
 import { findOperation } from '../../operations/operations.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
@@ -21,10 +27,11 @@ export function factsOf({ metadata, spec, status }: TalosOperation): string[] {
   const { stageStartedAt } = rolloutOf(status);
   return [
     `operation   ${metadata.name} (uid ${metadata.uid})`,
+    `targets     ${targetsOfOperation({ spec, status }).join(', ') || 'none yet'}`,
     `phase       ${status.phase}${spec.paused && status.phase !== 'Paused' ? ', paused' : ''}${metadata.deletionTimestamp === undefined ? '' : ', being deleted'}`,
     `stage       ${status.stage}${stageStartedAt === undefined ? '' : ` since ${stageStartedAt}`}`,
     ...caRotation.certificates.map(
-      (each) => `CA          ${each.name}: ${each.old.slice(0, 16)} -> ${each.new.slice(0, 16)}`,
+      (each) => `CA          ${each.name}: ${shortFingerprint(each.old)} -> ${shortFingerprint(each.new)}`,
     ),
     ...(status.keyRotation ? keyFacts(status.keyRotation) : []).map(
       ([label, value]) => label.toLowerCase().padEnd(12) + value,

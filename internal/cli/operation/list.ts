@@ -1,4 +1,4 @@
-import { type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import { TARGETS, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { locationOf, openTarget } from '../open-target.ts';
@@ -12,16 +12,28 @@ export async function listOperations(invocation: Invocation): Promise<ExitName> 
     metadata.name,
     phaseOf({ metadata, spec, status }),
     status.stage,
-    status.reason,
-    targetsOfOperation({ spec, status }).join(','),
-    metadata.creationTimestamp,
+    metadata.creationTimestamp.slice(0, 10),
+    targetsText(targetsOfOperation({ spec, status })),
   ]);
+  const reasons = operations
+    .filter(({ status }) => status.phase !== 'Completed')
+    .map(({ metadata, status }) => `${metadata.name}: ${status.reason}: ${status.message}`);
   const text =
     rows.length === 0
       ? `no operations in ${locationOf(cluster)}`
-      : textTable([['NAME', 'PHASE', 'STAGE', 'REASON', 'TARGETS', 'CREATED'], ...rows]);
+      : [textTable([['NAME', 'PHASE', 'STAGE', 'CREATED', 'TARGETS'], ...rows]), ...reasons].join('\n');
   await invocation.output.result({ items: operations }, text);
   return 'ok';
+}
+
+/** A longer list of targets is only counted, so that the table fits 80 columns. `operation get` names them. */
+const TARGETS_COLUMNS = 16;
+
+function targetsText(targets: readonly string[]): string {
+  if (targets.length === TARGETS.length) return 'all';
+  return targets.length === 1 || targets.join().length <= TARGETS_COLUMNS
+    ? targets.join()
+    : `${targets.length} secrets`;
 }
 
 /** What people are told: that it is being deleted or that somebody paused it, though its process has not seen it yet. */

@@ -36,10 +36,11 @@ describe('ichor operation list', () => {
 
     const run = await runInProcess(['operation', 'list', '--dir', folder.path]);
 
-    const [heading, row = ''] = run.stdout.split('\n');
+    const [heading, row = '', reason] = run.stdout.split('\n');
     assert.equal(run.code, 0);
-    assert.match(heading ?? '', /^NAME {6}PHASE {7}STAGE {6}REASON {10}TARGETS {11}CREATED$/);
-    assert.match(row, /^rotate-1 {2}InProgress {2}Accepting {2}ProvingMachine {2}talos,kubernetes {2}20/);
+    assert.match(heading ?? '', /^NAME {6}PHASE {7}STAGE {6}CREATED {5}TARGETS$/);
+    assert.match(row, /^rotate-1 {2}InProgress {2}Accepting {2}20[\d-]{8} {2}talos,kubernetes$/);
+    assert.equal(reason, 'rotate-1: ProvingMachine: cp2: waiting for a new kube-apiserver');
   });
 
   it('is an empty list as JSON where there is nothing', async () => {
@@ -89,8 +90,8 @@ describe('ichor operation explain', () => {
       lines.some((line) => line.startsWith('what to do  Ichor is verifying that a node uses its new config')),
       run.stdout,
     );
-    assert.ok(lines.includes('runner      none; resume with ichor cluster rotate'), run.stdout);
-    assert.deepEqual(lines.slice(-5), [
+    assert.ok(lines.at(-2)?.endsWith(`To resume it, run: ichor cluster rotate --dir ${folder.path}`), run.stdout);
+    assert.deepEqual(lines.slice(lines.indexOf('last 2 changes:')).slice(0, 5), [
       'last 2 changes:',
       'TIME                      STAGE      REASON          MESSAGE',
       '2026-11-05T11:58:00.000Z  Accepting  RecordWritten   stored',

@@ -7,12 +7,14 @@ import { driftLines } from '../../operations/status/drift.ts';
 import { type ClusterStatus, clusterStatus } from '../../operations/status/status.ts';
 import type { Invocation } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { expectedName, locationOf, openTarget } from '../open-target.ts';
+import { commandFor, expectedName, locationOf, openTarget } from '../open-target.ts';
 import { staleWorkloadLines } from '../workloads-text.ts';
 import { expiryLimit } from './check.ts';
 import { adminCredentials, writeStatusMetrics } from './expiry.ts';
 import { assessmentLines } from './findings.ts';
 import { conditionTable, nodeTable, secretTable } from './tables.ts';
+
+const EXPORT = 'cluster bundle-export --to FILE';
 
 /** `ichor cluster status` */
 export async function showStatus(invocation: Invocation): Promise<ExitName> {
@@ -45,6 +47,9 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
   const findings = failed ? [] : live.findings.filter(({ kind }) => kind !== 'Drift');
   const lines = [
     statusText(status, locationOf(cluster)),
+    ...(status.bundleBackupStale
+      ? [`A rotation changed the bundle. To back it up, run: ${commandFor(invocation, cluster, EXPORT)}`]
+      : []),
     ...(failed ?? []).map((line) => `Check failed: ${line}`),
     ...assessmentLines(invocation, cluster, { findings, next: live.next }),
   ];
@@ -54,7 +59,6 @@ export async function showStatus(invocation: Invocation): Promise<ExitName> {
 }
 
 interface Status extends ClusterStatus {
-  readonly bundleBackupStale?: boolean;
   readonly talosCluster?: { readonly conditions: readonly ResourceCondition[] };
   readonly credentials: readonly { readonly file: string; readonly standing: string }[];
 }
@@ -78,9 +82,6 @@ function statusText(status: Status, location: string): string {
     operation === null
       ? 'no operation is in progress'
       : `operation ${operation.name}: ${operation.paused ? 'Paused' : operation.phase} in ${operation.stage}, ${operation.reason}: ${operation.message}`,
-    ...(status.bundleBackupStale
-      ? ['BundleBackupStale: a rotation changed the bundle. Run "ichor cluster bundle-export"']
-      : []),
     ...(status.leftOut === undefined ? [] : [`operation ${status.leftOut.operation}: ${status.leftOut.message}`]),
     ...staleWorkloadLines(status.staleWorkloads),
     ...credentials.map(({ file, standing }) => `${file}: ${standing}`),

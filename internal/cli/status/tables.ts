@@ -1,5 +1,6 @@
-import { CA_TARGETS } from '../../../api/v1alpha1/index.ts';
+import { CA_TARGETS, type CaTarget } from '../../../api/v1alpha1/index.ts';
 import type { ResourceCondition } from '../../../api/v1alpha1/resources/index.ts';
+import { shortFingerprint } from '../../../pkg/pki/index.ts';
 import type { ClusterStatus, MachineStatus } from '../../operations/status/status.ts';
 import { textTable } from '../text-table.ts';
 
@@ -15,7 +16,7 @@ const CA_STATES: Readonly<Record<string, string>> = {
 export function secretTable({ secrets, certificates }: Pick<ClusterStatus, 'secrets' | 'certificates'>): string {
   const rows = secrets.map(({ target, fingerprint, createdAt, expiresAt }) => [
     target,
-    fingerprint.slice(0, 16) || '-',
+    shortFingerprint(fingerprint) || '-',
     expiresAt?.slice(0, 10) ?? '-',
     `${certificates.find(({ name }) => name === target)?.daysLeft ?? '-'}`,
     createdAt?.slice(0, 10) ?? 'unknown',
@@ -23,26 +24,31 @@ export function secretTable({ secrets, certificates }: Pick<ClusterStatus, 'secr
   return textTable([['SECRET', 'FINGERPRINT', 'EXPIRES', 'DAYS', 'CREATED'], ...rows]);
 }
 
-/** One row per node and one column per CA, followed by the problems of the nodes that have any. */
+/** One row per node, followed by the problems of the nodes that have any. */
 export function nodeTable(machines: readonly MachineStatus[]): string {
-  const heading = [
-    'NODE',
-    'ROLE',
-    'VERSION',
-    'STATUS',
-    ...CA_TARGETS.map((target) => `${target.replace('kubernetes-', '').toUpperCase()} CA`),
-  ];
+  const heading = ['NODE', 'ROLE', 'VERSION', 'STATUS', 'CERTIFICATE AUTHORITIES'];
   const rows = machines.map(({ name, role, version, node, standing, problem }) => [
     name,
     role,
     version ?? 'unknown',
     isNotReady(node) ? 'NotReady' : node,
-    ...CA_TARGETS.map((target) => (problem === null ? (CA_STATES[standing[target] ?? ''] ?? '-') : 'unknown')),
+    problem === null ? caStates(standing) : 'unknown',
   ]);
   const problems = machines
     .filter(({ node, problem }) => problem !== null || isNotReady(node))
     .map(({ name, node, problem }) => `${name}: ${problem ?? node}`);
   return [textTable([heading, ...rows]), ...problems].join('\n');
+}
+
+/** One state if the node's CAs share it. Otherwise each state other than `in sync`, with its CAs. */
+function caStates(standing: MachineStatus['standing']): string {
+  const stateOf = (target: CaTarget): string | undefined => CA_STATES[standing[target] ?? ''];
+  const groups = [...Map.groupBy(CA_TARGETS.filter(stateOf), stateOf)];
+  if (groups.length <= 1) return groups[0]?.[0] ?? '-';
+  return groups
+    .filter(([state]) => state !== CA_STATES.Before)
+    .map(([state, targets]) => `${state}: ${targets.join(', ')}`)
+    .join('; ');
 }
 
 /** Any other value is the message of the Node's Ready condition. */

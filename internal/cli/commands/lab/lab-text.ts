@@ -8,7 +8,7 @@ export function statusText(status: LabStatus): string {
     `lab in ${directory} (process ${pid}, ${Math.round(memoryBytes / 1024 / 1024)} MiB), Kubernetes at ${endpoint}`,
     '',
     textTable([
-      ['MACHINE', 'ROLE', 'ADDRESS', 'TALOS', 'STATE', 'REBOOTS', 'NODE', 'ETCD', 'API SERVER'],
+      ['NAME', 'ROLE', 'ADDRESS', 'TALOS', 'STATE', 'REBOOTS', 'NODE', 'ETCD', 'API'],
       ...machines.map(rowOf),
     ]),
     ...(etcdAlarms.length === 0 ? [] : ['', `etcd alarms: ${etcdAlarms.join(', ')}`]),

@@ -119,7 +119,7 @@ describe('ichor lab', () => {
     ]);
 
     assert.match(stdout, /^cluster lab in /);
-    assert.match(stdout, /\ncp1 {3}controlplane {2}1\.14\.1 {3}Ready( +in sync){4}\n/);
+    assert.match(stdout, /\ncp1 {3}controlplane {2}1\.14\.1 {3}Ready +in sync\n/);
   });
 
   it('gives a shell in which this ichor works on the lab, whatever it was started as', async () => {
