@@ -120,7 +120,7 @@ describe('the certificates of a lab', () => {
     const { fingerprint } = bundle.talos.certificate;
 
     expect(() => certificates.leaf(W1, 'apid-server', fingerprint)).toThrow(
-      `CA ${fingerprint.slice(0, 12)} has no apid-server certificate of w1: no configuration of the lab holds its key`,
+      `CA ${fingerprint.slice(0, 16)} has no apid-server certificate of w1: no configuration of the lab holds its key`,
     );
     expect(certificates.ca(fingerprint)?.fingerprint).toBe(fingerprint);
   });

@@ -8,6 +8,7 @@ import {
   keyFingerprint,
   type LeafProfile,
   type PrivateKeyPem,
+  shortFingerprint,
   signRequest,
   verifyChain,
 } from '../../pkg/pki/index.ts';
@@ -54,7 +55,7 @@ export function createCertificates(options: { now(): number }): Certificates {
   function signerOf(fingerprint: Fingerprint): CertificateAndKey {
     const signer = signers.get(fingerprint);
     if (signer !== undefined) return signer.ca;
-    throw new Error(`no configuration of the lab holds the key of CA ${fingerprint.slice(0, 12)}`);
+    throw new Error(`no configuration of the lab holds the key of CA ${shortFingerprint(fingerprint)}`);
   }
 
   return {
@@ -91,7 +92,7 @@ export function createCertificates(options: { now(): number }): Certificates {
       const found = leaves.get(keyOf(machine.name, use, issuer));
       if (found !== undefined) return found.leaf;
       const why = signers.has(issuer) ? 'it signs nothing of that kind' : 'no configuration of the lab holds its key';
-      throw new Error(`CA ${issuer.slice(0, 12)} has no ${use} certificate of ${machine.name}: ${why}`);
+      throw new Error(`CA ${shortFingerprint(issuer)} has no ${use} certificate of ${machine.name}: ${why}`);
     },
     key: (publicKey) => keys.get(publicKey),
     async issue(issuer: Fingerprint, profile: LeafProfile) {

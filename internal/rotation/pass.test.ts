@@ -98,7 +98,7 @@ describe('a pass', () => {
 
       expect(decide(atStart('Dropping', { workers: 2, except: { w1: ahead, w2 } }))).toMatchObject({
         reason: 'ProvingMachine',
-        message: 'w2: the kubelet accepts b01db01db01d, bfbfbfbfbfbf; expected only bfbfbfbfbfbf',
+        message: 'w2: the kubelet accepts b01db01db01db01d, bfbfbfbfbfbfbfbf; expected only bfbfbfbfbfbfbfbf',
       });
     });
 
@@ -222,7 +222,7 @@ describe('a pass', () => {
     expect(decide(atStart('Accepting', { workers: 4, except, status: { applied } }))).toMatchObject({
       kind: 'wait',
       reason: 'ProvingMachine',
-      message: 'w1: apid accepts a01da01da01d; expected a01da01da01d and afafafafafaf',
+      message: 'w1: apid accepts a01da01da01da01d; expected a01da01da01da01d and afafafafafafafaf',
       recheckAfterMs: 500,
       watch: ['w1'],
     });
@@ -302,9 +302,9 @@ describe('the gates of a pass', () => {
     ],
     [
       'a foreign edit',
-      { except: { cp3: { standing: { talos: { stage: 'Foreign', why: 'it accepts eeeeeeeeeeee' } } } } },
+      { except: { cp3: { standing: { talos: { stage: 'Foreign', why: 'it accepts eeeeeeeeeeeeeeee' } } } } },
       'ForeignConfiguration',
-      'cp3, talos: it accepts eeeeeeeeeeee',
+      'cp3, talos: it accepts eeeeeeeeeeeeeeee',
     ],
     [
       'an etcd member that is not healthy',

@@ -23,52 +23,72 @@ const BEFORE: Readonly<Record<Stage, Stands>> = { Accepting: 'Before', Issuing: 
 
 describe('a machine that runs with what the stage before left', () => {
   const found: [CaTarget, Stage, 'cp1' | 'w1', string][] = [
-    ['talos', 'Accepting', 'cp1', 'apid accepts a01da01da01d; expected a01da01da01d and afafafafafaf'],
-    ['talos', 'Accepting', 'w1', 'apid accepts a01da01da01d; expected a01da01da01d and afafafafafaf'],
-    ['talos', 'Issuing', 'cp1', 'the Talos API is issued by a01da01da01d; expected afafafafafaf'],
-    ['talos', 'Issuing', 'w1', "apid's certificate is issued by a01da01da01d; expected afafafafafaf"],
-    ['talos', 'Dropping', 'cp1', 'apid accepts a01da01da01d, afafafafafaf; expected only afafafafafaf'],
-    ['talos', 'Dropping', 'w1', 'apid accepts a01da01da01d, afafafafafaf; expected only afafafafafaf'],
-    ['kubernetes', 'Accepting', 'cp1', 'kube-apiserver accepts b01db01db01d; expected b01db01db01d and bfbfbfbfbfbf'],
-    ['kubernetes', 'Accepting', 'w1', 'the kubelet accepts b01db01db01d; expected b01db01db01d and bfbfbfbfbfbf'],
-    ['kubernetes', 'Issuing', 'cp1', 'the Kubernetes API is issued by b01db01db01d; expected bfbfbfbfbfbf'],
-    ['kubernetes', 'Dropping', 'cp1', 'kube-apiserver accepts b01db01db01d, bfbfbfbfbfbf; expected only bfbfbfbfbfbf'],
-    ['kubernetes', 'Dropping', 'w1', 'the kubelet accepts b01db01db01d, bfbfbfbfbfbf; expected only bfbfbfbfbfbf'],
+    ['talos', 'Accepting', 'cp1', 'apid accepts a01da01da01da01d; expected a01da01da01da01d and afafafafafafafaf'],
+    ['talos', 'Accepting', 'w1', 'apid accepts a01da01da01da01d; expected a01da01da01da01d and afafafafafafafaf'],
+    ['talos', 'Issuing', 'cp1', 'the Talos API is issued by a01da01da01da01d; expected afafafafafafafaf'],
+    ['talos', 'Issuing', 'w1', "apid's certificate is issued by a01da01da01da01d; expected afafafafafafafaf"],
+    ['talos', 'Dropping', 'cp1', 'apid accepts a01da01da01da01d, afafafafafafafaf; expected only afafafafafafafaf'],
+    ['talos', 'Dropping', 'w1', 'apid accepts a01da01da01da01d, afafafafafafafaf; expected only afafafafafafafaf'],
+    [
+      'kubernetes',
+      'Accepting',
+      'cp1',
+      'kube-apiserver accepts b01db01db01db01d; expected b01db01db01db01d and bfbfbfbfbfbfbfbf',
+    ],
+    [
+      'kubernetes',
+      'Accepting',
+      'w1',
+      'the kubelet accepts b01db01db01db01d; expected b01db01db01db01d and bfbfbfbfbfbfbfbf',
+    ],
+    ['kubernetes', 'Issuing', 'cp1', 'the Kubernetes API is issued by b01db01db01db01d; expected bfbfbfbfbfbfbfbf'],
+    [
+      'kubernetes',
+      'Dropping',
+      'cp1',
+      'kube-apiserver accepts b01db01db01db01d, bfbfbfbfbfbfbfbf; expected only bfbfbfbfbfbfbfbf',
+    ],
+    [
+      'kubernetes',
+      'Dropping',
+      'w1',
+      'the kubelet accepts b01db01db01db01d, bfbfbfbfbfbfbfbf; expected only bfbfbfbfbfbfbfbf',
+    ],
     [
       'etcd',
       'Accepting',
       'cp1',
-      "etcd's trust file holds c01dc01dc01d; expected c01dc01dc01d, cfcfcfcfcfcf in this order",
+      "etcd's trust file holds c01dc01dc01dc01d; expected c01dc01dc01dc01d, cfcfcfcfcfcfcfcf in this order",
     ],
     [
       'etcd',
       'Issuing',
       'cp1',
-      "etcd's trust file holds c01dc01dc01d, cfcfcfcfcfcf; expected cfcfcfcfcfcf, c01dc01dc01d in this order",
+      "etcd's trust file holds c01dc01dc01dc01d, cfcfcfcfcfcfcfcf; expected cfcfcfcfcfcfcfcf, c01dc01dc01dc01d in this order",
     ],
     [
       'etcd',
       'Dropping',
       'cp1',
-      "etcd's trust file holds cfcfcfcfcfcf, c01dc01dc01d; expected cfcfcfcfcfcf in this order",
+      "etcd's trust file holds cfcfcfcfcfcfcfcf, c01dc01dc01dc01d; expected cfcfcfcfcfcfcfcf in this order",
     ],
     [
       'kubernetes-aggregator',
       'Accepting',
       'cp1',
-      'the aggregation layer accepts d01dd01dd01d; expected d01dd01dd01d and dfdfdfdfdfdf',
+      'the aggregation layer accepts d01dd01dd01dd01d; expected d01dd01dd01dd01d and dfdfdfdfdfdfdfdf',
     ],
     [
       'kubernetes-aggregator',
       'Issuing',
       'cp1',
-      'the aggregation layer is issued by d01dd01dd01d; expected dfdfdfdfdfdf',
+      'the aggregation layer is issued by d01dd01dd01dd01d; expected dfdfdfdfdfdfdfdf',
     ],
     [
       'kubernetes-aggregator',
       'Dropping',
       'cp1',
-      'the aggregation layer accepts d01dd01dd01d, dfdfdfdfdfdf; expected only dfdfdfdfdfdf',
+      'the aggregation layer accepts d01dd01dd01dd01d, dfdfdfdfdfdfdfdf; expected only dfdfdfdfdfdfdfdf',
     ],
   ];
 
@@ -95,9 +115,9 @@ describe('a machine that runs with the stage', () => {
   );
 
   it.each([
-    ['Accepting', [print('a01d')], 'a01da01da01d; expected a01da01da01d and afafafafafaf'],
-    ['Issuing', [print('a01d')], 'a01da01da01d; expected a01da01da01d and afafafafafaf'],
-    ['Dropping', [print('a01d'), print('afaf')], 'a01da01da01d, afafafafafaf; expected only afafafafafaf'],
+    ['Accepting', [print('a01d')], 'a01da01da01da01d; expected a01da01da01da01d and afafafafafafafaf'],
+    ['Issuing', [print('a01d')], 'a01da01da01da01d; expected a01da01da01da01d and afafafafafafafaf'],
+    ['Dropping', [print('a01d'), print('afaf')], 'a01da01da01da01d, afafafafafafafaf; expected only afafafafafafafaf'],
   ] as const)(
     'is not proved in %s by a certificate that a trustd ahead of it gave',
     (stage, talosRootAccepted, found) => {
@@ -304,7 +324,7 @@ describe('what is found for one target', () => {
 
   it('is compared with the stage of the rotation where the machine is behind it', () => {
     expect(found('Issuing', { stands: 'Accepting' })).toBe(
-      'the Talos API is issued by a01da01da01d; expected afafafafafaf',
+      'the Talos API is issued by a01da01da01da01d; expected afafafafafafafaf',
     );
   });
 

@@ -1,6 +1,7 @@
 import { join, resolve } from 'node:path';
 import { sourceHint } from '../../../api/v1alpha1/index.ts';
 import { shellQuote } from '../../../pkg/files/index.ts';
+import { shortFingerprint } from '../../../pkg/pki/index.ts';
 import { checkNoBundle, createClusterDirectory } from '../../operations/import/create-directory.ts';
 import { replacingStep } from '../../store/lost-rotation.ts';
 import { CliError } from '../cli-error.ts';
@@ -36,7 +37,7 @@ export async function importCluster(invocation: Invocation): Promise<ExitName> {
     [
       `Imported cluster ${cluster.name} (${cluster.endpoint}) into ${directory}`,
       `Used context "${context}" of ${talosconfigPath}`,
-      ...certificates.map((each) => `  ${each.name}: ${each.fingerprint}`),
+      ...certificates.map((each) => `  ${each.name}: ${shortFingerprint(each.fingerprint)}`),
       ...(encrypted ? [] : [`${join(directory, 'secrets.yaml')} is NOT encrypted: it holds every key of the cluster`]),
       origin === undefined
         ? `The bundle was read from a control plane. Back it up${source.encryptionPatch === undefined ? '' : ', together with documents/'}.`

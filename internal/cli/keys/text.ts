@@ -1,5 +1,6 @@
 import type { KeyIdentity, KeyRotationStatus } from '../../../api/v1alpha1/index.ts';
 import { cipherLabel } from '../../../pkg/machineconfig/index.ts';
+import { shortFingerprint } from '../../../pkg/pki/index.ts';
 import { workloadsLeft } from '../../rotation/keys/broken-workloads.ts';
 import { PRUNED_KEYS_CHECK } from '../../rotation/keys/key-files.ts';
 import { PURGE_CHECK } from '../../rotation/keys/purged.ts';
@@ -20,7 +21,7 @@ export function keyFacts({
     targetKey && (['Target key', identityText(targetKey)] as const),
     kmsKeyID ? (['KMS key ID', kmsKeyID] as const) : undefined,
     serviceAccount &&
-      (['Token key', `${serviceAccount.old.slice(0, 12)} to ${serviceAccount.new.slice(0, 12)}`] as const),
+      (['Token key', `${shortFingerprint(serviceAccount.old)} to ${shortFingerprint(serviceAccount.new)}`] as const),
     rewrite && (['Rewritten', `${rewrite.done} of ${rewrite.total} objects`] as const),
     purge && (['Purged', purge.message] as const),
   ];
@@ -28,7 +29,7 @@ export function keyFacts({
 }
 
 function identityText(key: KeyIdentity): string {
-  return key.provider === 'identity' ? 'none' : `${cipherLabel(key)} (${key.fingerprint.slice(0, 12)})`;
+  return key.provider === 'identity' ? 'none' : `${cipherLabel(key)} (${shortFingerprint(key.fingerprint)})`;
 }
 
 /** What a completed key rotation skipped or discarded. */

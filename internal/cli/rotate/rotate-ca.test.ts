@@ -559,7 +559,7 @@ describe('a machine that comes back with the disk of an earlier stage, when the 
     await run([...ROTATE, '--yes', '--follow']);
     const [, issuing, dropping] = machine.applied;
     const [{ metadata } = { metadata: { name: '' } }] = await store.listOperations();
-    const old = bundle.talos.certificate.fingerprint.slice(0, 12);
+    const old = bundle.talos.certificate.fingerprint.slice(0, 16);
     const why = `cp1, talos: the configuration accepts ${old}, which the operation ${metadata.name} replaced; remove it from the accepted CAs`;
 
     machine.putBack(issuing?.config ?? '');

@@ -1,6 +1,7 @@
 import { countEntries, directoriesOf, findRemnants, readHistory } from '../../../pkg/etcd/index.ts';
 import { resolveResources } from '../../../pkg/kube/index.ts';
 import { cipherFingerprint, cipherLabel } from '../../../pkg/machineconfig/index.ts';
+import { shortFingerprint } from '../../../pkg/pki/index.ts';
 import { ciphersOf } from '../../rotation/keys/adopt.ts';
 import { type Cleanup, disturbed } from '../../rotation/keys/cleanup.ts';
 import { PURGE_CHECK } from '../../rotation/keys/purged.ts';
@@ -101,7 +102,7 @@ export async function verifyPurge(actor: KeyActor): Promise<EffectResult> {
     examined.push(`${node.name} (${found.examined} values)`);
   }
   const old = [
-    ...new Set([...keys, ...plugins].map((key) => `${cipherLabel(key)} (${cipherFingerprint(key).slice(0, 12)})`)),
+    ...new Set([...keys, ...plugins].map((key) => `${cipherLabel(key)} (${shortFingerprint(cipherFingerprint(key))})`)),
   ];
   const findings = [
     `after compaction and defragmentation, every page of a new snapshot of ${examined.join(', ')} was searched`,

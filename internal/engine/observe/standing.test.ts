@@ -52,8 +52,8 @@ async function workerWithList(target: 'talos' | 'kubernetes', accepts: 'both' | 
   return {
     config: openMachineConfig(document.map(String).join(''), 'w1'),
     state: { bundle: { ...(await aBundleDocument()).bundle, ...ours }, previous: undefined, record: undefined },
-    ours: our.fingerprint.slice(0, 12),
-    other: other.fingerprint.slice(0, 12),
+    ours: our.fingerprint.slice(0, 16),
+    other: other.fingerprint.slice(0, 16),
   };
 }
 
@@ -63,7 +63,7 @@ describe('a configuration outside of a rotation', () => {
     async (shape) => {
       const { config, state, before, replaced } = await issuing('controlplane', shape);
       const why = (print: Fingerprint) =>
-        `the configuration accepts ${print.slice(0, 12)}, which the operation rotate-1 replaced; remove it from the accepted CAs`;
+        `the configuration accepts ${print.slice(0, 16)}, which the operation rotate-1 replaced; remove it from the accepted CAs`;
 
       const standing = standingOf(config, { state, replaced });
 
@@ -129,7 +129,7 @@ describe('a configuration outside of a rotation', () => {
         replaced: NOTHING,
       });
 
-      const [held, other] = [one, theirs.talos.certificate].map(({ fingerprint }) => fingerprint.slice(0, 12));
+      const [held, other] = [one, theirs.talos.certificate].map(({ fingerprint }) => fingerprint.slice(0, 16));
       expect(talos).toEqual({
         stage: 'Foreign',
         why: `the configuration holds ${held}, ${other}; the bundle holds ${held}`,

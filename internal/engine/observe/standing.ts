@@ -11,7 +11,7 @@ import {
 } from '../../../pkg/machineconfig/index.ts';
 import { readVirtualIps, type VirtualIp } from '../../../pkg/machineconfig/virtual-ip.ts';
 import { splitAddress } from '../../../pkg/net/index.ts';
-import type { Certificate, Fingerprint } from '../../../pkg/pki/index.ts';
+import { type Certificate, type Fingerprint, shortFingerprint } from '../../../pkg/pki/index.ts';
 import type { ConfigStanding } from '../../rotation/observation.ts';
 import { straysOf } from '../../store/lost-rotation.ts';
 import { type CaChange, changesOf } from '../material.ts';
@@ -174,7 +174,7 @@ function beforeAny(view: MachineConfigView, { state, replaced }: Expected, targe
   const back = ACCEPTED[target](view).find(({ fingerprint }) => fingerprint !== expected && replaced.has(fingerprint));
   if (back !== undefined) {
     const { fingerprint } = back;
-    const why = `the configuration accepts ${fingerprint.slice(0, 12)}, which the operation ${replaced.get(fingerprint)} replaced; remove it from the accepted CAs`;
+    const why = `the configuration accepts ${shortFingerprint(fingerprint)}, which the operation ${replaced.get(fingerprint)} replaced; remove it from the accepted CAs`;
     return { stage: 'Foreign', why };
   }
   const found = ISSUING[target](view);
@@ -186,8 +186,8 @@ function beforeAny(view: MachineConfigView, { state, replaced }: Expected, targe
   const isThere = certificates.some(({ fingerprint }) => fingerprint === expected);
   // What a worker has instead of an issuing CA is a list, which may hold others of its owner.
   if (isThere && (certificates.length === 1 || (isList && view.role === 'worker'))) return { stage: 'Before' };
-  const texts = certificates.map((each) => each.fingerprint.slice(0, 12)).join(', ') || 'nothing';
-  return { stage: 'Foreign', why: `the configuration holds ${texts}; the bundle holds ${expected.slice(0, 12)}` };
+  const texts = certificates.map((each) => shortFingerprint(each.fingerprint)).join(', ') || 'nothing';
+  return { stage: 'Foreign', why: `the configuration holds ${texts}; the bundle holds ${shortFingerprint(expected)}` };
 }
 
 /** The accepted list, which on workers is all that there is; a bundle in `cluster.etcd.ca` is compared as a whole. */

@@ -1,3 +1,4 @@
+import { shortFingerprint } from '../../../pkg/pki/index.ts';
 import type { Checks } from '../checks.ts';
 import type { LaneContext, Step } from '../model.ts';
 import { checkEnd, isSent, planesOf, type Rotated, rotate, rotateArgs } from '../rotate.ts';
@@ -71,7 +72,7 @@ export function checkTrustFiles(context: LaneContext, checks: Checks, { trustFil
     checks.that(
       `ca.crt of ${name} holds the old CA, then old and new, then new and old, then only the new one`,
       JSON.stringify(found) === JSON.stringify(wanted) && old !== incoming,
-      found.map((each) => each.map((fingerprint) => fingerprint.slice(0, 8)).join('+')).join(' → ') ||
+      found.map((each) => each.map((fingerprint) => shortFingerprint(fingerprint)).join('+')).join(' → ') ||
         'nothing was read',
     );
   }
@@ -94,7 +95,7 @@ export const etcdAfter: Step = {
       checks.that(
         `etcdrootsecret of ${machine.name} holds one CA, which is not the old one`,
         trusted.length === 1 && trusted[0] !== memory.etcdCa,
-        trusted.map((each) => each.slice(0, 16)).join(', '),
+        trusted.map((each) => shortFingerprint(each)).join(', '),
       );
       checks.that(
         `the new CA signed the certificate that etcd on ${machine.name} serves`,

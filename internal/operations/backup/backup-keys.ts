@@ -7,7 +7,7 @@ import {
   IDENTITY,
   isLocalKey,
 } from '../../../pkg/machineconfig/index.ts';
-import type { EncryptionKey, EncryptionProvider } from '../../../pkg/pki/index.ts';
+import { type EncryptionKey, type EncryptionProvider, shortFingerprint } from '../../../pkg/pki/index.ts';
 import type { Backup, KeyReference, NeededKey } from '../../store/backup-catalog.ts';
 import { readBackupKeys } from '../../store/backup-keys.ts';
 import type { ClusterStore, DocumentStore } from '../../store/index.ts';
@@ -39,9 +39,9 @@ export function localKeys(layout: EncryptionLayout): EncryptionKey[] {
   return layout.flatMap(({ ciphers }) => ciphers.filter(isLocalKey));
 }
 
-/** For example `secretbox:key2 (1a2b3c4d)`. */
+/** For example `secretbox:key2 (1a2b3c4d5e6f7a8b)`. */
 export function keyLabel(key: NeededKey): string {
-  const id = key.fingerprint?.slice(0, 8) ?? key.kmsKeyId;
+  const id = key.fingerprint === undefined ? key.kmsKeyId : shortFingerprint(key.fingerprint);
   return id ? `${cipherLabel(key)} (${id})` : cipherLabel(key);
 }
 

@@ -61,7 +61,7 @@ describe('a machine whose configuration is back', () => {
     expect(deleted({ targets: ['etcd'], ...back, except })).toMatchObject({
       kind: 'wait',
       reason: 'Reverting',
-      message: expect.stringMatching(/^cp2: etcd's trust file holds \w{12}, \w{12}; expected \w{12} in this order$/),
+      message: expect.stringMatching(/^cp2: etcd's trust file holds \w{16}, \w{16}; expected \w{16} in this order$/),
       watch: ['cp2'],
     });
   });

@@ -412,7 +412,7 @@ describe('the warnings', () => {
     const pki = { talosAccepted: [OLD.talos, print('eeee')] };
 
     expect(plan(['talos'], { pki }).warnings.at(-1)).toBe(
-      'Besides the Talos API CA, nodes also trust eeeeeeeeeeee. The rotation does not remove that trust.',
+      'Besides the Talos API CA, nodes also trust eeeeeeeeeeeeeeee. The rotation does not remove that trust.',
     );
   });
 
@@ -420,7 +420,7 @@ describe('the warnings', () => {
     const pki = { talosAccepted: [OLD.talos, print('eeee'), print('dddd')] };
 
     expect(plan(['talos'], { pki, except: { cp1: { unknown: 'unreachable' } } }).warnings.at(-1)).toBe(
-      'Besides the Talos API CA, nodes also trust eeeeeeeeeeee, dddddddddddd. The rotation does not remove that trust.',
+      'Besides the Talos API CA, nodes also trust eeeeeeeeeeeeeeee, dddddddddddddddd. The rotation does not remove that trust.',
     );
   });
 

@@ -215,12 +215,18 @@ describe('etcdPkiLoaded', () => {
   });
 
   it.each([
-    ['Accepting', "cp2: etcd's trust file holds c01dc01dc01d; expected c01dc01dc01d, cfcfcfcfcfcf in this order"],
+    [
+      'Accepting',
+      "cp2: etcd's trust file holds c01dc01dc01dc01d; expected c01dc01dc01dc01d, cfcfcfcfcfcfcfcf in this order",
+    ],
     [
       'Issuing',
-      "cp2: etcd's trust file holds c01dc01dc01d, cfcfcfcfcfcf; expected cfcfcfcfcfcf, c01dc01dc01d in this order",
+      "cp2: etcd's trust file holds c01dc01dc01dc01d, cfcfcfcfcfcfcfcf; expected cfcfcfcfcfcfcfcf, c01dc01dc01dc01d in this order",
     ],
-    ['Dropping', "cp2: etcd's trust file holds cfcfcfcfcfcf, c01dc01dc01d; expected cfcfcfcfcfcf in this order"],
+    [
+      'Dropping',
+      "cp2: etcd's trust file holds cfcfcfcfcfcfcfcf, c01dc01dc01dc01d; expected cfcfcfcfcfcfcfcf in this order",
+    ],
   ] as const)('stops in %s at a machine whose controllers did not take the configuration', (stage, message) => {
     const runs = ({ Accepting: 'Before', Issuing: 'Accepting', Dropping: 'Issuing' } as const)[stage];
 
@@ -233,13 +239,13 @@ describe('etcdPkiLoaded', () => {
 
   it('stops at a trust file that lost a block, as one without a newline between two does', () => {
     expect(loaded({ except: { cp3: { pki: { etcdTrusted: [] } } } })?.message).toBe(
-      "cp3: etcd's trust file holds nothing; expected c01dc01dc01d, cfcfcfcfcfcf in this order",
+      "cp3: etcd's trust file holds nothing; expected c01dc01dc01dc01d, cfcfcfcfcfcfcfcf in this order",
     );
   });
 
   it('stops at a leaf that another CA signed', () => {
     expect(loaded({ except: { cp1: { pki: { etcdLeafIssuer: print('eeee') } } } })?.message).toBe(
-      "cp1: etcd's certificate is issued by eeeeeeeeeeee; expected c01dc01dc01d",
+      "cp1: etcd's certificate is issued by eeeeeeeeeeeeeeee; expected c01dc01dc01dc01d",
     );
   });
 

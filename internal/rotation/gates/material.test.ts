@@ -98,12 +98,14 @@ describe('certificatesPass', () => {
 });
 
 describe('noForeignConfiguration', () => {
-  const standing = { kubernetes: { stage: 'Foreign' as const, why: 'it accepts eeeeeeeeeeee, which is neither CA' } };
+  const standing = {
+    kubernetes: { stage: 'Foreign' as const, why: 'it accepts eeeeeeeeeeeeeeee, which is neither CA' },
+  };
 
   it('shows what somebody else changed', () => {
     expect(noForeignConfiguration(context({ except: { w1: { standing } } }))).toEqual({
       reason: 'ForeignConfiguration',
-      message: 'w1, kubernetes: it accepts eeeeeeeeeeee, which is neither CA',
+      message: 'w1, kubernetes: it accepts eeeeeeeeeeeeeeee, which is neither CA',
     });
   });
 
@@ -143,14 +145,14 @@ describe('recordIsKept', () => {
     expect(recordIsKept(context({ store: { material: changed } }))).toEqual({
       reason: 'RecordLost',
       message:
-        'the rotation record holds eeeeeeeeeeee for kubernetes; expected bfbfbfbfbfbf, which this rotation began with',
+        'the rotation record holds eeeeeeeeeeeeeeee for kubernetes; expected bfbfbfbfbfbfbfbf, which this rotation began with',
     });
   });
 
   it('stops at a record that lost a target', () => {
     expect(recordIsKept(context({ store: { material: material(['kubernetes']) } }))).toEqual({
       reason: 'RecordLost',
-      message: 'the rotation record holds nothing for talos; expected afafafafafaf, which this rotation began with',
+      message: 'the rotation record holds nothing for talos; expected afafafafafafafaf, which this rotation began with',
     });
   });
 

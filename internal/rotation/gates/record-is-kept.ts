@@ -1,4 +1,5 @@
 import { isAtLeast } from '../../../api/v1alpha1/index.ts';
+import { shortFingerprint } from '../../../pkg/pki/index.ts';
 import { short } from '../ca/targets/descriptor.ts';
 import type { Context } from '../context.ts';
 import { firstAnswer } from '../context.ts';
@@ -15,7 +16,7 @@ export function recordIsKept(context: Context): Blocker | undefined {
     };
   return firstAnswer(context.status.certificates, ({ name, new: expected }) => {
     const found = material[name]?.new.fingerprint;
-    const message = `the rotation record holds ${short(found)} for ${name}; expected ${expected.slice(0, 12)}, which this rotation began with`;
+    const message = `the rotation record holds ${short(found)} for ${name}; expected ${shortFingerprint(expected)}, which this rotation began with`;
     return found === expected ? undefined : { reason: 'RecordLost', message };
   });
 }

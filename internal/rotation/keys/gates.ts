@@ -1,4 +1,5 @@
 import { cipherLabel } from '../../../pkg/machineconfig/index.ts';
+import { shortFingerprint } from '../../../pkg/pki/index.ts';
 import { firstOf } from '../context.ts';
 import type { Blocker } from '../decision.ts';
 import { everyMachineKnown } from '../gates/every-machine-known.ts';
@@ -23,7 +24,7 @@ export function noForeignKeys(context: KeyContext): Blocker | undefined {
   const node = context.nodes.find((each) => indexesOf(context, each).length === 0);
   if (node === undefined) return undefined;
   const { layout, serviceAccount } = node.keys.value;
-  const message = `the keys of ${node.name} match no step of this rotation: it has ${ciphersOf(layout).map(cipherLabel).join(', ')} and signs tokens with ${serviceAccount?.issuer.slice(0, 12) ?? 'no key'}`;
+  const message = `the keys of ${node.name} match no step of this rotation: it has ${ciphersOf(layout).map(cipherLabel).join(', ')} and signs tokens with ${serviceAccount ? shortFingerprint(serviceAccount.issuer) : 'no key'}`;
   return { reason: 'ForeignConfiguration', message };
 }
 

@@ -331,7 +331,7 @@ describe('a machine that is back in another boot', () => {
     [
       'its etcd certificates are not there yet',
       { runs: 'Before' },
-      "cp2 is back; cp2: etcd's trust file holds c01dc01dc01d; expected c01dc01dc01d, cfcfcfcfcfcf in this order",
+      "cp2 is back; cp2: etcd's trust file holds c01dc01dc01dc01d; expected c01dc01dc01dc01d, cfcfcfcfcfcfcfcf in this order",
       its,
     ],
   ];

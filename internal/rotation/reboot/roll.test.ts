@@ -251,7 +251,8 @@ describe('the gates of the roll', () => {
     expect(decide(draining(10, cp3({ runs: 'Before' })))).toMatchObject({
       kind: 'blocked',
       reason: 'ProvingMachine',
-      message: "cp3: etcd's trust file holds c01dc01dc01d; expected c01dc01dc01d, cfcfcfcfcfcf in this order",
+      message:
+        "cp3: etcd's trust file holds c01dc01dc01dc01d; expected c01dc01dc01dc01d, cfcfcfcfcfcfcfcf in this order",
     });
   });
 });

@@ -38,7 +38,7 @@ describe.each(['Accepting', 'AwaitingCredentials'] as const)('before the aggrega
   });
 
   it('writes down since when it holds the new CA', () => {
-    const message = 'extension-apiserver-authentication holds the new aggregator CA dfdfdfdfdfdf';
+    const message = 'extension-apiserver-authentication holds the new aggregator CA dfdfdfdfdfdfdfdf';
 
     expect(decide(settling({ kubernetes: both }))).toEqual({
       kind: 'act',
@@ -56,7 +56,7 @@ describe.each(['Accepting', 'AwaitingCredentials'] as const)('before the aggrega
       kind: 'wait',
       reason: 'SettlingAggregator',
       message:
-        'extension-apiserver-authentication holds the new aggregator CA dfdfdfdfdfdf; extension API servers have 45 s more to read it',
+        'extension-apiserver-authentication holds the new aggregator CA dfdfdfdfdfdfdfdf; extension API servers have 45 s more to read it',
       recheckAfterMs: 5000,
     });
   });
@@ -79,7 +79,7 @@ describe.each(['Accepting', 'AwaitingCredentials'] as const)('before the aggrega
   ])('waits while it %s, and says so where that stays', (_what, kubernetes) => {
     const expected = {
       reason: 'SettlingAggregator',
-      message: 'extension-apiserver-authentication does not hold the new aggregator CA dfdfdfdfdfdf yet',
+      message: 'extension-apiserver-authentication does not hold the new aggregator CA dfdfdfdfdfdfdfdf yet',
     };
 
     expect(decide(settling({ kubernetes, status: { stageStartedAt: ago(60) } }))).toMatchObject({
@@ -367,7 +367,7 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
       effect: { kind: 'reset-authentication', uid: 'uid-authentication' },
       reason: 'ResettingAuthentication',
       message:
-        'requestheader-client-ca-file of extension-apiserver-authentication holds d01dd01dd01d, dfdfdfdfdfdf; expected only dfdfdfdfdfdf; deleting it so that the API servers recreate it',
+        'requestheader-client-ca-file of extension-apiserver-authentication holds d01dd01dd01dd01d, dfdfdfdfdfdfdfdf; expected only dfdfdfdfdfdfdfdf; deleting it so that the API servers recreate it',
     });
   });
 
@@ -425,7 +425,7 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
     expect(decide(finalizing(holding([OLD[AGGREGATOR], NEW[AGGREGATOR]]), { except }))).toMatchObject({
       kind: 'blocked',
       reason: 'ProvingMachine',
-      message: 'cp3: the aggregation layer accepts d01dd01dd01d, dfdfdfdfdfdf; expected only dfdfdfdfdfdf',
+      message: 'cp3: the aggregation layer accepts d01dd01dd01dd01d, dfdfdfdfdfdfdfdf; expected only dfdfdfdfdfdfdfdf',
     });
   });
 
@@ -444,7 +444,7 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
     const pki = { aggregatorAccepted: [NEW[AGGREGATOR], owners] };
 
     expect(decide(finalizing(holding([OLD[AGGREGATOR], NEW[AGGREGATOR], owners]), { pki })).message).toBe(
-      'requestheader-client-ca-file of extension-apiserver-authentication holds d01dd01dd01d, dfdfdfdfdfdf, eeeeeeeeeeee; expected dfdfdfdfdfdf, eeeeeeeeeeee; deleting it so that the API servers recreate it',
+      'requestheader-client-ca-file of extension-apiserver-authentication holds d01dd01dd01dd01d, dfdfdfdfdfdfdfdf, eeeeeeeeeeeeeeee; expected dfdfdfdfdfdfdfdf, eeeeeeeeeeeeeeee; deleting it so that the API servers recreate it',
     );
   });
 
@@ -452,7 +452,7 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
     expect(decide(finalizing(holding([])))).toMatchObject({
       effect: { kind: 'reset-authentication' },
       message:
-        'requestheader-client-ca-file of extension-apiserver-authentication holds nothing; expected only dfdfdfdfdfdf; deleting it so that the API servers recreate it',
+        'requestheader-client-ca-file of extension-apiserver-authentication holds nothing; expected only dfdfdfdfdfdfdfdf; deleting it so that the API servers recreate it',
     });
   });
 
@@ -476,7 +476,7 @@ describe('the reset of extension-apiserver-authentication in Finalizing', () => 
     expect(decide(finalizing(client, { targets: ['kubernetes'] }))).toMatchObject({
       effect: { kind: 'reset-authentication', uid: 'uid-authentication' },
       message:
-        'client-ca-file of extension-apiserver-authentication holds b01db01db01d, bfbfbfbfbfbf; expected only bfbfbfbfbfbf; deleting it so that the API servers recreate it',
+        'client-ca-file of extension-apiserver-authentication holds b01db01db01db01d, bfbfbfbfbfbfbfbf; expected only bfbfbfbfbfbfbfbf; deleting it so that the API servers recreate it',
     });
   });
 

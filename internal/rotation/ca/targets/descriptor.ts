@@ -1,5 +1,5 @@
 import type { CaStage, CaTarget } from '../../../../api/v1alpha1/index.ts';
-import type { Fingerprint } from '../../../../pkg/pki/index.ts';
+import { type Fingerprint, shortFingerprint } from '../../../../pkg/pki/index.ts';
 import type { Step } from '../../context.ts';
 import type { Note } from '../../notes.ts';
 import type { Needs, PkiReading, TargetMaterial } from '../../observation.ts';
@@ -59,9 +59,9 @@ export interface TargetDescriptor {
   readonly alongside?: Readonly<Partial<Record<CaStage, readonly Step[]>>>;
 }
 
-/** The first twelve digits, which is what messages show. */
+/** A fingerprint that may be missing, for a message. */
 export function short(fingerprint: Fingerprint | undefined): string {
-  return fingerprint === undefined ? 'nothing' : fingerprint.slice(0, 12);
+  return fingerprint === undefined ? 'nothing' : shortFingerprint(fingerprint);
 }
 
 /** Compares an accepted list with a stage: both in Accepting and Issuing, the new one without the old in Dropping. */

@@ -41,7 +41,7 @@ describe("etcd's trust file", () => {
 
   it('is said to hold nothing where it does', () => {
     expect(prove('etcd', 'Dropping', { etcdTrusted: [] })).toBe(
-      "etcd's trust file holds nothing; expected cfcfcfcfcfcf in this order",
+      "etcd's trust file holds nothing; expected cfcfcfcfcfcfcfcf in this order",
     );
   });
 });
@@ -86,7 +86,7 @@ describe('a target', () => {
 
   it('is said to accept nothing where a machine does', () => {
     expect(prove('talos', 'Issuing', { talosAccepted: [] })).toBe(
-      'apid accepts nothing; expected a01da01da01d and afafafafafaf',
+      'apid accepts nothing; expected a01da01da01da01d and afafafafafafafaf',
     );
   });
 });
@@ -98,7 +98,7 @@ describe('a CA that issues', () => {
     if (of === undefined) throw new Error('kubernetes has material');
 
     expect(TARGETS.kubernetes.prove({ pki, role: 'controlplane', stage: 'Issuing', material: of })).toBe(
-      'the Kubernetes API is issued by nothing; expected bfbfbfbfbfbf',
+      'the Kubernetes API is issued by nothing; expected bfbfbfbfbfbfbfbf',
     );
   });
 });
