@@ -15,7 +15,7 @@ import { addChanges, readHistory } from './cluster-history.ts';
 import type { DocumentStore } from './documents.ts';
 import { readEvidence } from './evidence.ts';
 import { readRepairRecord } from './repair-record.ts';
-import { readCurrentLayout, readReplacedKeys } from './retired-keys.ts';
+import { keysOf, readCurrentKeys, readCurrentLayout, readReplacedKeys } from './retired-keys.ts';
 import type { ClusterStore } from './store.ts';
 
 /** What the history of a store is read from. */
@@ -49,6 +49,17 @@ export async function keepChanges(store: HistoryStore, added: History = []): Pro
 export async function readValues(store: Pick<DocumentStore, 'readDocument'>, bundle: SecretsBundle): Promise<Values> {
   const [writer] = ciphersOf(await readCurrentLayout(store, bundle));
   return { ...secretFingerprints(bundle), 'etcd-encryption': writer && cipherFingerprint(writer) };
+}
+
+/** Git can set the bundle back and leave the encryption patch, so here the bundle's own key counts, except under a KMS. */
+export async function readBundleValues(
+  store: Pick<DocumentStore, 'readDocument'>,
+  bundle: SecretsBundle,
+): Promise<Values> {
+  const values = await readValues(store, bundle);
+  const local = (await readCurrentKeys(store, bundle)).map(cipherFingerprint);
+  const [key] = local.includes(values['etcd-encryption'] ?? '') ? keysOf(bundle).map(cipherFingerprint) : [];
+  return { ...values, ...(key && { 'etcd-encryption': key }) };
 }
 
 /** Evidence outlives its operation. One that still exists says more. */

@@ -29,9 +29,9 @@ export const RESOURCE_REASONS = {
   BundleChanged: 'A rotation changed the bundle. Run `ichor cluster bundle-export --to FILE` and replace your backup.',
   SecretCurrent: 'The bundle Secret, and the initial Secret if there is one, hold the keys that Ichor uses.',
   SecretReverted:
-    'The bundle Secret was reverted, edited or deleted, so Ichor works from the recovery Secret. Export the bundle and update whatever syncs the Secret.',
+    'The bundle Secret was reverted, edited or deleted, so Ichor works from the recovery Secret. The message says whether to export the bundle and update whatever syncs the Secret.',
   InitialBundleOutdated:
-    'The Secret in `initialBundleSecretRef` holds other keys than Ichor uses. Export the bundle and update its source.',
+    'The Secret in `initialBundleSecretRef` holds other keys than Ichor uses. If the nodes confirm the keys in use, export the bundle and update its source. Otherwise it may be the newer one.',
   ReEncrypting: 'An operation is changing the encryption key. Follow its TalosOperation.',
   ReEncrypted: 'A rotation verified that every object in etcd uses the key that the control planes encrypt with.',
   SingleKey: 'The control planes have only one encryption key for Secrets.',

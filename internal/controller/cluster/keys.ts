@@ -1,14 +1,18 @@
 import { EXPORT_RECEIPTS_ANNOTATION, type TalosCluster } from '../../../api/v1alpha1/resources/index.ts';
-import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
+import { differingTargets, type SecretsBundle, secretFingerprints } from '../../../pkg/bundle/index.ts';
 import { isKubeError, type KubeClient } from '../../../pkg/kube/index.ts';
 import { isOnRecoveryCopy } from '../../operations/export/registered.ts';
 import { takeBundleSecret, takeInitialBundle } from '../../operations/register.ts';
+import { relation } from '../../rotation/history/order.ts';
+import { keepChanges } from '../../store/changes.ts';
 import { type ClusterHistory, readHistory } from '../../store/cluster-history.ts';
 import { StoreError } from '../../store/index.ts';
 import { BUNDLE_FILE, isKeyDocument } from '../../store/key-files.ts';
 import {
   bundleDigest,
+  bundleIn,
   type KubernetesStore,
+  keysIn,
   objectsOf,
   readInitialBundle,
   SECRET,
@@ -20,7 +24,7 @@ import { isBundleProblem } from '../bundle-problem.ts';
 import { type Verdict, verdict } from '../conditions.ts';
 import type { ControllerContext } from '../context.ts';
 import { sharedSecretProblem } from './shared-secret.ts';
-import { exportCommand } from './status.ts';
+import { driftVerdict, exportCommand, type Nodes } from './status.ts';
 
 /** The keys that the controller works with. */
 export interface ClusterKeys extends StoredKeys {
@@ -42,8 +46,10 @@ export async function loadKeys(
     await takeInitialBundle(client, cluster);
     const found = await store.protectKeys(cluster);
     const { bundle } = await store.readState();
-    const history = await readHistory(store);
-    const stored = (await takeBundleSecret(store, cluster, found, history)) ? await store.protectKeys(cluster) : found;
+    const before = await readHistory(store);
+    const stored = (await takeBundleSecret(store, cluster, found, before)) ? await store.protectKeys(cluster) : found;
+    // What the other files show is recorded once, before a retention limit or a user deletes them.
+    const history = before.recalled ? before : { ...before, changes: await keepChanges(store) };
     return { keys: { ...stored, bundle, history, notBackedUp: await notBackedUp(client, cluster, stored) } };
   } catch (error) {
     if (!isBundleProblem(error) && !(error instanceof StoreError) && !isKubeError(error, 'forbidden')) throw error;
@@ -64,22 +70,38 @@ export async function secretVerdict(
   { client }: ControllerContext,
   cluster: TalosCluster,
   keys: ClusterKeys | undefined,
+  nodes: Nodes,
 ): Promise<Verdict> {
   if (keys === undefined) return verdict('Unknown', 'BundleUnavailable', 'the bundle has not been read');
   const { copies, bundle } = keys;
-  const advice = `Update its source from: ${exportCommand(cluster.metadata)}`;
+  const advice = (other: SecretsBundle | undefined): string =>
+    other === undefined || mayOverwrite(keys, other, nodes)
+      ? `Update its source from: ${exportCommand(cluster.metadata)}`
+      : 'Its keys may be the newer ones, so do not overwrite it. See status.next';
   if (isOnRecoveryCopy(copies)) {
-    const state = copies.standing === 'reverted' ? 'holds outdated keys' : 'is missing or invalid';
+    const other = await bundleIn(keysIn(copies.secret));
+    const state = copies.standing === 'reverted' ? 'holds other keys' : 'is missing or invalid';
     const message = `the Secret ${copies.name} ${state}, so Ichor uses the Secret ${cluster.metadata.name}.recovery`;
-    return verdict('True', 'SecretReverted', `${message}. ${advice}`);
+    return verdict('True', 'SecretReverted', `${message}. ${advice(other)}`);
   }
   try {
     const initial = await readInitialBundle(client, cluster);
-    if (initial !== undefined && bundleDigest(initial.bundle) !== bundleDigest(bundle))
-      return verdict('True', 'InitialBundleOutdated', `${initial.path} does not hold the keys in use. ${advice}`);
+    if (initial !== undefined && bundleDigest(initial.bundle) !== bundleDigest(bundle)) {
+      const message = `${initial.path} holds other keys than the Secret ${copies.name}`;
+      return verdict('True', 'InitialBundleOutdated', `${message}. ${advice(initial.bundle)}`);
+    }
   } catch (error) {
     if (!isBundleProblem(error)) throw error;
     return verdict('True', 'InitialBundleOutdated', error.message);
   }
   return verdict('False', 'SecretCurrent', `the Secret ${copies.name} holds the keys in use`);
+}
+
+/** Another bundle may be the only copy of a live key, unless the nodes confirm ours or the history shows it to be older. */
+function mayOverwrite({ bundle, history }: ClusterKeys, other: SecretsBundle, nodes: Nodes): boolean {
+  if (driftVerdict(nodes).status === 'False') return true;
+  const [ours, theirs] = [secretFingerprints(bundle), secretFingerprints(other)];
+  return differingTargets(bundle, other).every(
+    (target) => relation(history.changes, target, ours[target] ?? '', theirs[target] ?? '') === 'node-is-behind',
+  );
 }

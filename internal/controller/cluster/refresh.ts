@@ -52,7 +52,7 @@ export async function refresh(
     override,
   });
   const history = keys && (await trackKeyChanges(store, keys.history.keyChanges, operations, now));
-  const secret = await secretVerdict(context, cluster, keys);
+  const secret = await secretVerdict(context, cluster, keys, nodes);
   const facts = { keys, problem, nodes, notReady, changing, stranded, history, secret, now };
   const staleAt = new Date(now + freshForMs(context.resyncMs)).toISOString();
   const status = { ...statusOf(cluster, facts), staleAt, observedInputs, activeOperation: running?.metadata.name };

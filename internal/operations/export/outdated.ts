@@ -1,16 +1,16 @@
 import { TARGETS } from '../../../api/v1alpha1/index.ts';
-import type { BundleDocument, SecretsBundle } from '../../../pkg/bundle/index.ts';
+import type { BundleDocument } from '../../../pkg/bundle/index.ts';
 import { cipherFingerprint } from '../../../pkg/machineconfig/index.ts';
-import { type History, mergeChanges, type Values } from '../../rotation/history/changes.ts';
+import { type History, mergeChanges } from '../../rotation/history/changes.ts';
 import { relation, replacementOf } from '../../rotation/history/order.ts';
 import { BACKUP_KEYS_DOCUMENT } from '../../store/backup-keys.ts';
-import { readChanges, readValues } from '../../store/changes.ts';
+import { readBundleValues, readChanges } from '../../store/changes.ts';
 import { readHistory } from '../../store/cluster-history.ts';
-import { type DocumentStore, documentsIn } from '../../store/documents.ts';
+import { documentsIn } from '../../store/documents.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { isConnected } from '../../store/owner.ts';
 import { readExport } from '../../store/read-export.ts';
-import { keysOf, RETIRED_KEYS_DOCUMENT, readCurrentKeys, readReplacedKeys } from '../../store/retired-keys.ts';
+import { RETIRED_KEYS_DOCUMENT, readReplacedKeys } from '../../store/retired-keys.ts';
 import { OperationError } from '../error.ts';
 import { hasUnfinishedRotation } from '../operations.ts';
 
@@ -27,17 +27,9 @@ export async function whyOutdated(store: ClusterStore): Promise<string | undefin
   const isRotating = await hasUnfinishedRotation(store).catch(() => true);
   // A rotation replaces a secret on the nodes before it does in the bundle.
   const history = (await historyForExport(store)).filter(({ outcome }) => outcome === 'completed' || !isRotating);
-  const own = await valuesOf(store, bundle);
+  const own = await readBundleValues(store, bundle);
   const replaced = TARGETS.filter((target) => replacementOf(history, target, own[target] ?? '') !== undefined);
   return replaced.length === 0 ? undefined : `a rotation has replaced its ${replaced.join(', ')}`;
-}
-
-/** Git can set the bundle back and leave the encryption patch, so the bundle's own key counts, except under a KMS. */
-async function valuesOf(store: DocumentStore, bundle: SecretsBundle): Promise<Values> {
-  const values = await readValues(store, bundle);
-  const local = (await readCurrentKeys(store, bundle)).map(cipherFingerprint);
-  const [key] = local.includes(values['etcd-encryption'] ?? '') ? keysOf(bundle).map(cipherFingerprint) : [];
-  return { ...values, ...(key && { 'etcd-encryption': key }) };
 }
 
 /** The warning for an export of an outdated bundle. */
@@ -63,8 +55,8 @@ async function lossIn(store: ClusterStore, existing: BundleDocument): Promise<st
   const { documents } = await readExport(existing);
   const attached = documentsIn(new Map(documents));
   const history = mergeChanges(await historyForExport(store), (await readHistory(attached)).changes);
-  const ours = await valuesOf(store, (await store.readBundle()).bundle);
-  const theirs = await valuesOf(attached, existing.bundle);
+  const ours = await readBundleValues(store, (await store.readBundle()).bundle);
+  const theirs = await readBundleValues(attached, existing.bundle);
   const retired = (await readReplacedKeys(attached)).map(cipherFingerprint);
   const newer = TARGETS.filter((target) => {
     const [own = '', other = ''] = [ours[target], theirs[target]];

@@ -1,39 +1,45 @@
 import { TARGETS, type Target } from '../../../api/v1alpha1/index.ts';
-import type { LeakedSecret } from '../../../api/v1alpha1/leaked-secrets.ts';
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
-import { MachineConfigError } from '../../../pkg/machineconfig/index.ts';
-import { secretsInBundle, secretsInConfig } from '../../engine/leaks/held.ts';
+import { readableSecretsIn, secretsInBundle } from '../../engine/leaks/held.ts';
+import { isOlderThanAny, replacementOf } from '../../rotation/history/order.ts';
+import { recordedValue } from '../../rotation/history/revival.ts';
+import type { HeldSecret } from '../../rotation/leaks.ts';
 import { OperationError } from '../error.ts';
-import type { NodeConfig } from './lost-position.ts';
+import type { NodeConfig, Recorded } from './lost-position.ts';
 
-/** The control planes that an import could read, and the cluster's list of leaked secrets. */
-export interface Survey {
+/** The control planes that an import could read, and what the cluster records of its secrets. */
+export interface Survey extends Recorded {
   /** At least one. */
   readonly planes: readonly NodeConfig[];
-  readonly leaked: readonly LeakedSecret[];
   /** What could not be read. */
   readonly warnings: readonly string[];
 }
 
-/** The fingerprint of the secret that a node works with. Empty if it has none, or if Ichor cannot read its config. */
-function valueOn({ name, config }: NodeConfig, target: Target): string {
-  try {
-    const held = secretsInConfig(config, `the config of ${name}`);
-    return held.find((each) => each.target === target && !each.isReadOnly)?.fingerprint ?? '';
-  } catch (error) {
-    if (error instanceof MachineConfigError) return '';
-    throw error;
-  }
+/** The secret that a node works with. `undefined` if it has none, or if Ichor cannot read that part of its config. */
+function secretOn({ name, config }: NodeConfig, target: Target): HeldSecret | undefined {
+  return readableSecretsIn(config, `the config of ${name}`).find((each) => each.target === target && !each.isReadOnly);
+}
+
+function valueOn(plane: NodeConfig, target: Target): string {
+  return secretOn(plane, target)?.fingerprint ?? '';
 }
 
 function isRevoked({ leaked }: Survey, value: string): boolean {
   return leaked.some(({ fingerprint, revoked }) => revoked && fingerprint === value);
 }
 
-/** The control planes with the cluster's value of a secret: the most common one that is not revoked. Several if they tie. */
+/**
+ * The control planes with the cluster's value of a secret: the most common one that is neither revoked nor older than
+ * that of another control plane. Several if they tie.
+ */
 function leaders(survey: Survey, target: Target): NodeConfig[][] {
-  const valid = survey.planes.filter((plane) => !isRevoked(survey, valueOn(plane, target)));
-  const groups = [...Map.groupBy(valid.length > 0 ? valid : survey.planes, (plane) => valueOn(plane, target)).values()];
+  const unrevoked = survey.planes.filter((plane) => !isRevoked(survey, valueOn(plane, target)));
+  const valid = unrevoked.length > 0 ? unrevoked : survey.planes;
+  const recorded = (plane: NodeConfig): string => recordedValue(secretOn(plane, target)) ?? '';
+  const newest = valid.filter(
+    (plane) => !isOlderThanAny(survey.published, target, recorded(plane), valid.map(recorded)),
+  );
+  const groups = [...Map.groupBy(newest, (plane) => valueOn(plane, target)).values()];
   return groups.filter(({ length }) => groups.every((other) => other.length <= length));
 }
 
@@ -83,8 +89,12 @@ export function surveyWarnings(survey: Survey, bundle: SecretsBundle, reference:
   });
   const leaked = held.filter((each) => survey.leaked.some(({ fingerprint }) => fingerprint === each.fingerprint));
   const names = [...new Set(leaked.map(({ target }) => target))].join(', ');
+  const replaced = held.filter(
+    (each) => !leaked.includes(each) && replacementOf(survey.published, each.target, recordedValue(each) ?? ''),
+  );
   return [
     ...survey.warnings,
+    ...replaced.map(({ target }) => `the cluster's history says that a rotation has replaced the bundle's ${target}`),
     ...differences,
     ...(names === '' ? [] : [`the bundle holds secrets that the cluster lists as leaked: ${names}`]),
   ];

@@ -19,6 +19,8 @@ import {
 } from '../../../pkg/machineconfig/index.ts';
 import { type Certificate, joinFingerprints } from '../../../pkg/pki/index.ts';
 import { secretsInBundle } from '../../engine/leaks/held.ts';
+import { type History, undated } from '../../rotation/history/changes.ts';
+import { isOlderThanAny } from '../../rotation/history/order.ts';
 import { adoptLayouts } from '../../rotation/keys/adopt.ts';
 import { leakedAmong } from '../../rotation/leaks.ts';
 import type { LostRotation } from '../../store/lost-rotation.ts';
@@ -37,6 +39,14 @@ export interface LostPosition {
   /** Reads whatever any control plane can read. */
   readonly layout: EncryptionLayout;
   readonly lost: LostRotation;
+  /** From the older secrets that control planes still use to the bundle's. */
+  readonly changes: History;
+}
+
+/** What the cluster records of its secrets. */
+export interface Recorded {
+  readonly leaked: readonly LeakedSecret[];
+  readonly published: History;
 }
 
 interface Node extends NodeConfig {
@@ -53,14 +63,18 @@ interface Node extends NodeConfig {
 export function lostPosition(
   configs: readonly NodeConfig[],
   note: ClaimNote | undefined,
-  leaked: readonly LeakedSecret[] = [],
+  recorded: Recorded,
 ): LostPosition {
   const nodes = configs.map((each) => ({ ...each, view: readMachineConfig(each.config, whereOf(each)) }));
   const planes = nodes.filter(({ view }) => view.role === 'controlplane');
-  const bundle = newestOf(
-    planes.map((each) => bundlePartsOf(each.config, whereOf(each), { midRotation: true })),
-    note,
-    leaked.filter(({ revoked }) => revoked),
+  const bundles = planes.map((each) => bundlePartsOf(each.config, whereOf(each), { midRotation: true }));
+  const byAge = (target: Target): Order => orderOf(target, note, recorded);
+  const bundle = newestOf(bundles, byAge);
+  const changes = TARGETS.flatMap((target) =>
+    bundles.flatMap((other) => {
+      const [from, to] = [fingerprintOf(other, target), fingerprintOf(bundle, target)];
+      return to !== undefined && byAge(target)(bundle, other) < 0 ? undated(target, from, to, 'begun') : [];
+    }),
   );
   const strays: Partial<Record<Target, string[]>> = {};
   for (const target of TARGETS) {
@@ -89,7 +103,7 @@ export function lostPosition(
     strays,
     certificates: Object.fromEntries(certificates),
   };
-  return { bundle, layout: isOpen('etcd-encryption') ? adoptLayouts(layouts) : [], lost };
+  return { bundle, layout: isOpen('etcd-encryption') ? adoptLayouts(layouts) : [], lost, changes };
 }
 
 /** A lost rotation is finished from a directory, which cannot read a Secret. */
@@ -101,31 +115,33 @@ function whereOf({ name }: NodeConfig): string {
   return `the config of ${name}`;
 }
 
-/** A control plane may have gone back. So a revoked secret is the last choice, and the more common one wins a tie. */
-function newestOf(
-  bundles: readonly SecretsBundle[],
-  note: ClaimNote | undefined,
-  revoked: readonly LeakedSecret[],
-): SecretsBundle {
+/** Negative if the first bundle has the newer secret, and 0 if nothing shows an order. */
+type Order = (a: SecretsBundle, b: SecretsBundle) => number;
+
+/** A revoked secret is the oldest. Earlier releases published no history, so then the claim or the certificate decides. */
+function orderOf(target: Target, note: ClaimNote | undefined, { leaked, published }: Recorded): Order {
+  const value = (bundle: SecretsBundle): string => fingerprintOf(bundle, target) ?? '';
+  const isRevoked = (bundle: SecretsBundle): boolean =>
+    leakedAmong(
+      leaked,
+      secretsInBundle(bundle).filter((each) => each.target === target),
+    ).some(({ revoked }) => revoked);
+  const isOlder = (a: SecretsBundle, b: SecretsBundle): number =>
+    Number(isOlderThanAny(published, target, value(a), [value(b)]));
+  const age = (bundle: SecretsBundle): number =>
+    note?.fingerprints[target]?.indexOf(value(bundle)) ??
+    (isCa(target) ? caOf(bundle, target).certificate.notBefore : 0);
+  return (a, b) => Number(isRevoked(a)) - Number(isRevoked(b)) || isOlder(a, b) - isOlder(b, a) || age(b) - age(a);
+}
+
+/** A control plane may have gone back. Where there is no order, the more common secret counts. */
+function newestOf(bundles: readonly SecretsBundle[], byAge: (target: Target) => Order): SecretsBundle {
   const [first] = bundles;
   if (first === undefined) throw new TypeError('no control plane was read');
   const newest = (target: Target): SecretsBundle => {
-    const age = (bundle: SecretsBundle): number =>
-      note?.fingerprints[target]?.indexOf(fingerprintOf(bundle, target) ?? '') ??
-      (isCa(target) ? caOf(bundle, target).certificate.notBefore : 0);
-    const isRevoked = (bundle: SecretsBundle): number =>
-      Number(
-        leakedAmong(
-          revoked,
-          secretsInBundle(bundle).filter((each) => each.target === target),
-        ).length > 0,
-      );
     const holders = (bundle: SecretsBundle): number =>
       bundles.filter((each) => fingerprintOf(each, target) === fingerprintOf(bundle, target)).length;
-    const ranked = bundles.toSorted(
-      (a, b) => isRevoked(a) - isRevoked(b) || age(b) - age(a) || holders(b) - holders(a),
-    );
-    return ranked[0] ?? first;
+    return bundles.toSorted((a, b) => byAge(target)(a, b) || holders(b) - holders(a))[0] ?? first;
   };
   const { clusterId, clusterSecret } = newest('cluster-identity');
   return {

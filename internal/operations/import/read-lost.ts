@@ -4,19 +4,21 @@ import { layoutPatch, type MachineConfigView, readMachineConfig } from '../../..
 import { issueLeaf, talosAdminProfile } from '../../../pkg/pki/index.ts';
 import { addressOfEndpoint, proxyOfContext } from '../../../pkg/talos/index.ts';
 import { decodeText } from '../../../pkg/yaml/index.ts';
+import { readPublished } from '../../engine/history/published.ts';
 import { createSession, listMachines, type MachineRef, type Session } from '../../engine/index.ts';
 import { readClusterCopy } from '../../engine/leaks/cluster-copy.ts';
 import { readingOf } from '../../engine/unknown.ts';
 import { KeyConflictError } from '../../rotation/keys/adopt.ts';
 import { needsPatch } from '../../rotation/keys/route.ts';
 import { attach } from '../../store/attachments.ts';
-import { ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
+import { addChanges } from '../../store/cluster-history.ts';
+import { documentsIn, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
 import { LOST_ROTATION_DOCUMENT, type LostRotation, lostRotationText } from '../../store/lost-rotation.ts';
 import { holderOf, isRenewed, readClaim } from '../claim.ts';
 import { noteIn } from '../claim-note.ts';
 import { OperationError } from '../error.ts';
 import type { Survey } from './compare-planes.ts';
-import { type LostPosition, lostPosition, type NodeConfig } from './lost-position.ts';
+import { type LostPosition, lostPosition, type NodeConfig, type Recorded } from './lost-position.ts';
 import type { ImportTarget } from './target.ts';
 
 /** A bundle that was read from nodes in the middle of a rotation. */
@@ -63,7 +65,8 @@ export async function readLostRotationFrom(
       throw unreachable(warnings.join('; '));
 
     const leaked = await session.anyKube(planes, readClusterCopy).catch(() => []);
-    const position = positionOf(configs, held, leaked);
+    const published = await session.anyKube(planes, readPublished).catch(() => []);
+    const position = positionOf(configs, held, { leaked, published });
     if (position.lost.targets.length === 0) return { warnings: [] };
     if (isRenewed(held, clock.now())) warnings.push('a process was running that rotation a moment ago');
     return { document: await documentOf(position), lost: position.lost, warnings };
@@ -90,6 +93,7 @@ export async function surveyCluster(
     return {
       planes: planes.length > 0 ? planes : [{ name: first.address, config: first.config }],
       leaked: leaked.known ? leaked.value : [],
+      published: leaked.known ? await session.anyKube(machines, readPublished).catch(() => []) : [],
       warnings,
     };
   } finally {
@@ -137,10 +141,10 @@ async function sessionFor(target: ImportTarget, { secrets, view }: FirstPlane, c
 function positionOf(
   configs: readonly NodeConfig[],
   held: Awaited<ReturnType<typeof readClaim>>,
-  leaked: Survey['leaked'],
+  recorded: Recorded,
 ): LostPosition {
   try {
-    const position = lostPosition(configs, held && noteIn(held), leaked);
+    const position = lostPosition(configs, held && noteIn(held), recorded);
     const owners = [...new Set([...position.lost.owners, holderOf(held)?.rotation])].filter(
       (each) => each !== undefined,
     );
@@ -152,11 +156,12 @@ function positionOf(
   }
 }
 
-function documentOf({ bundle, layout, lost }: LostPosition): Promise<BundleDocument> {
+async function documentOf({ bundle, layout, lost, changes }: LostPosition): Promise<BundleDocument> {
   const path = 'secrets.yaml';
   const attachments = new Map([[LOST_ROTATION_DOCUMENT, lostRotationText(lost)]]);
   // Stored objects may be under any of these keys, and the bundle has room for one.
   if (needsPatch(layout)) attachments.set(ENCRYPTION_PATCH_DOCUMENT, layoutPatch(layout));
+  await addChanges(documentsIn(attachments), changes);
   const text = decodeText(bundleFromParts(bundle, { path }).expose());
   return openBundle(Buffer.from(attach(text, attachments)), { path });
 }

@@ -9,12 +9,13 @@ import { secretDrift } from '../../engine/observe/secret-drift.ts';
 import type { Session } from '../../engine/session.ts';
 import { isKnown } from '../../rotation/context.ts';
 import { type Difference, type Verdict, verdictOf } from '../../rotation/history/compare.ts';
-import { valueInUse } from '../../rotation/history/revival.ts';
+import { relation } from '../../rotation/history/order.ts';
+import { recordedValue, valueInUse } from '../../rotation/history/revival.ts';
 import { ciphersOf } from '../../rotation/keys/adopt.ts';
 import { type HeldSecret, leakedAmong } from '../../rotation/leaks.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import type { SecretDrift } from '../../rotation/repair/model.ts';
-import { readChanges, readValues } from '../../store/changes.ts';
+import { readBundleValues, readChanges, readValues } from '../../store/changes.ts';
 import type { ClusterState, ClusterStore } from '../../store/index.ts';
 import { readKeyRecord } from '../../store/key-record.ts';
 import { readCurrentKeys } from '../../store/retired-keys.ts';
@@ -80,7 +81,7 @@ export async function readOutdated(
   const inStore = [...secretsInBundle(state.bundle), ...keys];
   const revoked = (isAlike ? [] : await knownLeaks(store, session, machines)).filter((entry) => entry.revoked);
   const described = (value: string, held: readonly HeldSecret[]): Difference => {
-    const names = held.filter((each) => (each.certificate ?? each.fingerprint) === value);
+    const names = held.filter((each) => recordedValue(each) === value);
     return { value, isRevoked: leakedAmong(revoked, names).length > 0 };
   };
   const histories = {
@@ -88,7 +89,10 @@ export async function readOutdated(
     published: isAfterLeak ? [] : await publishedIn(session, machines),
   };
   const rotating = await rotatingTargets(store, state);
+  const inBundle = await readBundleValues(store, state.bundle);
   const verdicts = TARGETS.map((target): Verdict => {
+    const toPatch = relation(histories.own, target, inBundle[target] ?? '', values[target] ?? '');
+    if (toPatch === 'store-is-behind' && !rotating.includes(target)) return 'outdated';
     const differences = planes.flatMap(({ held, others }) => {
       const value = others.get(target);
       return value === undefined ? [] : described(value, held);

@@ -8,6 +8,7 @@ import {
   targetsOfOperation,
 } from '../../../api/v1alpha1/index.ts';
 import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
+import { ENCRYPTION, SIGNER } from '../keys/targets.ts';
 
 /**
  * How far a change got. It is `replaced` from its point of no return. If two copies of a history disagree, the later
@@ -49,10 +50,8 @@ export function replacementsOf({ metadata, status }: TalosOperation): Replacemen
   const migration = keyRotation?.history.find(({ operation }) => operation === metadata.name);
   return [
     ...caRotation.certificates.map((each) => ({ target: each.name, old: each.old, new: each.new })),
-    ...(migration
-      ? [{ target: 'etcd-encryption', old: migration.from?.fingerprint, new: migration.to.fingerprint }]
-      : []),
-    ...(keyRotation?.serviceAccount ? [{ target: 'service-account', ...keyRotation.serviceAccount }] : []),
+    ...(migration ? [{ target: ENCRYPTION, old: migration.from?.fingerprint, new: migration.to.fingerprint }] : []),
+    ...(keyRotation?.serviceAccount ? [{ target: SIGNER, ...keyRotation.serviceAccount }] : []),
     ...(status.joinRotation?.secrets ?? []).map((each) => ({ target: each.name, old: each.old, new: each.new })),
   ];
 }

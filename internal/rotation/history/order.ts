@@ -16,6 +16,11 @@ export function relation(history: History, target: Target, stored: string, onNod
   return isNodeAhead ? 'store-is-behind' : 'node-is-behind';
 }
 
+/** Whether one of the other values is provably newer. */
+export function isOlderThanAny(history: History, target: Target, value: string, others: readonly string[]): boolean {
+  return others.some((other) => relation(history, target, value, other) === 'store-is-behind');
+}
+
 /** The change that took a value out of use for good, if there is one. */
 export function replacementOf(history: History, target: Target, value: string): Change | undefined {
   return stepsOf(history, target).find(({ from, outcome }) => from === value && outcome !== 'begun');

@@ -10,10 +10,14 @@ export interface Switch {
   readonly to: string;
 }
 
-/** The value of a secret that a config issues or writes with, by the fingerprint that the history uses. */
+/** The fingerprint by which the history names a secret. */
+export function recordedValue(secret: HeldSecret | undefined): string | undefined {
+  return secret?.certificate ?? secret?.fingerprint;
+}
+
+/** The value of a secret that a config issues or writes with. */
 export function valueInUse(held: readonly HeldSecret[], target: Target): string | undefined {
-  const first = held.find((each) => each.target === target && !each.isReadOnly);
-  return first?.certificate ?? first?.fingerprint;
+  return recordedValue(held.find((each) => each.target === target && !each.isReadOnly));
 }
 
 /** How a change of a node's config changes the secrets that it works with. */

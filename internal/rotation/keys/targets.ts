@@ -1,13 +1,16 @@
 import type { KeyRotationSpec, KeyTarget, Target } from '../../../api/v1alpha1/index.ts';
 
+export const ENCRYPTION: KeyTarget = 'etcd-encryption';
+export const SIGNER: KeyTarget = 'service-account';
+
 /** Whether these targets change how stored objects are encrypted. */
 export function changesEncryption(targets: readonly Target[]): boolean {
-  return targets.includes('etcd-encryption');
+  return targets.includes(ENCRYPTION);
 }
 
 /** Whether these targets change the key that signs tokens. */
 export function changesSigner(targets: readonly Target[]): boolean {
-  return targets.includes('service-account');
+  return targets.includes(SIGNER);
 }
 
 /** The fields of a spec that concern only one of the keys. */
