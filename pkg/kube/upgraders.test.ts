@@ -22,6 +22,7 @@ const job = (name, ...conditions) => ({
   metadata: { namespace: 'upgrades', name },
   status: { conditions: conditions.map((type) => ({ type, status: 'True' })) },
 });
+const after = (node, each) => ({ ...each, status: { ...each.status, completedNodes: [node] } });
 const SUSPENDED = { 'tuppr.home-operations.com/suspend': 'true' };
 const LABELLED = [{ metadata: { name: 'w1' } }];
 
@@ -30,6 +31,21 @@ it.each([
     'between two Jobs',
     { talosupgrades: [upgrade('HealthChecking')], nodes: LABELLED, jobs: [job('cp1', 'Complete')] },
     { active: ['TalosUpgrade cluster', 'Node w1'], jobs: [], isSuspended: false },
+  ],
+  [
+    'between two nodes',
+    { talosupgrades: [after('cp1', upgrade('Pending'))], nodes: [], jobs: [] },
+    { active: ['TalosUpgrade cluster'], jobs: [], isSuspended: false },
+  ],
+  [
+    'suspended between two nodes',
+    { talosupgrades: [after('cp1', upgrade('Pending', SUSPENDED))], jobs: [] },
+    { active: [], jobs: [], isSuspended: true },
+  ],
+  [
+    'before its first node and after its last',
+    { talosupgrades: [upgrade('Pending'), after('cp1', upgrade('Completed'))], nodes: [], jobs: [] },
+    { active: [], jobs: [], isSuspended: false },
   ],
   [
     'suspended while its Job runs',

@@ -15,7 +15,7 @@ export interface Upgrader {
 }
 
 interface UpgradeObject extends KubeObject {
-  readonly status?: { readonly phase?: string };
+  readonly status?: { readonly phase?: string; readonly completedNodes?: readonly unknown[] };
 }
 
 interface Job extends KubeObject {
@@ -44,10 +44,13 @@ async function readTuppr(client: KubeClient): Promise<Upgrader | undefined> {
   // A Job keeps running after its upgrade is suspended. The label on its Node stays even after the Job has ended.
   const jobs = await unfinishedJobs(client, 'app.kubernetes.io/part-of=tuppr');
   const nodes = running.some(({ kind }) => kind === 'TalosUpgrade') ? await upgradingNodes(client) : [];
-  const phases = running
-    .filter(({ status }) => !IDLE_PHASES.includes(status?.phase ?? ''))
-    .map(({ kind, metadata }) => `${kind} ${metadata.name}`);
+  const phases = running.filter(isUnderWay).map(({ kind, metadata }) => `${kind} ${metadata.name}`);
   return { name: 'tuppr', active: [...jobs, ...phases, ...nodes], jobs, isSuspended: running.length === 0 };
+}
+
+/** Between two nodes, an upgrade is `Pending` again. */
+function isUnderWay({ status: { phase = '', completedNodes = [] } = {} }: UpgradeObject): boolean {
+  return !IDLE_PHASES.includes(phase) || (phase === 'Pending' && completedNodes.length > 0);
 }
 
 async function upgradingNodes(client: KubeClient): Promise<string[]> {

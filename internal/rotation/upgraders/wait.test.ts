@@ -45,7 +45,7 @@ it.each([
 
 it('warns in the plan until the controller is suspended, and says how to undo that', () => {
   expect(upgraderWarnings(tuppr([]))).toEqual([
-    expect.stringMatching(/^tuppr can reboot.*\/suspend=true .*\/suspend-$/),
+    expect.stringMatching(/^tuppr can reboot.* --field-manager=flux-client-side-apply .*\/suspend=true .*\/suspend-$/),
   ]);
   expect(upgraderWarnings(tuppr([], [], true))).toEqual([]);
 });

@@ -9,7 +9,9 @@ import type { UpgraderReading } from './model.ts';
 /** After this time the wait is reported as a block. The rotation still continues when the upgrade ends. */
 const UPGRADE_LIMIT_MS = 3_600_000;
 
-const ANNOTATE = 'kubectl annotate talosupgrades,kubernetesupgrades --all tuppr.home-operations.com/suspend';
+/** Flux removes the fields of kubectl's own field managers, and leaves those of this one. */
+const ANNOTATE =
+  'kubectl annotate talosupgrades,kubernetesupgrades --all --field-manager=flux-client-side-apply tuppr.home-operations.com/suspend';
 
 const HOW_TO_SUSPEND: Readonly<Record<UpgraderReading['name'], string>> = {
   tuppr: `To suspend it, run: ${ANNOTATE}=true (a running Job still finishes). Afterwards, run: ${ANNOTATE}-`,
