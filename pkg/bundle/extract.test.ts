@@ -49,6 +49,21 @@ describe('the output of talosctl get machineconfig', () => {
     expect(await extract(print(resources))).toEqual({ ...(await extract(active)), resource: 'cp1' });
   });
 
+  it.each([
+    ['a block', (config: string) => `|\n${config.replaceAll(/^(?=.)/gm, '    ')}`],
+    ['a quoted string', (config: string) => `${JSON.stringify(config)}\n`],
+  ])('may hold the config encoded twice, as %s', async (_name, encode) => {
+    const config = await aConfig('key2', { shape: 'typed' });
+    const resources = [
+      aResource('w1', encode(await aConfig('key2', { role: 'worker' }))),
+      aResource('cp1', encode(config)),
+    ];
+
+    const { text } = await extract(resources.map((each) => stringify(each)).join('---\n'));
+
+    expect(text).toBe((await extract(config)).text);
+  });
+
   it('may hold the config as a mapping', async () => {
     const [config = ''] = (await aConfig('key2')).split('\n---');
 

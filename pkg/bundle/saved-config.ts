@@ -1,5 +1,5 @@
 import { stringify } from 'yaml';
-import { fieldAt, isMapping, stringAt } from '../yaml/index.ts';
+import { fieldAt, isMapping, parseDocuments, plainValue, stringAt, YamlError } from '../yaml/index.ts';
 
 /** One machine config in the output of `talosctl get machineconfig`. */
 export interface SavedConfig {
@@ -16,9 +16,22 @@ export function savedConfigs(documents: readonly unknown[]): SavedConfig[] {
   return (active.length > 0 ? active : resources).map((resource) => {
     const spec = fieldAt(resource, 'spec');
     // Older versions of talosctl print the config as a mapping.
-    const config = isMapping(spec) ? stringify(spec) : (stringAt(resource, 'spec') ?? '');
+    const config = isMapping(spec) ? stringify(spec) : unwrapped(stringAt(resource, 'spec') ?? '');
     return { node: stringAt(resource, 'node') || undefined, config };
   });
+}
+
+/** talosctl up to 1.11 encodes the text of a later Talos as a YAML string once more. */
+function unwrapped(spec: string): string {
+  if (!/^[|>"']/.test(spec)) return spec;
+  try {
+    const [text, ...others] = parseDocuments(spec, 'failsafe').map(plainValue);
+    return typeof text === 'string' && others.length === 0 ? text : spec;
+  } catch (error) {
+    // The config reader reports it, with its place.
+    if (error instanceof YamlError) return spec;
+    throw error;
+  }
 }
 
 /** With `-o json`, talosctl prints one object after another. This separates them as YAML documents. */
