@@ -9,7 +9,7 @@ export type SystemRole = (typeof SYSTEM_ROLES)[number];
 
 const APPS: Readonly<Record<SystemRole, RegExp>> = {
   network:
-    /^(kube-proxy|(kube-)?flannel|cilium(-agent|-operator)?|calico-(node|typha|kube-controllers)|tigera-operator|canal|kube-router|antrea|kube-ovn-(cni|controller)|multus|kindnet|kube-network-policies)$/,
+    /^(kube-proxy|(kube-)?flannel|cilium(-agent|-operator)?|calico-(node|typha|kube-controllers)|tigera-operator|canal|kube-router|kube-vip(-ds)?|antrea|kube-ovn-(cni|controller)|multus|kindnet|kube-network-policies)$/,
   dns: /^(kube-dns|coredns|node-local-dns)$/,
   'csr-approver': /^(kubelet-serving-cert-approver|kubelet-csr-approver|talos-cloud-controller-manager)$/,
 };
