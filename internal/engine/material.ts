@@ -1,6 +1,13 @@
-import { CA_TARGETS, type CaTarget, isRepair, type TalosOperation } from '../../api/v1alpha1/index.ts';
+import {
+  CA_TARGETS,
+  type CaTarget,
+  isCaTarget,
+  isRepair,
+  type TalosOperation,
+  targetsOfOperation,
+} from '../../api/v1alpha1/index.ts';
 import { caOf } from '../../pkg/bundle/index.ts';
-import { type CertificateAndKey, lintRotation } from '../../pkg/pki/index.ts';
+import { type CertificateAndKey, lintRotation, PkiError, successorAlgorithm } from '../../pkg/pki/index.ts';
 import type { StoreObservation, TargetMaterial } from '../rotation/observation.ts';
 import { LEGACY_OWNER } from '../rotation/repair/model.ts';
 import { straysOf } from '../store/lost-rotation.ts';
@@ -79,9 +86,27 @@ export function observeStore(
     ...(adoptedFrom !== undefined && { adoptedFrom }),
     ...(state.lost && { strays: straysOf(state.lost), lostTargets: state.lost.targets }),
     bundleReplaced: isBundleReplaced(state),
-    problems: isBundleReplaced(state) ? [] : problemsOf(state, changes, options.now),
+    problems: isBundleReplaced(state)
+      ? []
+      : [...withoutSuccessor(state, options.operation), ...problemsOf(state, changes, options.now)],
     otherOperations: options.otherOperations,
   };
+}
+
+/** The targets for which Ichor would have to generate a CA, and cannot. */
+function withoutSuccessor({ bundle, record }: ClusterState, operation: TalosOperation): string[] {
+  if (record !== undefined || operation.spec.rotation?.to !== undefined) return [];
+  return targetsOfOperation(operation)
+    .filter(isCaTarget)
+    .flatMap((target) => {
+      try {
+        successorAlgorithm(caOf(bundle, target).certificate);
+        return [];
+      } catch (error) {
+        if (error instanceof PkiError) return `the ${target} CA: ${error.message}. Rotate it to a bundle of your own`;
+        throw error;
+      }
+    });
 }
 
 /** Lints are kept for a minute: they read every key anew, and only time can change what they say of the same material. */

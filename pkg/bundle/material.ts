@@ -1,6 +1,7 @@
 import {
   type CertificateAndKey,
   keyFits,
+  keyTypeName,
   PkiError,
   parseCertificates,
   parsePrivateKey,
@@ -17,13 +18,17 @@ export interface PlacedPem {
 
 /**
  * A CA from its two texts: one certificate that is a CA, one private key, and the one fits the other.
- * Errors: {@link BundleError} `malformed` or `mismatch` at the text that is wrong.
+ * Errors: {@link BundleError} `malformed`, `mismatch` or `unsupported` at the text that is wrong.
  */
 export function readCa(texts: { readonly certificate: PlacedPem; readonly key: PlacedPem }): CertificateAndKey {
   const [certificate, ...chain] = placed(texts.certificate.at, () => parseCertificates(texts.certificate.pem));
   if (certificate === undefined || chain.length > 0) {
     const problem = `expected exactly one certificate, found ${chain.length + 1}. Keep only the CA itself: the nodes would trust every CA that its root has issued`;
     throw new BundleError('malformed', texts.certificate.at, problem);
+  }
+  if (!/^(ed25519$|ecdsa-|rsa-\d)/.test(keyTypeName(certificate))) {
+    const problem = `the CA has a key of the type ${keyTypeName(certificate)}, which Ichor cannot use. It supports Ed25519, ECDSA (P-256, P-384 and P-521) and RSA`;
+    throw new BundleError('unsupported', texts.certificate.at, problem);
   }
   const key = placed(texts.key.at, () => parsePrivateKey(texts.key.pem));
   if (!certificate.isCa) {

@@ -1,5 +1,7 @@
+import { generateKeyPairSync } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { aNewCa, bundleFixture } from '../../test/builders/bundle.ts';
+import { signCertificate } from '../pki/sign.ts';
 import { openBundle } from './document.ts';
 import type { BundleError } from './error.ts';
 
@@ -209,6 +211,23 @@ describe('a bundle is refused, with file, line and field', () => {
       expect(message).toMatch(/^secrets\.yaml:2[34]: /);
     }
   });
+});
+
+it('refuses a CA whose key type Ichor cannot use, and names that type', async () => {
+  const subject = generateKeyPairSync('ml-dsa-65').privateKey;
+  const issuer = generateKeyPairSync('ed25519').privateKey;
+  const template = { subject: { o: ['talos'] }, issuer: { o: ['talos'] }, serial: Uint8Array.of(1), isCa: true };
+  const { pem } = await signCertificate(
+    { ...template, notBefore: 0, notAfter: 1_000, keyUsages: ['keyCertSign'], extendedKeyUsages: ['server'] },
+    { subject, issuer, digest: 'SHA-256' },
+  );
+  const key = subject.export({ type: 'pkcs8', format: 'pem' }).toString();
+
+  const found = await refusal(
+    fixture().replace(/( {4}os:\n +crt: ).*(\n +key: ).*/, `$1${base64(pem)}$2${base64(key)}`),
+  );
+
+  expect(found).toEqual({ kind: 'unsupported', message: expect.stringMatching(/certs.os.crt: .* type ml-dsa-65,/) });
 });
 
 describe('a bundle without an encryption key', () => {

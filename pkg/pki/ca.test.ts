@@ -2,7 +2,7 @@ import * as x509 from '@peculiar/x509';
 import forge from 'node-forge';
 import { describe, expect, it } from 'vitest';
 import { aCa, MADE_AT } from '../../test/builders/certificates.ts';
-import type { CaTarget } from './ca.ts';
+import { type CaTarget, successorAlgorithm } from './ca.ts';
 import { parseCertificate } from './certificate.ts';
 import { lintCa } from './lint.ts';
 import { parsePem } from './pem.ts';
@@ -122,5 +122,19 @@ describe('creating a CA', () => {
     expect(second.subject.getField('O').value).toBe('kubernetes');
     expect(second.verify(second)).toBe(true);
     expect(second.getExtension('basicConstraints')).toMatchObject({ cA: true });
+  });
+});
+
+describe('the successor of a CA', () => {
+  it.each([
+    ['ecdsa-p384', 'ecdsa-p384'],
+    ['rsa-3072', 'rsa-3072'],
+    ['other:rsa-1024', 'rsa-4096'],
+  ])('with a key of the type %s gets %s', (algorithm, expected) => {
+    expect(successorAlgorithm({ algorithm })).toBe(expected);
+  });
+
+  it.each(['ml-dsa-65', 'rsa-8192', 'ed448'])('is refused for a key of the type %s', (name) => {
+    expect(() => successorAlgorithm({ algorithm: `other:${name}` })).toThrow(`a key of the type ${name},`);
   });
 });

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import type { Certificate, CertificateAndKey, KeyAlgorithm } from './certificate.ts';
+import type { Certificate, CertificateAlgorithm, CertificateAndKey, KeyAlgorithm } from './certificate.ts';
+import { PkiError } from './errors.ts';
 import { fieldsOf } from './lint.ts';
 import { generatePrivateKey, writePrivateKey } from './private-key.ts';
 import { confirmRsa } from './rsa-second-reader.ts';
@@ -69,10 +70,24 @@ export async function createCa(target: CaTarget, options: CreateCaOptions): Prom
   return ca;
 }
 
-/** The algorithm for the successor of a CA: its own, or the nearest that Ichor generates. */
-export function successorAlgorithm({ algorithm }: Certificate): KeyAlgorithm {
+/**
+ * The algorithm for the successor of a CA: its own, or RSA 4096 for a shorter RSA key of an unusual size.
+ *
+ * @throws {PkiError} `unsupported` if Ichor could only generate a weaker key, or one of another type.
+ */
+export function successorAlgorithm(old: Certificate): KeyAlgorithm {
+  const { algorithm } = old;
   if (!algorithm.startsWith('other:')) return algorithm as KeyAlgorithm;
-  return algorithm.startsWith('other:rsa') ? 'rsa-4096' : 'ecdsa-p256';
+  if (Number(/^other:rsa-(\d+)$/.exec(algorithm)?.[1]) < 4096) return 'rsa-4096';
+  throw new PkiError(
+    'unsupported',
+    `Ichor cannot generate a key of the type ${keyTypeName(old)}, and does not replace one with a weaker key`,
+  );
+}
+
+/** The type of a certificate's key as messages name it, such as `ecdsa-p384` or `ml-dsa-65`. */
+export function keyTypeName({ algorithm }: Certificate): string {
+  return algorithm.replace(/^other:/, '');
 }
 
 /**
@@ -83,7 +98,8 @@ export function successorName(old: Certificate): string | undefined {
   return fieldsOf(old).subjectKeyId === undefined ? `ca-${old.fingerprint.slice(0, 8)}` : undefined;
 }
 
-function digestFor(algorithm: KeyAlgorithm): 'SHA-256' | 'SHA-384' | 'SHA-512' {
+/** The digest that matches the strength of an ECDSA key. */
+export function digestFor(algorithm: CertificateAlgorithm): 'SHA-256' | 'SHA-384' | 'SHA-512' {
   if (algorithm === 'ecdsa-p384') return 'SHA-384';
   return algorithm === 'ecdsa-p521' ? 'SHA-512' : 'SHA-256';
 }

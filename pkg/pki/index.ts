@@ -1,5 +1,5 @@
 // Public: what other parts of Ichor build on.
-export { type CaTarget, type CreateCaOptions, createCa, successorAlgorithm, successorName } from './ca.ts';
+export { type CaTarget, type CreateCaOptions, createCa, keyTypeName, successorAlgorithm, successorName } from './ca.ts';
 export {
   type BundleProblem,
   type BundleScan,

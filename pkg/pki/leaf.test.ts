@@ -55,7 +55,7 @@ describe('issuing a leaf', () => {
     expect(readX509(certificate.der).issuer).toEqual(readX509(ca.certificate.der).subject);
   });
 
-  it('takes Ed25519 under Ed25519, P-256 under every ECDSA, RSA 4096 under RSA', async () => {
+  it('takes Ed25519 under Ed25519, the same curve under ECDSA, RSA 4096 under RSA', async () => {
     const under = async (algorithm: 'ed25519' | 'ecdsa-p256' | 'ecdsa-p384' | 'rsa-2048') => {
       const { certificate, key } = await aLeaf(await aCa('kubernetes', { algorithm }));
       return [certificate.algorithm, parsePem(key.expose())[0]?.label];
@@ -63,7 +63,7 @@ describe('issuing a leaf', () => {
 
     expect(await under('ed25519')).toEqual(['ed25519', 'ED25519 PRIVATE KEY']);
     expect(await under('ecdsa-p256')).toEqual(['ecdsa-p256', 'EC PRIVATE KEY']);
-    expect(await under('ecdsa-p384')).toEqual(['ecdsa-p256', 'EC PRIVATE KEY']);
+    expect(await under('ecdsa-p384')).toEqual(['ecdsa-p384', 'EC PRIVATE KEY']);
     expect(await under('rsa-2048')).toEqual(['rsa-4096', 'RSA PRIVATE KEY']);
   });
 

@@ -1,4 +1,5 @@
 import { type KeyObject, randomBytes } from 'node:crypto';
+import { digestFor } from './ca.ts';
 import type { Certificate, CertificateAndKey, KeyAlgorithm } from './certificate.ts';
 import { PkiError } from './errors.ts';
 import { type LintRule, lintCa } from './lint.ts';
@@ -34,8 +35,8 @@ export interface LeafProfile {
 const HOUR_MS = 3_600_000;
 
 /**
- * Issues a leaf as Talos does: a new key in the CA's algorithm (P-256 under every
- * ECDSA CA), the authority key identifier copied from the CA, no subject key
+ * Issues a leaf as Talos does: a new key in the CA's algorithm (P-384 under
+ * P-384 and P-521), the authority key identifier copied from the CA, no subject key
  * identifier, no basic constraints.
  *
  * @throws {PkiError} `refused` if the CA cannot issue a valid certificate, unless `anySigner` is set.
@@ -93,7 +94,7 @@ function certify(ca: CertificateAndKey, profile: LeafProfile, key: KeyObject): P
       dns,
       ips,
     },
-    { subject: key, issuer: keyObjectOf(ca.key), digest: 'SHA-256' },
+    { subject: key, issuer: keyObjectOf(ca.key), digest: digestFor(keyAlgorithm(ca.key)) },
   );
 }
 
@@ -140,5 +141,6 @@ function clientProfile(cn: string, now: number): LeafProfile {
 function leafAlgorithm(ca: CertificateAndKey): KeyAlgorithm {
   const algorithm = keyAlgorithm(ca.key);
   if (algorithm === 'ed25519') return 'ed25519';
+  if (algorithm === 'ecdsa-p384' || algorithm === 'ecdsa-p521') return 'ecdsa-p384';
   return algorithm.startsWith('rsa-') ? 'rsa-4096' : 'ecdsa-p256';
 }

@@ -1,5 +1,5 @@
 import { type CaTarget, sourceName, type Target, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
-import { isIntermediate } from '../../../pkg/pki/index.ts';
+import { isIntermediate, keyTypeName } from '../../../pkg/pki/index.ts';
 import { printable } from '../clients/printable.ts';
 import { someNames } from '../names.ts';
 import { type Note, notes } from '../notes.ts';
@@ -76,6 +76,9 @@ export function sourceNotes(observation: Observation, workloads: readonly string
   if (facts === undefined) return [];
   const cas = newCas(observation);
   const intermediates = cas.filter((ca) => isIntermediate(ca.new)).map(({ target }) => target);
+  const retyped = cas
+    .filter((ca) => ca.old.algorithm !== ca.new.algorithm)
+    .map((ca) => `the ${ca.target} CA from ${keyTypeName(ca.old)} to ${keyTypeName(ca.new)}`);
   const changesKeyType = cas.some(changesTalosKeyType);
   return notes(
     'risk',
@@ -83,6 +86,10 @@ export function sourceNotes(observation: Observation, workloads: readonly string
     changesKeyType &&
       observation.machines.some(({ role }) => role === 'worker') &&
       'The Talos CA changes its key type. Do not reboot a worker during Issuing: until it has its new config it gets no certificate, and so has no Talos API.',
+    retyped.length > 0 && [
+      `The key type changes: ${retyped.join(', ')}.`,
+      'If you did not intend that, generate the bundle with the --talos-version that the current one was made for.',
+    ],
     intermediates.length > 0 &&
       `Every control plane gets the key of an intermediate CA (${intermediates.join(', ')}), and can then issue certificates for anything that trusts its root. The nodes trust only the intermediate.`,
     isGivenToPods(intermediates) &&
