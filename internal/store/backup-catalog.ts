@@ -29,6 +29,9 @@ export const Backup = z.object({
   path: z.string(),
   takenAt: z.string(),
   node: z.string(),
+  /** What the node ran. Absent in backups of earlier releases, or if it could not be read. */
+  talosVersion: z.string().optional(),
+  kubernetesVersion: z.string().optional(),
   /** Size and SHA-256 of the snapshot before encryption. */
   bytes: z.int().nonnegative(),
   sha256: z.string(),

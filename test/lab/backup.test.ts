@@ -83,6 +83,18 @@ describe('ichor etcd backup', () => {
     });
   });
 
+  it('records the versions, and prints them in the command that generates the config', async () => {
+    using folder = await backedUp();
+    const { name, talosVersion, kubernetesVersion } = folder.backup;
+
+    const { stdout } = await ichor(folder, `etcd backup decrypt ${name} --to restore.db`);
+
+    expect(`${talosVersion} ${kubernetesVersion}`).toMatch(/^v1\.\d+\.\d+ 1\.\d+\.\d+$/);
+    expect(stdout).toContain(
+      `--talos-version ${talosVersion} --kubernetes-version ${kubernetesVersion} --config-patch`,
+    );
+  });
+
   it('recovers a retired key from nothing but an encrypted export and the backup file', async () => {
     using folder = await backedUp();
     const store = await openEmbeddedStore({ directory: folder.path, clock });

@@ -1,5 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { shellQuote } from '../../../pkg/files/index.ts';
+import { talosHas } from '../../../pkg/machineconfig/index.ts';
 import { keyLabel } from '../../operations/backup/backup-keys.ts';
 import {
   deleteBackup,
@@ -9,7 +11,7 @@ import {
   pruneBackups,
   unknownBackup,
 } from '../../operations/backup/catalog.ts';
-import { decryptBackup } from '../../operations/backup/decrypt.ts';
+import { type DecryptedBackup, decryptBackup } from '../../operations/backup/decrypt.ts';
 import { isPlainSnapshot } from '../../operations/backup/plain-snapshot.ts';
 import { isUnknownKey } from '../../operations/backup/snapshot-keys.ts';
 import { MAX_BACKUPS, takeBackup } from '../../operations/backup/take.ts';
@@ -130,6 +132,7 @@ export async function backupDecrypt(invocation: Invocation): Promise<ExitName> {
     `Keys: ${countsText(keys)}`,
     ...(patch ? [`Control plane patch with its keys: ${patch}`] : []),
     'NOT encrypted: delete after the restore.',
+    generateLine(result),
   ];
   await output.result(result, lines.join('\n'));
   const isRotating = await hasUnfinishedRotation(target.store);
@@ -156,6 +159,18 @@ export async function backupDecrypt(invocation: Invocation): Promise<ExitName> {
     );
   }
   return 'ok';
+}
+
+/** Without the two flags, talosctl generates a config for its own versions, which may be several releases later. */
+function generateLine({ talosVersion, kubernetesVersion, patch }: DecryptedBackup): string {
+  const takesPatch = patch !== undefined && (!talosVersion || talosHas(talosVersion, 'kubernetesDocuments'));
+  const command = [
+    'talosctl gen config NAME https://ENDPOINT:6443 --with-secrets current.yaml --output-types controlplane',
+    `--talos-version ${shellQuote(talosVersion || 'TALOS_VERSION')}`,
+    `--kubernetes-version ${shellQuote(kubernetesVersion ?? 'KUBERNETES_VERSION')}`,
+    ...(takesPatch ? [`--config-patch-control-plane ${shellQuote(`@${patch}`)}`] : []),
+  ];
+  return `Generate the control plane config for the versions that the cluster ran then, with your own patches first: ${command.join(' ')}`;
 }
 
 /** `ichor etcd backup delete` */

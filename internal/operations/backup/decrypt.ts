@@ -13,9 +13,10 @@ import { type BackupStore, localKeys, openBackup, readKnownKeys, restoreLayout }
 import { recordOf } from './catalog.ts';
 import { isPlainSnapshot, readPlainSnapshot } from './plain-snapshot.ts';
 import { isUnknownKey, keysToTry, layoutThatReads, neededKeys } from './snapshot-keys.ts';
+import type { Versions } from './take.ts';
 
 /** The files for a restore, and what restoring them brings back. */
-export interface DecryptedBackup {
+export interface DecryptedBackup extends Versions {
   readonly snapshot: string;
   /** A machine config patch that reads with the snapshot's keys and writes with the current one. Absent if none of them is known. */
   readonly patch: string | undefined;
@@ -70,6 +71,8 @@ export async function decryptBackup(store: BackupStore, { from, to }: DecryptReq
   const currentToken = `kube-system/bootstrap-token-${bootstrapTokenId(bundle.bootstrapToken)}`;
   return {
     snapshot,
+    talosVersion: backup?.talosVersion,
+    kubernetesVersion: backup?.kubernetesVersion,
     patch: isUseful ? patch : undefined,
     keys,
     missingKeys: missing.map((key) => recordedAs(key, backup)),

@@ -8,7 +8,9 @@ import {
   layoutDigest,
   readLayout,
 } from '../../../pkg/machineconfig/index.ts';
+import { readKubernetesVersion } from '../../../pkg/machineconfig/kubernetes-version.ts';
 import type { EncryptionKey } from '../../../pkg/pki/index.ts';
+import type { ListedMachine } from '../../engine/machines.ts';
 import { addBackups, type Backup, type NeededKey, readBackups } from '../../store/backup-catalog.ts';
 import { retireKeys } from '../../store/retired-keys.ts';
 import { type ClusterContext, firstAnswer } from '../cluster-view.ts';
@@ -25,9 +27,13 @@ import { keysToTry, layoutThatReads, neededKeys, referenceTo } from './snapshot-
 export const MAX_BACKUPS = 200;
 const SNAPSHOT_DEADLINE_MS = 3_600_000;
 
+/** The versions that a restored control plane must run. */
+export type Versions = Pick<Backup, 'talosVersion' | 'kubernetesVersion'>;
+
 /** A control plane to back up from. */
 export interface BackupSource {
   readonly node: string;
+  readonly versions?: Versions;
   layout(): Promise<EncryptionLayout>;
   snapshot(): AsyncIterable<Uint8Array>;
 }
@@ -36,6 +42,8 @@ export interface TakenBackup extends Backup {
   /** Keys that objects need and that the store has, but that the node's config lacks. */
   readonly keysNotLoaded: readonly NeededKey[];
 }
+
+type Plane = Pick<ListedMachine, 'name' | 'address' | 'node'>;
 
 /** Backs up etcd into `directory`, from the first control plane that answers. */
 export async function takeBackup(
@@ -47,17 +55,22 @@ export async function takeBackup(
   const refusal = await outdatedRefusal({ store, view }, machines, 'backup');
   if (refusal !== undefined) throw refusal;
   // A backup matters most when Kubernetes is down, and it only needs the Talos API.
-  const planes = await view.controlPlanes().catch(async (error: unknown) => {
+  const planes: readonly Plane[] = await view.controlPlanes().catch(async (error: unknown) => {
     const endpoints = await store.endpoints();
     if (endpoints.length === 0) throw error;
-    return endpoints.map((address) => ({ name: address, address }));
+    return endpoints.map((address) => ({ name: address, address, node: undefined }));
   });
   return firstAnswer(planes, (machine) => {
     signal.throwIfAborted();
-    return view.session.talos(machine, (client) => {
+    return view.session.talos(machine, async (client) => {
+      const config = async (): Promise<string> => (await client.configuration('active')).config.expose();
       const source: BackupSource = {
         node: machine.name,
-        layout: async () => readLayout((await client.configuration('active')).config.expose(), machine.name),
+        versions: {
+          talosVersion: (await client.version()).tag,
+          kubernetesVersion: readKubernetesVersion(await config()) ?? machine.node?.kubeletVersion?.replace(/^v/, ''),
+        },
+        layout: async () => readLayout(await config(), machine.name),
         snapshot: () => client.etcd.snapshot({ deadlineMs: SNAPSHOT_DEADLINE_MS, signal }),
       };
       return saveBackup(store, source, { directory, now: clock.now() });
@@ -96,7 +109,16 @@ export async function saveBackup(
   const layout = layoutThatReads(loaded, census);
   const takenAt = new Date(now).toISOString();
   const rules = layout.map(({ resources, ciphers }) => ({ resources: [...resources], keys: ciphers.map(referenceTo) }));
-  const backup = { name, path, takenAt, node: source.node, ...size, rules, keys: neededKeys(layout, census) };
+  const backup = {
+    name,
+    path,
+    takenAt,
+    node: source.node,
+    ...source.versions,
+    ...size,
+    rules,
+    keys: neededKeys(layout, census),
+  };
 
   // A key that was put on the nodes by hand may exist nowhere else.
   const keyring = await readKeyring(store);
