@@ -3,10 +3,11 @@ import { furthestConfig } from './ca/behind.ts';
 import { askNodes, type Context, type KnownMachine, settledSince, waitedSince } from './context.ts';
 import { type Blocker, type Decision, PROVING_RECHECK_MS, waitFor } from './decision.ts';
 import { configStageOf, type MachineObservation } from './observation.ts';
-import { anyRestartsApiServer } from './track.ts';
+import { anyRestartsApiServer, changesFor } from './track.ts';
 
 // Every apply or reboot opens a record for its node. The record closes when the node's kube-apiserver is ready in a new
-// pod or boot, or when its deadline passes. While one is open, no control plane changes, forwards or backwards.
+// pod or boot, when its deadline passes, or when only another config can make it ready. While one is open, no control
+// plane changes, forwards or backwards.
 
 /** The state of a node before an apply. */
 export type Applied = CaRotationStatus['applied'][number];
@@ -27,9 +28,14 @@ function openRestart(context: Context, machine: KnownMachine): Blocker | undefin
   const applied = status.applied.find((each) => each.machine === name);
   if (applied === undefined || !restartsApiServer(context, machine, applied) || !hasLanded(context, machine, applied))
     return undefined;
-  if (settledSince(context, applied.appliedAt) >= settings.graceMs) return undefined;
+  if (settledSince(context, applied.appliedAt) >= settings.graceMs || needsConfig(context, machine)) return undefined;
   const why = whyNotRestarted(context, machine, applied);
   return why === undefined ? undefined : { reason: 'ProvingMachine', message: `${name}: ${why}`, machines: [name] };
+}
+
+/** A node that went back to an earlier config, and is cut off by it, becomes ready only after its next apply. */
+function needsConfig(context: Context, machine: KnownMachine): boolean {
+  return changesFor(context, machine).some(({ isLagging, isCutOff }) => isLagging && isCutOff);
 }
 
 /** No restart follows an apply that did not happen. An apply of CAs alone has no digest on record. */

@@ -144,6 +144,19 @@ describe('decide', () => {
     expect(decided(seen('Accepting', [keysAt('Add', server), keysAt('Before')]))).toMatch(expected);
   });
 
+  it.each([
+    ['that went back to a config without the new key is repaired at once', 'Before', /^act ReadOnlyDeploy: .* on cp1/],
+    ['that is restarting with the right config is waited for', 'Add', /^wait .*cp1: .*readyz/],
+  ] as const)('an unready control plane %s', (_name, position, expected) => {
+    const base = seen('Issuing', [keysAt(position), keysAt('Promote')], { step: 'Promote' });
+    const [cp1, ...others] = base.machines;
+    const entry = { machine: 'cp1', stage: 'Accepting', bootID: cp1.talos.value.bootId, appliedAt: ago(20) };
+    base.operation.status.keyRotation.applied = [{ ...entry, apiServerInstance: 'earlier', configDigest: 'earlier' }];
+    const apiServer = { known: true, value: { ...cp1.apiServer.value, ready: false, message: 'informer-sync failed' } };
+
+    expect(decided({ ...base, machines: [{ ...cp1, apiServer }, ...others] })).toMatch(expected);
+  });
+
   it('does not change its target to a KMS plugin that a control plane lacks', () => {
     const kms = { name: 'vault', endpoint: 'unix:///@vault' };
     const observation = seen('Accepting', [keysAt('Add'), keysAt('Add')], {}, { kms });
