@@ -14,7 +14,7 @@ import { claimantOf, claimRefusal, ownerOf, readClaim } from '../claim.ts';
 import { type ClusterView, createClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { hasUnfinishedRotation, operationUnderWay } from '../operations.ts';
-import { describeLeftovers, restoredByRepair } from '../status/drift.ts';
+import { restoredByRepair, showsRestore } from '../status/drift.ts';
 import { type Approval, approvalAdvice, unapprovedText, withApprovals } from './approval.ts';
 import { type ConfigPorts, type DriftReport, inspectDrift, REPAIR } from './inspect.ts';
 import { outdatedRefusal } from './outdated-store.ts';
@@ -66,8 +66,7 @@ export async function planConfigApply(ports: ConfigPorts, request: ApplyRequest)
     observation: { ...found.observation, operation: { ...found.observation.operation, spec } },
   };
   const movesData = isMoving || (repairOf(report).withOldKeys ?? []).length > 0;
-  const looksRestored =
-    isMoving || (describeLeftovers(report).length > 0 && repairOf(report).secrets.every(isEncryption));
+  const looksRestored = isMoving || (showsRestore(report) && repairOf(report).secrets.every(isEncryption));
   const plan = { ...report, spec, unapproved, underWay, movesData, looksRestored };
   const outdated = await outdatedRefusal({ ...ports, view }, found.observation.machines, 'repair');
   if (outdated !== undefined) return { ...plan, repairs: false, next: undefined, blocked: outdated };

@@ -33,6 +33,13 @@ export function describeLeftovers(seen: Seen): Drift[] {
   ];
 }
 
+/** Whether something that only a restored snapshot explains is among those. An abort can leave the others behind. */
+export function showsRestore(seen: Seen): boolean {
+  const { oldTokenIds, revoked, withOldKeys = [] } = repairOf(seen);
+  const hasOldCa = oldPublishedCas(seen).some(({ fingerprint }) => revoked.get(fingerprint) !== 'abandoned');
+  return hasOldCa || withOldKeys.length > 0 || (oldTokenIds?.known === true && oldTokenIds.value.length > 0);
+}
+
 /** The drift section of the status. It never says "no drift" while a node is unread. */
 export function driftLines(
   drift: readonly string[],

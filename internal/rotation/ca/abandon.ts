@@ -22,6 +22,7 @@ import { apiServerUnclear } from '../proof.ts';
 import { awaitLostReply, mayStillLand } from '../quiescence.ts';
 import { readmit } from '../reboot/evacuation.ts';
 import { awaitRestarts } from '../restart.ts';
+import { mayStayPublished, unpublishNewCas } from './abandoned-authentication.ts';
 import { caImpact, furthestConfig, issuingNewCa } from './behind.ts';
 import { mayHoldBundle, rootCaBundleRemoved } from './stages/root-ca-bundle.ts';
 
@@ -30,7 +31,9 @@ export function rollBack(context: Context): Decision | undefined {
   if (context.stage === 'Pending' && context.observation.store.adoptedFrom !== undefined) return undefined;
   const late = context.status.inFlight.find((call) => mayStillLand(context, call));
   if (late !== undefined) return awaitLostReply(context, late);
-  return takeBack(context) ?? readmit(context) ?? restoreRootCa(context);
+  return (
+    takeBack(context) ?? readmit(context) ?? restoreRootCa(context) ?? unpublishNewCas(context, isPatient(context))
+  );
 }
 
 /** Removes the root CA bundle. If the Kubernetes API stays unavailable, the last message says how to do it by hand. */
@@ -223,5 +226,6 @@ export function leftovers(context: Context): string[] {
     ...(kept.length === 0 ? [] : [`${kept.join(', ')} may still trust the new ones`]),
     ...leftWithoutRecord(context),
     ...(mayHoldBundle(context) ? [BUNDLE_LEFT] : []),
+    ...mayStayPublished(context),
   ];
 }

@@ -16,11 +16,12 @@ export function needsOf({ operation, store }: Pick<Observation, 'operation' | 's
   const targets = descriptorsOf(targetsOf({ operation, store }));
   const isBundleGone = caRotation.rootCaBundle?.state === 'Removing' || caRotation.rootCaBundle?.state === 'Removed';
   const hasJoin = tracksOf(operation.spec).includes('join');
+  const isRollingBack = operation.metadata.deletionTimestamp !== undefined && stage !== 'Pending' && stage !== 'Done';
   const isAsked = (part: ReadingName) => targets.some(({ needs }) => needs[stage]?.includes(part));
   return {
     etcdServed: isAsked('etcdServed'),
     rebootRisks: stage !== 'Done' && targets.some((target) => target.rolled),
-    authentication: isAsked('authentication'),
+    authentication: isAsked('authentication') || (isRollingBack && targets.some(({ published }) => published)),
     rootCa: isAsked('rootCa'),
     rootCaBundle: isAsked('rootCaBundle'),
     // Removing the bundle also removes the times that pods are compared with.
