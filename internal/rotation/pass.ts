@@ -59,9 +59,11 @@ function passControlPlanes(context: Context): Decision | undefined {
   if (restart !== undefined) return restart;
   const awaited = (blocker: Blocker | undefined): Decision | undefined =>
     blocker && (context.tracks[0]?.awaitNode?.(context, blocker) ?? hold(context, blocker));
+  // A node that went back to an earlier config, and is cut off by it, becomes ready only after its next apply.
+  const stranded = pending.filter((node) => changesFor(context, node).some((each) => each.isLagging && each.isCutOff));
   const waiting =
     awaited(firstAnswer(current, (machine) => unproved(context, machine))) ??
-    awaitRestarts(context) ??
+    awaitRestarts(context, stranded) ??
     awaited(firstAnswer(pending, (machine) => unsettled(context, machine)));
   if (waiting !== undefined) return waiting;
   const next =

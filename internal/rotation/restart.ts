@@ -3,18 +3,19 @@ import { furthestConfig } from './ca/behind.ts';
 import { askNodes, type Context, type KnownMachine, settledSince, waitedSince } from './context.ts';
 import { type Blocker, type Decision, PROVING_RECHECK_MS, waitFor } from './decision.ts';
 import { configStageOf, type MachineObservation } from './observation.ts';
-import { anyRestartsApiServer, changesFor } from './track.ts';
+import { anyRestartsApiServer } from './track.ts';
 
 // Every apply or reboot opens a record for its node. The record closes when the node's kube-apiserver is ready in a new
-// pod or boot, when its deadline passes, or when only another config can make it ready. While one is open, no control
-// plane changes, forwards or backwards.
+// pod or boot, or when its deadline passes. While one is open, no control plane changes, forwards or backwards.
 
 /** The state of a node before an apply. */
 export type Applied = CaRotationStatus['applied'][number];
 
-/** Waits while any record is open. */
-export function awaitRestarts(context: Context): Decision | undefined {
-  const blocker = askNodes(context, (machine) => openRestart(context, machine));
+/** Waits while any record is open, other than those of the nodes in `except`. */
+export function awaitRestarts(context: Context, except: readonly KnownMachine[] = []): Decision | undefined {
+  const blocker = askNodes(context, (machine) =>
+    except.includes(machine) ? undefined : openRestart(context, machine),
+  );
   return blocker && waitFor(blocker, PROVING_RECHECK_MS);
 }
 
@@ -28,14 +29,9 @@ function openRestart(context: Context, machine: KnownMachine): Blocker | undefin
   const applied = status.applied.find((each) => each.machine === name);
   if (applied === undefined || !restartsApiServer(context, machine, applied) || !hasLanded(context, machine, applied))
     return undefined;
-  if (settledSince(context, applied.appliedAt) >= settings.graceMs || needsConfig(context, machine)) return undefined;
+  if (settledSince(context, applied.appliedAt) >= settings.graceMs) return undefined;
   const why = whyNotRestarted(context, machine, applied);
   return why === undefined ? undefined : { reason: 'ProvingMachine', message: `${name}: ${why}`, machines: [name] };
-}
-
-/** A node that went back to an earlier config, and is cut off by it, becomes ready only after its next apply. */
-function needsConfig(context: Context, machine: KnownMachine): boolean {
-  return changesFor(context, machine).some(({ isLagging, isCutOff }) => isLagging && isCutOff);
 }
 
 /** No restart follows an apply that did not happen. An apply of CAs alone has no digest on record. */
