@@ -2,7 +2,6 @@ import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { type RenderOptions, setSigner } from '../../../pkg/machineconfig/index.ts';
 import type { ServiceAccountKey } from '../../../pkg/pki/index.ts';
 import type { KeyContext } from '../../rotation/keys/context.ts';
-import { hasOnlyAescbc } from '../../rotation/keys/contract.ts';
 import { planEncryption } from '../../rotation/keys/preflight.ts';
 import { finalLayout, layoutAt, needsPatch, type Position } from '../../rotation/keys/route.ts';
 import { signerStage, swapsSigner } from '../../rotation/keys/signer.ts';
@@ -40,6 +39,11 @@ export async function createKeyMaterial(
       }),
     },
   };
+}
+
+/** Whether a bundle's only encryption key is in the aescbc field, as talosctl generated it for Talos 1.2 and older. */
+export function hasOnlyAescbc(bundle: SecretsBundle): boolean {
+  return bundle.aescbcEncryptionSecret !== undefined && bundle.secretboxEncryptionSecret === undefined;
 }
 
 /** What a control plane's config is rendered with. */

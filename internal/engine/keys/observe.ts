@@ -1,7 +1,6 @@
 import { isAtLeast, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
 import { keyStatusOf } from '../../rotation/keys/context.ts';
-import { hasOnlyAescbc } from '../../rotation/keys/contract.ts';
 import type { KeyMachine, KeyObservation } from '../../rotation/keys/observation.ts';
 import { currentKeyMaterial } from '../../rotation/keys/restored.ts';
 import { routeRequest } from '../../rotation/keys/route.ts';
@@ -13,6 +12,7 @@ import { viaAny } from '../observe/kubernetes.ts';
 import type { Memory, Observed, ObserveInput } from '../observe/observe.ts';
 import { readingOf } from '../unknown.ts';
 import { nodesWithoutPlugin } from './kms-socket.ts';
+import { hasOnlyAescbc } from './material.ts';
 import { type NodeCache, observeNodeKeys } from './observe-node.ts';
 import { readOldTokens } from './observe-tokens.ts';
 import { KEY_TOOLS } from './tools.ts';

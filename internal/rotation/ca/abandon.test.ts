@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { CaTarget } from '../../../api/v1alpha1/index.ts';
-import { ago, anObservation, type ObservationOptions, wasTold } from '../../../test/builders/rotation.ts';
+import { aCondition, ago, anObservation, type ObservationOptions, wasTold } from '../../../test/builders/rotation.ts';
 import { material, OLD } from '../../../test/builders/rotation-material.ts';
 import { decide } from '../decide.ts';
 
@@ -155,8 +155,26 @@ describe('taking the new certificate authorities back', () => {
     const except = { cp1: back, cp2: back, cp3: back, w1: { stands: 'Before', runs: 'Accepting' } } as const;
 
     expect(deleted({ controlPlanes: 3, workers: 1, except })).toMatchObject({ kind: 'wait', reason: 'Reverting' });
-    expect(deleted({ controlPlanes: 3, workers: 1, except: { ...except, w1: back } })).toMatchObject({
+    expect(deleted({ controlPlanes: 3, workers: 1, stands: 'Before' })).toMatchObject({
       effect: { kind: 'abandon' },
+    });
+  });
+
+  it('resets the ConfigMap that still trusts the new CA, and ends with advice if the CA keeps coming back', () => {
+    const except = { cp1: { stands: 'Before' } } as const;
+    const options = {
+      controlPlanes: 1,
+      workers: 0,
+      except,
+      conditions: [aCondition('AuthenticationReset', 'False', 5)],
+    };
+    const late = anObservation({ targets: ['kubernetes'], deleted: true, ...options });
+    late.operation.metadata.deletionTimestamp = ago(3_600);
+
+    expect(deleted(options)).toMatchObject({ effect: { kind: 'reset-authentication' } });
+    expect(decide(late)).toMatchObject({
+      effect: { kind: 'abandon' },
+      message: expect.stringContaining('config apply'),
     });
   });
 

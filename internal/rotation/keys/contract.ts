@@ -1,5 +1,3 @@
-import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
-
 /** `talosctl gen config` writes a secretbox key only for these versions. For older ones it writes no key at all. */
 export const SECRETBOX_CONTRACT = '--talos-version v1.3 or later';
 
@@ -9,9 +7,4 @@ export const PATCH_CONTRACT = '--talos-version v1.14 or later';
 /** Whether a key is the one that talosctl generated for Talos 1.2 and older. Such a cluster may still pin that version. */
 export function isPreSecretboxKey(key: { readonly provider: string; readonly name: string } | undefined): boolean {
   return key?.provider === 'aescbc' && key.name === 'key1';
-}
-
-/** Whether a bundle is of that time too: its only encryption key is in the aescbc field. */
-export function hasOnlyAescbc(bundle: SecretsBundle): boolean {
-  return bundle.aescbcEncryptionSecret !== undefined && bundle.secretboxEncryptionSecret === undefined;
 }
