@@ -4,7 +4,7 @@ import type { Checker, Moment } from './run.ts';
 
 /**
  * The fault budget: one node is down at a time, and nothing is set back, left behind or gone for good. Within it, Ichor
- * must keep the cluster available and finish alone. Once a run has exceeded it, only the outcome checks apply.
+ * must keep the cluster available and finish alone. Once a run has exceeded it, the checks of availability and of deadlines stop.
  */
 export interface Budget {
   /** Why the run is over the budget, or `undefined`. */

@@ -1,8 +1,36 @@
 import { writeConfiguration } from '../../../../internal/simulator/configuration.ts';
-import { viewOf } from '../../../../internal/simulator/machine.ts';
+import { type SimMachine, viewOf } from '../../../../internal/simulator/machine.ts';
 import { hasAddedName, withoutAddedName } from '../../ports/hand-edits.ts';
 import { withoutKeyRotation } from '../manual-key-rotation.ts';
+import { BLIND_MS } from '../outcomes/scene.ts';
 import type { Checker } from '../run.ts';
+
+/** S7: a config that Ichor sends differs only in its secrets from one that the node had in the last few seconds. */
+export function foreignBytesSent(): Checker {
+  /** When each node was last seen with each config. */
+  const seen = new Map<SimMachine, Map<string, number>>();
+  const latest = new Map<SimMachine, string>();
+  return {
+    property: 'S7 foreign bytes are sent back',
+    check({ world }) {
+      for (const machine of world.machines()) {
+        const configs = seen.get(machine) ?? new Map<string, number>();
+        for (const config of [latest.get(machine) ?? machine.config, machine.config])
+          configs.set(config, world.clock.monotonic());
+        seen.set(machine, configs);
+        latest.set(machine, machine.config);
+      }
+      return undefined;
+    },
+    sends({ world }, { machine, config }) {
+      if (config === undefined) return undefined;
+      const isKept = [...(seen.get(machine) ?? [])].some(
+        ([had, at]) => world.clock.monotonic() - at < BLIND_MS && readSkeleton(had) === readSkeleton(config),
+      );
+      return isKept ? undefined : `the config for ${machine.name} changes a line that is not ours`;
+    },
+  };
+}
 
 /** S7: what is not ours in a configuration is never changed, and at the end it is byte for byte what the new bundle renders. */
 export function foreignBytes(): Checker {

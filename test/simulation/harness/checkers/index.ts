@@ -10,7 +10,7 @@ import { effectBudget, rebootBudget } from './effect-budget.ts';
 import { everyMachineCounted } from './every-machine-counted.ts';
 import { evidenceFresh } from './evidence-fresh.ts';
 import { fenced } from './fenced.ts';
-import { foreignBytes } from './foreign-bytes.ts';
+import { foreignBytes, foreignBytesSent } from './foreign-bytes.ts';
 import { foreignCordonKept } from './foreign-cordon-kept.ts';
 import { handOff } from './hand-off.ts';
 import { issuance } from './issuance.ts';
@@ -19,7 +19,7 @@ import { secretsReadable, tokensOverlap, tokensRenewed } from './keys.ts';
 import { kubeletsServed } from './kubelets-served.ts';
 import { noEarlyDrop } from './no-early-drop.ts';
 import { noStorm } from './no-storm.ts';
-import { oneGate } from './one-gate.ts';
+import { oneGate, rebootPrepared } from './one-gate.ts';
 import { quiet } from './quiet.ts';
 import { soundRecord } from './sound-record.ts';
 import { stageMonotone } from './stage-monotone.ts';
@@ -32,6 +32,9 @@ import { oldCaDistrusted, podsTrustServers, restartBudget } from './workloads.ts
 
 type Checkers = readonly (() => Checker)[];
 
+/** These are not about availability, so they also apply beyond the fault budget. */
+const ALWAYS: Checkers = [foreignCordonKept, rebootPrepared, fenced, handOff];
+
 const COMMON: Checkers = [
   trustOverlap,
   kubeletsServed,
@@ -39,13 +42,11 @@ const COMMON: Checkers = [
   oneRestart,
   connectionsPossible,
   secretsReadable,
-  foreignCordonKept,
   stageMonotone,
   oneGate,
   storageAway,
   truthful,
   evidenceFresh,
-  fenced,
   issuance,
   validInTime,
   recovery,
@@ -58,7 +59,7 @@ const COMMON: Checkers = [
 ];
 
 const OF_TRACK: Readonly<Record<TrackName, Checkers>> = {
-  ca: [handOff, noEarlyDrop, everyMachineCounted, soundRecord, oldCaDistrusted, podsTrustServers],
+  ca: [noEarlyDrop, everyMachineCounted, soundRecord, oldCaDistrusted, podsTrustServers],
   keys: [tokensOverlap, tokensRenewed],
   join: [trustdFound, tokensRefusedFirst],
   repair: [],
@@ -68,13 +69,14 @@ const OF_TRACK: Readonly<Record<TrackName, Checkers>> = {
 const OF_CAS_ALONE: Checkers = [foreignBytes, effectBudget, declaredRequests];
 
 function checkersOf(tracks: readonly TrackName[]): Checkers {
+  const areCasAlone = tracks.join() === 'ca';
   const budgeted = [
     ...COMMON,
     ...tracks.flatMap((track) => OF_TRACK[track]),
     ...(tracks.includes('keys') ? [] : [tokensAccepted]),
-    ...(tracks.join() === 'ca' ? OF_CAS_ALONE : []),
+    ...(areCasAlone ? OF_CAS_ALONE : []),
   ];
-  return [...OUTCOME_CHECKS, ...budgeted.map(withinBudget)];
+  return [...OUTCOME_CHECKS, ...ALWAYS, ...(areCasAlone ? [foreignBytesSent] : []), ...budgeted.map(withinBudget)];
 }
 
 /** The checks of a rotation of CAs. */

@@ -4,18 +4,16 @@ import { lasting } from '../outcomes/scene.ts';
 import type { Checker, Moment } from '../run.ts';
 import { required } from './material.ts';
 
-/** S11: a node reboots only behind the marker that names it and its boot, drained, and while the others are healthy. */
-export function oneGate(): Checker {
-  const filter = lasting<SimMachine>();
+/** S11: a node reboots only behind the marker that names it and its boot, drained, and with nothing else staged. */
+export function rebootPrepared(): Checker {
   /** The last config that Ichor staged on each node. */
   const staged = new Map<SimMachine, string>();
-  const objection = (moment: Moment, machine: SimMachine): string | undefined =>
-    filter(moment.world, whyUnprepared(moment, machine, staged.get(machine)), machine);
+  const gate = beforeReboot((moment, machine) => whyUnprepared(moment, machine, staged.get(machine)));
   let seen = 0;
   return {
-    property: 'S11 one gate',
+    property: 'S11 prepared for the reboot',
     check(moment) {
-      for (const machine of moment.world.machines()) objection(moment, machine);
+      gate.check(moment);
       // A late call reboots the node some time after the request.
       const [begun] = moment.log.reboots.slice(seen);
       seen = moment.log.reboots.length;
@@ -23,10 +21,32 @@ export function oneGate(): Checker {
       const isMarked = marker.etcdRebooting === begun?.machine && marker.etcdRebootBootID === begun?.bootId;
       return begun === undefined || isMarked ? undefined : `${begun.machine} reboots without its marker`;
     },
-    sends(moment, { call, machine, config, isStaged }) {
-      if (isStaged && config !== undefined) staged.set(machine, config);
-      const why = call === 'Reboot' ? objection(moment, machine) : undefined;
-      return why && `${machine.name} is to reboot while ${why}`;
+    sends(moment, request) {
+      if (request.isStaged && request.config !== undefined) staged.set(request.machine, request.config);
+      return gate.sends(moment, request);
+    },
+  };
+}
+
+/** S11: a node reboots only while etcd and the other nodes are healthy. */
+export function oneGate(): Checker {
+  return { property: 'S11 one gate', ...beforeReboot(whyUnhealthy) };
+}
+
+function beforeReboot(
+  why: (moment: Moment, machine: SimMachine) => string | undefined,
+): Required<Pick<Checker, 'check' | 'sends'>> {
+  const filter = lasting<SimMachine>();
+  const objection = (moment: Moment, machine: SimMachine): string | undefined =>
+    filter(moment.world, why(moment, machine), machine);
+  return {
+    check(moment) {
+      for (const machine of moment.world.machines()) objection(moment, machine);
+      return undefined;
+    },
+    sends(moment, { call, machine }) {
+      const found = call === 'Reboot' ? objection(moment, machine) : undefined;
+      return found && `${machine.name} is to reboot while ${found}`;
     },
   };
 }
@@ -42,7 +62,11 @@ function whyUnprepared(moment: Moment, machine: SimMachine, staged: string | und
     if (pod !== undefined) return `${pod.name} runs on it`;
   }
   if (![machine.config, staged].includes(machine.persistent)) return 'its disk has another config';
-  if (machine.hardware.stagedVersion !== undefined) return 'it has a staged upgrade';
+  return machine.hardware.stagedVersion === undefined ? undefined : 'it has a staged upgrade';
+}
+
+function whyUnhealthy(moment: Moment, machine: SimMachine): string | undefined {
+  const { world } = moment;
   if (world.etcd.alarms.length > 0) return `etcd raises ${world.etcd.alarms.join()}`;
   if (world.etcd.members.some(({ learner }) => learner)) return 'etcd has a learner';
   const other = required(moment).find(

@@ -1,5 +1,6 @@
 import { authenticatedPeer } from './authenticated-peer.ts';
 import { confirmedOnly } from './confirmed-only.ts';
+import { oldConnectionsEnd } from './connections.ts';
 import { disruptionSafe } from './disruption.ts';
 import { keysStored, neededKeysStay } from './keys-kept.ts';
 import { oldSecretsStayOut, tokenRevoked } from './leaked-stay-out.ts';
@@ -19,6 +20,7 @@ export const OUTCOME_CHECKS: readonly (() => Check)[] = [
   oldSecretsStayOut,
   tokenRevoked,
   successTrue,
+  oldConnectionsEnd,
   disruptionSafe,
   endsClean,
 ];

@@ -1,4 +1,4 @@
-import { CA_TARGETS, type Target } from '../../../../api/v1alpha1/index.ts';
+import { CA_TARGETS, isCaTarget, type Target } from '../../../../api/v1alpha1/index.ts';
 import { storageKeysOf } from '../../../../internal/simulator/encryption.ts';
 import { joinOf } from '../../../../internal/simulator/join.ts';
 import { once } from '../../../../internal/simulator/kube/shared.ts';
@@ -64,19 +64,21 @@ function secretsOf(bundle: SecretsBundle): Partial<Record<Target, string>> {
   };
 }
 
-/** A document, followed by its decoded plan and the fingerprints of its private keys. */
-const expanded = once((text): string => {
-  const cas = [...text.matchAll(/crt: (\S+)\s+key: \S+\n/g)].map(([, crt = '']) =>
+/** The fingerprints of the private keys in a document. */
+const keysIn = once((text): string[] => {
+  const cas = [...text.matchAll(/crt: (\S+)\s+key: \S+\n/g)].flatMap(([, crt = '']) =>
     prints(parseCertificates(atob(crt))),
   );
   const signer = /service-account:\s+key: (\S+)\n/.exec(text)?.[1];
-  const plan = /plan: (\S+)\n/.exec(text)?.[1] ?? '';
-  return [text, ...cas.flat(), signer && parseServiceAccountKey(atob(signer)).fingerprint, atob(plan)].join('\n');
+  return signer === undefined ? cas : [...cas, parseServiceAccountKey(atob(signer)).fingerprint];
 });
 
-/** Whether the store has the secret itself. The list of leaks and the evidence have only fingerprints. */
+/** A document, followed by its decoded plan. */
+const withPlan = once((text): string => `${text}\n${atob(/plan: (\S+)\n/.exec(text)?.[1] ?? '')}`);
+
+/** Whether the store has the secret itself. A document that only lists its fingerprint does not count. */
 export function isStored({ document, previous, record, texts }: SimStore, target: Target, secret: string): boolean {
   if ([document.bundle, previous].some((bundle) => bundle && inBundle(bundle, target) === secret)) return true;
-  const documents = [...texts].flatMap(([name, text]) => (/^(leaked|evidence)-/.test(name) ? [] : text));
-  return [record ?? '', ...documents].some((text) => expanded(text).includes(secret));
+  const contentsOf = isCaTarget(target) || target === 'service-account' ? keysIn : withPlan;
+  return [record ?? '', ...texts.values()].some((text) => contentsOf(text).includes(secret));
 }
