@@ -18,20 +18,30 @@ export function createBackups({ world }: Witness, terminal: Terminal, home: stri
     return list?.backups.map(({ name }) => name) ?? [];
   }
 
-  async function open(name: string): Promise<void> {
+  async function decrypt(name: string): Promise<{ snapshot: Buffer; patch: string | undefined } | undefined> {
+    if (existsSync(kept)) cpSync(kept, folder, { recursive: true });
     const file = join(mkdtempSync(join(home, 'restore-')), 'snapshot.db');
-    const { code } = await terminal.run(`etcd backup decrypt ${name} --to ${file}`);
-    const patch = code === 0 && existsSync(`${file}.patch.yaml`) ? readFileSync(`${file}.patch.yaml`, 'utf8') : '';
-    if (code !== 0 || needs.get(name)?.some((key) => !patch.includes(key)))
-      throw new Violation('backups-open', `the backup ${name} does not open, or its patch lacks a key`);
-    const [current] = membersOf(world).flatMap(({ plane, config }) => (plane ? storageKeysOf(config) : []));
-    if (current !== undefined && /secret: "?([^\s"]+)/.exec(patch)?.[1] !== current.secret)
-      throw new Violation('backups-open', `the patch for ${name} does not write with the cluster's key`);
+    if ((await terminal.run(`etcd backup decrypt ${name} --to ${file}`)).code !== 0) return undefined;
+    const patch = `${file}.patch.yaml`;
+    return { snapshot: readFileSync(file), patch: existsSync(patch) ? readFileSync(patch, 'utf8') : undefined };
   }
 
-  async function openKept(names: readonly string[]): Promise<void> {
-    if (existsSync(kept)) cpSync(kept, folder, { recursive: true });
-    for (const name of names) await open(name);
+  /** Returns the patch for its restore. */
+  async function open(name: string): Promise<string> {
+    const opened = await decrypt(name);
+    const patch = opened?.patch ?? '';
+    if (opened === undefined || needs.get(name)?.some((key) => !patch.includes(key)))
+      throw new Violation('backups-open', `the backup ${name} does not open, or its patch lacks a key`);
+    return patch;
+  }
+
+  async function openForCluster(names: readonly string[]): Promise<void> {
+    const [current] = membersOf(world).flatMap(({ plane, config }) => (plane ? storageKeysOf(config) : []));
+    for (const name of names) {
+      const writer = /secret: "?([^\s"]+)/.exec(await open(name))?.[1];
+      if (current !== undefined && writer !== current.secret)
+        throw new Violation('backups-open', `the patch for ${name} does not write with the cluster's key`);
+    }
   }
 
   return {
@@ -43,17 +53,28 @@ export function createBackups({ world }: Witness, terminal: Terminal, home: stri
       if (existsSync(folder)) cpSync(folder, kept, { recursive: true });
     },
 
+    /** The last backup that the user took, if the store opens it. */
+    async latest(): ReturnType<typeof decrypt> {
+      const name = [...needs.keys()].at(-1);
+      return name === undefined ? undefined : decrypt(name);
+    },
+
+    /** Opens every listed backup with a store that need not be current. */
+    async openListed(): Promise<void> {
+      for (const name of await listed()) await open(name);
+    },
+
     /** Opens every listed backup. In a directory it does so again with only an export and the backups' files. */
     async openAll(): Promise<void> {
       const names = await listed();
       if (names.length === 0) return;
-      await openKept(names);
+      await openForCluster(names);
       if (terminal.store().views !== undefined) return;
       const exported = join(home, 'last-export.yaml');
       await terminal.run(`cluster bundle-export --to ${exported}`);
       const { code } = await terminal.importAgain(` --secrets ${exported}`);
       if (code !== 0) throw new Violation('backups-open', 'an export of the final store cannot be imported');
-      await openKept(names);
+      await openForCluster(names);
     },
   };
 }

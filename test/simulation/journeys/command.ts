@@ -9,7 +9,10 @@ export function sourceOf(args: readonly string[]): string | undefined {
   return /^own-\d/.exec(basename(optionIn(args, '--to') ?? ''))?.[0];
 }
 
-export function commandOf(args: readonly string[], isOwn: boolean): Command {
+export function commandOf(
+  args: readonly string[],
+  intent: Partial<Pick<Command, 'isOwn' | 'isAdvised' | 'isStopped'>> = {},
+): Command {
   const list = (flag: string): string[] => optionIn(args, flag)?.split(',') ?? [];
   const own = OWN_BUNDLES[Number(sourceOf(args)?.at(-1))];
   const isAll = args.includes('--all') || (own !== undefined && !args.includes('--only'));
@@ -21,7 +24,9 @@ export function commandOf(args: readonly string[], isOwn: boolean): Command {
     isDryRun: args.includes('--dry-run'),
     excluded: list('--exclude-node'),
     approved: list('--approve-node'),
-    isOwn,
+    isOwn: intent.isOwn === true,
+    isAdvised: intent.isAdvised === true,
+    isStopped: intent.isStopped === true,
   };
 }
 

@@ -1,7 +1,8 @@
-import type { OperationStatus } from '../../../api/v1alpha1/index.ts';
+import type { NextStep, OperationStatus, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { isRefused } from '../../../internal/rotation/queue.ts';
 import { createOperator, type Hands, type Operator } from '../harness/operator/operator.ts';
 import { amended, commandsIn } from './advice.ts';
-import { isRefusal, type Result } from './checks/facts.ts';
+import { type Ending, isRefusal, type Result } from './checks/facts.ts';
 import type { Machines } from './machines.ts';
 import type { RunOptions, Terminal } from './terminal.ts';
 import type { Witness } from './witness.ts';
@@ -13,6 +14,16 @@ const CIRCLES = 'the advice goes in circles';
 const PATIENCE_MS = [180_000, 420_000, 900_000];
 
 type Explanation = Pick<OperationStatus, 'stage' | 'reason' | 'remedies' | 'message'> & { readonly state: string };
+
+/** What Ichor still reports when the user has nothing left to try. */
+export type Verdict = Pick<Ending, 'complaint' | 'decision'>;
+
+/** Explains the operation that has work to do, if there is one. A refused one is left to the status. */
+export async function explainOpen(terminal: Terminal, flags = ''): Promise<Explanation | undefined> {
+  const explanation = await terminal.json<Explanation>(`operation explain${flags}`);
+  if (explanation?.stage !== 'Pending') return explanation?.state === 'done' ? undefined : explanation;
+  return isRefused((await terminal.json<TalosOperation>('operation get')) ?? {}) ? undefined : explanation;
+}
 
 interface Owner {
   readonly isFrugal: boolean;
@@ -29,11 +40,12 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
   let tried = new Set<string>();
   /** The advice of the status that has been followed with success. */
   let followed: string[] = [];
+  let hasSwitched = false;
 
   /** Runs a command. If it fails, does the first thing that the error names. */
   async function attempt(line: string, options: RunOptions = {}): Promise<Result> {
     tried.add(line);
-    if (line.startsWith('cluster import')) return terminal.importAgain();
+    if (line.startsWith('cluster import')) return terminal.importAgain('', options);
     const result = await terminal.run(line, options);
     if (!isRefusal(result) && result.code !== 6 && result.code !== 7) return result;
     const error = result.output.slice(result.output.indexOf('error:'));
@@ -54,28 +66,37 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
   }
 
   /** A kubelet may still be reconnecting when a command ends, so the user waits once before complaining of a Node. */
-  async function giveUp(code: number, output: string): Promise<{ readonly complaint: string } | undefined> {
+  async function giveUp(code: number, output: string): Promise<Verdict | undefined> {
+    const decision = /^Next: .*restore etcd from a backup/m.test(output) ? 'restore' : undefined;
     if (tried.has('wait') || !/^Next: Make \S+ Ready/m.test(output))
-      return { complaint: /^(Check failed|error): .*/m.exec(output)?.[0] ?? `exit code ${code}` };
+      return { complaint: complaintIn(code, output), decision };
     tried.add('wait');
     await sleep(120_000);
     return undefined;
   }
 
+  /** The user cannot tell which copy is newer, and so tries the other one once. */
+  function takeOtherCopy(output: string): boolean {
+    if (hasSwitched || !/^Next: .*(another directory|elsewhere)/m.test(output) || !terminal.switchStore()) return false;
+    story.push('the user takes the other copy of the store');
+    hasSwitched = true;
+    tried = new Set();
+    return true;
+  }
+
   /** Does the next thing that the status asks for. Returns the complaint if nothing is left to try. */
-  async function followStatus(): Promise<{ readonly complaint: string | undefined } | undefined> {
+  async function followStatus(): Promise<Verdict | undefined> {
     const { code, output } = await terminal.run('cluster status --check --expiry-days 0');
     if (code === 0) return { complaint: undefined };
-    // Nobody generates a config from a bundle that is out of date.
-    const isOutdated = /out of date/.test(output);
-    if (await (isOutdated ? machines.undoRevert(output) : machines.followText(output))) return undefined;
+    const step = (await terminal.json<{ next?: NextStep }>('cluster status'))?.next;
+    if (step?.choices !== undefined) return { complaint: complaintIn(code, output), decision: 'choice' };
+    if (takeOtherCopy(output) || (await machines.followText(output))) return undefined;
     const commands = await commandsIn(output);
-    // The newer directory is gone, and an import gives the same.
-    if (isOutdated) commands.push('cluster import');
-    const next = commands.find((each) => !tried.has(each));
+    const advised = commands.findLast((each) => step?.args && each.startsWith(step.args.slice(0, 2).join(' ')));
+    const next = [advised ?? [], commands].flat().find((each) => !tried.has(each));
     if (next === undefined) return giveUp(code, output);
     if (followed.filter((each) => each === next).length >= MOST_REPEATS) return { complaint: CIRCLES };
-    const { code: outcome } = await attempt(next);
+    const { code: outcome } = await attempt(next, { isAdvised: next === advised });
     if (outcome === 0) followed.push(next);
     if (outcome === 0 && !next.startsWith('cluster import')) tried = new Set([next]);
     return undefined;
@@ -101,33 +122,34 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
     const isRun = /^runner +controller/m.test(output);
     const resume = isRun ? 'cluster rotate' : /resume (?:it )?with ichor (.*)$/m.exec(output)?.[1];
     const calls = witness.calls();
-    const result = resume === undefined ? undefined : await attempt(resume, { patienceMs });
+    const result = resume === undefined ? undefined : await attempt(resume, { patienceMs, isAdvised: !isRun });
     if (result?.output.includes('cluster status gives the next step')) await followStatus();
     return isHelped || (!isBlocked && witness.calls() > calls);
   }
 
   /** Follows Ichor's output until it asks for nothing more. Returns what it still reports then. */
-  async function follow(): Promise<string | undefined> {
+  async function follow(): Promise<Verdict> {
     const operator = createOperator(hands, owner.isFrugal);
     let stalls = 0;
     tried = new Set();
     followed = [];
+    hasSwitched = false;
     // A service that the last command restarted gets time to start.
     await sleep(30_000);
     for (let steps = 0; steps < MOST_STEPS; steps += 1) {
-      const explanation = await terminal.json<Explanation>('operation explain');
-      if (explanation === undefined || explanation.state === 'done') {
+      const explanation = await explainOpen(terminal);
+      if (explanation === undefined) {
         if (await owner.answerSecondLeak()) continue;
         const end = await followStatus();
-        if (end !== undefined) return end.complaint;
+        if (end !== undefined) return end;
         continue;
       }
       const { state, stage, reason, message } = explanation;
       const patienceMs = PATIENCE_MS[stalls];
-      if (patienceMs === undefined) return `${state} in ${stage}, ${reason}: ${message}`;
+      if (patienceMs === undefined) return { complaint: `${state} in ${stage}, ${reason}: ${message}` };
       stalls = (await push(explanation, operator, patienceMs)) ? 0 : stalls + 1;
     }
-    return CIRCLES;
+    return { complaint: CIRCLES };
   }
 
   return {
@@ -138,4 +160,8 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
       return attempt(line, { ...options, isOwn: true });
     },
   };
+}
+
+function complaintIn(code: number, output: string): string {
+  return /^(Check failed|error): .*/m.exec(output)?.[0] ?? `exit code ${code}`;
 }

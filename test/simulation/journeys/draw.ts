@@ -40,8 +40,9 @@ function clusterOf(random: Random, plot: readonly Event[], isCheap: boolean): Cl
   const shape = isLegacy ? 'legacy' : shapeFor(version);
   const hitsNode = plot.some(({ kind }) => kind.endsWith('-node'));
   const needsWorker = plot.some(({ kind }) => kind === 'power-off');
+  const isSingle = plot.some(({ kind }) => kind === 'restore-etcd');
   return {
-    controlPlanes: random.chance(hitsNode ? (isCheap ? 0.6 : 0.15) : 0.03) ? 3 : 1,
+    controlPlanes: random.chance(hitsNode ? (isCheap ? 0.6 : 0.15) : 0.03) && !isSingle ? 3 : 1,
     workers: needsWorker ? random.pick([1, 1, 1, 2]) : Number(random.chance(hitsNode ? 0.3 : 0.15)),
     version,
     shape,
@@ -95,7 +96,10 @@ function stepOf(random: Random, { kind, isStopped }: Event, cluster: ClusterSpec
     case 'abort':
     case 'config-apply':
       return { do: kind, stop };
+    case 'copy-store':
+      return { do: kind, imports: random.chance(0.5) };
     case 'restore-store':
+    case 'revert-tracked':
       return { do: kind, back: random.pick([1, 1, 2, 3]) };
     case 'lose-store':
       return { do: kind, importsExport: random.chance(0.5) };

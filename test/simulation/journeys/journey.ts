@@ -43,8 +43,12 @@ export type Step =
   | { readonly do: 'repeat' | 'abort' | 'config-apply'; readonly stop?: Stop | undefined }
   /** `exclude` resumes without the workers that are off. `follow` does what Ichor prints, until it asks for nothing. */
   | { readonly do: 'backup' | 'export' | 'exclude' | 'follow' | 'power-on' | 'change-token' | 'schedule' }
-  /** The store goes back to what it was this many commands ago. */
-  | { readonly do: 'restore-store'; readonly back: number }
+  /** The store, or only the files of it that git tracks, goes back to what it was this many commands ago. */
+  | { readonly do: 'restore-store' | 'revert-tracked'; readonly back: number }
+  /** A colleague copies the directory, or imports the cluster. `switch-store` changes whose copy runs the commands. */
+  | { readonly do: 'copy-store'; readonly imports?: boolean | undefined }
+  /** `use-export` makes a new export the bundle. `restore-etcd` rebuilds the only control plane from the last backup. */
+  | { readonly do: 'switch-store' | 'use-export' | 'restore-etcd' }
   | { readonly do: 'lose-store'; readonly importsExport?: boolean | undefined }
   | { readonly do: NodeEvent; readonly node: string };
 

@@ -1,5 +1,6 @@
 import {
   beginReboot,
+  bootstrapEtcd,
   editConfiguration,
   powerOff,
   powerOn,
@@ -7,7 +8,7 @@ import {
   setCutOff,
   storeConfiguration,
 } from '../../../internal/simulator/index.ts';
-import { loseNode } from '../../../internal/simulator/topology.ts';
+import { destroyNode, loseNode, replaceNode } from '../../../internal/simulator/topology.ts';
 import { createHands, type Terminal as RemedyTerminal } from '../harness/operator/hands.ts';
 import { membersOf } from './checks/facts.ts';
 import type { NodeEvent } from './journey.ts';
@@ -17,17 +18,22 @@ const TALOS_TOKEN = /(?<=^machine:$[\s\S]*?^ +token: )\S+/m;
 
 export type Machines = ReturnType<typeof createMachines>;
 
+interface Ichor extends RemedyTerminal {
+  joinArgs(): Promise<string[] | undefined>;
+  /** `patch` replaces the store's encryption patch. */
+  configFor(...args: [...Parameters<RemedyTerminal['configFor']>, patch?: string | undefined]): Promise<string>;
+}
+
 /** What happens to the machines, and what their owner does to them without Ichor. */
-export function createMachines(
-  witness: Witness,
-  ichor: RemedyTerminal & { joinArgs(): Promise<string[] | undefined> },
-) {
+export function createMachines(witness: Witness, ichor: Ichor) {
   const { world, story, sleep } = witness;
   const hands = createHands(world, ichor);
   let tokens = 0;
   /** The Talos token that each machine had before the owner last changed it. */
   const earlier = new Map<SimMachine, string>();
-  const reverted = new Set<SimMachine>();
+  /** What the user has done on Ichor's word since the last incident. Doing it again would not help. */
+  const done = new Set<string>();
+  const once = (deed: string): boolean => !done.has(deed) && done.add(deed).has(deed);
 
   const isOff = (machine: SimMachine): boolean => (!machine.isUp || machine.isCutOff) && !world.lost.has(machine);
 
@@ -69,8 +75,8 @@ export function createMachines(
     const machine =
       membersOf(world).find(({ isUp, apid, name }) => isUp && apid.state !== 'serving' && output.includes(name)) ??
       world.find(/^Next: .*does not have the Talos CA of ([\w-]+)/m.exec(output)?.[1] ?? '') ??
-      [...reverted].find(
-        (each) => output.includes(`If ${each.name} has returned with old secrets`) && reverted.delete(each),
+      membersOf(world).find(
+        ({ name }) => output.includes(`If ${name} has returned with old secrets`) && once(`reset ${name}`),
       );
     return machine !== undefined && replace(machine);
   }
@@ -108,9 +114,9 @@ export function createMachines(
     const isAdvised = ({ name }: SimMachine): boolean =>
       output.includes('reboot it so that etcd loads its certificates') ||
       output.includes(`Reboot ${name} with talosctl`);
-    const stale = world.planes().filter((each) => each.isUp && isAdvised(each) && reverted.delete(each));
+    const stale = world.planes().filter((each) => each.isUp && isAdvised(each) && once(`reboot ${each.name}`));
     if (stale.length === 0) return false;
-    story.push('the user reboots the control planes that got another config');
+    story.push('the user reboots the control planes that Ichor names');
     for (const machine of stale) beginReboot(world, machine);
     await sleep(120_000);
     return true;
@@ -124,7 +130,7 @@ export function createMachines(
     async happen(what: NodeEvent, name: string) {
       const machine = world.find(name);
       if (machine === undefined || !machine.isUp || machine.isCutOff) return;
-      if (what === 'revert-node') reverted.add(machine);
+      done.clear();
       if (what === 'power-off') powerOff(world, machine, undefined);
       else if (what === 'cut-off') setCutOff(world, machine, true);
       else if (what === 'edit-config') editConfiguration(world, machine);
@@ -163,12 +169,16 @@ export function createMachines(
       return lost.length > 0;
     },
 
-    /** Only the user knows whether the control planes were given an old config. Returns false if they were not. */
-    async undoRevert(output: string): Promise<boolean> {
-      if (!output.includes('If an old config was applied to the control planes')) return false;
-      const back = world.planes().filter((each) => each.isUp && each.config === each.born && reverted.delete(each));
-      for (const machine of back) await applyCurrent(machine);
-      return back.length > 0;
+    /** The only control plane is destroyed, and a new one recovers etcd from a snapshot. */
+    async recover(snapshot: Uint8Array, patch: string | undefined): Promise<void> {
+      const [machine] = world.planes() as [SimMachine];
+      done.clear();
+      destroyNode(world, machine);
+      await sleep(60_000);
+      const config = await ichor.configFor(machine, await ichor.joinArgs(), patch);
+      await world.mint.learn?.(machine, config);
+      bootstrapEtcd(world, replaceNode(world, machine, { config }) as SimMachine, snapshot);
+      await sleep(120_000);
     },
 
     /** Does what an output asks for in words. Returns false if it asks for nothing that is possible. */

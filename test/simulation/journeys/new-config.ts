@@ -6,11 +6,12 @@ import type { Terminal } from './terminal.ts';
 export async function currentConfig(
   terminal: Terminal,
   { name: hostname, role, born }: Pick<SimMachine, 'name' | 'role' | 'born'>,
+  restorePatch?: string,
 ): Promise<string> {
   const store = (await terminal.store().open()) as ClusterStore;
   const { bundle } = await store.readState();
   const shape = born.includes('EtcdCAConfig') ? 'typed-etcd' : born.includes('KubeClusterConfig') ? 'typed' : 'legacy';
-  const patch = role === 'worker' ? undefined : await store.readDocument(ENCRYPTION_PATCH_DOCUMENT);
+  const patch = role === 'worker' ? undefined : (restorePatch ?? (await store.readDocument(ENCRYPTION_PATCH_DOCUMENT)));
   if (patch !== undefined) {
     const typed = writeConfiguration({ role, hostname, shape: shape === 'legacy' ? 'typed' : shape, bundle });
     const patched = (each: string) => (each.includes('KubeEtcdEncryptionConfig') ? patch.split('---\n').at(-1) : each);

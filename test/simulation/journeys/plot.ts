@@ -28,6 +28,10 @@ const ANY_TIME: Weights = {
   backup: 1,
   export: 1,
   leak: 1,
+  'switch-store': 4,
+  'revert-tracked': 3,
+  'use-export': 2,
+  'restore-etcd': 3,
 };
 
 /** An ordinary rotation depends most on its store, and the response to a leak on which nodes it trusts. */
@@ -47,6 +51,10 @@ const REACTIONS: Partial<Record<Kind, Weights>> = {
   abort: { repeat: 10, rotate: 1, 'lose-store': 1 },
   'lose-store': { repeat: 8, 'config-apply': 1 },
   'restore-store': { backup: 4, 'config-apply': 1, repeat: 1, export: 1 },
+  'revert-tracked': { 'config-apply': 2, repeat: 1, backup: 1, abort: 1 },
+  'switch-store': { 'config-apply': 2, repeat: 2, abort: 1, backup: 1 },
+  'use-export': { repeat: 3, backup: 1, export: 1 },
+  'restore-etcd': { 'config-apply': 2, follow: 1, 'lose-store': 1 },
   'revert-node': { 'lose-store': 5, 'config-apply': 1, repeat: 1 },
   'change-token': { 'config-apply': 1, backup: 1, repeat: 1 },
   'edit-config': { 'config-apply': 1, rotate: 1 },
@@ -55,6 +63,9 @@ const REACTIONS: Partial<Record<Kind, Weights>> = {
   backup: { 'config-apply': 3, rotate: 1 },
   export: { 'lose-store': 1 },
 };
+
+/** What must happen at some earlier time. The rotation may finish between the two. */
+const NEEDS: Partial<Record<Kind, Kind>> = { 'switch-store': 'copy-store', 'restore-etcd': 'backup' };
 
 /**
  * The kinds of a journey's steps: a rotation, a few incidents, and a short chain of reactions to each. If every step
@@ -71,7 +82,13 @@ export function plotOf(random: Random, first: 'rotate' | 'leak'): Event[] {
   // A rotation that waits for a node is stopped anyway.
   add(first, events[0]?.kind === 'power-off' ? 0.25 : 0.6);
   for (let incidents = random.pick([1, 1, 1, 1, 1, 1, 2, 2, 3]); incidents > 0; incidents -= 1) {
-    add(draw(INCIDENTS[first][isUnderWay(events) ? 'stopped' : 'finished']), 0.2);
+    const incident = draw(INCIDENTS[first][isUnderWay(events) ? 'stopped' : 'finished']);
+    const needed = NEEDS[incident];
+    if (needed !== undefined) {
+      events.splice(random.between(0, events.length), 0, { kind: needed, isStopped: false });
+      if (isUnderWay(events) && random.chance(0.5)) add('follow', 0);
+    }
+    add(incident, 0.2);
     for (const chance of [0.9, 0.4]) {
       const reactions = REACTIONS[(events.at(-1) as Event).kind];
       if (reactions === undefined || !random.chance(chance)) break;

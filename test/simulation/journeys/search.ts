@@ -30,6 +30,7 @@ const seeds = values.seed.split(',').map(Number);
 const mostRuns = values.journey ? 1 : seeds.length > 1 ? seeds.length : Number(values.runs);
 const store = values.type === 'controller-journeys' ? 'controller' : undefined;
 let [runs, failed] = [0, 0];
+const decisions = { choice: 0, restore: 0 };
 
 while (runs < mostRuns && failed < Number(values.stop) && performance.now() < endsAt) {
   const journey: Journey = values.journey
@@ -37,6 +38,7 @@ while (runs < mostRuns && failed < Number(values.stop) && performance.now() < en
     : journeyOf(seeds[runs] ?? Number(seeds[0]) + runs, store);
   const outcome = await travel(journey);
   runs += 1;
+  if (outcome.decision !== undefined) decisions[outcome.decision] += 1;
   if (values.verbose) say(`${Math.round(process.cpuUsage().user / 1_000)} ms`);
   if (outcome.violation !== undefined) {
     failed += 1;
@@ -44,5 +46,7 @@ while (runs < mostRuns && failed < Number(values.stop) && performance.now() < en
     say(reportOf(small.journey, small.outcome, Number(values.lines)));
   } else if (values.verbose) say(reportOf(journey, outcome, Number(values.lines)));
 }
-say(`${runs} journeys, ${failed} failed, ${Math.round(process.cpuUsage().user / 1_000)} ms of processor time`);
+say(
+  `${runs} journeys, ${failed} failed, ${decisions.choice} ended at a choice, ${decisions.restore} at a restore, ${Math.round(process.cpuUsage().user / 1_000)} ms of processor time`,
+);
 process.exitCode = failed === 0 ? 0 : 1;

@@ -28,4 +28,4 @@ export async function shrink(journey: Journey, outcome: Outcome): Promise<{ jour
   return best;
 }
 
-const OPTIONS = ['to', 'stop', 'excludes', 'prunes', 'triesFirst', 'fillsList', 'importsExport'];
+const OPTIONS = ['to', 'stop', 'excludes', 'prunes', 'triesFirst', 'fillsList', 'importsExport', 'imports'];

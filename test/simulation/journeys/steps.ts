@@ -1,9 +1,8 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { HeldSecret } from '../../../internal/rotation/leaks.ts';
 import { createBackups } from './backups.ts';
-import { hasStarted, isRefusal, LEAKED_AGAIN, type Result } from './checks/facts.ts';
-import { createDesk } from './desk.ts';
+import { type Ending, has, hasStarted, heldBy, isRefusal, type Result } from './checks/facts.ts';
+import { createDesk, explainOpen, type Verdict } from './desk.ts';
 import type { Journey, Rotation, Step } from './journey.ts';
 import { destroysLastKey } from './last-key.ts';
 import { leak } from './leak.ts';
@@ -12,20 +11,26 @@ import { currentConfig } from './new-config.ts';
 import { createTerminal } from './terminal.ts';
 import { Violation, type Witness } from './witness.ts';
 
-/** Takes the steps of a journey, and then follows the advice. Returns the store's final secrets, or throws a violation. */
-export async function takeSteps(journey: Journey, witness: Witness, home: string): Promise<HeldSecret[]> {
-  const { story } = witness;
+/** The words with which Ichor warns that the secrets of the running response may have leaked as well. */
+const LEAKED_AGAIN = /leaked again/i;
+
+/** Takes the steps of a journey, and then follows the advice. Returns how it ended, or throws a violation. */
+export async function takeSteps(
+  journey: Journey,
+  witness: Witness,
+  home: string,
+): Promise<Ending & { readonly wasRefused: boolean }> {
+  const { story, world } = witness;
   await using terminal = await createTerminal(witness, home, journey.store);
-  const isUnderWay = async (): Promise<boolean> =>
-    ((await terminal.json<{ state: string }>('operation explain --stored'))?.state ?? 'done') !== 'done';
+  const isUnderWay = async (): Promise<boolean> => (await explainOpen(terminal, ' --stored')) !== undefined;
   /** The import of a lost rotation tells the user to pass every config through join-config. */
   const isLost = async (): Promise<boolean> =>
     (await terminal.json<{ unfinished?: unknown }>('cluster status'))?.unfinished !== undefined;
   const machines = createMachines(witness, {
-    run: async (args) => void (await terminal.run(args.join(' '))),
+    run: async (args) => void (await terminal.run(args.join(' '), { isAdvised: true })),
     joinArgs: async () => ((await isUnderWay()) || (await isLost()) ? ['operation', 'join-config'] : undefined),
-    async configFor(machine, args) {
-      const usual = await currentConfig(terminal, machine);
+    async configFor(machine, args, patch) {
+      const usual = await currentConfig(terminal, machine, patch);
       if (args === undefined) return usual;
       const [from, to] = [join(home, 'usual.yaml'), join(home, 'join.yaml')];
       writeFileSync(from, usual);
@@ -41,7 +46,9 @@ export async function takeSteps(journey: Journey, witness: Witness, home: string
   });
   const desk = createDesk(witness, terminal, machines, { isFrugal: journey.isFrugal === true, answerSecondLeak });
   const backups = createBackups(witness, terminal, home);
-  const copies: (() => void)[] = [];
+  /** For each of the user's commands, what sets the store back to before it. */
+  let copies: Record<'restore-store' | 'revert-tracked', () => unknown>[] = [];
+  let wasRefused = false;
   let last: string | undefined;
   /** The response to a leak that has not changed a node yet. The user runs it until it does. */
   let unanswered: string | undefined;
@@ -73,28 +80,48 @@ export async function takeSteps(journey: Journey, witness: Witness, home: string
     const applies = witness.applies();
     const result = await desk.own(line, { stop, repeats });
     last = line;
+    wasRefused ||= isRefusal(result);
     isWarned ||= LEAKED_AGAIN.test(result.output);
     // The applies may be those of an operation that is ahead of it.
     const hasApplied = witness.applies() > applies && !result.output.includes('in Pending, SourceRefused');
     const isAnswered = hasStarted(result) && (result.code === 0 || hasApplied);
     if (line === unanswered && isAnswered) unanswered = undefined;
     // A bundle that cannot be used is no reason to leave a leak unanswered.
-    const isOpen =
+    const isDue =
       line === unanswered || (line.includes('--compromised') && /same as in the leaked/.test(result.output));
-    if (isOpen && isRefusal(result) && /own-\d(\.yaml)?:/.test(result.output))
+    if (isDue && isRefusal(result) && /own-\d(\.yaml)?:/.test(result.output))
       unanswered = line.replace(/ --to \S+/, '');
     return result;
   }
 
   /** Repeats a response that was refused. Returns what the status reports afterwards. */
-  async function answerLeak(earlier: string | undefined): Promise<string | undefined> {
-    let complaint = earlier;
+  async function answerLeak(earlier: Verdict): Promise<Verdict> {
+    let verdict = earlier;
     for (let tries = 0; unanswered !== undefined && tries < 2 && !(await isUnderWay()); tries += 1) {
       const result = await rotate(unanswered, {});
       if (isRefusal(result)) await machines.followText(result.output);
-      complaint = await desk.follow();
+      verdict = await desk.follow();
     }
-    return complaint;
+    return verdict;
+  }
+
+  async function exportBundle(): Promise<boolean> {
+    const file = join(home, `export-${story.length}.yaml`);
+    const { code } = await desk.own(`cluster bundle-export --to ${file}`);
+    if (code === 0) exported = file;
+    return code === 0;
+  }
+
+  /** Follows the guide up to the recovery of etcd. With an outdated store, that would itself bring old secrets back. */
+  async function restoreEtcd(): Promise<void> {
+    const [plane, ...others] = world.planes();
+    if (plane === undefined || others.length > 0) return;
+    const { all } = await terminal.stored();
+    const held = heldBy(plane);
+    const isCurrent = held.every(({ target }) => held.some((each) => each.target === target && has(all, each)));
+    const backup = isCurrent ? await backups.latest() : undefined;
+    if (backup !== undefined)
+      await machines.recover(backup.snapshot, /^1\.1[23]\./.test(plane.version) ? undefined : backup.patch);
   }
 
   async function take(step: Step): Promise<unknown> {
@@ -120,13 +147,22 @@ export async function takeSteps(journey: Journey, witness: Witness, home: string
         return answerLeak(await desk.follow());
       case 'backup':
         return backups.take(desk.own);
-      case 'export': {
-        const file = join(home, `export-${story.length}.yaml`);
-        if ((await desk.own(`cluster bundle-export --to ${file}`)).code === 0) exported = file;
-        return undefined;
-      }
+      case 'export':
+        return exportBundle();
+      case 'use-export':
+        // An export lacks the new secrets of a rotation in progress.
+        if ((await isUnderWay()) || !(await exportBundle())) return undefined;
+        return terminal.store().useAsBundle(readFileSync(exported as string, 'utf8'));
       case 'restore-store':
-        return (copies.at(-step.back) ?? copies[0])?.();
+      case 'revert-tracked':
+        return (copies.at(-step.back) ?? copies[0])?.[step.do]();
+      case 'copy-store':
+        return terminal.copyStore(step.imports === true);
+      case 'switch-store':
+        copies = [];
+        return terminal.switchStore();
+      case 'restore-etcd':
+        return restoreEtcd();
       case 'lose-store': {
         await witness.sleep(120_000);
         if (step.importsExport && exported && (await terminal.importAgain(` --secrets ${exported}`)).code === 0) return;
@@ -148,8 +184,9 @@ export async function takeSteps(journey: Journey, witness: Witness, home: string
   const imported = await terminal.importAgain();
   if (imported.code !== 0) throw new Violation('cluster-imports', /error: .*/.exec(imported.output)?.[0] ?? '');
   for (const step of journey.steps) {
-    if (/^(rotate|leak|repeat|abort|follow)$/.test(step.do)) copies.push(terminal.store().copy());
-    const isSkipped = !journey.isReckless && destroysLastKey(witness.world, step, (await terminal.stored()).all);
+    if (/^(rotate|leak|repeat|abort|follow)$/.test(step.do))
+      copies.push({ 'restore-store': terminal.store().copy(), 'revert-tracked': terminal.store().commit() });
+    const isSkipped = !journey.isReckless && destroysLastKey(world, step, (await terminal.stored()).all);
     story.push(
       `--- ${JSON.stringify(step)}${isSkipped ? ' is skipped, because it destroys the last copy of a key' : ''}`,
     );
@@ -158,12 +195,16 @@ export async function takeSteps(journey: Journey, witness: Witness, home: string
   story.push('--- the user follows the advice');
   await terminal.store().schedule?.(false);
   await machines.powerOn();
-  let complaint = await desk.follow();
-  if (complaint !== undefined && (await machines.replaceLost())) complaint = await desk.follow();
-  complaint = await answerLeak(complaint);
-  const { bundle } = await terminal.stored();
-  witness.ask((check) => check.ended?.({ complaint, bundle }));
+  let verdict = await desk.follow();
+  if (verdict.complaint !== undefined && (await machines.replaceLost())) verdict = await desk.follow();
+  verdict = await answerLeak(verdict);
+  const stored = await terminal.stored();
+  const hasTwo = terminal.switchStore();
+  const kept = [stored, await terminal.stored()].flatMap(({ all, retiredKeys }) => [...all, ...retiredKeys]);
+  if (hasTwo) terminal.switchStore();
+  const ending = { ...verdict, bundle: stored.bundle, kept };
+  witness.ask((check) => check.ended?.(ending));
   witness.throwIfFailed();
-  await backups.openAll();
-  return bundle;
+  await (verdict.decision === undefined ? backups.openAll() : backups.openListed());
+  return { ...ending, wasRefused };
 }

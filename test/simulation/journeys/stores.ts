@@ -1,4 +1,4 @@
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ClusterStore } from '../../../internal/store/index.ts';
 import type { Command, Views } from './checks/facts.ts';
@@ -29,9 +29,16 @@ export interface Store {
   contents(): Map<string, string> | undefined;
   /** Takes a copy, as a backup program would, and returns what restores it. */
   copy(): () => void;
+  /** Commits the bundle, and what Ichor does not keep out of git. Returns what checks that commit out. */
+  commit(): () => unknown;
+  /** Makes this text the bundle, as the owner of an export does. */
+  useAsBundle(text: string): unknown;
   views?(): Promise<Views>;
   schedule?(isOn: boolean): Promise<void>;
 }
+
+/** What git tracks of a directory. See docs/reference/cluster-folder.md. */
+const TRACKED = ['secrets.yaml', 'operations', 'audit.jsonl', 'imported-from.json'];
 
 export function directoryStore(directory: string): Store & { empty(): void } {
   let copies = 0;
@@ -39,6 +46,12 @@ export function directoryStore(directory: string): Store & { empty(): void } {
   const empty = (): void => {
     for (const name of readdirSync(directory)) rmSync(join(directory, name), { recursive: true });
   };
+  function save(): string {
+    copies += 1;
+    const path = `${directory}-copy-${copies}`;
+    cpSync(directory, path, { recursive: true });
+    return path;
+  }
   return {
     empty,
     optionsFor: ({ name, isDryRun }) => (name.startsWith('cluster rotate') && !isDryRun ? ['--settle', '1s'] : []),
@@ -50,13 +63,26 @@ export function directoryStore(directory: string): Store & { empty(): void } {
           .map(({ parentPath, name }) => [name, readFileSync(join(parentPath, name), 'utf8')]),
       ),
     copy() {
-      copies += 1;
-      const path = `${directory}-copy-${copies}`;
-      cpSync(directory, path, { recursive: true });
+      const path = save();
       return () => {
         empty();
         cpSync(path, directory, { recursive: true });
       };
+    },
+    commit() {
+      const path = save();
+      return () => {
+        for (const name of TRACKED) {
+          rmSync(join(directory, name), { recursive: true, force: true });
+          if (existsSync(join(path, name))) cpSync(join(path, name), join(directory, name), { recursive: true });
+        }
+      };
+    },
+    /** The result is a directory with only the export and a talosconfig. */
+    useAsBundle(text) {
+      for (const name of readdirSync(directory))
+        if (name !== 'talosconfig') rmSync(join(directory, name), { recursive: true });
+      writeFileSync(join(directory, 'secrets.yaml'), text, { mode: 0o600 });
     },
   };
 }

@@ -9,13 +9,14 @@ import { OWN_BUNDLES } from './cluster.ts';
 import { commandOf, unattended } from './command.ts';
 import type { Journey, Stop } from './journey.ts';
 import { openQuickStore } from './quick-store.ts';
-import { secretsInStore } from './stored.ts';
+import { readStored } from './stored.ts';
 import { directoryStore, type Printed, type Store } from './stores.ts';
 import type { Witness } from './witness.ts';
 
 export interface RunOptions {
   readonly stop?: Stop | undefined;
   readonly isOwn?: boolean;
+  readonly isAdvised?: boolean;
   readonly repeats?: boolean;
   /** The user presses Ctrl-C once Ichor has changed nothing for this long. */
   readonly patienceMs?: number;
@@ -32,6 +33,8 @@ export async function createTerminal(witness: Witness, home: string, kind: Journ
   const directory = join(home, 'prod');
   const local = directoryStore(directory);
   let remote: (Store & AsyncDisposable) | undefined;
+  /** The second copy of the store, which is not in use. */
+  let other: { readonly restore: () => void; readonly remote: typeof remote } | undefined;
   const store = (): Store => remote ?? local;
   const endpoints = world.planes().map(({ address }) => address);
   /** Every talosconfig that the user has had, the newest last. They are kept outside the store. */
@@ -39,7 +42,7 @@ export async function createTerminal(witness: Witness, home: string, kind: Journ
   for (const [number, bundle] of Object.entries(OWN_BUNDLES))
     writeFileSync(join(home, `own-${number}.yaml`), bundleText(bundle), { mode: 0o600 });
 
-  const stored = async () => secretsInStore(await store().open());
+  const stored = async () => readStored(await store().open());
 
   function snapshot(): Map<string, string> | undefined {
     const contents = store().contents();
@@ -91,7 +94,8 @@ export async function createTerminal(witness: Witness, home: string, kind: Journ
 
   async function run(line: string, options: RunOptions = {}): Promise<Result> {
     const args = line.split(' ');
-    const command = commandOf(args, options.isOwn === true);
+    const command = commandOf(args, { ...options, isStopped: options.stop !== undefined });
+    const earlier = await stored();
     const views = command.name === 'cluster status' ? await store().views?.() : undefined;
     const before = snapshot();
     witness.ask((check) => check.started?.(command));
@@ -101,7 +105,7 @@ export async function createTerminal(witness: Witness, home: string, kind: Journ
     const changed = names.filter((name) => before?.get(name) !== after?.get(name));
     const output = stderr + stdout;
     story.push(`$ ichor ${line} => ${code}\n${output}`.replaceAll(home, '~'));
-    const result = { ...command, code, output, changed, views, stored: (await stored()).all };
+    const result = { ...command, code, output, changed, views, before: earlier, after: await stored() };
     await keepTalosconfig();
     witness.ask((check) => check.finished?.(result));
     witness.throwIfFailed();
@@ -109,12 +113,12 @@ export async function createTerminal(witness: Witness, home: string, kind: Journ
   }
 
   /** Imports into the empty directory, with the newest talosconfig that works. */
-  async function importNodes(options: string): Promise<Result> {
+  async function importNodes(flags: string, options: RunOptions): Promise<Result> {
     const file = join(home, 'talosconfig');
     let first: Result | undefined;
     for (const talosconfig of talosconfigs.toReversed()) {
       writeFileSync(file, talosconfig, { mode: 0o600 });
-      const tried = await run(`cluster import --dir ${directory} --talosconfig ${file}${options}`);
+      const tried = await run(`cluster import --dir ${directory} --talosconfig ${file}${flags}`, options);
       if (tried.code === 0) return tried;
       first ??= tried;
     }
@@ -131,31 +135,60 @@ export async function createTerminal(witness: Witness, home: string, kind: Journ
     const { controllerStore } = await import('./controller/store.ts');
     remote = await controllerStore(witness, home);
     const args = ['cluster', 'register', 'prod', '--dir', directory];
-    const { code, stderr } = await execute(commandOf(args, true), args, {});
+    const { code, stderr } = await execute(commandOf(args, { isOwn: true }), args, {});
     story.push(`$ ichor cluster register => ${code}\n${stderr}`);
     if (code !== 0) await leaveController();
+  }
+
+  /** Imports into the directory. If the import fails, the directory stays as it was. */
+  async function importLocally(flags: string, options: RunOptions): Promise<Result> {
+    const [restore, previous] = [local.copy(), remote];
+    remote = undefined;
+    local.empty();
+    const result = await importNodes(flags, options).finally(() => (remote = previous));
+    if (result.code !== 0) restore();
+    return result;
+  }
+
+  /** Sets the store in use aside, and takes the second copy. Returns false if there is none. */
+  function switchStore(): boolean {
+    if (other === undefined) return false;
+    const next = other;
+    other = { restore: local.copy(), remote };
+    next.restore();
+    remote = next.remote;
+    return true;
   }
 
   return {
     run,
     stored,
     store,
+    switchStore,
     /** The JSON output of a command that only reads, if it succeeds. */
     async json<T>(line: string): Promise<T | undefined> {
       const args = [...line.split(' '), '-o', 'json'];
-      const { code, stdout } = await execute(commandOf(args, false), args, {});
+      const { code, stdout } = await execute(commandOf(args), args, {});
       return code === 0 ? JSON.parse(stdout) : undefined;
     },
     /** Replaces the store with a fresh import. If the import fails, the store stays. */
-    async importAgain(options = ''): Promise<Result> {
-      const [restore, previous] = [local.copy(), remote];
-      remote = undefined;
-      local.empty();
-      const result = await importNodes(options).finally(() => (remote = previous));
-      if (result.code !== 0) restore();
-      else if (kind === 'controller') await leaveController().then(register);
+    async importAgain(flags = '', options: RunOptions = {}): Promise<Result> {
+      const result = await importLocally(flags, options);
+      // A cluster has one controller, which may be in the copy that is set aside.
+      if (result.code === 0 && kind === 'controller' && !other?.remote) await leaveController().then(register);
       return result;
     },
-    [Symbol.asyncDispose]: leaveController,
+    /** A colleague makes a directory of their own: a copy of this one, or an import from the nodes. */
+    async copyStore(imports: boolean): Promise<void> {
+      if (other !== undefined) return;
+      const restore = local.copy();
+      const isMade = (!imports && remote === undefined) || (await importLocally('', {})).code === 0;
+      if (isMade) other = { restore: local.copy(), remote: undefined };
+      restore();
+    },
+    async [Symbol.asyncDispose](): Promise<void> {
+      await leaveController();
+      await other?.remote?.[Symbol.asyncDispose]();
+    },
   };
 }

@@ -2,7 +2,7 @@ import { secretsInBundle } from '../../../internal/engine/leaks/held.ts';
 import type { HeldSecret } from '../../../internal/rotation/leaks.ts';
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
 import { aFolder } from '../../builders/cli.ts';
-import { has } from './checks/facts.ts';
+import { type Ending, has } from './checks/facts.ts';
 import { createCluster, OWN_BUNDLES } from './cluster.ts';
 import type { Journey, Step } from './journey.ts';
 import { takeSteps } from './steps.ts';
@@ -13,14 +13,19 @@ export interface Outcome {
   readonly violation?: Violation | undefined;
   /** For each target, whether its last secret is the first one, from a bundle of the user's, or generated. */
   readonly ending?: string;
+  /** Set if the advice ended with a decision of the owner's. */
+  readonly decision?: Ending['decision'];
+  /** Whether one of the user's rotations was refused. */
+  readonly wasRefused?: boolean;
   /** Every step, command and output. */
   readonly story: readonly string[];
 }
 
 export async function travel(journey: Journey): Promise<Outcome> {
   const outcome = await travelOnce(journey);
-  if (journey.store === undefined || outcome.violation !== undefined || journey.steps.some(dependsOnStore))
-    return outcome;
+  // A refused command is over, but a refused object stays and may start later.
+  const isComparable = !journey.steps.some(dependsOnStore) && !outcome.wasRefused;
+  if (journey.store === undefined || outcome.violation !== undefined || !isComparable) return outcome;
   const other = await travelOnce({ ...journey, store: undefined });
   const story = [...outcome.story, '--- the same journey in a directory', ...other.story];
   if (other.violation !== undefined || other.ending === outcome.ending) return { ...other, story };
@@ -30,15 +35,18 @@ export async function travel(journey: Journey): Promise<Outcome> {
 
 /** The stores stop at different moments and keep different things in a backup, so such journeys may end differently. */
 function dependsOnStore(step: Step): boolean {
-  return ('stop' in step && step.stop !== undefined) || /^(schedule|restore-store)$/.test(step.do);
+  return (
+    ('stop' in step && step.stop !== undefined) ||
+    /^(schedule|restore-store|revert-tracked|switch-store|use-export)$/.test(step.do)
+  );
 }
 
 async function travelOnce(journey: Journey): Promise<Outcome> {
   using home = aFolder();
   const witness = createWitness(await createCluster(journey.seed, journey.cluster));
   try {
-    const secrets = await takeSteps(journey, witness, home.path);
-    return { story: witness.story, ending: originsOf(secrets, witness.world.bundle) };
+    const { bundle, decision, wasRefused } = await takeSteps(journey, witness, home.path);
+    return { story: witness.story, decision, wasRefused, ending: decision ?? originsOf(bundle, witness.world.bundle) };
   } catch (error) {
     const violation = error instanceof Violation ? error : new Violation('journey-runs', (error as Error).stack ?? '');
     return { violation, story: witness.story };

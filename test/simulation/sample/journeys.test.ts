@@ -4,7 +4,7 @@ import { reportOf, travel } from '../journeys/travel.ts';
 
 // The seeds draw short journeys on one node. Choose others when the draw changes.
 describe('a drawn journey', () => {
-  it.each([9, 24, 48])('passes in a directory: seed %i', async (seed) => {
+  it.each([24, 48, 97])('passes in a directory: seed %i', async (seed) => {
     const journey = journeyOf(seed);
     const outcome = await travel(journey);
 

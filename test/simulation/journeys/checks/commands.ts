@@ -1,3 +1,4 @@
+import { standingOf } from '../../../../internal/operations/status/progress.ts';
 import { type Check, type Facts, hasStarted, isRefusal, isRotation, type Result } from './facts.ts';
 
 export function noCrash(): Check {
@@ -15,6 +16,35 @@ export function refusalChangesNothing(): Check {
       const { name, isDryRun, changed } = result;
       if (changed.length === 0 || !(isDryRun || isRefusal(result))) return undefined;
       return `${name} ${isDryRun ? 'was a dry run' : 'was refused'}, and changed ${changed.join(', ')}`;
+    },
+  };
+}
+
+/** Exit codes 6 and 8 also end a command before it does anything. */
+export function adviceIsAccepted(): Check {
+  return {
+    name: 'advice-is-accepted',
+    finished(result) {
+      const { name, isAdvised, code, output } = result;
+      if (!isAdvised || !(isRefusal(result) || code === 6 || code === 8)) return undefined;
+      return `Ichor advised ${name}, and then refused it: ${/error: (.*)/.exec(output)?.[1]}`;
+    },
+  };
+}
+
+/** With every node up, the response to a leak does not wait for another operation, unless that one is blocked. */
+export function leakStartsAlone({ world }: Facts): Check {
+  return {
+    name: 'leak-starts-alone',
+    finished(result) {
+      const { isCompromised, isStopped, code, after } = result;
+      if (!isRotation(result) || !isCompromised || isStopped || code !== 130) return undefined;
+      if (world.machines().some(({ isUp, isCutOff }) => !isUp || isCutOff)) return undefined;
+      const response = after.operations.findLast(({ spec }) => spec.rotation?.compromised);
+      const ahead = after.operations.find(({ status }) => !['Pending', 'Done'].includes(status.stage));
+      if (response?.status.stage !== 'Pending' || ahead === undefined) return undefined;
+      if (standingOf(ahead).state === 'Blocked') return undefined;
+      return `${response.metadata.name} waits for ${ahead.metadata.name}: ${ahead.status.message}`;
     },
   };
 }

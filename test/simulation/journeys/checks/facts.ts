@@ -1,7 +1,8 @@
-import type { Target } from '../../../../api/v1alpha1/index.ts';
-import { secretsInConfig } from '../../../../internal/engine/leaks/held.ts';
+import type { TalosOperation, Target } from '../../../../api/v1alpha1/index.ts';
+import { encryptionKey, secretsInConfig } from '../../../../internal/engine/leaks/held.ts';
 import type { HeldSecret } from '../../../../internal/rotation/leaks.ts';
-import type { SimMachine, World } from '../../../../internal/simulator/index.ts';
+import { type SimMachine, storedObjects, type World } from '../../../../internal/simulator/index.ts';
+import { Secret } from '../../../../pkg/pki/index.ts';
 
 /** All that a check may know besides Ichor's calls and output. It never sees the journey. */
 export interface Facts {
@@ -22,8 +23,25 @@ export interface Command {
   readonly isDryRun: boolean;
   readonly excluded: readonly string[];
   readonly approved: readonly string[];
-  /** The user chose it. Otherwise Ichor printed it. */
+  /** The user chose it. */
   readonly isOwn: boolean;
+  /** Ichor has just printed it as the next step, as a remedy or as the way to resume. */
+  readonly isAdvised: boolean;
+  /** The user means to stop it before its end. */
+  readonly isStopped: boolean;
+}
+
+/** What a store holds at one moment. */
+export interface Stored {
+  /** The secrets that it calls current. */
+  readonly bundle: readonly HeldSecret[];
+  /** The new secrets of an unfinished rotation. */
+  readonly recorded: readonly HeldSecret[];
+  /** Both of these. */
+  readonly all: readonly HeldSecret[];
+  readonly retiredKeys: readonly HeldSecret[];
+  /** The oldest first. */
+  readonly operations: readonly TalosOperation[];
 }
 
 /** The problems that the conditions and the UI report. */
@@ -36,15 +54,19 @@ export interface Result extends Command {
   readonly changed: readonly string[];
   /** Set for a status of the controller's store. */
   readonly views?: Views | undefined;
-  /** Every secret in the store afterwards. */
-  readonly stored: readonly HeldSecret[];
+  readonly before: Stored;
+  readonly after: Stored;
 }
 
 /** The state after the user has done all that Ichor asked for. */
 export interface Ending {
   /** What Ichor still reports. */
   readonly complaint: string | undefined;
+  /** Set if Ichor leaves the rest to its owner: a choice between two ways, or a restore of etcd. */
+  readonly decision?: 'choice' | 'restore' | undefined;
   readonly bundle: readonly HeldSecret[];
+  /** Every secret in any copy of the store. */
+  readonly kept: readonly HeldSecret[];
 }
 
 /** Each method returns what is wrong, if anything. */
@@ -83,6 +105,13 @@ export function ownersExtras(world: World, bundle: readonly HeldSecret[]): HeldS
   return world.planes().flatMap((plane) => heldBy(plane).filter((each) => isCa(each) && !has(bundle, each)));
 }
 
+/** Whether an object in etcd needs a key that is not among these secrets. */
+export function lacksKey(world: World, secrets: readonly HeldSecret[]): boolean {
+  return storedObjects(world).some(
+    ({ key }) => key.provider !== 'identity' && !has(secrets, encryptionKey(Secret.of('encryption-key', key.secret))),
+  );
+}
+
 export function named(secrets: readonly HeldSecret[]): string {
   return [...new Set(secrets.map(({ target }) => target))].join(', ');
 }
@@ -99,6 +128,3 @@ export function isRotation({ name, isDryRun }: Command): boolean {
 export function hasStarted({ output }: Pick<Result, 'output'>): boolean {
   return /^operation \S+ \(uid /m.test(output);
 }
-
-/** The words with which Ichor warns that the secrets of the running response may have leaked as well. */
-export const LEAKED_AGAIN = /leaked again/i;

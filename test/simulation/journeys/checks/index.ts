@@ -1,4 +1,12 @@
-import { dryRunAgrees, noCrash, noSecretInOutput, refusalChangesNothing, refusalIsTrue } from './commands.ts';
+import {
+  adviceIsAccepted,
+  dryRunAgrees,
+  leakStartsAlone,
+  noCrash,
+  noSecretInOutput,
+  refusalChangesNothing,
+  refusalIsTrue,
+} from './commands.ts';
 import type { Check, Facts } from './facts.ts';
 import {
   appliesEnd,
@@ -25,6 +33,8 @@ export const CHECKS: readonly ((facts: Facts) => Check)[] = [
   noSecretInOutput,
   refusalChangesNothing,
   refusalIsTrue,
+  adviceIsAccepted,
+  leakStartsAlone,
   dryRunAgrees,
   successIsTrue,
   endsOnGivenBundle,

@@ -44,9 +44,9 @@ export function storeHoldsNewSecrets({ world }: Facts): Check {
       introduced.push(...fresh);
       return undefined;
     },
-    finished({ stored }) {
+    finished({ after }) {
       const held = membersOf(world).flatMap(heldBy);
-      const missing = introduced.filter((each) => has(held, each) && !has(stored, each));
+      const missing = introduced.filter((each) => has(held, each) && !has(after.all, each));
       introduced = [];
       return missing.length > 0 ? `the nodes have a new ${named(missing)} that the store lacks` : undefined;
     },
@@ -123,7 +123,7 @@ export function ownersConfigSurvives({ world }: Facts): Check {
       return removed.length > 0 ? `the config for ${machine.name} lacks the owner's ${named(removed)} CA` : undefined;
     },
     finished(result) {
-      if (isRotation(result) && result.code === 0) extras = extras.filter((each) => !has(result.stored, each));
+      if (isRotation(result) && result.code === 0) extras = extras.filter((each) => !has(result.after.all, each));
       return undefined;
     },
   };

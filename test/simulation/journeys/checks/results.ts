@@ -1,3 +1,4 @@
+import { isRepair, type TalosOperation, targetsOfOperation } from '../../../../api/v1alpha1/index.ts';
 import { secretsInBundle } from '../../../../internal/engine/leaks/held.ts';
 import type { HeldSecret } from '../../../../internal/rotation/leaks.ts';
 import {
@@ -14,39 +15,69 @@ import {
   heldBy,
   isRefusal,
   isRotation,
-  LEAKED_AGAIN,
+  lacksKey,
   membersOf,
   named,
   ownersExtras,
+  type Result,
 } from './facts.ts';
 
-/** After exit code 0, no node has an old secret of the targets, unless the result names that node. */
+/** What was true when an operation was created. */
+interface Origin {
+  /** The secrets on the nodes, except those of a record that the operation takes over. */
+  readonly old: readonly HeldSecret[];
+  readonly given: readonly HeldSecret[] | undefined;
+}
+
+/**
+ * When a rotation reaches Done, under whichever command, no node has an old secret of its targets, unless its status
+ * names that node. The same holds for the targets of a command that exits with code 0 and has found nothing to do.
+ */
 export function successIsTrue({ world, leaked }: Facts): Check {
   const extras = ownersExtras(world, secretsInBundle(world.bundle));
-  let before: HeldSecret[] = [];
+  const origins = new Map<string, Origin>();
+  let onNodes: HeldSecret[] = [];
+
+  function isWrong(secret: HeldSecret, result: Result, operation: TalosOperation | undefined): boolean {
+    const { before, after, code, targets } = result;
+    const origin = operation && origins.get(operation.metadata.uid);
+    // A response finishes with the secrets of its record, even if those have leaked since.
+    const isResponse = operation ? operation.spec.rotation?.compromised === true : result.isCompromised;
+    if (isResponse && leaked.has(secret.fingerprint) && !has(before.recorded, secret)) return true;
+    // The next operation has begun.
+    if (has(after.recorded, secret)) return false;
+    const given = (code === 0 && targets.includes(secret.target) && result.given) || origin?.given;
+    return given ? !has(given, secret) : !has(after.all, secret) || has(origin?.old ?? [], secret);
+  }
+
   return {
     name: 'success-is-true',
     started() {
-      before = membersOf(world).flatMap(heldBy);
+      onNodes = membersOf(world).flatMap(heldBy);
     },
     finished(result) {
-      const { code, output, targets, given, isCompromised, stored } = result;
-      if (!isRotation(result) || code !== 0) return undefined;
-      // A rotation that takes over a record finishes with the secrets that some nodes have already.
-      const isFresh = hasStarted(result) && !output.includes('resuming from the record of operation');
-      const isWrong = (secret: HeldSecret): boolean => {
-        if (isCompromised && leaked.has(secret.fingerprint) && !LEAKED_AGAIN.test(output)) return true;
-        if (given !== undefined) return !has(given, secret);
-        return !has(stored, secret) || (isFresh && has(before, secret));
-      };
-      const summary = output.slice(Math.max(0, output.search(/^rotated /m)));
-      const isNamed = (name: string): boolean =>
-        new RegExp(`^(?=.*\\b${name}\\b).*(left out|excluded|without|still|could not be checked)`, 'im').test(summary);
-      for (const machine of membersOf(world).filter(({ name }) => !isNamed(name))) {
-        const old = heldBy(machine).filter(
-          (each) => targets.includes(each.target) && !has(extras, each) && isWrong(each),
-        );
-        if (old.length > 0) return `exit code 0, but ${machine.name} still has the old ${named(old)}`;
+      const { before, after, code, output } = result;
+      const earlier = ({ metadata }: TalosOperation) =>
+        before.operations.find((each) => each.metadata.uid === metadata.uid);
+      for (const { metadata, spec } of after.operations.filter((each) => earlier(each) === undefined)) {
+        // To remove a retired key, a repair runs a key rotation to the current one.
+        const old = result.name === 'config apply' ? [] : onNodes.filter((each) => !has(before.recorded, each));
+        origins.set(metadata.uid, { old, given: spec.rotation?.to && result.given });
+      }
+      const done = after.operations.filter(
+        (each) => !isRepair(each.spec) && each.status.stage === 'Done' && earlier(each)?.status.stage !== 'Done',
+      );
+      const promised = isRotation(result) && code === 0 ? result.targets : [];
+      for (const machine of membersOf(world)) {
+        const old = heldBy(machine).filter((secret) => {
+          const operation = done.findLast((each) => targetsOfOperation(each).includes(secret.target));
+          const isClaimed = operation
+            ? !operation.status.caRotation.leftOutNodes?.includes(machine.name)
+            : promised.includes(secret.target) && !output.split(/[^\w-]+/).includes(machine.name);
+          return isClaimed && !has(extras, secret) && isWrong(secret, result, operation);
+        });
+        if (old.length > 0)
+          return `${result.name} reports success, but ${machine.name} still has the old ${named(old)}`;
       }
       return undefined;
     },
@@ -71,11 +102,12 @@ export function endsOnGivenBundle({ world, leaked }: Facts): Check {
       return undefined;
     },
     finished(result) {
-      const { given, isOwn, name, stored } = result;
+      const { given, isOwn, name, after } = result;
       if (isRefusal(result) || result.isDryRun) return undefined;
       // A new store knows no bundle, so the user has to give it again.
       if (name === 'operation abort' || name === 'cluster import') wish = undefined;
-      if (isOwn && isRotation(result) && hasStarted(result)) wish = given && { given, known: [...before, ...stored] };
+      if (isOwn && isRotation(result) && hasStarted(result))
+        wish = given && { given, known: [...before, ...after.all] };
       return undefined;
     },
     ended({ bundle }) {
@@ -87,7 +119,10 @@ export function endsOnGivenBundle({ world, leaked }: Facts): Check {
   };
 }
 
-/** Following the advice ends with a healthy cluster that matches the store, and with nothing that leaked. */
+/**
+ * Following the advice ends with a healthy cluster that matches the store, and with nothing that leaked.
+ * If it ends with a decision that only the owner can make, every key that the data needs still exists.
+ */
 export function endsClean({ world, leaked }: Facts): Check {
   const extras = ownersExtras(world, secretsInBundle(world.bundle));
   const tokens = new Set<string>();
@@ -112,7 +147,13 @@ export function endsClean({ world, leaked }: Facts): Check {
   return {
     name: 'ends-clean',
     sent: (_, config) => void tokens.add(tokenIn(config)),
-    ended({ complaint, bundle }) {
+    ended({ complaint, decision, bundle, kept }) {
+      if (decision !== undefined) {
+        const isLost = lacksKey(world, [...kept, ...membersOf(world).flatMap(heldBy)]);
+        return isLost
+          ? `the advice ends with a ${decision}, and no node or store has a key that the data needs`
+          : undefined;
+      }
       if (complaint !== undefined) return `the advice ends with: ${complaint}`;
       const [problem] = membersOf(world).flatMap((machine) => problemOf(machine, bundle) ?? []);
       return problem && `the status is clean, but ${problem}`;

@@ -14,6 +14,8 @@ import { CLUSTER, type ManagementCluster } from './management.ts';
 
 const isQueued = ({ status }: OperationResource): boolean => status?.reason === 'ForeignOperation';
 const hasStarted = ({ status }: OperationResource): boolean => (status?.stage ?? 'Pending') !== 'Pending';
+const isRefused = (operation: OperationResource): boolean =>
+  !hasStarted(operation) && !isQueued(operation) && operation.status?.phase !== 'InProgress';
 const isOpen = ({ status }: OperationResource): boolean => status?.phase !== 'Completed';
 
 function describe({ metadata, status }: OperationResource): string {
@@ -26,7 +28,8 @@ export function createKubectl({ time, world }: Witness, { api, client, restart }
   const operations = objectsOf<OperationResource>(client, TALOS_OPERATION, CLUSTER.namespace);
   const policies = objectsOf(client, ROTATION_POLICY, CLUSTER.namespace);
   const open = (): OperationResource[] => api.all<OperationResource>('talosoperations').filter(isOpen);
-  const active = (): OperationResource | undefined => open().find(hasStarted) ?? open()[0];
+  const active = (): OperationResource | undefined =>
+    open().find(hasStarted) ?? open().find((each) => !isRefused(each));
   const clock = time.forUser();
   const random = world.random('controller');
   let created = 0;
@@ -41,16 +44,14 @@ export function createKubectl({ time, world }: Witness, { api, client, restart }
       throw new Violation('leak-goes-first', `${scheduled.name} started ahead of ${waiting.name}`);
   }
 
-  /** Acknowledges hand-offs, and deletes the operation that a queued one says to delete. */
-  async function help(watched: OperationResource): Promise<void> {
-    const ahead = /waiting for operation (\S+) to finish.*delete it/.exec(watched.status?.message ?? '')?.[1];
-    for (const { metadata, status } of open()) {
-      if (metadata.name === ahead && metadata.deletionTimestamp === undefined) await operations.delete(ahead);
-      else if (status?.stage === 'AwaitingCredentials') {
-        const annotations = { [HANDOFF_ANNOTATION]: handoffToken(status.caRotation as never) };
-        await operations.patch(metadata.name, { metadata: { annotations } });
-      }
-    }
+  /** Does what the watched operation asks for: acknowledges its hand-off, or deletes the operation that it names. */
+  async function help({ metadata, status }: OperationResource): Promise<void> {
+    const ahead = /waiting for operation (\S+) to finish.*delete it/.exec(status?.message ?? '')?.[1];
+    if (open().some((each) => each.metadata.name === ahead && !each.metadata.deletionTimestamp))
+      await operations.delete(ahead as string);
+    if (status?.stage !== 'AwaitingCredentials') return;
+    const annotations = { [HANDOFF_ANNOTATION]: handoffToken(status.caRotation as never) };
+    await operations.patch(metadata.name, { metadata: { annotations } });
   }
 
   function exitCodeOf(operation: OperationResource, { stop, interrupted }: Watching): number | undefined {
@@ -58,9 +59,8 @@ export function createKubectl({ time, world }: Witness, { api, client, restart }
     if (status?.phase === 'Completed') return 0;
     if (stop === 'hand-off' && status?.stage === 'AwaitingCredentials') return 5;
     if (interrupted.aborted) return 130;
-    const hadItsTurn = open().length === 1 && world.clock.now() - Date.parse(metadata.creationTimestamp) > 20_000;
-    const isRefused = !hasStarted(operation) && !isQueued(operation) && status?.phase !== 'InProgress';
-    return hadItsTurn && isRefused && metadata.deletionTimestamp === undefined ? 4 : undefined;
+    const hadItsTurn = open().every(isRefused) && world.clock.now() - Date.parse(metadata.creationTimestamp) > 20_000;
+    return hadItsTurn && metadata.deletionTimestamp === undefined ? 4 : undefined;
   }
 
   async function watch(name: string, watching: Watching): Promise<Printed> {
@@ -87,9 +87,7 @@ export function createKubectl({ time, world }: Witness, { api, client, restart }
     const spec = { clusterRef: { name: CLUSTER.name }, type: 'rotation', rotation, ...exclusions };
     const { metadata } = await operations.create(name, { spec });
     const { code, stdout } = await watch(name, watching);
-    if (code !== 4) return { code, stdout: `operation ${name} (uid ${metadata.uid})\n${stdout}` };
-    await abort(name, watching);
-    return { code, stdout: `error: ${stdout}` };
+    return { code, stdout: code === 4 ? `error: ${stdout}` : `operation ${name} (uid ${metadata.uid})\n${stdout}` };
   }
 
   async function abort(name: string, watching: Watching): Promise<Printed> {
@@ -101,12 +99,13 @@ export function createKubectl({ time, world }: Witness, { api, client, restart }
   const none: Printed = { code: 9, stdout: 'no operation is in progress' };
 
   return {
-    isBusy: (): boolean => open().length > 0 || api.all('rotationpolicies').length > 0,
+    isBusy: (): boolean => !open().every(isRefused) || api.all('rotationpolicies').length > 0,
     /** A completed operation keeps its finalizer until the controller has removed its records. */
     isCleaningUp: (): boolean => api.all<OperationResource>('talosoperations').some(isRunning),
     rotate,
     resume: async (watching: Watching) => (active() ? watch(active()?.metadata.name ?? '', watching) : none),
-    abort: async (watching: Watching) => (active() ? abort(active()?.metadata.name ?? '', watching) : none),
+    abort: async (name: string | undefined, watching: Watching) =>
+      name || active() ? abort(name ?? active()?.metadata.name ?? '', watching) : none,
     async exclude(excludeNodes: readonly string[]): Promise<Printed> {
       const operation = active();
       if (operation === undefined) return none;

@@ -1,9 +1,12 @@
 import { join } from 'node:path';
+import { objectsOf, SECRET } from '../../../../internal/store/kubernetes/index.ts';
 import { sourceOf } from '../command.ts';
 import type { Store } from '../stores.ts';
 import type { Witness } from '../witness.ts';
 import { createKubectl } from './kubectl.ts';
 import { CLUSTER, startManagement } from './management.ts';
+
+const BUNDLE = `${CLUSTER.name}-bundle`;
 
 /** A new management cluster. The user's own operations go through kubectl, and the rest through the CLI. */
 export async function controllerStore(witness: Witness, home: string): Promise<Store & AsyncDisposable> {
@@ -11,6 +14,8 @@ export async function controllerStore(witness: Witness, home: string): Promise<S
   const { api } = management;
   const kubectl = createKubectl(witness, management);
   const selection = ['--kubeconfig', join(home, '.kube', 'config'), '-n', CLUSTER.namespace];
+  const setBundle = (encoded: string | undefined): Promise<unknown> =>
+    objectsOf(management.client, SECRET, CLUSTER.namespace).patch(BUNDLE, { data: { 'secrets.yaml': encoded } });
   return {
     optionsFor({ name }, args) {
       if (args.includes('-n')) return [];
@@ -18,7 +23,7 @@ export async function controllerStore(witness: Witness, home: string): Promise<S
     },
     perform(command, args, watching) {
       const { name, isOwn, isDryRun, targets, excluded } = command;
-      if (name === 'operation abort') return kubectl.abort(watching);
+      if (name === 'operation abort') return kubectl.abort(args[2]?.startsWith('-') ? undefined : args[2], watching);
       if (name === 'operation resume' && isOwn) return kubectl.exclude(excluded);
       if (name !== 'cluster rotate' || isDryRun) return undefined;
       if (targets.length === 0 || (watching.repeats && kubectl.isBusy())) return kubectl.resume(watching);
@@ -39,6 +44,11 @@ export async function controllerStore(witness: Witness, home: string): Promise<S
       const secrets = api.all('secrets');
       return () => api.restore('secrets', secrets);
     },
+    commit() {
+      const committed = api.all('secrets').find(({ metadata }) => metadata.name === BUNDLE)?.data?.['secrets.yaml'];
+      return () => setBundle(committed);
+    },
+    useAsBundle: (text) => setBundle(Buffer.from(text).toString('base64')),
     views: management.views,
     schedule: (isOn) => (isOn ? kubectl.schedule().then(() => management.wait(70_000)) : kubectl.endSchedule()),
     [Symbol.asyncDispose]: management[Symbol.asyncDispose],
