@@ -1,77 +1,22 @@
 import { writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { create } from '@bufbuild/protobuf';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { JOIN_TARGETS, ROTATION_FINALIZER, TARGETS } from '../../api/v1alpha1/index.ts';
-import { ROTATION_POLICY, TALOS_OPERATION } from '../../api/v1alpha1/resources/index.ts';
-import { secretsInBundle, secretsInConfig } from '../../internal/engine/leaks/held.ts';
+import { secretsInBundle } from '../../internal/engine/leaks/held.ts';
 import { createDirectoryFleet } from '../../internal/operations/fleet/directory.ts';
 import { credentialFiles } from '../../internal/operations/handoff/credential-files.ts';
 import { settingsOf } from '../../internal/operations/request.ts';
-import { createService } from '../../internal/server/service.ts';
-import { shapeFor } from '../../internal/simulator/configuration.ts';
-import { objectsOf, registerCluster } from '../../internal/store/kubernetes/index.ts';
 import { readLeaks } from '../../internal/store/leaked-secrets.ts';
 import { createSilentLogger } from '../../internal/telemetry/index.ts';
-import { CreateOperationRequestSchema } from '../../proto/generated/ichor/v1/service_pb.ts';
 import { aCliEnvironment, aFolder } from '../builders/cli.ts';
 import { bundleText } from '../builders/own-bundle.ts';
 import { aTalosconfig } from '../builders/talosconfig.ts';
-import { createCluster, OWN_BUNDLES } from './journeys/cluster.ts';
-import { CLUSTER, startManagement } from './journeys/controller/management.ts';
+import { OWN_BUNDLES } from './journeys/cluster.ts';
 import { createWitness } from './journeys/witness.ts';
+import { aManagedCluster, apiOf, aWorld, heldIn } from './sample/managed-cluster.ts';
 
 const TO = { to: { secretRef: { name: 'own-1' } } };
 const ENCRYPTION = 'etcd-encryption';
-
-const version = '1.14.1';
-const aWorld = () => createCluster(1, { controlPlanes: 1, workers: 0, version, shape: shapeFor(version) });
-const heldIn = (world) => secretsInConfig(world.planes()[0].config, 'cp1').map(({ fingerprint }) => fingerprint);
-
-/** Calls the server's handlers as a user with every right. */
-function apiOf(witness, fleet, cluster) {
-  const options = { connections: witness.connect(), clock: witness.time.forUser(), log: createSilentLogger() };
-  const service = createService({ ...options, fleet, version });
-  const caller = { name: 'admin', authorize: async () => undefined };
-  const context = { values: { get: () => async () => caller }, signal: new AbortController().signal };
-  return (method, fields) =>
-    witness.time.during(service[method](create(CreateOperationRequestSchema, { ...cluster, ...fields }), context));
-}
-
-/** A simulated cluster that is registered with the real controller. */
-async function aManagedCluster() {
-  const world = await aWorld();
-  const [witness, home] = [createWitness(world), aFolder()];
-  const management = await startManagement(witness, home.path);
-  onTestFinished(async () => {
-    await management[Symbol.asyncDispose]();
-    home[Symbol.dispose]();
-  });
-  const { client, fleet, store, wait } = management;
-  const register = (name, bundle, address) =>
-    registerCluster(client, { ...CLUSTER, name, endpoints: [address], bundle: Buffer.from(bundleText(bundle)) });
-  await register(CLUSTER.name, world.bundle, world.planes()[0].address);
-  const operations = objectsOf(client, TALOS_OPERATION, CLUSTER.namespace);
-  return {
-    register,
-    operations,
-    leaked: async () => (await readLeaks(store)).map(({ fingerprint }) => fingerprint),
-    held: () => heldIn(world),
-    rotate: (name, rotation) =>
-      operations.create(name, { spec: { clusterRef: { name: CLUSTER.name }, type: 'rotation', rotation } }),
-    policy: (spec) =>
-      objectsOf(client, ROTATION_POLICY, CLUSTER.namespace).create('keys', {
-        spec: { clusters: { names: [CLUSTER.name] }, ...spec },
-      }),
-    call: apiOf(witness, fleet, { namespace: CLUSTER.namespace, cluster: CLUSTER.name }),
-    async until(name, reason) {
-      const status = async () => (await operations.get(name))?.status;
-      for (let tries = 0; tries < 150 && (await status())?.reason !== reason; tries += 1) await wait(2_000);
-      expect((await status())?.reason, JSON.stringify([(await status())?.message, witness.story])).toBe(reason);
-      return await status();
-    },
-  };
-}
 
 describe('a leak during another operation', () => {
   it('ends nothing while it is refused, and remembers the source if the user aborts', async () => {

@@ -1,0 +1,38 @@
+import { describe, expect, it } from 'vitest';
+import { JOIN_TARGETS } from '../../../api/v1alpha1/index.ts';
+import { aManagedCluster } from './managed-cluster.ts';
+
+describe('the controller', () => {
+  it('does not run an operation again that a backup tool restores without its status', async () => {
+    const cluster = await aManagedCluster();
+    const { api, wait } = cluster.management;
+    await cluster.rotate('token', { targets: ['bootstrap-token'] });
+    await cluster.until('token', 'Completed');
+    await wait(10_000);
+    const [secrets, applies] = [cluster.held(), cluster.applies()];
+    const { metadata, spec } = await cluster.operations.get('token');
+
+    await cluster.whileStopped(async () => {
+      api.restore('talosoperations', []);
+      await cluster.operations.create('token', { metadata: { annotations: metadata.annotations }, spec });
+    });
+    await wait(60_000);
+
+    expect((await cluster.operations.get('token')).status.phase).toBe('Completed');
+    expect(cluster.applies()).toBe(applies);
+    expect(cluster.held()).toEqual(secrets);
+  });
+
+  it('responds to a leak while another operation waits at its hand-off', async () => {
+    const cluster = await aManagedCluster();
+    const before = cluster.held();
+    await cluster.rotate('planned', { targets: ['talos'] });
+    await cluster.until('planned', 'AwaitingCredentials');
+
+    await cluster.rotate('leak', { targets: JOIN_TARGETS, compromised: true });
+
+    await cluster.until('leak', 'Completed');
+    expect(await cluster.operations.get('planned')).toBeUndefined();
+    expect(cluster.held().filter((each) => !before.includes(each))).toHaveLength(JOIN_TARGETS.length);
+  });
+});
