@@ -1,10 +1,14 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
-import { mutated } from '../patched.ts';
+import type { Scenario } from '../harness/index.ts';
+import type { Journey } from '../journeys/journey.ts';
+import { mutated, type Patch } from '../patched.ts';
 import type { Mutant } from './mutant.ts';
 
 const SEARCH = ['--max-semi-space-size=32', 'test/simulation/search.ts', '--shrink', 'no', '--lines', '0'];
+const PLANT = ['--import', './test/simulation/mutants/plant.ts'];
+const FAILURE = /(?:FAILED|^seed \d+:) (.*)/m;
 const AGAIN = /npm run search -- (--scenario|--journey) '(.*)'$/;
 
 /** The first run that fails with the bug and passes without it. */
@@ -22,15 +26,15 @@ export async function hunt(mutant: Mutant, seed: number, seconds: number): Promi
   const args = [...SEARCH, ...type, '--seed', String(seed), '--seconds', 'Infinity', '--stop', 'Infinity'];
   // The kernel ends the search, even if the bug makes it hang.
   const limited = ['-c', `ulimit -c 0; ulimit -t ${seconds}; exec "$@"`, 'sh', process.execPath];
-  const search = spawn('sh', [...limited, '--import', './test/simulation/mutants/plant.ts', ...args], {
-    env: { ...process.env, MUTANT: mutant.name },
+  const search = spawn('sh', [...limited, ...PLANT, ...args], {
+    env: { ...process.env, MUTANT: JSON.stringify(mutant) },
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   const exited = once(search, 'exit');
   let failure: string | undefined;
   try {
     for await (const line of createInterface(search.stdout)) {
-      failure ??= /(?:FAILED|^seed \d+:) (.*)/.exec(line)?.[1];
+      failure ??= FAILURE.exec(line)?.[1];
       const [, option, json] = AGAIN.exec(line) ?? [];
       if (option === undefined) continue;
       search.kill('SIGSTOP');
@@ -47,6 +51,14 @@ export async function hunt(mutant: Mutant, seed: number, seconds: number): Promi
   } finally {
     search.kill('SIGKILL');
   }
+}
+
+/** Runs one scenario or journey, with a bug planted if one is given. Returns its first failure. */
+export function replay(run: Scenario | Journey, bug?: Patch): string | undefined {
+  const args = [...(bug ? PLANT : []), ...SEARCH, 'steps' in run ? '--journey' : '--scenario', JSON.stringify(run)];
+  const env = { ...process.env, MUTANT: JSON.stringify(bug) };
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, { env, encoding: 'utf8' });
+  return status === 0 ? undefined : (FAILURE.exec(stdout)?.[1] ?? stderr);
 }
 
 function processorSeconds(pid: number | undefined): number | undefined {

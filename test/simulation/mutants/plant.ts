@@ -1,12 +1,10 @@
-// Preloaded with `node --import`: plants the bug that MUTANT names as the product's modules load.
+// Preloaded with `node --import`: plants the bug in MUTANT, which is JSON, as the product's modules load.
 import { registerHooks } from 'node:module';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { mutated } from '../patched.ts';
-import { MUTANTS } from './index.ts';
+import { mutated, type Patch } from '../patched.ts';
 
-const mutant = MUTANTS.find(({ name }) => name === process.env.MUTANT);
-if (mutant === undefined) throw new Error(`MUTANT: no planted bug is named "${process.env.MUTANT}"`);
+const mutant: Patch = JSON.parse(process.env.MUTANT ?? '');
 
 registerHooks({
   load(url, context, next) {

@@ -1,0 +1,129 @@
+import { describe, expect, it } from 'vitest';
+import { JOIN_TARGETS } from '../../../api/v1alpha1/index.ts';
+import { createMint } from '../../../internal/simulator/index.ts';
+import { run, type Scenario } from '../harness/index.ts';
+import { journey } from '../journeys/found.ts';
+import type { Journey } from '../journeys/journey.ts';
+import type { Patch } from '../patched.ts';
+import { rotation } from '../rotation-scenarios.ts';
+import { brisk } from '../scenarios.ts';
+import { replay } from './hunt.ts';
+import { edit } from './mutant.ts';
+
+/** A bug, a run that meets it, and the check that must notice. */
+interface Directed extends Patch {
+  readonly run: Scenario | Journey;
+  readonly fails: RegExp;
+}
+
+const EARLY = { applies: 1, laterMs: 0 };
+const JOIN = ['bootstrap-token', 'cluster-identity'] as const;
+
+/** A revert before the first change does nothing, except that it ends the fault budget. */
+const OVER_BUDGET = { happenings: [{ at: 0, what: 'revert', machine: 'cp1', steps: 9 }] } as const;
+
+/** Talos 1.9 takes a new token only with a reboot, so one effect stages the config and then reboots. */
+const STAGED: Scenario = {
+  ...rotation('1+0', ['talos-token']),
+  talosVersion: '1.9.0',
+  shape: 'legacy',
+  ...OVER_BUDGET,
+};
+const { calls } = await run(STAGED, { mint: await createMint(2), checkers: [] });
+
+const DROPS_TARGET = edit(
+  'internal/rotation/join/state.ts',
+  'targets.includes(target));',
+  "targets.includes(target) && target !== 'cluster-identity');",
+);
+
+const DIRECTED: readonly Directed[] = [
+  {
+    name: 'an abort discards the new CA without a rollback',
+    edits: [edit('internal/rotation/ca/abandon.ts', 'takeBack(context) ?? ', '')],
+    run: brisk('1+0', ['talos'], {
+      ambush: { after: 'apply', skip: 0, kills: true, happenings: [{ at: 0, what: 'delete' }] },
+    }),
+    fails: /^O3 .* accepts a talos secret that the store lacks/,
+  },
+  {
+    name: 'apid is not restarted',
+    edits: [edit('internal/rotation/ca/targets/talos.ts', 'Finalizing: [apidRestarted]', 'Finalizing: []')],
+    run: brisk('1+0', ['talos']),
+    fails: /^O3 old connections end/,
+  },
+  {
+    name: 'beyond the fault budget, an apply changes a setting',
+    edits: [
+      edit(
+        'internal/engine/act/apply.ts',
+        'rendered(() => render(before, options));',
+        "rendered(() => render(before, options)).replace('certSANs: []', 'certSANs: [other]');",
+      ),
+    ],
+    run: brisk('1+0', ['talos'], OVER_BUDGET),
+    fails: /^S7 /,
+  },
+  {
+    name: 'beyond the fault budget, a node reboots without a drain',
+    edits: [edit('internal/rotation/reboot/roll.ts', '!drainsNodes(context.observation)', 'true')],
+    run: brisk('1+0', ['etcd'], OVER_BUDGET),
+    fails: /^S11 .* not cordoned/,
+  },
+  {
+    name: 'beyond the fault budget, a process without its lock requests a reboot',
+    edits: [edit('internal/engine/act/apply.ts', 'await actor.ports.store.checkLock();', '')],
+    run: { ...STAGED, faults: [{ at: calls.indexOf('ApplyConfiguration cp1'), outcome: 'taken-over' }] },
+    fails: /^S12 /,
+  },
+  {
+    name: 'beyond the fault budget, the hand-off is skipped',
+    edits: [edit('internal/rotation/ca/stages/awaiting-credentials.ts', ' && given === expected', '')],
+    run: brisk('1+0', ['talos'], OVER_BUDGET),
+    fails: /^L11 /,
+  },
+  {
+    name: 'a rotation that is resumed has left out a target',
+    edits: [DROPS_TARGET],
+    run: journey([{ do: 'rotate', only: JOIN, stop: EARLY }]),
+    fails: /^success-is-true: .* old cluster-identity/,
+  },
+  {
+    name: 'the response to a leak that is run again has left out a target',
+    edits: [DROPS_TARGET],
+    run: journey([{ do: 'leak', only: JOIN, stop: EARLY }, { do: 'repeat' }]),
+    fails: /^success-is-true: .* old cluster-identity/,
+  },
+  {
+    name: 'a worker that was left out is named in the progress, but not in the result',
+    edits: [edit('internal/rotation/membership/excluded-workers.ts', 'leftOut.join() !== recorded.join()', 'false')],
+    run: journey(
+      [
+        { do: 'cut-off', node: 'w1' },
+        { do: 'rotate', only: ['bootstrap-token'], excludes: true },
+      ],
+      { workers: 1 },
+    ),
+    fails: /^success-is-true: .* w1 still has/,
+  },
+  {
+    name: 'the response to a leak waits at the hand-off of another operation',
+    edits: [edit('internal/operations/recovery/escalate.ts', 'await store.deleteOperation(name)', 'void 0')],
+    run: journey(
+      [
+        { do: 'rotate', only: ['talos'], stop: 'hand-off' },
+        { do: 'leak', only: JOIN_TARGETS },
+      ],
+      {},
+      'controller',
+    ),
+    fails: /^leak-starts-alone/,
+  },
+];
+
+describe('a directed bug', () => {
+  it.each(DIRECTED.map((bug) => [bug.name, bug] as const))('fails its check: %s', (_, bug) => {
+    expect(replay(bug.run, { name: bug.name, edits: bug.edits })).toMatch(bug.fails);
+    expect(replay(bug.run)).toBeUndefined();
+  });
+});
