@@ -77,7 +77,7 @@ export function createDesk(witness: Witness, terminal: Terminal, machines: Machi
 
   /** The user cannot tell which copy is newer, and so tries the other one once. */
   function takeOtherCopy(output: string): boolean {
-    if (hasSwitched || !/^Next: .*(another directory|elsewhere)/m.test(output) || !terminal.switchStore()) return false;
+    if (hasSwitched || !/^Next: (Use|Take) the current bundle/m.test(output) || !terminal.switchStore()) return false;
     story.push('the user takes the other copy of the store');
     hasSwitched = true;
     tried = new Set();

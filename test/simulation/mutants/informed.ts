@@ -37,7 +37,7 @@ export const INFORMED_MUTANTS: readonly Mutant[] = [
     loses: 'a secret',
     edits: [
       edit('internal/engine/leaks/remember.ts', 'if (known.length === 0 && !isCompromised) return {};', 'return {};'),
-      edit('internal/engine/act/apply.ts', '    refuseLeaked(before, config, where);\n', ''),
+      edit('internal/engine/act/apply.ts', '    await refuseOldSecrets(actor, before, config, where);\n', ''),
     ],
   },
   {
