@@ -23,9 +23,8 @@ export const LONG_FILES: readonly string[] = [
   // The two longest files of `npm run test:real`.
   'test/real/compatibility/compatibility.test.ts',
   'test/real/controller/cli.test.ts',
-  // These wait for minutes while the simulations use the processors.
+  // This waits for minutes while the simulations use the processors.
   'test/lab/rotate.test.ts',
-  'test/lab/wait-for-clients.test.ts',
 ];
 
 /** Where a file stands in the order: the lower, the earlier; files that are not named come after those that are. */

@@ -33,7 +33,8 @@ const COMMANDS_SINCE = {
     'operation list',
   ],
   '6e3ba07f': [['cluster rotate --to missing.yaml --dry-run', 6], 'cluster status --metrics-file ../status.prom'],
-  '746c4618': ['cluster status --check'],
+  // The partial response to a leak above has left findings.
+  '746c4618': [['cluster status --check', 11]],
 };
 
 /** Every field of a JSON value with its type, such as `.status.stage: string`. */

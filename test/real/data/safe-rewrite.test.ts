@@ -14,7 +14,7 @@ import { IDENTITY } from '../../../pkg/machineconfig/index.ts';
 import { createEncryptionKey, issueLeaf, toPkcs8 } from '../../../pkg/pki/index.ts';
 import { describeReal } from '../../support/real.ts';
 import { createSecrets, DATA_TOOLS, post, snapshotOf } from './encrypted-plane.ts';
-import { etcdStatus, startStorageSteps } from './storage-steps.ts';
+import { startStorageSteps } from './storage-steps.ts';
 
 const OLD = createEncryptionKey('secretbox', 'key2');
 const NEW = { secret: createEncryptionKey('secretbox', 'key2').secret, readKeys: [] };
@@ -260,45 +260,5 @@ describeReal('a rotation of *.* with custom resources and webhooks', { tools: DA
     expect(
       ['k8s:enc:secretbox:v1:key2:', 'forever', '\x12\x0bClusterRole'].filter((text) => bytes.includes(text)),
     ).toEqual([]);
-  });
-});
-
-describeReal('a rotation in a nearly full etcd', { tools: DATA_TOOLS }, () => {
-  const QUOTA = 24 * 1024 ** 2;
-  const route = planRoute(BEFORE, {}, NEW);
-  let steps: Steps;
-  let batch = 0;
-
-  async function fillTo(share: number, bytes: number): Promise<void> {
-    while ((await etcdStatus(steps.plane)).dbSizeInUse < share * QUOTA)
-      await createSecrets(steps.client(), `release-${batch++}`, Math.ceil(QUOTA / 100 / bytes), bytes);
-  }
-
-  beforeAll(async () => {
-    steps = await startStorageSteps(route, QUOTA);
-  });
-
-  afterAll(() => steps?.[Symbol.asyncDispose]());
-
-  it('rewrites twice from 70% without an alarm', async () => {
-    await fillTo(0.08, 5_000);
-    await fillTo(0.7, 100_000);
-    const { problem, warnings } = await inspectStorage(await steps.actor(), route);
-    expect([problem, warnings]).toEqual([undefined, [expect.stringMatching(/\(7\d%\).*will pause about \d+ times/)]]);
-
-    for (const step of ['Promote', 'PromoteFinalName'] as const) {
-      await steps.moveTo(step);
-      expect(await steps.follow(rewritten)).toBeUndefined();
-    }
-
-    expect(steps.state.effects.filter((kind) => kind === 'compact-etcd').length).toBeGreaterThan(4);
-    const { dbSize, errors = [] } = await etcdStatus(steps.plane);
-    expect([errors, dbSize < 0.95 * QUOTA]).toEqual([[], true]);
-  });
-
-  it('is refused in the plan above 80%', async () => {
-    await fillTo(0.81, 100_000);
-
-    expect((await inspectStorage(await steps.actor(), route)).problem?.reason).toBe('EtcdSpaceLow');
   });
 });

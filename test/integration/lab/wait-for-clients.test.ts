@@ -2,16 +2,16 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
-import { runCli } from '../../internal/cli/run-cli.ts';
-import { createConnections } from '../../internal/engine/index.ts';
-import { startLab } from '../../internal/lab/index.ts';
-import { storeConfiguration } from '../../internal/simulator/transitions.ts';
-import { createSystemClock } from '../../pkg/clock/index.ts';
-import { createCa } from '../../pkg/pki/index.ts';
-import { aCliEnvironment, aFolder } from '../builders/cli.ts';
-import { callKubernetes, callTalos } from '../builders/other-clients.ts';
-import { withAcceptedCa } from '../builders/planted-access.ts';
-import { waitFor } from '../talos/wait.ts';
+import { runCli } from '../../../internal/cli/run-cli.ts';
+import { createConnections } from '../../../internal/engine/index.ts';
+import { startLab } from '../../../internal/lab/index.ts';
+import { storeConfiguration } from '../../../internal/simulator/transitions.ts';
+import { createSystemClock } from '../../../pkg/clock/index.ts';
+import { createCa } from '../../../pkg/pki/index.ts';
+import { aCliEnvironment, aFolder } from '../../builders/cli.ts';
+import { callKubernetes, callTalos } from '../../builders/other-clients.ts';
+import { withAcceptedCa } from '../../builders/planted-access.ts';
+import { waitFor } from '../../talos/wait.ts';
 
 it('blocks on a planted CA, waits for clients until they switch or are waived, and reports them', async () => {
   const home = aFolder();
