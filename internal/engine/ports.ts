@@ -119,6 +119,8 @@ export interface Ports {
    * sets this, for a user who can read those keys anyway.
    */
   readonly retired?: readonly SecretsBundle[];
+  /** The operation with the options that apply now, if those differ from the stored ones. They are never written. */
+  readonly withOptions?: (operation: TalosOperation) => Promise<TalosOperation>;
   /** Called before each effect and its marker. Throwing ends the run with neither. */
   readonly beforeEffect?: (observation: Observation, effect: string) => Promise<void>;
   /** Called after an effect's marker and audit entry are stored, just before the effect. Tests stop a process here. */

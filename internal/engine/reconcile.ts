@@ -72,8 +72,9 @@ export function createShell(options: EngineOptions, session: Session): Shell {
 }
 
 async function reconcile(shell: Shell, name: string): Promise<Reconciled | undefined> {
-  const operation = await shell.ports.store.readOperation(name);
-  if (operation === undefined) return undefined;
+  const stored = await shell.ports.store.readOperation(name);
+  if (stored === undefined) return undefined;
+  const operation = (await shell.ports.withOptions?.(stored)) ?? stored;
   const { waiting } = shell;
   const still = waiting && (await stillWaiting(waiting, { ...shell, operation }));
   if (still !== undefined) return rest(shell, operation, still);

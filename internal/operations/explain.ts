@@ -5,6 +5,7 @@ import { decide } from '../rotation/decide.ts';
 import { blockedBy, type Decision, retriesBlock } from '../rotation/decision.ts';
 import { remediesOf } from '../rotation/remedies/index.ts';
 import type { ClusterView } from './cluster-view.ts';
+import { asHurried } from './recovery/hurry.ts';
 import type { ConfigPorts } from './recovery/inspect.ts';
 import { standingOf } from './status/progress.ts';
 import { assessCluster } from './status/read-assessment.ts';
@@ -55,7 +56,7 @@ export async function diagnoseOperation(operation: TalosOperation, live?: Live):
   if (live === undefined || ['Completed', 'Refused', 'Queued'].includes(standingOf(operation).state))
     return { explanation: explain(operation), source: { looked: 'stored' } };
   try {
-    const observation = await live.view.observe(operation);
+    const observation = await live.view.observe(await asHurried(live.store, operation));
     const decision = stillBlocked(operation, decide(observation, DEFAULT_SETTINGS));
     const own = remediesOf(decision, observation);
     const remedies = own && decision.kind === 'blocked' ? await withStoreFirst(own, live) : own;

@@ -8,7 +8,7 @@ import {
   type TalosOperation,
 } from '../../api/v1alpha1/index.ts';
 import { withdrawnFromSpec } from '../rotation/membership/approvals.ts';
-import { isLeakResponse, isRefused } from '../rotation/queue.ts';
+import { isLeakResponse, isRefused, isSetAside } from '../rotation/queue.ts';
 import { DRAFT_UID } from '../rotation/remedies/remedy.ts';
 import { JOIN_RECORD_DOCUMENT, KEY_RECORD_DOCUMENT } from '../store/documents.ts';
 import {
@@ -35,6 +35,23 @@ export async function operationUnderWay(store: ClusterStore): Promise<TalosOpera
 /** The operations that are running or waiting for their turn. */
 export async function openOperations(store: ClusterStore): Promise<TalosOperation[]> {
   return (await store.listOperations()).filter((each) => isUnderWay(each) && !isRefused(each));
+}
+
+/** The response to a leak that is running or waiting. */
+export async function openResponse(store: ClusterStore): Promise<TalosOperation | undefined> {
+  const responses = (await openOperations(store)).filter(isLeakResponse);
+  return responses.find(({ status }) => status.stage !== 'Pending') ?? responses[0];
+}
+
+/** The operation that another one would have to wait for. The controller decides among those that it has not started. */
+export async function operationAhead(
+  store: ClusterStore,
+  { metadata }: TalosOperation,
+): Promise<TalosOperation | undefined> {
+  if (metadata.uid === DRAFT_UID) return operationUnderWay(store);
+  return (await openOperations(store)).find(
+    (each) => each.metadata.uid !== metadata.uid && each.status.phase !== 'Pending' && !isSetAside(each),
+  );
 }
 
 /** Whether an operation is in progress, or a deleted one left its record behind. */

@@ -1,21 +1,17 @@
 import type { TalosOperation } from '../../api/v1alpha1/index.ts';
-import type { ClusterStore } from '../store/index.ts';
-import { OperationError } from './error.ts';
-import { changeSpec, findOperation, isUnderWay, type SpecChange } from './operations.ts';
+import type { Asking } from './admission/facts.ts';
+import type { Resume } from './admission/move.ts';
+import { checkAdmitted } from './admission/ways-out.ts';
+import { changeSpec, findOperation, type SpecChange } from './operations.ts';
 
-/** Pauses or resumes an operation, by default the active one. Idempotent. Errors: `not-found`, `refused` if it has finished. */
+/** Pauses or resumes an operation, by default the active one. Idempotent. Errors: `not-found`, `refused`, `usage`. */
 export async function setOperationPaused(
-  store: ClusterStore,
+  cluster: Asking,
   asked: string | undefined,
   change: SpecChange & { readonly paused: boolean },
+  knownNodes?: Resume['knownNodes'],
 ): Promise<TalosOperation> {
-  const found = await findOperation(store, asked);
-  const { name } = found.metadata;
-  if (!isUnderWay(found)) {
-    throw new OperationError(
-      'refused',
-      `the operation ${name} has finished (${found.status.phase}); there is nothing to ${change.paused ? 'pause' : 'continue'}`,
-    );
-  }
-  return changeSpec(store, name, change);
+  const operation = await findOperation(cluster.store, asked);
+  await checkAdmitted({ kind: 'resume', operation, change, knownNodes }, cluster);
+  return changeSpec(cluster.store, operation.metadata.name, change);
 }

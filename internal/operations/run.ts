@@ -1,14 +1,24 @@
 import { hostname } from 'node:os';
 import type { TalosOperation } from '../../api/v1alpha1/index.ts';
-import { createAnnouncer, createEngine, type Reconciled, type RunEnd, runOperation } from '../engine/index.ts';
+import {
+  createAnnouncer,
+  createEngine,
+  type EngineStore,
+  type Reconciled,
+  type RunEnd,
+  runOperation,
+} from '../engine/index.ts';
 import type { Settings } from '../rotation/context.ts';
 import type { Observation } from '../rotation/observation.ts';
 import type { Logger } from '../telemetry/index.ts';
 import { type ClaimOptions, createClaimGuard } from './claim-guard.ts';
+import { asHurried } from './recovery/hurry.ts';
 
 /** What running an operation needs. */
 export interface DriveOptions extends ClaimOptions {
   readonly settings: Settings;
+  /** Where to look for a leak response that waits, if that is cheaper than asking the store. */
+  readonly others?: Pick<EngineStore, 'listOperations'>;
   /** Called after every reconcile. Returning `true` ends the run. */
   readonly onLook?: (reconciled: Reconciled) => boolean | Promise<boolean>;
 }
@@ -24,7 +34,9 @@ export interface RunOutcome {
 export async function driveOperation(options: DriveOptions, name: string): Promise<RunOutcome> {
   const { ports, settings, log, signal, onLook } = options;
   using claim = createClaimGuard(options, name);
-  const engine = createEngine({ ports: { ...ports, beforeEffect: claim.beforeEffect }, settings });
+  const withOptions = (operation: TalosOperation): Promise<TalosOperation> =>
+    asHurried(options.others ?? ports.store, operation);
+  const engine = createEngine({ ports: { ...ports, withOptions, beforeEffect: claim.beforeEffect }, settings });
   const announcer = createAnnouncer({ ports, host: hostname(), onLost: (why) => log.warn(why) });
   let last: Reconciled | undefined;
   try {

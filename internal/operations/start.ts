@@ -1,11 +1,10 @@
 import { ROTATION_FINALIZER, type TalosOperation } from '../../api/v1alpha1/index.ts';
-import { isLeakResponse } from '../rotation/queue.ts';
 import type { ClusterStore } from '../store/index.ts';
 import { saveSourceBundle } from '../store/source-bundle.ts';
+import { notItsTurn } from './admission/rotation.ts';
 import { OperationError } from './error.ts';
-import { operationUnderWay } from './operations.ts';
+import { draftOperation, operationUnderWay } from './operations.ts';
 import type { RotationPlan } from './plan/plan.ts';
-import { openResponse } from './recovery/escalate.ts';
 
 /** Stores the operation for a plan. Errors: `refused` if the plan is blocked or must not wait for the active operation. */
 export async function startOperation(
@@ -16,14 +15,9 @@ export async function startOperation(
 ): Promise<TalosOperation> {
   if (plan.blocked !== undefined) throw new OperationError('refused', plan.blocked.message, plan.blocked.advice);
   const ahead = await operationUnderWay(store);
-  const active = isLeakResponse(plan) ? await openResponse(store) : ahead;
-  if (active !== undefined) {
-    throw new OperationError(
-      'refused',
-      `operation ${active.metadata.name} is already in progress`,
-      'Finish or abort it first.',
-    );
-  }
+  // Another one may have started since the plan.
+  const late = await notItsTurn({ store }, draftOperation(plan.spec, 0));
+  if (late !== undefined) throw new OperationError('refused', late.message, 'Finish or abort it first.');
   // The controller copies a Secret itself.
   if (plan.source && plan.spec.rotation?.to?.secretRef === undefined) await saveSourceBundle(store, plan.source);
   // One that waits has nothing to undo, and its abort must not touch the records of the one ahead.

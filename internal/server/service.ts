@@ -5,9 +5,10 @@ import { PointOfNoReturnSchema } from '../../proto/generated/ichor/v1/plan_pb.ts
 import type { RotationService } from '../../proto/generated/ichor/v1/service_pb.ts';
 import type { Connections } from '../engine/index.ts';
 import { messageOf } from '../engine/unknown.ts';
+import { abortability } from '../operations/abortability.ts';
 import { auditUserAction } from '../operations/audit.ts';
 import { createClusterView } from '../operations/cluster-view.ts';
-import { abortability, requestDeletion } from '../operations/delete.ts';
+import { requestDeletion } from '../operations/delete.ts';
 import { OperationError } from '../operations/error.ts';
 import { type Fleet, newestFirst } from '../operations/fleet/fleet.ts';
 import { confirmDownload, downloadCredentials } from '../operations/handoff/download.ts';
@@ -170,12 +171,12 @@ function lifecycle(shared: Shared) {
     },
     async pauseOperation(request, context) {
       const call = await gate.admit(request, context, RIGHTS.PauseOperation);
-      const operation = await setOperationPaused(call.cluster.store, request.name, { paused: true });
+      const operation = await setPaused(shared, call, request.name, true);
       return record(shared, call, operation, 'paused the operation');
     },
     async continueOperation(request, context) {
       const call = await gate.admit(request, context, RIGHTS.ContinueOperation);
-      const operation = await setOperationPaused(call.cluster.store, request.name, { paused: false });
+      const operation = await setPaused(shared, call, request.name, false);
       await call.cluster.resume(request.name);
       return record(shared, call, operation, 'resumed the operation');
     },
@@ -183,8 +184,9 @@ function lifecycle(shared: Shared) {
       const call = await gate.admit(request, context, RIGHTS.DeleteOperation);
       const { store } = call.cluster;
       const operation = await findOperation(store, request.name);
-      using live = store.directory === undefined ? undefined : connect(shared, call, context);
-      const outcome = await deleteUnlessTooLate(store, operation, live?.view);
+      // Only a directory's nodes are asked.
+      using _slot = store.directory === undefined ? undefined : shared.slowCalls.take(call.caller.name);
+      const outcome = await deleteUnlessTooLate(shared, store, operation);
       await record(shared, call, operation, 'deleted the operation');
       if (outcome === 'marked') await call.cluster.resume(request.name);
       return {};
@@ -275,17 +277,28 @@ async function record(
   return operationResponse(cluster, operation);
 }
 
+async function setPaused(
+  { connections, clock }: Shared,
+  { cluster: { store } }: Admitted,
+  name: string,
+  paused: boolean,
+): Promise<TalosOperation> {
+  using view = createClusterView({ store, connections, clock });
+  return await setOperationPaused({ store, view, clock }, name, { paused });
+}
+
 async function deleteUnlessTooLate(
+  { connections, clock }: Shared,
   store: HandoffOptions['store'],
   operation: TalosOperation,
-  view: HandoffOptions['view'] | undefined,
 ): ReturnType<typeof requestDeletion> {
+  using view = createClusterView({ store, connections, clock });
   const { name } = operation.metadata;
   try {
-    return await requestDeletion(store, name, view);
+    return await requestDeletion({ store, view, clock }, name);
   } catch (error) {
     if (!(error instanceof OperationError) || error.exit !== 'refused') throw error;
-    const { stage, why } = await abortability(await findOperation(store, name), view);
+    const { stage, why } = await abortability(await findOperation(store, name), store.directory ? view : undefined);
     const details = [{ desc: PointOfNoReturnSchema, value: { stage, why } }];
     throw new ConnectError(error.message, Code.FailedPrecondition, undefined, details);
   }

@@ -1,21 +1,19 @@
 import { tmpdir } from 'node:os';
-import { REQUESTED_BY_ANNOTATION } from '../../../api/v1alpha1/index.ts';
 import type { EvacuationHook } from '../../engine/index.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
 import { checkHook, createEvacuationHook } from '../../operations/hook/evacuation-hook.ts';
-import { operationName } from '../../operations/operations.ts';
 import { approvalAdvice, unapprovedText } from '../../operations/recovery/approval.ts';
-import { type ApplyPlan, type ApplyRequest, planConfigApply } from '../../operations/recovery/plan-repair.ts';
+import type { ApplyRequest } from '../../operations/recovery/draft-repair.ts';
+import { type ApplyPlan, planConfigApply } from '../../operations/recovery/plan-repair.ts';
 import { applyConfigs } from '../../operations/recovery/run-repair.ts';
 import { flag, type Invocation, list } from '../command.ts';
 import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { expectedName, openTarget, refuseOptions, remedyCommands, type Target } from '../open-target.ts';
-import { createStepPrinter, stepOf } from '../progress/steps.ts';
-import { requester } from '../rotate/flow.ts';
 import { evacuationHookOf } from '../rotate/request.ts';
 import { checkRecipients, checkSealing } from '../rotate/sealing.ts';
 import { assessmentLines, closingAssessment } from '../status/findings.ts';
+import { repairRun } from './repair-run.ts';
 
 /** `ichor config apply` */
 export async function runConfigApply(invocation: Invocation): Promise<ExitName> {
@@ -43,8 +41,8 @@ export async function runConfigApply(invocation: Invocation): Promise<ExitName> 
   };
   if (cluster.kind === 'directory') await checkRecipients(options, cluster.store);
   else refuseOptions(options, ['recipient'], 'works only with a cluster directory, not with the controller');
-  const plan = await planConfigApply(ports, request);
-  if (plan.next !== undefined) await checkSealing(cluster.store);
+  const plan = await planConfigApply({ ...ports, commandText: remedyCommands(invocation, cluster) }, request);
+  if (plan.next !== undefined && plan.blocked === undefined) await checkSealing(cluster.store);
   const { identity, blocked } = plan;
   if (identity !== undefined)
     checkClusterName(expectedName(cluster, invocation), [{ name: identity.name, by: 'its control planes' }]);
@@ -60,15 +58,7 @@ export async function runConfigApply(invocation: Invocation): Promise<ExitName> 
     return 'ok';
   }
   if (!(await confirm(invocation, heading, 'Bring the nodes back to the bundle?'))) return 'declined';
-  const printStep = createStepPrinter(output, clock, remedyCommands(invocation, cluster));
-  const prefix = cluster.kind === 'controller' ? `${cluster.store.name.slice(0, 36)}-` : '';
-  const skipped = await applyConfigs(ports, request, plan, {
-    nameOf: (kind) => operationName(clock.now(), `${prefix}${kind}`),
-    annotations: { [REQUESTED_BY_ANNOTATION]: await requester(invocation, cluster) },
-    signal: environment.interrupted,
-    show: ({ operation, observation }) =>
-      printStep({ ...stepOf(operation.status), nodes: observation.machines.map(({ name }) => name) }),
-  });
+  const skipped = await applyConfigs(ports, request, plan, await repairRun(invocation, cluster));
   if (skipped === undefined) {
     await output.result({ ...result, blocked: null }, 'The repair was aborted. Repaired nodes stay repaired.');
     return 'abandoned';

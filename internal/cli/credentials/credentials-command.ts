@@ -1,12 +1,11 @@
-import { isAtLeast, type TalosOperation, tracksOf } from '../../../api/v1alpha1/index.ts';
+import { checkAdmitted } from '../../operations/admission/ways-out.ts';
 import { checkLiveName } from '../../operations/cluster-name.ts';
 import { type ClusterView, createClusterView } from '../../operations/cluster-view.ts';
 import { finishCredentials, settleLeftovers } from '../../operations/handoff/finish.ts';
 import { acknowledge, offerCredentials } from '../../operations/handoff/handoff.ts';
 import { type MergedFile, mergeIntoHome } from '../../operations/handoff/merge.ts';
 import { credentialStanding } from '../../operations/handoff/standing.ts';
-import { nextOf, operationUnderWay, targetsAskedFor } from '../../operations/operations.ts';
-import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
+import { nextOf, operationUnderWay } from '../../operations/operations.ts';
 import { knownCas } from '../../store/index.ts';
 import { CliError } from '../cli-error.ts';
 import { clientLines } from '../clients/text.ts';
@@ -18,6 +17,7 @@ import {
   expectedName,
   mayReadKeys,
   openTarget,
+  remedyCommands,
   runnerOf,
   type Target,
 } from '../open-target.ts';
@@ -41,22 +41,16 @@ export async function showCredentials(invocation: Invocation): Promise<ExitName>
   await checkLiveName(expectedName(cluster, invocation), view);
   const operation = await operationUnderWay(cluster.store);
   const acknowledging = flag(options, 'acknowledge');
-  if (flag(options, 'merge') && !acknowledging && operation !== undefined && isBeforeHandOff(operation))
-    throw mergeTooEarly(operation);
+  const action = acknowledging ? 'acknowledge' : flag(options, 'merge') ? 'merge' : 'renew';
+  const commandText = remedyCommands(invocation, cluster);
+  await checkAdmitted(
+    { kind: 'credentials', action, operation },
+    { store: cluster.store, view, clock: environment.clock, commandText },
+  );
   const { record } = await cluster.store.readState();
   if (operation?.status.stage === 'AwaitingCredentials') {
     for (const line of [...workloadLines(operation), ...clientLines(operation)]) output.say(line);
     await handOver(invocation, { cluster, view }, acknowledging ? operation.metadata.name : undefined);
-  } else if (acknowledging) {
-    const where =
-      operation === undefined
-        ? 'no operation is in progress'
-        : `the operation ${operation.metadata.name} is in stage ${operation.status.stage}`;
-    throw new CliError(
-      'refused',
-      `${where}; credentials can only be acknowledged in stage AwaitingCredentials`,
-      'An earlier acknowledgement would be ignored.',
-    );
   } else if (record !== undefined || (operation !== undefined && operation.status.stage !== 'Pending')) {
     // They may have been issued by the CAs of the record, which secrets.yaml does not hold yet.
     const why =
@@ -69,27 +63,6 @@ export async function showCredentials(invocation: Invocation): Promise<ExitName>
   }
   await report(invocation, cluster);
   return 'ok';
-}
-
-/** Whether the credentials of people are yet to be replaced. */
-function isBeforeHandOff(operation: TalosOperation): boolean {
-  if (!tracksOf(operation.spec).includes('ca')) return false;
-  const targets = targetsAskedFor(operation);
-  const isHandedOff = targets.length === 0 || descriptorsOf(targets).some(({ handOff }) => handOff);
-  return isHandedOff && !isAtLeast(operation.status.stage, 'Issuing');
-}
-
-/** Merged now, those in use would stop working in the next stages. */
-function mergeTooEarly({ metadata, status }: TalosOperation): CliError {
-  const waits =
-    status.stage === 'AwaitingCredentials'
-      ? 'is waiting for you to switch to its new credentials'
-      : `is in stage ${status.stage} and will issue new credentials`;
-  return new CliError(
-    'refused',
-    `the operation ${metadata.name} ${waits}; --merge would merge the old ones`,
-    'Use --acknowledge --merge once it reaches AwaitingCredentials. Nothing was changed.',
-  );
 }
 
 interface Opened {

@@ -1,6 +1,7 @@
 import { isRepair, type TalosOperation, tracksOf } from '../../../api/v1alpha1/index.ts';
+import { checkAdmitted } from '../../operations/admission/ways-out.ts';
 import { createClusterView } from '../../operations/cluster-view.ts';
-import { abortability, checkDeletable, requestDeletion } from '../../operations/delete.ts';
+import { requestDeletion } from '../../operations/delete.ts';
 import { settleLeftovers } from '../../operations/handoff/finish.ts';
 import { findOperation, isUnderWay, resumeCommand } from '../../operations/operations.ts';
 import { DEFAULT_SETTINGS } from '../../rotation/context.ts';
@@ -11,7 +12,7 @@ import { flag, type Invocation } from '../command.ts';
 import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { holderOf, lockCluster } from '../open-cluster.ts';
-import { commandFor, mayReadKeys, openTarget, type Target } from '../open-target.ts';
+import { commandFor, mayReadKeys, openTarget, remedyCommands, type Target } from '../open-target.ts';
 import { afterAbort } from '../rotate/after-abort.ts';
 import { checkRunOptions } from '../rotate/check-options.ts';
 import { runRotation } from '../rotate/run.ts';
@@ -25,16 +26,15 @@ export async function deleteOperation(invocation: Invocation): Promise<ExitName>
   const operation = await operationFor(invocation, cluster);
   const { name } = operation.metadata;
   const ports = { store, connections: await environment.connections(), clock: environment.clock };
-  // The controller asks the nodes itself, and its users may lack the right to do so.
-  using view = cluster.kind === 'directory' ? createClusterView(ports) : undefined;
-  const resume = commandFor(invocation, cluster, resumeCommand(operation).replace('ichor ', ''));
-  checkDeletable(operation, await abortability(operation, view), resume);
+  using view = createClusterView(ports);
+  const asking = { ...ports, view, commandText: remedyCommands(invocation, cluster) };
+  await checkAdmitted({ kind: 'abort', operation }, asking);
   const undoing = isRepair(operation.spec) ? '' : ' and roll it back';
   const question = isUnderWay(operation)
     ? `Abort ${name} (stage ${operation.status.stage})${undoing}?`
     : `Delete the completed operation ${name}?`;
   if (!(await confirm(invocation, await clusterHeading(cluster), question))) return 'declined';
-  if ((await requestDeletion(store, name, view, resume)) === 'deleted') {
+  if ((await requestDeletion(asking, name)) === 'deleted') {
     await output.result({ operation: name, deleted: true }, `${name} deleted`);
     return 'ok';
   }

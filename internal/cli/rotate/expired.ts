@@ -1,31 +1,21 @@
-import {
-  type CaTarget,
-  REQUESTED_BY_ANNOTATION,
-  type TalosOperation,
-  targetsOfOperation,
-} from '../../../api/v1alpha1/index.ts';
-import { expiredCas, expiryText, replacingWords } from '../../engine/expired-cas.ts';
+import type { CaTarget } from '../../../api/v1alpha1/index.ts';
 import { checkClusterName } from '../../operations/cluster-name.ts';
-import { draftOperation, operationName } from '../../operations/operations.ts';
-import { planReplacement, replaceInBundle } from '../../operations/recovery/expired-cas.ts';
-import type { ConfigPorts } from '../../operations/recovery/inspect.ts';
-import { type ApplyPlan, type ApplyRequest, planConfigApply } from '../../operations/recovery/plan-repair.ts';
-import { applyConfigs } from '../../operations/recovery/run-repair.ts';
-import { type RotationRequest, specOf } from '../../operations/request.ts';
-import { CliError } from '../cli-error.ts';
+import type { ClusterView } from '../../operations/cluster-view.ts';
+import { planReplacement, replaceExpiredCas, replacementFor } from '../../operations/recovery/expired-cas.ts';
+import type { ApplyPlan } from '../../operations/recovery/plan-repair.ts';
+import type { RotationRequest } from '../../operations/request.ts';
 import { flag, type Invocation, text } from '../command.ts';
+import { repairRun } from '../config/repair-run.ts';
 import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
-import { commandFor, expectedName, remedyCommands, type Target } from '../open-target.ts';
-import { createStepPrinter, stepOf } from '../progress/steps.ts';
+import { expectedName, remedyCommands, type Target } from '../open-target.ts';
 import { section } from './plan-text.ts';
 
 /** What the replacement needs of the rotate command. */
 export interface Replacing {
   readonly cluster: Target;
   readonly request: RotationRequest;
-  readonly underWay: TalosOperation | undefined;
-  readonly requester: () => Promise<string>;
+  readonly view: ClusterView;
   /** Renews the local credentials. */
   readonly renew: () => Promise<void>;
 }
@@ -44,12 +34,13 @@ const OUTAGE: Readonly<Partial<Record<CaTarget, readonly string[]>>> = {
 /** Replaces an expired Kubernetes or etcd CA. `undefined` if there is none, so that an ordinary rotation can run. */
 export async function replaceExpired(invocation: Invocation, replacing: Replacing): Promise<ExitName | undefined> {
   const { environment, options, output } = invocation;
-  const { cluster, request, underWay } = replacing;
-  const state = await cluster.store.readState();
-  const targets = expiredCas(state, environment.clock.now());
-  if (targets.length === 0 || (underWay !== undefined && underWay.status.stage !== 'Pending')) return undefined;
-  const cause = expiryText(state, targets);
-  checkRequest(invocation, replacing, { targets, cause });
+  const { cluster, view, request } = replacing;
+  const { clock } = environment;
+  const commandText = remedyCommands(invocation, cluster);
+  const hasSource = text(options, 'to') !== undefined;
+  const replacement = await replacementFor({ store: cluster.store, view, clock, commandText }, request, hasSource);
+  if (replacement === undefined) return undefined;
+  const { targets, cause } = replacement;
 
   const dryRun = flag(options, 'dryRun');
   await using leased =
@@ -57,14 +48,8 @@ export async function replaceExpired(invocation: Invocation, replacing: Replacin
       ? await (await import('../config/lease.ts')).takeLease(cluster, environment)
       : undefined;
   const { store } = leased ?? cluster;
-  const ports = { store, connections: await environment.connections(), clock: environment.clock };
-  const { excludeNodes, previousBundle } = specOf(request);
-  const repair: ApplyRequest = {
-    trustRetiredCa: false,
-    spec: { ...(excludeNodes && { excludeNodes }), repair: { skipReboots: false } },
-    approved: request.approveNodes,
-  };
-  const plan = await planReplacement(ports, repair);
+  const ports = { store, connections: await environment.connections(), clock, commandText };
+  const plan = await planReplacement(ports, replacement);
   const { identity } = plan;
   if (identity !== undefined)
     checkClusterName(expectedName(cluster, invocation), [{ name: identity.name, by: 'its control planes' }]);
@@ -76,37 +61,15 @@ export async function replaceExpired(invocation: Invocation, replacing: Replacin
   }
   if (!(await confirm(invocation, heading, 'Replace the expired CA?'))) return 'declined';
 
-  await replaceInBundle(ports, targets, previousBundle);
-  const resume = commandFor(invocation, cluster, 'config apply');
-  output.say(`The bundle has the new CA. If this command is interrupted, finish with: ${resume}`);
-  if (!(await bringToNodes(invocation, replacing, { ports, repair }))) {
+  const run = await repairRun(invocation, cluster);
+  if (!(await replaceExpiredCas(ports, replacement, { ...run, say: (line) => output.say(line) }))) {
+    const resume = commandText(['config', 'apply']);
     await output.result({ end: 'gone', expired: targets }, `The repair was aborted. To finish, run: ${resume}`);
     return 'abandoned';
   }
   await replacing.renew();
   await output.result({ end: 'done', expired: targets }, summaryLines(targets).join('\n'));
   return 'ok';
-}
-
-/** Everything else needs a healthy cluster, so the expired CAs are replaced first and alone. */
-function checkRequest(
-  invocation: Invocation,
-  { cluster, request, underWay }: Replacing,
-  { targets, cause }: { readonly targets: readonly CaTarget[]; readonly cause: string },
-): void {
-  const asked = targetsOfOperation(draftOperation(specOf(request), 0));
-  const isSame = asked.length === targets.length && targets.every((target) => asked.includes(target));
-  const isPlain = !request.rotation?.compromised && text(invocation.options, 'to') === undefined;
-  if (isSame && isPlain && underWay === undefined) return;
-  const steps = [...(underWay ? [`operation abort ${underWay.metadata.name}`] : []), replacingWords(targets)];
-  throw new CliError(
-    'refused',
-    `${cause}, and a rotation needs a healthy cluster`,
-    [
-      'Nothing was changed. First replace it, which is an outage:',
-      ...steps.map((words) => `  ${commandFor(invocation, cluster, words)}`),
-    ].join('\n'),
-  );
 }
 
 function planLines({ observation }: ApplyPlan, targets: readonly CaTarget[], cause: string): string[] {
@@ -121,31 +84,6 @@ function planLines({ observation }: ApplyPlan, targets: readonly CaTarget[], cau
     '',
     'Point of no return: the start.',
   ];
-}
-
-/** Returns false if the repair was aborted. */
-async function bringToNodes(
-  invocation: Invocation,
-  { cluster, requester }: Replacing,
-  { ports, repair }: { readonly ports: ConfigPorts; readonly repair: ApplyRequest },
-): Promise<boolean> {
-  const { environment, output } = invocation;
-  const { clock } = ports;
-  const plan = await planConfigApply(ports, repair);
-  if (plan.blocked !== undefined) {
-    const advice = `Fix the cause, then run: ${commandFor(invocation, cluster, 'config apply')}`;
-    throw new CliError('unreachable', `cannot bring the new CA to the nodes: ${plan.blocked.message}`, advice);
-  }
-  const printStep = createStepPrinter(output, clock, remedyCommands(invocation, cluster));
-  const prefix = cluster.kind === 'controller' ? `${cluster.store.name.slice(0, 36)}-` : '';
-  const skipped = await applyConfigs(ports, repair, plan, {
-    nameOf: (kind) => operationName(clock.now(), `${prefix}${kind}`),
-    annotations: { [REQUESTED_BY_ANNOTATION]: await requester() },
-    signal: environment.interrupted,
-    show: ({ operation, observation }) =>
-      printStep({ ...stepOf(operation.status), nodes: observation.machines.map(({ name }) => name) }),
-  });
-  return skipped !== undefined;
 }
 
 function summaryLines(targets: readonly CaTarget[]): string[] {

@@ -1,7 +1,8 @@
-import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
-import { whoAmI } from '../../../pkg/kube/index.ts';
+import { checkLeakOptions } from '../../operations/admission/options.ts';
+import { secondLeakAdvice } from '../../operations/admission/rotation.ts';
+import { checkAdmitted } from '../../operations/admission/ways-out.ts';
 import { previewClients } from '../../operations/clients/preview.ts';
 import { checkLiveName } from '../../operations/cluster-name.ts';
 import { type ClusterView, createClusterView } from '../../operations/cluster-view.ts';
@@ -9,13 +10,13 @@ import { checkCredentialFiles } from '../../operations/handoff/check-files.ts';
 import { type FinishOptions, finishCredentials, settleLeftovers } from '../../operations/handoff/finish.ts';
 import { refreshTalosconfig } from '../../operations/handoff/refresh.ts';
 import { retryHandoff } from '../../operations/handoff/retry.ts';
-import { changeSpec, operationName, operationUnderWay } from '../../operations/operations.ts';
+import { changeSpec, openResponse, operationName, operationUnderWay } from '../../operations/operations.ts';
 import { dryRun } from '../../operations/plan/dry-run.ts';
 import { planRotation, type RotationPlan } from '../../operations/plan/plan.ts';
 import { policyForKey, withoutSharedKey } from '../../operations/policy/leak.ts';
-import { openResponse, operationToResume, runInTurn, secondLeakAdvice } from '../../operations/recovery/escalate.ts';
+import { operationToResume, runInTurn } from '../../operations/recovery/escalate.ts';
 import { type RotateCommand, type RotationRequest, settingsOf } from '../../operations/request.ts';
-import { checkResumable, resumedSpec, withImpliedTargets } from '../../operations/resume.ts';
+import { resumedSpec, withImpliedTargets } from '../../operations/resume.ts';
 import type { RunOutcome } from '../../operations/run.ts';
 import { startOperation } from '../../operations/start.ts';
 import { newExclusionWarning } from '../../rotation/membership/exclusions.ts';
@@ -26,9 +27,10 @@ import { flag, type Invocation, text } from '../command.ts';
 import { clusterHeading, confirm } from '../confirm.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { secondsOf } from '../keys/request.ts';
-import { commandFor, expectedName, openTarget, type Target } from '../open-target.ts';
+import { commandFor, expectedName, openTarget, remedyCommands, type Target } from '../open-target.ts';
 import { refuseOwnFile } from '../own-files.ts';
 import { type MetricsFile, openMetricsFile } from '../progress/metrics-file.ts';
+import { requester } from '../requester.ts';
 import { type SourceReader, sourceReader } from '../source/read.ts';
 import { requestWithSource } from '../source/request.ts';
 import { afterAbort } from './after-abort.ts';
@@ -41,7 +43,7 @@ import { type Offer, offerBackup, offerRestarts } from './offers.ts';
 import { leaveKeyToPair } from './pair-leak.ts';
 import { dryRunJson, planJson } from './plan-json.ts';
 import { planText } from './plan-text.ts';
-import { checkLeakOptions, checkNewRequest, readRequest } from './request.ts';
+import { checkNewRequest, readRequest } from './request.ts';
 import { type RunContext, runRotation } from './run.ts';
 import { checkSealing } from './sealing.ts';
 import { staleCopiesFor } from './stale.ts';
@@ -67,7 +69,7 @@ async function rotateOnce(invocation: Invocation, command: RotateCommand, read: 
   const { options, environment, output } = invocation;
   const { clock } = environment;
   const asked = readRequest(command, options, environment.workingDirectory);
-  if (asked.rotation?.compromised) checkLeakOptions(asked);
+  checkLeakOptions(asked);
   const age = text(options, 'ifOlderThan');
   const leastAgeMs = age === undefined ? 0 : secondsOf('--if-older-than', age) * 1_000;
   const isDryRun = flag(options, 'dryRun');
@@ -87,8 +89,7 @@ async function rotateOnce(invocation: Invocation, command: RotateCommand, read: 
   const hasKey = resumed !== undefined && targetsOfOperation(resumed).includes('etcd-encryption');
   const own = hasKey ? asked : await withoutSharedKey(store, asked);
   const replaced = await replaceExpired(invocation, {
-    ...{ cluster, underWay, request: own },
-    requester: () => requester(invocation, cluster),
+    ...{ cluster, view, request: own },
     renew: () => renewCredentials(invocation, cluster, view),
   });
   if (replaced !== undefined) return replaced;
@@ -96,8 +97,7 @@ async function rotateOnce(invocation: Invocation, command: RotateCommand, read: 
   if (sourced === undefined) return 'ok';
   const request = withImpliedTargets(sourced, resumed ?? underWay, (await store.readState()).lost);
   const starting = { cluster, view, request };
-  const skipped =
-    !underWay && leastAgeMs > 0 && notDue(request, await store.listOperations(), { now: clock.now(), leastAgeMs });
+  const skipped = leastAgeMs > 0 && (await notDue(store, request, { now: clock.now(), leastAgeMs }));
   if (skipped) {
     await output.result(skipped.value, skipped.text);
     return 'ok';
@@ -211,7 +211,11 @@ async function showPlan(
   const { clock } = environment;
   checkNewRequest(request);
   const say = (line: string): void => output.say(line);
-  const plan = await planRotation({ store: cluster.store, view, clock, signal: environment.interrupted, say }, request);
+  const commandText = remedyCommands(invocation, cluster);
+  const plan = await planRotation(
+    { store: cluster.store, view, clock, commandText, signal: environment.interrupted, say },
+    request,
+  );
   const { targets, stages, compromised } = plan.value;
   if (stages.some(({ name }) => name === 'AwaitingCredentials')) await checkCredentialFiles(cluster.files);
   const isThorough = flag(options, 'dryRun') || Boolean(plan.spec.waitForClientsSeconds) || compromised;
@@ -264,12 +268,6 @@ async function start(
   return { operation: created, plan: json };
 }
 
-/** The Kubernetes user for a TalosCluster, otherwise `user@host`. The report of the operation shows it. */
-export async function requester({ environment: { env } }: Invocation, cluster: Target): Promise<string> {
-  const known = cluster.kind === 'controller' ? await whoAmI(cluster.client).catch(() => undefined) : undefined;
-  return known?.user ?? `${env.USER ?? env.LOGNAME ?? 'unknown'}@${hostname()}`;
-}
-
 /** Resumes the operation in progress. Its targets cannot change. */
 async function resume(
   invocation: Invocation,
@@ -279,16 +277,9 @@ async function resume(
   const { output, environment } = invocation;
   const { name, uid } = operation.metadata;
   const { stage } = operation.status;
-  checkResumable(operation, request);
-  if (isLeakResponse(operation)) checkLeakOptions(request);
-  if (operation.spec.paused) {
-    throw new CliError(
-      'refused',
-      `the operation ${name} is paused in stage ${stage}`,
-      `Resume it with: ${storeCommandFor(invocation, cluster, `operation resume ${name}`)}`,
-    );
-  }
   const { clock, interrupted: signal } = environment;
+  const commandText = remedyCommands(invocation, cluster);
+  await checkAdmitted({ kind: 'resume', operation, request }, { store: cluster.store, view, clock, commandText });
   // A control plane may be rebooting for this rotation.
   const onWaiting = (error: Error): void =>
     output.say(`waiting for a control plane to confirm the cluster name: ${error.message}`);

@@ -1,21 +1,25 @@
-import { pendingStatus, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
-import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
+import { pendingStatus, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import { mayWait } from '../../operations/admission/options.ts';
 import { type RotationRequest, specOf } from '../../operations/request.ts';
+import { rotatedAt } from '../../rotation/history/order.ts';
+import { readChanges, readValues } from '../../store/changes.ts';
+import type { ClusterStore } from '../../store/index.ts';
 import { duration } from '../progress/render.ts';
 import type { Shown } from './summary.ts';
 
 /** The result of `--if-older-than` if every secret of the request was rotated within that time. */
-export function notDue(
+export async function notDue(
+  store: ClusterStore,
   request: RotationRequest,
-  operations: readonly TalosOperation[],
   { now, leastAgeMs }: { readonly now: number; readonly leastAgeMs: number },
-): Shown | undefined {
+): Promise<Shown | undefined> {
+  if (!(await mayWait(store, request))) return undefined;
+  const history = await readChanges(store);
+  const values = await readValues(store, (await store.readState()).bundle);
   const times = targetsOfOperation({ spec: specOf(request), status: pendingStatus() }).map((target) =>
-    operations
-      .filter((operation) => !keepsKey(operation.spec) && targetsOfOperation(operation).includes(target))
-      .flatMap(({ status }) => (status.completedAt === undefined ? [] : Date.parse(status.completedAt))),
+    rotatedAt(history, target, values[target] ?? ''),
   );
-  const last = Math.min(...times.map((each) => Math.max(0, ...each)));
+  const last = Math.min(...times.map((time) => (time === undefined ? 0 : Date.parse(time))));
   if (last === 0 || now - last >= leastAgeMs) return undefined;
   return {
     value: { end: 'not-due', lastRotatedAt: new Date(last).toISOString() },

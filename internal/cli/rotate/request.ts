@@ -71,17 +71,6 @@ export function checkNewRequest(request: RotationRequest): void {
     throw new CliError('usage', 'an option for the keys was given, but --only names neither key');
 }
 
-/** Errors: `usage` for a flag that would keep a leaked secret usable. */
-export function checkLeakOptions({ given = {}, keys = {} }: RotationRequest): void {
-  const conflict = [
-    given.previousBundle === 'Archive' && '--previous-bundle archive',
-    given.restartWorkloads === 'System' && '--restart-policy system',
-    keys.oldTokens === 'Wait' && '--old-tokens wait',
-    (keys.retainKeys ?? 0) > 0 && '--retain-keys',
-  ].find((each) => each !== false);
-  if (conflict !== undefined) throw new CliError('usage', `--compromised cannot be combined with ${conflict}`);
-}
-
 /** What `--unreachable-endpoints` says; nothing where it is not given. */
 export function unreachableOf(options: OptionValues): Pick<OperationSpec, 'unreachableEndpoints'> {
   const choice = text(options, 'unreachableEndpoints');

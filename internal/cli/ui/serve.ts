@@ -11,7 +11,7 @@ import { type Invocation, text } from '../command.ts';
 import type { ExitName } from '../exit-codes.ts';
 import { openCluster } from '../open-cluster.ts';
 import { printLine } from '../output.ts';
-import { requester } from '../rotate/flow.ts';
+import { requester } from '../requester.ts';
 import { settleOf } from '../rotate/request.ts';
 import { checkRecipients, checkSealing } from '../rotate/sealing.ts';
 

@@ -6,10 +6,10 @@ import {
   type TalosCluster,
   type TalosClusterStatus,
 } from '../../../api/v1alpha1/resources/index.ts';
+import { interruptedMessage } from '../../operations/admission/store.ts';
 import { KEY_RECORD_DOCUMENT } from '../../store/documents.ts';
 import { fingerprintOfKeys, nextStepCommands } from '../../store/kubernetes/index.ts';
 import { rotating, type Verdict, verdict } from '../conditions.ts';
-import { interruptedMessage } from '../operation/interrupted.ts';
 import { encryptionState } from './encryption.ts';
 import type { ClusterKeys } from './keys.ts';
 import {

@@ -4,9 +4,10 @@ import {
   type OperationResource,
   type TalosCluster,
 } from '../../../api/v1alpha1/resources/index.ts';
+import { interruptedMessage } from '../../operations/admission/store.ts';
 import { isLeakResponse, isRefused, isSetAside } from '../../rotation/queue.ts';
 import { parseOperation } from '../../store/kubernetes/index.ts';
-import { ignoresRecords, interruptedMessage } from './interrupted.ts';
+import { ignoresRecords } from './interrupted.ts';
 
 /** Why the controller does not run an operation. */
 export interface Obstacle {
@@ -60,7 +61,7 @@ export function obstacleOf(
 }
 
 /** An operation must not run over an unfinished rotation that it cannot resume. */
-export function interruption(operation: OperationResource, stranded: readonly string[]): Obstacle | undefined {
+function interruption(operation: OperationResource, stranded: readonly string[]): Obstacle | undefined {
   if (!ignoresRecords(operation, stranded)) return undefined;
   return { reason: 'RotationInterrupted', message: interruptedMessage(stranded) };
 }

@@ -7,6 +7,7 @@ import {
   type TalosCluster,
 } from '../../../api/v1alpha1/resources/index.ts';
 import { isKubeError } from '../../../pkg/kube/index.ts';
+import { createClusterView } from '../../operations/cluster-view.ts';
 import { isRefused } from '../../rotation/queue.ts';
 import { StaleOperationError, StoreError } from '../../store/index.ts';
 import {
@@ -20,20 +21,16 @@ import {
 } from '../../store/kubernetes/index.ts';
 import { saveSourceBundle } from '../../store/source-bundle.ts';
 import { isBundleProblem } from '../bundle-problem.ts';
-import { sharedSecretProblem } from '../cluster/shared-secret.ts';
 import type { ControllerContext, Reconciler } from '../context.ts';
 import { setFinalizer } from '../finalizers.ts';
 import { clusterOf } from '../informer.ts';
 import type { HeldLease } from '../leases.ts';
 import { keyOf, pause } from '../queue.ts';
-import { strandedRecords } from './interrupted.ts';
-import { leaveKeyToPair } from './leak.ts';
 import { reportObstacle } from './obstacle.ts';
-import { interruption, isPending, isRunning, nextOperation, type Obstacle } from './order.ts';
-import { reusedName } from './reused-name.ts';
+import { isPending, nextOperation, type Obstacle } from './order.ts';
 import { runEngine } from './run.ts';
-import { type Resolved, resolveTargets } from './source.ts';
-import { nodeObstacle } from './start-checks.ts';
+import type { Resolved } from './source.ts';
+import { checkStart } from './start-checks.ts';
 import { keyOwnerAmong } from './turns.ts';
 
 /** How often a standby replica reads the Lease. */
@@ -109,7 +106,7 @@ async function runNext(
   try {
     // An operation without a usable bundle stays pending, so that it can simply be deleted.
     await store.readState();
-    const { obstacle: refusal, ...found } = isPending(next) ? await prepare(context, store, next, listed) : {};
+    const { obstacle: refusal, ...found } = isPending(next) ? await prepare(context, store, next) : {};
     if (refusal) {
       await reportObstacle(context, next, refusal);
       if (isRefused(next)) await pause(clock, BLOCKED_MS, signal);
@@ -136,31 +133,14 @@ async function prepare(
   context: ControllerContext,
   store: KubernetesStore,
   operation: OperationResource,
-  all: readonly OperationResource[],
 ): Promise<Omit<Resolved, 'bundle'>> {
-  const parsed = parseOperation(operation);
-  const obstacle =
-    (await whyNotStart(context, store, operation, all)) ??
-    (await nodeObstacle(context, store, parsed)) ??
-    (await leaveKeyToPair(context, store, parsed));
-  if (obstacle) return { obstacle };
-  const { bundle, ...found } = await resolveTargets(store, parsed, context.clock);
+  using view = createClusterView({ store, connections: context.connections, clock: context.clock });
+  const { bundle, obstacle, isPreflight, ...found } = await checkStart(context, { store, view }, operation);
+  // The engine reports its own preflight, in the phase Paused.
+  if (obstacle && !isPreflight) return { obstacle };
   // Nothing reads the source's Secret later.
   if (bundle) await saveSourceBundle(store, bundle);
   return found;
-}
-
-/** The checks that need the store. The TalosCluster's status may not show their result yet. */
-async function whyNotStart(
-  { clusters }: ControllerContext,
-  store: KubernetesStore,
-  operation: OperationResource,
-  all: readonly OperationResource[],
-): Promise<Obstacle | undefined> {
-  const shared = sharedSecretProblem(await store.readCluster(), clusters.list());
-  if (shared !== undefined) return { reason: 'BundleUnavailable', message: shared };
-  const stranded = strandedRecords(Object.keys((await store.readKeys()).files), all.filter(isRunning));
-  return (await reusedName(store, operation)) ?? interruption(operation, stranded);
 }
 
 /** Nothing for errors that a retry resolves. */

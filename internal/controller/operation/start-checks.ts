@@ -1,27 +1,56 @@
 import type { TalosOperation } from '../../../api/v1alpha1/index.ts';
-import { deadTokens } from '../../operations/admission/dead-tokens.ts';
-import { createClusterView } from '../../operations/cluster-view.ts';
-import { outdatedForWrite } from '../../operations/recovery/outdated-store.ts';
-import { observeNodes } from '../../operations/status/observe-nodes.ts';
-import type { KubernetesStore } from '../../store/kubernetes/index.ts';
+import { targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import type { OperationResource } from '../../../api/v1alpha1/resources/index.ts';
+import { asStarted } from '../../../api/v1alpha1/resources/operation-conversion.ts';
+import { admit } from '../../operations/admission/admit.ts';
+import { factsOf } from '../../operations/admission/facts.ts';
+import { waysOut } from '../../operations/admission/ways-out.ts';
+import type { ClusterContext, ClusterView } from '../../operations/cluster-view.ts';
+import { declareSharedKey, policyForKey } from '../../operations/policy/leak.ts';
+import { revisionAfterLeak } from '../../rotation/keys/pair.ts';
+import { isLeakResponse } from '../../rotation/queue.ts';
+import { type KubernetesStore, parseOperation } from '../../store/kubernetes/index.ts';
+import { sharedSecretProblem } from '../cluster/shared-secret.ts';
 import type { ControllerContext } from '../context.ts';
-import type { Obstacle } from './order.ts';
+import { isPending, type Obstacle } from './order.ts';
+import { reusedName } from './reused-name.ts';
+import { type Resolved, resolveTargets } from './source.ts';
 
-/** The checks of the CLI's plan that read the nodes: an outdated bundle, and a join token that does not work. */
-export async function nodeObstacle(
-  { connections, clock }: ControllerContext,
-  store: KubernetesStore,
-  operation: TalosOperation,
-): Promise<Obstacle | undefined> {
-  using view = createClusterView({ store, connections, clock });
-  const { machines } = await observeNodes(view, clock.now());
-  const outdated = await outdatedForWrite({ store, view }, machines, operation);
-  const found = outdated ?? (await deadTokens(view, operation, machines));
-  return (
-    found && {
-      reason: outdated ? 'BundleMismatch' : 'ForeignConfiguration',
-      message: found.message,
-      remedies: [{ action: 'fix', description: found.advice }],
-    }
-  );
+/** What an operation starts with, or why it must not start. */
+export interface Start extends Resolved {
+  /** The engine's own preflight finds the same obstacle. */
+  readonly isPreflight?: boolean | undefined;
+}
+
+/** Checks an operation that has changed nothing yet: first as an object, and then as every entry point does. */
+export async function checkStart(
+  context: ControllerContext,
+  { store, view }: { readonly store: KubernetesStore; readonly view: ClusterView },
+  resource: OperationResource,
+): Promise<Start> {
+  const { clusters, clock, settings } = context;
+  const asked = parseOperation(resource);
+  const shared = sharedSecretProblem(await store.readCluster(), clusters.list());
+  if (shared !== undefined) return { obstacle: { reason: 'BundleUnavailable', message: shared } };
+  const early = (await reusedName(store, resource)) ?? (await leaveKeyToPair({ store, view, clock }, asked));
+  if (early) return { obstacle: early };
+  // One that has had a turn has its copy of the source.
+  const resolved = isPending(resource) ? await resolveTargets(store, asked, clock) : {};
+  if (resolved.obstacle) return resolved;
+  const move = { kind: 'rotate', operation: asStarted(asked, resolved), source: resolved.bundle } as const;
+  const facts = factsOf({ store, view, clock, settings });
+  const refusal = await admit(move, facts);
+  if (refusal === undefined) return resolved;
+  const { reason, message, isPreflight } = refusal;
+  return { ...resolved, isPreflight, obstacle: { reason, message, remedies: await waysOut(move, refusal, facts) } };
+}
+
+/** If only the encryption key of a pair has to be replaced after a leak, lists it. The policy does the rest. */
+async function leaveKeyToPair(cluster: ClusterContext, operation: TalosOperation): Promise<Obstacle | undefined> {
+  const isOnlyKey = isLeakResponse(operation) && targetsOfOperation(operation).join() === 'etcd-encryption';
+  const policy = isOnlyKey ? await policyForKey(cluster.store) : undefined;
+  if (policy === undefined) return undefined;
+  await declareSharedKey(cluster, operation.metadata.name);
+  const message = `the bundle is listed as leaked, and this operation has nothing more to do. ${revisionAfterLeak(policy).join(' ')}`;
+  return { reason: 'KeySharedWithPair', message };
 }

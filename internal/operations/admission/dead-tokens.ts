@@ -1,24 +1,23 @@
-import { type TalosOperation, type Target, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import { type Target, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import { listBootstrapTokens } from '../../../pkg/kube/index.ts';
 import { joinFingerprints } from '../../../pkg/pki/index.ts';
 import { secretsOnNode } from '../../engine/leaks/held.ts';
 import { isKnown } from '../../rotation/context.ts';
 import { isExcluded } from '../../rotation/membership/participation.ts';
 import { someNames } from '../../rotation/names.ts';
-import type { MachineObservation } from '../../rotation/observation.ts';
+import type { MachineObservation, Observation } from '../../rotation/observation.ts';
 import type { ClusterView } from '../cluster-view.ts';
+import type { Facts } from './facts.ts';
+import type { Refusal } from './move.ts';
+import { byHand, toRotate } from './steps.ts';
 
 type Nodes = readonly MachineObservation[];
 type Session = ClusterView['session'];
 type Tokens = readonly (string | undefined)[];
-type Refusal = { readonly message: string; readonly advice: string };
 
 /** Why a node could not get a certificate from a new CA. A cluster that cannot be read is left to the gates. */
-export async function deadTokens(
-  { session }: ClusterView,
-  operation: TalosOperation,
-  machines: readonly MachineObservation[],
-): Promise<Refusal | undefined> {
+export async function deadTokens(facts: Facts, { operation, machines }: Observation): Promise<Refusal | undefined> {
+  const { session } = facts.view;
   const targets = targetsOfOperation(operation);
   const nodes = machines.filter(isKnown).filter((node) => !isExcluded(operation, node));
   const planes = nodes.filter(({ role }) => role === 'controlplane');
@@ -26,7 +25,7 @@ export async function deadTokens(
     planes.length > 0 && targets.includes(ca) && !targets.includes(token);
   return (
     (needs('talos', 'talos-token') ? await deadTalosTokens(session, planes, nodes) : undefined) ??
-    (needs('kubernetes', 'bootstrap-token') ? await deadBootstrapTokens(session, planes, nodes) : undefined)
+    (needs('kubernetes', 'bootstrap-token') ? await deadBootstrapTokens(facts, planes, nodes) : undefined)
   );
 }
 
@@ -36,22 +35,24 @@ async function deadTalosTokens(session: Session, planes: Nodes, nodes: Nodes): P
   const names = valid.includes(undefined) ? '' : await holdersOfOthers(session, nodes, 'talos-token', valid);
   if (names === '') return undefined;
   return {
+    reason: 'ForeignConfiguration',
     message: `no control plane accepts the Talos join token of ${names}, and a worker needs it to get a certificate from the new CA`,
-    advice: 'Repair that drift first. For the next step, run ichor cluster status.',
+    first: [byHand('Give such a node a config generated from the current bundle.')],
   };
 }
 
 /** When the old CA is dropped, each kubelet requests a new certificate, and by then the rotation cannot be aborted. */
-async function deadBootstrapTokens(session: Session, planes: Nodes, nodes: Nodes): Promise<Refusal | undefined> {
+async function deadBootstrapTokens(facts: Facts, planes: Nodes, nodes: Nodes): Promise<Refusal | undefined> {
+  const { session } = facts.view;
   const listed = await session.anyKube(planes, listBootstrapTokens).catch(() => undefined);
   if (listed === undefined) return undefined;
   const valid = listed.map(({ token }) => joinFingerprints({ bootstrapToken: token })['bootstrap-token']);
   const names = await holdersOfOthers(session, nodes, 'bootstrap-token', valid);
   if (names === '') return undefined;
   return {
+    reason: 'ForeignConfiguration',
     message: `Kubernetes does not accept the bootstrap token of ${names}, and a kubelet needs it to get a certificate from the new CA`,
-    advice:
-      'Repair any drift that the status reports. If there is none, first run: ichor cluster rotate --only bootstrap-token',
+    first: [toRotate(facts, 'First replace the bootstrap token.', { targets: ['bootstrap-token'] })],
   };
 }
 

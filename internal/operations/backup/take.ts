@@ -13,12 +13,11 @@ import type { EncryptionKey } from '../../../pkg/pki/index.ts';
 import type { ListedMachine } from '../../engine/machines.ts';
 import { addBackups, type Backup, type NeededKey, readBackups } from '../../store/backup-catalog.ts';
 import { retireKeys } from '../../store/retired-keys.ts';
+import { checkAdmitted } from '../admission/ways-out.ts';
 import { type ClusterContext, firstAnswer } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import { removePrivateFile, writeKeyFile, writePrivateFile } from '../handoff/private-file.ts';
 import { operationName } from '../operations.ts';
-import { outdatedRefusal } from '../recovery/outdated-store.ts';
-import { observeNodes } from '../status/observe-nodes.ts';
 import { type BackupStore, localKeys, readKeyring, readKnownKeys } from './backup-keys.ts';
 import { manifestPath } from './catalog.ts';
 import { keysToTry, layoutThatReads, neededKeys, referenceTo } from './snapshot-keys.ts';
@@ -47,13 +46,11 @@ type Plane = Pick<ListedMachine, 'name' | 'address' | 'node'>;
 
 /** Backs up etcd into `directory`, from the first control plane that answers. */
 export async function takeBackup(
-  { store, view, clock }: ClusterContext,
+  cluster: ClusterContext,
   { directory, signal }: { readonly directory: string; readonly signal: AbortSignal },
 ): Promise<TakenBackup> {
-  // An outdated bundle would seal the snapshot with a cluster secret that may have leaked, and lacks the live key.
-  const { machines } = await observeNodes(view, clock.now());
-  const refusal = await outdatedRefusal({ store, view }, machines, 'backup');
-  if (refusal !== undefined) throw refusal;
+  const { store, view, clock } = cluster;
+  await checkAdmitted({ kind: 'backup' }, cluster);
   // A backup matters most when Kubernetes is down, and it only needs the Talos API.
   const planes: readonly Plane[] = await view.controlPlanes().catch(async (error: unknown) => {
     const endpoints = await store.endpoints();

@@ -7,8 +7,8 @@ import { createClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
 import type { CredentialFiles } from '../handoff/credential-files.ts';
 import { finishCredentials, settleLeftovers } from '../handoff/finish.ts';
-import { findOperation, operationUnderWay } from '../operations.ts';
-import { makeWay, openResponse, runInTurn } from '../recovery/escalate.ts';
+import { findOperation, openResponse, operationUnderWay } from '../operations.ts';
+import { makeWay, runInTurn } from '../recovery/escalate.ts';
 import { type DriveOptions, driveOperation } from '../run.ts';
 import type { FleetCluster } from './fleet.ts';
 

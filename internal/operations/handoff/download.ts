@@ -1,7 +1,7 @@
-import { handoffToken, isAtLeast, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { handoffToken, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { checkAdmitted } from '../admission/ways-out.ts';
 import { auditUserAction } from '../audit.ts';
 import { OperationError } from '../error.ts';
-import { hasHandoff } from '../status/progress.ts';
 import type { CredentialFiles } from './credential-files.ts';
 import {
   acknowledge,
@@ -21,13 +21,10 @@ export async function downloadCredentials(
   operation: TalosOperation,
   user: string,
 ): Promise<IssuedCredentials & { readonly token: string }> {
-  const { metadata, status } = operation;
-  if (!hasHandoff(operation))
-    throw new OperationError('refused', `operation ${metadata.name} does not replace the talosconfig or kubeconfig`);
-  if (!isAtLeast(status.stage, 'AwaitingCredentials')) throw notAwaiting(operation);
+  await checkAdmitted({ kind: 'credentials', action: 'download', operation }, options);
   const issued = await issueCredentials(options);
   await auditUserAction(options, operation, `${user} downloaded admin credentials`);
-  return { ...issued, token: handoffToken(status.caRotation) };
+  return { ...issued, token: handoffToken(operation.status.caRotation) };
 }
 
 /**
@@ -44,7 +41,7 @@ export async function confirmDownload(
   }: { readonly token: string; readonly user: string; readonly files: CredentialFiles | undefined },
 ): Promise<TalosOperation> {
   const { metadata, status } = operation;
-  if (status.stage !== 'AwaitingCredentials') throw notAwaiting(operation);
+  await checkAdmitted({ kind: 'credentials', action: 'acknowledge', operation }, options);
   if (token !== handoffToken(status.caRotation)) {
     throw new OperationError(
       'usage',
@@ -55,11 +52,4 @@ export async function confirmDownload(
   if (files === undefined) return acknowledgeHandoff(options.store, metadata.name, user);
   await offerCredentials(options, files);
   return acknowledge(options.store, files, metadata.name, user);
-}
-
-function notAwaiting({ metadata, status }: TalosOperation): OperationError {
-  return new OperationError(
-    'refused',
-    `operation ${metadata.name} is in stage ${status.stage}, not AwaitingCredentials`,
-  );
 }

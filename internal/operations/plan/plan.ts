@@ -7,10 +7,10 @@ import {
   targetsOfOperation,
 } from '../../../api/v1alpha1/index.ts';
 import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
+import type { StorageFindings } from '../../engine/keys/inspect.ts';
 import { withoutRecords } from '../../rotation/behind.ts';
 import { targetsOf } from '../../rotation/ca/needs.ts';
 import type { Blocker } from '../../rotation/decision.ts';
-import { passesByItself } from '../../rotation/hold.ts';
 import { newerTalosWarnings } from '../../rotation/newer-talos/warnings.ts';
 import { notes, ranked } from '../../rotation/notes.ts';
 import type { Observation } from '../../rotation/observation.ts';
@@ -21,15 +21,17 @@ import { sourceNotes } from '../../rotation/source/plan.ts';
 import { keyContextOf } from '../../rotation/tracks.ts';
 import type { StaleWorkload } from '../../rotation/workloads/model.ts';
 import { readBackups } from '../../store/backup-catalog.ts';
-import { deadTokens } from '../admission/dead-tokens.ts';
-import type { ClusterContext } from '../cluster-view.ts';
+import { admit } from '../admission/admit.ts';
+import { type Asking, type Facts, factsOf } from '../admission/facts.ts';
+import type { Refusal, Rotate } from '../admission/move.ts';
+import { limitsText, observeStart, possibleTargets } from '../admission/rotation.ts';
+import { waysOut } from '../admission/ways-out.ts';
 import { OperationError } from '../error.ts';
 import { retryHandoff } from '../handoff/retry.ts';
 import { storageFindings } from '../keys/plan-storage.ts';
-import { draftOperation, operationUnderWay } from '../operations.ts';
+import { draftOperation, openResponse, operationUnderWay } from '../operations.ts';
 import { withoutSharedKey } from '../policy/leak.ts';
-import { endingOf, openResponse, secondLeakAdvice } from '../recovery/escalate.ts';
-import { outdatedRefusal } from '../recovery/outdated-store.ts';
+import { endingOf } from '../recovery/escalate.ts';
 import { type RotationRequest, settingsOf, specOf } from '../request.ts';
 import { workloadNotes } from '../workloads/plan.ts';
 import { backupNote } from './backup-note.ts';
@@ -73,65 +75,52 @@ export interface RotationPlan {
   readonly workloads: readonly StaleWorkload[];
 }
 
-/** Plans a rotation from one observation, and rehearses its start. Changes nothing. */
+/** Plans a rotation from one observation, and asks whether it may start. Changes nothing. */
 export async function planRotation(
-  cluster: ClusterContext & { readonly signal?: AbortSignal; readonly say?: (line: string) => void },
+  cluster: Asking & { readonly signal?: AbortSignal; readonly say?: (line: string) => void },
   asked: RotationRequest,
 ): Promise<RotationPlan> {
   const { store, view, say } = cluster;
   const request = await withoutSharedKey(store, asked);
+  const facts = factsOf({ ...cluster, settings: settingsOf(request) });
   const ahead = request.rotation?.compromised ? await operationUnderWay(store) : undefined;
-  if (ahead === undefined) return planIfCurrent(cluster, request, await observeForPlan(cluster, request), true);
+  if (ahead === undefined) return planFrom(facts, request, await observeForPlan(facts, request));
 
   const { name } = ahead.metadata;
   const onWaiting = (error: Error): void =>
     say?.(`waiting for an API server, which ${name} may have restarted: ${error.message}`);
   await retryHandoff(() => view.controlPlanes(), { ...cluster, onWaiting });
-  const observation = withoutRecords(await observeForPlan(cluster, request), ahead.status.stage !== 'Pending');
-  const plan = await planIfCurrent(cluster, request, observation, false);
-  const response = await openResponse(store);
-  if (response !== undefined) return { ...plan, blocked: alreadyResponding(response) };
+  const observation = withoutRecords(await observeForPlan(facts, request), ahead.status.stage !== 'Pending');
+  const plan = await planFrom(facts, request, observation);
+  if ((await openResponse(store)) !== undefined) return plan;
   const { text } = await endingOf(view, ahead);
   const warning = `${name} is in progress, and any new secret of it counts as leaked. ${text} The health of the nodes is checked after that.`;
   return { ...plan, ahead, value: { ...plan.value, notes: [...notes('risk', warning), ...plan.value.notes] } };
 }
 
-/** An outdated store changes nothing, whichever secrets it is asked to rotate. */
-async function planIfCurrent(
-  cluster: ClusterContext,
-  request: RotationRequest,
-  observation: Observation,
-  isAlone: boolean,
-): Promise<RotationPlan> {
-  const { operation, machines } = observation;
-  const outdated = await outdatedRefusal(cluster, machines, operation);
-  const plan = await planFrom(cluster, request, observation, isAlone && outdated === undefined);
-  const found = outdated ?? (plan.blocked ? undefined : await deadTokens(cluster.view, operation, machines));
-  if (found === undefined) return plan;
-  const { message, advice = '' } = found;
-  return { ...plan, blocked: { message, advice, remedies: [{ action: 'fix', description: advice }] } };
-}
-
-/** Unless the operation `isAlone`, the checks that read the store's records or etcd wait for its start. */
-async function planFrom(
-  cluster: ClusterContext,
-  request: RotationRequest,
-  observation: Observation,
-  isAlone: boolean,
-): Promise<RotationPlan> {
-  const { store, view, clock } = cluster;
-  const settings = settingsOf(request);
+async function planFrom(facts: Facts, request: RotationRequest, observation: Observation): Promise<RotationPlan> {
+  const { store, view, clock, settings } = facts;
+  const { source } = request;
   const { machines, operation } = observation;
   const { spec } = operation;
   const measured = measuredDurations((await store.readAudit()).entries);
   const plan = planFor(observation, settings, measured);
-  const early = startBlocker(observation, settings);
-
   const keys = plan.keys && { plan: plan.keys, context: keyContextOf(observation, settings) };
-  const storage =
-    keys && isAlone && (!early || keys.plan.refusal)
-      ? await storageFindings(cluster, keys.context, keys.plan)
-      : undefined;
+  const nodes = plan.nodes.map(({ name, address }) => ({ name, address }));
+  const planned = plan.compromised ? { ...spec, rotation: { ...spec.rotation, nodes } } : spec;
+
+  let storage: StorageFindings | undefined;
+  async function trial(found: Blocker | undefined): Promise<Blocker | undefined> {
+    if (keys && (!found || keys.plan.refusal)) storage = await storageFindings(facts, keys.context, keys.plan);
+    return (
+      storage?.problem ??
+      found ??
+      blockerOfStart(facts, { operation: { ...operation, spec: planned }, source, settings })
+    );
+  }
+  const move = { kind: 'rotate', operation, source, observation, trial } as const;
+  const refusal = await admit(move, facts);
+
   const [dependents, routes] = await Promise.all([
     dependentsOf(view, observation, plan.targets),
     reachabilityNotes(view, observation),
@@ -168,13 +157,8 @@ async function planFrom(
     ...notes('check', isMetal && reboots && measured.rebootMs === undefined && SLOW_BOOT_WARNING),
   ];
 
-  const refused = early === undefined ? [] : refusedTargets(observation, settings);
+  const refused = startBlocker(observation, settings) === undefined ? [] : refusedTargets(observation, settings);
   const problem = storage?.problem;
-  const nodes = plan.nodes.map(({ name, address }) => ({ name, address }));
-  const planned = plan.compromised ? { ...spec, rotation: { ...spec.rotation, nodes } } : spec;
-  const start = { operation: { ...operation, spec: planned }, source: request.source, settings };
-  const blocker =
-    problem ?? early ?? (isAlone ? (plan.ca?.blocker ?? (await blockerOfStart(cluster, start))) : undefined);
   return {
     spec: planned,
     value: {
@@ -184,29 +168,19 @@ async function planFrom(
       refused,
       lastBackupAt,
     },
-    blocked: blocker && refusal(blocker, observation, plan.targets, problem ? [] : refused),
+    blocked: refusal && (await blockedBy(move, refusal, facts)),
     observation,
-    source: request.source,
+    source,
     podsToRestart: dependents.pods ?? [],
     workloads,
   };
 }
 
-function alreadyResponding(response: TalosOperation): RotationPlan['blocked'] {
-  const advice = secondLeakAdvice(response);
-  const message = `operation ${response.metadata.name} is already responding to a leak`;
-  return { message, advice, remedies: [{ action: 'fix', description: advice }] };
-}
-
-/** One late answer is no reason to refuse, so a blocker that may pass by itself is checked twice. */
-async function observeForPlan({ view, clock }: ClusterContext, request: RotationRequest): Promise<Observation> {
+async function observeForPlan(facts: Facts, request: RotationRequest): Promise<Observation> {
   // Fails with the cause if no control plane answers. rotate-ca was released with a refusal for that.
-  if (request.command !== 'rotate-ca') await view.controlPlanes();
-  const operation = draftOperation(specOf(request), clock.now());
-  const first = await view.observe(operation, request.source);
-  const blocker = startBlocker(first, settingsOf(request));
-  const observation =
-    blocker !== undefined && passesByItself(blocker) ? await view.observe(operation, request.source) : first;
+  if (request.command !== 'rotate-ca') await facts.view.controlPlanes();
+  const operation = draftOperation(specOf(request), facts.clock.now());
+  const observation = await observeStart(facts, { operation, source: request.source });
   return request.command === 'rotate-ca' ? withRecordedTargets(observation, request) : observation;
 }
 
@@ -225,35 +199,19 @@ function withRecordedTargets(observation: Observation, request: RotationRequest)
   return { ...observation, operation: { ...operation, spec: specOf({ ...request, targets }) } };
 }
 
-/** These stop only some targets, but are no limits of the cluster. The user mends the cause and keeps the targets. */
-const NO_LIMITS: readonly Blocker['reason'][] = [
-  'BundleMismatch',
-  'MachineUnknown',
-  'NodeNotApproved',
-  'SourceRefused',
-];
-
-function refusal(
-  blocker: Blocker,
-  observation: Observation,
-  targets: readonly Target[],
-  refused: readonly RefusedTarget[],
-): RotationPlan['blocked'] {
-  const possible = targets.filter((target) => !refused.some((each) => each.target === target));
-  if (refused.length === 0 || possible.length === 0 || NO_LIMITS.includes(blocker.reason)) {
-    const remedies = remediesFor(blocker, observation);
-    return { message: blocker.message, advice: adviceText({ ...blocker, remedies }), remedies };
-  }
-  const causes = [...Map.groupBy(refused, ({ message }) => message)].map(
-    ([message, group]) => `${group.map(({ target }) => target).join(', ')}: ${message}`,
-  );
+async function blockedBy(move: Rotate, refusal: Refusal, facts: Facts): Promise<RotationPlan['blocked']> {
+  const { reason, message, limits = [] } = refusal;
+  const remedies = await waysOut(move, refusal, facts);
+  if (limits.length === 0 || remedies[0].action === 'run')
+    return { message, advice: refusal.advice ?? adviceText({ reason, remedies }, facts.commandText), remedies };
+  const possible = possibleTargets(move.operation, limits);
   // Unlike a Talos version, the number of control planes is quickly changed.
-  const cures = refused
-    .filter(({ reason }) => reason === 'ClusterTransitioning')
+  const cures = limits
+    .filter((each) => each.reason === 'ClusterTransitioning')
     .slice(0, 1)
-    .flatMap((each) => remediesFor(each, observation));
+    .flatMap((each) => (move.observation ? remediesFor(each, move.observation) : []));
   return {
-    message: `this cluster cannot rotate ${causes.join('; ')}`,
+    message: `this cluster cannot rotate ${limitsText(limits)}`,
     advice: [
       'Nothing was changed.',
       ...cures.map(({ description }) => description),

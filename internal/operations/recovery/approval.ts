@@ -1,7 +1,6 @@
 import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
 import { isApproved } from '../../rotation/membership/approvals.ts';
 import type { MachineObservation, Observation } from '../../rotation/observation.ts';
-import { OperationError } from '../error.ts';
 
 /** A repair's spec with the user's approvals, and the workers that it skips for lack of one. */
 export interface Approval {
@@ -11,7 +10,7 @@ export interface Approval {
 
 /**
  * Approves the named nodes at their current addresses. Any other worker that needs approval is excluded, so that it does
- * not block the repair of the rest. Errors: `refused` for an unknown name.
+ * not block the repair of the rest.
  */
 export function withApprovals(
   observation: Observation,
@@ -19,11 +18,7 @@ export function withApprovals(
   earlier: OperationSpec | undefined,
 ): Approval {
   const { operation, machines } = observation;
-  const added = names.map((name) => {
-    const node = machines.find((each) => each.name === name);
-    if (node === undefined) throw new OperationError('refused', `--approve-node: the cluster has no node ${name}`);
-    return { name, address: node.address };
-  });
+  const added = machines.filter(({ name }) => names.includes(name)).map(({ name, address }) => ({ name, address }));
   const nodes = [...(earlier?.repair?.nodes ?? []).filter(({ name }) => !names.includes(name)), ...added];
   const spec = { ...operation.spec, repair: { ...operation.spec.repair, ...(nodes.length > 0 && { nodes }) } };
   const seen = { ...observation, operation: { ...operation, spec } };
@@ -35,6 +30,10 @@ export function withApprovals(
     unapproved,
   };
 }
+
+/** Describes the command that approves a node. */
+export const DOUBT =
+  'Whoever has the leaked secrets could be running such a node. Remove it unless you trust it. If you do, approve it.';
 
 /** What to do about nodes that need approval. */
 export function approvalAdvice(names: readonly string[]): string {

@@ -1,16 +1,10 @@
-import {
-  isRepair,
-  operationAbandonable,
-  ROTATION_FINALIZER,
-  type TalosOperation,
-  tracksOf,
-} from '../../../api/v1alpha1/index.ts';
+import { isRepair, ROTATION_FINALIZER, type TalosOperation } from '../../../api/v1alpha1/index.ts';
 import { declareLeak } from '../../engine/leaks/declare.ts';
 import { isLeakResponse } from '../../rotation/queue.ts';
 import type { ClusterStore } from '../../store/index.ts';
+import { abortability } from '../abortability.ts';
 import type { ClusterContext, ClusterView } from '../cluster-view.ts';
-import { abortability } from '../delete.ts';
-import { changeSpec, isUnderWay, openOperations, operationUnderWay, type SpecChange } from '../operations.ts';
+import { isUnderWay, openResponse, operationUnderWay } from '../operations.ts';
 import { revisionOf } from '../policy/leak.ts';
 import type { RotationRequest } from '../request.ts';
 import type { RunOutcome } from '../run.ts';
@@ -24,12 +18,6 @@ export async function operationToResume(
   request: RotationRequest,
 ): Promise<TalosOperation | undefined> {
   return request.rotation?.compromised ? openResponse(store) : operationUnderWay(store);
-}
-
-/** The response to a leak that is running or waiting. */
-export async function openResponse(store: ClusterStore): Promise<TalosOperation | undefined> {
-  const responses = (await openOperations(store)).filter(isLeakResponse);
-  return responses.find(({ status }) => status.stage !== 'Pending') ?? responses[0];
 }
 
 /** How the operation ahead of a response ends. */
@@ -53,7 +41,7 @@ export async function endingOf(view: ClusterView, ahead: TalosOperation): Promis
   return { aborts: abandonable, text };
 }
 
-/** Lists the leaked secrets, and has the operation ahead of a response aborted or hurried. Idempotent. */
+/** Lists the leaked secrets, and aborts the operation ahead of an admitted response if it can. See also hurry.ts. Idempotent. */
 export async function makeWay(
   cluster: ClusterContext,
   response: TalosOperation,
@@ -66,9 +54,21 @@ export async function makeWay(
   // The policy of a pair lists the keys of the revisions that it skips.
   if (current === undefined || !isUnderWay(current) || revisionOf(ahead) !== undefined) return ending;
   await declareLeak(cluster, response);
-  await changeSpec(store, name, { ...inherited(current, response), ...(!ending.aborts && hurried(current)) });
+  // The controller reports this itself, with its conditions.
+  if (store.directory !== undefined) await markWaiting(store, response.metadata.name, waitingText(ahead, ending));
   if (ending.aborts) await store.deleteOperation(name);
   return ending;
+}
+
+/** The status message of a response that has been admitted. */
+export function waitingText(ahead: TalosOperation, { text }: Ending): string {
+  return `waiting for operation ${ahead.metadata.name}. ${text}`;
+}
+
+async function markWaiting(store: ClusterStore, name: string, message: string): Promise<void> {
+  const response = await store.readOperation(name);
+  if (response !== undefined)
+    await store.updateOperation(response, { status: { ...response.status, reason: 'ForeignOperation', message } });
 }
 
 /** Runs a directory's operation. A response to a leak first ends the operation ahead of it, unless that run stops. */
@@ -91,36 +91,4 @@ export async function runInTurn(
   const current = finalizers.length === 0 ? await store.readOperation(name) : undefined;
   if (current !== undefined) await store.updateOperation(current, { finalizers: [ROTATION_FINALIZER] });
   return run(name);
-}
-
-/** What to do if the store leaks again during a response. It cannot be told from a retry, so the user must act. */
-export function secondLeakAdvice(response: TalosOperation): string {
-  const end = operationAbandonable(response).abandonable ? 'abort it' : 'let it finish';
-  const source = response.spec.rotation?.to ? ', to another bundle' : '';
-  return `If the secrets have leaked again since ${response.metadata.name} started, its new ones have leaked too. In that case ${end}, and then rotate all secrets after a leak again${source}.`;
-}
-
-/** The response's choices about nodes also apply to the operation that it waits for. */
-function inherited({ spec }: TalosOperation, { spec: given }: TalosOperation): SpecChange {
-  const { excludeNodes, drain, rebootMode, unreachableEndpoints, evacuationHook, workerBatchSize } = given;
-  const choices = { drain, rebootMode, unreachableEndpoints, evacuationHook, workerBatchSize };
-  return {
-    paused: false,
-    previousBundle: 'Remove',
-    ...Object.fromEntries(Object.entries(choices).filter(([, value]) => value !== undefined)),
-    ...(excludeNodes && { excludeNodes: [...new Set([...(spec.excludeNodes ?? []), ...excludeNodes])] }),
-  };
-}
-
-/** The options with which an operation finishes without waiting for people, clients or tokens. */
-function hurried({ spec }: TalosOperation): SpecChange {
-  const hasKeys = tracksOf(spec).includes('keys');
-  return {
-    ...(spec.waitForClientsSeconds && { waitForClientsSeconds: 0 }),
-    ...(hasKeys && {
-      keyRotation: { ...spec.keyRotation, oldTokens: 'Invalidate', awaitApproval: false, tokenOverlapSeconds: 0 },
-    }),
-    // Pods whose tokens become invalid need a restart.
-    ...(hasKeys && spec.restartWorkloads === 'System' && { restartWorkloads: 'Rolling' }),
-  };
 }

@@ -1,39 +1,86 @@
-import type { CaTarget, OperationSpec } from '../../../api/v1alpha1/index.ts';
+import { type CaTarget, type OperationSpec, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
 import { bundleFingerprint, caOf } from '../../../pkg/bundle/index.ts';
 import { newCa } from '../../engine/act/store.ts';
-import { expiryText } from '../../engine/expired-cas.ts';
-import { controlPlanes } from '../../rotation/context.ts';
-import { whyUnknown } from '../../rotation/gates/every-machine-known.ts';
-import { nothingStaged } from '../../rotation/gates/nothing-staged.ts';
+import { expiredCas, expiryText } from '../../engine/expired-cas.ts';
 import type { Change } from '../../rotation/history/changes.ts';
-import { secretObjection, whyUnrepairable } from '../../rotation/repair/objections.ts';
-import { contextOf } from '../../rotation/tracks.ts';
+import { isLeakResponse } from '../../rotation/queue.ts';
 import { keepChanges } from '../../store/changes.ts';
+import type { Asking } from '../admission/facts.ts';
+import { checkAdmitted } from '../admission/ways-out.ts';
+import { OperationError } from '../error.ts';
+import { draftOperation } from '../operations.ts';
+import { type RotationRequest, specOf } from '../request.ts';
+import type { ApplyRequest } from './draft-repair.ts';
 import type { ConfigPorts } from './inspect.ts';
-import { type ApplyPlan, type ApplyRequest, planConfigApply, refused } from './plan-repair.ts';
+import { type ApplyPlan, planConfigApply, type RepairPorts } from './plan-repair.ts';
+import { applyConfigs, type RepairRun } from './run-repair.ts';
+
+/** The replacement of expired CAs, as planned. */
+export interface Replacement {
+  readonly targets: readonly CaTarget[];
+  /** For example `the etcd CA expired at 2027-01-10T00:00:00.000Z`. */
+  readonly cause: string;
+  readonly repair: ApplyRequest;
+  readonly previousBundle: OperationSpec['previousBundle'];
+}
 
 const OPERATION = 'expired-ca';
 
 /**
- * Reads the control planes of a cluster whose CA has expired. Changes nothing.
- * Errors: `refused` if a repair could not follow the replacement, as when the nodes have another CA than the bundle.
+ * What a rotate command does if a Kubernetes or etcd CA has expired. `undefined` if none has.
+ * Errors: `refused` unless it asks for exactly those CAs. `hasSource` is for a `--to` that has not been read.
  */
-export async function planReplacement(ports: ConfigPorts, request: ApplyRequest): Promise<ApplyPlan> {
-  const plan = await planConfigApply(ports, request);
-  const context = contextOf(plan.observation);
-  const unread = controlPlanes(context).map(whyUnknown).find(Boolean);
-  const problem = unread?.message ?? whyUnrepairable(context) ?? nothingStaged(context)?.message;
-  if (problem !== undefined) throw refused(problem);
-  const objection = secretObjection(context);
-  if (objection !== undefined) throw refused(objection.problem, objection.advice);
+export async function replacementFor(
+  cluster: Asking,
+  request: RotationRequest,
+  hasSource: boolean,
+): Promise<Replacement | undefined> {
+  const state = await cluster.store.readState();
+  const targets = expiredCas(state, cluster.clock.now());
+  if (targets.length === 0) return undefined;
+  const operation = draftOperation(specOf(request), cluster.clock.now());
+  const asked = targetsOfOperation(operation);
+  const isSame = asked.length === targets.length && targets.every((target) => asked.includes(target));
+  if (!isSame || isLeakResponse(operation) || hasSource) await checkAdmitted({ kind: 'rotate', operation }, cluster);
+  const { excludeNodes, previousBundle } = operation.spec;
+  const spec = { ...(excludeNodes && { excludeNodes }), repair: { skipReboots: false } };
+  const repair = { trustRetiredCa: false, spec, approved: request.approveNodes };
+  return { targets, cause: expiryText(state, targets), repair, previousBundle };
+}
+
+/** Reads the control planes. Changes nothing. Errors: `refused` unless the replacement is admitted. */
+export async function planReplacement(ports: RepairPorts, { repair }: Replacement): Promise<ApplyPlan> {
+  const plan = await planConfigApply(ports, repair, 'replace-expired');
+  if (plan.blocked !== undefined) throw plan.blocked;
   return plan;
 }
 
 /**
- * Puts new CAs into the bundle, and revokes the expired ones. A rotation needs a healthy cluster in every stage, so a
- * repair brings them to the nodes instead, without an overlap. The caller holds the cluster's lock.
+ * Replaces the CAs in the bundle, and then on the nodes. The caller holds the cluster's lock.
+ *
+ * @returns false if the repair was aborted
  */
-export async function replaceInBundle(
+export async function replaceExpiredCas(
+  ports: Required<Pick<RepairPorts, 'commandText'>> & RepairPorts,
+  { targets, repair, previousBundle }: Replacement,
+  run: RepairRun & { readonly say: (line: string) => void },
+): Promise<boolean> {
+  await replaceInBundle(ports, targets, previousBundle);
+  const resume = ports.commandText(['config', 'apply']);
+  run.say(`The bundle has the new CA. If this command is interrupted, finish with: ${resume}`);
+  const plan = await planConfigApply(ports, repair);
+  if (plan.blocked !== undefined) {
+    const problem = `cannot bring the new CA to the nodes: ${plan.blocked.message}`;
+    throw new OperationError('unreachable', problem, `Fix the cause, then run: ${resume}`);
+  }
+  return (await applyConfigs(ports, repair, plan, run)) !== undefined;
+}
+
+/**
+ * Puts new CAs into the bundle, and revokes the expired ones. A rotation needs a healthy cluster in every stage, so a
+ * repair brings them to the nodes instead, without an overlap.
+ */
+async function replaceInBundle(
   { store, clock }: ConfigPorts,
   targets: readonly CaTarget[],
   previousBundle: OperationSpec['previousBundle'],

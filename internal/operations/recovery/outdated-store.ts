@@ -14,7 +14,6 @@ import { commandLine } from '../../store/command-line.ts';
 import type { ClusterStore } from '../../store/index.ts';
 import { claimantOf, claimRefusal, ownerOf } from '../claim.ts';
 import type { ClusterContext } from '../cluster-view.ts';
-import { OperationError } from '../error.ts';
 import { readOutdated } from '../status/outdated.ts';
 
 /** Says in which secrets a store is not known to be current. One that is provably behind makes all of it outdated. */
@@ -76,12 +75,4 @@ export async function outdatedForWrite(
 async function isStoppedByClaim(store: ClusterStore, isAfterLeak: boolean, claim: Lease | undefined): Promise<boolean> {
   const claimant = await claimantOf(store, await ownerOf(store), undefined);
   return claimRefusal(claim, { ...claimant, isAfterLeak }, Number.POSITIVE_INFINITY) !== undefined;
-}
-
-/** {@link outdatedForWrite} as a command's error. */
-export async function outdatedRefusal(
-  ...args: Parameters<typeof outdatedForWrite>
-): Promise<OperationError | undefined> {
-  const found = await outdatedForWrite(...args);
-  return found && new OperationError('refused', found.message, `Nothing was changed. ${found.advice}`);
 }

@@ -12,8 +12,9 @@ import { changeSpec } from '../operations.ts';
 import { driveOperation } from '../run.ts';
 import { startOperation } from '../start.ts';
 import { rotationToCurrentKey } from './current-key.ts';
+import type { ApplyRequest } from './draft-repair.ts';
 import type { ConfigPorts } from './inspect.ts';
-import { type ApplyPlan, type ApplyRequest, refused } from './plan-repair.ts';
+import type { ApplyPlan } from './plan-repair.ts';
 
 /** How a repair is run. The name and annotations are for a new operation. */
 export interface RepairRun {
@@ -93,7 +94,7 @@ async function drive(
     // The cluster has changed since the plan. No node was touched, so there is nothing to resume.
     await store.updateOperation(operation, { finalizers: [] });
     await store.deleteOperation(metadata.name);
-    throw refused(operation.status.message);
+    throw new OperationError('refused', operation.status.message, 'Nothing was changed.');
   }
   throw new OperationError(
     'unreachable',

@@ -1,20 +1,18 @@
-import { type Assessment, FINDING_KINDS, type Finding, type Target } from '../../../api/v1alpha1/index.ts';
+import { FINDING_KINDS, type Finding, type Target } from '../../../api/v1alpha1/index.ts';
 import type { ExposedSecret } from '../../engine/leaks/exposure.ts';
 import { someNames } from '../../rotation/names.ts';
 import { matchesNeither } from '../../rotation/source/plan.ts';
-import { nextStep } from '../recovery/next-step.ts';
 import { outdatedText } from '../recovery/outdated-store.ts';
 import { type Compared, type Stored, targetsOf } from './facts.ts';
 import { standingOf } from './progress.ts';
 
 const LEFT_OUT = ', and was left out of the last rotation';
 
-/** The findings for a cluster and its next step. Every status, check, condition and summary shows this. */
-export function assess(stored: Stored, nodes: Compared): Assessment {
-  const findings = [...storeFindings(stored), ...nodeFindings(nodes)].sort(
+/** The findings for a cluster. Every status, check, condition and summary shows this. */
+export function assess(stored: Stored, nodes: Compared): Finding[] {
+  return [...storeFindings(stored), ...nodeFindings(nodes)].sort(
     (a, b) => FINDING_KINDS.indexOf(a.kind) - FINDING_KINDS.indexOf(b.kind),
   );
-  return findings.length === 0 ? { findings } : { findings, next: nextStep(stored, nodes) };
 }
 
 /** One finding for each group of nodes that hold the same leaked secrets. */

@@ -28,15 +28,11 @@ export interface Compared {
   readonly revived?: readonly Target[];
   readonly exposed: readonly ExposedSecret[];
   readonly drift: readonly Drift[];
-  /** Why a repair would refuse that drift, and what to do instead. */
-  readonly objection?: string | undefined;
   readonly rebootRequired: readonly string[];
   readonly unconfirmed: readonly string[];
   readonly unread: readonly string[];
   /** The unread nodes that answer, but with a Talos CA that this store cannot use. */
   readonly untrusted: readonly string[];
-  /** The nodes that only an archived Talos CA authenticates. */
-  readonly onRetiredCa: readonly string[];
   /** The nodes that Kubernetes reports as not Ready, and those whose API server says that it is not ready. */
   readonly notReady: readonly { readonly name: string; readonly isApiServer: boolean }[];
   readonly controlPlanes: readonly string[];
@@ -44,8 +40,6 @@ export interface Compared {
   /** Why the list of nodes may be incomplete. */
   readonly incomplete?: string | undefined;
   readonly leftOut?: LeftOut | undefined;
-  /** Whether every control plane can accept an old and a new key at once. */
-  readonly hasKeyOverlap: boolean;
 }
 
 /** The targets of these secrets, each once and in the usual order. */

@@ -3,11 +3,11 @@ import { caOf, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import type { ExposedSecret } from '../../engine/leaks/exposure.ts';
 import { pairPolicy } from '../../rotation/keys/pair.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
+import { replacingStep } from '../../store/lost-rotation.ts';
 import type { PartialRotation } from '../../store/source-bundle.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import { trustedBy } from '../completion.ts';
 import type { ConfigPorts } from '../recovery/inspect.ts';
-import { restartStep } from '../recovery/next-step.ts';
 import { currentStaleWorkloads, type StaleWorkloads } from '../stale-workloads.ts';
 import type { LeftOut } from './left-out.ts';
 import { type Material, readMaterials } from './materials.ts';
@@ -70,7 +70,13 @@ export async function clusterStatus({ view, ...ports }: ConfigPorts & { view: Cl
     ...{ leftOut, drift, rebootRequired, partial },
     ...(unconfirmed.length > 0 && { unapproved: unconfirmed }),
     ...(exposed.length > 0 && { exposed }),
-    ...(lost && !underWay && { unfinished: { targets: lost.targets, args: restartStep(lost, compared).args } }),
+    ...(lost &&
+      !underWay && {
+        unfinished: {
+          targets: lost.targets,
+          args: (assessment.next?.rotation && assessment.next.args) ?? replacingStep(lost).args,
+        },
+      }),
     ...(stranded.length > 0 && { strandedRecords: stranded.map(({ name }) => name) }),
     operation: underWay === undefined ? null : operationStatus(underWay),
   };

@@ -14,21 +14,50 @@ export function hasDroppedOldCas({ talos, node }: MachineObservation): boolean {
   return stages.includes('Dropping') && !stages.includes('Issuing');
 }
 
-/** Before the start, refuses a name in `excludeNodes` that is not a worker's. Later such a name has no effect. */
-export function wrongExclusion({ observation, stage, setAside: aside = [] }: Context): Blocker | undefined {
-  const { operation, machines, machinesIncomplete, strayNodes = [] } = observation;
-  if (stage !== 'Pending' || machinesIncomplete !== undefined) return undefined;
-  for (const name of operation.spec.excludeNodes ?? []) {
-    if ([...aside, ...strayNodes, ...unlistedWorkers(observation)].some((each) => each.name === name)) continue;
-    const role = machines.find((each) => each.name === name)?.role;
-    if (role === 'controlplane') {
-      return { reason: 'InvalidExclusion', message: `${name} is a control plane, and only workers can be excluded` };
-    }
-    if (role === undefined && concernsWorkers(operation)) {
-      return { reason: 'InvalidExclusion', message: `cannot exclude ${name}: the cluster has no such Node` };
+/** A node that an exclusion may name. Only a control plane with a machine of its own has that role here. */
+export interface NamedNode {
+  readonly name: string;
+  readonly role?: string | undefined;
+  readonly address?: string | undefined;
+}
+
+/** Every node of an observation that has a name to exclude. */
+export function excludable(observation: Observation): NamedNode[] {
+  const others = [...(observation.strayNodes ?? []), ...unlistedWorkers(observation)];
+  return [...others.map(({ name }) => ({ name })), ...observation.machines];
+}
+
+/** Why excluding one of these names would have no effect. Unless the nodes are all `listed`, a name may be unknown. */
+export function invalidExclusion(
+  operation: Operation,
+  names: readonly string[],
+  nodes: readonly NamedNode[],
+  listed: boolean,
+): Blocker | undefined {
+  const reason = 'InvalidExclusion';
+  for (const name of names) {
+    const node = nodes.find((each) => each.name === name);
+    if (node?.role === 'controlplane')
+      return { reason, message: `${name} is a control plane, and only workers can be excluded`, machines: [name] };
+    if (node !== undefined || !concernsWorkers(operation)) continue;
+    const meant = nodes.find(({ address }) => address === name)?.name;
+    if (listed || meant !== undefined) {
+      const hint = meant === undefined ? '' : `; that is the address of ${meant}`;
+      return { reason, message: `cannot exclude ${name}: the cluster has no such Node${hint}` };
     }
   }
   return undefined;
+}
+
+/** Checks `excludeNodes` at the start. Later an excluded Node may have been deleted, so only an address is an error. */
+export function wrongExclusion({ observation, stage, setAside: aside = [] }: Context): Blocker | undefined {
+  const { operation, machinesIncomplete } = observation;
+  const nodes = [...aside, ...excludable(observation)];
+  const names = operation.spec.excludeNodes ?? [];
+  if (machinesIncomplete !== undefined) return undefined;
+  if (stage === 'Pending') return invalidExclusion(operation, names, nodes, true);
+  const unknown = names.filter((name) => !nodes.some((each) => each.name === name));
+  return invalidExclusion(operation, unknown, nodes, false);
 }
 
 function cutsOffTalosApi(operation: Operation): boolean {

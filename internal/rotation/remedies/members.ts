@@ -6,9 +6,9 @@ import { pendingRetirements } from '../membership/retirements.ts';
 import { blockingStrays } from '../membership/strays.ts';
 import { fix, isDraft, resumeWith, run, type Setting } from './remedy.ts';
 
-/** Continues without a worker or a stray Node. */
-export function exclude(context: Context, node: string, description: string): Remedy {
-  const names = [...(context.observation.operation.spec.excludeNodes ?? []), node];
+/** Continues without workers or stray Nodes. */
+export function exclude(context: Context, nodes: string | readonly string[], description: string): Remedy {
+  const names = (context.observation.operation.spec.excludeNodes ?? []).concat(nodes);
   return resumeWith(context, description, {
     flags: ['--exclude-node', names.join(',')],
     field: 'spec.excludeNodes',

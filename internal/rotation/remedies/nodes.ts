@@ -44,7 +44,7 @@ function forUnreadable(context: Context, machine: MachineObservation): Remedy[] 
   const without = role === 'worker' ? withoutWorker(context, node) : withoutControlPlane(context, node);
   if (why === 'maintenance') return [configure(context, machine, `${node} is in maintenance mode. Apply`), ...without];
   if (why === 'untrusted') {
-    const compare = `${node} and Ichor do not trust each other's certificates. Compare the fingerprints with ichor cluster status.`;
+    const compare = `${node} and Ichor do not trust each other's certificates. Check that this is the cluster's current bundle, and that no other machine has the address of ${node}.`;
     const wipe = `If ${node} has returned with old secrets, reset it at its console and apply`;
     const retry = run('Run the repair from the CLI, which also reads nodes on a retired CA.', ['config', 'apply']);
     return [

@@ -37,7 +37,7 @@ function forApproval(context: Context): Remedy[] {
 
 /** Before the start, the node may be the side that is behind. */
 function forMismatch(context: Context): Remedy[] {
-  const drift = fix('If a node has drifted, repair it first. For the next step, run ichor cluster status.');
+  const drift = fix('If the bundle is right, give that node a config generated from it.');
   return [...(context.stage === 'Pending' ? [drift] : []), fix(adviceFor('BundleMismatch'))];
 }
 

@@ -1,0 +1,29 @@
+import { observeNodes } from '../status/observe-nodes.ts';
+import { credentialsRefusal } from './credentials.ts';
+import type { Facts } from './facts.ts';
+import type { Move, Refusal } from './move.ts';
+import { abortRefusal, resumeRefusal } from './operation.ts';
+import { repairRefusal, replacementRefusal } from './repair.ts';
+import { rotationRefusal } from './rotation.ts';
+import { storeNotCurrent } from './store.ts';
+
+/** Decides whether a move may go ahead, and returns why not. Changes nothing. Every entry point asks this first. */
+export async function admit(move: Move, facts: Facts): Promise<Refusal | undefined> {
+  switch (move.kind) {
+    case 'rotate':
+      return rotationRefusal(move, facts);
+    case 'repair':
+      return repairRefusal(move, facts);
+    case 'replace-expired':
+      return replacementRefusal(move, facts);
+    case 'resume':
+      return resumeRefusal(move, facts);
+    case 'abort':
+      return abortRefusal(move, facts);
+    case 'backup':
+      // An outdated bundle would seal the snapshot with a cluster secret that may have leaked, and lacks the live key.
+      return storeNotCurrent(facts, (await observeNodes(facts.view, facts.clock.now())).machines, 'backup');
+    case 'credentials':
+      return credentialsRefusal(move, facts);
+  }
+}

@@ -1,0 +1,73 @@
+import { isAtLeast, type TalosOperation, tracksOf } from '../../../api/v1alpha1/index.ts';
+import { descriptorsOf } from '../../rotation/ca/targets/index.ts';
+import { targetsAskedFor } from '../operations.ts';
+import { hasHandoff } from '../status/progress.ts';
+import type { Facts } from './facts.ts';
+import type { IssueCredentials, Refusal } from './move.ts';
+import { byHand } from './steps.ts';
+import { storeNotCurrent } from './store.ts';
+
+/** Why credentials must not be issued, merged or acknowledged now. */
+export async function credentialsRefusal(
+  { action, operation }: IssueCredentials,
+  facts: Facts,
+): Promise<Refusal | undefined> {
+  if (action === 'renew' || action === 'merge') {
+    if (operation === undefined) return replacedTalosCa(facts);
+    return action === 'merge' && isBeforeHandOff(operation) ? mergeTooEarly(operation) : undefined;
+  }
+  if (operation === undefined) return notAwaiting('no operation is in progress', action);
+  const { metadata, status } = operation;
+  if (action === 'download' && !hasHandoff(operation))
+    return refusal(
+      `operation ${metadata.name} does not replace the talosconfig or kubeconfig`,
+      'Keep the ones that you have.',
+    );
+  const isDue =
+    action === 'download' ? isAtLeast(status.stage, 'AwaitingCredentials') : status.stage === 'AwaitingCredentials';
+  return isDue ? undefined : notAwaiting(`the operation ${metadata.name} is in stage ${status.stage}`, action);
+}
+
+/** The talosconfig beside an old bundle may be the only one that still works, and a renewal would overwrite it. */
+async function replacedTalosCa(facts: Facts): Promise<Refusal | undefined> {
+  const isUntrusted = await facts.view.controlPlanes().then(
+    () => false,
+    (error: { readonly kind?: unknown }) => String(error.kind).startsWith('untrusted'),
+  );
+  // Without a talosconfig the store has no endpoints, and there is nothing to overwrite.
+  const report = isUntrusted ? await facts.drift().catch(() => undefined) : undefined;
+  return report && storeNotCurrent(facts, report.observation.machines, 'repair');
+}
+
+/** Whether the credentials of people are yet to be replaced. */
+function isBeforeHandOff(operation: TalosOperation): boolean {
+  if (!tracksOf(operation.spec).includes('ca')) return false;
+  const targets = targetsAskedFor(operation);
+  const isHandedOff = targets.length === 0 || descriptorsOf(targets).some(({ handOff }) => handOff);
+  return isHandedOff && !isAtLeast(operation.status.stage, 'Issuing');
+}
+
+/** Merged now, those in use would stop working in the next stages. */
+function mergeTooEarly({ metadata, status }: TalosOperation): Refusal {
+  const waits =
+    status.stage === 'AwaitingCredentials'
+      ? 'is waiting for you to switch to its new credentials'
+      : `is in stage ${status.stage} and will issue new credentials`;
+  return refusal(
+    `the operation ${metadata.name} ${waits}; --merge would merge the old ones`,
+    'Use --acknowledge --merge once it reaches AwaitingCredentials.',
+  );
+}
+
+function notAwaiting(where: string, action: 'download' | 'acknowledge'): Refusal {
+  return action === 'download'
+    ? refusal(`${where}, not AwaitingCredentials`, 'Wait for that stage.')
+    : refusal(
+        `${where}; credentials can only be acknowledged in stage AwaitingCredentials`,
+        'An earlier acknowledgement would be ignored.',
+      );
+}
+
+function refusal(message: string, advice: string): Refusal {
+  return { reason: 'AwaitingCredentials', message, first: [byHand(advice)] };
+}

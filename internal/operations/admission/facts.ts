@@ -1,0 +1,34 @@
+import type { CommandText } from '../../../api/v1alpha1/index.ts';
+import { DEFAULT_SETTINGS, type Settings } from '../../rotation/context.ts';
+import { commandLine } from '../../store/command-line.ts';
+import type { ClusterContext } from '../cluster-view.ts';
+import { type DriftReport, inspectDrift } from '../recovery/inspect.ts';
+
+/** A cluster, and how its caller writes commands and runs operations. */
+export interface Asking extends ClusterContext {
+  readonly commandText?: CommandText | undefined;
+  readonly settings?: Settings | undefined;
+}
+
+/** What one decision is made from. Nodes are read only when a rule asks. */
+export interface Facts extends ClusterContext {
+  readonly commandText: CommandText;
+  readonly settings: Settings;
+  /** How the nodes differ from the bundle. It is read once. */
+  readonly drift: () => Promise<DriftReport>;
+}
+
+/** `read` replaces the reading of drift, for a caller that has one. */
+export function factsOf(cluster: Asking, read?: () => Promise<DriftReport>): Facts {
+  const { store, view, clock, settings = DEFAULT_SETTINGS } = cluster;
+  const selection = store.directory === undefined ? [] : ['--dir', store.directory];
+  let drift: Promise<DriftReport> | undefined;
+  return {
+    ...{ store, view, clock, settings },
+    commandText: cluster.commandText ?? ((args) => commandLine(args, selection)),
+    drift() {
+      drift ??= read?.() ?? inspectDrift({ store, clock, connections: view.session.connections }, view);
+      return drift;
+    },
+  };
+}

@@ -1,0 +1,88 @@
+import type { NextStep, Reason, Remedy, TalosOperation } from '../../../api/v1alpha1/index.ts';
+import type { SecretsBundle } from '../../../pkg/bundle/index.ts';
+import type { Blocker } from '../../rotation/decision.ts';
+import type { NamedNode } from '../../rotation/membership/exclusions.ts';
+import type { Observation } from '../../rotation/observation.ts';
+import type { RefusedTarget } from '../../rotation/refused-targets.ts';
+import type { SpecChange } from '../operations.ts';
+import type { ApplyRequest } from '../recovery/draft-repair.ts';
+import type { RotationRequest } from '../request.ts';
+
+/** Something that a user, the controller or a leak response asks Ichor to do. */
+export type Move = Rotate | Repair | ReplaceExpired | Resume | Abort | Backup | IssueCredentials;
+
+/** Starts an operation. The controller also starts a stored repair this way. */
+export interface Rotate {
+  readonly kind: 'rotate';
+  /** A draft, or a stored operation that has not started. */
+  readonly operation: TalosOperation;
+  /** The bundle to rotate to, if the store has no copy of it yet. */
+  readonly source?: SecretsBundle | undefined;
+  /** The operation's observation, if the caller has it. */
+  readonly observation?: Observation | undefined;
+  /** The checks that are too costly to repeat: etcd's storage and a rehearsal. It gets what the preflight found. */
+  readonly trial?: (found: Blocker | undefined) => Promise<Blocker | undefined>;
+}
+
+/** Starts or resumes `ichor config apply`. */
+export interface Repair {
+  readonly kind: 'repair';
+  readonly request: ApplyRequest;
+}
+
+/** Replaces the Kubernetes CA or the etcd CA after it has expired. `request` is for the repair that follows. */
+export interface ReplaceExpired {
+  readonly kind: 'replace-expired';
+  readonly request: ApplyRequest;
+}
+
+/** Continues or pauses an operation, with these changes to its spec. */
+export interface Resume {
+  readonly kind: 'resume';
+  readonly operation: TalosOperation;
+  readonly change?: SpecChange | undefined;
+  /** Present if a rotate command resumes it. */
+  readonly request?: RotationRequest | undefined;
+  /** The nodes as last seen, to check an exclusion against if the cluster cannot be read. */
+  readonly knownNodes?: (() => Promise<readonly NamedNode[]>) | undefined;
+}
+
+/** Deletes an operation, which rolls back one that is in progress. */
+export interface Abort {
+  readonly kind: 'abort';
+  readonly operation: TalosOperation;
+}
+
+/** Backs up etcd. */
+export interface Backup {
+  readonly kind: 'backup';
+}
+
+/** Renews admin credentials, merges them into the user's files, or takes part in the hand-off of `operation`. */
+export interface IssueCredentials {
+  readonly kind: 'credentials';
+  readonly action: 'renew' | 'merge' | 'download' | 'acknowledge';
+  readonly operation: TalosOperation | undefined;
+}
+
+/** A move to advise, or, without one, work for a person. */
+export interface Step {
+  readonly advice: NextStep;
+  readonly move?: Move;
+  /** Present if the move is the refused one with another option. This says how to add that option. */
+  readonly option?: Remedy;
+}
+
+/** Why a move must not go ahead. Nothing has changed. */
+export interface Refusal {
+  readonly reason: Reason;
+  readonly message: string;
+  /** The ways out, best first. */
+  readonly first: readonly [Step, ...Step[]];
+  /** What a command prints in place of the list of ways out. */
+  readonly advice?: string;
+  /** The engine's own preflight finds the same. */
+  readonly isPreflight?: boolean;
+  /** The secrets that this cluster cannot rotate, if it could rotate the others. */
+  readonly limits?: readonly RefusedTarget[];
+}

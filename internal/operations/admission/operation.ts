@@ -1,0 +1,161 @@
+import {
+  isAtLeast,
+  isRepair,
+  operationAbandonable,
+  REASONS,
+  resumeArgs,
+  TARGETS,
+  type TalosOperation,
+  targetsOfOperation,
+  tracksOf,
+} from '../../../api/v1alpha1/index.ts';
+import { routeRequest } from '../../rotation/keys/route.ts';
+import { confirmedBy } from '../../rotation/membership/approvals.ts';
+import { invalidExclusion } from '../../rotation/membership/exclusions.ts';
+import { isLeakResponse, isRefused } from '../../rotation/queue.ts';
+import { abortability } from '../abortability.ts';
+import { isUnderWay, resumeCommand } from '../operations.ts';
+import { hurryingResponse } from '../recovery/hurry.ts';
+import { type RotationRequest, specOf } from '../request.ts';
+import { resumedKeys } from '../resume.ts';
+import type { Facts } from './facts.ts';
+import type { Abort, Refusal, Resume } from './move.ts';
+import { exclusionRefusal, leakConflict, unknownNode, wrongExclusionIn } from './options.ts';
+import { rotationRefusal } from './rotation.ts';
+import { byHand, toEnd, toFinish } from './steps.ts';
+import { expiredCa } from './store.ts';
+
+/** Why an operation must not continue, or must not take these changes. */
+export async function resumeRefusal(move: Resume, facts: Facts): Promise<Refusal | undefined> {
+  const { operation, request, change = request?.given } = move;
+  const { metadata, status } = operation;
+  if (!isUnderWay(operation)) {
+    const message = `the operation ${metadata.name} has finished (${status.phase}); there is nothing to ${change?.paused ? 'pause' : 'continue'}`;
+    return { reason: 'Completed', message, first: [byHand('To rotate again, start another operation.')], advice: '' };
+  }
+  const refusal =
+    (request && otherRequest(facts, operation, request)) ??
+    (isLeakResponse(operation) ? leakConflict(change, request?.keys) : undefined) ??
+    (request && (stillPaused(facts, operation) ?? lateKeyChange(operation, request))) ??
+    (await wrongExclusion(facts, move, change?.excludeNodes)) ??
+    (request?.approveNodes && isLeakResponse(operation)
+      ? unknownNode(request.approveNodes, await facts.view.machines())
+      : undefined);
+  if (refusal !== undefined) return refusal;
+  if (change?.paused) return overriddenPause(facts, operation);
+  // The controller makes these checks itself, and its users may lack the right to read the keys.
+  if (facts.store.directory === undefined || move.change !== undefined) return undefined;
+  if (!isRefused(operation) || isRepair(operation.spec)) return expiredCa(facts);
+  // It starts only now. The engine reports its own preflight.
+  const start = await rotationRefusal(
+    { kind: 'rotate', operation: { ...operation, spec: { ...operation.spec, ...change } } },
+    facts,
+  );
+  return start?.isPreflight ? undefined : start;
+}
+
+/** `rotate` resumes any rotation, and the two older commands one of their own secrets. */
+export function isResumedBy(operation: TalosOperation, request: RotationRequest): boolean {
+  const { spec } = operation;
+  const fits =
+    request.command === 'rotate' ? !isRepair(spec) : tracksOf(spec).join() === tracksOf(specOf(request)).join();
+  return fits && (request.targets?.join(', ') ?? secretsOf(operation)) === secretsOf(operation);
+}
+
+function secretsOf(operation: TalosOperation): string {
+  return TARGETS.filter((target) => targetsOfOperation(operation).includes(target)).join(', ');
+}
+
+function otherRequest(facts: Facts, operation: TalosOperation, request: RotationRequest): Refusal | undefined {
+  if (isResumedBy(operation, request)) return undefined;
+  const { metadata, spec } = operation;
+  const active = secretsOf(operation);
+  const asked = request.targets?.join(', ') ?? active;
+  const doing = isRepair(spec) ? 'repairing drift' : `rotating ${active}`;
+  const orAbort = operationAbandonable(operation).abandonable
+    ? `, or abort it: ${facts.commandText(['operation', 'abort', metadata.name])}`
+    : '';
+  return {
+    reason: 'ForeignOperation',
+    message: `the operation ${metadata.name} is already ${doing}${asked === active ? '' : `, but you requested ${asked}`}`,
+    first: toEnd(facts, operation),
+    advice: `Finish it first: run ${resumeCommand(operation)} without choosing secrets${orAbort}`,
+  };
+}
+
+function stillPaused(facts: Facts, operation: TalosOperation): Refusal | undefined {
+  const { metadata, spec, status } = operation;
+  if (!spec.paused) return undefined;
+  return {
+    reason: 'PausedByUser',
+    message: `the operation ${metadata.name} is paused in stage ${status.stage}`,
+    first: [toFinish(facts, operation)],
+    advice: `Resume it with: ${facts.commandText(['operation', 'resume', metadata.name])}`,
+  };
+}
+
+function lateKeyChange(
+  { metadata, spec, status }: TalosOperation,
+  { keys = {} }: RotationRequest,
+): Refusal | undefined {
+  if (!tracksOf(spec).includes('keys') || !isAtLeast(status.stage, 'Issuing')) return undefined;
+  if (routeRequest(resumedKeys(spec, keys)) === routeRequest(spec.keyRotation ?? {})) return undefined;
+  return {
+    reason: 'PastPointOfNoReturn',
+    message: `operation ${metadata.name} already uses its new key, so the provider, name and resources can no longer change`,
+    first: [byHand('Resume it without those options, then start another rotation.')],
+  };
+}
+
+/** Only new names are checked, because an excluded Node may have been deleted since. */
+async function wrongExclusion(
+  { view }: Facts,
+  { operation, knownNodes }: Resume,
+  given: readonly string[] = [],
+): Promise<Refusal | undefined> {
+  const names = given.filter((name) => !operation.spec.excludeNodes?.includes(name));
+  if (names.length === 0) return undefined;
+  const observation = await view.observe(operation).catch(() => undefined);
+  if (observation?.machines.length) return wrongExclusionIn(observation, names);
+  // No node can be listed, or the user may not read the keys. The operation and the controller know their names.
+  const machines = (await knownNodes?.().catch(() => [])) ?? [];
+  const known = [...machines, ...(confirmedBy(operation) ?? [])];
+  const offered = (operation.status.remedies ?? []).flatMap(({ field, args = [] }) =>
+    field === 'spec.excludeNodes' ? (args.at(-1)?.split(',') ?? []) : [],
+  );
+  const unchecked = names.filter((name) => !offered.includes(name));
+  return exclusionRefusal(invalidExclusion(operation, unchecked, known, known.length > 0));
+}
+
+/** A pause that would have no effect must not seem to have one. */
+async function overriddenPause(facts: Facts, operation: TalosOperation): Promise<Refusal | undefined> {
+  const name = (await hurryingResponse(facts.store, operation))?.metadata.name;
+  if (name === undefined) return undefined;
+  return {
+    reason: 'ForeignOperation',
+    message: `the leak response ${name} is ending operation ${operation.metadata.name}, and overrides its pause`,
+    first: [
+      { advice: { action: 'run', description: 'Pause the response first.', args: ['operation', 'pause', name] } },
+    ],
+  };
+}
+
+/** Why it is too late for an abort. The controller asks the nodes itself, and its users may lack the right to do so. */
+export async function abortRefusal({ operation }: Abort, facts: Facts): Promise<Refusal | undefined> {
+  const { metadata, spec, status } = operation;
+  if (!isUnderWay(operation) || status.stage === 'Done') return undefined;
+  const { abandonable, why, stage } = await abortability(operation, facts.store.directory ? facts.view : undefined);
+  if (abandonable) return undefined;
+  const refusal = { reason: 'PastPointOfNoReturn', first: [toFinish(facts, operation)] } as const;
+  if (stage !== status.stage) {
+    return {
+      ...refusal,
+      message: `${metadata.name} is stored in stage ${status.stage}, but the nodes have reached ${stage}, past the point of no return: ${why}`,
+      advice: `This copy of the directory is out of date. Use the current one, or bring this one up to date with: ${facts.commandText(resumeArgs(spec))}\nNothing was changed.`,
+    };
+  }
+  const message = `${metadata.name} is in stage ${stage}, past its point of no return: ${why}`;
+  return status.reason === 'RecordLost'
+    ? { ...refusal, message, first: [byHand(REASONS.RecordLost)] }
+    : { ...refusal, message, advice: 'Finish the rotation. You can delete the operation after it completes.' };
+}

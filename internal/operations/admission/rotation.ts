@@ -1,0 +1,190 @@
+import {
+  adviceFor,
+  operationAbandonable,
+  type Reason,
+  type TalosOperation,
+  type Target,
+  targetsOfOperation,
+  tracksOf,
+} from '../../../api/v1alpha1/index.ts';
+import { withoutRecords } from '../../rotation/behind.ts';
+import { firstOf } from '../../rotation/context.ts';
+import type { Blocker } from '../../rotation/decision.ts';
+import { gatesOfStart } from '../../rotation/gates/index.ts';
+import { passesByItself } from '../../rotation/hold.ts';
+import { isApproved } from '../../rotation/membership/approvals.ts';
+import { someNames } from '../../rotation/names.ts';
+import type { Observation } from '../../rotation/observation.ts';
+import { isLeakResponse } from '../../rotation/queue.ts';
+import { type RefusedTarget, refusedTargets, startBlocker } from '../../rotation/refused-targets.ts';
+import { remediesFor } from '../../rotation/remedies/index.ts';
+import { exclude } from '../../rotation/remedies/members.ts';
+import { DRAFT_UID, fix } from '../../rotation/remedies/remedy.ts';
+import { contextOf } from '../../rotation/tracks.ts';
+import { openResponse, operationAhead } from '../operations.ts';
+import { isUntrusted } from '../status/outdated.ts';
+import { deadTokens } from './dead-tokens.ts';
+import type { Facts } from './facts.ts';
+import { forControlPlanes } from './foreign-nodes.ts';
+import type { Refusal, Rotate, Step } from './move.ts';
+import { byHand, changedRotation, orByHand, stepsOf, toEnd, toRepair } from './steps.ts';
+import { expiredCa, storeNotCurrent, strandedRecords } from './store.ts';
+
+/** Why a rotation must not start. A response to a leak may start behind another operation, which it then ends. */
+export async function rotationRefusal(move: Rotate, facts: Facts): Promise<Refusal | undefined> {
+  const { operation } = move;
+  const ahead = await operationAhead(facts.store, operation);
+  const early =
+    (await expiredCa(facts)) ??
+    (await notItsTurn(facts, operation)) ??
+    (ahead === undefined ? await strandedRecords(facts, operation) : undefined);
+  if (early !== undefined) return early;
+
+  const seen = move.observation ?? (await observeStart(facts, move));
+  const observation = ahead === undefined ? seen : withoutRecords(seen, ahead.status.stage !== 'Pending');
+  const outdated = await storeNotCurrent(facts, observation.machines, observation.operation);
+  if (outdated !== undefined) return outdated;
+
+  const found = startBlocker(observation, facts.settings);
+  // The checks that read the store's records or etcd wait until the operation ahead has ended.
+  const gate = found ?? (ahead === undefined ? adoptionBlocker(observation) : undefined);
+  const blocker = ahead === undefined && move.trial ? await move.trial(gate) : gate;
+  if (blocker !== undefined) {
+    const limits = blocker === found ? limitsOf(blocker, observation, facts) : [];
+    const first = await waysAround(blocker, limits, { move, facts, observation });
+    return { reason: blocker.reason, message: blocker.message, first, isPreflight: blocker === found, limits };
+  }
+  const dead = await deadTokens(facts, observation);
+  return dead && { ...dead, first: orByHand([...(await forDrift({ move, facts, observation })), ...dead.first], '') };
+}
+
+/** One operation runs at a time. Only a response to a leak may be stored meanwhile, and only one. */
+export async function notItsTurn(facts: Pick<Facts, 'store'>, operation: TalosOperation): Promise<Refusal | undefined> {
+  const ahead = await operationAhead(facts.store, operation);
+  if (ahead === undefined) return undefined;
+  if (!isLeakResponse(operation)) {
+    const message = `operation ${ahead.metadata.name} is already in progress`;
+    return { reason: 'ForeignOperation', message, first: toEnd(facts, ahead), advice: 'Finish or abort it first.' };
+  }
+  // The controller queues the responses that are stored.
+  const response = operation.metadata.uid === DRAFT_UID ? await openResponse(facts.store) : undefined;
+  if (response === undefined) return undefined;
+  const message = `operation ${response.metadata.name} is already responding to a leak`;
+  return { reason: 'ForeignOperation', message, first: [byHand(secondLeakAdvice(response))] };
+}
+
+/** What to do if the store leaks again during a response. It cannot be told from a retry, so the user must act. */
+export function secondLeakAdvice(response: TalosOperation): string {
+  const end = operationAbandonable(response).abandonable ? 'abort it' : 'let it finish';
+  const source = response.spec.rotation?.to ? ', to another bundle' : '';
+  return `If the secrets have leaked again since ${response.metadata.name} started, its new ones have leaked too. In that case ${end}, and then rotate all secrets after a leak again${source}.`;
+}
+
+/** One late answer is no reason to refuse, so a blocker that may pass by itself is checked twice. */
+export async function observeStart(
+  { view, settings }: Facts,
+  { operation, source }: Pick<Rotate, 'operation' | 'source'>,
+): Promise<Observation> {
+  const { spec, metadata } = operation;
+  // Ichor does not read the file of a rotation that it only advises.
+  const lacksSource = spec.rotation?.to !== undefined && source === undefined && metadata.uid === DRAFT_UID;
+  const observed = lacksSource
+    ? { ...operation, spec: { ...spec, rotation: { ...spec.rotation, to: undefined } } }
+    : operation;
+  const first = await view.observe(observed, source);
+  const blocker = startBlocker(first, settings);
+  return blocker !== undefined && passesByItself(blocker) ? view.observe(observed, source) : first;
+}
+
+/** The engine waits for these before it resumes a record. A new operation is refused instead. */
+function adoptionBlocker(observation: Observation): Blocker | undefined {
+  const context = contextOf(observation);
+  const isDraft = observation.operation.metadata.uid === DRAFT_UID;
+  return isDraft && tracksOf(observation.operation.spec).includes('ca')
+    ? firstOf(gatesOfStart(context), context)
+    : undefined;
+}
+
+/** These stop only some targets, but are no limits of the cluster. The user fixes the cause and keeps the targets. */
+const NO_LIMITS: readonly Reason[] = ['BundleMismatch', 'MachineUnknown', 'NodeNotApproved', 'SourceRefused'];
+
+function limitsOf(blocker: Blocker, observation: Observation, { settings }: Facts): RefusedTarget[] {
+  if (NO_LIMITS.includes(blocker.reason)) return [];
+  const refused = refusedTargets(observation, settings);
+  return refused.length < targetsOfOperation(observation.operation).length ? refused : [];
+}
+
+/** A node with old secrets shows as one of these. */
+const MAY_BE_DRIFT: readonly Reason[] = [
+  'ApiServerNotReady',
+  'BundleMismatch',
+  'EtcdNotWhole',
+  'ForeignConfiguration',
+  'KeyConflict',
+  'MachineListIncomplete',
+  'MachineUntrusted',
+  'NodeNotApproved',
+  'NodeNotReady',
+];
+
+interface Refused {
+  readonly move: Rotate;
+  readonly facts: Facts;
+  readonly observation: Observation;
+}
+
+async function waysAround(
+  blocker: Blocker,
+  limits: readonly RefusedTarget[],
+  refused: Refused,
+): Promise<Refusal['first']> {
+  const { move, facts, observation } = refused;
+  const steps = [
+    ...(MAY_BE_DRIFT.includes(blocker.reason) ? await forDrift(refused) : []),
+    ...forControlPlanes(blocker, observation),
+    ...(limits.length > 0 ? [withoutTargets(limits, refused)] : []),
+    ...stepsOf(facts, move, remediesFor(blocker, observation)),
+  ];
+  return orByHand(steps, adviceFor(blocker.reason));
+}
+
+/** A repair, or else the rotation without the workers that no repair can reach before it. */
+async function forDrift({ move, facts, observation }: Refused): Promise<Step[]> {
+  if (observation.isBehind) return [];
+  // The refusal stands even if its cause cannot be found.
+  const { drift = [], rebootRequired = [] } = (await facts.drift().catch(() => undefined)) ?? {};
+  const repair = drift.length + rebootRequired.length > 0 ? [toRepair('Bring the nodes back to the bundle.')] : [];
+  const context = contextOf(observation);
+  const names = context.observation.machines
+    .filter(({ role }) => role === 'worker')
+    .filter(
+      (node) => isUntrusted(node) || !isApproved(observation, node) || drift.some((each) => each.machine === node.name),
+    )
+    .map(({ name }) => name);
+  if (names.length === 0) return repair;
+  const option = exclude(
+    context,
+    names,
+    `Continue without ${someNames(names)}. A node that misses the rotation may need a reset to rejoin.`,
+  );
+  const excludeNodes = [...(move.operation.spec.excludeNodes ?? []), ...names];
+  return [...repair, changedRotation(facts, move, { excludeNodes }, option)];
+}
+
+function withoutTargets(limits: readonly RefusedTarget[], { move, facts, observation }: Refused): Step {
+  const targets = possibleTargets(observation.operation, limits);
+  const step = changedRotation(facts, move, { targets }, fix(`Rotate only the other secrets: ${targets.join(', ')}.`));
+  return { ...step, advice: { ...step.advice, description: `This cluster cannot rotate ${limitsText(limits)}.` } };
+}
+
+/** The targets of an operation that the cluster's limits leave. */
+export function possibleTargets(operation: TalosOperation, limits: readonly RefusedTarget[]): Target[] {
+  return targetsOfOperation(operation).filter((target) => !limits.some((each) => each.target === target));
+}
+
+/** Each cause once, after the targets that it stops. */
+export function limitsText(limits: readonly RefusedTarget[]): string {
+  return [...Map.groupBy(limits, ({ message }) => message)]
+    .map(([message, group]) => `${group.map(({ target }) => target).join(', ')}: ${message}`)
+    .join('; ');
+}

@@ -1,0 +1,119 @@
+import {
+  type CaTarget,
+  type KeptOptions,
+  operationAbandonable,
+  type Remedy,
+  resumeArgs,
+  rotationStep,
+  type TalosOperation,
+  type Target,
+  targetsOfOperation,
+} from '../../../api/v1alpha1/index.ts';
+import { replacingWords } from '../../engine/expired-cas.ts';
+import { fix, run } from '../../rotation/remedies/remedy.ts';
+import { draftOperation } from '../operations.ts';
+import type { ApplyRequest } from '../recovery/draft-repair.ts';
+import { specOf } from '../request.ts';
+import type { Facts } from './facts.ts';
+import type { Repair, Rotate, Step } from './move.ts';
+
+/** The options of a rotation that Ichor advises. */
+export type Advised = KeptOptions & { readonly targets: readonly Target[]; readonly compromised?: boolean | undefined };
+
+/** A repair without options. */
+export const PLAIN_REPAIR: ApplyRequest = { trustRetiredCa: false, spec: {} };
+
+/** Work for a person. */
+export function byHand(description: string): Step {
+  return { advice: fix(description) };
+}
+
+/** Starts a rotation. */
+export function toRotate({ clock }: Facts, description: string, advised: Advised): Step {
+  const { targets, compromised, to, excludeNodes = [] } = advised;
+  const rotation = { ...(compromised && { compromised }), ...(to && { to }) };
+  const spec = specOf({ command: 'rotate', targets, rotation, given: excludeNodes.length > 0 ? { excludeNodes } : {} });
+  return {
+    advice: rotationStep(description, advised),
+    move: { kind: 'rotate', operation: draftOperation(spec, clock.now()) },
+  };
+}
+
+/** Starts a repair. */
+export function toRepair(description: string, request: ApplyRequest = PLAIN_REPAIR): Step {
+  const { approved = [], trustRetiredCa, spec } = request;
+  const args = [
+    ...['config', 'apply'],
+    ...(approved.length === 0 ? [] : ['--approve-node', approved.join()]),
+    ...(spec.excludeNodes?.length ? ['--exclude-node', spec.excludeNodes.join()] : []),
+    ...(trustRetiredCa ? ['--trust-retired-ca'] : []),
+  ];
+  return { advice: run(description, args), move: { kind: 'repair', request } };
+}
+
+/** Replaces expired CAs. */
+export function toReplaceExpired(targets: readonly CaTarget[]): Step {
+  return {
+    advice: run('First replace the expired CA, which is an outage.', replacingWords(targets).split(' ')),
+    move: { kind: 'replace-expired', request: PLAIN_REPAIR },
+  };
+}
+
+/** Takes an operation further. */
+export function toFinish({ store }: Pick<Facts, 'store'>, operation: TalosOperation): Step {
+  const { metadata, spec } = operation;
+  const { name } = metadata;
+  const unpause = run('Resume the operation.', ['operation', 'resume', name], { field: 'spec.paused', value: false });
+  const finish: Remedy =
+    store.directory === undefined
+      ? { action: 'wait', description: `Wait for the controller to finish operation ${name}.` }
+      : run(`Finish operation ${name}, unless another process is running it.`, resumeArgs(spec));
+  return { advice: { ...(spec.paused ? unpause : finish), operation: name }, move: { kind: 'resume', operation } };
+}
+
+/** The ways to end an operation. */
+export function toEnd(facts: Pick<Facts, 'store'>, operation: TalosOperation): [Step, ...Step[]] {
+  const { name } = operation.metadata;
+  const abort: Step = {
+    advice: { ...run(`Abort operation ${name}.`, ['operation', 'abort', name]), operation: name },
+    move: { kind: 'abort', operation },
+  };
+  return [toFinish(facts, operation), ...(operationAbandonable(operation).abandonable ? [abort] : [])];
+}
+
+/** The refused rotation with other targets or exclusions. `option` says how its user makes that change. */
+export function changedRotation(facts: Facts, { operation }: Rotate, change: Partial<Advised>, option: Remedy): Step {
+  const { rotation, excludeNodes } = operation.spec;
+  const own = { targets: targetsOfOperation(operation), compromised: rotation?.compromised, to: rotation?.to };
+  const step = toRotate(facts, '', { ...own, excludeNodes, ...change });
+  return { ...step, advice: { ...step.advice, description: option.description }, option };
+}
+
+/** The refused repair without these workers. */
+export function repairWithout({ request }: Repair, workers: readonly string[], description: string): Step {
+  const excludeNodes = [...new Set([...(request.spec.excludeNodes ?? []), ...workers])];
+  return {
+    ...toRepair(description, { ...request, spec: { ...request.spec, excludeNodes } }),
+    option: { action: 'rerun', description, args: ['--exclude-node', excludeNodes.join()], field: 'spec.excludeNodes' },
+  };
+}
+
+/** The engine's remedies for a move, as steps. Those that start a repair or exclude a node must be admitted too. */
+export function stepsOf(facts: Facts, move: Rotate | Repair, remedies: readonly Remedy[]): Step[] {
+  return remedies.map((remedy) => {
+    const { description, field, args = [] } = remedy;
+    const names = args.at(-1)?.split(',') ?? [];
+    if (args[0] === 'config')
+      return toRepair(description, { ...PLAIN_REPAIR, ...(args.includes('--approve-node') && { approved: names }) });
+    if (field !== 'spec.excludeNodes') return { advice: remedy };
+    return move.kind === 'repair'
+      ? repairWithout(move, names, description)
+      : changedRotation(facts, move, { excludeNodes: names }, remedy);
+  });
+}
+
+/** The steps, or the last resort if there are none. */
+export function orByHand(steps: readonly Step[], description: string): [Step, ...Step[]] {
+  const [first = byHand(description), ...others] = steps;
+  return [first, ...others];
+}

@@ -1,0 +1,60 @@
+import { TARGETS, type TalosOperation, targetsOfOperation } from '../../../api/v1alpha1/index.ts';
+import { expiredCas, expiryText } from '../../engine/expired-cas.ts';
+import { secretsInBundle } from '../../engine/leaks/held.ts';
+import { leakedAmong } from '../../rotation/leaks.ts';
+import type { MachineObservation } from '../../rotation/observation.ts';
+import { readLeaks } from '../../store/leaked-secrets.ts';
+import { outdatedForWrite } from '../recovery/outdated-store.ts';
+import { readRecords, recordsFor, type StoredRecord } from '../recovery/records.ts';
+import type { Facts } from './facts.ts';
+import type { Refusal, Step } from './move.ts';
+import { byHand, toReplaceExpired, toRotate } from './steps.ts';
+
+/** Nothing is written from a store that is not known to be current. */
+export async function storeNotCurrent(
+  facts: Facts,
+  machines: readonly MachineObservation[],
+  write: Parameters<typeof outdatedForWrite>[2],
+): Promise<Refusal | undefined> {
+  const found = await outdatedForWrite(facts, machines, write);
+  if (found === undefined) return undefined;
+  const { message, advice } = found;
+  return { reason: 'BundleMismatch', message, first: [byHand(advice)], advice: `Nothing was changed. ${advice}` };
+}
+
+/** Without the Kubernetes API, nothing but the replacement of its expired CA can finish. */
+export async function expiredCa({ store, clock }: Facts): Promise<Refusal | undefined> {
+  const state = await store.readState();
+  const targets = expiredCas(state, clock.now());
+  if (targets.length === 0) return undefined;
+  const message = `${expiryText(state, targets)}, and every other operation needs a healthy cluster`;
+  return { reason: 'MachineListIncomplete', message, first: [toReplaceExpired(targets)] };
+}
+
+/** A record whose operation is gone must be resumed first. `resuming` may be the operation that does. */
+export async function strandedRecords(facts: Facts, resuming?: TalosOperation): Promise<Refusal | undefined> {
+  const records = await readRecords(facts.store);
+  const own = resuming === undefined ? [] : recordsFor(targetsOfOperation(resuming));
+  if (records.length === 0 || records.some(({ name }) => own.includes(name))) return undefined;
+  const names = records.map(({ name }) => name).sort();
+  return {
+    reason: 'RotationInterrupted',
+    message: interruptedMessage(names),
+    first: [await toResumeRecords(facts, records)],
+  };
+}
+
+/** Says that no operation works on these records. */
+export function interruptedMessage(names: readonly string[]): string {
+  return `a rotation is unfinished, and no operation is resuming it (${names.join(', ')}). To resume it, create an operation of the same type with the same targets`;
+}
+
+/** Resumes a rotation from its records. It responds to a leak if it replaces a leaked secret. */
+export async function toResumeRecords(facts: Facts, records: readonly StoredRecord[]): Promise<Step> {
+  const targets = TARGETS.filter((target) => records.some((record) => record.targets.includes(target)));
+  if (targets.length === 0) return byHand('Restore the damaged record from a backup, and resume its rotation.');
+  const { store } = facts;
+  const leaked = leakedAmong(await readLeaks(store), secretsInBundle((await store.readState()).bundle));
+  const compromised = leaked.some(({ target }) => targets.includes(target));
+  return toRotate(facts, 'Resume the rotation from its record.', { targets, compromised });
+}

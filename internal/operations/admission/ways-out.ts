@@ -1,0 +1,104 @@
+import { adviceFor, adviceText, type NextStep, type Remedies, type Remedy } from '../../../api/v1alpha1/index.ts';
+import { fix, orElse } from '../../rotation/remedies/remedy.ts';
+import { OperationError } from '../error.ts';
+import { operationUnderWay } from '../operations.ts';
+import { draftRepair } from '../recovery/draft-repair.ts';
+import { admit } from './admit.ts';
+import { type Asking, type Facts, factsOf } from './facts.ts';
+import type { Move, Refusal, Step } from './move.ts';
+
+/** Advice that can be followed now: a move that is admitted, or work for a person. */
+export interface Followable {
+  readonly advice: NextStep;
+  readonly isMove: boolean;
+}
+
+/**
+ * The step if it is admitted, or else the first way out of its refusal that is, and so on. Returns nothing if they all
+ * lead back to a move in `waiting`, or to a repair that has nothing to do.
+ */
+export async function followable(
+  { advice, move }: Step,
+  facts: Facts,
+  waiting: readonly Move['kind'][] = [],
+): Promise<Followable | undefined> {
+  if (move === undefined) return { advice, isMove: false };
+  const refusal = await admit(move, facts);
+  if (refusal === undefined) return (await isIdle(move, facts)) ? undefined : { advice, isMove: true };
+  const trail = [...waiting, move.kind];
+  for (const step of refusal.first) {
+    if (step.move === undefined) return { advice: personsStep(move, refusal, step), isMove: false };
+    const isVariant = step.option !== undefined;
+    if (isVariant ? isSame(step.advice, advice) : leadsBack(step.move, trail)) continue;
+    const description = `${advice.description} ${step.advice.description}`;
+    const found = await followable(
+      isVariant ? { ...step, advice: { ...step.advice, description } } : step,
+      facts,
+      trail,
+    );
+    // What stopped this repair was all that it had to do.
+    if (found !== undefined || (isVariant && move.kind === 'repair')) return found;
+  }
+  return undefined;
+}
+
+/** A rotation may have to wait for another one, but not for one that waits in turn. */
+function leadsBack({ kind }: Move, trail: readonly Move['kind'][]): boolean {
+  return trail.slice(0, -1).includes(kind);
+}
+
+function isSame(a: Remedy, b: Remedy): boolean {
+  return a.args !== undefined && a.args.join(' ') === b.args?.join(' ');
+}
+
+async function isIdle(move: Move, facts: Facts): Promise<boolean> {
+  if (move.kind !== 'repair') return false;
+  return draftRepair(await facts.drift(), move.request, await operationUnderWay(facts.store)).next === undefined;
+}
+
+/** Whoever reads this has not seen the refusal, so it gets the cause, and the choices about a node that it names. */
+function personsStep({ kind }: Move, { message, first }: Refusal, step: Step): NextStep {
+  const { node, description } = step.advice;
+  const cannot = kind === 'repair' ? 'repair this' : 'rotate the secrets';
+  if (node === undefined) {
+    const cause = `Ichor cannot ${cannot}, because ${message.replace(/\.?$/, '.')}`;
+    return { ...step.advice, description: `${cause} ${description}`.trim() };
+  }
+  const choices = first.slice(first.indexOf(step) + 1).flatMap(({ advice, option }) => {
+    if (option?.args !== undefined) return `${option.description} For that, use ${option.args.slice(-2).join(' ')}.`;
+    return advice.action === 'remove' ? advice.description : [];
+  });
+  return {
+    ...step.advice,
+    description: [`Ichor cannot ${cannot} without ${node}.`, description, ...choices].join(' '),
+  };
+}
+
+/** The ways out of the refusal of a move, for whoever asked for it. Each other command in it is admitted. */
+export async function waysOut({ kind }: Move, refusal: Refusal, facts: Facts): Promise<Remedies> {
+  const found: Remedy[] = [];
+  for (const step of refusal.first) {
+    // A node that cannot be read must not hide the refusal.
+    const advice = step.option ?? (await followable(step, facts, [kind]).catch(() => undefined))?.advice;
+    if (advice === undefined || found.some((each) => isSame(each, advice))) continue;
+    const { rotation: _rotation, excludeNodes: _excluded, operation: _operation, ...remedy }: NextStep = advice;
+    found.push(remedy);
+  }
+  return orElse(found, fix(adviceFor(refusal.reason)));
+}
+
+/** A refusal as a command's error. */
+export async function refusalError(move: Move, refusal: Refusal, facts: Facts): Promise<OperationError> {
+  const { reason, message } = refusal;
+  const listed = async (): Promise<string> =>
+    `${adviceText({ reason, remedies: await waysOut(move, refusal, facts) }, facts.commandText)}\nNothing was changed.`;
+  const advice = (refusal.advice ?? (await listed())).trim();
+  return new OperationError(reason === 'InvalidSpec' ? 'usage' : 'refused', message, advice || undefined);
+}
+
+/** Errors: `refused`, or `usage` for an option, unless the move is admitted. */
+export async function checkAdmitted(move: Move, cluster: Asking): Promise<void> {
+  const facts = factsOf(cluster);
+  const refusal = await admit(move, facts);
+  if (refusal !== undefined) throw await refusalError(move, refusal, facts);
+}

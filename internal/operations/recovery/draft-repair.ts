@@ -1,0 +1,61 @@
+import { isRepair, type OperationSpec, type TalosOperation } from '../../../api/v1alpha1/index.ts';
+import { keepsKey } from '../../../api/v1alpha1/key-source.ts';
+import type { Decision } from '../../rotation/decision.ts';
+import { repairOf } from '../../rotation/repair/model.ts';
+import { firstStep, isUnfinished } from '../../rotation/repair/plan.ts';
+import { type Approval, withApprovals } from './approval.ts';
+import { type DriftReport, REPAIR } from './inspect.ts';
+
+/** The user's choices for `ichor config apply`. */
+export interface ApplyRequest {
+  /** Allows sending the current keys to nodes that authenticate with a retired Talos CA. It is never stored. */
+  readonly trustRetiredCa: boolean;
+  readonly spec: Pick<OperationSpec, 'repair' | 'evacuationHook' | 'excludeNodes'>;
+  /** The nodes that `--approve-node` names. */
+  readonly approved?: readonly string[] | undefined;
+}
+
+/** What a repair would do, if it is admitted. */
+export interface RepairDraft extends DriftReport, Approval {
+  /** The repair to resume, or the key rotation that follows one. */
+  readonly underWay: TalosOperation | undefined;
+  /** The engine's first decision. */
+  readonly decision: Decision | undefined;
+  /** Whether it continues earlier work, which may have left the cluster unhealthy. */
+  readonly isResumed: boolean;
+  /** The first step; absent if there is nothing to do. */
+  readonly next: string | undefined;
+  /** Whether a node or Kubernetes needs a repair. */
+  readonly repairs: boolean;
+  /** Whether a key rotation then moves the objects in etcd from retired keys to the current one. */
+  readonly movesData: boolean;
+}
+
+/** Whether `ichor config apply` resumes this operation. */
+export function isPartOfRepair({ spec }: TalosOperation): boolean {
+  return isRepair(spec) || keepsKey(spec);
+}
+
+/** Applies a request to a reading of the nodes. */
+export function draftRepair(
+  found: DriftReport,
+  request: ApplyRequest,
+  underWay: TalosOperation | undefined,
+): RepairDraft {
+  const withSpec = (spec: OperationSpec): DriftReport['observation'] => ({
+    ...found.observation,
+    operation: { ...found.observation.operation, spec },
+  });
+  const approval = withApprovals(withSpec({ ...REPAIR, ...request.spec }), request.approved ?? [], underWay?.spec);
+  const observation = withSpec(approval.spec);
+  const isMoving = underWay !== undefined && keepsKey(underWay.spec);
+  const movesData = isMoving || (repairOf(found).withOldKeys ?? []).length > 0;
+  const decision = isMoving ? undefined : firstStep(observation);
+  const isResumed = underWay !== undefined || isUnfinished(observation);
+  const first = isResumed ? `resuming ${underWay?.metadata.name ?? 'an earlier repair'}` : decision?.message;
+  return {
+    ...{ ...found, ...approval, observation, underWay, decision, isResumed, movesData },
+    repairs: first !== undefined && !isMoving,
+    next: first ?? (movesData ? 'moving the objects in etcd to the current key' : undefined),
+  };
+}
