@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { realpath, stat } from 'node:fs/promises';
 import { dirname, join, relative, sep } from 'node:path';
-import { isStoreName, RENDERED_DIRECTORY } from '../store/index.ts';
+import { findBundle, isStoreName, RENDERED_DIRECTORY } from '../store/index.ts';
 import { CliError } from './cli-error.ts';
 
 /**
@@ -25,6 +25,8 @@ async function ownNameOf(path: string, directory: string): Promise<string | unde
   if (!existsSync(directory)) return undefined;
   const { dev, ino } = await stat(directory, { bigint: true });
   const place = await withoutLinks(path);
+  const bundle = findBundle(directory);
+  if (bundle !== undefined && place === (await withoutLinks(bundle))) return relative(directory, bundle);
   for (let folder = dirname(place); ; folder = dirname(folder)) {
     const found = await stat(folder, { bigint: true }).catch(() => undefined);
     if (found?.dev === dev && found.ino === ino) {

@@ -12,7 +12,7 @@ import {
 import { gitTopOf, readLimited } from '../../pkg/files/index.ts';
 import { documentPath } from '../store/directory/document-files.ts';
 import { isOwnFile } from '../store/directory/layout.ts';
-import { BUNDLE_NAMES, type EmbeddedStore, ENCRYPTION_PATCH_DOCUMENT } from '../store/index.ts';
+import { bundleNames, type EmbeddedStore, ENCRYPTION_PATCH_DOCUMENT } from '../store/index.ts';
 import { type Origin, readOrigin } from './import/origin.ts';
 import { findFiles, secretsMatcher } from './stale-files.ts';
 
@@ -62,7 +62,9 @@ export async function staleCopiesOf(store: EmbeddedStore, rotation?: Rotation): 
   const skips = (path: string): boolean =>
     own.includes(path) || (dirname(path) === directory && isOwnFile(basename(path)));
   const found = await findFiles({ roots, skips }, await secretsMatcher(store, document.bundle));
-  const unused = BUNDLE_NAMES.map((name) => join(directory, name)).filter((path) => existsSync(path) && !skips(path));
+  const unused = bundleNames(directory)
+    .map((name) => join(directory, name))
+    .filter((path) => existsSync(path) && !skips(path));
   const files: string[] = [];
   for (const path of new Set([
     ...plannedFiles(rotation).filter((path) => existsSync(path)),
@@ -76,7 +78,7 @@ export async function staleCopiesOf(store: EmbeddedStore, rotation?: Rotation): 
     origin === undefined ? [] : [sourceCopy(origin, directory)].map((copy) => (to ? replacedBy(copy, to) : copy));
   if (files.length > 0) {
     const refresh = has('talconfig.yaml')
-      ? 'Regenerate machine configs with talhelper genconfig, and update any other copy.'
+      ? 'In a patch, update only the old value. Then regenerate machine configs with talhelper genconfig, and update any other copy.'
       : `Regenerate ${files.length === 1 ? 'it' : 'them'} from the new bundle.`;
     const more = files.length > LISTED_FILES ? ` and ${files.length - LISTED_FILES} more` : '';
     copies.push({ what: files.slice(0, LISTED_FILES).join(', ') + more, refresh, files });

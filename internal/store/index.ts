@@ -5,7 +5,7 @@ export { type EmbeddedStore, type EmbeddedStoreOptions, openEmbeddedStore } from
 export { createNodeFileSystem, type FileFacts, type StoreFileSystem } from './directory/file-system.ts';
 export { keepOutOfGit } from './directory/git-guard.ts';
 export {
-  BUNDLE_NAMES,
+  bundleNames,
   credentialPath,
   findBundle,
   isStoreName,

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
-import { basename, join, relative } from 'node:path';
+import { join, relative } from 'node:path';
 import { shellQuote, trackedByGit, visibleToGit } from '../../../pkg/files/index.ts';
 import { COPIES_ELSEWHERE, type Rotation, staleAnnotations, staleCopiesOf } from '../../operations/stale-copies.ts';
 import { documentPath } from '../../store/directory/document-files.ts';
-import { BUNDLE_NAMES, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
+import { bundleNames, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
 import type { OpenCluster } from '../open-cluster.ts';
 import type { Suggesting, Target } from '../open-target.ts';
 import { storeCommandFor } from './suggest.ts';
@@ -58,14 +58,14 @@ export async function staleCopiesFor(
 
 /** A decrypted `secrets.yaml` that was left beside a SOPS bundle takes precedence over it. */
 async function unusedBundles({ directory, store }: OpenCluster, part: Part): Promise<string[]> {
-  const used = basename((await store.readBundle()).path);
+  const used = relative(directory, (await store.readBundle()).path);
   const advice =
     part === 'plan'
       ? `If that is your source of truth, stop and move ${used} out of the directory.`
       : `Update it from ${used} before you generate any config from it.`;
-  return BUNDLE_NAMES.filter((name) => name !== used && existsSync(join(directory, name))).map(
-    (name) => `Ichor keeps the new keys in ${used}, not in ${name}. ${advice}`,
-  );
+  return bundleNames(directory)
+    .filter((name) => name !== used && existsSync(join(directory, name)))
+    .map((name) => `Ichor keeps the new keys in ${used}, not in ${name}. ${advice}`);
 }
 
 /** An ignore rule has no effect on a file that is already tracked. */
@@ -78,7 +78,7 @@ async function gitWarnings({ directory, store, files }: OpenCluster): Promise<st
   );
   const patch = relative(directory, documentPath(directory, ENCRYPTION_PATCH_DOCUMENT));
   const isIgnored = existsSync(join(directory, patch)) && (await visibleToGit(directory, [patch])).length === 0;
-  const needsPatch = isIgnored && (await trackedByGit(directory, [basename(path)])).length > 0;
+  const needsPatch = isIgnored && (await trackedByGit(directory, [relative(directory, path)])).length > 0;
   return [
     ...tracked.map((name) => `Git tracks ${name}, which holds plain keys. Commit it only if a git filter encrypts it.`),
     ...(needsPatch

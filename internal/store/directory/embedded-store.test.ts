@@ -56,6 +56,39 @@ async function openLocked(options: Partial<EmbeddedStoreOptions> = {}): Promise<
   return store;
 }
 
+describe("the bundle that topf.yaml's secretsPath names", () => {
+  function name(path: string, text = `secretsPath: ${path}\n`): void {
+    mkdirSync(at('private'), { recursive: true });
+    writeFileSync(at('private/home.yaml'), bundleFixture('secrets-v1.9.txt'), { mode: 0o600 });
+    writeFileSync(at('topf.yaml'), text);
+  }
+  const used = async () => (await (await open()).readBundle()).path;
+
+  it.each([
+    ['a relative path', () => name('./private/home.yaml')],
+    ['an absolute path', () => name(at('private/home.yaml'))],
+    ['a file with a byte order mark and CRLF', () => name('', '\uFEFF---\r\nsecretsPath: "private/home.yaml"\r\n')],
+  ])('is used in place of secrets.yaml, given %s', async (_name, write) => {
+    write();
+
+    expect(await used()).toBe(at('private/home.yaml'));
+  });
+
+  it('gives way to a bundle that was imported into the directory', async () => {
+    name('private/home.yaml');
+    writeFileSync(at('imported-from.json'), '{}');
+
+    expect(await used()).toBe(at('secrets.yaml'));
+  });
+
+  it('is named in the error if there is no bundle', async () => {
+    name('private/gone.yaml');
+    rmSync(at('secrets.yaml'));
+
+    await expect(used()).rejects.toThrow(at('private/gone.yaml'));
+  });
+});
+
 describe('a bundle in a store', () => {
   it('that is missing, empty or damaged is a hard stop, and nothing is made in its place', async () => {
     const store = await openLocked();

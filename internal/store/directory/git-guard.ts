@@ -1,5 +1,5 @@
 import { readdir } from 'node:fs/promises';
-import { join, relative } from 'node:path';
+import { join, relative, sep } from 'node:path';
 import { excludeFromGit, gitPattern, stopExcludingFromGit, visibleToGit } from '../../../pkg/files/index.ts';
 import { ENCRYPTION_PATCH_DOCUMENT, RECORD_DOCUMENTS } from '../documents.ts';
 import { fromFileSystem, StoreError } from '../error.ts';
@@ -59,7 +59,16 @@ export function storeGitRules(
   const ignore = [...likeBundle, ...further.map(gitPattern), ...inUse, ...credentials, 'archive/secrets-*', 'lock/'];
   return bundle.isEncrypted
     ? { ignore, plain: credentials, isMovable: true }
-    : { ignore: [...ignore, bundle.bundleName], plain: [...likeBundle, ...further, ...credentials], isMovable: true };
+    : {
+        ignore: [...ignore, ...bundlePattern(bundle.bundleName)],
+        plain: [...likeBundle, ...further, ...credentials],
+        isMovable: true,
+      };
+}
+
+/** No rule of this directory reaches a bundle outside it. */
+function bundlePattern(name: string): string[] {
+  return name.startsWith(`..${sep}`) ? [] : [gitPattern(name)];
 }
 
 /** Adds the rules for the files that a directory already has, which may have been moved here. Never fails. */

@@ -1,5 +1,6 @@
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { join, relative, resolve } from 'node:path';
+import { decodeText, parseYaml, stringAt, YAML_LIMITS } from '../../../pkg/yaml/index.ts';
 import { EXPORTED_DOCUMENTS } from '../merge-documents.ts';
 import type { CredentialName } from '../store.ts';
 
@@ -20,9 +21,33 @@ export const RENDERED_DIRECTORY = 'clusterconfig';
 /** Records where `ichor cluster import` read the bundle from. Holds no secret. */
 export const ORIGIN_NAME = 'imported-from.json';
 
+/** The bundle that the directory's `topf.yaml` names with `secretsPath`, relative to the directory. */
+export function topfBundleName(directory: string): string | undefined {
+  const path = join(directory, 'topf.yaml');
+  try {
+    const facts = statSync(path);
+    if (!facts.isFile() || facts.size > YAML_LIMITS.bytes) return undefined;
+    const named = stringAt(parseYaml(decodeText(readFileSync(path)), 'failsafe'), 'secretsPath');
+    // SOPS may have encrypted the value.
+    return !named || named.startsWith('ENC[') ? undefined : relative(directory, resolve(directory, named));
+  } catch {
+    // The file is topf's, and most directories have none. The usual names still apply.
+    return undefined;
+  }
+}
+
+/** Where a directory may have its bundle, best first. A bundle that Ichor imported there stays the one in use. */
+export function bundleNames(directory: string): string[] {
+  const named = [topfBundleName(directory) ?? []].flat();
+  const isImported = existsSync(join(directory, ORIGIN_NAME));
+  return [...new Set(isImported ? [...BUNDLE_NAMES, ...named] : [...named, ...BUNDLE_NAMES])];
+}
+
 /** The path of the bundle in a directory, if it has one. */
 export function findBundle(directory: string): string | undefined {
-  return BUNDLE_NAMES.map((name) => join(directory, name)).find((path) => existsSync(path));
+  return bundleNames(directory)
+    .map((name) => join(directory, name))
+    .find((path) => existsSync(path));
 }
 
 /** Where a directory keeps a credential file: beside the bundle, unless it is only in talhelper's output directory. */

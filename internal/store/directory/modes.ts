@@ -3,7 +3,7 @@ import { encryptionOf } from '../../../pkg/bundle/index.ts';
 import { shellQuote } from '../../../pkg/files/index.ts';
 import { fromFileSystem, missingBundle, StoreError } from '../error.ts';
 import type { FileFacts, StoreFileSystem } from './file-system.ts';
-import { BUNDLE_NAMES, credentialPath, isOwnFile, isStoreName } from './layout.ts';
+import { BUNDLE_NAMES, bundleNames, credentialPath, isOwnFile, isStoreName, topfBundleName } from './layout.ts';
 
 /** Who may own the files, and where to look. */
 export interface ModeOptions {
@@ -46,6 +46,7 @@ export async function inspectDirectory(files: StoreFileSystem, options: ModeOpti
     if (isOwnFile(name)) repairs.push(...(await tighten(files, join(directory, name))));
   }
   const bundle = join(directory, bundleName);
+  await checkOwner(files, options, bundle, 0);
   const isEncrypted = encryptionOf((await files.read(bundle)) ?? new Uint8Array(), bundle) !== undefined;
   if ((facts.mode & 0o002) !== 0) repairs.push(`every user can write to ${directory}. Use a private directory`);
   // Other users reach a file only through a directory that they may enter.
@@ -58,9 +59,10 @@ export async function inspectDirectory(files: StoreFileSystem, options: ModeOpti
 }
 
 async function bundleNameIn(files: StoreFileSystem, directory: string): Promise<string> {
-  for (const name of BUNDLE_NAMES) if ((await look(files, join(directory, name))) !== undefined) return name;
+  for (const name of bundleNames(directory)) if ((await look(files, join(directory, name))) !== undefined) return name;
   const talm = join(directory, 'secrets.encrypted.yaml');
-  if ((await look(files, talm)) === undefined) throw missingBundle(join(directory, 'secrets.yaml'));
+  if ((await look(files, talm)) === undefined)
+    throw missingBundle(join(directory, topfBundleName(directory) ?? 'secrets.yaml'));
   throw new StoreError('malformed', talm, 'is encrypted by talm. Run talm init --decrypt first');
 }
 
