@@ -119,8 +119,10 @@ function planLines(plan: ApplyPlan, { spec }: ApplyRequest): string[] {
   }
   if (plan.movesData) {
     lines.push(
-      'Ichor rewrites the objects in etcd with the current key, removes the retired keys, and compacts and defragments',
-      'etcd. Each kube-apiserver restarts up to five times, one at a time. The bundle does not change.',
+      plan.looksRestored
+        ? 'Ichor rewrites the objects in etcd with the current key, removes the retired keys, and compacts and defragments etcd.'
+        : 'Ichor rewrites the objects in etcd with the current key, and then removes the other keys and key names.',
+      'Each kube-apiserver restarts up to five times, one at a time. The bundle does not change.',
     );
   } else if (drift.some(({ target }) => target === 'etcd-encryption')) {
     lines.push(

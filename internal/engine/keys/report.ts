@@ -1,5 +1,6 @@
 import { isAtLeast, type KeyIdentity, KeyRotationStatus, type OperationStage } from '../../../api/v1alpha1/index.ts';
-import { cipherFingerprint, type EncryptionLayout } from '../../../pkg/machineconfig/index.ts';
+import type { EncryptionLayout } from '../../../pkg/machineconfig/index.ts';
+import { identityOf } from '../../rotation/keys/adopt.ts';
 import type { KeyContext } from '../../rotation/keys/context.ts';
 import { isAt } from '../../rotation/keys/position.ts';
 import { keyedResources, writerFor } from '../../rotation/keys/resources.ts';
@@ -66,8 +67,7 @@ function keysOf({ record, observation }: KeyContext): Partial<KeyRotationStatus>
 }
 
 function writerOf(layout: EncryptionLayout): KeyIdentity {
-  const cipher = writerFor(layout, 'secrets');
-  return { provider: cipher.provider, name: cipher.name, fingerprint: cipherFingerprint(cipher) };
+  return identityOf(writerFor(layout, 'secrets'));
 }
 
 function nodesOf(context: KeyContext): NonNullable<KeyRotationStatus['nodes']> {

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { KEY_TARGETS } from '../../../api/v1alpha1/index.ts';
+import { KEY_TARGETS, type KeyIdentity } from '../../../api/v1alpha1/index.ts';
 import { joinSecretsOf, type KeyTarget, type SecretsBundle } from '../../../pkg/bundle/index.ts';
 import {
   cipherFingerprint,
@@ -10,6 +10,8 @@ import {
   usesKubeSpan,
 } from '../../../pkg/machineconfig/index.ts';
 import { bootstrapTokenId, JOIN_TARGETS, type JoinFingerprints, joinFingerprints } from '../../../pkg/pki/index.ts';
+import { identityOf } from '../../rotation/keys/adopt.ts';
+import { ciphersFor } from '../../rotation/keys/resources.ts';
 import type { MachineObservation } from '../../rotation/observation.ts';
 import type { SecretDrift } from '../../rotation/repair/model.ts';
 import { type ClusterStore, type DocumentStore, ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
@@ -24,6 +26,8 @@ export interface SecretDriftReport {
   readonly unread: ReadonlyMap<string, string>;
   /** By control plane, the fingerprints of its encryption keys and KMS providers, in the order of its config. */
   readonly ciphers: ReadonlyMap<string, readonly string[]>;
+  /** By control plane, what it reads Secrets with. The first one writes. */
+  readonly forSecrets: ReadonlyMap<string, readonly KeyIdentity[]>;
 }
 
 /** Digests of the secrets in one config. */
@@ -37,6 +41,7 @@ interface ConfigSecrets {
     readonly encryption: readonly string[];
     /** The fingerprints of its encryption keys and KMS providers. */
     readonly ciphers: readonly string[];
+    readonly forSecrets: readonly KeyIdentity[];
   };
 }
 
@@ -64,12 +69,16 @@ export async function secretDrift(
   const expected = await expectedOf(store);
   const unread = new Map<string, string>();
   const ciphers = new Map<string, readonly string[]>();
+  const forSecrets = new Map<string, readonly KeyIdentity[]>();
   const found = await Promise.all(
     machines.map(async (machine) => {
       if (!machine.talos.known) return [];
       try {
         const secrets = known.get(machine.talos.value.configDigest) ?? (await readSecrets(session, machine));
-        if (secrets.keys !== undefined) ciphers.set(machine.name, secrets.keys.ciphers);
+        if (secrets.keys !== undefined) {
+          ciphers.set(machine.name, secrets.keys.ciphers);
+          forSecrets.set(machine.name, secrets.keys.forSecrets);
+        }
         return differences(secrets, expected).map(
           ([target, why]): SecretDrift => ({
             machine: machine.name,
@@ -86,7 +95,12 @@ export async function secretDrift(
       }
     }),
   );
-  return { drift: found.flat(), unread, ciphers: new Map([...ciphers].sort(([a], [b]) => a.localeCompare(b))) };
+  return {
+    drift: found.flat(),
+    unread,
+    forSecrets,
+    ciphers: new Map([...ciphers].sort(([a], [b]) => a.localeCompare(b))),
+  };
 }
 
 function valuesOf({ join, keys }: ConfigSecrets, target: SecretDrift['target']): readonly string[] {
@@ -121,12 +135,14 @@ async function readSecrets(session: Pick<Session, 'talos'>, machine: MachineObse
   const text = (await session.talos(machine, (client) => client.configuration('active'))).config.expose();
   const where = `the config of ${machine.name}`;
   const { role, serviceAccount } = readMachineConfig(text, where);
-  const ciphers = role === 'worker' ? [] : readLayout(text, where).flatMap((rule) => rule.ciphers);
+  const layout = role === 'worker' ? [] : readLayout(text, where);
+  const ciphers = layout.flatMap((rule) => rule.ciphers);
   const encryption = ciphers.filter(isLocalKey).map(({ secret }) => digestOf(secret.expose()));
   const keys = {
     signer: serviceAccount?.issuer,
     encryption,
     ciphers: ciphers.filter(({ provider }) => provider !== 'identity').map(cipherFingerprint),
+    forSecrets: ciphersFor(layout, 'secrets').map(identityOf),
   };
   const join = readJoinSecrets(text, where);
   const secrets = {

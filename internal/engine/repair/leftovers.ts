@@ -13,21 +13,27 @@ import { viaAny } from '../observe/kubernetes.ts';
 import type { Observed, ObserveInput } from '../observe/observe.ts';
 import { readRootCaBundle } from '../observe/root-ca.ts';
 import type { SecretDriftReport } from '../observe/secret-drift.ts';
+import { observeKeyNames } from './key-names.ts';
 
 /** What a restored etcd snapshot may have brought back. */
-export type Leftovers = Pick<RepairObservation, 'oldTokenIds' | 'withOldKeys'> &
+export type Leftovers = Pick<RepairObservation, 'oldTokenIds' | 'withOldKeys' | 'keyNames'> &
   Pick<KubernetesObservation, 'rootCaBundle'>;
 
-/** Looks for old secrets in Kubernetes, and for retired encryption keys on the control planes. */
+/** Looks for old secrets in Kubernetes, and for retired or misnamed encryption keys on the control planes. */
 export async function observeLeftovers(
-  { ports: { store }, session }: ObserveInput,
+  input: ObserveInput,
   { observation, state: { bundle } }: Observed,
   { report, operations }: { readonly report: SecretDriftReport; readonly operations: readonly TalosOperation[] },
 ): Promise<Leftovers> {
-  const withOldKeys = await withOldKeysOf(store, bundle, report.ciphers);
+  const { session } = input;
+  const { store } = input.ports;
+  const withRetired = await withOldKeysOf(store, bundle, report.ciphers);
+  const keyNames =
+    withRetired.length > 0 ? undefined : await observeKeyNames(input, bundle, observation.machines, report);
+  const keys = { withOldKeys: keyNames?.withOtherNames ?? withRetired, keyNames };
   const { authentication } = observation.kubernetes;
   // While no API server answers, each further read would only wait for its timeout.
-  if (authentication?.known !== true) return { withOldKeys, oldTokenIds: authentication };
+  if (authentication?.known !== true) return { ...keys, oldTokenIds: authentication };
   const ask = observation.machines.filter(({ role }) => role === 'controlplane');
   const retired = [
     ...(await readLeaks(store)).map(({ fingerprint }) => fingerprint),
@@ -42,9 +48,9 @@ export async function observeLeftovers(
     viaAny({ session, ask }, async (client) => (await oldTokens(client, retired)).filter((id) => !kept.includes(id))),
     viaAny({ session, ask }, readRootCaPolicy),
   ]);
-  if (!policy.known || policy.value === 'absent' || policy.value === 'unsupported') return { withOldKeys, oldTokenIds };
+  if (!policy.known || policy.value === 'absent' || policy.value === 'unsupported') return { ...keys, oldTokenIds };
   const rootCaBundle = await viaAny({ session, ask }, (client) => readRootCaBundle(client, []));
-  return { withOldKeys, oldTokenIds, rootCaBundle };
+  return { ...keys, oldTokenIds, rootCaBundle };
 }
 
 /** The IDs of the tokens that a rotation replaced or that Talos created. One that a user created is theirs to delete. */

@@ -9,9 +9,11 @@ import {
   restoreCas,
   setSigner,
 } from '../../../pkg/machineconfig/index.ts';
-import { bootstrapTokenId, pickJoinSecrets, Secret } from '../../../pkg/pki/index.ts';
-import { ciphersOf } from '../../rotation/keys/adopt.ts';
+import { bootstrapTokenId, type EncryptionKey, pickJoinSecrets, Secret } from '../../../pkg/pki/index.ts';
+import { ciphersOf, includesCipher } from '../../rotation/keys/adopt.ts';
+import { writerFor } from '../../rotation/keys/resources.ts';
 import { needsPatch } from '../../rotation/keys/route.ts';
+import { withKeyNames } from '../../rotation/repair/key-names.ts';
 import { repairOf } from '../../rotation/repair/model.ts';
 import { writeRepairRecord } from '../../store/index.ts';
 import { readCurrentLayout } from '../../store/retired-keys.ts';
@@ -32,10 +34,11 @@ export const repairTrack: EngineTrack = {
     const revoked = [...repairOf(observed).revoked.keys()];
     const join = pickJoinSecrets(joinSecretsOf(bundle), restore.join);
     const layout = restore.keys.includes('etcd-encryption') ? await readCurrentLayout(ports.store, bundle) : undefined;
+    const names = repairOf(observed).keyNames?.all ?? [];
     return (config, options) => {
       let text = renderJoinSecrets(restoreCas(config, cas, revoked, options), join, options.where);
       if (restore.keys.includes('service-account')) text = setSigner(text, bundle.serviceAccount, options);
-      return layout === undefined ? text : restoreLayout(text, layout, options.where ?? 'the config');
+      return layout === undefined ? text : restoreLayout(text, layout, names, options.where ?? 'the config');
     };
   },
   replacements: async () => ({}),
@@ -43,10 +46,20 @@ export const repairTrack: EngineTrack = {
   report: ({ patch }) => (patch?.restored ? { repair: { restored: patch.restored } } : {}),
 };
 
-/** The bundle does not say whether plain objects are readable: that depends on the shape that a config was generated in. */
-function restoreLayout(config: string, layout: EncryptionLayout, where: string): string {
-  const readsPlain = ciphersOf(readLayout(config, where)).some(({ provider }) => provider === 'identity');
-  if (readsPlain || needsPatch(layout)) return renderLayout(config, layout, where);
+/** Gives a config the current key under these names. If it writes with that key already, it loses no key and no rule. */
+function restoreLayout(
+  config: string,
+  current: EncryptionLayout,
+  names: readonly EncryptionKey[],
+  where: string,
+): string {
+  const own = readLayout(config, where);
+  if (includesCipher(names, writerFor(own, 'secrets')))
+    return renderLayout(config, withKeyNames([...own, ...current.slice(own.length)], names), where);
+  const layout = withKeyNames(current, names);
+  // The bundle does not say whether plain objects are readable: that depends on the shape that a config was generated in.
+  const readsPlain = ciphersOf(own).some(({ provider }) => provider === 'identity');
+  if (readsPlain || needsPatch(current)) return renderLayout(config, layout, where);
   const keysOnly = layout.map((rule) => ({ ...rule, ciphers: rule.ciphers.filter(isLocalKey) }));
   return renderLayout(config, keysOnly, where);
 }

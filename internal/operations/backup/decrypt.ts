@@ -1,10 +1,15 @@
 import { createHash } from 'node:crypto';
-import { countEntries } from '../../../pkg/etcd/census.ts';
+import { type Census, countEntries } from '../../../pkg/etcd/census.ts';
 import { type EtcdEntry, readSnapshot, verifySnapshot } from '../../../pkg/etcd/index.ts';
-import { cipherFingerprint, layoutPatch } from '../../../pkg/machineconfig/index.ts';
+import { cipherFingerprint, type EncryptionLayout, isLocalKey, layoutPatch } from '../../../pkg/machineconfig/index.ts';
 import { bootstrapTokenId } from '../../../pkg/pki/index.ts';
+import { namesIn } from '../../engine/repair/key-names.ts';
+import { hasTemporaryName } from '../../rotation/keys/key-name.ts';
+import { writerFor } from '../../rotation/keys/resources.ts';
 import { currentEncryption, writingWithCurrent } from '../../rotation/keys/restored.ts';
+import { withKeyNames } from '../../rotation/repair/key-names.ts';
 import type { Backup, NeededKey } from '../../store/backup-catalog.ts';
+import { ENCRYPTION_PATCH_DOCUMENT } from '../../store/documents.ts';
 import { readKeyRecord } from '../../store/key-record.ts';
 import { readCurrentKeys, readCurrentLayout } from '../../store/retired-keys.ts';
 import { OperationError } from '../error.ts';
@@ -58,7 +63,7 @@ export async function decryptBackup(store: BackupStore, { from, to }: DecryptReq
     keys: keysToTry(known),
   });
   const recorded = backup && restoreLayout(backup, new Map(known.map((key) => [cipherFingerprint(key), key.secret])));
-  const currentLayout = await readCurrentLayout(store, bundle);
+  const currentLayout = await namedAsIn(census, store, await readCurrentLayout(store, bundle));
   const layout = layoutThatReads(recorded ?? currentLayout, census);
   const keys = neededKeys(layout, census).filter(({ objects }) => objects > 0);
   const missing = keys.filter(isUnknownKey);
@@ -79,6 +84,18 @@ export async function decryptBackup(store: BackupStore, { from, to }: DecryptReq
     retiredKeys: keys.filter(({ fingerprint }) => fingerprint !== undefined && !current.includes(fingerprint)),
     oldBootstrapTokens: tokens.includes(currentToken) ? [] : tokens,
   };
+}
+
+/** Only a patch records the name of the current key. Without one, the snapshot shows the name that the owner chose. */
+async function namedAsIn(
+  census: Pick<Census, 'groups'>,
+  store: BackupStore,
+  layout: EncryptionLayout,
+): Promise<EncryptionLayout> {
+  const key = writerFor(layout, 'secrets');
+  if (!isLocalKey(key) || (await store.readDocument(ENCRYPTION_PATCH_DOCUMENT)) !== undefined) return layout;
+  const names = namesIn(census, key).filter((each) => !hasTemporaryName(each));
+  return withKeyNames(layout, names.slice(0, 1));
 }
 
 /** Returns the SHA-256 of the snapshot. */

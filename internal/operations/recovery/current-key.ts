@@ -1,9 +1,10 @@
 import type { OperationSpec } from '../../../api/v1alpha1/index.ts';
-import { isLocalKey, readLayout } from '../../../pkg/machineconfig/index.ts';
+import { type EncryptionLayout, isLocalKey, readLayout } from '../../../pkg/machineconfig/index.ts';
 import { encryptionKey } from '../../engine/leaks/held.ts';
-import { rotationToCurrent } from '../../rotation/keys/restored.ts';
+import { rotationFrom } from '../../rotation/keys/restored.ts';
 import { leakedAmong } from '../../rotation/leaks.ts';
 import { readCurrentEncryption } from '../../store/current-encryption.ts';
+import { ENCRYPTION_PATCH_DOCUMENT } from '../../store/index.ts';
 import { readLeaks } from '../../store/leaked-secrets.ts';
 import { createClusterView } from '../cluster-view.ts';
 import { OperationError } from '../error.ts';
@@ -23,8 +24,10 @@ export async function rotationToCurrentKey(ports: ConfigPorts): Promise<Operatio
       'Run ichor cluster rotate --only etcd-encryption --purge-history, which moves the objects to a new key.',
     );
   }
-  const keyRotation = rotationToCurrent(current);
-  const decrypted = (await plainRules(ports)).filter((resource) => !keyRotation.resources?.includes(resource));
+  const held = await layoutOnNodes(ports);
+  const hasPatch = (await store.readDocument(ENCRYPTION_PATCH_DOCUMENT)) !== undefined;
+  const keyRotation = rotationFrom(held, current, hasPatch);
+  const decrypted = plainRules(held).filter((resource) => !keyRotation.resources?.includes(resource));
   if (decrypted.length > 0) {
     throw new OperationError(
       'refused',
@@ -35,13 +38,17 @@ export async function rotationToCurrentKey(ports: ConfigPorts): Promise<Operatio
   return { type: 'KeyRotation', keyRotation, paused: false, restartWorkloads: 'Never', previousBundle: 'Archive' };
 }
 
-/** The resources that the control planes read with a key, but write as plain text. */
-async function plainRules(ports: ConfigPorts): Promise<string[]> {
+async function layoutOnNodes(ports: ConfigPorts): Promise<EncryptionLayout> {
   using view = createClusterView(ports);
   const [plane] = await view.controlPlanes();
   if (plane === undefined) return [];
   const { config } = await view.session.talos(plane, (client) => client.configuration('active'));
-  return readLayout(config.expose(), `the config of ${plane.name}`)
+  return readLayout(config.expose(), `the config of ${plane.name}`);
+}
+
+/** The resources that are read with a key, but written as plain text. */
+function plainRules(layout: EncryptionLayout): string[] {
+  return layout
     .filter(({ ciphers }) => ciphers[0]?.provider === 'identity' && ciphers.some(isLocalKey))
     .flatMap(({ resources }) => resources);
 }

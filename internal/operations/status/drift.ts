@@ -18,26 +18,28 @@ export function driftOf({ machines }: Pick<Observation, 'machines'>): Drift[] {
 
 /** One line for each old secret that is still in effect in Kubernetes or etcd, as after the restore of a snapshot. */
 export function describeLeftovers(seen: Seen): Drift[] {
-  const { oldTokenIds, revoked, withOldKeys = [] } = repairOf(seen);
+  const { oldTokenIds, revoked, withOldKeys = [], keyNames } = repairOf(seen);
   const tokens = oldTokenIds?.known ? oldTokenIds.value : [];
   const of = (name: string, target: Target, why: string): Drift => ({ target, line: `${name}, ${target}: ${why}` });
   const trusts = (ca: string): string =>
     `still trusts the ${revoked.get(ca) === 'abandoned' ? 'abandoned' : 'old'} CA ${ca.slice(0, 16)}`;
   const policy = of('kube-root-ca.crt', 'kubernetes', "an earlier rotation's admission policy keeps two CAs");
   const oldKey = 'has a retired key, which objects in etcd may need';
+  const keys = keyNames?.differences ?? withOldKeys.map((machine) => [machine, oldKey] as const);
   return [
     ...tokens.map((id) => of(`kube-system/bootstrap-token-${id}`, 'bootstrap-token', 'an old token is still valid')),
     ...oldPublishedCas(seen).map(({ target, fingerprint }) => of(AUTHENTICATION, target, trusts(fingerprint))),
     ...(seen.observation.kubernetes.rootCaBundle?.known ? [policy] : []),
-    ...withOldKeys.map((machine) => ({ machine, ...of(machine, 'etcd-encryption', oldKey) })),
+    ...[...keys].map(([machine, why]) => ({ machine, ...of(machine, 'etcd-encryption', why) })),
   ];
 }
 
 /** Whether something that only a restored snapshot explains is among those. An abort can leave the others behind. */
 export function showsRestore(seen: Seen): boolean {
-  const { oldTokenIds, revoked, withOldKeys = [] } = repairOf(seen);
+  const { oldTokenIds, revoked, withOldKeys = [], keyNames } = repairOf(seen);
+  const hasOldKey = withOldKeys.length > 0 && keyNames === undefined;
   const hasOldCa = oldPublishedCas(seen).some(({ fingerprint }) => revoked.get(fingerprint) !== 'abandoned');
-  return hasOldCa || withOldKeys.length > 0 || (oldTokenIds?.known === true && oldTokenIds.value.length > 0);
+  return hasOldCa || hasOldKey || (oldTokenIds?.known === true && oldTokenIds.value.length > 0);
 }
 
 /** The drift section of the status. It never says "no drift" while a node is unread. */

@@ -1,3 +1,4 @@
+import type { KeyIdentity } from '../../../api/v1alpha1/index.ts';
 import {
   type Cipher,
   cipherFingerprint,
@@ -77,6 +78,11 @@ export function refuseSharedNames(held: readonly { readonly holder: string; read
       );
     }
   }
+}
+
+/** Identifies a cipher without revealing its key. */
+export function identityOf(cipher: Cipher): KeyIdentity {
+  return { provider: cipher.provider, name: cipher.name, fingerprint: cipherFingerprint(cipher) };
 }
 
 /** Whether two different keys have the same name. */

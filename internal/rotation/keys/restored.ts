@@ -61,6 +61,21 @@ export function rotationToCurrent({ layout }: CurrentEncryption): KeyRotationSpe
   return { ...common, provider: 'kms', kms };
 }
 
+/**
+ * That rotation for nodes with the layout `held`. If they have only current keys, just a name is wrong: there is nothing
+ * to purge, and without a patch the key ends on the name that they write with.
+ */
+export function rotationFrom(held: EncryptionLayout, current: CurrentEncryption, hasPatch: boolean): KeyRotationSpec {
+  const known = ciphersOf(current.layout).map(cipherFingerprint);
+  const keys = ciphersOf(held).filter(({ provider }) => provider !== 'identity');
+  const isCurrent = (key: Cipher): boolean => known.includes(cipherFingerprint(key));
+  const hasTwoNames = keys.filter((key) => cipherFingerprint(key) === cipherFingerprint(current.key)).length > 1;
+  if (!hasTwoNames || !keys.every(isCurrent)) return rotationToCurrent(current);
+  return hasPatch
+    ? { ...rotationToCurrent(current), purgeHistory: false }
+    : { keyFrom: { document: CURRENT_KEY_DOCUMENT } };
+}
+
 /** The key material of that rotation. Keys that were retained for reading stay. */
 export function currentKeyMaterial({ layout, key }: CurrentEncryption): NewKey {
   const writers = layout.flatMap(({ ciphers }) => ciphers.slice(0, 1)).filter(isLocalKey);

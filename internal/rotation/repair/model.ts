@@ -1,5 +1,6 @@
 import type { CaTarget, JoinTarget, KeyTarget, Target } from '../../../api/v1alpha1/index.ts';
 import type { Observation, Reading } from '../observation.ts';
+import type { KeyNames } from './key-names.ts';
 
 /** The owner of the cordons that `config apply` set before a repair was an operation. */
 export const LEGACY_OWNER = 'config-apply';
@@ -60,8 +61,10 @@ export interface RepairObservation {
   readonly earlier: ReadonlySet<string>;
   /** The IDs of old bootstrap tokens that still have a Secret, and that no control plane uses. */
   readonly oldTokenIds?: Reading<readonly string[]> | undefined;
-  /** Control planes with a retired encryption key that objects may need. A key rotation removes it, not the repair. */
+  /** Control planes with a retired key or key name that objects may need. A key rotation removes it, not the repair. */
   readonly withOldKeys?: readonly string[];
+  /** Absent while a control plane has a retired key that objects may need. */
+  readonly keyNames?: KeyNames | undefined;
 }
 
 /** A context, or anything else with an observation of a repair. */

@@ -60,8 +60,10 @@ export function change(context: Context, node: KnownMachine): Change | undefined
     (target) => !isPartial || !JOIN_DESCRIPTORS[target].restartsKubernetes,
   );
   const keepsOldKeys = repairOf(context).withOldKeys?.includes(node.name) === true;
-  const keys = staleOn(context, node, isPartial ? [] : KEY_TARGETS).filter(
-    (target) => !keepsOldKeys || !changesEncryption([target]),
+  const lacksName = repairOf(context).keyNames?.lacking.includes(node.name) === true;
+  const stale = staleOn(context, node, KEY_TARGETS);
+  const keys = (isPartial ? [] : KEY_TARGETS).filter((target) =>
+    changesEncryption([target]) ? lacksName || (stale.includes(target) && !keepsOldKeys) : stale.includes(target),
   );
   const targets = [...cas, ...keys, ...join];
   if (targets.length === 0) return undefined;

@@ -50,7 +50,7 @@ export const repairTrack: Track = {
   outcome(context) {
     const skipped = needingReboot(context).map(({ name }) => name);
     const result = repairOf(context).withOldKeys?.length
-      ? 'every node matches the bundle, except for a retired encryption key that ichor config apply removes'
+      ? 'every node matches the bundle, except for an encryption key, or a name for it, that ichor config apply removes'
       : 'every node matches the bundle';
     return `${result}${skipped.length === 0 ? '' : `; to finish, reboot one at a time: ${skipped.join(', ')}`}`;
   },

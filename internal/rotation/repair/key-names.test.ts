@@ -1,0 +1,59 @@
+import { describe, expect, it } from 'vitest';
+import { cipherLabel, IDENTITY } from '../../../pkg/machineconfig/index.ts';
+import { createEncryptionKey } from '../../../pkg/pki/index.ts';
+import { keyNamesOf, withKeyNames } from './key-names.ts';
+
+const KEY = createEncryptionKey('secretbox', 'key2');
+const keys = (names: string) =>
+  names
+    .split(' ')
+    .filter(Boolean)
+    .map((name) => ({ ...KEY, name }));
+
+/** Each plane is its key's names, with `!` in front if its API server is not ready. */
+function compare(planes: string[], stored = '', more = {}) {
+  const found = keyNamesOf({
+    planes: planes.map((each, index) => ({
+      name: `cp${index + 1}`,
+      keys: keys(each.replace('!', '')),
+      isReady: !each.startsWith('!'),
+      canRename: true,
+      hasOwnKeys: false,
+      ...more,
+    })),
+    stored: keys(stored),
+    inEtcd: [],
+  });
+  return [found.all.map(({ name }) => name).join(' '), found.lacking.join(' '), found.withOtherNames.join(' ')];
+}
+
+describe('the names of the current key', () => {
+  it('are no drift if the control planes agree and no patch says otherwise', () => {
+    expect(compare(['key1', 'key1', '!key1'])).toEqual(['key1', '', '']);
+  });
+
+  it('follow the control planes that are ready, not the majority', () => {
+    expect(compare(['!key2', 'key1', '!key2'])).toEqual(['key1 key2', 'cp1 cp2 cp3', 'cp1 cp3']);
+  });
+
+  it('keep the write key of a working cluster until every control plane can read the name in the patch', () => {
+    expect(compare(['key2', 'key2'], 'key1')).toEqual(['key2 key1', 'cp1 cp2', 'cp1 cp2']);
+    expect(compare(['key2 key1', 'key2 key1'], 'key1')).toEqual(['key2 key1', '', 'cp1 cp2']);
+  });
+
+  it("are only added where a key rotation would replace a key of the owner's", () => {
+    expect(compare(['key2 key1', 'key2 key1'], '', { hasOwnKeys: true })).toEqual(['key2 key1', '', '']);
+  });
+
+  it('are not given to a node before Talos 1.14', () => {
+    expect(compare(['key2', '!key1'], '', { canRename: false })[1]).toBe('');
+  });
+
+  it('replace the default name in the layout of a node that lacked the key, and leave other rules alone', () => {
+    const other = { resources: ['configmaps'], ciphers: [createEncryptionKey('aesgcm', 'maps')] };
+
+    const [secrets, maps] = withKeyNames([{ resources: ['secrets'], ciphers: [KEY, IDENTITY] }, other], keys('key1'));
+
+    expect([secrets.ciphers.map(cipherLabel), maps]).toEqual([['secretbox:key1', 'identity'], other]);
+  });
+});

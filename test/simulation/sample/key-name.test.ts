@@ -1,0 +1,72 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { storageKeysOf } from '../../../internal/simulator/encryption.ts';
+import { addSecrets, storeConfiguration, unreadableObjects } from '../../../internal/simulator/index.ts';
+import { aCluster, CHECK, exited } from './cli-cluster.ts';
+
+async function aClusterToRename(controlPlanes: number) {
+  const cluster = await aCluster(controlPlanes);
+  const { world, sleep } = cluster;
+  return {
+    ...cluster,
+    async apply(nodes: string[], edit: (config: string) => string) {
+      for (const node of world.planes().filter(({ name }) => nodes.includes(name)))
+        storeConfiguration(world, node, edit(node.config), { staged: false });
+      await sleep(60_000);
+    },
+    names: () =>
+      world.planes().map(({ config }) =>
+        storageKeysOf(config)
+          .map(({ name }) => name)
+          .join(),
+      ),
+    unreadable: () => world.planes().flatMap((plane) => unreadableObjects(world, plane)),
+  };
+}
+
+const toKey1 = (config: string) => config.replace('name: key2', 'name: key1');
+
+describe('the current encryption key under another name', () => {
+  it('on two of three control planes is drift, and is repaired with the objects of both names', async () => {
+    const { ichor, world, apply, names, unreadable, read } = await aClusterToRename(3);
+    const texts = () => [...world.planes().map(({ config }) => config.replaceAll(/^ +/gm, '')), read('secrets.yaml')];
+    const before = texts();
+    await apply(['cp2', 'cp3'], toKey1);
+    addSecrets(world, 1, storageKeysOf(world.planes()[1].config)[0]);
+
+    const status = exited(await ichor('cluster status --check --expiry-days 0'), 'check-failed');
+    expect(status).toContain('cp2, etcd-encryption: has the current key as secretbox:key1, not as secretbox:key2');
+    expect(status).toContain('ichor config apply');
+    const output = exited(await ichor('config apply --yes'));
+
+    expect([names(), unreadable()]).toEqual([['key2', 'key2', 'key2'], []]);
+    expect(texts()).toEqual(before);
+    expect(output).not.toContain('restored');
+    exited(await ichor(CHECK));
+  });
+
+  it('on the only control plane gets back the name that the stored objects have', async () => {
+    const { ichor, apply, names, unreadable } = await aClusterToRename(1);
+    await apply(['cp1'], toKey1);
+
+    expect(exited(await ichor(CHECK), 'check-failed')).toContain('not as secretbox:key2');
+    exited(await ichor('config apply --yes'));
+
+    expect([names(), unreadable()]).toEqual([['key2'], []]);
+    exited(await ichor(CHECK));
+  });
+
+  it('gets back the name in the patch, after a config was generated without it', async () => {
+    const { ichor, apply, names, unreadable, path } = await aClusterToRename(1);
+    exited(await ichor('cluster rotate-key --yes --key-name key1'));
+    await apply(['cp1'], (config) => config.replace('name: key1', 'name: key2'));
+
+    exited(await ichor('config apply --yes'));
+
+    expect([names(), unreadable()]).toEqual([['key1'], []]);
+    // A checkout that lacks the patch must not take the generator's name for drift.
+    rmSync(join(path, 'documents', 'encryption-patch.yaml'));
+    exited(await ichor(CHECK));
+  });
+});
