@@ -5,7 +5,7 @@ import type { Actor } from './actor.ts';
 import { timeLeft } from './apply.ts';
 import { withdrawFromService } from './service-endpoints.ts';
 
-/** Restarts a node's kubelet service. Its pods keep running. */
+/** Restarts a node's kubelet service. Its pods keep running, but before Kubernetes 1.35 are unready until their next probe. */
 export async function restartKubelet(actor: Actor, machine: ListedMachine): Promise<void> {
   const { session, observed } = actor;
   const talos = observed.observation.machines.find(({ name }) => name === machine.name)?.talos;

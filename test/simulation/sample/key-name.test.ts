@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { storageKeysOf } from '../../../internal/simulator/encryption.ts';
 import { addSecrets, storeConfiguration, unreadableObjects } from '../../../internal/simulator/index.ts';
+import { relabelObjects } from '../../builders/simulated-cli.ts';
 import { aCluster, CHECK, exited } from './cli-cluster.ts';
 
 async function aClusterToRename(controlPlanes: number) {
@@ -55,6 +56,19 @@ describe('the current encryption key under another name', () => {
 
     expect([names(), unreadable()]).toEqual([['key2'], []]);
     exited(await ichor(CHECK));
+  });
+
+  it("is not what a restore from another tool's snapshot ends on", async () => {
+    const { ichor, world, apply, read, path } = await aClusterToRename(1);
+    relabelObjects(world, { provider: 'secretbox', name: 'key1' });
+    await apply(['cp1'], toKey1);
+    const { name } = JSON.parse(exited(await ichor('etcd backup now -o json')));
+    exited(await ichor(`etcd backup decrypt ${name} --to plain.db`));
+    rmSync(join(path, 'plain.db.patch.yaml'));
+
+    exited(await ichor('etcd backup decrypt plain.db'));
+
+    expect(read('plain.db.patch.yaml').match(/name: .*/g)).toEqual(['name: key1']);
   });
 
   it('gets back the name in the patch, after a config was generated without it', async () => {
