@@ -17,7 +17,7 @@ import type { Waiting } from './waiting.ts';
 /** The result of one reconcile. */
 export interface Reconciled {
   readonly decision: Decision;
-  /** What the decision was based on. During a wait for one node, the readings of the others are up to five seconds old. */
+  /** What the decision was based on. During a wait it may be five seconds old, or 90 if the wait is for a person. */
   readonly observation: Observation;
   /** As it is stored now. */
   readonly operation: TalosOperation;

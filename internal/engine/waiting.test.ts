@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { HANDOFF_ANNOTATION, handoffToken } from '../../api/v1alpha1/index.ts';
 import { ago, anObservation, NOW, type ObservationOptions, wasTold } from '../../test/builders/rotation.ts';
 import { DEFAULT_SETTINGS } from '../rotation/context.ts';
 import { decide } from '../rotation/decide.ts';
@@ -48,6 +49,7 @@ async function lookAgain(
       ports: { clock: { now: () => NOW + 3_600_000 + wall + took } },
       memory: { time: { now: () => NOW + passed + took, since: () => 0 } },
       settings: DEFAULT_SETTINGS,
+      clients: { observe: (_, seen) => seen },
       operation: now.operation,
     },
   );
@@ -153,6 +155,32 @@ describe('a wait for a person', () => {
       message: 'the new talosconfig and kubeconfig are ready; waiting for you to acknowledge them',
       asked: [],
     });
+  });
+
+  function waitingFor(reason: string, options: ObservationOptions = {}): Observation {
+    const seen = anObservation({ stage: 'AwaitingCredentials', annotations: { [HANDOFF_ANNOTATION]: '' }, ...options });
+    return { ...seen, operation: { ...seen.operation, status: { ...seen.operation.status, reason } } };
+  }
+
+  it.each([
+    ['AwaitingCredentials', {}],
+    ['PausedByUser', { paused: true }],
+  ])('reads no node for 90 seconds while the reason is %s', async (reason, options) => {
+    const now = waitingFor(reason, options);
+    const machines = watchedFor(decide(now));
+
+    expect((await lookAgain(now, { machines, before: now, passed: 89_999 })).still?.decision.reason).toBe(reason);
+    expect((await lookAgain(now, { machines, before: now, passed: 90_000 })).still).toBeUndefined();
+  });
+
+  it('reads every node as soon as the person has acted', async () => {
+    const before = waitingFor('AwaitingCredentials');
+    const annotations = { [HANDOFF_ANNOTATION]: handoffToken(before.operation.status.caRotation) };
+    const acknowledged = waitingFor('AwaitingCredentials', { annotations });
+    const resumed = waitingFor('PausedByUser');
+
+    for (const now of [acknowledged, resumed])
+      expect((await lookAgain(now, { machines: [], before, passed: 30_000 })).still).toBeUndefined();
   });
 });
 

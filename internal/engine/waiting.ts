@@ -1,10 +1,13 @@
-import type { TalosOperation } from '../../api/v1alpha1/index.ts';
 import type { Settings } from '../rotation/context.ts';
 import { decide } from '../rotation/decide.ts';
 import { type Decision, isConfigEffect, machinesOf, RECHECK_MS, SETTLE_RECHECK_MS } from '../rotation/decision.ts';
 import type { Observation } from '../rotation/observation.ts';
-import type { Memory, Observed } from './observe/observe.ts';
-import type { Ports } from './ports.ts';
+import { USERS_TURN } from '../rotation/remedies/index.ts';
+import type { ClientWatch } from './clients/watch.ts';
+import type { Observed, ObserveInput } from './observe/observe.ts';
+
+/** How often all nodes are read while only a person can end the wait. The operation is still read at every reconcile. */
+const USERS_TURN_READING_MS = 90_000;
 
 /** What the last whole look has left us to wait for. */
 export interface Waiting {
@@ -24,23 +27,20 @@ export interface Resting {
  * wait names, or those that were told something and restart what they run. Nothing where the next look is a whole one.
  */
 export function watchedFor(decision: Decision): readonly string[] | undefined {
-  if (decision.kind === 'wait') return decision.watch;
+  if (decision.kind === 'wait') return USERS_TURN.has(decision.reason) ? [] : decision.watch;
   return decision.kind === 'act' && isConfigEffect(decision.effect) ? machinesOf(decision.effect) : undefined;
 }
 
-/** What it is asked with. */
-export interface StillWaitingInput {
-  readonly ports: { readonly clock: Pick<Ports['clock'], 'now'> };
-  readonly memory: Pick<Memory, 'time'>;
+/** The engine's state, and the operation as it is now: somebody may have paused or deleted it. */
+export interface StillWaitingInput extends ObserveInput {
   readonly settings: Settings;
-  /** As it is now: somebody may have paused or deleted it. */
-  readonly operation: TalosOperation;
+  readonly clients: Pick<ClientWatch, 'observe'>;
 }
 
 /**
- * Whether one still waits for these machines, asked of them alone: the rest of the picture is as old as it was.
- * Whatever else comes out, anything that is to be done above all, is no answer: it is asked of a whole picture. So is
- * the same wait five seconds after the last one, because others may have gone, or somebody may have damaged the record.
+ * Decides again from a new reading of only the watched nodes, and returns the decision if it is still such a wait. Any
+ * other decision, above all an action, needs a full observation. So does the same wait after five seconds, because
+ * another node may have failed or the record may be damaged. A wait for a person can last days, and gets 90 seconds.
  */
 export async function stillWaiting(
   { observed, machines }: Waiting,
@@ -48,18 +48,24 @@ export async function stillWaiting(
 ): Promise<Resting | undefined> {
   const { memory, settings, operation } = input;
   if (operation.metadata.uid !== observed.observation.operation.metadata.uid) return undefined;
-  if (ageOf(observed, input) >= SETTLE_RECHECK_MS) return undefined;
+  const wasUsersTurn = machines.length === 0 && USERS_TURN.has(operation.status.reason);
+  if (ageOf(observed, input) >= (wasUsersTurn ? USERS_TURN_READING_MS : SETTLE_RECHECK_MS)) return undefined;
   const seen = await Promise.all(machines.map(observed.lookAgain));
-  // Who does not answer takes a while to say so.
-  if (ageOf(observed, input) >= SETTLE_RECHECK_MS) return undefined;
-  const observation: Observation = {
+  const patched: Observation = {
     ...observed.observation,
     now: memory.time.now(operation),
     operation,
     machines: observed.observation.machines.map((old) => seen.find((each) => each?.name === old.name) ?? old),
   };
+  // The list of clients is what the person decides on, and it arrives in the background.
+  const observation = wasUsersTurn
+    ? input.clients.observe(input, { ...observed, observation: patched }).observation
+    : patched;
   const decision = decide(observation, settings);
   if (decision.kind !== 'wait' || seen.includes(undefined)) return undefined;
+  if (wasUsersTurn && decision.reason === operation.status.reason) return { decision, observation };
+  // Checked again, because a node that does not answer takes a while to fail.
+  if (ageOf(observed, input) >= SETTLE_RECHECK_MS) return undefined;
   return decision.watch?.every((name) => machines.includes(name)) ? { decision, observation } : undefined;
 }
 

@@ -39,10 +39,10 @@ describe('a rotation', () => {
       if (read.length === 1) expect(watchedFor(looks[index - 1]?.decision ?? NOTHING)).toEqual(read);
     }
     let whole = 0;
-    for (const { at, read } of looks) {
+    for (const { at, read, decision } of looks) {
       // A machine that reboots answers nobody.
       if (read.length > 1) whole = at;
-      else expect(at - whole).toBeLessThan(5_000);
+      else expect(at - whole).toBeLessThan(decision.reason === 'AwaitingCredentials' ? 90_000 : 5_000);
     }
   });
 });

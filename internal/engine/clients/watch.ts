@@ -8,6 +8,7 @@ import type { Activity } from '../../rotation/clients/model.ts';
 import { summarize } from '../../rotation/clients/summary.ts';
 import { apisOf } from '../../rotation/clients/targets.ts';
 import { participationOf } from '../../rotation/membership/participation.ts';
+import { USERS_TURN } from '../../rotation/remedies/index.ts';
 import { writeAccessBaseline } from '../../store/client-evidence.ts';
 import { checksAccess, compareAccess } from '../access/observe.ts';
 import type { Observed, ObserveInput } from '../observe/observe.ts';
@@ -137,7 +138,8 @@ function read(
 function pauseMs({ spec, status }: TalosOperation, { tookMs }: Run): number {
   const isNeeded = spec.waitForClientsSeconds || spec.rotation?.compromised || status.stage === 'AwaitingCredentials';
   if (!isNeeded) return Math.max(PAUSE_MS.usual, Math.min(tookMs * SLOW_READ.factor, SLOW_READ.atMostMs));
-  if (!spec.waitForClientsSeconds || isAtLeast(status.stage, 'Dropping')) return PAUSE_MS.usual;
+  if (!spec.waitForClientsSeconds || isAtLeast(status.stage, 'Dropping') || USERS_TURN.has(status.reason))
+    return PAUSE_MS.usual;
   return Math.min(Math.max(spec.waitForClientsSeconds * 250, PAUSE_MS.waitingAtLeast), PAUSE_MS.waitingAtMost);
 }
 
