@@ -8,6 +8,7 @@ import { openKubernetesStore } from '../../store/kubernetes/index.ts';
 import type { ControllerContext, Reconciler } from '../context.ts';
 import { clusterOf } from '../informer.ts';
 import { isRunning } from '../operation/order.ts';
+import { readingOnce } from './read-once.ts';
 import { refresh } from './refresh.ts';
 import { sharedSecretProblem } from './shared-secret.ts';
 
@@ -30,19 +31,25 @@ export function clusterReconciler(context: ControllerContext): Reconciler {
       const cluster = clusters.get(name);
       if (cluster === undefined || cluster.metadata.deletionTimestamp !== undefined) return undefined;
       const { status } = cluster;
-      const isFailing = status?.conditions.some((each) => each.type === 'Ready' && each.status === 'False');
-      const intervalMs = isFailing ? Math.min(NOT_READY_MS, resyncMs) : resyncMs;
+      const intervalMs = isFailing(cluster) ? Math.min(NOT_READY_MS, resyncMs) : resyncMs;
       const leftMs = intervalMs - Math.abs(clock.now() - Date.parse(status?.observedAt ?? ''));
       const inputs = inputsOf(context, cluster);
       if (status?.findings && status.observedInputs === inputs && leftMs > 0)
         return leftMs + Math.random() * intervalMs * 0.1;
-      const store = openKubernetesStore(context.management, name);
+      const reading = readingOnce(context, () => !operations.ofCluster(name).some(isRunning));
+      const store = openKubernetesStore(reading.management, name);
       // If the cache is behind, its next event brings us back. Reading the nodes now would be wasted.
       const { metadata } = await store.readCluster();
-      if (metadata.resourceVersion === cluster.metadata.resourceVersion) await refresh(context, store, cluster, inputs);
+      if (metadata.resourceVersion === cluster.metadata.resourceVersion) await refresh(reading, store, cluster, inputs);
       return intervalMs;
     },
   };
+}
+
+/** An operation that nobody ran at the last reading changes no input when a replica takes it over. */
+function isFailing({ status }: TalosCluster): boolean {
+  const wasUnattended = status?.findings?.some(({ kind, operation }) => kind === 'Unfinished' && operation);
+  return wasUnattended || status?.conditions.some((each) => each.type === 'Ready' && each.status === 'False') === true;
 }
 
 function inputsOf({ clusters, machines, operations }: ControllerContext, cluster: TalosCluster): string {

@@ -1,0 +1,16 @@
+import { expect, it } from 'vitest';
+import { readingOnce } from './read-once.ts';
+
+it('reads an object once, and again after a failure, a write or the start of an operation', async () => {
+  let [calls, isIdle] = [0, true];
+  const request = async () => (++calls === 1 ? Promise.reject(new Error('timeout')) : { version: calls });
+  const { client } = readingOnce({ client: { request }, management: {} }, () => isIdle);
+  const read = async () => (await client.request({ method: 'GET', path: '/secret' })).version;
+
+  await expect(read()).rejects.toThrow('timeout');
+  expect([await read(), await read()]).toEqual([2, 2]);
+  await client.request({ method: 'PATCH', path: '/secret' });
+  expect([await read(), await read()]).toEqual([4, 4]);
+  isIdle = false;
+  expect([await read(), await read()]).toEqual([5, 6]);
+});

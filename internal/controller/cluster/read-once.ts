@@ -1,0 +1,39 @@
+import { isKubeError, type KubeClient, type KubeRequest } from '../../../pkg/kube/index.ts';
+import type { Management } from '../../store/kubernetes/index.ts';
+import type { ControllerContext } from '../context.ts';
+
+/**
+ * A context for one reading of a cluster, in which a repeated read of the management cluster is answered from memory.
+ * Most checks read the same Secrets. A write clears the memory, and none is kept while an operation may change them.
+ */
+export function readingOnce(context: ControllerContext, isIdle: () => boolean): ControllerContext {
+  const client = rememberingClient(context.client, isIdle);
+  const shared = context.management;
+  const management: Management = {
+    ...{ client, namespace: shared.namespace, context: shared.context },
+    followRotation: (key, state) => shared.followRotation(key, state),
+    isOwnBundle: (key) => shared.isOwnBundle(key),
+    [Symbol.dispose]() {},
+  };
+  return { ...context, client, management };
+}
+
+function rememberingClient(client: KubeClient, isIdle: () => boolean): KubeClient {
+  const answers = new Map<string, Promise<unknown>>();
+  return {
+    ...client,
+    async request<T>(request: KubeRequest): Promise<T> {
+      if (request.method !== 'GET' || !isIdle()) return client.request<T>(request).finally(() => answers.clear());
+      const key = JSON.stringify([request.path, request.query, request.reply]);
+      const answer = answers.get(key) ?? client.request(request);
+      answers.set(key, answer);
+      try {
+        return structuredClone(await answer) as T;
+      } catch (error) {
+        // That an object does not exist is an answer too. Most documents do not.
+        if (!isKubeError(error, 'not-found')) answers.delete(key);
+        throw error;
+      }
+    },
+  };
+}
