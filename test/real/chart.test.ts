@@ -46,8 +46,9 @@ const ALERTS = {
   IchorRotationFailing: [
     {
       'operation_info{operation="a",phase="Paused",reason="CallFailed",': 1,
-      'operation_info{operation="b",phase="Pending",reason="BundleUnavailable",': 1,
+      'operation_info{operation="b",phase="Pending",reason="NameReused",': 1,
     },
+    { 'operation_info{phase="Pending",reason="Starting",': 1 },
     { 'operation_info{phase="Pending",reason="ForeignOperation",': 1 },
     { 'operation_info{phase="Paused",reason="PausedByUser",': 1 },
   ],
@@ -81,6 +82,15 @@ const ALERTS = {
   IchorBackupStale: [
     { 'cluster_condition{condition="BundleBackupStale",': 1 },
     { 'cluster_condition{condition="BundleBackupStale",': 0, 'cluster_condition{condition="Ready",': 1 },
+  ],
+  IchorClusterNeedsAttention: [
+    { 'cluster_findings{kind="Drift",': 1, 'cluster_findings{kind="Unfinished",': 2 },
+    { 'cluster_findings{kind="Drift",': 0 },
+  ],
+  IchorClusterUnknown: [
+    { 'cluster_findings{kind="Unreadable",': 1, 'operation_info{phase="InProgress",reason="AwaitingCredentials",': 1 },
+    { 'cluster_findings{kind="Unreadable",': 1, 'operation_info{phase="InProgress",reason="RebootingEtcd",': 1 },
+    { 'cluster_findings{kind="Unreadable",': 0, 'cluster_status_stale{': 0 },
   ],
 };
 
@@ -163,7 +173,7 @@ describeReal('the Helm chart', { programs: ['helm', 'promtool'] }, () => {
     const tests = Object.entries(ALERTS).map(([alert, cases]) => ({
       interval: '250s',
       input_series: cases.flatMap((series, number) =>
-        Object.entries(series).flatMap(([start, value]) =>
+        Object.entries({ ...series, 'controller_ready{namespace="ops",': 1 }).flatMap(([start, value]) =>
           ['a', 'b'].map((pod) => ({
             series: `ichor_${start}cluster_namespace="${number}",cluster="prod",pod="${pod}"}`,
             values: `${value}+0x400`,
@@ -186,7 +196,11 @@ describeReal('the Helm chart', { programs: ['helm', 'promtool'] }, () => {
     });
 
     expect(await output('promtool', ['test', 'rules', 'tests.json'], { cwd: folder.path })).toContain('SUCCESS');
-    expect(spec.groups[0].rules.map(({ alert }: { alert: string }) => alert)).toEqual(Object.keys(ALERTS));
+    expect(spec.groups[0].rules.map(({ alert }: { alert: string }) => alert)).toEqual([
+      ...Object.keys(ALERTS),
+      // test/integration/controller/health.test.ts covers it.
+      'IchorControllerDown',
+    ]);
   });
 
   it('links each alert to its section of the troubleshooting page', async () => {

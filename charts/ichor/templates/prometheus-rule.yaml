@@ -27,11 +27,11 @@ spec:
         - alert: IchorRotationFailing
           expr: |
             max by (cluster_namespace, cluster, operation) (ichor_operation_info{phase="Paused", reason!="PausedByUser"}
-            or ichor_operation_info{phase="Pending", reason=~"BundleUnavailable|ClusterNotFound|InvalidSpec|SourceRefused|CallFailed"}) == 1
+            or ichor_operation_info{phase="Pending", reason!~"Starting|ForeignOperation"}) == 1
           for: 10m
           labels: { severity: critical }
           annotations:
-            summary: A rotation is blocked.
+            summary: A rotation is blocked or refused.
             runbook_url: {{ print $runbook "#ichorrotationfailing" | quote }}
         - alert: IchorRotationOverdue
           expr: |
@@ -129,4 +129,34 @@ spec:
           annotations:
             summary: The bundle has changed since it was last exported.
             runbook_url: {{ print $runbook "#ichorbackupstale" | quote }}
+        # IchorSecretsExposed and IchorClusterUnknown cover the other two kinds.
+        - alert: IchorClusterNeedsAttention
+          expr: |
+            max by (cluster_namespace, cluster) (ichor_cluster_findings{kind!~"Exposed|Unreadable"}) > 0
+          for: 15m
+          labels: { severity: warning }
+          annotations:
+            summary: Ichor has found a problem in a cluster.
+            runbook_url: {{ print $runbook "#ichorclusterneedsattention" | quote }}
+        # A running operation reboots nodes, and blocks if one stays down.
+        - alert: IchorClusterUnknown
+          expr: |
+            max by (cluster_namespace, cluster) (ichor_cluster_status_stale) == 1
+            or (max by (cluster_namespace, cluster) (ichor_cluster_findings{kind="Unreadable"}) > 0
+            unless on (cluster_namespace, cluster) ichor_operation_info{phase="InProgress", reason!~"AwaitingCredentials|WaitingApproval|AwaitingClients"})
+          for: 15m
+          labels: { severity: warning }
+          annotations:
+            summary: Ichor has no recent and complete reading of a cluster.
+            runbook_url: {{ print $runbook "#ichorclusterunknown" | quote }}
+        # The label namespace is absent if a scrape job does not add it.
+        - alert: IchorControllerDown
+          {{- $ready := printf "ichor_controller_ready{namespace=~\"%s|\"}" .Release.Namespace }}
+          expr: |
+            absent({{ $ready }}) or min({{ $ready }}) == 0
+          for: 15m
+          labels: { severity: critical, namespace: {{ .Release.Namespace | quote }} }
+          annotations:
+            summary: No controller replica is running, or one is not ready.
+            runbook_url: {{ print $runbook "#ichorcontrollerdown" | quote }}
 {{- end }}

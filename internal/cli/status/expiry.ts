@@ -31,5 +31,7 @@ export async function writeStatusMetrics(
   await refuseOwnFile(path, cluster.directory);
   // The nodes' own name is unknown while they are unreachable, which is when the series matters most.
   const name = cluster.kind === 'controller' ? cluster.store.name : basename(cluster.directory);
-  await (await openMetricsFile(path, (line) => output.say(line))).write(statusMetrics(name, status));
+  await (await openMetricsFile(path, (line) => output.say(line))).write(
+    statusMetrics(name, status, environment.clock.now()),
+  );
 }

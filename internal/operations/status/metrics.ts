@@ -2,7 +2,11 @@ import { FINDING_KINDS } from '../../../api/v1alpha1/index.ts';
 import type { CheckedStatus } from './check.ts';
 
 /** The findings and the expiry of the certificates in the Prometheus text format, named as the controller names them. */
-export function statusMetrics(cluster: string, { certificates, credentials, findings }: CheckedStatus): string {
+export function statusMetrics(
+  cluster: string,
+  { certificates, credentials, findings }: CheckedStatus,
+  now: number,
+): string {
   const quoted = cluster.replaceAll(/["\\]/g, '\\$&').replaceAll('\n', '\\n');
   const gauge = (name: string, help: string, label: string, rows: readonly [string, number][]): string[] => [
     `# HELP ${name} ${help}`,
@@ -28,6 +32,9 @@ export function statusMetrics(cluster: string, { certificates, credentials, find
       'kind',
       FINDING_KINDS.map((kind) => [kind, findings.filter((each) => each.kind === kind).length]),
     ),
+    '# HELP ichor_cluster_last_check_timestamp_seconds When the cluster was last read.',
+    '# TYPE ichor_cluster_last_check_timestamp_seconds gauge',
+    `ichor_cluster_last_check_timestamp_seconds{cluster="${quoted}"} ${now / 1_000}`,
     '',
   ].join('\n');
 }
