@@ -35,6 +35,17 @@ it('names the annotation of a hand-off with its token', () => {
   );
 });
 
+it('tells the user to export the bundle before the ways to acknowledge a hand-off', () => {
+  const remedies = [{ action: 'run', description: 'Switch.', args: ['cluster', 'credentials', '--acknowledge'] }];
+
+  expect(adviceOf({ reason: 'AwaitingCredentials', remedies }).slice(1, 5)).toEqual([
+    expect.stringContaining('export the bundle'),
+    '     ichor cluster bundle-export prod -n ichor --to pending.yaml',
+    'Then do one of these:',
+    '1. Switch.',
+  ]);
+});
+
 it('is absent while the operation needs nobody', () => {
   expect(adviceOf({})).toBeUndefined();
 });

@@ -81,6 +81,12 @@ export function kubectlAcknowledge(
   return kubectl(cluster, 'annotate', operation, '--overwrite', `${HANDOFF_ANNOTATION}=${handoffToken(caRotation)}`);
 }
 
+const EXPORT_FIRST = 'First, export the bundle and store the file safely. Only the controller has the new keys.';
+
+function handoffExport({ namespace, name }: ObjectName): string {
+  return `ichor cluster bundle-export ${name} -n ${namespace} --to pending.yaml`;
+}
+
 /** The text of `status.advice`. Each command has a line of its own, so that it can be pasted. */
 export function statusAdvice(cluster: ObjectName, operation: string, status: AdvisedStatus): string | undefined {
   const { reason, message, remedies } = status;
@@ -91,5 +97,7 @@ export function statusAdvice(cluster: ObjectName, operation: string, status: Adv
     ways.push([description, kubectlAcknowledge(cluster, operation, status)]);
   }
   const lines = ways.map((way, index) => `${ways.length > 1 ? `${index + 1}. ` : ''}${way.join('\n     ')}`);
-  return [`${reason}: ${message}`, ...(ways.length > 1 ? ['Do one of these:'] : []), ...lines].join('\n');
+  const first = reason === 'AwaitingCredentials' ? [EXPORT_FIRST, `     ${handoffExport(cluster)}`] : [];
+  const choose = first.length > 0 ? 'Then do one of these:' : 'Do one of these:';
+  return [`${reason}: ${message}`, ...first, ...(ways.length > 1 ? [choose] : []), ...lines].join('\n');
 }

@@ -4,8 +4,9 @@ import type { GetCredentialsResponse } from '../../../proto/generated/ichor/v1/s
 import { api, refOf } from '../api/client.ts';
 import { useAction } from '../api/hooks.ts';
 import type { May } from '../api/permissions.ts';
+import { Command } from '../components/command.tsx';
 import { ActionButton, ConfirmButton } from '../components/controls.tsx';
-import { Failure, Lines, MissingRight } from '../components/feedback.tsx';
+import { Failure, Lines, MissingRight, Notice } from '../components/feedback.tsx';
 import { Icon } from '../components/icon.tsx';
 import { Card } from '../components/layout.tsx';
 import { download } from '../download.ts';
@@ -43,6 +44,14 @@ export function Credentials({ operation, may }: { operation: Operation; may: May
             `${isLeftToAdmin ? 'Ask an administrator to download both files, then continue' : 'Download both files to continue'}. Credentials from the old CAs stop working in the next stages. `}
           These files grant admin access, and the download is audited.
         </p>
+        {handoff === 'current' && operation.namespace !== '' && (
+          <Notice tone="warning" title="Export the bundle before you continue">
+            <p>Only the controller has the new keys. An administrator should run this, and store the file safely.</p>
+            <Command
+              line={`ichor cluster bundle-export ${operation.cluster} -n ${operation.namespace} --to pending.yaml`}
+            />
+          </Notice>
+        )}
         <Failure error={action.error} />
         <div className="row">
           {FILES.map((file) => (
